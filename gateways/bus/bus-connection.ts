@@ -2,6 +2,7 @@
 // reasons why nothing more is read from it at the moment. It knows no socket and no protocol.
 
 import { randomUUID } from 'node:crypto'
+import { assert } from '../../shared/assert.ts'
 import type { OpOf, ShardEvent } from '../../shared/bus/control.ts'
 import type { ConnectionListener, GatewayPort } from '../../shared/bus/gateway-port.ts'
 import { NodeWord } from '../../shared/bus/link.ts'
@@ -19,7 +20,10 @@ import type {
   ProtocolFacts,
   SocketFacts,
 } from '../host/client-facts.ts'
-import type { Peer } from '../host/protocol.ts'
+import type { GatewayHost, Peer } from '../host/protocol.ts'
+import type { Credentials } from '../login/credentials.ts'
+import type { LoginAnswer } from '../login/logins.ts'
+import { loginsOf } from '../login/logins.ts'
 import { SettleBacklog } from './settle-backlog.ts'
 import { Window } from './window.ts'
 
@@ -43,6 +47,8 @@ export const Wait = {
 /** What a connection needs from its surroundings. The host of every session provides it. */
 export interface BusHost {
   readonly port: GatewayPort
+  /** Undefined if the connection does not log in, but is given its user. */
+  readonly gateway?: GatewayHost
   /** The monotonic clock, in milliseconds. */
   now(): number
   /** Calls `BusConnection.resume` at that time, even if nothing comes from the bus. */
@@ -65,20 +71,6 @@ export interface ConnectionEvents {
   onClientIdWanted?(): void
   /** What operators are told of the connection. Undefined as long as it is not open. */
   describe?(): ProtocolFacts | undefined
-}
-
-/** How a client proves who it is. */
-export interface Credentials {
-  readonly mechanism: string
-  readonly user: string
-  /** Undefined if the transport has proved the user's identity, as a TLS certificate does. */
-  readonly password: string | undefined
-  /** Whether the client connects from the broker's own machine. */
-  readonly loopback: boolean
-  /** Where the client connects from, without the port. */
-  readonly address: string
-  /** The protocol as RabbitMQ names it in its counts of logins, such as `amqp091`. */
-  readonly protocol: string
 }
 
 export interface OpenOptions {
@@ -162,14 +154,17 @@ export class BusConnection implements ConnectionListener, Describable {
   }
 
   /** Checks who the client is. From then on `user` and `impersonator` are valid. */
-  login(credentials: Credentials, done: (answer: Answer<'authenticate'>) => void): void {
-    this.request(registryShard, { op: 'authenticate', ...credentials }, (answer) => {
+  login(credentials: Credentials, done: (answer: LoginAnswer) => void): void {
+    const { gateway } = this.host
+    assert(gateway !== undefined, 'a connection that logs in knows its gateway')
+    const answered = this.awaiting((answer: LoginAnswer) => {
       if (answer.error === undefined) {
         this.user = answer.user
         this.impersonator = answer.tags.includes('impersonator')
       }
       done(answer)
     })
+    loginsOf(gateway).login(credentials, answered)
   }
 
   /**

@@ -18,7 +18,7 @@ import { Connection } from './connection.ts'
 import type { HttpService } from './http-requests.ts'
 import { HttpRequests } from './http-requests.ts'
 import type { ListenerPlan } from './listener-plan.ts'
-import type { BackgroundWork, Peer, Protocol } from './protocol.ts'
+import type { BackgroundWork, GatewayHost, Peer, Protocol } from './protocol.ts'
 import type { TimeSource } from './time-source.ts'
 import { systemTime } from './time-source.ts'
 import type { Transport } from './transport.ts'
@@ -51,6 +51,7 @@ export interface GatewayOptions {
 /** A gateway. It works on the thread that creates it. */
 export class Gateway implements ConnectionOwner {
   readonly loop: TurnLoop
+  readonly host: GatewayHost
   readonly pool: BlockPool
   readonly log: Log
   readonly settings: Readonly<Record<string, unknown>>
@@ -79,6 +80,14 @@ export class Gateway implements ConnectionOwner {
       report({ report: 'log', level, msg, ...(fields === undefined ? {} : { fields }) }),
     )
     this.settings = start.settings as Readonly<Record<string, unknown>>
+    this.host = {
+      port: this.loop.port,
+      log: this.log,
+      settings: this.settings,
+      now: () => time.now(),
+      wall: () => time.wall(),
+      flushSoon: () => this.loop.planTurn(),
+    }
     this.services = services
     this.report = report
     this.loaded = new Map()

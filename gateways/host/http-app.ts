@@ -1,16 +1,11 @@
 // The contract between a service that answers HTTP requests and the gateway that it runs in.
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import type { GatewayPort } from '../../shared/bus/gateway-port.ts'
 import type { ListeningAddress, NodeFacts, ShardCounters } from '../../shared/bus/mail.ts'
-import type { Log } from '../../shared/log.ts'
-import type { Clock } from './protocol.ts'
+import type { GatewayHost } from './protocol.ts'
 
 /** What such a service is given. */
-export interface HttpHost extends Clock {
-  readonly port: GatewayPort
-  readonly log: Log
-  readonly settings: Readonly<Record<string, unknown>>
+export interface HttpHost extends GatewayHost {
   /** By shard. */
   readonly counters: readonly ShardCounters[]
   readonly node: NodeFacts
@@ -18,8 +13,6 @@ export interface HttpHost extends Clock {
   readonly listening: readonly ListeningAddress[]
   /** Handles what has come from the shards until now. */
   catchUp(): void
-  /** Sends what was written to the shards, soon and together with what others write. */
-  flushSoon(): void
   /**
    * Calls `proceed` whenever something has come from the shards, and about twice a second, until it
    * returns false.

@@ -7,6 +7,7 @@ import type { GatewayStart, ListeningAddress } from '../../shared/bus/mail.ts'
 import type { Log } from '../../shared/log.ts'
 import type { HttpApp, HttpHost } from './http-app.ts'
 import type { ListenerPlan } from './listener-plan.ts'
+import type { GatewayHost } from './protocol.ts'
 import type { TurnLoop } from './turn-loop.ts'
 
 /** What answers HTTP requests, and its listeners. */
@@ -20,7 +21,7 @@ export interface HttpService {
 interface Owner {
   readonly loop: TurnLoop
   readonly log: Log
-  readonly settings: Readonly<Record<string, unknown>>
+  readonly host: GatewayHost
 }
 
 /** How often what waits for the shards is tried again even if nothing has come from them. */
@@ -33,7 +34,6 @@ export class HttpRequests {
   private readonly start: GatewayStart
   private readonly listening: ListeningAddress[]
   private app: Promise<HttpApp> | undefined
-  private flushPlanned: boolean
   private waiting: number
   private timer: NodeJS.Timeout | undefined
 
@@ -44,7 +44,6 @@ export class HttpRequests {
     this.start = start
     this.listening = []
     this.app = undefined
-    this.flushPlanned = false
     this.waiting = 0
     this.timer = undefined
   }
@@ -83,35 +82,20 @@ export class HttpRequests {
   }
 
   private createHost(): HttpHost {
-    const { log, loop, settings } = this.owner
+    const { host, loop } = this.owner
     const { counters, node } = this.start
     assert(counters !== undefined && node !== undefined, 'the gateway for HTTP is told of the node')
     return {
-      log,
-      settings,
+      ...host,
       counters,
       node,
       listening: this.listening,
-      port: loop.port,
-      now: () => loop.time.now(),
-      wall: () => loop.time.wall(),
       catchUp: () => {
         loop.begin()
         loop.end()
       },
-      flushSoon: () => this.flushSoon(),
       whenMoved: (proceed) => this.whenMoved(proceed),
     }
-  }
-
-  private flushSoon(): void {
-    if (this.flushPlanned) return
-    this.flushPlanned = true
-    setImmediate(() => {
-      this.flushPlanned = false
-      this.owner.loop.begin()
-      this.owner.loop.end()
-    })
   }
 
   private whenMoved(proceed: () => boolean): void {

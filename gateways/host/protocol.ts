@@ -68,9 +68,19 @@ export interface Clock {
   wall(): number
 }
 
+/** The gateway thread, for work that its connections share. */
+export interface GatewayHost extends Clock {
+  readonly port: GatewayPort
+  readonly log: Log
+  readonly settings: Readonly<Record<string, unknown>>
+  /** Sends what was written to the shards outside of a turn, together with what others write. */
+  flushSoon(): void
+}
+
 /** What a session can ask of its host. No method here calls the session before it returns. */
 export interface SessionHost extends Clock {
   readonly port: GatewayPort
+  readonly gateway: GatewayHost
   readonly peer: Peer
   readonly out: Outbox
   readonly log: Log

@@ -193,7 +193,8 @@ export class TurnLoop {
     this.serveShard()
   }
 
-  private planTurn(): void {
+  /** Plans a turn, which sends what was written outside of one. */
+  planTurn(): void {
     if (this.isTurnPlanned) return
     this.isTurnPlanned = true
     setImmediate(() => {

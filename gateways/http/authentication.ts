@@ -1,10 +1,10 @@
 // Finds out who sends a request, by its header `Authorization`.
 
 import type { IncomingMessage } from 'node:http'
-import type { Answer } from '../../shared/bus/replies.ts'
-import { registryShard } from '../../shared/placement.ts'
 import type { HttpHost } from '../host/http-app.ts'
 import { isLoopback, plainAddress } from '../host/peer-address.ts'
+import type { LoginAnswer } from '../login/logins.ts'
+import { loginsOf } from '../login/logins.ts'
 import type { ApiUser } from './access.ts'
 import { ApiError, notAuthorised } from './api-error.ts'
 import type { Credentials, LoginTokens } from './login-tokens.ts'
@@ -31,17 +31,16 @@ export async function login(
   { password, user }: Credentials,
 ): Promise<ApiUser> {
   const address = plainAddress(request.socket.remoteAddress ?? '')
-  const op = {
-    op: 'authenticate',
+  const credentials = {
     mechanism: 'PLAIN',
     user,
     password,
     loopback: isLoopback(address),
     protocol: 'http',
     address,
-  } as const
-  const answer = await new Promise<Answer<'authenticate'>>((onReply) => {
-    host.port.request(registryShard, op, { onReply })
+  }
+  const answer = await new Promise<LoginAnswer>((resolve) => {
+    loginsOf(host).login(credentials, resolve)
     host.flushSoon()
   })
   if (answer.error === undefined) return { name: answer.user, tags: answer.tags }

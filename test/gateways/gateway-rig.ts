@@ -106,8 +106,15 @@ export class ShardsRig {
       // Answered by a record, not by a reply.
       ['get', () => undefined],
     ])
-    this.host = {
+    const ofThread = {
       port: this.port,
+      log: createLog((level, msg) => this.lines.push(`${level} ${msg}`)),
+      wall: () => 1_700_000_000_000,
+      now: () => this.now,
+    }
+    this.host = {
+      ...ofThread,
+      gateway: { ...ofThread, settings: options.settings ?? {}, flushSoon: () => undefined },
       peer: {
         name: '127.0.0.1:1 -> 127.0.0.1:2',
         address: '127.0.0.1',
@@ -120,9 +127,6 @@ export class ShardsRig {
         ...options.peer,
       },
       out: this.outbox,
-      log: createLog((level, msg) => this.lines.push(`${level} ${msg}`)),
-      wall: () => 1_700_000_000_000,
-      now: () => this.now,
       sentAt: 0,
       receivedAt: 0,
       wakeAt: (at) => {

@@ -57,6 +57,7 @@ function clientsOf(node: SimNode, { port }: SimGateway, count: number): Socket[]
       port,
       log,
       out,
+      gateway: { ...clock, port, log, settings: {}, flushSoon: () => {} },
       peer: { ...peer, loopback: true, tls: false, certificateUser: undefined },
       sentAt: 0,
       receivedAt: 0,

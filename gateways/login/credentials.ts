@@ -1,0 +1,15 @@
+// What a client presents when it logs in, and where it comes from.
+
+/** How a client proves who it is. */
+export interface Credentials {
+  readonly mechanism: string
+  readonly user: string
+  /** Undefined if the transport has proved the user's identity, as a TLS certificate does. */
+  readonly password: string | undefined
+  /** Whether the client connects from the broker's own machine. */
+  readonly loopback: boolean
+  /** Where the client connects from, without the port. */
+  readonly address: string
+  /** The protocol as RabbitMQ names it in its counts of logins, such as `amqp091`. */
+  readonly protocol: string
+}
