@@ -1,147 +1,145 @@
-// Last step of `npm run build`: joins the modules in dist/ that a thread loads into one file per thread,
-// in CommonJS. Node takes a millisecond or so of a core to find, read and link an ES module, and a node
-// loads some 250 of them over its threads. Beside each file lies what V8 made of it, for the version of
-// V8 that builds; any other compiles it anew. Without rolldown (which vitest brings along) dist/ stays
-// as it is, which works as well.
+// Bundles the compiled modules in dist/ into one CommonJS file for each thread (see entries.js). Node.js needs
+// about a millisecond to find, read and link an ES module, and a node would load hundreds of them.
 
-import { existsSync, writeFileSync } from 'node:fs'
-import { basename, dirname, join, relative } from 'node:path'
-import { fileURLToPath } from 'node:url'
+import { readFileSync } from 'node:fs'
+import { basename, dirname, isAbsolute, join, relative, sep } from 'node:path'
 import { Script } from 'node:vm'
-import { licences } from './licences.js'
-import { buildPage } from './page.js'
+import { rolldown } from 'rolldown'
+import { buildIfChanged, dist, root, writeFile } from './build-cache.js'
+import { writeDeclarations } from './declarations.js'
+import { entries, installed, libraries, publicModules } from './entries.js'
 
-const root = join(dirname(fileURLToPath(import.meta.url)), '..')
-const dist = join(root, 'dist')
-/** What `core/main.js` loads, by what it wants of them. */
-const commands = { 'core/cli/cli': 'runCli', 'core/cli/node-commands': 'runNodeCommand' }
-/** Those, and what is started as a thread or a process of its own. */
-const entries = [
-  ...Object.keys(commands),
-  'core/shard/local-shard',
-  'core/shard/worker',
-  'core/store/wal/log-worker',
-  'core/store/metadata/metadata-worker',
-  'core/store/streams/stream-reader-worker',
-  'core/supervisor/bridge-worker',
-  'gateways/http/definitions/reader-worker',
-  'gateways/http/index',
-  'gateways/http-worker',
-  'gateways/process',
-  'gateways/worker',
-]
-/** Packages with native parts or files of their own, and what only some nodes load. */
-const apart = ['lmdb', 'piscina', 'ws', 'yaml', './http/index.cjs']
+/** Returns the paths of all modules that are in the bundles. */
+export async function bundleAll(forPackage) {
+  const bundles = [
+    ...[...entries, ...publicModules].map((name) => [name, join(dist, `${name}.js`)]),
+    ...libraries.map((library) => [bundleOfLibrary(library), library]),
+  ]
+  const modules = await Promise.all(
+    bundles.map(([name, input]) =>
+      buildIfChanged(`${name}.cjs`, () => bundle(name, input, forPackage)),
+    ),
+  )
+  for (const name of publicModules) writeDeclarations(name)
+  pointMainAtBundles()
+  return modules.flat()
+}
 
-async function loadBundler() {
-  try {
-    return (await import('rolldown')).rolldown
-  } catch {
-    return undefined
+async function bundle(name, input, forPackage) {
+  const build = await rolldown({
+    input,
+    cwd: root,
+    platform: 'node',
+    external: [...installed, ...optionalAddons],
+    logLevel: 'warn',
+    checks: { mixedExports: false, pluginTimings: false },
+    plugins: [otherBundles(name), moduleUrls, protocolsAtOnce],
+  })
+  const { output } = await build.generate({
+    format: 'cjs',
+    codeSplitting: false,
+    // Code that `Script` runs cannot import, but it has `require`.
+    dynamicImportInCjs: false,
+    comments: false,
+    intro: `const urlInDist = (path) => require('node:url').pathToFileURL(require('node:path').join(__dirname, '${pathFrom(dirname(name), '.')}', path)).href`,
+  })
+  const [{ code, moduleIds, exports }] = output
+  if (forPackage) writeFile(join(dist, `${name}.cjs`), code)
+  else writeWithCodeCache(name, code)
+  if (publicModules.includes(name)) {
+    writeFile(
+      join(dist, `${name}.mjs`),
+      `export const { ${exports.join(', ')} } = ${requireInModule}('./${basename(name)}.cjs')\n`,
+    )
   }
+  return moduleIds.filter((id) => isAbsolute(id))
 }
 
-/** A module that looks for other files by its own path still finds them, and their joined forms. */
-const keepPlaces = {
-  name: 'keep-places',
-  transform: (code, id) =>
-    code.includes('import.meta.url')
-      ? code.replaceAll(
-          'import.meta.url',
-          `placeOf(${JSON.stringify(relative(dist, id).replace(/\.js$/, '.cjs'))})`,
-        )
-      : undefined,
+/** Libraries use these if they happen to be installed. */
+const optionalAddons = ['bufferutil', 'utf-8-validate', 'supports-color']
+
+/** `require` for an ES module. It is faster than `import`, which would scan the whole bundle for exports. */
+const requireInModule = "process.getBuiltinModule('node:module').createRequire(import.meta.url)"
+
+const bundleOfLibrary = (library) => `libraries/${library.replace('@', '').replaceAll('/', '-')}`
+
+const pathFrom = (folder, path) => relative(folder, path).replaceAll(sep, '/')
+
+/** Leaves libraries, and entries that are loaded by `import()`, out of the bundle `name`. */
+function otherBundles(name) {
+  const external = (other) => ({ id: `./${pathFrom(dirname(name), other)}.cjs`, external: true })
+  const fileNames = entries.map((entry) => `/${basename(entry)}\\.js$`)
+  const candidates = new RegExp([...fileNames, ...libraries.map((each) => `^${each}$`)].join('|'))
+  const handler = (specifier, importer, { kind }) => {
+    // A package may depend on another version of a library than we do.
+    if (!importer?.startsWith(dist)) return undefined
+    if (libraries.includes(specifier)) return external(bundleOfLibrary(specifier))
+    const other = pathFrom(dist, join(dirname(importer), specifier)).replace(/\.js$/, '')
+    return kind === 'dynamic-import' && entries.includes(other) ? external(other) : undefined
+  }
+  return { name: 'other-bundles', resolveId: { filter: { id: candidates }, handler } }
 }
 
-/**
- * The protocols of a gateway are imported when they are needed, which in one file only costs: each
- * module, and all that it imports, becomes a function with its constants as variables.
- */
-const importAtOnce = {
-  name: 'import-at-once',
-  transform: (code, id) => {
-    if (id !== join(dist, 'gateways/services.js')) return undefined
-    const imports = []
-    const body = code.replaceAll(/\bimport\(('[^']+')\)/g, (_, path) => {
-      imports.push(`import * as at${imports.length} from ${path}\n`)
-      return `Promise.resolve(at${imports.length - 1})`
-    })
-    return imports.join('') + body
+/** A module that finds other files by its own URL still finds them, and `import(url)` loads a bundle. */
+const moduleUrls = {
+  name: 'module-urls',
+  transform: {
+    filter: { id: { exclude: /node_modules/ }, code: /import\.meta\.url|import\(__rewrite/ },
+    handler: (code, id) =>
+      code
+        .replaceAll('import.meta.url', `urlInDist('${pathFrom(dist, id).replace(/js$/, 'cjs')}')`)
+        .replaceAll(
+          /\bimport\(__rewriteRelativeImportExtension\(([\w.]+)\)\)/g,
+          "Promise.resolve(require(require('node:url').fileURLToPath($1)))",
+        ),
   },
 }
 
-/** The HTTP API is a file of its own, since most gateway threads do not need it. */
-const httpApart = {
-  name: 'http-apart',
-  transform: (code, id) =>
-    id === join(dist, 'gateways/http-service.js')
-      ? code.replace("import('./http/index.js')", "Promise.resolve(require('./http/index.cjs'))")
-      : undefined,
+/**
+ * A gateway imports its protocols when it needs them. Inside one bundle that would only cost speed: each
+ * module, and all that it imports, would become a function with its constants as variables.
+ */
+const protocolsAtOnce = {
+  name: 'protocols-at-once',
+  transform: {
+    filter: { id: /dist.gateways.services\.js$/ },
+    handler: (code) => {
+      const imports = []
+      const body = code.replaceAll(/\bimport\(('[^']+')\)/g, (_, path) => {
+        imports.push(`import * as at${imports.length} from ${path}\n`)
+        return `Promise.resolve(at${imports.length - 1})`
+      })
+      return imports.join('') + body
+    },
+  },
 }
 
-/** What is started: runs the joined file `name`, which lies beside it. */
-const starter = (name) => `const { readFileSync } = require('node:fs')
-const { Script } = require('node:vm')
-const path = \`\${__dirname}/${name}.code.cjs\`
-const run = (script) => script.runInThisContext()(exports, require, module, __filename, __dirname)
-let cachedData
-try {
-  cachedData = readFileSync(\`\${__dirname}/${name}.\${process.versions.v8}.cache\`)
-} catch {
-  // Built with another version.
-}
-run(new Script(readFileSync(path, 'utf8'), { filename: path, cachedData }))
-`
-
-/** Joins what `entry` loads; returns the paths of the modules. */
-async function joinModules(rolldown, entry) {
-  const joined = await rolldown({
-    input: join(dist, `${entry}.js`),
-    platform: 'node',
-    external: apart,
-    logLevel: 'warn',
-    plugins: [keepPlaces, importAtOnce, httpApart],
-  })
-  const up = relative(dirname(entry), '.')
-  const { output } = await joined.generate({
-    format: 'cjs',
-    codeSplitting: false,
-    intro: `const placeOf = (path) => require('node:url').pathToFileURL(require('node:path').join(__dirname, '${up}', path)).href`,
-  })
-  const [{ code: joinedCode, moduleIds }] = output
-  // A script that is run by `Script` cannot import, but it has `require`.
-  const code = joinedCode
-    .replaceAll(
-      /\bimport\((["'](?:node:[\w/]+|piscina|yaml)["'])\)/g,
-      'Promise.resolve(require($1))',
-    )
-    .replaceAll(
-      /\bimport\(\w+\(url\)\)/g,
-      "Promise.resolve(require(require('node:url').fileURLToPath(url)))",
-    )
-  const path = join(dist, `${entry}.code.cjs`)
+/** Writes the code, V8's cache of it, and a loader. Only the version of V8 that builds can use the cache. */
+function writeWithCodeCache(name, code) {
+  const path = join(dist, `${name}.code.cjs`)
   const source = `(function (exports, require, module, __filename, __dirname) {${code}\n})`
-  const cache = new Script(source, { filename: path }).createCachedData()
-  writeFileSync(path, source)
-  writeFileSync(join(dist, `${entry}.${process.versions.v8}.cache`), cache)
-  writeFileSync(join(dist, `${entry}.cjs`), starter(basename(entry)))
-  return moduleIds
+  writeFile(path, source)
+  writeFile(`${path}.cache`, new Script(source, { filename: path }).createCachedData())
+  writeFile(
+    join(dist, `${name}.cjs`),
+    `const { existsSync, readFileSync } = require('node:fs')
+const { Script } = require('node:vm')
+const filename = __dirname + '/${basename(path)}'
+const isCached = process.versions.v8 === '${process.versions.v8}' && existsSync(filename + '.cache')
+const cachedData = isCached ? readFileSync(filename + '.cache') : undefined
+const script = new Script(readFileSync(filename, 'utf8'), { filename, cachedData })
+script.runInThisContext()(exports, require, module, __filename, __dirname)
+`,
+  )
 }
 
-async function bundle(rolldown) {
-  const modules = await Promise.all(entries.map((entry) => joinModules(rolldown, entry)))
-  writeFileSync(join(dist, 'core/LICENCES'), licences(modules.flat()).join('\n'))
-  for (const [entry, name] of Object.entries(commands)) {
-    writeFileSync(
-      join(dist, `${entry}.js`),
-      "import { createRequire } from 'node:module'\n" +
-        `export const { ${name} } = createRequire(import.meta.url)('./${basename(entry)}.cjs')\n`,
-    )
-  }
-}
-
-const rolldown = await loadBundler()
-if (rolldown === undefined) process.stdout.write('no rolldown: modules stay as they are\n')
-else if (existsSync(join(dist, 'core/main.js'))) {
-  await Promise.all([bundle(rolldown), buildPage(rolldown, root)])
+/** `core/main.js` is not bundled, so that it can tell an old Node.js that it is too old. */
+function pointMainAtBundles() {
+  const path = join(dist, 'core/main.js')
+  const compiled = readFileSync(path, 'utf8')
+  const code = compiled.replaceAll(
+    /\bimport\('(\.[^']+)\.js'\)/g,
+    `Promise.resolve(${requireInModule}('$1.cjs'))`,
+  )
+  if (code !== compiled) writeFile(path, code)
 }

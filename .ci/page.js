@@ -1,37 +1,37 @@
 // The management page as the gateway serves it: scripts and styles with a hash of their text in their
-// names, so that browsers can keep them for good, each also compressed.
+// names, so that browsers can keep them for good. All go into one archive (gateways/http/static-site.ts).
 
 import { createHash } from 'node:crypto'
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { brotliCompressSync, gzipSync } from 'node:zlib'
-import { licences } from './licences.js'
+import { readdirSync, readFileSync } from 'node:fs'
+import { isAbsolute, join } from 'node:path'
+import { rolldown } from 'rolldown'
+import { buildIfChanged, dist, root, writeFile } from './build-cache.js'
+
+const source = join(root, 'gateways/http/page')
+const archive = 'gateways/http/page.json'
 
 /** Styles that others build on, in their order. Those of single pages follow. */
 const firstStyles = ['tokens', 'base', 'frame', 'controls', 'table', 'pages'].map(
   (name) => `${name}.css`,
 )
 
-export async function buildPage(rolldown, root) {
-  const source = join(root, 'gateways/http/page')
-  const target = join(root, 'dist/gateways/http/page')
-  rmSync(target, { recursive: true, force: true })
-  mkdirSync(join(target, 'assets'), { recursive: true })
-
-  const { entry, moduleIds } = await writeScripts(rolldown, source, target)
-  const [style, icon] = [
-    writeHashed(target, 'page', 'css', joinStyles(root, source)),
-    writeHashed(target, 'icon', 'svg', readFileSync(join(source, 'icon.svg'), 'utf8')),
-  ]
-  const html = readFileSync(join(source, 'index.html'), 'utf8')
-    .replace('page.css', style)
-    .replace('icon.svg', icon)
-    .replace('main.tsx', entry)
-  write(target, 'index.html', html)
-  writeFileSync(join(target, 'LICENCES'), licences(moduleIds).join('\n'))
+/** Returns the paths of the files that the page is built from. */
+export function buildPage() {
+  return buildIfChanged(archive, async () => {
+    const files = {}
+    const { entry, moduleIds } = await addScripts(files)
+    const icon = readFileSync(join(source, 'icon.svg'), 'utf8')
+    files['index.html'] = readFileSync(join(source, 'index.html'), 'utf8')
+      .replace('page.css', addHashed(files, 'page', 'css', joinStyles()))
+      .replace('icon.svg', addHashed(files, 'icon', 'svg', icon))
+      .replace('main.tsx', entry)
+    writeFile(join(dist, archive), JSON.stringify(files))
+    const sources = readdirSync(source, { recursive: true }).map((name) => join(source, name))
+    return [...sources, ...moduleIds.filter((id) => isAbsolute(id))]
+  })
 }
 
-async function writeScripts(rolldown, source, target) {
+async function addScripts(files) {
   const joined = await rolldown({
     input: join(source, 'main.tsx'),
     platform: 'browser',
@@ -44,14 +44,14 @@ async function writeScripts(rolldown, source, target) {
     entryFileNames: 'assets/[name]-[hash].js',
     chunkFileNames: ({ name }) => `assets/${name.replaceAll('.', '-')}-[hash].js`,
   })
-  for (const { code, fileName } of output) write(target, fileName, code)
+  for (const { code, fileName } of output) files[fileName] = code
   return {
     entry: output.find(({ isEntry }) => isEntry).fileName,
     moduleIds: output.flatMap(({ moduleIds = [] }) => moduleIds),
   }
 }
 
-function joinStyles(root, source) {
+function joinStyles() {
   const folder = join(source, 'styles')
   const others = readdirSync(folder).filter((name) => !firstStyles.includes(name))
   return [
@@ -65,15 +65,9 @@ function joinStyles(root, source) {
 }
 
 /** Returns the name, which changes with the text. */
-function writeHashed(target, name, ending, text) {
+function addHashed(files, name, ending, text) {
   const hash = createHash('sha256').update(text).digest('base64url').slice(0, 8)
   const path = `assets/${name}-${hash}.${ending}`
-  write(target, path, text)
+  files[path] = text
   return path
-}
-
-function write(target, name, text) {
-  writeFileSync(join(target, name), text)
-  writeFileSync(join(target, `${name}.br`), brotliCompressSync(text))
-  writeFileSync(join(target, `${name}.gz`), gzipSync(text, { level: 9 }))
 }

@@ -10,7 +10,7 @@ const dist = join(dirname(fileURLToPath(new URL('../../dist/core/main.js', impor
 export function brokenBuild(): { readonly main: string; readonly remove: () => void } {
   // Beside the right one, so that it finds the same packages.
   const folder = mkdtempSync(join(dist, 'broken-'))
-  for (const part of ['core', 'gateways', 'shared']) {
+  for (const part of ['core', 'gateways', 'libraries', 'shared']) {
     cpSync(join(dist, part), join(folder, part), { recursive: true })
   }
   const file = join(folder, 'core/store/wal/log-worker.code.cjs')

@@ -1,0 +1,34 @@
+// What the build bundles. Each name becomes one file in dist/, and one file of the npm package.
+
+/**
+ * Our modules that are started as a thread or process, or loaded by `import()` only on nodes that need
+ * them. Each bundle has its own copy of all that it imports, so two bundles share neither module state nor
+ * classes (`instanceof`).
+ */
+export const entries = [
+  'core/cli/cli',
+  'core/cli/node-commands',
+  'core/shard/local-shard',
+  'core/shard/worker',
+  'core/store/metadata/metadata-worker',
+  'core/store/streams/stream-reader-worker',
+  'core/store/wal/log-worker',
+  'core/supervisor/bridge-worker',
+  'gateways/http/definitions/reader-worker',
+  'gateways/http/index',
+  'gateways/http-worker',
+  'gateways/process',
+  'gateways/worker',
+]
+
+/** What users import. Beside the bundle NAME.cjs, each gets NAME.mjs and NAME.d.ts for `exports`. */
+export const publicModules = []
+
+/**
+ * Packages that get a bundle of their own in dist/libraries/, because they are loaded by `import()`, or because
+ * they are large and many bundles use them. All other packages become part of the bundles that import them.
+ */
+export const libraries = ['re2js', 'yaml']
+
+/** Packages that cannot be bundled, because they have native code or start threads from their own files. */
+export const installed = ['lmdb', 'piscina']
