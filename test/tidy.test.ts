@@ -33,6 +33,7 @@ const pureFolders = [
 /** Entries of threads and processes: reached by URL or by name, not by import. */
 const entries = [
   'core/main.ts',
+  'core/broker-main.ts',
   'core/shard/worker.ts',
   'gateways/worker.ts',
   'gateways/http-worker.ts',

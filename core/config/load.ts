@@ -4,6 +4,7 @@
 import { readFileSync } from 'node:fs'
 import { availableParallelism, hostname } from 'node:os'
 import type { Config } from '../../shared/config/schema.ts'
+import { defaultDataDirectory } from './default-directory.ts'
 import { readEnvironment } from './environment.ts'
 import type { EffectiveLine } from './resolution.ts'
 import { ConfigError, Resolution } from './resolution.ts'
@@ -58,6 +59,7 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
     'gateways.mqtt.workers': workers,
     'gateways.stomp.workers': workers,
     'gateways.stream.workers': workers,
+    data_dir: defaultDataDirectory(sources.env, process.platform),
     cluster_name: `warren@${hostname()}`,
   })
   for (const assignment of assignments) {

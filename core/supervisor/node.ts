@@ -79,7 +79,9 @@ export async function runNode(loaded: LoadedConfig): Promise<RunningNode | undef
       definitions = undefined
       return importConfiguredDefinitions(toImport, skipIfUnchanged, send, log)
     },
-    onReady: () => log.info(`ready in ${Math.round(performance.now())} ms`),
+    // Testcontainers waits for the first three words, which RabbitMQ prints too.
+    onReady: () =>
+      log.info(`Server startup complete, ready in ${Math.round(performance.now())} ms`),
     onCleanStop: () => directory.markCleanStop(),
     exit: (code, text) => {
       directory.release()
@@ -155,11 +157,12 @@ function stopOnSignals(supervisor: Supervisor): void {
 }
 
 /**
- * Whoever ends `npm start` wants to end the broker. npm passes the signal to a shell, which ends and
- * leaves the broker behind, so that is what the broker looks for.
+ * Whoever ends `npm start` or `npx warren-broker` wants to end the broker. npm passes the signal to a shell,
+ * which ends and leaves the broker behind, so that is what the broker looks for.
  */
 function stopWithNpm(supervisor: Supervisor): void {
-  if (process.env['npm_lifecycle_event'] !== 'start') return
+  const { npm_lifecycle_event: event, npm_lifecycle_script: script = '' } = process.env
+  if (event !== 'start' && !(event === 'npx' && /^"?warren/.test(script))) return
   const shell = process.ppid
   const timer = setInterval(() => {
     if (process.ppid === shell) return

@@ -661,7 +661,8 @@ const ownSettings = {
   },
   data_dir: {
     type: 'string',
-    default: 'warren-data',
+    default: '',
+    derived: '`~/.local/state/warren`, or [what the system expects](#the-data-directory)',
     doc: 'Folder for everything that is kept on disk.',
   },
 } as const

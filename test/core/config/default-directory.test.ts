@@ -1,0 +1,18 @@
+import { expect, test } from 'vitest'
+import { defaultDataDirectory } from '../../../core/config/default-directory.ts'
+
+test.each([
+  ['linux', { HOME: '/home/ada' }, '/home/ada/.local/state/warren'],
+  ['linux', { HOME: '/home/ada', XDG_STATE_HOME: '/state' }, '/state/warren'],
+  ['linux', { HOME: '/home/ada', XDG_STATE_HOME: 'state' }, '/home/ada/.local/state/warren'],
+  ['linux', {}, '/var/lib/warren'],
+  ['darwin', { HOME: '/Users/ada' }, '/Users/ada/Library/Application Support/warren'],
+  ['win32', { LOCALAPPDATA: 'C:/Users/ada/AppData/Local' }, 'C:/Users/ada/AppData/Local/warren'],
+] as const)('on %s with %j, the data directory is %s', (platform, env, path) => {
+  expect(defaultDataDirectory(env, platform, () => false)).toBe(path)
+})
+
+test('the data directory of an earlier version stays in use', () => {
+  const exists = (path: string): boolean => path === 'warren-data/node.json'
+  expect(defaultDataDirectory({ HOME: '/home/ada' }, 'linux', exists)).toBe('warren-data')
+})
