@@ -1,12 +1,26 @@
 // The broker's log for operators, as core and gateways see it. Threads send their lines to the main
 // thread, which writes them.
 
+import type { ErrorCode } from './error-codes.ts'
+
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error'
 
 /** Further facts of a line, by name. Passwords must never be among them. */
 export interface LogFields {
   readonly [name: string]: unknown
 }
+
+/** Every error has a code, under which the documentation says what to do about it. */
+export interface ErrorFields extends LogFields {
+  readonly code: ErrorCode
+}
+
+/** Writes a line, for code that is given a function instead of a `Log`. */
+export type WriteLog = (
+  ...line:
+    | [level: 'info' | 'warn', msg: string, fields: object]
+    | [level: 'error', msg: string, fields: ErrorFields]
+) => void
 
 /**
  * A line is for something that an operator may have to act on. Nothing is logged for single
@@ -16,7 +30,7 @@ export interface Log {
   debug(msg: string, fields?: LogFields): void
   info(msg: string, fields?: LogFields): void
   warn(msg: string, fields?: LogFields): void
-  error(msg: string, fields?: LogFields): void
+  error(msg: string, fields: ErrorFields): void
 }
 
 /** Makes a log that gives each line to `write`. */

@@ -6,6 +6,7 @@ import { posix } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { insertVerbs } from '../core/cli/verb-table.ts'
 import { insertDocs } from '../core/config/render-docs.ts'
+import { errorCodes } from '../shared/error-codes.ts'
 import { warrenVersion } from '../shared/version.ts'
 import type { Import, SourceFile } from './support/source-tree.ts'
 import { filesBelow, root, sourcesBelow } from './support/source-tree.ts'
@@ -366,6 +367,16 @@ describe('documents', () => {
   test('core/cli/README.md names every verb (`npm run docs` writes them)', () => {
     const text = textOf('core/cli/README.md')
     expect(text).toBe(insertVerbs(text))
+  })
+
+  test('ERRORS.md explains every error code, and the broker uses each of them', () => {
+    const explained = textOf('core/operations/ERRORS.md').match(/(?<=^### ).*/gm)
+    expect(explained?.sort()).toEqual([...errorCodes].sort())
+    const users = product.filter(({ path }) => path !== 'shared/error-codes.ts')
+    const unused = errorCodes.filter(
+      (code) => !users.some(({ text }) => text.includes(`'${code}'`)),
+    )
+    expect(unused).toEqual([])
   })
 
   test('README.md stays short enough to be read: 9 KB', () => {

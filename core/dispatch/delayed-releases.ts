@@ -109,7 +109,11 @@ export class DelayedReleases {
       wake: this.wake,
       lost: (_delayed, count) => {
         const text = `exchange '${exchange.name}': delayed messages could not be read back`
-        this.state.report('error', text, { vhost: exchange.vhost.name, messages: count })
+        this.state.report('error', text, {
+          code: 'data_damaged',
+          vhost: exchange.vhost.name,
+          messages: count,
+        })
       },
     }
   }

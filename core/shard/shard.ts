@@ -8,6 +8,7 @@ import type { LinkMemory } from '../../shared/bus/link.ts'
 import type { ShardCounters } from '../../shared/bus/mail.ts'
 import { confirmAtWords, confirmWords, Record } from '../../shared/bus/wire.ts'
 import { timeOf } from '../../shared/clock.ts'
+import type { WriteLog } from '../../shared/log.ts'
 import { ProtocolColumn } from '../../shared/statistics/columns.ts'
 import { Arrivals } from '../dispatch/arrivals.ts'
 import { DeadLetters } from '../dispatch/dead-letters.ts'
@@ -34,7 +35,6 @@ import { GatewayEnd } from '../state/connections.ts'
 import { PeerLink } from '../state/peer-link.ts'
 import { QueueFactory } from '../state/queue-factory.ts'
 import { createShardMemory } from '../state/shard-memory.ts'
-import type { ShardReport } from '../state/shard-state.ts'
 import { ShardState } from '../state/shard-state.ts'
 import type { ShardStorage } from '../state/storage.ts'
 import type { MetadataStore } from '../store/metadata/metadata-store.ts'
@@ -61,7 +61,7 @@ export interface ShardOptions {
    */
   readonly deliveryTimeoutMs?: number
   /** Without it, nothing is written to the node's log. */
-  readonly report?: ShardReport
+  readonly report?: WriteLog
 }
 
 /**

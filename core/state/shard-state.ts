@@ -11,6 +11,7 @@ import type { SlabWriter } from '../../shared/bus/slab-writer.ts'
 import { SlotTable } from '../../shared/bus/slot-table.ts'
 import { Record } from '../../shared/bus/wire.ts'
 import type { Refusal } from '../../shared/errors.ts'
+import type { WriteLog } from '../../shared/log.ts'
 import type { ClientProtocol } from '../../shared/statistics/client-protocols.ts'
 import { Topology } from '../../shared/topology/topology.ts'
 import { UnreadIds } from '../dedup/id-journal.ts'
@@ -35,9 +36,6 @@ import { createRateMemory, PublishRates } from './publish-rates.ts'
 import { ShardCounters } from './shard-counters.ts'
 import type { ShardMemory } from './shard-memory.ts'
 
-/** Writes a line to the node's log for operators. */
-export type ShardReport = (level: 'info' | 'warn' | 'error', text: string, fields: object) => void
-
 export interface ShardStateOptions {
   readonly shards: number
   readonly memory: ShardMemory
@@ -49,7 +47,7 @@ export interface ShardStateOptions {
   /** Returns the next random number, from 0 to 2^32 - 1. */
   readonly random: () => number
   /** Without it, nothing is written to the node's log. */
-  readonly report?: ShardReport | undefined
+  readonly report?: WriteLog | undefined
   /** The memory of createRateMemory. Without it, publish rates hold for this shard alone. */
   readonly rates?: SharedArrayBuffer | undefined
   /** Without it, nobody reads what the shard counts. */
@@ -77,7 +75,7 @@ export class ShardState implements ShardMemory {
   readonly router: Router
   /** Returns the next random number, from 0 to 2^32 - 1. */
   readonly random: () => number
-  readonly report: ShardReport
+  readonly report: WriteLog
   readonly queues: Map<number, Queue>
   readonly holders: SlotTable<DeliveryHolder>
   /** For each queue that clients read with `basic.get`, the holder of those deliveries. */

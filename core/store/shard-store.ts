@@ -6,6 +6,7 @@ import { Doorbell } from '../../shared/bus/doorbell.ts'
 import { Lane } from '../../shared/bus/lane.ts'
 import type { StreamMemory } from '../../shared/bus/mail.ts'
 import { RingReader, RingWriter } from '../../shared/bus/ring.ts'
+import type { WriteLog } from '../../shared/log.ts'
 import { levelOf } from '../log/log.ts'
 import type { ShardMemory } from '../state/shard-memory.ts'
 import type { ShardStorage } from '../state/storage.ts'
@@ -52,7 +53,7 @@ export interface ShardStoreParts {
   readonly streams: StreamMemory
   /** Called when a stream is read for the first time, to start the reader thread. */
   readonly onReaderNeeded: () => void
-  readonly onReport: (level: 'info' | 'warn' | 'error', text: string, fields: object) => void
+  readonly onReport: WriteLog
 }
 
 export class ShardStore implements ShardStorage {
@@ -86,7 +87,11 @@ export class ShardStore implements ShardStorage {
       messages: memory.messages,
       reclaimer: memory.reclaimer,
       onLost: (queue, messages) =>
-        onReport('error', 'messages could not be read back: they are lost', { queue, messages }),
+        onReport('error', 'messages could not be read back: they are lost', {
+          code: 'data_damaged',
+          queue,
+          messages,
+        }),
     })
     this.log.streams = this.createStreamDesk(this.log, memory)
     return this.log
@@ -136,7 +141,10 @@ export class ShardStore implements ShardStorage {
     // The next generation that is retired must not get the number of an existing segment.
     log.start({ ...end, generation: Math.max(end.generation, last + 2) })
     for (const name of missingSegments({ segments, broken }, replay)) {
-      this.parts.onReport('error', 'a segment is missing: its messages are lost', { name })
+      this.parts.onReport('error', 'a segment is missing: its messages are lost', {
+        code: 'data_missing',
+        name,
+      })
     }
     this.report(memory.shard, end, replay, messages)
   }
@@ -175,10 +183,17 @@ export class ShardStore implements ShardStorage {
       const salvaged = salvageSegment(disk, segment, salt)
       if (salvaged.runs.length === 0) {
         const savedAs = this.moveAside(path)
-        onReport('error', 'a segment is damaged: its messages are lost', { path, savedAs })
+        onReport('error', 'a segment is damaged: its messages are lost', {
+          code: 'data_damaged',
+          path,
+          savedAs,
+        })
         continue
       }
-      onReport('error', 'a segment is damaged at its end: what is whole in it is used', { path })
+      onReport('error', 'a segment is damaged at its end: what is whole in it is used', {
+        code: 'data_damaged',
+        path,
+      })
       all.push(salvaged)
     }
     return { segments: all.sort(byAge), broken }
@@ -262,17 +277,18 @@ export class ShardStore implements ShardStorage {
     const { onReport } = this.parts
     for (const { kind, file, offset, size, savedAs } of end.damage) {
       const text = damageTexts[kind]
-      onReport(kind === 'torn tail' ? 'warn' : 'error', text, {
-        shard,
-        file,
-        offset,
-        size,
-        savedAs,
-      })
+      const fields = { shard, file, offset, size, savedAs }
+      const code = kind === 'damaged' ? 'data_damaged' : 'data_missing'
+      if (kind === 'torn tail') onReport('warn', text, fields)
+      else onReport('error', text, { code, ...fields })
     }
     if (replay.incomplete > 0) {
       const messages = replay.incomplete
-      onReport('error', 'messages of which a part is damaged: they are lost', { shard, messages })
+      onReport('error', 'messages of which a part is damaged: they are lost', {
+        code: 'data_damaged',
+        shard,
+        messages,
+      })
     }
     for (const [queue, count] of replay.orphans) {
       onReport('warn', 'messages of a queue that is gone: dropped', {

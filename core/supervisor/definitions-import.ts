@@ -33,7 +33,9 @@ export async function importConfiguredDefinitions(
     })
     logWarnings(log, file.origin, [...file.warnings, ...warnings])
     if (refused?.error.reason === 'diskFull') {
-      log.error(`definitions in ${file.origin} are not imported: ${refused.error.text}`)
+      log.error(`definitions in ${file.origin} are not imported: ${refused.error.text}`, {
+        code: 'disk_write_failed',
+      })
       return undefined
     }
     if (refused !== undefined) {

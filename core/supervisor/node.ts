@@ -133,7 +133,7 @@ function reportDirectory(log: Log, directory: DataDirectory): void {
   const opened = `opened data directory ${path}: the broker`
   if (!existed) log.info(`created data directory ${path}`)
   else if (stoppedCleanly) log.info(`${opened} was stopped in order`)
-  else log.warn(`${opened} was not stopped in order, recovering`)
+  else log.warn(`${opened} was not stopped in order, recovering`, { code: 'unclean_shutdown' })
   if (unlocked !== undefined) {
     log.warn(`cannot lock data directory ${path}, so never start a second broker on it`, {
       reason: unlocked,

@@ -23,7 +23,7 @@ import type {
   ThreadReport,
 } from '../../shared/bus/mail.ts'
 import type { Config } from '../../shared/config/schema.ts'
-import type { Log } from '../../shared/log.ts'
+import type { ErrorFields, Log } from '../../shared/log.ts'
 import { freeBytes } from '../store/files/free-space.ts'
 import { shardFolder } from '../store/files/layout.ts'
 import type { MetadataStart } from '../store/metadata/metadata-mail.ts'
@@ -487,7 +487,7 @@ export class Supervisor {
 
   private onCommonReport(report: ThreadReport): void {
     if (report.report !== 'log') return
-    this.options.log[report.level](report.msg, { ...report.fields })
+    this.options.log[report.level](report.msg, { ...report.fields } as ErrorFields)
   }
 
   private checkReady(): void {
@@ -523,6 +523,7 @@ export class Supervisor {
     this.options.log.error(
       `gateway ${slot.plan.name} crashed, starting it again in ${delayMs} ms`,
       {
+        code: 'gateway_crashed',
         cause: cause ?? 'its thread ended without an error',
       },
     )
@@ -549,7 +550,9 @@ export class Supervisor {
     // The alarm is set before it is logged, so whoever reads the line finds publishers blocked.
     this.setAlarm(Alarm.memory, change)
     if (change) {
-      this.options.log.warn(`memory alarm: more than ${limit} MiB in use, publishers are blocked`)
+      this.options.log.warn(`memory alarm: more than ${limit} MiB in use, publishers are blocked`, {
+        code: 'memory_alarm',
+      })
     } else this.options.log.info(`memory alarm cleared: less than ${limit} MiB in use`)
   }
 
@@ -568,7 +571,7 @@ export class Supervisor {
     if (change === undefined) return
     const { log, config } = this.options
     const limit = `${Math.round(this.diskWatch.limitBytes / 1e6)} MB`
-    const fields = { data_dir: config.data_dir, freeBytes: sample.freeBytes }
+    const fields = { code: 'disk_alarm', data_dir: config.data_dir, freeBytes: sample.freeBytes }
     this.setAlarm(Alarm.disk, change)
     if (!change) log.info('disk alarm cleared', fields)
     else if (sample.refused > 0) log.warn('disk alarm: writes fail, publishers are blocked', fields)

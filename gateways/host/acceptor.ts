@@ -238,7 +238,10 @@ function reload(server: TlsServer, files: TlsFiles, log: Log): void {
     server.setSecureContext(changed)
     log.info('TLS certificate files read again')
   } catch (error) {
-    log.error('TLS certificate files are unusable; the old ones stay', { reason: reason(error) })
+    log.error('TLS certificate files are unusable; the old ones stay', {
+      code: 'tls_files_invalid',
+      reason: reason(error),
+    })
   }
 }
 

@@ -65,7 +65,10 @@ export class HttpRequests {
     this.load().then(
       (app) => app.handle(protocol, request, response),
       (error: unknown) => {
-        this.owner.log.error('the HTTP API cannot start', { reason: String(error) })
+        this.owner.log.error('the HTTP API cannot start', {
+          code: 'internal_error',
+          reason: String(error),
+        })
         response.writeHead(503).end()
       },
     )

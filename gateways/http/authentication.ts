@@ -45,7 +45,11 @@ export async function login(
   })
   if (answer.error === undefined) return { name: answer.user, tags: answer.tags }
   const { reason } = answer.error
-  host.log.warn(`HTTP login refused: user '${user}'`, { peer: address, reason })
+  host.log.warn(`HTTP login refused: user '${user}'`, {
+    code: 'login_refused',
+    peer: address,
+    reason,
+  })
   if (reason === 'notFromHere') throw notAuthorised('User can only log in via localhost')
   throw new ApiError(401, 'not_authorized', 'Not_Authorized')
 }

@@ -115,7 +115,10 @@ function answerError(api: Api, error: FastifyError, reply: FastifyReply): Fastif
   }
   const status = error.statusCode ?? 500
   if (status < 500) return reply.code(status).send({ error: 'bad_request', reason: error.message })
-  api.host.log.error('an HTTP request has failed', { reason: error.stack ?? error.message })
+  api.host.log.error('an HTTP request has failed', {
+    code: 'internal_error',
+    reason: error.stack ?? error.message,
+  })
   return reply
     .code(500)
     .send({ error: 'internal_server_error', reason: 'see the log of the broker' })

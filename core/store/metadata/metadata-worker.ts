@@ -218,7 +218,8 @@ function onFailure(folder: string, error: unknown): void {
     refused = true
     Atomics.add(new Int32Array(nodeWords), NodeWord.failingLogs, 1)
     const msg = 'the disk refuses the metadata: so do declarations until it takes them'
-    report({ report: 'log', level: 'error', msg, fields: { dataDir, cause: textOf(error) } })
+    const fields = { code: 'disk_write_failed', dataDir, cause: textOf(error) }
+    report({ report: 'log', level: 'error', msg, fields })
   }
   retry ??= setTimeout(() => {
     retry = undefined

@@ -35,7 +35,11 @@ const readers = new StreamReaders({
   spareSlabs,
   disk: nodeDisk,
   onDamage: (folder, position) => {
-    tell('error', 'a part of a stream cannot be read: left out', { folder, position })
+    tell('error', 'a part of a stream cannot be read: left out', {
+      code: 'data_damaged',
+      folder,
+      position,
+    })
   },
   onPacked: (folder, offset, messages, codec) => {
     // Once for each stream is enough: its publishers are likely to send more such batches.

@@ -2,6 +2,7 @@
 // writes, reports lost messages, and removes the files of streams that no longer exist.
 
 import { join } from 'node:path'
+import type { WriteLog } from '../../../shared/log.ts'
 import type { Disk } from '../files/disk.ts'
 import {
   asideFolder,
@@ -22,7 +23,7 @@ export function recoverStreams(
   folder: string,
   streams: ShardStreams,
   verify: boolean,
-  onReport: (level: 'info' | 'warn' | 'error', text: string, fields: object) => void,
+  onReport: WriteLog,
 ): void {
   const known = new Set<string>()
   const parent = streamsFolder(folder)
@@ -41,11 +42,19 @@ export function recoverStreams(
         const text = 'a stream ended in a write that was not finished: cut there'
         onReport('warn', text, { stream: id, ...where })
       } else {
-        onReport('error', 'a stream is damaged: readers pass that part', { stream: id, ...where })
+        onReport('error', 'a stream is damaged: readers pass that part', {
+          code: 'data_damaged',
+          stream: id,
+          ...where,
+        })
       }
     }
     if (end.base < 0 && marked.has(String(id))) {
-      onReport('error', 'the messages of a stream are gone: it starts empty', { stream: id, path })
+      onReport('error', 'the messages of a stream are gone: it starts empty', {
+        code: 'data_missing',
+        stream: id,
+        path,
+      })
       disk.remove(streamMark(folder, id))
     }
     const sequences = new Map<string, number>()

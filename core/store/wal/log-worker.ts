@@ -64,6 +64,7 @@ const log = new LogThread({
     salt: memory.salt,
     onDamage: (generation, bytes) =>
       report('error', 'a part of the log was damaged while it waited: messages in it may be lost', {
+        code: 'data_damaged',
         shard: start.shard,
         generation,
         bytes,
@@ -88,6 +89,7 @@ const log = new LogThread({
   onTrouble: (cause) => {
     Atomics.add(nodeWords, NodeWord.failingLogs, 1)
     report('error', 'the disk refuses the log: nothing is confirmed until it takes it again', {
+      code: 'disk_write_failed',
       shard: start.shard,
       cause: cause instanceof Error ? cause.message : String(cause),
     })

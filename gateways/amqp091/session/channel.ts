@@ -192,6 +192,7 @@ export class Channel
     }
     const { log, peer } = client.host
     log.error(`channel error on connection ${peer.name}, channel ${this.number}: ${error.text}`, {
+      code: 'channel_error',
       vhost: client.bus.vhost,
       user: client.bus.user,
       operation: methodKind(classId, methodId),

@@ -131,6 +131,7 @@ export class AmqpConnection implements Session, HandshakeOwner, FrameOwner {
     this.host.log.error(
       `closing AMQP connection ${this.host.peer.name}: ` +
         `missed heartbeats from client, timeout: ${this.heartbeatSeconds}s`,
+      { code: 'heartbeat_timeout' },
     )
     this.enter('ended')
     this.host.destroy()
@@ -168,7 +169,9 @@ export class AmqpConnection implements Session, HandshakeOwner, FrameOwner {
 
   /** For HandshakeOwner. */
   drop(reason: string): void {
-    this.host.log.error(`closing AMQP connection ${this.host.peer.name}: ${reason}`)
+    this.host.log.error(`closing AMQP connection ${this.host.peer.name}: ${reason}`, {
+      code: 'connection_error',
+    })
     this.enter('ended')
     this.giveUpAt = this.host.now() + silentDropMs
   }
@@ -302,9 +305,10 @@ export class AmqpConnection implements Session, HandshakeOwner, FrameOwner {
     const { phase } = this
     if (phase !== 'handshake' && phase !== 'running') return
     this.host.log.error(`error on AMQP connection ${this.host.peer.name}: ${error.text}`, {
+      code: 'connection_error',
       vhost: this.bus.vhost,
       user: this.bus.user,
-      code: error.code,
+      reply_code: error.code,
     })
     if (phase === 'handshake' && !this.mayTell(error)) {
       this.enter('ended')
@@ -334,6 +338,7 @@ export class AmqpConnection implements Session, HandshakeOwner, FrameOwner {
   private onGiveUpTime(): void {
     if (this.phase === 'handshake') {
       this.host.log.error(`closing AMQP connection ${this.host.peer.name}: handshake_timeout`, {
+        code: 'handshake_timeout',
         step: this.handshake.step,
       })
     }

@@ -126,6 +126,7 @@ export class Handshake {
     if (reply.error !== undefined) {
       const { log, peer } = client.host
       log.error(`${mechanism} login refused: user '${user}'`, {
+        code: 'login_refused',
         peer: peer.name,
         reason: reply.error.reason,
       })

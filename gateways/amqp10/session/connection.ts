@@ -7,6 +7,7 @@
 // Nothing is read while any bit of `bus.waits` is set. `resume` goes on.
 
 import { NodeWord } from '../../../shared/bus/link.ts'
+import type { ErrorCode } from '../../../shared/error-codes.ts'
 import type { Refusal } from '../../../shared/errors.ts'
 import { explanationOf } from '../../../shared/errors.ts'
 import { readTable } from '../../bus/kept-table.ts'
@@ -112,6 +113,7 @@ export class Amqp10Connection implements Session, HandshakeOwner, FrameOwner, Cl
         Condition.resourceLimitExceeded,
         'no frame received from client within idle timeout threshold',
       ),
+      'heartbeat_timeout',
     )
   }
 
@@ -153,7 +155,9 @@ export class Amqp10Connection implements Session, HandshakeOwner, FrameOwner, Cl
 
   /** For HandshakeOwner. */
   drop(reason: string, told: (() => void) | undefined): void {
-    this.host.log.error(`closing AMQP 1.0 connection ${this.host.peer.name}: ${reason}`)
+    this.host.log.error(`closing AMQP 1.0 connection ${this.host.peer.name}: ${reason}`, {
+      code: 'connection_error',
+    })
     this.reading = false
     if (told === undefined) {
       this.finish()
@@ -298,15 +302,19 @@ export class Amqp10Connection implements Session, HandshakeOwner, FrameOwner, Cl
   }
 
   /** For ClientOwner. */
-  fail(error: AmqpError): void {
+  fail(error: AmqpError, code?: ErrorCode): void {
     if (this.phase !== 'running') return
-    this.logError(error)
+    this.logError(error, code)
     this.closeWith(error)
   }
 
-  private logError({ condition, description }: AmqpError): void {
+  private logError(
+    { condition, description }: AmqpError,
+    code: ErrorCode = 'connection_error',
+  ): void {
     const { vhost, user } = this.client.bus
     this.host.log.error(`error on AMQP 1.0 connection ${this.host.peer.name}: ${description}`, {
+      code,
       vhost,
       user,
       condition,
@@ -334,6 +342,7 @@ export class Amqp10Connection implements Session, HandshakeOwner, FrameOwner, Cl
     }
     if (this.phase === 'handshake') {
       this.host.log.error(`closing AMQP 1.0 connection ${this.host.peer.name}: handshake_timeout`, {
+        code: 'handshake_timeout',
         step: this.handshake.step,
       })
     }

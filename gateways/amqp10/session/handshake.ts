@@ -116,6 +116,7 @@ export class Handshake {
       if (!this.owner.wanted) return
       if (error === undefined) return this.onAuthenticated()
       client.host.log.error(`${mechanism} login refused: user '${credentials.user}'`, {
+        code: 'login_refused',
         peer: peer.name,
         reason: error.reason,
       })

@@ -339,6 +339,7 @@ export class Amqp10Session implements ChannelEvents, SessionState, Describable {
     if (!this.open) return
     const { log, peer } = this.client.host
     log.error(`ending session ${this.channel} of ${peer.name}: ${error.description}`, {
+      code: 'channel_error',
       vhost: this.client.bus.vhost,
       user: this.client.bus.user,
       condition: error.condition,

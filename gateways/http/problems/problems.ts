@@ -79,7 +79,10 @@ export class Problems {
       return await find(this.watch)
     } catch (error) {
       // The others are worth knowing all the same.
-      this.watch.api.host.log.error('cannot look for problems', { reason: String(error) })
+      this.watch.api.host.log.error('cannot look for problems', {
+        code: 'internal_error',
+        reason: String(error),
+      })
       return []
     }
   }

@@ -201,6 +201,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     if (this.phase !== 'open') return
     const { log, peer } = this.host
     log.error(`closing MQTT connection ${peer.name}: ${text}`, {
+      code: reason === Reason.keepAliveTimeout ? 'heartbeat_timeout' : 'connection_error',
       client_id: client.session,
       user: client.bus.user,
       vhost: client.bus.vhost,
@@ -218,7 +219,10 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
   /** For LoginOwner. */
   onLoginRefused(reason: number, text: string, slow: boolean): void {
     const { log, peer } = this.host
-    log.error(`MQTT connection ${peer.name} refused: ${text}`, { client_id: this.client.session })
+    log.error(`MQTT connection ${peer.name} refused: ${text}`, {
+      code: 'login_refused',
+      client_id: this.client.session,
+    })
     if (slow) this.onFault()
     this.undoLogin()
     this.refusal = reason
@@ -524,7 +528,9 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     const { client, host } = this
     this.onFault()
     if (this.phase === 'open') return this.disconnect(code, text)
-    host.log.error(`closing MQTT connection ${host.peer.name}: ${text}`)
+    host.log.error(`closing MQTT connection ${host.peer.name}: ${text}`, {
+      code: 'connection_error',
+    })
     if (this.phase === 'connect' && code === Reason.unsupportedVersion) {
       // The client speaks an unknown version, so it is answered in MQTT 3.1.1 [MQTT-3.1.2-2].
       client.send({ cmd: 'connack', returnCode: 1, sessionPresent: false })
@@ -560,7 +566,9 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
       return
     }
     if (phase === 'connect' && this.sawBytes) {
-      host.log.error(`closing MQTT connection ${host.peer.name}: no CONNECT in time`)
+      host.log.error(`closing MQTT connection ${host.peer.name}: no CONNECT in time`, {
+        code: 'handshake_timeout',
+      })
     }
     this.enter('ended')
     host.destroy()

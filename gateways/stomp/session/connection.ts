@@ -111,7 +111,9 @@ export class StompConnection implements Session, LoginOwner {
     const { bus, host } = this
     if (now >= this.giveUpAt) {
       if (this.phase === 'login') {
-        host.log.error(`closing STOMP connection ${host.peer.name}: login timeout`)
+        host.log.error(`closing STOMP connection ${host.peer.name}: login timeout`, {
+          code: 'handshake_timeout',
+        })
       }
       this.drop()
       return
@@ -120,7 +122,9 @@ export class StompConnection implements Session, LoginOwner {
     if (this.phase !== 'running') return
     if (this.heartbeat.isDue(now)) this.client.sendHeartBeat()
     if (!this.heartbeat.isClientGone(now, bus.waits !== 0)) return
-    host.log.error(`closing STOMP connection ${host.peer.name}: missed heart-beats from client`)
+    host.log.error(`closing STOMP connection ${host.peer.name}: missed heart-beats from client`, {
+      code: 'heartbeat_timeout',
+    })
     this.drop()
   }
 
@@ -370,6 +374,7 @@ export class StompConnection implements Session, LoginOwner {
     const { bus, host } = this
     if (bus.closed) return
     host.log.error(`error on STOMP connection ${host.peer.name}: ${failure.message}`, {
+      code: 'connection_error',
       vhost: bus.vhost,
       user: bus.user,
       text: failure.body.trim(),

@@ -43,7 +43,7 @@ export function logIn(client: StompClient, frame: Frame | undefined, owner: Logi
     ({ error }) => {
       if (error === undefined) return open(client, request, owner)
       const facts = { peer: host.peer.name, reason: error.reason }
-      host.log.error(`STOMP login refused: user '${user}'`, facts)
+      host.log.error(`STOMP login refused: user '${user}'`, { code: 'login_refused', ...facts })
       owner.onRefused(refusedLogin(error, user, request.vhost))
     },
   )
@@ -80,7 +80,10 @@ function open(client: StompClient, request: LoginRequest, owner: LoginOwner): vo
   const { vhost } = request
   client.bus.open({ vhost, name: host.peer.name }, ({ error }) => {
     if (error !== undefined) {
-      host.log.error(`STOMP login refused: ${error.text}`, { peer: host.peer.name })
+      host.log.error(`STOMP login refused: ${error.text}`, {
+        code: 'login_refused',
+        peer: host.peer.name,
+      })
       owner.onRefused(refusedLogin(error, request.credentials.user, vhost))
       return
     }

@@ -122,14 +122,18 @@ export class StreamConnection implements Session, HandshakeOwner {
     }
     if (now >= this.giveUpAt) {
       if (this.phase !== 'leaving') {
-        host.log.error(`closing stream connection ${host.peer.name}: ${this.phase} timeout`)
+        host.log.error(`closing stream connection ${host.peer.name}: ${this.phase} timeout`, {
+          code: 'handshake_timeout',
+        })
       }
       this.drop()
       return
     }
     if (this.heartbeat.isDue(now)) this.client.writer.begin(Key.heartbeat).send()
     if (!this.heartbeat.isClientGone(now, this.blocked)) return
-    host.log.error(`closing stream connection ${host.peer.name}: missed heartbeats`)
+    host.log.error(`closing stream connection ${host.peer.name}: missed heartbeats`, {
+      code: 'heartbeat_timeout',
+    })
     this.drop()
   }
 
@@ -168,7 +172,10 @@ export class StreamConnection implements Session, HandshakeOwner {
   /** For HandshakeOwner: tells the client the reason, then ends. */
   close(code: number, reason: string): void {
     if (this.phase !== 'open') return
-    this.host.log.error(`closing stream connection ${this.host.peer.name}: ${reason}`, { code })
+    this.host.log.error(`closing stream connection ${this.host.peer.name}: ${reason}`, {
+      code: 'connection_error',
+      response_code: code,
+    })
     this.client.writer.begin(Key.close).u32(0).u16(code).string(reason).send()
     this.phase = 'closing'
     this.giveUpAt = this.host.now() + closeMs
@@ -252,7 +259,9 @@ export class StreamConnection implements Session, HandshakeOwner {
     if (key === Key.close) this.closeByClient()
     else if (!this.handshake.onFrame(key, this.fields)) {
       const { name } = this.host.peer
-      this.host.log.error(`closing stream connection ${name}: command ${key} before open`)
+      this.host.log.error(`closing stream connection ${name}: command ${key} before open`, {
+        code: 'connection_error',
+      })
       this.drop()
     }
   }

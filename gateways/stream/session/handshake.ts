@@ -127,7 +127,10 @@ export class Handshake {
   private refuse(correlation: number, code: number): void {
     const { client } = this
     const { log, peer } = client.host
-    log.error(`stream connection ${peer.name}: login refused`, { code })
+    log.error(`stream connection ${peer.name}: login refused`, {
+      code: 'login_refused',
+      response_code: code,
+    })
     client.respond(Key.saslAuthenticate, correlation, code).send()
     this.owner.drop()
   }
@@ -148,7 +151,10 @@ export class Handshake {
     const { bus, host } = client
     bus.open({ vhost, name: host.peer.name, protocol: 'stream' }, ({ error }) => {
       if (error !== undefined) {
-        host.log.error(`stream connection ${host.peer.name}: ${error.text}`, { vhost })
+        host.log.error(`stream connection ${host.peer.name}: ${error.text}`, {
+          code: 'login_refused',
+          vhost,
+        })
         client.respond(Key.open, correlation, Code.vhostAccessFailure).send()
         owner.drop()
         return

@@ -129,7 +129,10 @@ export class Subscriptions implements SubscriptionOwner {
 
   onDamage(subscription: Subscription, reason: string): void {
     const { stream } = subscription.options
-    this.client.host.log.error(`stream '${stream}' cannot be read`, { reason })
+    this.client.host.log.error(`stream '${stream}' cannot be read`, {
+      code: 'data_damaged',
+      reason,
+    })
   }
 
   /** When the oldest consumer update without an answer is overdue. */

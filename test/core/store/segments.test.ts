@@ -258,7 +258,7 @@ describe('a backlog', () => {
     expect(store.reports).toContainEqual(
       expect.objectContaining({
         level: 'error',
-        fields: { queue: 1, messages: 12_000 - found.length },
+        fields: { code: 'data_damaged', queue: 1, messages: 12_000 - found.length },
       }),
     )
   })
@@ -298,7 +298,7 @@ describe('a backlog', () => {
     expect(after.reports).toContainEqual({
       level: 'error',
       text: 'a segment is missing: its messages are lost',
-      fields: { name },
+      fields: { code: 'data_missing', name },
     })
     const found = after.drain(1)
     expect(found.length).toBeLessThan(10_000)

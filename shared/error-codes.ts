@@ -1,0 +1,26 @@
+// The codes that errors and alarms have in the log. A code keeps its meaning across versions, whereas the
+// text of a line may change. core/operations/ERRORS.md explains each of them.
+
+export const errorCodes = [
+  // Clients
+  'channel_error',
+  'connection_error',
+  'handshake_timeout',
+  'heartbeat_timeout',
+  'login_refused',
+  // Resources
+  'disk_alarm',
+  'disk_write_failed',
+  'memory_alarm',
+  // Stored data
+  'data_damaged',
+  'data_missing',
+  'unclean_shutdown',
+  // Configuration
+  'tls_files_invalid',
+  // The node
+  'gateway_crashed',
+  'internal_error',
+] as const
+
+export type ErrorCode = (typeof errorCodes)[number]
