@@ -56,9 +56,7 @@ async function round(
 
 async function channelRound(connection: LoadConnection): Promise<void> {
   await connection.openChannel(1)
-  const args = [u16(200), short(''), u16(0), u16(0)]
-  const close = methodFrame(1, MethodId.channelClose, ...args)
-  await connection.request(1, close, MethodId.channelCloseOk)
+  await connection.closeChannel(1)
 }
 
 async function declareRound(connection: LoadConnection, queue: string): Promise<void> {

@@ -131,6 +131,11 @@ export class LoadConnection {
     await this.request(channel, open, MethodId.channelOpenOk)
   }
 
+  async closeChannel(channel: number): Promise<void> {
+    const close = methodFrame(channel, MethodId.channelClose, u16(200), short(''), u16(0), u16(0))
+    await this.request(channel, close, MethodId.channelCloseOk)
+  }
+
   /** Says connection.close and waits for the answer, at most `timeoutMs`. */
   async close(timeoutMs: number): Promise<void> {
     this.#closing = true

@@ -21,7 +21,8 @@ import { runMqtt } from './mqtt-run.ts'
 import type { LoadOptions } from './options.ts'
 import { parseLoadOptions, toArgs } from './options.ts'
 import type { LoadResult } from './result.ts'
-import { mergeResults } from './result.ts'
+import { mergeResults, watchBroker } from './result.ts'
+import { runScale } from './scale-run.ts'
 import { runStomp } from './stomp-run.ts'
 import { runStream } from './stream-run.ts'
 
@@ -32,6 +33,7 @@ try {
   const given = parseLoadOptions(process.argv.slice(2))
   // Left-overs of an earlier run must not count in this one.
   const options = given.run === '' ? { ...given, run: `bench.${process.pid}` } : given
+  watchBroker(options.brokerPid)
   const result = await run(options)
   process.stdout.write(`${JSON.stringify(result)}\n`)
   process.exit(result.error === undefined ? 0 : 1)
@@ -52,6 +54,7 @@ function run(options: LoadOptions): Promise<LoadResult> {
   if (options.mode === 'http') return runHttp(options)
   if (options.mode === 'http-import') return runHttpImport(options)
   if (options.mode.startsWith('library-')) return runLibrary(options)
+  if (options.mode.startsWith('scale-')) return runScale(options)
   if (options.mode !== 'stream') return runChurn(options)
   if (options.split && options.role === 'both') return runSplit(options)
   return runStream(options, () => {

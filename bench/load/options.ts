@@ -18,12 +18,14 @@ export type LoadOptions = {
   /** Where the HTTP API is served, and where the metrics for Prometheus. */
   readonly managementPort: number
   readonly prometheusPort: number
+  /** The process whose CPU time is reported as that of the broker; 0: none. */
+  readonly brokerPid: number
   /**
    * stream: publish and consume. stomp, mqtt, amqp10: the same by another protocol. deep: publish
    * `messages` messages, then consume them all. expiry: publish `messages` messages that expire at
    * random times within `spread` seconds. log, replay: see log-run.ts. http: GET requests, counted as
    * rounds. http-import: see http-import.ts. The churn modes count finished rounds, too, and so do the
-   * library modes (see library-run.ts).
+   * library modes (see library-run.ts) and the scale modes (see scale-run.ts).
    */
   readonly mode: LoadMode
   /** Of mode `mqtt`: of publishes and subscriptions. */
@@ -90,6 +92,11 @@ export const loadModes = [
   'mqtt-retained',
   'http',
   'http-import',
+  'scale-queues',
+  'scale-purge',
+  'scale-connections',
+  'scale-storm',
+  'scale-slow-readers',
   'connection-churn',
   'channel-churn',
   'declare-churn',
@@ -117,6 +124,7 @@ export const defaultLoadOptions: LoadOptions = {
   mqttPort: 1883,
   managementPort: 15672,
   prometheusPort: 15692,
+  brokerPid: 0,
   qos: 0,
   web: false,
   mode: 'stream',
@@ -196,6 +204,7 @@ export function parseLoadOptions(args: readonly string[]): LoadOptions {
     mqttPort: number('mqttPort'),
     managementPort: number('managementPort'),
     prometheusPort: number('prometheusPort'),
+    brokerPid: number('brokerPid'),
     qos: Math.min(1, number('qos')),
     web: flag('web'),
     mode: oneOf('mode', loadModes),

@@ -1,6 +1,7 @@
 /** What one run of the load generator reports, as one line of JSON. */
 
 import type { Percentiles } from './histogram.ts'
+import { cpuUsOf } from './process-cpu.ts'
 
 /** Rates are per second over the measured time only, without the warm-up. */
 export type LoadResult = {
@@ -18,6 +19,10 @@ export type LoadResult = {
   /** Share of one core that this process used (1 = a whole core). */
   readonly generatorCpuShare: number
   readonly generatorUsPerMessage: number
+  /** CPU time of the broker for a message or a round, if its process is known. */
+  readonly brokerUsEach?: number | undefined
+  /** When the measured time ended, in milliseconds since 1970. */
+  readonly endedAt?: number
   /** Microseconds, when asked for. */
   readonly latencyUs?: Percentiles
   /** Microseconds from publish to confirm, where each publish waits for the one before. */
@@ -31,11 +36,27 @@ export type LoadResult = {
 }
 
 /** CPU time and clock at one moment, to be subtracted. */
-export type Usage = { readonly atMs: number; readonly cpuUs: number }
+export type Usage = {
+  readonly atMs: number
+  readonly cpuUs: number
+  readonly brokerUs: number | undefined
+}
+
+let brokerPid = 0
+
+/** From now on, `usageNow` also tells the CPU time of this process. */
+export function watchBroker(pid: number): void {
+  brokerPid = pid
+}
+
+function brokerUsEach(before: Usage, after: Usage, count: number): number | undefined {
+  if (before.brokerUs === undefined || after.brokerUs === undefined || count === 0) return undefined
+  return (after.brokerUs - before.brokerUs) / count
+}
 
 export function usageNow(): Usage {
   const { user, system } = process.cpuUsage()
-  return { atMs: performance.now(), cpuUs: user + system }
+  return { atMs: performance.now(), cpuUs: user + system, brokerUs: cpuUsOf(brokerPid) }
 }
 
 /** What the clients of a run have done by one moment, to be subtracted. */
@@ -71,6 +92,8 @@ export function resultBetween(
     setupSeconds,
     generatorCpuShare: cpuUs / 1e6 / seconds,
     generatorUsPerMessage: messages > 0 ? cpuUs / messages : 0,
+    brokerUsEach: brokerUsEach(before.usage, after.usage, messages),
+    endedAt: performance.timeOrigin + after.usage.atMs,
     nacked: 0,
     backlog: 0,
     saturated: false,
@@ -103,6 +126,7 @@ export function roundsBetween(
     ...result,
     roundsPerS: rounds / result.seconds,
     generatorUsPerMessage: rounds > 0 ? cpuUs / rounds : 0,
+    brokerUsEach: brokerUsEach(before.usage, after.usage, rounds),
   }
 }
 

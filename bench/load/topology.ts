@@ -19,6 +19,7 @@ const WORD_COUNT = 1000
 const ROUTING_KEY_COUNT = 1000
 /** Binds sent before waiting for an answer. */
 const BIND_BATCH = 500
+const SETUP_CHANNELS = 60
 const EXCHANGE_TYPES: readonly string[] = ['fanout', 'topic']
 
 /** Names only; nothing is declared. */
@@ -42,15 +43,17 @@ export async function declareTopology(
   topology: Topology,
 ): Promise<void> {
   const args = queueArgumentsOf(options)
-  for (const queue of topology.queues) await declareQueue(control, queue, args)
+  await overChannels(control, topology.queues, (queue, channel) =>
+    declareQueue(control, queue, args, channel),
+  )
   if (topology.exchange === '') return
   const kind = [u16(0), short(topology.exchange), short(options.exchange), u8(2), table({})]
   const declare = methodFrame(1, MethodId.exchangeDeclare, ...kind)
   await control.request(1, declare, MethodId.exchangeDeclareOk)
   const everything = options.exchange === 'topic' ? '*.*.*.hit' : ''
-  for (const queue of topology.queues) {
-    await bindAll(control, queue, topology.exchange, [everything])
-  }
+  await overChannels(control, topology.queues, (queue, channel) =>
+    bindAll(control, queue, topology.exchange, [everything], channel),
+  )
   const keys = bindingKeys(options.bindings)
   const queue = topology.queues[0] ?? ''
   for (let at = 0; at < keys.length; at += BIND_BATCH) {
@@ -60,24 +63,44 @@ export async function declareTopology(
 
 /** Deletes queues and exchange, ignoring what is gone already. */
 export async function deleteTopology(control: LoadConnection, topology: Topology): Promise<void> {
-  for (const queue of topology.queues) {
-    const remove = methodFrame(1, MethodId.queueDelete, u16(0), short(queue), u8(0))
-    await control.request(1, remove, MethodId.queueDeleteOk)
-  }
+  await overChannels(control, topology.queues, (queue, channel) => {
+    const remove = methodFrame(channel, MethodId.queueDelete, u16(0), short(queue), u8(0))
+    return control.request(channel, remove, MethodId.queueDeleteOk)
+  })
   if (topology.exchange === '') return
   const remove = methodFrame(1, MethodId.exchangeDelete, u16(0), short(topology.exchange), u8(0))
   await control.request(1, remove, MethodId.exchangeDeleteOk)
 }
 
-/** Declares a durable queue on channel 1; returns how many messages it has. */
+/**
+ * Asks something for each queue. Many queues are spread over further channels beside channel 1, so
+ * that their requests share syncs.
+ */
+export async function overChannels(
+  control: LoadConnection,
+  queues: readonly string[],
+  ask: (queue: string, channel: number) => Promise<unknown>,
+): Promise<void> {
+  const left = queues.values()
+  const work = async (channel: number): Promise<void> => {
+    if (channel > 1) await control.openChannel(channel)
+    for (const queue of left) await ask(queue, channel)
+    if (channel > 1) await control.closeChannel(channel)
+  }
+  const length = queues.length > SETUP_CHANNELS ? SETUP_CHANNELS : 1
+  await Promise.all(Array.from({ length }, (_, i) => work(i + 1)))
+}
+
+/** Declares a durable queue; returns how many messages it has. */
 export async function declareQueue(
   control: LoadConnection,
   queue: string,
   options: TableFields = {},
+  channel = 1,
 ): Promise<number> {
   const args = [u16(0), short(queue), u8(2), table(options)]
-  const declare = methodFrame(1, MethodId.queueDeclare, ...args)
-  const ok = await control.request(1, declare, MethodId.queueDeclareOk)
+  const declare = methodFrame(channel, MethodId.queueDeclare, ...args)
+  const ok = await control.request(channel, declare, MethodId.queueDeclareOk)
   return ok.readUInt32BE(1 + ok.readUInt8(0))
 }
 
@@ -92,18 +115,20 @@ export function queueArgumentsOf({ queueType, queueArguments }: LoadOptions): Ta
   return fields
 }
 
-async function bindAll(
+/** Binds a queue by each of the keys. */
+export async function bindAll(
   control: LoadConnection,
   queue: string,
   exchange: string,
   keys: readonly string[],
+  channel = 1,
 ): Promise<void> {
   const frames: Buffer[] = []
   const replies: Promise<Buffer>[] = []
   for (const key of keys) {
     const args = [u16(0), short(queue), short(exchange), short(key), u8(0), table({})]
-    frames.push(methodFrame(1, MethodId.queueBind, ...args))
-    replies.push(control.reply(1, MethodId.queueBindOk))
+    frames.push(methodFrame(channel, MethodId.queueBind, ...args))
+    replies.push(control.reply(channel, MethodId.queueBindOk))
   }
   control.socket.write(Buffer.concat(frames))
   await Promise.all(replies)

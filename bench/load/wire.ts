@@ -27,6 +27,8 @@ export const MethodId = {
   queueBindOk: 0x00320015,
   queueUnbind: 0x00320032,
   queueUnbindOk: 0x00320033,
+  queuePurge: 0x0032001e,
+  queuePurgeOk: 0x0032001f,
   queueDelete: 0x00320028,
   queueDeleteOk: 0x00320029,
   basicQos: 0x003c000a,

@@ -20,6 +20,8 @@ export type Broker = {
   readonly idleMegabytes: number | undefined
   /** Resident memory now; undefined when its process is not ours. */
   megabytes(): number | undefined
+  /** Its process, if that is ours. */
+  pid?(): number | undefined
   /** The end of what it printed, if it has ended by itself; '' while it runs. */
   lastWords(): string
   /** Kills it, starts it again on the same data, and returns the milliseconds from spawn to a connection. */
@@ -109,7 +111,11 @@ class LaunchedBroker implements Broker {
   }
 
   megabytes(): number | undefined {
-    return residentMegabytes(this.#launch.pid?.() ?? this.#child?.pid)
+    return residentMegabytes(this.pid())
+  }
+
+  pid(): number | undefined {
+    return this.#launch.pid?.() ?? this.#child?.pid
   }
 
   lastWords(): string {

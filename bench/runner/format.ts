@@ -30,6 +30,14 @@ export function formatTarget(target: Target | undefined, unit: Unit): string {
   return target.of === 'ratio' ? `ratio ${sign} ${bound}` : `${sign} ${formatValue(bound, unit)}`
 }
 
+/** `0.52 / 21.3 us`: the CPU time of each broker. Nothing if that of the first is not known. */
+export function formatCpu(micros: readonly number[]): string {
+  const known = micros.filter((each) => !Number.isNaN(each))
+  return known.length > 0 && known[0] === micros[0]
+    ? `${known.map(significant).join(' / ')} us`
+    : ''
+}
+
 function significant(value: number): string {
   if (value >= 100) return value.toFixed(0)
   if (value >= 10) return value.toFixed(1)

@@ -12,10 +12,11 @@ import type {
   ScenarioContext,
 } from '../scenarios/scenario.ts'
 import { otherBuild, startBrokers } from './brokers.ts'
+import { runBystander } from './bystander.ts'
 import type { RunnerOptions } from './options.ts'
 import type { Progress } from './progress.ts'
 import { runLoad } from './run-load.ts'
-import { median, medianRatio } from './statistics.ts'
+import { median, medianRatio, spread } from './statistics.ts'
 
 /** Rate taken for the peer's maximum where there is no peer: about RabbitMQ's on two cores. */
 const PEER_MAX_WITHOUT_PEER = 40_000
@@ -32,6 +33,10 @@ export type Row = {
   readonly met: boolean | undefined
   /** Largest CPU share of the generator while it drove the first broker. */
   readonly generatorCpuShare: number
+  /** How far the rounds of the first broker differ: see `spread`. */
+  readonly spread?: number | undefined
+  /** CPU time of each broker for a message or a round, in the first load of the scenario. */
+  readonly brokerUs?: readonly number[]
 }
 
 /** A scenario that could not be measured. */
@@ -136,6 +141,8 @@ class Session {
   readonly failures: Failure[]
   /** The last deep run of each broker. */
   readonly #deep: Map<string, readonly DeepSample[]>
+  /** CPU time for a message by broker label, one per round. */
+  readonly #brokerUs: Map<string, number[]>
   #generatorCpuShare: number
 
   constructor(
@@ -151,6 +158,7 @@ class Session {
     this.#values = new Map()
     this.failures = []
     this.#deep = new Map()
+    this.#brokerUs = new Map()
     this.#generatorCpuShare = 0
   }
 
@@ -186,8 +194,15 @@ class Session {
 
   #context(subject: Subject, first: boolean): ScenarioContext {
     const { quick, seconds, warmup } = this.#options
+    const { broker } = subject
+    let loads = 0
     const load = async (options: Parameters<ScenarioContext['load']>[0]): Promise<LoadResult> => {
-      const result = await runLoad({ ...subject.broker.target, seconds, warmup, ...options })
+      const brokerPid = broker.pid?.() ?? 0
+      const result = await runLoad({ ...broker.target, brokerPid, seconds, warmup, ...options })
+      if (++loads === 1 && result.brokerUsEach !== undefined) {
+        const before = this.#brokerUs.get(broker.label) ?? []
+        this.#brokerUs.set(broker.label, [...before, result.brokerUsEach])
+      }
       if (first) {
         this.#generatorCpuShare = Math.max(this.#generatorCpuShare, result.generatorCpuShare)
       }
@@ -198,6 +213,8 @@ class Session {
       first,
       comparesBuilds: this.#comparesBuilds(),
       load,
+      withBystander: (options) =>
+        runBystander(broker.target, () => load({ ...options, brokerPid: 0 })),
       deep: (options) => this.#runDeep(subject, options),
       restart: async () => (await subject.broker.restart()) / 1000,
       megabytes: () => subject.broker.megabytes() ?? Number.NaN,
@@ -226,7 +243,8 @@ class Session {
   rows(subjects: readonly Subject[]): Row[] {
     const [first, second] = subjects.map(({ broker }) => broker.label)
     if (first === undefined) return []
-    const rows = this.#scenario.metrics.map((described): Row => {
+    const brokerUs = subjects.map(({ broker }) => median(this.#brokerUs.get(broker.label) ?? []))
+    const rows = this.#scenario.metrics.map((described, index): Row => {
       // The targets are about other products, not about an older build.
       const { target: _, ...plain } = described
       const metric = this.#comparesBuilds() ? plain : described
@@ -243,6 +261,8 @@ class Session {
         ratio,
         met: targetMet(metric, value, ratio),
         generatorCpuShare: this.#generatorCpuShare,
+        spread: spread(firsts),
+        brokerUs: index === 0 ? brokerUs : [],
       }
     })
     // What was measured of other products only is empty when two builds are compared.

@@ -2,7 +2,7 @@
 
 import { cpus, release, totalmem, type } from 'node:os'
 import type { Broker } from '../peers/broker.ts'
-import { formatRatio, formatTarget, formatValue } from './format.ts'
+import { formatCpu, formatRatio, formatTarget, formatValue } from './format.ts'
 import type { Report, Row } from './measure.ts'
 import type { RunnerOptions } from './options.ts'
 
@@ -12,7 +12,17 @@ export function renderTable(
   warren: Broker,
   peer: Broker | undefined,
 ): string {
-  const head = ['scenario', warren.label, peer?.label ?? '-', 'ratio', 'target', '', 'generator']
+  const head = [
+    'scenario',
+    warren.label,
+    peer?.label ?? '-',
+    'ratio',
+    'target',
+    '',
+    'spread',
+    'CPU each',
+    'generator',
+  ]
   const lines = rows.map((row) => {
     const [first, second] = row.labels
     const own = first === warren.label
@@ -25,6 +35,8 @@ export function renderTable(
       formatRatio(row.ratio),
       formatTarget(row.metric.target, row.metric.unit),
       row.met === undefined ? '' : row.met ? 'met' : 'MISSED',
+      row.spread === undefined ? '' : `± ${Math.round(row.spread * 100)} %`,
+      formatCpu(row.brokerUs ?? []),
       `${Math.round(row.generatorCpuShare * 100)} %`,
     ]
   })

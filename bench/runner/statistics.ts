@@ -17,3 +17,9 @@ export function medianRatio(first: readonly number[], second: readonly number[])
   }
   return median(ratios)
 }
+
+/** Half the distance between the lowest and the highest value, as a share of the median; undefined of one. */
+export function spread(values: readonly number[]): number | undefined {
+  const share = (Math.max(...values) - Math.min(...values)) / 2 / median(values)
+  return values.length > 1 && Number.isFinite(share) ? share : undefined
+}

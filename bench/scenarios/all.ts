@@ -4,6 +4,7 @@ import { acknowledgementScenarios } from './acknowledgement.ts'
 import { amqp10Scenarios } from './amqp10.ts'
 import { churnScenarios } from './churn.ts'
 import { deepQueueScenarios } from './deep-queue.ts'
+import { fairnessScenarios } from './fairness.ts'
 import { fanOutScenarios } from './fan-out.ts'
 import { httpScenarios } from './http.ts'
 import { manyQueuesHttpScenarios } from './http-many-queues.ts'
@@ -15,6 +16,7 @@ import { mqttScenarios } from './mqtt.ts'
 import { persistentScenarios } from './persistent.ts'
 import { queueFeatureScenarios } from './queue-features.ts'
 import { recoveryScenarios } from './recovery.ts'
+import { scaleScenarios } from './scale.ts'
 import type { Scenario } from './scenario.ts'
 import { shardScenarios } from './shards.ts'
 import { stompScenarios } from './stomp.ts'
@@ -31,6 +33,8 @@ export const allScenarios: readonly Scenario[] = [
   ...latencyScenarios,
   ...churnScenarios,
   ...libraryScenarios,
+  ...fairnessScenarios,
+  ...scaleScenarios,
   ...topicBindingsScenarios,
   ...shardScenarios,
   ...persistentScenarios,

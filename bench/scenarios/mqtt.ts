@@ -1,10 +1,10 @@
 /** MQTT: Warren, mosquitto and aedes under the same loads in one run; retained messages; idle devices. */
 
 import type { LoadOptions } from '../load/options.ts'
-import type { LoadResult } from '../load/result.ts'
 import type { MqttPeerName } from '../peers/mqtt-peers.ts'
 import { startMqttPeer } from '../peers/mqtt-peers.ts'
-import type { Measurement, Metric, Scenario, ScenarioContext } from './scenario.ts'
+import type { Measurement, Metric, Scenario } from './scenario.ts'
+import { watched } from './scenario.ts'
 
 const alone = [{ label: 'Warren', args: [] }] as const
 
@@ -25,7 +25,7 @@ export const mqttScenarios: readonly Scenario[] = [
     name: 'mqtt-window',
     metrics: [metric('rate', 'MQTT QoS 1 64 B, 1:1, window of 10 and of 1000', 'msg/s')],
     variants: [
-      { label: '10', args: [] },
+      { label: '10', args: ['--set', 'mqtt.prefetch=10'] },
       { label: '1000', args: ['--set', 'mqtt.prefetch=1000'] },
     ],
     run: async ({ load }) => ({
@@ -103,27 +103,6 @@ export const mqttScenarios: readonly Scenario[] = [
     },
   },
 ]
-
-/** Runs a load and looks at the broker's memory all the while: the most of it, and the last. */
-async function watched(
-  { load, megabytes }: ScenarioContext,
-  options: Partial<LoadOptions>,
-): Promise<{ readonly result: LoadResult; readonly peak: number; readonly last: number }> {
-  let peak = 0
-  let last = 0
-  const timer = setInterval(() => {
-    last = megabytes()
-    peak = Math.max(peak, last)
-  }, LOOK_MS)
-  try {
-    const result = await load(options)
-    return { result, peak, last }
-  } finally {
-    clearInterval(timer)
-  }
-}
-
-const LOOK_MS = 200
 
 function metric(id: string, title: string, unit: Metric['unit']): Metric {
   return { id, title, unit, better: 'more' }

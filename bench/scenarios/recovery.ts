@@ -1,9 +1,10 @@
 /** How long a start takes after a kill: with a million messages in the log, and when most are settled. */
 
 import type { LoadOptions } from '../load/options.ts'
-import type { Measurement, Metric, Scenario, ScenarioContext } from './scenario.ts'
+import type { Measurement, Scenario, ScenarioContext } from './scenario.ts'
+import { cost } from './scenario.ts'
 
-const target = { of: 'value', atMost: 3 } as const
+const secondsMax = 3
 
 export const recoveryScenarios: readonly Scenario[] = [
   recovery('recovery-1m', '1 M x 16 B', { size: 16 }),
@@ -17,17 +18,13 @@ function recovery(name: string, title: string, options: Partial<LoadOptions>): S
     onDemand: true,
     variants: [{ label: 'Warren', args: [] }],
     metrics: [
-      metric('full', `${title} there: kill to ready`, 's', target),
-      metric('fullMemory', `${title} there: memory when ready`, 'MB'),
-      metric('again', `${title} there: a second kill to ready`, 's', target),
-      metric('settled', `${title}, 90 % settled: kill to ready`, 's', target),
+      cost('full', `${title} there: kill to ready`, 's', secondsMax),
+      cost('fullMemory', `${title} there: memory when ready`, 'MB'),
+      cost('again', `${title} there: a second kill to ready`, 's', secondsMax),
+      cost('settled', `${title}, 90 % settled: kill to ready`, 's', secondsMax),
     ],
     run: (context) => run(context, { ...options, run: name }),
   }
-}
-
-function metric(id: string, title: string, unit: Metric['unit'], goal?: Metric['target']): Metric {
-  return { id, title, unit, better: 'less', ...(goal === undefined ? {} : { target: goal }) }
 }
 
 async function run(context: ScenarioContext, options: Partial<LoadOptions>): Promise<Measurement> {

@@ -3,6 +3,7 @@
 import type { DeepProgress } from '../load/deep-run.ts'
 import type { LoadOptions } from '../load/options.ts'
 import type { LoadResult } from '../load/result.ts'
+import type { BystanderRun } from '../runner/bystander.ts'
 
 /** One row of the report. */
 export type Metric = {
@@ -35,6 +36,8 @@ export type ScenarioContext = {
   readonly comparesBuilds: boolean
   /** Runs the load generator; rejects if the run failed. Times default to the runner's. */
   load(options: Partial<LoadOptions>): Promise<LoadResult>
+  /** Runs a load beside a client that waits for each of its own messages. */
+  withBystander(options: Partial<LoadOptions>): Promise<BystanderRun>
   /** Runs a deep load (`mode` is set), looking at the broker's memory all the while. */
   deep(options: Partial<LoadOptions>): Promise<DeepRun>
   /** Kills the broker and starts it again; seconds until it takes a connection. */
@@ -84,4 +87,31 @@ export function throughputScenario(
     metrics: [target === undefined ? metric : { ...metric, target }],
     run: async (context) => ({ rate: (await context.load(options)).deliveredPerS }),
   }
+}
+
+/** Runs a load and looks at the broker's memory all the while: the most of it, and the last. */
+export async function watched(
+  { load, megabytes }: ScenarioContext,
+  options: Partial<LoadOptions>,
+): Promise<{ readonly result: LoadResult; readonly peak: number; readonly last: number }> {
+  let peak = 0
+  let last = 0
+  const timer = setInterval(() => {
+    last = megabytes()
+    peak = Math.max(peak, last)
+  }, LOOK_MS)
+  try {
+    const result = await load(options)
+    return { result, peak, last }
+  } finally {
+    clearInterval(timer)
+  }
+}
+
+const LOOK_MS = 200
+
+/** A figure that should be small; with `atMost`, no larger than that. */
+export function cost(id: string, title: string, unit: Unit, atMost?: number): Metric {
+  const metric = { id, title, unit, better: 'less' } as const
+  return atMost === undefined ? metric : { ...metric, target: { of: 'value', atMost } }
 }

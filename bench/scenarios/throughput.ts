@@ -22,5 +22,10 @@ export const throughputScenarios: readonly Scenario[] = [
     { size: 64 * 1024 },
     { of: 'ratio', atLeast: 2 },
   ),
-  throughputScenario('throughput-1mib', '1 MiB, 1:1, auto-ack', { size: 1024 * 1024 }),
+  throughputScenario(
+    'throughput-1mib',
+    '1 MiB, 1:1, auto-ack',
+    { size: 1024 * 1024 },
+    { of: 'ratio', atLeast: 2 },
+  ),
 ]

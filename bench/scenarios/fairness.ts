@@ -1,0 +1,86 @@
+/** Who slows whom: a client that waits for each message beside heavy loads, and a consumer beside its publisher. */
+
+import type { LoadOptions } from '../load/options.ts'
+import { tenPairs } from './many-queues.ts'
+import type { Scenario } from './scenario.ts'
+import { cost } from './scenario.ts'
+
+const acks = { ack: '100', prefetch: 1000 } as const
+const wide = { exchange: 'fanout', queues: 10_000, confirm: 100 } as const
+const purge = { mode: 'scale-purge', messages: 1_000_000 } as const
+
+export const fairnessScenarios: readonly Scenario[] = [
+  {
+    name: 'fair-consumer',
+    metrics: [
+      {
+        id: 'rate',
+        title: 'consumer with acks beside a publisher at full speed',
+        unit: 'msg/s',
+        better: 'more',
+      },
+      { id: 'published', title: 'that publisher', unit: 'msg/s', better: 'more' },
+      {
+        id: 'share',
+        title: 'that consumer, to its rate alone',
+        unit: 'x',
+        better: 'more',
+        target: { of: 'value', atLeast: 0.5 },
+      },
+      cost('wait', 'time to consume what waits at the end', 'us', 100_000),
+    ],
+    run: async ({ load }) => {
+      const { backlog, deliveredPerS: rate, publishedPerS: published } = await load(acks)
+      const alone = await load({ ...acks, mode: 'deep', confirm: 1000, messages: Math.ceil(rate) })
+      return { rate, published, share: rate / alone.deliveredPerS, wait: (backlog / rate) * 1e6 }
+    },
+  },
+  beside('16b', 'a publisher of 16 B', {}),
+  beside('ten', 'ten publishers of 16 B', tenPairs),
+  beside('persistent', 'persistent 1 KiB with confirms and acks', {
+    ...acks,
+    size: 1024,
+    persistent: true,
+    confirm: 1000,
+  }),
+  beside('huge', 'messages of 8 MiB', { size: 8 * 1024 * 1024, confirm: 2 }),
+  beside('mqtt', 'an MQTT publisher', { mode: 'mqtt', size: 64 }),
+  beside('stomp', 'a STOMP publisher', { mode: 'stomp', size: 64 }),
+  beside('amqp10', 'an AMQP 1.0 publisher', { mode: 'amqp10', prefetch: 1000 }),
+  beside('stream', 'a stream publisher', { mode: 'log' }),
+  beside('declare', 'declarations over 20 channels', { mode: 'library-declare', concurrency: 20 }),
+  beside('purge-transient', 'the purge of 1 M messages', purge),
+  beside('purge-durable', 'the purge of 1 M persistent messages', { ...purge, persistent: true }),
+  beside('fan-out', 'a fan-out to 10 k queues', { ...wide, consumers: 0 }),
+  beside('broadcast', 'a fan-out to 10 k connections', {
+    ...wide,
+    consumers: 10_000,
+    confirm: 0,
+    rate: 2,
+  }),
+  beside('idle', '10 k idle connections', { mode: 'scale-connections', consumers: 10_000 }),
+  beside('storm', '5000 clients that reconnect', { mode: 'scale-storm', consumers: 5000 }),
+]
+
+function beside(name: string, what: string, options: Partial<LoadOptions>): Scenario {
+  return {
+    name: `beside-${name}`,
+    variants: [{ label: 'Warren', args: [] }],
+    onDemand: true,
+    metrics: [
+      cost('mean', `round trip beside ${what}: mean, to alone`, 'x', 3),
+      cost('p99', '  p99', 'us'),
+      cost('p99Alone', '  p99 alone', 'us'),
+      cost('max', '  longest', 'us'),
+    ],
+    run: async ({ withBystander }) => {
+      const { alone, beside } = await withBystander(options)
+      return {
+        mean: beside.mean / alone.mean,
+        p99: beside.p99,
+        p99Alone: alone.p99,
+        max: beside.max,
+      }
+    },
+  }
+}
