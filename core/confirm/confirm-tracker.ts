@@ -2,7 +2,9 @@
 // they are answered. Answers leave in the order of the publishes, and many alike become one ("the
 // next 500 are confirmed"), so ten thousand publishes may cost one acknowledgement.
 
-const firstCapacity = 64
+import { noBytes, noDoubles, noInts } from '../../shared/bytes/empty.ts'
+
+const firstCapacity = 8
 const refused = 1
 /** A publish whose confirm the shard has to send itself; see `push`. */
 const firm = 2
@@ -30,10 +32,10 @@ export class ConfirmTracker {
     this.runPosition = 0
     this.next = 0
     this.base = 0
-    this.waits = new Int32Array(firstCapacity)
-    this.marks = new Uint8Array(firstCapacity)
-    this.positions = new Float64Array(firstCapacity)
-    this.mask = firstCapacity - 1
+    this.waits = noInts
+    this.marks = noBytes
+    this.positions = noDoubles
+    this.mask = -1
   }
 
   /** How many publishes have not been answered yet. */
@@ -112,7 +114,7 @@ export class ConfirmTracker {
   }
 
   private grow(): void {
-    const capacity = this.waits.length * 2
+    const capacity = Math.max(firstCapacity, this.waits.length * 2)
     const waits = new Int32Array(capacity)
     const marks = new Uint8Array(capacity)
     const positions = new Float64Array(capacity)

@@ -44,6 +44,8 @@ import { chargePublish, ratesOf } from './publish-pauses.ts'
 type ReplyQueueFinder = (key: string) => { readonly shard: number; readonly id: number } | undefined
 
 const routingKeyMax = 255
+/** The size of the longest exchange name and the longest routing key, each written as a shortstr. */
+const keyBytesMax = 512
 const replyPrefix = 'amq.rabbitmq.reply-to.'
 
 export class Publisher {
@@ -359,7 +361,8 @@ export class Publisher {
       // Another client of the same user may have other permissions.
       if (!this.dependsOnClient) this.cache.add(scope, bytes, at, size, found)
     }
-    if (size <= channel.lastKey.length) {
+    if (size <= keyBytesMax) {
+      if (channel.lastKey.length === 0) channel.lastKey = new Uint8Array(keyBytesMax)
       for (let i = 0; i < size; i++) channel.lastKey[i] = bytes[at + i] as number
       channel.lastKeySize = size
       channel.lastRoute = found

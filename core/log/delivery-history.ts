@@ -9,6 +9,8 @@
 // Counts stop at their largest value. The word is logged as it is
 // (core/store/format/wal-format.ts).
 
+import { noDoubles, noInts } from '../../shared/bytes/empty.ts'
+
 /** Why a message is dead-lettered: the reasons that `x-death` gives. */
 export type DeathReason = 'expired' | 'maxlen' | 'rejected' | 'delivery_limit'
 
@@ -63,8 +65,8 @@ export class DeliveryHistory {
 
   constructor() {
     this.count = 0
-    this.keys = new Float64Array(0)
-    this.words = new Int32Array(0)
+    this.keys = noDoubles
+    this.words = noInts
   }
 
   // HOT: once per delivery of a queue that counts them
@@ -99,8 +101,8 @@ export class DeliveryHistory {
 
   clear(): void {
     this.count = 0
-    this.keys = new Float64Array(0)
-    this.words = new Int32Array(0)
+    this.keys = noDoubles
+    this.words = noInts
   }
 
   /** Visits all positions that have a word, in no order. */

@@ -41,8 +41,8 @@ export class Backlog implements BacklogOwner {
   log: QueueLog | undefined
   private readonly queue: BacklogQueue
   private readonly context: BacklogContext
-  /** Messages that are to be dead-lettered and have to wait. */
-  readonly waitingDeaths: WaitingDeaths
+  /** Messages that are to be dead-lettered and have to wait. Undefined until it is needed. */
+  waitingDeaths: WaitingDeaths | undefined
   /** Positions of messages that were on disk only and are being moved out of the queue. */
   private inTransit: AliveSet | undefined
   /**
@@ -56,9 +56,14 @@ export class Backlog implements BacklogOwner {
     this.list = list
     this.context = context
     this.log = undefined
-    this.waitingDeaths = new WaitingDeaths(queue, context, this)
+    this.waitingDeaths = undefined
     this.inTransit = undefined
     this.restoredFrom = Number.POSITIVE_INFINITY
+  }
+
+  ensureWaitingDeaths(): WaitingDeaths {
+    this.waitingDeaths ??= new WaitingDeaths(this.queue, this.context, this)
+    return this.waitingDeaths
   }
 
   /**
@@ -81,7 +86,7 @@ export class Backlog implements BacklogOwner {
       log !== undefined &&
       this.list.stored.spans(position) &&
       this.context.log.isAlive(log, position) &&
-      this.waitingDeaths.firstStored(position) !== position &&
+      this.waitingDeaths?.firstStored(position) !== position &&
       this.inTransit?.has(position) !== true
     )
   }
@@ -114,7 +119,7 @@ export class Backlog implements BacklogOwner {
     for (;;) {
       at = this.context.log.nextAlive(this.log, at)
       if (at >= stored.to) return Number.POSITIVE_INFINITY
-      if (this.waitingDeaths.firstStored(at) !== at && this.inTransit?.has(at) !== true) return at
+      if (this.waitingDeaths?.firstStored(at) !== at && this.inTransit?.has(at) !== true) return at
       at++
     }
   }
@@ -127,7 +132,7 @@ export class Backlog implements BacklogOwner {
     const { diskFrom, to } = this.list.stored
     if (this.list.stored.drop() === 0 || this.log === undefined) return
     for (let at = diskFrom; at < to; ) {
-      const end = Math.min(to, this.waitingDeaths.firstStored(at))
+      const end = Math.min(to, this.waitingDeaths?.firstStored(at) ?? to)
       if (end > at) this.context.log.settle(this.log, at, end - at)
       at = end + 1
     }
@@ -136,7 +141,7 @@ export class Backlog implements BacklogOwner {
   /** The queue is gone. */
   destroy(): void {
     this.list.stored.drop()
-    this.waitingDeaths.destroy()
+    this.waitingDeaths?.destroy()
     this.inTransit = undefined
   }
 
@@ -175,7 +180,9 @@ export class Backlog implements BacklogOwner {
 
   restoreEnd(next: number, deliveredTo: number): void {
     this.list.startAt(next, deliveredTo)
-    this.waitingDeaths.pageOut(Math.min(this.list.stored.to, this.restoredFrom))
+    const readableTo = Math.min(this.list.stored.to, this.restoredFrom)
+    if (readableTo > 0 || this.waitingDeaths !== undefined)
+      this.ensureWaitingDeaths().pageOut(readableTo)
     this.postponeDying()
     this.queue.readBack()
   }
@@ -199,7 +206,7 @@ export class Backlog implements BacklogOwner {
   pageOut(to: number, bytes: number): void {
     const { messages, queueMemoryBudget } = this.context
     this.list.pageOut(to, Math.min(queueMemoryBudget, bytes), messages)
-    this.waitingDeaths.pageOut(to)
+    this.ensureWaitingDeaths().pageOut(to)
   }
 
   undeliveredFrom(): number {
@@ -222,7 +229,7 @@ export class Backlog implements BacklogOwner {
     const { stored } = this.list
     stored.arrivals?.forgetBefore(position)
     messages.arrivedAt[row] = stored.arrivals?.at(position) ?? 0
-    if (this.waitingDeaths.meets(row, position)) return
+    if (this.waitingDeaths?.meets(row, position) === true) return
     if (this.inTransit?.has(position) === true) {
       messages.release(row)
       stored.passBy(position)
@@ -250,7 +257,7 @@ export class Backlog implements BacklogOwner {
     })
     for (const [position, reason] of dying) {
       this.list.remove(position, true)
-      this.waitingDeaths.putStored(position, reason)
+      this.ensureWaitingDeaths().putStored(position, reason)
     }
   }
 }

@@ -147,6 +147,7 @@ export interface DeliveryTap {
 
 /** One empty table for all consumers without arguments. */
 const noArguments: FieldTable = []
+const noConsumers: ReadonlySet<Consumer> = new Set()
 
 /**
  * The consumers of one priority that can be served, as a circular list; `first` is next in turn.
@@ -158,7 +159,6 @@ interface Level {
 
 /** The consumers of one queue: all of them in order of registration, and who is next in turn. */
 export class ConsumerRing {
-  readonly all: Set<Consumer>
   /** An operator has paused the queue, and nobody is served. */
   paused: boolean
   /**
@@ -170,13 +170,19 @@ export class ConsumerRing {
   tap: DeliveryTap | undefined
   /** Highest priority first. */
   private readonly levels: Level[]
+  /** Undefined until the first one comes. */
+  private members: Set<Consumer> | undefined
 
   constructor() {
-    this.all = new Set()
+    this.members = undefined
     this.paused = false
     this.aside = false
     this.tap = undefined
     this.levels = []
+  }
+
+  get all(): ReadonlySet<Consumer> {
+    return this.members ?? noConsumers
   }
 
   // HOT: once per delivery
@@ -218,12 +224,13 @@ export class ConsumerRing {
   }
 
   add(consumer: Consumer): void {
-    this.all.add(consumer)
+    this.members ??= new Set()
+    this.members.add(consumer)
     if (consumer.blocked === 0) this.link(consumer)
   }
 
   remove(consumer: Consumer): void {
-    this.all.delete(consumer)
+    this.members?.delete(consumer)
     if (consumer.following !== undefined) this.unlink(consumer)
   }
 

@@ -40,7 +40,8 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
   private readonly context: QueueContext
   private readonly latencies: Latencies
   private readonly sender: Sender
-  private readonly pendingLinkStates: PendingLinkStates
+  /** Undefined until an AMQP 1.0 receiver asks for its state. */
+  private pendingLinkStates: PendingLinkStates | undefined
   private idleExpiry: IdleExpiry | undefined
   /** Only in queues with `x-message-groups`. */
   private readonly groups: MessageGroups | undefined
@@ -61,7 +62,7 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
     this.context = context
     this.latencies = context.latencies
     this.sender = new Sender(this.consumers, context.messages, context.want)
-    this.pendingLinkStates = new PendingLinkStates()
+    this.pendingLinkStates = undefined
     this.idleExpiry = undefined
     const { messageGroups } = settings
     this.groups =
@@ -233,7 +234,7 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
     }
     this.messages.bounds?.enforce()
     this.deliverReady()
-    if (this.pendingLinkStates.count > 0)
+    if (this.pendingLinkStates !== undefined && this.pendingLinkStates.count > 0)
       this.pendingLinkStates.answer(this.consumers, this.messages.ready.size())
   }
 
@@ -379,6 +380,7 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
     if (link.credit > 0) this.unblock(consumer, Block.credit)
     else this.consumers.block(consumer, Block.credit)
     if (!mustAnswer) return
+    this.pendingLinkStates ??= new PendingLinkStates()
     this.pendingLinkStates.add(consumer)
     this.context.wake(this)
   }
@@ -413,7 +415,8 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
   /** An AMQP 1.0 receiver that drains its credit may have waited for the messages that are gone. */
   readyCountChanged(): void {
     this.context.counted(this)
-    if (this.pendingLinkStates.count > 0) this.context.wake(this)
+    if (this.pendingLinkStates !== undefined && this.pendingLinkStates.count > 0)
+      this.context.wake(this)
   }
 
   /** The queue is deleted. Waiting messages go now, unsettled ones when they are settled. */

@@ -1,6 +1,7 @@
 // A heap of messages ordered by position, for those that do not come in order, such as returned
 // ones.
 
+import { noDoubles, noInts } from '../../shared/bytes/empty.ts'
 import type { MessageTable } from '../message/message-table.ts'
 
 const firstCapacity = 16
@@ -13,8 +14,8 @@ export class PositionHeap {
 
   constructor() {
     this.count = 0
-    this.rows = new Int32Array(firstCapacity)
-    this.positions = new Float64Array(firstCapacity)
+    this.rows = noInts
+    this.positions = noDoubles
   }
 
   row(): number {
@@ -92,10 +93,10 @@ export class PositionHeap {
   }
 
   private grow(): void {
-    const rows = new Int32Array(this.rows.length * 2)
+    const rows = new Int32Array(Math.max(firstCapacity, this.rows.length * 2))
     rows.set(this.rows)
     this.rows = rows
-    const positions = new Float64Array(this.positions.length * 2)
+    const positions = new Float64Array(rows.length)
     positions.set(this.positions)
     this.positions = positions
   }

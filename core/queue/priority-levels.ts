@@ -25,7 +25,8 @@ export class PriorityLevels {
   constructor(queue: PrioritizedQueue, context: BacklogContext) {
     this.queue = queue
     this.context = context
-    this.backlogs = []
+    // An array that grows from nothing gets room for 17 levels at once.
+    this.backlogs = [undefined]
     this.lowest = this.open(0)
     this.log = this.backlogs[0]?.log
   }
@@ -77,7 +78,7 @@ export class PriorityLevels {
    * already.
    */
   deadLetterStored(position: number, reason: DeathReason): void {
-    this.at(position)?.waitingDeaths.putStored(position, reason)
+    this.at(position)?.ensureWaitingDeaths().putStored(position, reason)
   }
 
   /**
@@ -86,14 +87,14 @@ export class PriorityLevels {
    */
   postponeDeath(row: number, position: number): boolean {
     if (!this.isLogged(position)) return false
-    this.at(position)?.waitingDeaths.put(row, position)
+    this.at(position)?.ensureWaitingDeaths().put(row, position)
     return true
   }
 
   /** How many messages are to be dead-lettered and have to wait for it. */
   waitingDeathCount(): number {
     let count = 0
-    for (const backlog of this.backlogs) count += backlog?.waitingDeaths.count() ?? 0
+    for (const backlog of this.backlogs) count += backlog?.waitingDeaths?.count() ?? 0
     return count
   }
 
@@ -117,7 +118,7 @@ export class PriorityLevels {
 
   /** Messages that wait to be dead-lettered may go on. */
   goOnDying(): void {
-    for (const backlog of this.backlogs) backlog?.waitingDeaths.goOn()
+    for (const backlog of this.backlogs) backlog?.waitingDeaths?.goOn()
   }
 
   /** The queue is gone. */

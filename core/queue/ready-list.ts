@@ -7,6 +7,7 @@
 // - Messages that consumers gave back are in a heap by position. So are those that are not
 //   persistent and can't be moved to disk while their neighbours are.
 
+import { noInts } from '../../shared/bytes/empty.ts'
 import { EntryFlag } from '../../shared/bus/wire.ts'
 import { levelOf } from '../log/log.ts'
 import type { MessageTable } from '../message/message-table.ts'
@@ -60,7 +61,7 @@ export class ReadyList implements WaitingList {
     this.takenPosition = 0
     this.takenReturned = false
     this.removedBytes = 0
-    this.ring = new Int32Array(firstCapacity)
+    this.ring = noInts
     this.head = 0
     this.count = 0
     this.holes = 0
@@ -333,7 +334,7 @@ export class ReadyList implements WaitingList {
   }
 
   private grow(): void {
-    const wider = new Int32Array(this.ring.length * 2)
+    const wider = new Int32Array(Math.max(firstCapacity, this.ring.length * 2))
     const tail = this.ring.length - this.head
     wider.set(this.ring.subarray(this.head), 0)
     wider.set(this.ring.subarray(0, this.head), tail)

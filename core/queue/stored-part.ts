@@ -2,6 +2,7 @@
 // the first of them, which were read back (or have never left memory) so that they can be delivered
 // at once.
 
+import { noDoubles, noInts } from '../../shared/bytes/empty.ts'
 import type { MessageTable } from '../message/message-table.ts'
 import { ArrivalMarks } from './arrival-marks.ts'
 import { notThere, removedOnDisk } from './waiting-list.ts'
@@ -45,8 +46,8 @@ export class StoredPart {
     this.onDisk = 0
     this.diskBytes = 0
     this.arrivals = undefined
-    this.rows = new Int32Array(0)
-    this.positions = new Float64Array(0)
+    this.rows = noInts
+    this.positions = noDoubles
     this.head = 0
     this.count = 0
     this.holes = 0

@@ -2,7 +2,10 @@
 // another (an int32 that wraps around) and kept in a ring buffer, so "all up to this number" is a
 // range.
 
-const firstCapacity = 64
+import { noDoubles, noInts } from '../../shared/bytes/empty.ts'
+
+/** V8 keeps typed arrays of up to 64 bytes in its heap, which is much cheaper. */
+const firstCapacity = 8
 
 /** A clock for channels that do not need the times of deliveries. */
 const stopped = { now: 0 }
@@ -25,13 +28,13 @@ export class Unacked {
 
   constructor(clock: { readonly now: number } = stopped) {
     this.clock = clock
-    this.rows = new Int32Array(firstCapacity)
-    this.positions = new Float64Array(firstCapacity)
-    this.times = new Float64Array(firstCapacity)
-    this.holders = new Int32Array(firstCapacity)
+    this.rows = noInts
+    this.positions = noDoubles
+    this.times = noDoubles
+    this.holders = noInts
     this.base = 1
     this.next = 1
-    this.mask = firstCapacity - 1
+    this.mask = -1
   }
 
   // HOT: once per delivery that must be acknowledged
@@ -73,7 +76,7 @@ export class Unacked {
   }
 
   private grow(): void {
-    const capacity = this.rows.length * 2
+    const capacity = Math.max(firstCapacity, this.rows.length * 2)
     const rows = new Int32Array(capacity)
     const positions = new Float64Array(capacity)
     const times = new Float64Array(capacity)

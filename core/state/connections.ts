@@ -1,5 +1,6 @@
 // What a shard knows of gateways, and of the connections and channels that are open through them.
 
+import { noBytes } from '../../shared/bytes/empty.ts'
 import { Doorbell } from '../../shared/bus/doorbell.ts'
 import { ControlAssembler, Lane } from '../../shared/bus/lane.ts'
 import type { LinkMemory } from '../../shared/bus/link.ts'
@@ -120,9 +121,6 @@ export interface TransactedPublish {
   readonly flags: number
 }
 
-/** The size of the longest exchange name and the longest routing key, each written as a shortstr. */
-const keyBytesMax = 512
-
 export class ShardChannel implements ConsumerChannel, Receipt {
   readonly id: number
   /** What the client calls it; undefined in protocols that number no channels. */
@@ -155,7 +153,7 @@ export class ShardChannel implements ConsumerChannel, Receipt {
    * Exchange name and routing key of the last publish, and its route. Most channels publish many
    * messages with the same ones, so this saves looking into the route cache.
    */
-  readonly lastKey: Uint8Array
+  lastKey: Uint8Array
   lastKeySize: number
   lastRoute: PublishRoute | undefined
   readonly held: TransactedPublish[]
@@ -197,7 +195,7 @@ export class ShardChannel implements ConsumerChannel, Receipt {
     this.publishes = false
     this.publisher = undefined
     this.timedOut = false
-    this.lastKey = new Uint8Array(keyBytesMax)
+    this.lastKey = noBytes
     this.lastKeySize = -1
     this.lastRoute = undefined
     this.held = []

@@ -254,6 +254,9 @@ export class ShardStore implements ShardStorage {
       queue.restoreEnd(next, this.parts.stoppedCleanly ? Math.min(next, deliveredTo) : next)
       messages += stored + replayed.count
     }
+    for (const [key, { base, owner }] of log.queues) {
+      if (!replay.queues.has(key)) owner.restoreEnd(base, base)
+    }
     return messages
   }
 

@@ -5,6 +5,8 @@
 // leave holes. These are removed before the table grows, so its size follows the number of tags in
 // it and not the distance between the first and the last.
 
+import { noDoubles, noInts } from '../../shared/bytes/empty.ts'
+
 const firstCapacity = 16
 const hole = -1
 
@@ -33,9 +35,9 @@ export class UnackedTags {
     this.shard = 0
     this.deliveryId = 0
     this.counted = 0
-    this.tags = new Float64Array(0)
-    this.origins = new Int32Array(0)
-    this.ids = new Int32Array(0)
+    this.tags = noDoubles
+    this.origins = noInts
+    this.ids = noInts
     this.head = 0
     this.size = 0
   }

@@ -3,8 +3,6 @@
 
 import { ByteIndex } from './byte-index.ts'
 
-const encoder = new TextEncoder()
-
 export class ByteMap<V> {
   readonly #index = new ByteIndex()
   readonly #values: (V | undefined)[] = []
@@ -20,17 +18,17 @@ export class ByteMap<V> {
   }
 
   get(name: string): V | undefined {
-    const bytes = encoder.encode(name)
+    const bytes = Buffer.from(name)
     return this.find(bytes, 0, bytes.length)
   }
 
   set(name: string, value: V): void {
-    const bytes = encoder.encode(name)
+    const bytes = Buffer.from(name)
     this.#values[this.#index.intern(bytes, 0, bytes.length)] = value
   }
 
   delete(name: string): void {
-    const bytes = encoder.encode(name)
+    const bytes = Buffer.from(name)
     const number = this.#index.find(bytes, 0, bytes.length)
     if (number < 0) return
     this.#values[number] = undefined

@@ -58,7 +58,15 @@ export function bindingIdentity(
   routingKey: string,
   args: FieldTable,
 ): string {
-  return `${kind}${destination.length}:${destination}${routingKey.length}:${routingKey}${canonicalTable(args)}`
+  // V8 would keep a concatenation as a tree of its parts. `join` gives one flat string.
+  return [
+    kind,
+    destination.length,
+    destination,
+    routingKey.length,
+    routingKey,
+    canonicalTable(args),
+  ].join(':')
 }
 
 export class Topology {

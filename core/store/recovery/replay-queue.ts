@@ -1,6 +1,7 @@
 // The messages of one queue, or of one priority level of it, while the log is replayed. They are
 // ordered by position.
 
+import { noDoubles, noInts } from '../../../shared/bytes/empty.ts'
 import { AliveSet } from '../../log/alive-set.ts'
 import { DeliveryHistory } from '../../log/delivery-history.ts'
 import type { MessageKeeper } from '../format/entry-keeper.ts'
@@ -56,8 +57,8 @@ export class ReplayQueue {
     this.runBytes = 0
     this.deliveredTo = Number.POSITIVE_INFINITY
     this.keeper = keeper
-    this.positions = new Float64Array(firstCapacity)
-    this.rows = new Int32Array(firstCapacity)
+    this.positions = noDoubles
+    this.rows = noInts
     this.head = 0
     this.end = 0
   }
@@ -176,9 +177,9 @@ export class ReplayQueue {
 
   private makeRoom(): void {
     const { positions, rows, head, end } = this
-    if (head < end / 2) {
-      this.positions = new Float64Array(positions.length * 2)
-      this.rows = new Int32Array(rows.length * 2)
+    if (head <= end / 2) {
+      this.positions = new Float64Array(Math.max(firstCapacity, positions.length * 2))
+      this.rows = new Int32Array(this.positions.length)
     }
     this.positions.set(positions.subarray(head, end))
     this.rows.set(rows.subarray(head, end))

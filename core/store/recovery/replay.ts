@@ -23,7 +23,7 @@ import type { Run } from '../segments/segment-writer.ts'
 import { ReplayQueue } from './replay-queue.ts'
 
 export class Replay {
-  /** The durable queues, with an entry for each priority level, by `levelKey`. */
+  /** The durable queues that have had messages, with an entry for each priority level, by `levelKey`. */
   readonly queues: Map<number, ReplayQueue>
   /**
    * How many messages there are for queues that don't exist, though the log does not say that they
@@ -40,6 +40,7 @@ export class Replay {
   /** Names of the segments that must exist according to the log. */
   readonly segments: Set<string>
   private readonly keeper: MessageKeeper
+  private readonly ids: ReadonlySet<number>
   private pending: Buffer[]
   private hasLevels: boolean
 
@@ -47,7 +48,7 @@ export class Replay {
   constructor(keeper: MessageKeeper, queues: Iterable<number>) {
     this.keeper = keeper
     this.queues = new Map()
-    for (const queue of queues) this.queues.set(queue, new ReplayQueue(keeper, 0))
+    this.ids = new Set(queues)
     this.orphans = new Map()
     this.deleted = new Set()
     this.incomplete = 0
@@ -140,9 +141,9 @@ export class Replay {
 
   private settle(words: Int32Array, w: number): void {
     const from = joinWords(words[w + 2] as number, words[w + 3] as number)
-    const queue = this.queueAt(words[w + 1] as number, from)
-    if (queue === undefined) return
-    queue.settle(from, joinWords(words[w + 4] as number, words[w + 5] as number))
+    const count = joinWords(words[w + 4] as number, words[w + 5] as number)
+    // A checkpoint names every queue, also those that never had a message.
+    if (from + count > 0) this.queueAt(words[w + 1] as number, from)?.settle(from, count)
   }
 
   private settleBits(words: Int32Array, w: number): void {
@@ -193,7 +194,11 @@ export class Replay {
 
   /** The priority level of a queue that holds `position`; undefined if the queue doesn't exist. */
   private queueAt(id: number, position: number): ReplayQueue | undefined {
-    const lowest = this.queues.get(id)
+    let lowest = this.queues.get(id)
+    if (lowest === undefined && this.ids.has(id)) {
+      lowest = new ReplayQueue(this.keeper, 0)
+      this.queues.set(id, lowest)
+    }
     if (position < levelSpan || lowest === undefined) return lowest
     const key = levelKey(id, position)
     let found = this.queues.get(key)

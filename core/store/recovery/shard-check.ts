@@ -105,7 +105,7 @@ function sayQueues(
     if (count === 0 || queue === undefined || ++named > queuesNamedMax) continue
     findings.note(`queue '${queue.name}' in vhost '${queue.vhost}': ${count} messages`)
   }
-  findings.note(`${basename(folder)}: ${messages} messages in ${counts.size} queues`)
+  findings.note(`${basename(folder)}: ${messages} messages in ${queues.size} queues`)
 }
 
 function checkSegment(

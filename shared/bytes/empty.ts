@@ -1,0 +1,6 @@
+// Empty typed arrays, with which tables begin that may never be used. Even an empty one of its own would
+// cost each queue or channel 200 bytes.
+
+export const noBytes: Uint8Array = new Uint8Array(0)
+export const noInts: Int32Array = new Int32Array(0)
+export const noDoubles: Float64Array = new Float64Array(0)
