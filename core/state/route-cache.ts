@@ -32,9 +32,10 @@ interface Entry<Remembered> {
   readonly route: Remembered
 }
 
-/** Number of slots. A full cache is emptied; then each key that is in use has to be routed once more. */
-const slots = 1 << 16
-const entriesMax = slots >> 1
+/** Every declaration empties the cache, so it begins small. It grows when half of its slots are used. */
+const firstSlots = 16
+/** A cache that cannot grow is emptied; then each key that is in use has to be routed once more. */
+const slotsMax = 1 << 16
 
 /**
  * A hash table with open addressing. The key has two parts: the scope, which stands for user and vhost,
@@ -47,7 +48,7 @@ export class RouteCache<Remembered> {
   private version: number
 
   constructor() {
-    this.entries = []
+    this.entries = emptySlots(firstSlots)
     this.count = 0
     this.version = -1
   }
@@ -61,11 +62,12 @@ export class RouteCache<Remembered> {
     size: number,
   ): Remembered | undefined {
     if (this.version !== version) {
-      if (this.count > 0) this.entries = []
+      if (this.count > 0) this.entries = emptySlots(firstSlots)
       this.count = 0
       this.version = version
       return undefined
     }
+    const slots = this.entries.length
     let slot = hashBytes(bytes, at, at + size, scope) & (slots - 1)
     for (;;) {
       const entry = this.entries[slot]
@@ -77,19 +79,29 @@ export class RouteCache<Remembered> {
   }
 
   add(scope: number, bytes: Uint8Array, at: number, size: number, route: Remembered): void {
-    if (this.count === 0 || this.count >= entriesMax) {
-      this.entries = new Array<Entry<Remembered> | undefined>(slots).fill(undefined)
-      this.count = 0
-    }
-    let slot = hashBytes(bytes, at, at + size, scope) & (slots - 1)
-    while (this.entries[slot] !== undefined) slot = (slot + 1) & (slots - 1)
-    this.entries[slot] = {
-      scope,
-      key: Uint8Array.prototype.slice.call(bytes, at, at + size),
-      route,
-    }
+    if (this.count * 2 >= this.entries.length) this.makeRoom()
+    this.insert({ scope, key: Uint8Array.prototype.slice.call(bytes, at, at + size), route })
+  }
+
+  private makeRoom(): void {
+    const old = this.entries
+    this.entries = emptySlots(Math.min(slotsMax, old.length * 4))
+    this.count = 0
+    if (old.length === slotsMax) return
+    for (const entry of old) if (entry !== undefined) this.insert(entry)
+  }
+
+  private insert(entry: Entry<Remembered>): void {
+    const mask = this.entries.length - 1
+    let slot = hashBytes(entry.key, 0, entry.key.length, entry.scope) & mask
+    while (this.entries[slot] !== undefined) slot = (slot + 1) & mask
+    this.entries[slot] = entry
     this.count++
   }
+}
+
+function emptySlots(count: number): undefined[] {
+  return new Array<undefined>(count).fill(undefined)
 }
 
 // HOT: once per publish
