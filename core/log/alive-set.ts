@@ -79,7 +79,18 @@ export class AliveSet {
   removeRange(from: number, to: number): void {
     // The search ends at `to`: the next position in the set may be far behind, and would be
     // searched for again with each of many small ranges.
-    for (let p = this.scan(from, 0, to); p < to; p = this.scan(p + 1, 0, to)) this.remove(p)
+    for (let p = this.scan(from, 0, to); p < to; p = this.scan(p + 1, 0, to)) {
+      const start = p - (p % pagePositions)
+      if (start >= from && start + pagePositions <= to) this.removePage(start)
+      else this.remove(p)
+    }
+  }
+
+  private removePage(start: number): void {
+    const page = this.turnTo(start)
+    this.count -= page[countWord] as number
+    page.fill(0)
+    this.dropPage(start)
   }
 
   /** The next position added will be `position` or higher. */

@@ -84,6 +84,11 @@ export class DeliveryCounts {
     if (this.annotations !== undefined) this.annotations.tables.delete(position)
   }
 
+  /** Whether there is nothing to `forget` of any message. */
+  isEmpty(): boolean {
+    return this.history.count === 0 && (this.annotations?.tables.size ?? 0) === 0
+  }
+
   /** Adds a consumer's headers to a message; see Annotations.add. */
   annotate(row: number, position: number, headers: FieldTable): number {
     this.annotations ??= new Annotations(this.context, this.logOf)

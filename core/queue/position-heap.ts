@@ -3,6 +3,7 @@
 
 import { noDoubles, noInts } from '../../shared/bytes/empty.ts'
 import type { MessageTable } from '../message/message-table.ts'
+import type { ClearedMessages } from './cleared-messages.ts'
 
 const firstCapacity = 16
 
@@ -90,6 +91,14 @@ export class PositionHeap {
       const position = positions[i] as number
       if (!gone(row, position)) this.push(row, position)
     }
+  }
+
+  clear(cleared: ClearedMessages): void {
+    for (let i = 0; i < this.count; i++) cleared.addPositions(this.positions[i] as number, 1)
+    cleared.addRows(this.rows, 0, this.count)
+    this.rows = noInts
+    this.positions = noDoubles
+    this.count = 0
   }
 
   private grow(): void {

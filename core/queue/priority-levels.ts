@@ -6,7 +6,9 @@ import type { QueueLog } from '../log/log.ts'
 import { levelOf, levelSpan } from '../log/log.ts'
 import type { BacklogContext, BacklogQueue } from './backlog.ts'
 import { Backlog } from './backlog.ts'
+import { ClearedMessages } from './cleared-messages.ts'
 import { ReadyList } from './ready-list.ts'
+import { releaseRows } from './row-release.ts'
 
 /** What this file needs of the queue. */
 export interface PrioritizedQueue extends BacklogQueue {
@@ -71,6 +73,14 @@ export class PriorityLevels {
   /** Drops the messages that are on disk only, without reading them. */
   dropStored(): void {
     for (const backlog of this.backlogs) backlog?.dropStored()
+  }
+
+  /** Drops the messages that wait in memory, and returns their positions. The log is not told. */
+  dropInMemory(): ClearedMessages['ranges'] {
+    const cleared = new ClearedMessages()
+    for (const backlog of this.backlogs) backlog?.list.clear(cleared)
+    for (const rows of cleared.rows) releaseRows(this.context, rows)
+    return cleared.ranges
   }
 
   /**

@@ -265,10 +265,15 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
     return next
   }
 
-  drop(row: number, position: number): void {
+  /** Forgets the delivery count, the expiry and the id of a message. */
+  private forget(position: number): void {
     this.counts?.forget(position)
     this.bounds?.gone(position)
     this.ids?.gone(position)
+  }
+
+  drop(row: number, position: number): void {
+    this.forget(position)
     this.bytes -= this.table.bodySize[row] as number
     const persistent = ((this.table.flags[row] as number) & EntryFlag.persistent) !== 0
     if (this.log !== undefined && position !== nowhere && persistent) {
@@ -284,7 +289,14 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
     const count = this.ready.size()
     this.levels.dropStored()
     this.ids?.emptied((position) => this.isLogged(position))
-    while (this.ready.take()) this.drop(this.ready.takenRow, this.ready.takenPosition)
+    const hasNotes =
+      this.bounds !== undefined || this.ids !== undefined || this.counts?.isEmpty() === false
+    for (const { from, to } of this.levels.dropInMemory()) {
+      if (hasNotes) for (let position = from; position < to; position++) this.forget(position)
+      const log = this.levels.logOf(from)
+      if (log !== undefined) this.context.log.settle(log, from, to - from)
+    }
+    this.bytes = this.queue.unackedBytes
     this.bounds?.emptied()
     return count
   }
@@ -296,7 +308,7 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
     this.bounds?.destroy()
     this.ids?.destroy()
     this.levels.destroy()
-    while (this.ready.take()) this.table.release(this.ready.takenRow)
+    this.levels.dropInMemory()
   }
 
   /**

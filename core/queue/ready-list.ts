@@ -7,10 +7,11 @@
 // - Messages that consumers gave back are in a heap by position. So are those that are not
 //   persistent and can't be moved to disk while their neighbours are.
 
-import { noInts } from '../../shared/bytes/empty.ts'
 import { EntryFlag } from '../../shared/bus/wire.ts'
+import { noInts } from '../../shared/bytes/empty.ts'
 import { levelOf } from '../log/log.ts'
 import type { MessageTable } from '../message/message-table.ts'
+import type { ClearedMessages } from './cleared-messages.ts'
 import { PositionHeap } from './position-heap.ts'
 import { StoredPart } from './stored-part.ts'
 import type { WaitingList } from './waiting-list.ts'
@@ -127,6 +128,20 @@ export class ReadyList implements WaitingList {
     this.holes++
     if (place === 0) this.skipHoles()
     return row
+  }
+
+  /** Takes out all messages that are in memory. */
+  clear(cleared: ClearedMessages): void {
+    this.returned.clear(cleared)
+    this.stored.clear(cleared)
+    if (this.holes === 0) cleared.addPositions(this.base, this.count)
+    else this.each(0, this.count, (_, position) => cleared.addPositions(position, 1))
+    cleared.addRows(this.ring, this.head, this.count)
+    this.base += this.count
+    this.ring = noInts
+    this.head = 0
+    this.count = 0
+    this.holes = 0
   }
 
   returnedCount(): number {

@@ -5,6 +5,7 @@
 import { noDoubles, noInts } from '../../shared/bytes/empty.ts'
 import type { MessageTable } from '../message/message-table.ts'
 import { ArrivalMarks } from './arrival-marks.ts'
+import type { ClearedMessages } from './cleared-messages.ts'
 import { notThere, removedOnDisk } from './waiting-list.ts'
 
 const firstCapacity = 16
@@ -204,6 +205,17 @@ export class StoredPart {
     this.onDisk = 0
     this.diskBytes = 0
     return dropped
+  }
+
+  /** Takes out all messages that are in memory. */
+  clear(cleared: ClearedMessages): void {
+    this.each(0, this.count, (_, position) => cleared.addPositions(position, 1))
+    cleared.addRows(this.rows, this.head, this.count)
+    this.rows = noInts
+    this.positions = noDoubles
+    this.head = 0
+    this.count = 0
+    this.holes = 0
   }
 
   /** Size of the bodies of all messages together. */

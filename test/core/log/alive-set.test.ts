@@ -33,3 +33,15 @@ test('a backlog settled from its end costs no look at what is settled already', 
   expect(process.cpuUsage().user - user).toBeLessThan(700_000)
   expect(set.count).toBe(1)
 })
+
+test('a range over whole pages leaves its neighbours, and no bits in pages that are used again', () => {
+  const set = new AliveSet()
+  for (let position = 0; position < 6000; position++) set.add(position)
+  set.removeRange(1, 5999)
+  expect([set.count, set.firstAlive(0), set.firstAlive(1)]).toEqual([2, 0, 5999])
+  set.add(9000)
+  expect(set.firstAlive(6000)).toBe(9000)
+  set.removeRange(0, Number.POSITIVE_INFINITY)
+  set.add(9001)
+  expect([set.count, set.firstAlive(0)]).toEqual([1, 9001])
+})

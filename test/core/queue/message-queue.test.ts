@@ -9,6 +9,7 @@ import { Block, Consumer } from '../../../core/queue/consumer.ts'
 import type { DeliveryHolder } from '../../../core/queue/delivery-holder.ts'
 import { Latencies } from '../../../core/queue/latencies.ts'
 import { MessageQueue } from '../../../core/queue/message-queue.ts'
+import { rowsPerStep } from '../../../core/queue/row-release.ts'
 import { Unacked } from '../../../core/queue/unacked.ts'
 import { ShardClock } from '../../../core/time/clock.ts'
 import { TimerWheel } from '../../../core/time/timer-wheel.ts'
@@ -37,6 +38,7 @@ class Bench {
   readonly messages: MessageTable
   readonly channel: ConsumerChannel & { readonly unacked: Unacked }
   readonly log: MemoryLog
+  readonly timers = new TimerWheel()
   wants = 0
   private readonly reader: RingReader
   private readonly lane: Lane
@@ -66,7 +68,7 @@ class Bench {
       log: this.log,
       queueMemoryBudget: Number.MAX_SAFE_INTEGER,
       clock: new ShardClock(),
-      timers: new TimerWheel(),
+      timers: this.timers,
       latencies: new Latencies(new ShardClock()),
       deaths: { add: (queue, row, position) => queue.completeMove(row, position) },
       unused: () => {},
@@ -143,6 +145,20 @@ function numbers(seen: readonly Seen[]): number[] {
 }
 
 describe('a classic queue', () => {
+  test.each(['purge', 'destroy'] as const)(
+    'is empty at once after %s, and frees memory in steps',
+    (end) => {
+      const bench = new Bench()
+      for (let i = 0; i < 2 * rowsPerStep + 5; i++) bench.publish(0)
+      bench.queue[end]()
+      expect([bench.queue.readyCount(), bench.messages.count]).toEqual([0, rowsPerStep + 5])
+      bench.timers.advance(10, 1000)
+      expect(bench.messages.count).toBe(5)
+      bench.timers.advance(10, 1000)
+      expect([bench.messages.count, bench.timers.count]).toEqual([0, 0])
+    },
+  )
+
   test('keeps nothing of a message that goes straight to a consumer without acknowledgement', () => {
     const bench = new Bench()
     bench.consumer({ noAck: true })
