@@ -35,10 +35,13 @@ import { internalExchange, noExchange } from '../topology/refusals.ts'
 import type { DeduplicatedMessages } from './deduplicated-messages.ts'
 import { addQueue, durableHere } from './destinations.ts'
 import type { Dispatcher } from './dispatch.ts'
+import type { FanOutScheduler } from './fan-out-scheduler.ts'
+import { wideRouteMin } from './fan-out-scheduler.ts'
 import type { GatewaySubscriptions } from './gateway-subscriptions.ts'
 import { DecodedFacts } from './message-facts.ts'
 import type { MessageTaps } from './message-taps.ts'
 import { chargePublish, ratesOf } from './publish-pauses.ts'
+import { queuesPerPart, SplitPublish } from './split-publish.ts'
 
 /** Finds the queue that a direct reply-to name stands for, and its shard. */
 type ReplyQueueFinder = (key: string) => { readonly shard: number; readonly id: number } | undefined
@@ -61,12 +64,15 @@ export class Publisher {
   private readonly native: NativePart
   private readonly subscriptions: GatewaySubscriptions
   private readonly taps: MessageTaps
+  private readonly fanOuts: FanOutScheduler
+  /** The message of a channel that only some of its queues have yet. */
+  private readonly splits: WeakMap<ShardChannel, SplitPublish>
   /**
    * Whether the result of the last permission check depends on the client id, and so holds for one
    * client only.
    */
   private dependsOnClient: boolean
-  /** Entry words of a message that was held back until its transaction commits. */
+  /** Entry words of a message that was held back, for its transaction or in a backlog. */
   private readonly heldWords: Int32Array
 
   constructor(
@@ -76,6 +82,7 @@ export class Publisher {
     replyQueue: ReplyQueueFinder,
     subscriptions: GatewaySubscriptions,
     taps: MessageTaps,
+    fanOuts: FanOutScheduler,
   ) {
     this.context = context
     this.dispatcher = dispatcher
@@ -88,6 +95,8 @@ export class Publisher {
     this.native = new NativePart()
     this.subscriptions = subscriptions
     this.taps = taps
+    this.fanOuts = fanOuts
+    this.splits = new WeakMap()
     this.dependsOnClient = false
     this.heldWords = new Int32Array(entryWords + extentsMax * extentWords)
   }
@@ -104,8 +113,39 @@ export class Publisher {
     if (channel === undefined || channel.failed) return true
     const flags = words[i + 2] as number
     const e = i + publishEntryAt
-    if ((flags & EntryFlag.transactional) !== 0) return this.hold(channel, words, e, flags)
-    const route = this.resolve(channel, words, e)
+    if (channel.connection.backlog === undefined) {
+      const route = this.resolve(channel, words, e)
+      if (route.counts.copies < wideRouteMin) return this.take(channel, route, words, e, flags, -1)
+      if (this.fanOuts.admits() && this.take(channel, route, words, e, flags, -1)) return true
+    }
+    this.defer(channel, this.context.messages.add(words, e, flags), flags)
+    return true
+  }
+
+  /** Publishes the message of `row` in a later turn. */
+  private defer(channel: ShardChannel, row: number, flags: number): void {
+    const { messages } = this.context
+    const words = this.heldWords
+    this.fanOuts.defer(channel.connection, () => {
+      if (!channel.closed && !channel.failed) {
+        messages.writeEntry(row, words, 0)
+        if (!this.take(channel, this.resolve(channel, words, 0), words, 0, flags, row)) return false
+      }
+      messages.release(row)
+      return true
+    })
+  }
+
+  // HOT: once per publish
+  private take(
+    channel: ShardChannel,
+    route: PublishRoute,
+    words: Int32Array,
+    e: number,
+    flags: number,
+    row: number,
+  ): boolean {
+    if ((flags & EntryFlag.transactional) !== 0) return this.hold(channel, route, words, e, flags)
     if (route.refusal !== undefined) {
       if ((flags & EntryFlag.lenient) === 0) this.fail(channel, route.refusal)
       else this.refuse(channel, words, e, flags, route.refusal)
@@ -113,8 +153,8 @@ export class Publisher {
     }
     const isSent =
       route.traced === undefined
-        ? this.dispatch(channel, route, words, e, flags, -1)
-        : this.dispatchTraced(channel, route, words, e, flags, -1)
+        ? this.dispatch(channel, route, words, e, flags, row)
+        : this.dispatchTraced(channel, route, words, e, flags, row)
     if (!isSent) return false
     this.count(route.counts, flags, words[e + 5] as number)
     if (route.rates !== undefined) chargePublish(this.context, channel, route.rates, 1)
@@ -148,12 +188,19 @@ export class Publisher {
   private count(counts: RouteCounts, flags: number, bodySize: number): void {
     if (counts.published++ === 0) this.context.counters.onRouteUsed(counts)
     counts.bytes += bodySize
+    if (counts.copies >= wideRouteMin) this.fanOuts.charge(counts.copies)
     if (bodySize > smallBody) this.context.counters.onLargeBody(counts, bodySize)
     if ((flags & EntryFlag.confirm) !== 0) counts.confirmed++
   }
 
-  private hold(channel: ShardChannel, words: Int32Array, e: number, flags: number): boolean {
-    const { refusal, rates } = this.resolve(channel, words, e)
+  private hold(
+    channel: ShardChannel,
+    route: PublishRoute,
+    words: Int32Array,
+    e: number,
+    flags: number,
+  ): boolean {
+    const { refusal, rates } = route
     if (refusal !== undefined) this.fail(channel, refusal)
     else {
       channel.held.push({ row: this.context.messages.add(words, e, flags), flags })
@@ -193,7 +240,7 @@ export class Publisher {
   }
 
   // HOT: once per publish
-  /** Returns false, without any effect, if a destination has no room for the message. */
+  /** Returns false if a destination has no room for the message: it has to be tried again. */
   private dispatch(
     channel: ShardChannel,
     route: PublishRoute,
@@ -206,7 +253,7 @@ export class Publisher {
       return this.dispatchUnusual(channel, route, words, e, asked, row)
     }
     if (route.brakes.length > 0 && isHeldUp(channel, route)) return false
-    return this.send(channel, route.to, words, e, asked, row)
+    return this.send(channel, route, route.to, words, e, asked, row)
   }
 
   /** `dispatch` for a message that somebody may want to hear of. */
@@ -237,7 +284,7 @@ export class Publisher {
   ): boolean {
     const { to } = route
     if ((asked & EntryFlag.here) !== 0) {
-      return this.send(channel, durableHere(to), words, e, asked & ~EntryFlag.here, row)
+      return this.send(channel, route, durableHere(to), words, e, asked & ~EntryFlag.here, row)
     }
     if (!this.isRouted(channel, to, words, e)) {
       if (!this.giveUp(channel, words, e, asked)) return false
@@ -245,12 +292,13 @@ export class Publisher {
       return true
     }
     if (isHeldUp(channel, route)) return false
-    return this.send(channel, to, words, e, asked, row)
+    return this.send(channel, route, to, words, e, asked, row)
   }
 
   // HOT: once per publish
   private send(
     channel: ShardChannel,
+    route: PublishRoute,
     to: Destinations,
     words: Int32Array,
     e: number,
@@ -258,8 +306,13 @@ export class Publisher {
     row: number,
   ): boolean {
     const { dispatcher } = this
-    if (!dispatcher.hasRoom(to, words, e, flags, 0)) return false
     const receipt = (flags & EntryFlag.confirm) === 0 ? undefined : channel
+    if (route.counts.copies > queuesPerPart) {
+      const split = this.splits.get(channel) ?? new SplitPublish(route, to)
+      this.splits.set(channel, split)
+      return split.send(dispatcher, words, e, flags, row, receipt) && this.splits.delete(channel)
+    }
+    if (!dispatcher.hasRoom(to, words, e, flags, 0)) return false
     dispatcher.send(to, words, e, flags, row, receipt)
     return true
   }
@@ -346,7 +399,8 @@ export class Publisher {
       channel.publishes = true
       this.context.counters.onProtocol(protocol, ProtocolColumn.publishers, 1)
     }
-    let found = this.cache.find(version, scope, bytes, at, size)
+    // A message keeps its route once some queues have it.
+    let found = this.splits.get(channel)?.route ?? this.cache.find(version, scope, bytes, at, size)
     if (found === undefined) {
       const extraAt = at + (words[e + 2] as number)
       const extraSize = words[e + 3] as number

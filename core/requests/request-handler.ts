@@ -190,8 +190,7 @@ export class RequestHandler {
     this.state.unreadIds.read(done)
   }
 
-  onGateway(end: GatewayEnd, request: number, payload: Uint8Array): void {
-    const op = unpack<ControlOp>(payload)
+  onGateway(end: GatewayEnd, request: number, op: ControlOp): void {
     if (isStreamOp(op)) return this.parts.streamClients.run(end, request, op)
     switch (op.op) {
       case 'authenticate':

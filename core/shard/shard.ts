@@ -4,6 +4,8 @@
 
 import { assert } from '../../shared/assert.ts'
 import type { ArenaMemory } from '../../shared/bus/arena.ts'
+import type { ControlOp } from '../../shared/bus/control.ts'
+import { unpack } from '../../shared/bus/control.ts'
 import type { LinkMemory } from '../../shared/bus/link.ts'
 import type { ShardCounters } from '../../shared/bus/mail.ts'
 import { confirmAtWords, confirmWords, Record } from '../../shared/bus/wire.ts'
@@ -16,6 +18,7 @@ import { DeduplicatedMessages } from '../dispatch/deduplicated-messages.ts'
 import { DeduplicatingExchanges } from '../dispatch/deduplicating-exchanges.ts'
 import { DelayedReleases } from '../dispatch/delayed-releases.ts'
 import { Dispatcher } from '../dispatch/dispatch.ts'
+import { FanOutScheduler } from '../dispatch/fan-out-scheduler.ts'
 import { Firehose } from '../dispatch/firehose.ts'
 import { GatewaySubscriptions } from '../dispatch/gateway-subscriptions.ts'
 import { MessageTaps } from '../dispatch/message-taps.ts'
@@ -85,6 +88,7 @@ export class Shard {
   private readonly firehose: Firehose
   private readonly parts: RequestParts
   private readonly publisher: Publisher
+  private readonly fanOuts: FanOutScheduler
   private readonly arrivals: Arrivals
   private readonly compactor: Compactor
   /** Channels whose confirms wait for the log. */
@@ -131,6 +135,7 @@ export class Shard {
       taps,
     }
     this.requests = new RequestHandler(this.parts, options)
+    this.fanOuts = new FanOutScheduler(state)
     this.publisher = new Publisher(
       state,
       dispatcher,
@@ -138,6 +143,7 @@ export class Shard {
       (key) => replies.target(key),
       subscriptions,
       taps,
+      this.fanOuts,
     )
     this.arrivals = new Arrivals(state, dispatcher, (key, id) => replies.isOpen(key, id))
     const { reclaimer, messages, slabs } = state
@@ -198,16 +204,17 @@ export class Shard {
       for (const queue of state.queues.values()) queue.used()
     }
     dispatcher.starved = false
+    this.fanOuts.beginTurn()
     // Timers come first, so that no message that has expired is delivered in this turn.
     let any = !this.finishing && state.timers.advance(now, timerBudget)
     // The order matters. A client may publish here and then declare something through another shard,
     // which sends the change here. So this first looks how far the other shards have written, and reads
     // their records only after those of the gateways: what the client has sent earlier is done earlier.
     for (const peer of state.peers) peer?.in.look()
-    for (const end of state.ends) {
-      if (end.in.look() && this.drainGateway(end)) any = true
-    }
+    let records = 0
+    for (const end of state.ends) if (end.in.look()) records += this.drainGateway(end)
     for (const peer of state.peers) if (peer !== undefined && this.drainPeer(peer)) any = true
+    if (this.fanOuts.turn(records) || records > 0) any = true
     if (state.log.poll()) any = true
     if (this.requests.turn(this.publisher)) any = true
     if (!this.finishing) {
@@ -245,7 +252,8 @@ export class Shard {
   deadline(): number {
     const { counters, timers } = this.state
     const write = counters.areWritten ? Number.POSITIVE_INFINITY : this.countersDue + countersRestMs
-    return this.finishing ? write : Math.min(write, timers.deadline())
+    const due = Math.min(write, this.fanOuts.deadline())
+    return this.finishing ? due : Math.min(due, timers.deadline())
   }
 
   /** Called when the node stops. From now on the shard only ends what it has begun with other shards. */
@@ -255,7 +263,11 @@ export class Shard {
 
   /** Whether other shards have answered all messages that this one has sent them. */
   get isFinished(): boolean {
-    return this.finishing && !this.state.peers.some((peer) => peer?.awaitsAnswers)
+    return (
+      this.finishing &&
+      this.fanOuts.isEmpty &&
+      !this.state.peers.some((peer) => peer?.awaitsAnswers)
+    )
   }
 
   /**
@@ -275,8 +287,8 @@ export class Shard {
   }
 
   // HOT: the loop over a gateway's records
-  /** Returns false if there was no record, or if there was no room to handle even the first one. */
-  private drainGateway(end: GatewayEnd): boolean {
+  /** Returns how many records it has handled: it stops at one for which there is no room. */
+  private drainGateway(end: GatewayEnd): number {
     const { state } = this
     const { words } = end.in
     let count = 0
@@ -309,13 +321,15 @@ export class Shard {
     }
     if (end.in.release()) end.bell.ring()
     state.messages.arrival = state.clock.now
-    return count > 0
+    return count
   }
 
   private onControl(end: GatewayEnd, i: number): boolean {
     const request = end.in.words[i + 1] as number
     const payload = end.assembler.take(end.in, i)
-    if (payload !== undefined) this.requests.onGateway(end, request, payload)
+    if (payload === undefined) return true
+    const op = unpack<ControlOp>(payload)
+    this.fanOuts.inOrder(end, request, op, () => this.requests.onGateway(end, request, op))
     return true
   }
 

@@ -1,11 +1,11 @@
 // What a shard knows of gateways, and of the connections and channels that are open through them.
 
-import { noBytes } from '../../shared/bytes/empty.ts'
 import { Doorbell } from '../../shared/bus/doorbell.ts'
 import { ControlAssembler, Lane } from '../../shared/bus/lane.ts'
 import type { LinkMemory } from '../../shared/bus/link.ts'
 import { RingReader, RingWriter } from '../../shared/bus/ring.ts'
 import type { SlabReclaimer } from '../../shared/bus/slab-reclaimer.ts'
+import { noBytes } from '../../shared/bytes/empty.ts'
 import type { ClientProtocol } from '../../shared/statistics/client-protocols.ts'
 import type { UserRecord, VhostRecord } from '../../shared/topology/records.ts'
 import { ConfirmTracker } from '../confirm/confirm-tracker.ts'
@@ -83,6 +83,8 @@ export class ShardConnection implements Window {
    * has published faster than a rate allows (see publish-rates.ts).
    */
   heldUntil: number
+  /** What waits behind its messages to many queues (see FanOutScheduler); undefined: nothing. */
+  backlog: (() => boolean)[] | undefined
 
   constructor(
     id: number,
@@ -107,6 +109,7 @@ export class ShardConnection implements Window {
     this.stalled = []
     this.bytes = window
     this.heldUntil = 0
+    this.backlog = undefined
   }
 
   /** Its name at the gateway, such as `127.0.0.1:50000 -> 127.0.0.1:5672`. */

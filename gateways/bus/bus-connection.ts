@@ -122,6 +122,8 @@ export class BusConnection implements ConnectionListener, Describable {
   private awaitedByChannels: number
   /** When `Wait.rate` ends, on the host's clock. */
   private pausedUntil: number
+  /** How many shards take no more of it now. */
+  private shardsBehind: number
   // Most connections need the following for a moment only, or never. So it is not created before.
   private unsent: readonly Unsent[]
   private backlog: SettleBacklog | undefined
@@ -146,6 +148,7 @@ export class BusConnection implements ConnectionListener, Describable {
     this.awaited = 0
     this.awaitedByChannels = 0
     this.pausedUntil = 0
+    this.shardsBehind = 0
     this.unsent = none
     this.backlog = undefined
     this.window = undefined
@@ -395,7 +398,7 @@ export class BusConnection implements ConnectionListener, Describable {
       // This also ends a wait for memory. If there is still too little, the same frame will wait
       // again.
       this.waits &= ~Wait.bus
-      if (!this.retry()) this.waits |= Wait.bus
+      if (!this.retry() || this.shardsBehind > 0) this.waits |= Wait.bus
     }
     if (this.port.nodeWords[NodeWord.alarms] === 0) this.waits &= ~Wait.alarm
     if ((before & Wait.rate) !== 0 && this.host.now() >= this.pausedUntil) {
@@ -483,6 +486,14 @@ export class BusConnection implements ConnectionListener, Describable {
     this.pausedUntil = Math.max(this.pausedUntil, this.host.now() + ms)
     this.waits |= Wait.rate
     this.host.wakeAt(this.pausedUntil)
+  }
+
+  /** For ConnectionListener. */
+  onPaused(isPaused: boolean): void {
+    this.shardsBehind += isPaused ? 1 : -1
+    if (this.closed) return
+    if (isPaused) this.waits |= Wait.bus
+    else this.host.wakeAt(this.host.now())
   }
 
   /** For ConnectionListener. */

@@ -316,6 +316,8 @@ export type ShardEvent =
   | { readonly event: 'deliveryTimeout'; readonly channel: number; readonly timeoutMs: number }
   /** The connection publishes faster than it may: nothing of it is to be read for so long. */
   | { readonly event: 'connectionHeld'; readonly connection: number; readonly ms: number }
+  /** The shard is far behind the connection, so that nothing of it is to be read; or no longer. */
+  | { readonly event: 'connectionPaused'; readonly connection: number; readonly isPaused: boolean }
   /** Another gateway asks: see `askGateways`. Every gateway answers with `answerQuestion`. */
   | { readonly event: 'question'; readonly id: number; readonly question: Uint8Array }
   /** What is declared has changed: see `readTopology`. */

@@ -121,6 +121,19 @@ describe('a closed connection', () => {
 })
 
 describe('waiting', () => {
+  test('lasts until every shard that was behind has caught up', () => {
+    const rig = new BusRig({ shards: 2 }).open()
+    const waitsAfter = (shard: number, isPaused: boolean): number => {
+      rig.shards[shard]?.event({ event: 'connectionPaused', connection: rig.bus.slot, isPaused })
+      rig.drain()
+      rig.bus.resume()
+      return rig.bus.waits
+    }
+    waitsAfter(0, true)
+    waitsAfter(1, true)
+    expect([waitsAfter(0, false), waitsAfter(1, false)]).toEqual([Wait.bus, 0])
+  })
+
   test('lasts until all answers are there', () => {
     const { bus } = new BusRig().open()
     const said: number[] = []

@@ -1,0 +1,134 @@
+// Keeps publishers whose messages go to many queues from holding up everybody else.
+//
+// All clients of a gateway share one ring, and a thousand messages to 10,000 queues each are seconds of
+// work. So a turn has a budget for such messages. Those that exceed it are taken out of the ring into a
+// backlog of their connection, and so is all that the connection publishes or asks for after them, which
+// keeps its order. Backlogs take turns. The gateway stops reading from a connection whose backlog is long.
+
+import type { ControlOp } from '../../shared/bus/control.ts'
+import type { GatewayEnd, ShardConnection } from '../state/connections.ts'
+import type { ShardState } from '../state/shard-state.ts'
+
+/** A message to so many queues or more counts against the budget. */
+export const wideRouteMin = 32
+/** The budget of a turn, in messages times queues: about a millisecond of work. */
+export const copiesPerTurn: number = 8 * 1024
+/** A connection is not read while its backlog is longer than this. */
+export const backlogMax = 256
+/** Other clients count as active for so many milliseconds after their last record. */
+const activeMs = 2
+/** Backlogs wait for other clients no longer than this at a time. */
+const restMsMax = 50
+
+export class FanOutScheduler {
+  private readonly state: ShardState
+  /** The connections that have a backlog; the first is next. */
+  private readonly connections: Set<ShardConnection> = new Set()
+  private readonly paused: Set<ShardConnection> = new Set()
+  private budget: number = copiesPerTurn
+  /** When the last turn began. */
+  private turnAt = 0
+  /** After a turn that has used up its budget, other clients get as much time, if they are active. */
+  private restUntil = 0
+  private othersActiveUntil = 0
+  /** How many records have gone to backlogs in this turn. */
+  private deferred = 0
+
+  constructor(state: ShardState) {
+    this.state = state
+  }
+
+  get isEmpty(): boolean {
+    return this.connections.size === 0
+  }
+
+  beginTurn(): void {
+    const { now } = this.state.clock
+    if (this.budget <= 0) this.restUntil = now + Math.min(restMsMax, now - this.turnAt)
+    this.turnAt = now
+    this.budget = copiesPerTurn
+    this.deferred = 0
+  }
+
+  /** Whether a message to many queues may be dispatched as it comes out of the ring. */
+  admits(): boolean {
+    return this.budget > 0 && this.isEmpty
+  }
+
+  /** A message has gone to so many queues. */
+  charge(copies: number): void {
+    this.budget -= copies
+  }
+
+  /** Adds to the backlog of a connection. `work` returns false if it has to be tried again. */
+  defer(connection: ShardConnection, work: () => boolean): void {
+    this.deferred++
+    this.connections.add(connection)
+    connection.backlog ??= []
+    if (connection.backlog.push(work) > backlogMax && !this.paused.has(connection)) {
+      this.paused.add(connection)
+      this.tell(connection, true)
+    }
+  }
+
+  /** Calls `run` now, or after the backlog of the connection that has sent the request. */
+  inOrder(end: GatewayEnd, request: number, op: ControlOp, run: () => void): void {
+    const connection = this.isEmpty || mayOvertake(request, op) ? undefined : senderOf(end, op)
+    if (connection?.backlog === undefined) return run()
+    this.defer(connection, () => {
+      if (!end.lost) run()
+      return true
+    })
+  }
+
+  /** Works on the backlogs, after so many `records` were read in this turn. True if anything was done. */
+  turn(records: number): boolean {
+    if (this.isEmpty) return false
+    if (records > this.deferred) this.othersActiveUntil = this.turnAt + activeMs
+    if (this.deadline() !== Number.POSITIVE_INFINITY) return false
+    const before = this.budget
+    for (const connection of [...this.connections]) {
+      if (this.budget > 0) this.serve(connection)
+    }
+    return this.budget < before
+  }
+
+  /** When backlogs go on that wait for other clients; `Infinity`: none does. */
+  deadline(): number {
+    const until = Math.min(this.restUntil, this.othersActiveUntil)
+    return !this.isEmpty && until > this.turnAt ? until : Number.POSITIVE_INFINITY
+  }
+
+  private serve(connection: ShardConnection): void {
+    const { backlog = [] } = connection
+    let done = 0
+    for (; this.budget > 0 && backlog[done]?.() === true; done++) this.budget--
+    if (done === 0) return
+    backlog.splice(0, done)
+    this.connections.delete(connection)
+    if (backlog.length > 0) this.connections.add(connection)
+    else connection.backlog = undefined
+    if (backlog.length <= backlogMax / 2 && this.paused.delete(connection))
+      this.tell(connection, false)
+  }
+
+  private tell(connection: ShardConnection, isPaused: boolean): void {
+    const { end, id } = connection
+    // The number of a closed connection may be that of another one by now.
+    if (end.connections[id] !== connection) return
+    this.state.event(end, { event: 'connectionPaused', connection: id, isPaused })
+  }
+}
+
+/**
+ * Settlements and credit never wait in a backlog, so neither does what they may refer to. Nor does what
+ * has no answer, which the gateway takes for done.
+ */
+function mayOvertake(request: number, { op }: ControlOp): boolean {
+  return request === 0 || op === 'openChannel' || op === 'consume'
+}
+
+function senderOf(end: GatewayEnd, op: ControlOp): ShardConnection | undefined {
+  if ('channel' in op) return end.channels[op.channel]?.connection
+  return 'connection' in op ? end.connections[op.connection] : undefined
+}
