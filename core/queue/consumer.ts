@@ -85,7 +85,7 @@ export class Consumer implements DeliveryHolder {
   readonly tag: string
   readonly noAck: boolean
   readonly exclusive: boolean
-  readonly prefetch: number
+  prefetch: number
   readonly priority: number
   /**
    * For how many milliseconds a delivery may stay unacknowledged. 0: for ever; undefined: as the

@@ -50,7 +50,7 @@ import { consume, get, purge, removeConsumer, transferTo } from './queue-request
 import type { ReplyQueues } from './reply-queues.ts'
 import { isReplyName, replyTarget } from './reply-queues.ts'
 import type { RequestParts } from './request-parts.ts'
-import { modify } from './settlement.ts'
+import { modify, setPrefetch } from './settlement.ts'
 import { isStreamOp } from './stream-clients.ts'
 
 type Op<K extends ControlOp['op']> = Extract<ControlOp, { op: K }>
@@ -122,9 +122,7 @@ export class RequestHandler {
     this.questions = new GatewayQuestions(state)
   }
 
-  /**
-   * Goes on with requests that wait for room or for the disk. Returns whether anything was done.
-   */
+  /** Goes on with requests that wait for room or for the disk. True if anything was done. */
   turn(publisher: Publisher): boolean {
     let any = false
     if (this.declarations?.turn() === true) any = true
@@ -207,6 +205,8 @@ export class RequestHandler {
         return this.onCloseChannel(end, request, op)
       case 'globalPrefetch':
         return globalPrefetch(end, op)
+      case 'setPrefetch':
+        return setPrefetch(end, op)
       case 'modify':
         return modify(this.state, end, op)
       case 'fence':

@@ -43,6 +43,15 @@ export function modify(state: ShardState, end: GatewayEnd, op: Op<'modify'>): vo
   settleSlot(state, channel, slot, op.outcome)
 }
 
+export function setPrefetch(end: GatewayEnd, op: Op<'setPrefetch'>): void {
+  const consumer = end.consumers[op.consumer]
+  if (consumer === undefined) return
+  const queue = consumer.queue as Queue
+  consumer.prefetch = op.prefetch
+  if (consumer.unacked >= op.prefetch) queue.consumers.block(consumer, Block.prefetch)
+  else queue.unblock(consumer, Block.prefetch)
+}
+
 /** Settles every outstanding delivery of the channel. */
 export function settleAll(state: ShardState, channel: ShardChannel, outcome: number): void {
   settleUpTo(state, channel, (channel.unacked.next - 1) | 0, outcome)

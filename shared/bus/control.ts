@@ -181,6 +181,8 @@ export type ControlOp =
       readonly connection: number
       readonly questions: readonly AccessQuestion[]
     }
+  /** [owner] Changes the prefetch of a consumer that has one. No reply. */
+  | { readonly op: 'setPrefetch'; readonly consumer: number; readonly prefetch: number }
   /** [owner] Reply when what the channel has settled there is as durable as its messages were. */
   | { readonly op: 'sync'; readonly channel: number }
   /** [owner] Moves an unsettled delivery to a queue of the same shard, in one commit. */

@@ -58,10 +58,10 @@ export const mqttSettings = {
   },
   'mqtt.prefetch': {
     type: 'integer',
-    default: 10,
-    min: 1,
+    default: 0,
+    min: 0,
     max: 65535,
-    doc: 'Messages of QoS 1 and 2 that an MQTT client may have unacknowledged; a client of MQTT 5 may allow fewer. Devices that are to get many messages a second over a slow network want more.',
+    doc: 'Messages of QoS 1 and 2 that an MQTT client may have unacknowledged; a client of MQTT 5 may allow fewer. 0: 10 as in RabbitMQ, and of QoS 1 up to 1000 while the client acknowledges that many within 20 ms. Devices that are to get many messages a second over a slow network want a large number.',
   },
   'mqtt.receive_maximum': {
     type: 'integer',

@@ -22,6 +22,7 @@ import { givenShardOf, Inflight, InflightState, idOfPosition } from './inflight.
 import type { MessageView } from './message-view.ts'
 import type { PublishForm } from './publish-writer.ts'
 import { packetSize, writePublish } from './publish-writer.ts'
+import { SendWindow } from './send-window.ts'
 import type { InflightStore } from './session-record.ts'
 import type { SharedQos2 } from './shared-qos2.ts'
 import type { Subscription, Wish } from './subscription.ts'
@@ -41,6 +42,8 @@ export class ConsumedQueue implements DeliveryEvents {
    */
   readonly givenShard: number
   slot: number
+  /** How many unsettled deliveries its shard sends. */
+  prefetch: number
   /**
    * Positions behind the last message that has arrived, and behind the last one that is known to be
    * on disk.
@@ -71,6 +74,7 @@ export class ConsumedQueue implements DeliveryEvents {
     this.shared = shared
     this.givenShard = givenShard
     this.slot = 0
+    this.prefetch = sharedMax
     this.arrivedTo = 0
     this.syncedTo = 0
     this.isSyncing = false
@@ -110,7 +114,7 @@ export class Outbound {
   /** Takes over the QoS 2 messages of shared subscriptions before they are sent. */
   sharedQos2: SharedQos2 | undefined
   /** How many messages of QoS 1 and 2 the client may have before it acknowledges some. */
-  private readonly window: number
+  private readonly window: SendWindow
   private lastTopic: string
   private lastWish: Wish | undefined
 
@@ -126,7 +130,7 @@ export class Outbound {
     this.syncing = false
     this.onAcknowledged = () => undefined
     this.sharedQos2 = undefined
-    this.window = Math.min(client.settings.prefetch, client.receiveMaximum)
+    this.window = new SendWindow(client.settings.prefetch, client.receiveMaximum)
     this.sentTo = 0
     this.sentBefore = Number.POSITIVE_INFINITY
     this.lastTopic = ''
@@ -155,6 +159,7 @@ export class Outbound {
     const consumed = new ConsumedQueue(this, index, queue, shard, shared, givenShard, released)
     this.consumedQueues[index] = consumed
     consumed.slot = channel.addConsumer(consumed)
+    if (shared === undefined) consumed.prefetch = prefetchFor(this.window.least)
     const op = {
       op: 'consume',
       channel: channel.slot,
@@ -163,9 +168,7 @@ export class Outbound {
       tag: client.session,
       noAck: false,
       exclusive: false,
-      // More than the client takes at once, so that the next messages are here when it acknowledges
-      // some.
-      prefetch: shared === undefined ? Math.min(65535, 2 * this.window + aheadMin) : sharedMax,
+      prefetch: consumed.prefetch,
       positions: true,
       arguments: EMPTY_TABLE,
     } as const
@@ -245,8 +248,25 @@ export class Outbound {
   onPuback(packetId: number, reason: number): void {
     const slot = this.inflight.find(packetId)
     if (slot < 0 || this.inflight.qos[slot] !== 1) return
+    this.adaptWindow(this.consumedQueues[this.inflight.queueIndexes[slot] as number])
     this.settleAndForget(slot, reason >= Reason.unspecified ? Outcome.discard : Outcome.complete)
     this.goOn()
+  }
+
+  // HOT: once per PUBACK
+  /** Counts an acknowledgement. If the window has become much larger or smaller, the shard is told. */
+  private adaptWindow(consumed: ConsumedQueue | undefined): void {
+    const now = this.client.host.now()
+    this.window.onAcknowledged(now)
+    if (consumed === undefined || consumed.shared !== undefined || consumed.slot === 0) return
+    const prefetch = prefetchFor(this.window.size(now))
+    if (prefetch < consumed.prefetch * 1.5 && prefetch > consumed.prefetch / 2) return
+    consumed.prefetch = prefetch
+    this.client.bus.port.notify(consumed.shard, {
+      op: 'setPrefetch',
+      consumer: consumed.slot,
+      prefetch,
+    })
   }
 
   /** The client has received a message of QoS 2. */
@@ -312,7 +332,7 @@ export class Outbound {
   /** A packet id for a message that is in no queue, or 0 if the client can take no more now. */
   takeId(qos: number): number {
     const { inflight } = this
-    if (this.waiting.count > 0 || inflight.count >= this.window) return 0
+    if (this.waiting.count > 0 || inflight.count >= this.window.least) return 0
     const packetId = inflight.unused()
     if (packetId !== 0) inflight.add(packetId, qos, noQueue, 0, 0, InflightState.published)
     return packetId
@@ -419,7 +439,9 @@ export class Outbound {
         return true
       }
     }
-    if (inflight.count >= this.window) return false
+    // A client has to remember each open message of QoS 2, however fast it is.
+    const window = form.qos === 1 ? this.window.size(this.client.host.now()) : this.window.least
+    if (inflight.count >= window) return false
     if (position === 0) {
       form.packetId = inflight.unused()
       return form.packetId === 0 ? false : undefined
@@ -561,6 +583,11 @@ export class Outbound {
     if (consumed.slot !== 0) this.client.busChannel().removeConsumer(consumed.slot)
     consumed.slot = 0
   }
+}
+
+/** More than the client takes at once, so that the next messages are here when it acknowledges some. */
+function prefetchFor(window: number): number {
+  return Math.min(65535, 2 * window + aheadMin)
 }
 
 /**

@@ -60,6 +60,22 @@ describe.each([1, 3])('a node of %i shards', (shards) => {
     expect(node.messageCount()).toBe(0)
   })
 
+  test('keeps to a prefetch that is raised or lowered', () => {
+    const client = connect(shards)
+    const { node, channel, got } = client
+    declare(client, 'a')
+    const { shard, slot: consumer } = channel.consume('a', { prefetch: 2 })
+    for (let i = 0; i < 20; i++) channel.publish('', 'a', Buffer.from('x'))
+    node.settle()
+    channel.port.notify(shard, { op: 'setPrefetch', consumer, prefetch: 5 })
+    node.settle()
+    expect(got).toHaveLength(5)
+    for (const delivery of got.slice(0, 2)) channel.settle(delivery)
+    channel.port.notify(shard, { op: 'setPrefetch', consumer, prefetch: 3 })
+    node.settle()
+    expect(got).toHaveLength(5)
+  })
+
   test('cancels consumers that may no longer read when access is looked at again', () => {
     const client = connect(shards)
     const { node, connection, channel } = client
