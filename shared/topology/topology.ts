@@ -6,8 +6,7 @@ import { ByteMap } from '../bytes/byte-map.ts'
 import { canonicalTable } from '../message/field-equality.ts'
 import type { FieldTable } from '../message/value.ts'
 import { EMPTY_TABLE } from '../message/value.ts'
-import type { QueueSettings, QueueTypeName } from '../queue-settings.ts'
-import { plainSettings, queueSettings } from './effective-settings.ts'
+import { ArgumentCache } from './argument-cache.ts'
 import { compilePermissions, compileTopicPermissions } from './permissions.ts'
 import { PolicySet } from './policies.ts'
 import { assignExchangePolicies, assignQueuePolicies } from './policy-assignment.ts'
@@ -83,6 +82,7 @@ export class Topology {
   /** The highest id that a vhost, exchange or queue ever had. */
   lastId = 0
   readonly #tables: BindingTables
+  readonly #arguments = new ArgumentCache()
 
   constructor(tables: BindingTables) {
     this.#tables = tables
@@ -290,6 +290,7 @@ export class Topology {
 
   #declareQueue(change: Change<'queueDeclared'>): readonly TopologyEffect[] {
     const vhost = this.#vhost(change.vhost)
+    const { table, settings } = this.#arguments.share(change.arguments, change.type)
     const queue: QueueRecord = {
       kind: 'queue',
       id: change.id,
@@ -299,10 +300,10 @@ export class Topology {
       durable: change.durable,
       autoDelete: change.autoDelete,
       owner: change.owner,
-      arguments: sharedIfEmpty(change.arguments),
+      arguments: table,
       policy: undefined,
       operatorPolicy: undefined,
-      settings: settingsWithoutPolicies(change.arguments, change.type),
+      settings,
       shard: change.shard,
       inbound: new Set(),
       paused: false,
@@ -473,13 +474,9 @@ function addExchange(
   return exchange
 }
 
-/** There may be a hundred thousand queues and bindings, and few have arguments. */
+/** There may be a hundred thousand bindings, and few have arguments. */
 function sharedIfEmpty(table: FieldTable): FieldTable {
   return table.length === 0 ? EMPTY_TABLE : table
-}
-
-function settingsWithoutPolicies(args: FieldTable, type: QueueTypeName): QueueSettings {
-  return args.length === 0 && type === 'classic' ? plainSettings : queueSettings(args, type)
 }
 
 function setOrDelete(map: Map<string, unknown>, key: string, value: unknown): void {

@@ -62,18 +62,23 @@ export function restore(
     damaged: [],
     dangling: [],
   }
-  const known: Known = { vhosts: new Map(), ends: new Set(), users: new Set() }
+  const known: Known = { vhosts: new Map(), users: new Set() }
   for (const { key, value } of rows) restoreRow(found, known, key, value, sink)
   return found
 }
 
 /** What was read so far, to check whether later rows refer to something that exists. */
 interface Known {
-  /** Names by id. */
-  readonly vhosts: Map<number, string>
-  /** Exchanges and queues, by `endOf`. */
-  readonly ends: Set<string>
+  /** By id. */
+  readonly vhosts: Map<number, KnownVhost>
   readonly users: Set<string>
+}
+
+/** A vhost, with the names of its exchanges and queues. */
+interface KnownVhost {
+  readonly name: string
+  readonly exchange: Set<string>
+  readonly queue: Set<string>
 }
 
 function restoreRow(
@@ -111,23 +116,22 @@ function restoreRow(
 function refer(found: Restoration, known: Known, row: TopologyChange): string | undefined {
   switch (row.change) {
     case 'vhostAdded':
-      known.vhosts.set(row.id, row.name)
+      known.vhosts.set(row.id, { name: row.name, exchange: new Set(), queue: new Set() })
       found.lastId = Math.max(found.lastId, row.id)
       return undefined
     case 'queuePaused':
-      return known.ends.has(endOf(row.vhost, 'queue', row.name))
+      return known.vhosts.get(row.vhost)?.queue.has(row.name) === true
         ? undefined
         : `pause of queue '${row.name}': the queue is missing`
     case 'exchangeDeclared':
     case 'queueDeclared':
       return referDeclared(found, known, row)
     case 'bound': {
+      const vhost = known.vhosts.get(row.vhost)
+      const hasSource = vhost?.exchange.has(row.source) === true
+      if (hasSource && vhost[row.destinationKind].has(row.destination)) return undefined
       const binding = `binding from '${row.source}' to ${row.destinationKind} '${row.destination}'`
-      if (!known.ends.has(endOf(row.vhost, 'exchange', row.source))) {
-        return `${binding}: its source is missing`
-      }
-      const destination = endOf(row.vhost, row.destinationKind, row.destination)
-      return known.ends.has(destination) ? undefined : `${binding}: its destination is missing`
+      return `${binding}: its ${hasSource ? 'destination' : 'source'} is missing`
     }
     case 'userSet':
       known.users.add(row.name)
@@ -150,8 +154,9 @@ type Declared = Extract<TopologyChange, { readonly change: 'exchangeDeclared' | 
 function referDeclared(found: Restoration, known: Known, row: Declared): string | undefined {
   const kind = row.change === 'queueDeclared' ? 'queue' : 'exchange'
   found.lastId = Math.max(found.lastId, row.id)
-  const vhost = known.vhosts.get(row.vhost)
-  if (vhost === undefined) return `${kind} '${row.name}': its vhost is missing`
+  const names = known.vhosts.get(row.vhost)
+  if (names === undefined) return `${kind} '${row.name}': its vhost is missing`
+  const vhost = names.name
   if (row.change === 'exchangeDeclared') {
     if (exchangeTypeOf(row.type) === undefined) {
       return `exchange '${row.name}': its type '${row.type}' is unknown`
@@ -166,7 +171,7 @@ function referDeclared(found: Restoration, known: Known, row: Declared): string 
     found.queues.set(id, { id, vhost, name, shard })
     if (deduplicates(row)) found.inner.set(-id, { id: -id, vhost, name, shard })
   }
-  known.ends.add(endOf(row.vhost, kind, row.name))
+  names[kind].add(row.name)
   return undefined
 }
 
@@ -201,14 +206,11 @@ type Access = Extract<TopologyChange, { readonly change: 'permissionsSet' | 'top
 function referAccess(known: Known, row: Access): string | undefined {
   const what = `permissions of user '${row.user}' in vhost '${row.vhost}'`
   if (!known.users.has(row.user)) return `${what}: the user is missing`
-  if (![...known.vhosts.values()].includes(row.vhost)) return `${what}: the vhost is missing`
+  if (![...known.vhosts.values()].some(({ name }) => name === row.vhost))
+    return `${what}: the vhost is missing`
   const compiled =
     row.change === 'permissionsSet'
       ? compilePermissions(row)
       : compileTopicPermissions(row.user, row.vhost, row)
   return typeof compiled === 'string' ? `${what}: ${compiled}` : undefined
-}
-
-function endOf(vhost: number, kind: 'queue' | 'exchange', name: string): string {
-  return `${vhost} ${kind} ${name}`
 }
