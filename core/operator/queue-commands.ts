@@ -7,13 +7,11 @@ import type {
   RedriveProgress,
 } from '../../shared/bus/commands.ts'
 import { EntryFlag, entryWords, extentsMax, extentWords } from '../../shared/bus/wire.ts'
-import { viewOf } from '../../shared/bytes/view.ts'
 import type { Refusal } from '../../shared/errors.ts'
-import { decodeProperties } from '../../shared/message/properties.ts'
 import type { QueueRecord } from '../../shared/topology/records.ts'
 import { acquiredOf, failedOf } from '../log/delivery-history.ts'
 import type { QueueLog } from '../log/log.ts'
-import { EntrySource } from '../message/entry-source.ts'
+import { readContent } from '../message/entry-content.ts'
 import { browse } from '../queue/browse.ts'
 import { Consumer } from '../queue/consumer.ts'
 import { DiskScan } from '../queue/disk-scan.ts'
@@ -201,7 +199,8 @@ export function cancelRedrive(redrives: Redrives, record: QueueRecord): RedriveP
   return redriveStatus(redrives, record)
 }
 
-function unsettled(
+/** The first `count` deliveries of a queue that are not settled, with `bytes` of each body. */
+export function unsettled(
   state: ShardState,
   queue: MessageQueue,
   count: number,
@@ -239,25 +238,11 @@ function describe(
   const { arena, messages } = state
   const words = new Int32Array(entryWords + extentsMax * extentWords)
   messages.writeEntry(row, words, 0)
-  const at = words[1] as number
-  const head = (words[2] as number) + (words[3] as number) + (words[4] as number)
-  const bodySize = words[5] as number
-  const slab = arena.slab(words[0] as number)
-  const keyAt = at + 1 + (slab[at] as number)
-  const body = Buffer.alloc(Math.min(bytes, bodySize))
-  const source = new EntrySource(arena)
-  source.start(words, 0, head + bodySize)
-  source.skip(head)
-  source.copyTo(viewOf(body), 0, body.length)
   const history = queue.messages.history?.get(position) ?? 0
   return {
     position,
-    exchange: slab.toString('utf8', at + 1, keyAt),
-    routingKey: slab.toString('utf8', keyAt + 1, keyAt + 1 + (slab[keyAt] as number)),
-    properties: decodeProperties(slab, at + head - (words[4] as number), words[4] as number),
+    ...readContent(arena, words, 0, bytes),
     persistent: ((messages.flags[row] as number) & EntryFlag.persistent) !== 0,
-    body,
-    bodySize,
     deliveryCount: failedOf(history),
     acquiredCount: acquiredOf(history),
   }

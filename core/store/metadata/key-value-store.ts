@@ -9,25 +9,12 @@ import { open } from 'lmdb'
 import type { KeyValueOp } from '../../../shared/bus/control.ts'
 import { nodeDisk } from '../files/disk.ts'
 import { keyValueFolder } from '../files/layout.ts'
-import { behind, keyBytesMax, tableKey } from './key-value-key.ts'
-import { PathFilter } from './path-filter.ts'
+import { tableKey } from './key-value-key.ts'
+import type { KeyValueRows } from './key-value-scan.ts'
+import { scanRows } from './key-value-scan.ts'
 import { eachRow } from './row-batch.ts'
 
 type Op<K extends KeyValueOp['op']> = Extract<KeyValueOp, { readonly op: K }>
-
-/** A part of a scan. `next` is the key behind which the next part begins; null if there is none. */
-export interface KeyValueRows {
-  readonly rows: (readonly [key: Buffer, value: Buffer])[]
-  readonly next: Buffer | null
-}
-
-/**
- * Number of keys that one part of a scan reads. It takes a few milliseconds, in which nothing else
- * is written.
- */
-const stepsMax = 5000
-/** A seek takes about as long as reading this many keys in order. */
-const stepsPerSeek = 6
 
 export class KeyValueStore {
   private readonly folder: string
@@ -66,13 +53,8 @@ export class KeyValueStore {
     return value
   }
 
-  scan({ table, prefix, filter, after, bytesMax }: Op<'keyValueScan'>): KeyValueRows {
-    if (this.isBlank()) return { rows: [], next: null }
-    const from = tableKey(table, prefix)
-    const path = filter === null ? undefined : new PathFilter(from, filter)
-    const first = path?.start().subarray(0, keyBytesMax) ?? from
-    const start = after === null ? first : Buffer.from(after)
-    return new Scan(this.opened(), from, path, start, after !== null, bytesMax).run()
+  scan(op: Op<'keyValueScan'>): KeyValueRows {
+    return this.isBlank() ? { rows: [], next: null } : scanRows(this.opened(), op)
   }
 
   async close(): Promise<void> {
@@ -97,83 +79,5 @@ export class KeyValueStore {
       overlappingSync: false,
     })
     return this.db
-  }
-}
-
-/** One part of a scan. */
-class Scan {
-  private readonly db: RootDatabase<Buffer, Buffer>
-  private readonly prefix: Buffer
-  private readonly path: PathFilter | undefined
-  private readonly end: Buffer
-  private readonly bytesMax: number
-  private readonly rows: (readonly [Buffer, Buffer])[]
-  private from: Buffer
-  /** The row at `from` itself has been read. */
-  private seen: boolean
-  private steps: number
-  private bytes: number
-
-  constructor(
-    db: RootDatabase<Buffer, Buffer>,
-    prefix: Buffer,
-    path: PathFilter | undefined,
-    start: Buffer,
-    seen: boolean,
-    bytesMax: number,
-  ) {
-    this.db = db
-    this.prefix = prefix
-    this.path = path
-    this.end = behind(prefix)
-    this.bytesMax = bytesMax
-    this.rows = []
-    this.from = start
-    this.seen = seen
-    this.steps = 0
-    this.bytes = 0
-  }
-
-  run(): KeyValueRows {
-    for (;;) {
-      const skipTo = this.walk()
-      if (skipTo === 'end') return { rows: this.rows, next: null }
-      if (skipTo === 'enough') return { rows: this.rows, next: this.from }
-      this.from = skipTo
-      this.seen = false
-    }
-  }
-
-  /**
-   * Reads rows from `from` on, until the filter says that a seek gets to the next match faster.
-   * Returns the key to seek.
-   */
-  private walk(): Buffer | 'end' | 'enough' {
-    let skipTo: Buffer | undefined
-    let passed = 0
-    for (const { key, value } of this.db.getRange({ start: this.from, end: this.end })) {
-      if (this.seen && key.equals(this.from)) continue
-      if (++this.steps > stepsMax) return 'enough'
-      this.from = key
-      this.seen = true
-      if (skipTo !== undefined && key.compare(skipTo) < 0) {
-        if (++passed > stepsPerSeek) return skipTo
-        continue
-      }
-      skipTo = undefined
-      passed = 0
-      const verdict = this.path?.judge(key)
-      if (verdict?.matches === false) {
-        skipTo = verdict.skipTo
-        if (skipTo === undefined) return 'end'
-        // LMDB has no keys of this length and can't seek one, so read on in order.
-        if (skipTo.length > keyBytesMax) skipTo = undefined
-        continue
-      }
-      this.rows.push([key.subarray(this.prefix.length), value])
-      this.bytes += key.length + value.length
-      if (this.bytes >= this.bytesMax) return 'enough'
-    }
-    return 'end'
   }
 }
