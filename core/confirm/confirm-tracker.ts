@@ -70,6 +70,12 @@ export class ConfirmTracker {
     this.markRefused(sequence & this.mask)
   }
 
+  /** The publish waits for one more answer. */
+  hold(sequence: number): void {
+    const slot = sequence & this.mask
+    this.waits[slot] = (this.waits[slot] as number) + 1
+  }
+
   /** One of the awaited answers for the publish has come. */
   answer(sequence: number, nack: boolean): void {
     const slot = sequence & this.mask

@@ -18,12 +18,33 @@ import type { ShardState } from '../state/shard-state.ts'
 import type { Firehose } from './firehose.ts'
 import { MessageTraces } from './message-traces.ts'
 
+/** A message that a client publishes. Its entry words are at `words[e..]`. */
+export interface InterceptedPublish {
+  readonly channel: ShardChannel
+  readonly queues: readonly string[]
+  /** It reaches a queue or a subscription, or would if no exchange delayed or dropped it. */
+  readonly isRouted: boolean
+  readonly words: Int32Array
+  readonly e: number
+  readonly flags: number
+}
+
+/** Sees every publish and delivery, and may interfere. Only the broker for tests has one. */
+export interface MessageInterceptor {
+  /** Calls `dispatch` and returns its result, or answers the publisher itself and returns true. */
+  publish(message: InterceptedPublish, dispatch: () => boolean): boolean
+  /** The record of a delivery is at `words[i..]`. */
+  delivered(queue: QueueRecord, channel: ShardChannel, words: Int32Array, i: number): void
+}
+
 export class MessageTaps {
+  readonly interceptor: MessageInterceptor | undefined
   readonly traces: MessageTraces
   private readonly state: ShardState
   private readonly firehose: Firehose
 
-  constructor(state: ShardState, firehose: Firehose) {
+  constructor(state: ShardState, firehose: Firehose, interceptor?: MessageInterceptor) {
+    this.interceptor = interceptor
     this.state = state
     this.firehose = firehose
     this.traces = new MessageTraces(state, (vhost) => this.refresh(vhost))
@@ -31,14 +52,13 @@ export class MessageTaps {
 
   /** Whether anybody wants to hear of the messages of the vhost. */
   watches(vhost: VhostRecord): boolean {
-    return vhost.traced || this.traces.watches(vhost)
+    return vhost.traced || this.interceptor !== undefined || this.traces.watches(vhost)
   }
 
   /** What hears of the deliveries of a queue; undefined: nobody wants to. */
   tapFor(queue: QueueRecord): DeliveryTap | undefined {
     if (!this.watches(queue.vhost)) return undefined
-    const { firehose, state, traces } = this
-    return new QueueTap(state, firehose, traces, queue)
+    return new QueueTap(this.state, this.firehose, this, queue)
   }
 
   /** To be asked before a message is dispatched, for `published`. */
@@ -77,12 +97,14 @@ class QueueTap implements DeliveryTap {
   private readonly state: ShardState
   private readonly firehose: Firehose
   private readonly traces: MessageTraces
+  private readonly interceptor: MessageInterceptor | undefined
   private readonly queue: QueueRecord
 
-  constructor(state: ShardState, firehose: Firehose, traces: MessageTraces, queue: QueueRecord) {
+  constructor(state: ShardState, firehose: Firehose, taps: MessageTaps, queue: QueueRecord) {
     this.state = state
     this.firehose = firehose
-    this.traces = traces
+    this.traces = taps.traces
+    this.interceptor = taps.interceptor
     this.queue = queue
   }
 
@@ -93,6 +115,7 @@ class QueueTap implements DeliveryTap {
     const isAgain = ((words[i + 3] as number) & EntryFlag.redelivered) !== 0
     const event = isAgain ? 'redelivered' : 'delivered'
     this.traces.note(vhost, event, [name], words, i + deliverEntryAt, channel)
+    this.interceptor?.delivered(this.queue, channel, words, i)
   }
 
   settled(row: number, outcome: number): void {

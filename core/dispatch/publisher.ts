@@ -265,8 +265,13 @@ export class Publisher {
     asked: number,
     row: number,
   ): boolean {
-    const { place } = this.taps
-    if (!this.dispatch(channel, route, words, e, asked, row)) return false
+    const { interceptor, place } = this.taps
+    const dispatch = (): boolean => this.dispatch(channel, route, words, e, asked, row)
+    if (interceptor !== undefined) {
+      const isRouted = this.isRouted(channel, route.to, words, e)
+      const message = { channel, queues: route.traced ?? [], isRouted, words, e, flags: asked }
+      if (!interceptor.publish(message, dispatch)) return false
+    } else if (!dispatch()) return false
     // A message that is published again after a crash was traced before.
     if (route.traced !== undefined && (asked & EntryFlag.here) === 0) {
       this.taps.published(channel, route.traced, words, e, place)

@@ -189,7 +189,12 @@ export class MemoryLog implements Log {
   }
 
   /** Counts positions only, so nothing can be read back. */
-  openStream(): StreamLog {
+  openStream(
+    _queue: number,
+    _name: string,
+    _settings: StreamSettings,
+    _owner: StreamOwner,
+  ): StreamLog {
     return {
       folder: '',
       append: () => ++this.appended,

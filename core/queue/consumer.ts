@@ -23,6 +23,8 @@ export const Block = {
   waiting: 16,
   /** It is an AMQP 1.0 receiver that has granted no credit. */
   credit: 32,
+  /** A test has slowed it down (core/embedded/). */
+  slowed: 64,
 } as const
 
 /** The ring from this shard to one gateway thread. */

@@ -21,6 +21,7 @@ import { Dispatcher } from '../dispatch/dispatch.ts'
 import { FanOutScheduler } from '../dispatch/fan-out-scheduler.ts'
 import { Firehose } from '../dispatch/firehose.ts'
 import { GatewaySubscriptions } from '../dispatch/gateway-subscriptions.ts'
+import type { MessageInterceptor } from '../dispatch/message-taps.ts'
 import { MessageTaps } from '../dispatch/message-taps.ts'
 import { Publisher } from '../dispatch/publisher.ts'
 import { Compactor } from '../message/compactor.ts'
@@ -65,6 +66,7 @@ export interface ShardOptions {
   readonly deliveryTimeoutMs?: number
   /** Without it, nothing is written to the node's log. */
   readonly report?: WriteLog
+  readonly interceptor?: MessageInterceptor
 }
 
 /**
@@ -113,7 +115,7 @@ export class Shard {
     const deduplicated = new DeduplicatedMessages(state, dispatcher, deduplicating)
     const deadLetters = new DeadLetters(state, dispatcher, deduplicated)
     const firehose = new Firehose(state, dispatcher, deduplicated)
-    const taps = new MessageTaps(state, firehose)
+    const taps = new MessageTaps(state, firehose, options.interceptor)
     const queues = new QueueFactory(state, deadLetters, (queue) => taps.tapFor(queue))
     const replies = new ReplyQueues(shard, state.queues, queues, random)
     const subscriptions = new GatewaySubscriptions(state, queues)

@@ -26,6 +26,8 @@ export interface Listener {
   readonly port: number
   /** Accepts no further connections. Those that are open stay. */
   close(): void
+  /** Ends the HTTP connections, which belong to no session. */
+  closeHttpConnections(): void
 }
 
 /**
@@ -307,7 +309,9 @@ function listen(server: Server, plan: ListenerPlan, host: string): Promise<Liste
       // listener itself goes on.
       server.on('error', () => {})
       const { address, port } = server.address() as AddressInfo
-      done({ plan, address, port, close: () => server.close() })
+      const closeHttpConnections = (): void =>
+        (server as Partial<HttpServer>).closeAllConnections?.()
+      done({ plan, address, port, close: () => server.close(), closeHttpConnections })
     })
   })
 }

@@ -9,6 +9,7 @@ import type { LocalShard } from '../../shared/bus/local-shard.ts'
 import type { GatewayMail, GatewayStart, ThreadReport } from '../../shared/bus/mail.ts'
 import type { Log } from '../../shared/log.ts'
 import { createLog } from '../../shared/log.ts'
+import type { LogFiles } from '../../shared/stream/log-cursor.ts'
 import type { Listener } from './acceptor.ts'
 import { openHttpListeners, openListeners } from './acceptor.ts'
 import { BlockPool } from './block-pool.ts'
@@ -19,6 +20,7 @@ import type { HttpService } from './http-requests.ts'
 import { HttpRequests } from './http-requests.ts'
 import type { ListenerPlan } from './listener-plan.ts'
 import type { BackgroundWork, GatewayHost, Peer, Protocol } from './protocol.ts'
+import { logFiles } from './stream-files.ts'
 import type { TimeSource } from './time-source.ts'
 import { systemTime } from './time-source.ts'
 import type { Transport } from './transport.ts'
@@ -46,6 +48,8 @@ export interface GatewayOptions {
   /** The shard that works on the same thread. */
   readonly localShard?: LocalShard | undefined
   readonly time?: TimeSource | undefined
+  /** The files of streams, if they are not on disk. */
+  readonly files?: LogFiles | undefined
 }
 
 /** A gateway. It works on the thread that creates it. */
@@ -53,6 +57,7 @@ export class Gateway implements ConnectionOwner {
   readonly loop: TurnLoop
   readonly host: GatewayHost
   readonly pool: BlockPool
+  readonly files: LogFiles
   readonly log: Log
   readonly settings: Readonly<Record<string, unknown>>
   private readonly services: readonly Service[]
@@ -66,15 +71,16 @@ export class Gateway implements ConnectionOwner {
   private stopped: boolean
   private stopAt: number
   private readonly background: BackgroundWork[]
-  private readonly http: HttpRequests | undefined
+  readonly http: HttpRequests | undefined
 
   constructor(
     start: GatewayStart,
     services: readonly Service[],
     report: (report: ThreadReport) => void,
-    { http, localShard, time = systemTime }: GatewayOptions = {},
+    { http, localShard, time = systemTime, files = logFiles }: GatewayOptions = {},
   ) {
     this.loop = new TurnLoop(new GatewayPort(start), time, localShard)
+    this.files = files
     this.pool = new BlockPool()
     this.log = createLog((level, msg, fields) =>
       report({ report: 'log', level, msg, ...(fields === undefined ? {} : { fields }) }),
@@ -166,7 +172,8 @@ export class Gateway implements ConnectionOwner {
     this.timer ??= setInterval(() => this.tick(), tickMs)
   }
 
-  private accept(transport: Transport, peer: Peer, service: Service): void {
+  /** Serves a client that a listener of `service` has accepted. */
+  accept(transport: Transport, peer: Peer, service: Service): void {
     const loaded = this.loaded.get(service)
     if (peer.web === undefined && loaded !== undefined) {
       this.connect(transport, peer, loaded)

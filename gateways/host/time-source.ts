@@ -6,6 +6,8 @@ import type { Clock } from './protocol.ts'
 export interface TimeSource extends Clock {
   /** Calls `call` once `now()` has reached `at`. This does not keep the process alive. */
   callAt(at: number, call: () => void): void
+  /** The time of the shards, if they have another clock than `now`. Latencies are measured by it. */
+  shardNow?(): number
 }
 
 export const systemTime: TimeSource = {

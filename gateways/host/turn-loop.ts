@@ -71,7 +71,7 @@ export class TurnLoop {
   /** Begins a turn. */
   begin(): void {
     this.now = this.time.now()
-    this.port.times.begin(this.now)
+    this.port.times.begin(this.time.shardNow?.() ?? this.now)
   }
 
   /**

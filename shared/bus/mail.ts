@@ -29,6 +29,8 @@ export interface NodeFacts {
   /** Bytes of memory above which publishers are blocked, and of free disk space below which they are. */
   readonly memoryLimit: number
   readonly diskLimit: number
+  /** The node is a broker for tests, which writes no files. */
+  readonly isInMemory?: boolean
 }
 
 /** An address where the node listens, with the name that RabbitMQ has for the protocol. */

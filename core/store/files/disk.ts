@@ -25,7 +25,7 @@ export interface Disk {
    * Opens a file for reading and writing, and with `create` creates it if it doesn't exist. Returns
    * a file descriptor.
    */
-  open(path: string, create: boolean): number
+  open(path: string, create?: boolean): number
   close(fd: number): void
   size(fd: number): number
   /** Writes all of `bytes[0, size)` at `position`. Throws when it can't. */

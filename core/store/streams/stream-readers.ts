@@ -148,8 +148,7 @@ export class StreamReaders {
     this.streams = new Map()
     this.cursors = new Map()
     const { disk } = parts
-    const raw = { ...disk, open: (path: string) => disk.open(path, false) }
-    this.files = new SharedFiles(raw, (fd) => {
+    this.files = new SharedFiles(disk, (fd) => {
       this.window.forget(fd)
       if (this.batch?.fd === fd) this.batch = undefined
     })
