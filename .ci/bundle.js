@@ -41,7 +41,7 @@ async function bundle(name, input, forPackage) {
     // Code that `Script` runs cannot import, but it has `require`.
     dynamicImportInCjs: false,
     comments: false,
-    intro: `const urlInDist = (path) => require('node:url').pathToFileURL(require('node:path').join(__dirname, '${pathFrom(dirname(name), '.')}', path)).href`,
+    intro: `${name.includes('/embedded/') ? realTimers : ''}const urlInDist = (path) => require('node:url').pathToFileURL(require('node:path').join(__dirname, '${pathFrom(dirname(name), '.')}', path)).href`,
   })
   const [{ code, moduleIds, exports }] = output
   if (forPackage) writeFile(join(dist, `${name}.cjs`), code)
@@ -54,6 +54,11 @@ async function bundle(name, input, forPackage) {
   }
   return moduleIds.filter((id) => isAbsolute(id))
 }
+
+/** The broker for tests shares its thread with tests, which may replace the global timers by fake ones. */
+const realTimers = `const { clearInterval, clearTimeout, setImmediate, setInterval, setTimeout } = require('node:timers')
+const { performance } = require('node:perf_hooks')
+`
 
 /** Libraries use these if they happen to be installed. */
 const optionalAddons = ['bufferutil', 'utf-8-validate', 'supports-color']
@@ -68,14 +73,15 @@ const pathFrom = (folder, path) => relative(folder, path).replaceAll(sep, '/')
 /** Leaves libraries, and entries that are loaded by `import()`, out of the bundle `name`. */
 function otherBundles(name) {
   const external = (other) => ({ id: `./${pathFrom(dirname(name), other)}.cjs`, external: true })
-  const fileNames = entries.map((entry) => `/${basename(entry)}\\.js$`)
+  const ours = [...entries, ...publicModules]
+  const fileNames = ours.map((entry) => `/${basename(entry)}\\.js$`)
   const candidates = new RegExp([...fileNames, ...libraries.map((each) => `^${each}$`)].join('|'))
   const handler = (specifier, importer, { kind }) => {
     // A package may depend on another version of a library than we do.
     if (!importer?.startsWith(dist)) return undefined
     if (libraries.includes(specifier)) return external(bundleOfLibrary(specifier))
     const other = pathFrom(dist, join(dirname(importer), specifier)).replace(/\.js$/, '')
-    return kind === 'dynamic-import' && entries.includes(other) ? external(other) : undefined
+    return kind === 'dynamic-import' && ours.includes(other) ? external(other) : undefined
   }
   return { name: 'other-bundles', resolveId: { filter: { id: candidates }, handler } }
 }

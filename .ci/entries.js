@@ -14,6 +14,7 @@ export const entries = [
   'core/store/streams/stream-reader-worker',
   'core/store/wal/log-worker',
   'core/supervisor/bridge-worker',
+  'gateways/embedded/index',
   'gateways/http/definitions/reader-worker',
   'gateways/http/index',
   'gateways/http-worker',
@@ -22,7 +23,7 @@ export const entries = [
 ]
 
 /** What users import. Beside the bundle NAME.cjs, each gets NAME.mjs and NAME.d.ts for `exports`. */
-export const publicModules = []
+export const publicModules = ['core/embedded/index']
 
 /**
  * Packages that get a bundle of their own in dist/libraries/, because they are loaded by `import()`, or because

@@ -35,6 +35,7 @@ const pureFolders = [
 const entries = [
   'core/main.ts',
   'core/broker-main.ts',
+  'core/embedded/index.ts',
   'core/shard/worker.ts',
   'gateways/worker.ts',
   'gateways/http-worker.ts',
@@ -62,6 +63,7 @@ const hostForProtocols = [
 /** The folders of core: each may import those below it, and none above. */
 const coreFolders = [
   'cli',
+  'embedded',
   'supervisor',
   'config',
   'shard',
@@ -117,6 +119,8 @@ function fenceBroken(
   if (side !== 'gateways' || folder === '' || folder === otherFolder) {
     return side === 'gateways' && folder !== '' ? layerBroken(from, file) : undefined
   }
+  // The broker for tests puts a gateway together, as the files at the top of gateways/ do.
+  if (folder === 'embedded') return undefined
   // What every protocol needs to log a client in, and to be a client of the bus.
   if ((otherFolder === 'bus' || otherFolder === 'login') && folder !== 'host') return undefined
   if (otherFolder === 'host')

@@ -8,6 +8,7 @@ import { groupsOf, verbsOf } from './verbs.ts'
 /** The commands of `warren` that need no running broker. They are in `node-commands.ts`. */
 export const nodeCommands: Readonly<Record<string, string>> = {
   start: 'run the broker',
+  'test-server': 'run a broker for tests: in memory, with a clock and faults to control',
   config: 'check or show the configuration',
   'check-data': 'read a data directory that no broker uses, and say what it finds',
 }

@@ -5,6 +5,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { Command, CommanderError } from 'commander'
 import type { ConfigSources, LoadedConfig } from '../config/load.ts'
+import { addTestServer } from './test-server.ts'
 
 const usageExitCode = 2
 
@@ -40,6 +41,7 @@ function program(): Command {
     .addHelpText('after', checkDataExitCodes)
     .exitOverride()
     .action(checkData)
+  addTestServer(root)
   const config = root
     .command('config')
     .description('check or print the configuration')

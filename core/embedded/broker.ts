@@ -1,0 +1,131 @@
+// The broker that a test holds: its listeners, and the node that serves them until the next reset.
+
+import { extname } from 'node:path'
+import type { EmbeddedGatewayModule } from '../../shared/bus/embedded-gateway.ts'
+import type { Definitions } from '../../shared/definitions/definitions.ts'
+import { importSteps, runSteps } from '../../shared/definitions/import.ts'
+import { readDefinitions } from '../../shared/definitions/reader.ts'
+import { createLog } from '../../shared/log.ts'
+import type { Broker, BrokerOptions } from './api.ts'
+import { checkChoice, checkCount, checkOptions, durationMs } from './arguments.ts'
+import { TestClock } from './clock.ts'
+import { BrokerFaults } from './faults.ts'
+import { createMemory } from './memory.ts'
+import type { NodeParts } from './node.ts'
+import { EmbeddedNode } from './node.ts'
+import { listQueues, purgeAll, queueView, waitFor } from './queues.ts'
+import { configOf, urlsOf } from './settings.ts'
+import { advance, idle, nextRound } from './waiting.ts'
+
+export async function startBroker(options: BrokerOptions): Promise<Broker> {
+  checkOptions(options, ['clock', 'now', 'settings', 'definitions', 'onLog'])
+  checkChoice('clock', options.clock, ['manual', 'running'])
+  checkCount('now', options.now?.valueOf(), 0)
+  const config = configOf(options)
+  const definitions = options.definitions && readDefinitions(options.definitions).definitions
+  const log = createLog((level, message, fields) => options.onLog?.({ level, message, ...fields }))
+  const memory = createMemory()
+  const url = new URL(`../../gateways/embedded/index${extname(import.meta.url)}`, import.meta.url)
+    .href
+  const gateways: EmbeddedGatewayModule = await import(url)
+  const parts = { ...memory, config, log, listeners: await gateways.listen(config, log) }
+  const start = (): Promise<EmbeddedNode> => startNode(parts, new TestClock(options), definitions)
+  try {
+    return brokerOf(parts, await start(), start)
+  } catch (error) {
+    parts.listeners.close()
+    throw error
+  }
+}
+
+/** The methods need no `this`, so a test can write `afterAll(broker.close)`. */
+function brokerOf(
+  { config, listeners }: NodeParts,
+  first: EmbeddedNode,
+  start: () => Promise<EmbeddedNode>,
+): Broker {
+  let node = first
+  let closed: Promise<void> | undefined
+  const current = (): EmbeddedNode => {
+    if (closed !== undefined) throw new Error('the broker is closed')
+    return node
+  }
+  const faults = new BrokerFaults(current)
+  const urls = urlsOf(config, listeners.addresses)
+  // A reset does not wait for an advance, which a test that has timed out may have left behind.
+  const [inLifecycleOrder, inClockOrder] = [serializer(), serializer()]
+  const close = (): Promise<void> => {
+    closed ??= inLifecycleOrder(async () => {
+      listeners.close()
+      faults.clear()
+      await stopNode(node)
+      // Sockets give their handles back at the end of a round.
+      await nextRound()
+    })
+    return closed
+  }
+  return {
+    url: urls.amqp,
+    urls,
+    faults,
+    clock: {
+      now: () => current().clock.wall(),
+      advance: async (duration) => {
+        const [moved, ms] = [current(), durationMs(duration)]
+        await inClockOrder(() => advance(moved, ms))
+      },
+    },
+    queue: (name, vhost = config.default_vhost) => queueView(current, name, vhost),
+    queues: () => listQueues(current()),
+    published: (filter = {}) => current().interceptor.history.published(filter),
+    unroutable: (filter = {}) => current().interceptor.history.unroutable(filter),
+    waitFor: async (condition, options = {}) => waitFor(current(), condition, options),
+    idle: async () => idle(current()),
+    reset: () =>
+      inLifecycleOrder(async () => {
+        faults.clear()
+        await stopNode(current())
+        node = await start()
+      }),
+    purge: async () => {
+      faults.clear()
+      await idle(current())
+      purgeAll(node)
+      node.interceptor.history.clear()
+      node.run()
+    },
+    close,
+    [Symbol.asyncDispose]: close,
+  }
+}
+
+async function startNode(
+  parts: NodeParts,
+  clock: TestClock,
+  definitions: Definitions | undefined,
+): Promise<EmbeddedNode> {
+  const node = new EmbeddedNode(parts, clock)
+  if (definitions === undefined) return node
+  const { refused } = await runSteps(importSteps(definitions), (command) => node.command(command))
+  if (refused === undefined) return node
+  await stopNode(node)
+  throw new RangeError(`definitions: ${refused.label}: ${refused.error.text}`)
+}
+
+/** Clients hear of a shutdown first, since most libraries throw when their socket just ends. */
+async function stopNode(node: EmbeddedNode): Promise<void> {
+  node.gateways.shutdown()
+  await idle(node)
+  node.stop()
+  // The gateways have their last turn in the next round. After that, nothing uses the arena.
+  await nextRound()
+}
+
+/** Returns a function that runs tasks one after the other. */
+function serializer(): (task: () => Promise<void>) => Promise<void> {
+  let last = Promise.resolve()
+  return (task) => {
+    last = last.then(task, task)
+    return last
+  }
+}

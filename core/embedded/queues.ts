@@ -1,0 +1,142 @@
+// Looks into the queues of a node, and empties them.
+
+import { entryWords, extentsMax, extentWords } from '../../shared/bus/wire.ts'
+import { monotonicNow } from '../../shared/clock.ts'
+import type { QueueRecord } from '../../shared/topology/records.ts'
+import { levelOf } from '../log/log.ts'
+import { readContent } from '../message/entry-content.ts'
+import { unsettled } from '../operator/queue-commands.ts'
+import { browse } from '../queue/browse.ts'
+import { MessageQueue } from '../queue/message-queue.ts'
+import type { Queue } from '../queue/queue.ts'
+import { StreamQueue } from '../stream/stream-queue.ts'
+import type { Message, QueueCondition, QueueStatus, QueueView, WaitOptions } from './api.ts'
+import { checkOptions, durationMs } from './arguments.ts'
+import { messageOf } from './message.ts'
+import type { EmbeddedNode } from './node.ts'
+import { idle, pause } from './waiting.ts'
+
+const all = Number.POSITIVE_INFINITY
+/** An error lists at most so many queues. */
+const listedMax = 20
+
+/** `current` returns the current node, so the view outlives a reset. */
+export function queueView(current: () => EmbeddedNode, name: string, vhost: string): QueueView {
+  const record = (): QueueRecord => {
+    const found = current().state.topology.vhosts.get(vhost)?.queues.get(name)
+    if (found !== undefined) return found
+    throw new RangeError(`no queue '${name}' in vhost '${vhost}'. ${describeQueues(current())}`)
+  }
+  const queue = (): Queue | undefined => current().state.queues.get(record().id)
+  return {
+    status: () => statusOf(current(), record()),
+    messages: () => {
+      const found = queue()
+      if (found instanceof StreamQueue) return streamMessages(current(), found)
+      return found instanceof MessageQueue ? readyMessages(current(), found) : []
+    },
+    unacked: () => {
+      const found = queue()
+      return found instanceof MessageQueue
+        ? unsettled(current().state, found, all, all).map(messageOf)
+        : []
+    },
+    waitFor: async (condition, options = {}) =>
+      waitFor(current(), condition, options, { name, vhost }),
+  }
+}
+
+export function listQueues(node: EmbeddedNode): QueueStatus[] {
+  return [...node.state.topology.queuesById.values()].map((record) => statusOf(node, record))
+}
+
+/** Waits until the condition holds for the queue `only`, or for all queues. */
+export async function waitFor(
+  node: EmbeddedNode,
+  condition: QueueCondition,
+  options: WaitOptions,
+  only?: Pick<QueueStatus, 'name' | 'vhost'>,
+): Promise<void> {
+  checkOptions(options, ['timeout'])
+  const timeoutMs = durationMs(options.timeout ?? '4s')
+  const giveUpAt = monotonicNow() + timeoutMs
+  // Otherwise a queue would count as empty while a message is on its way to it.
+  await idle(node)
+  while (!node.isStopped) {
+    const queues = listQueues(node).filter(
+      ({ name, vhost }) => only === undefined || (name === only.name && vhost === only.vhost),
+    )
+    if (queues.length > 0 && queues.every((queue) => condition(queue))) return
+    if (monotonicNow() >= giveUpAt) {
+      const subject = only === undefined ? 'all queues' : `queue '${only.name}'`
+      const hint = node.clock.isManual
+        ? "\nThe broker's clock is manual: TTLs and delays end only when it is advanced."
+        : ''
+      throw new Error(
+        `waitFor timed out after ${timeoutMs} ms: ${condition} does not hold for ${subject}. ${describeQueues(node)}${hint}`,
+      )
+    }
+    await pause()
+  }
+  throw new Error('the broker was reset or closed during waitFor')
+}
+
+/** Drops the ready messages of all queues, and those that exchanges delay. */
+export function purgeAll({ state }: EmbeddedNode): void {
+  for (const queue of state.queues.values()) if (queue instanceof MessageQueue) queue.purge()
+  for (const delayed of state.delayed.values()) {
+    const positions: number[] = []
+    delayed.soonest(delayed.count(), (position) => positions.push(position))
+    for (const position of positions) delayed.cancel(position)
+  }
+}
+
+function statusOf({ state }: EmbeddedNode, { id, name, vhost }: QueueRecord): QueueStatus {
+  const queue = state.queues.get(id)
+  const ready = queue?.readyCount() ?? 0
+  const unacked = queue?.unackedCount ?? 0
+  const consumers = queue?.consumers.all.size ?? 0
+  return { name, vhost: vhost.name, messages: ready + unacked, ready, unacked, consumers }
+}
+
+function describeQueues(node: EmbeddedNode): string {
+  const lines = listQueues(node).map(
+    ({ consumers, name, ready, unacked, vhost }) =>
+      `  ${name}${vhost === '/' ? '' : ` in ${vhost}`}: ready ${ready}, unacked ${unacked}, consumers ${consumers}`,
+  )
+  const more = lines.splice(listedMax).length
+  if (more > 0) lines.push(`  and ${more} more`)
+  return lines.length === 0 ? 'There are no queues.' : `The queues are:\n${lines.join('\n')}`
+}
+
+function readyMessages({ state }: EmbeddedNode, queue: MessageQueue): Message[] {
+  const words = new Int32Array(entryWords + extentsMax * extentWords)
+  return browse(queue.messages.ready, 0, all)
+    .sort((one, other) => levelOf(other.position) - levelOf(one.position))
+    .map(({ row }) => {
+      state.messages.writeEntry(row, words, 0)
+      return messageOf(readContent(state.arena, words, 0))
+    })
+}
+
+/** Reads a stream as a consumer would. In memory, that takes no round of the event loop. */
+function streamMessages(node: EmbeddedNode, stream: StreamQueue): Message[] {
+  const messages: Message[] = []
+  const cursor = stream.log.openCursor(
+    { from: { kind: 'first' }, filter: undefined, matchUnfiltered: false },
+    {
+      onEntry: (_offset, words, e) => {
+        messages.push(messageOf(readContent(node.state.arena, words, e)))
+        cursor.allow(
+          1,
+          words.subarray(e + 2, e + 6).reduce((sum, size) => sum + size),
+        )
+      },
+      onCaughtUp: () => {},
+    },
+  )
+  cursor.allow(1000, 0)
+  while (node.run());
+  cursor.close()
+  return messages
+}
