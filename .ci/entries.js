@@ -18,6 +18,7 @@ export const entries = [
   'gateways/http/definitions/reader-worker',
   'gateways/http/index',
   'gateways/http-worker',
+  'gateways/links-worker',
   'gateways/process',
   'gateways/worker',
 ]

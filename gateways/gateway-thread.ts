@@ -13,6 +13,8 @@ import type { HttpService } from './host/http-requests.ts'
 export interface Served {
   readonly services?: readonly Service[]
   readonly http?: HttpService
+  /** Starts links. They are stopped before their gateway, since they need it to close in order. */
+  readonly links?: (gateway: Gateway) => { stop(): Promise<void> }
 }
 
 export function runGatewayThread(
@@ -27,9 +29,13 @@ export function runGatewayThread(
     // When the port is closed, nothing keeps the thread alive, so it ends.
     if (report.report === 'stopped') main.close()
   }
-  const { http, services = [] } = plan(start)
+  const { http, links, services = [] } = plan(start)
   const gateway = new Gateway(start, services, post, { http, localShard })
-  main.on('message', (mail: GatewayMail) => gateway.onMail(mail))
+  const running = links?.(gateway)
+  main.on('message', (mail: GatewayMail) => {
+    if (running === undefined || mail.mail !== 'shutdown') gateway.onMail(mail)
+    else void running.stop().then(() => gateway.onMail(mail))
+  })
   // While the shards start there is time to load the code that the first client needs.
   if (start.name.startsWith('amqp')) for (const service of services) void service.load()
 }

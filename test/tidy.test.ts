@@ -39,6 +39,7 @@ const entries = [
   'core/shard/worker.ts',
   'gateways/worker.ts',
   'gateways/http-worker.ts',
+  'gateways/links-worker.ts',
   `${pageFolder}main.tsx`,
   'bench/main.ts',
 ]
@@ -123,6 +124,9 @@ function fenceBroken(
   if (folder === 'embedded') return undefined
   // What every protocol needs to log a client in, and to be a client of the bus.
   if ((otherFolder === 'bus' || otherFolder === 'login') && folder !== 'host') return undefined
+  // Links are clients of other brokers, and speak to them with the codecs of the protocols.
+  if (folder === 'links' && ['codec', 'mapping'].includes(foldersOf(file)[2] ?? ''))
+    return undefined
   if (otherFolder === 'host')
     return typeOnly || hostForProtocols.includes(file)
       ? undefined

@@ -17,6 +17,7 @@ export const docsMarkers = {
 const subjects: readonly (readonly [title: string, keys: RegExp])[] = [
   ['MQTT', /^(web_)?mqtt\./],
   ['STOMP', /^(web_)?stomp\./],
+  ['Shovels', /^shovel\./],
   ['Streams', /^stream\./],
   ['TCP and TLS', /^(tcp_listen_options|ssl_\w+|handshake_timeout)/],
   ['Memory and disk', /^(vm_memory|disk_free|queue_memory|data_dir)/],

@@ -30,7 +30,7 @@ export class GatewayQuestions {
     request: RequestId<'askGateways'>,
     { gateway, question }: OpOf<'askGateways'>,
   ): void {
-    const asked = this.state.ends.filter(({ id }) => gateway === undefined || id === gateway)
+    const asked = this.state.ends.filter(({ id, name }) => [undefined, id, name].includes(gateway))
     this.lastId++
     const id = this.lastId
     this.open.set(id, { asker, request, missing: new Set(asked), answers: [] })

@@ -5,14 +5,20 @@ import type { ControlOp } from '../../shared/bus/control.ts'
 import type { Answer, Replies } from '../../shared/bus/replies.ts'
 import { checkAccess, checkAnyAccess } from '../../shared/topology/permissions.ts'
 import type { BindingRecord, RouteTarget } from '../../shared/topology/records.ts'
+import type { Queue } from '../queue/queue.ts'
 import type { GatewayEnd, ShardConnection } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import { closed, internalExchange, noExchange, noQueue } from '../topology/refusals.ts'
 
-type LookUp = Extract<ControlOp, { op: 'checkTarget' | 'describeQueue' | 'listBindings' }>
+export type LookUpName = 'checkTarget' | 'describeQueue' | 'listBindings' | 'queueDemand'
+type LookUp = Extract<ControlOp, { op: LookUpName }>
 type Op<K extends LookUp['op']> = Extract<LookUp, { op: K }>
 
 export function lookUp(state: ShardState, end: GatewayEnd, request: number, op: LookUp): void {
+  if (op.op === 'queueDemand') {
+    const demands = op.queues.map((id) => demandOf(state.queues.get(id)))
+    return state.reply<'queueDemand'>(end, request, { demands })
+  }
   const connection = end.connections[op.connection]
   if (connection === undefined) return state.refuse(end, request, closed('connection'))
   switch (op.op) {
@@ -64,6 +70,13 @@ function describeQueue(
     messages: queue.readyCount(),
     consumers: queue.consumers.all.size,
   }
+}
+
+/** The links of other brokers consume with a negative priority, and no messages are fetched for them. */
+function demandOf(queue: Queue | undefined): number {
+  const ready = queue?.readyCount() ?? 0
+  if (ready > 0) return -ready
+  return (queue?.consumers.pickAny()?.priority ?? -1) >= 0 ? 1 : 0
 }
 
 function bindingsOf(

@@ -45,6 +45,7 @@ import {
 } from './connection-requests.ts'
 import { GatewayQuestions } from './gateway-questions.ts'
 import { KeyValueRequests } from './key-value-requests.ts'
+import type { LookUpName } from './look-ups.ts'
 import { lookUp } from './look-ups.ts'
 import { consume, get, purge, removeConsumer, transferTo } from './queue-requests.ts'
 import type { ReplyQueues } from './reply-queues.ts'
@@ -55,15 +56,7 @@ import { isStreamOp } from './stream-clients.ts'
 
 type Op<K extends ControlOp['op']> = Extract<ControlOp, { op: K }>
 
-type Inquiry = Op<
-  | 'checkTarget'
-  | 'describeQueue'
-  | 'listBindings'
-  | 'readTopology'
-  | 'askGateways'
-  | 'answerQuestion'
-  | 'admin'
->
+type Inquiry = Op<LookUpName | 'readTopology' | 'askGateways' | 'answerQuestion' | 'admin'>
 
 /** A `get` that waits for room in the ring. */
 interface PendingGet {
@@ -246,6 +239,7 @@ export class RequestHandler {
       case 'checkTarget':
       case 'describeQueue':
       case 'listBindings':
+      case 'queueDemand':
       case 'readTopology':
       case 'askGateways':
       case 'answerQuestion':

@@ -3,6 +3,7 @@
 import type { FieldTable, FieldValue } from '../../shared/message/value.ts'
 import { fieldOf, integerOf, textOf } from '../../shared/message/value.ts'
 import type { ExchangeType } from './exchange-type.ts'
+import { federationExchange } from './federation-exchange.ts'
 import {
   consistentHashExchange,
   localRandomExchange,
@@ -21,6 +22,7 @@ const types: ReadonlyMap<string, ExchangeType> = new Map([
   ['x-modulus-hash', modulusHashExchange],
   ['x-random', randomExchange],
   ['x-local-random', localRandomExchange],
+  ['x-federation-upstream', federationExchange],
 ])
 
 /**

@@ -40,6 +40,7 @@ export class ShardRunner {
   private readonly shard: Shard
   private slabsWait: boolean
   private hasFinished: boolean
+  private hasAskedForLinks = false
 
   /** Mail from the supervisor comes by `port`, and reports go there. */
   constructor(start: ShardStart, port: MessagePort) {
@@ -89,6 +90,10 @@ export class ShardRunner {
     if (this.shard.isFinished && !this.hasFinished) {
       this.hasFinished = true
       this.report({ report: 'finished' })
+    }
+    if (!this.hasAskedForLinks && this.shard.requests.declarations?.topology.hadLinks === true) {
+      this.hasAskedForLinks = true
+      this.report({ report: 'linksNeeded' })
     }
     return busy
   }

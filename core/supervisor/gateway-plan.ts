@@ -3,6 +3,7 @@
 import type { Config } from '../../shared/config/schema.ts'
 import type { ServiceName } from '../../shared/config/services.ts'
 import { countListeners } from '../../shared/config/services.ts'
+import { linksGateway } from '../../shared/links/status.ts'
 
 /** One gateway. It is a thread, or a process that a thread of the node represents (bridge-worker.ts). */
 export interface GatewayPlan {
@@ -11,6 +12,14 @@ export interface GatewayPlan {
   readonly isolation: 'thread' | 'process'
   /** Shard 0 works on its thread. */
   readonly hasShard: boolean
+}
+
+/** The gateway for shovels and federation. It is started when the node has its first link. */
+export const linksPlan: GatewayPlan = {
+  name: linksGateway,
+  services: [],
+  isolation: 'thread',
+  hasShard: false,
 }
 
 /**

@@ -68,6 +68,7 @@ export async function runNode(loaded: LoadedConfig): Promise<RunningNode | undef
     localShardUrl: new URL(`../shard/local-shard${ending}`, import.meta.url),
     gatewayUrl: new URL(`../../gateways/worker${ending}`, import.meta.url),
     httpUrl: new URL(`../../gateways/http-worker${ending}`, import.meta.url),
+    linksUrl: new URL(`../../gateways/links-worker${ending}`, import.meta.url),
     bridgeUrl: new URL(`./bridge-worker${ending}`, import.meta.url),
     prepare: async () => {
       const toImport = definitions

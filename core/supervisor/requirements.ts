@@ -4,10 +4,11 @@
 import { accessSync, constants } from 'node:fs'
 import type { Config } from '../../shared/config/schema.ts'
 import { tlsListenerKeys } from '../../shared/config/services.ts'
+import { staticShovelProblems } from '../../shared/links/static-shovels.ts'
 
 /** The requirements that are not met, one sentence for each. */
 export function unmetRequirements(config: Config, nodeVersion: string): string[] {
-  const problems: string[] = []
+  const problems = staticShovelProblems(config)
   for (const service of ['amqp', 'mqtt', 'stomp', 'stream'] as const) {
     const key = `gateways.${service}.workers` as const
     if (config[key] > 1 && !hasReusePort(nodeVersion))

@@ -31,7 +31,7 @@ import { Backoff } from './backoff.ts'
 import type { DiskSample } from './disk-watch.ts'
 import { DiskWatch } from './disk-watch.ts'
 import type { GatewayPlan } from './gateway-plan.ts'
-import { planGateways } from './gateway-plan.ts'
+import { linksPlan, planGateways } from './gateway-plan.ts'
 import { MemoryWatch } from './memory-watch.ts'
 import type { DiskFacts } from './shard-starts.ts'
 import { shardStarts } from './shard-starts.ts'
@@ -67,6 +67,7 @@ export interface SupervisorOptions {
   readonly gatewayUrl: URL
   /** The gateway for HTTP. */
   readonly httpUrl: URL
+  readonly linksUrl: URL
   /** The thread that represents a gateway in a process of its own. */
   readonly bridgeUrl: URL
   /**
@@ -140,6 +141,7 @@ export class Supervisor {
   /** The system was asked how much of the disk is free, and has not answered yet. */
   private lookingAtDisk: boolean
   private phase: Phase
+  private needsLinks: boolean
   /** Who waits for the answer to an operator's command, by the number of the command. */
   private readonly answers: Map<number, CommandSink>
   private lastRequest: number
@@ -165,6 +167,7 @@ export class Supervisor {
     this.diskWatch = new DiskWatch(options.diskLimitBytes)
     this.lookingAtDisk = false
     this.phase = 'starting'
+    this.needsLinks = options.config['shovel.static'].length > 0
     this.answers = new Map()
     this.lastRequest = 0
     this.lastLink = 0
@@ -201,18 +204,7 @@ export class Supervisor {
         stoppedCleanly: false,
       })
     }
-    for (const plan of plans) {
-      const slot: GatewaySlot = {
-        plan,
-        backoff: new Backoff(performance.now()),
-        thread: undefined,
-        bell: new Doorbell(createDoorbell()),
-        links: [],
-        serving: false,
-        stopped: true,
-      }
-      this.gateways.push(slot)
-    }
+    for (const plan of plans) this.addGateway(plan)
     for (const slot of this.firstGateways()) this.startGateway(slot)
     this.watchAlarms()
     this.alarmTimer = setInterval(() => this.watchAlarms(), alarmSampleMs)
@@ -341,8 +333,29 @@ export class Supervisor {
     return { post: (mail) => port1.postMessage(mail), terminate: () => port1.close() }
   }
 
+  private addGateway(plan: GatewayPlan): GatewaySlot {
+    const slot: GatewaySlot = {
+      plan,
+      backoff: new Backoff(performance.now()),
+      thread: undefined,
+      bell: new Doorbell(createDoorbell()),
+      links: [],
+      serving: false,
+      stopped: true,
+    }
+    this.gateways.push(slot)
+    return slot
+  }
+
+  /** Links begin only when the node serves clients, so they do not delay its start. */
+  private startLinks(): void {
+    this.needsLinks = true
+    if (this.phase !== 'running' || this.gateways.some(({ plan }) => plan === linksPlan)) return
+    this.startGateway(this.addGateway(linksPlan))
+  }
+
   private startGateway(slot: GatewaySlot): void {
-    const { arena, config, gatewayUrl, httpUrl, bridgeUrl } = this.options
+    const { arena, config, gatewayUrl, httpUrl, linksUrl, bridgeUrl } = this.options
     const { hasShard, isolation, name, services } = slot.plan
     const localShard = hasShard ? this.localShard : undefined
     const shardBells = [...this.shardBells]
@@ -383,7 +396,11 @@ export class Supervisor {
       const wakes = localShard !== undefined && index === 0 ? createDoorbell() : bell
       this.postShard(shard, { mail: 'gateway', link, bell: wakes, name })
     }
-    const threadUrl = showsNode(slot.plan) ? httpUrl : gatewayUrl
+    const threadUrl = showsNode(slot.plan)
+      ? httpUrl
+      : slot.plan === linksPlan
+        ? linksUrl
+        : gatewayUrl
     const url = isolation === 'process' ? bridgeUrl : threadUrl
     const events: ThreadEvents = {
       onReport: (report) => this.onGatewayReport(slot, report),
@@ -419,6 +436,7 @@ export class Supervisor {
       this.answers.get(report.request)?.onAnswer(report.reply)
       this.answers.delete(report.request)
     } else if (report.report === 'readerNeeded') this.startReader(index)
+    else if (report.report === 'linksNeeded') this.startLinks()
     else if (report.report === 'failed') this.onShardEnd(index, report.text)
     else this.onCommonReport(report)
   }
@@ -494,6 +512,7 @@ export class Supervisor {
     if (this.phase !== 'starting' || !this.shards.every(({ ready }) => ready)) return
     if (this.gateways.some(({ serving }) => !serving)) return
     this.phase = 'running'
+    if (this.needsLinks) this.startLinks()
     this.options.onReady()
     for (const slot of this.gateways) {
       if (showsNode(slot.plan)) this.postGateway(slot, { mail: 'nodeReady' })

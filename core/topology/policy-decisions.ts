@@ -3,6 +3,7 @@
 
 import type { CommandOf, CommandReplies, Limits } from '../../shared/bus/commands.ts'
 import type { Refusal } from '../../shared/errors.ts'
+import { checkLinkParameter } from '../../shared/links/parameters.ts'
 import { erlangPairs, erlangTerm } from '../../shared/topology/erlang-term.ts'
 import { compilePattern } from '../../shared/topology/name-matcher.ts'
 import type { Policy } from '../../shared/topology/policies.ts'
@@ -87,7 +88,6 @@ export function effectivePolicy(
 
 /** RabbitMQ's names for policies, which have commands of their own. */
 const policyComponents = ['policy', 'operator_policy']
-const components = ['federation-upstream', 'federation-upstream-set', 'shovel']
 
 export function setParameter(context: RegistryContext, op: CommandOf<'setParameter'>): Decision {
   const { component, name, value } = op
@@ -104,9 +104,8 @@ export function setParameter(context: RegistryContext, op: CommandOf<'setParamet
     const limits = { ...Object.fromEntries(none), ...value }
     return setVhostLimits(context, { op: 'setVhostLimits', vhost: op.vhost, limits })
   }
-  if (!components.includes(component)) {
-    return refused(validationFailed([`component ${component} not found`]))
-  }
+  const { problem } = checkLinkParameter(component, value, vhost.name)
+  if (problem !== undefined) return refused(validationFailed([problem]))
   return decided([{ change: 'parameterSet', vhost: vhost.id, component, name, value }])
 }
 

@@ -86,3 +86,24 @@ export function writeFromSlab(
   link.pin(slab)
   out.view(bytes.subarray(from, from + size), () => link.unpin(slab))
 }
+
+/** A copy of the first `bytesMax` bytes of a body, from all slabs that it lies in. */
+export function copyBody(arena: Arena, words: Int32Array, at: number, bytesMax: number): Buffer {
+  const bodySize = words[at + 5] as number
+  const body = Buffer.allocUnsafe(Math.min(bodySize, bytesMax))
+  let copied = 0
+  const copy = (slab: number, from: number, size: number): void => {
+    const taken = Math.min(size, body.length - copied)
+    copyBytes(arena.slab(slab), from, body, copied, taken)
+    copied += taken
+  }
+  const headSize = (words[at + 2] as number) + (words[at + 3] as number) + (words[at + 4] as number)
+  const inFirst = bodySize - furtherBytes(words, at)
+  copy(words[at] as number, (words[at + 1] as number) + headSize, inFirst)
+  const extents = words[at + 6] as number
+  for (let i = 0; i < extents; i++) {
+    const next = at + entryWords + i * extentWords
+    copy(words[next] as number, words[next + 1] as number, words[next + 2] as number)
+  }
+  return body
+}

@@ -183,7 +183,8 @@ export class Gateway implements ConnectionOwner {
     void (web ?? service.load()).then((protocol) => this.connect(transport, peer, protocol))
   }
 
-  private connect(transport: Transport, peer: Peer, protocol: Protocol): void {
+  /** Runs a protocol on a connection that a listener has accepted, or that a link has opened. */
+  connect(transport: Transport, peer: Peer, protocol: Protocol): void {
     if (this.stopping) {
       transport.destroy()
       return

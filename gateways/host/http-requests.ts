@@ -5,6 +5,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { assert } from '../../shared/assert.ts'
 import type { GatewayStart, ListeningAddress } from '../../shared/bus/mail.ts'
 import type { Log } from '../../shared/log.ts'
+import { BusWaits } from './bus-waits.ts'
 import type { HttpApp, HttpHost } from './http-app.ts'
 import type { ListenerPlan } from './listener-plan.ts'
 import type { GatewayHost } from './protocol.ts'
@@ -24,9 +25,6 @@ interface Owner {
   readonly host: GatewayHost
 }
 
-/** How often what waits for the shards is tried again even if nothing has come from them. */
-const retryMs = 500
-
 export class HttpRequests {
   readonly listeners: readonly ListenerPlan[]
   private readonly service: HttpService
@@ -34,8 +32,7 @@ export class HttpRequests {
   private readonly start: GatewayStart
   private readonly listening: ListeningAddress[]
   private app: Promise<HttpApp> | undefined
-  private waiting: number
-  private timer: NodeJS.Timeout | undefined
+  private readonly waits: BusWaits
 
   constructor(service: HttpService, owner: Owner, start: GatewayStart) {
     this.listeners = service.listeners
@@ -44,8 +41,7 @@ export class HttpRequests {
     this.start = start
     this.listening = []
     this.app = undefined
-    this.waiting = 0
-    this.timer = undefined
+    this.waits = new BusWaits(owner.loop)
   }
 
   /** Some gateway of the node listens there. */
@@ -75,7 +71,7 @@ export class HttpRequests {
   }
 
   close(): void {
-    clearInterval(this.timer)
+    this.waits.stopTimer()
     void this.app?.then((app) => app.close())
   }
 
@@ -97,26 +93,7 @@ export class HttpRequests {
         loop.begin()
         loop.end()
       },
-      whenMoved: (proceed) => this.whenMoved(proceed),
+      whenMoved: (proceed) => this.waits.whenMoved(proceed),
     }
-  }
-
-  private whenMoved(proceed: () => boolean): void {
-    const { loop } = this.owner
-    this.waiting++
-    this.timer ??= setInterval(() => loop.retryWaiting(), retryMs)
-    loop.wait({
-      flush: () => undefined,
-      onOthersServed: () => undefined,
-      proceed: () => {
-        if (proceed()) return true
-        this.waiting--
-        if (this.waiting === 0) {
-          clearInterval(this.timer)
-          this.timer = undefined
-        }
-        return false
-      },
-    })
   }
 }

@@ -212,6 +212,8 @@ export type ControlOp =
     }
   /** [owner] */
   | { readonly op: 'describeQueue'; readonly connection: number; readonly queue: string }
+  /** [owner] Whether federated queues, given by their ids, need messages from their upstreams. */
+  | { readonly op: 'queueDemand'; readonly queues: readonly number[] }
   /** [any shard] `routingKey` undefined: any. */
   | {
       readonly op: 'listBindings'
@@ -229,10 +231,14 @@ export type ControlOp =
    */
   | { readonly op: 'readTopology' }
   /**
-   * [registry] Asks all gateways about their clients, or only `gateway`. Questions and answers are the
-   * gateways' own: shards pass them on unread.
+   * [registry] Asks all gateways about their clients, or only the one with the number or name `gateway`.
+   * Questions and answers are the gateways' own: shards pass them on unread.
    */
-  | { readonly op: 'askGateways'; readonly gateway?: number; readonly question: Uint8Array }
+  | {
+      readonly op: 'askGateways'
+      readonly gateway?: number | string
+      readonly question: Uint8Array
+    }
   /**
    * [all] From now on the event `clientsChanged` tells the gateway what clients of others open and close, or
    * no longer. A notice.

@@ -198,6 +198,8 @@ export type ThreadReport =
   | { readonly report: 'stopped' }
   /** A shard has its first consumer of a stream, so it needs the thread that reads streams. */
   | { readonly report: 'readerNeeded' }
+  /** The first shovel or federation upstream is defined, so the node needs the gateway for links. */
+  | { readonly report: 'linksNeeded' }
   | {
       readonly report: 'log'
       readonly level: 'debug' | 'info' | 'warn' | 'error'

@@ -75,6 +75,11 @@ export interface Replies {
     readonly messages: number
     readonly consumers: number
   }
+  /**
+   * For each queue 1 if it is empty and has an idle consumer whose priority is not negative. Otherwise the
+   * number of messages that wait in it, negated.
+   */
+  readonly queueDemand: { readonly demands: readonly number[] }
   readonly listBindings: {
     readonly bindings: readonly { readonly routingKey: string; readonly arguments: FieldTable }[]
   }

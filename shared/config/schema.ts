@@ -5,6 +5,7 @@
 
 import { definitionsSettings } from './definitions-settings.ts'
 import { httpSettings } from './http-settings.ts'
+import { linkSettings } from './link-settings.ts'
 import { mqttSettings } from './mqtt-settings.ts'
 import type { SettingTable, SettingValue } from './setting.ts'
 import { stompSettings } from './stomp-settings.ts'
@@ -538,6 +539,7 @@ export const settings: typeof ownSettings &
   typeof stompSettings &
   typeof mqttSettings &
   typeof httpSettings &
+  typeof linkSettings &
   typeof streamSettings = {
   ...ownSettings,
   ...vhostSettings,
@@ -545,6 +547,7 @@ export const settings: typeof ownSettings &
   ...stompSettings,
   ...mqttSettings,
   ...httpSettings,
+  ...linkSettings,
   ...streamSettings,
 }
 

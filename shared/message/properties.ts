@@ -304,6 +304,25 @@ export function withReplyTo(
   return writer.finish()
 }
 
+/** The same properties with those of `set` put in or replaced, and without those of the flags `dropped`. */
+export function withProperties(bytes: Uint8Array, set: BasicProperties, dropped = 0): Uint8Array {
+  const reader = new Reader(bytes, 0, bytes.length, ReplyCode.FRAME_ERROR)
+  const writer = new Writer(bytes.length + 64)
+  const before = reader.u16()
+  let flags = before & ~dropped
+  writer.u16(0)
+  for (const [name, flag, kind] of LAYOUT) {
+    const from = reader.at
+    if ((before & flag) !== 0) readProperty(reader, kind)
+    if (set[name] !== undefined) {
+      flags |= flag
+      writeProperty(writer, kind, set[name])
+    } else if ((flags & flag) !== 0) writer.raw(bytes.subarray(from, reader.at))
+  }
+  writeU16(writer.bytes, 0, flags)
+  return writer.finish()
+}
+
 function copyEntries(
   writer: Writer,
   bytes: Uint8Array,

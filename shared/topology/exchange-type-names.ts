@@ -1,4 +1,4 @@
-/** The names of all exchange types. What each does is in core/routing/exchange-types.ts. */
+/** The names of the exchange types for users. What each does is in core/routing/exchange-types.ts. */
 export const exchangeTypeNames: readonly string[] = [
   'direct',
   'fanout',

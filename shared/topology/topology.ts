@@ -81,6 +81,8 @@ export class Topology {
   readonly globalParameters: Map<string, unknown> = new Map()
   /** The highest id that a vhost, exchange or queue ever had. */
   lastId = 0
+  /** Whether a vhost ever had a runtime parameter. All of those define links. */
+  hadLinks = false
   readonly #tables: BindingTables
   readonly #arguments = new ArgumentCache()
 
@@ -165,6 +167,7 @@ export class Topology {
       const ofComponent = parameters.get(component) ?? new Map<string, unknown>()
       setOrDelete(ofComponent, name, value)
       parameters.set(component, ofComponent)
+      this.hadLinks = true
     }
     return nothingToDo
   }

@@ -55,7 +55,8 @@ describePage('definitions on the management page', (use) => {
     await page.getByLabel('Value').fill('{"src-queue":')
     await page.getByRole('button', { name: 'Save' }).click()
     await page.getByText('The value is not JSON').waitFor()
-    await page.getByLabel('Value').fill('{"src-queue": "orders"}')
+    const uris = '"src-uri": "amqp:///none", "dest-uri": "amqp:///none"'
+    await page.getByLabel('Value').fill(`{"src-queue": "orders", ${uris}}`)
     await page.getByRole('button', { name: 'Save' }).click()
     const row = page.getByRole('row', { name })
     await row.waitFor()
@@ -67,7 +68,7 @@ describePage('definitions on the management page', (use) => {
     await page.getByRole('cell', { name: `${name}-global` }).waitFor()
     await use().check(page, 'parameters')
     await row.first().getByRole('button', { name: 'Change' }).click()
-    await page.getByLabel('Value').fill('{"src-queue": "invoices"}')
+    await page.getByLabel('Value').fill(`{"src-queue": "invoices", ${uris}}`)
     await page.getByRole('button', { name: 'Save' }).click()
     await row.getByRole('cell', { name: 'invoices' }).waitFor()
     await row.first().getByRole('button', { name: 'Delete' }).click()

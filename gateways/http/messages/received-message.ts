@@ -1,13 +1,12 @@
 // A message that was read from a queue, copied out of the memory that it lies in.
 
 import type { Arena } from '../../../shared/bus/arena.ts'
-import { EntryFlag, entryWords, extentWords } from '../../../shared/bus/wire.ts'
-import { copyBytes } from '../../../shared/bytes/copy.ts'
+import { EntryFlag } from '../../../shared/bus/wire.ts'
 import { decodeUtf8Lossy } from '../../../shared/bytes/utf8.ts'
 import type { BasicProperties } from '../../../shared/message/properties.ts'
 import { decodeProperties } from '../../../shared/message/properties.ts'
 import { countHeaders, hasCounts } from '../../bus/delivery-counts.ts'
-import { furtherBytes } from '../../bus/message-output.ts'
+import { copyBody } from '../../bus/message-output.ts'
 
 export interface ReceivedMessage {
   readonly exchange: string
@@ -43,25 +42,4 @@ export function copyMessage(
     body: copyBody(arena, words, at, bytesMax),
     bodySize: words[at + 5] as number,
   }
-}
-
-/** The body begins behind the properties, and goes on in as many other slabs as it needs. */
-function copyBody(arena: Arena, words: Int32Array, at: number, bytesMax: number): Buffer {
-  const bodySize = words[at + 5] as number
-  const body = Buffer.allocUnsafe(Math.min(bodySize, bytesMax))
-  let copied = 0
-  const copy = (slab: number, from: number, size: number): void => {
-    const taken = Math.min(size, body.length - copied)
-    copyBytes(arena.slab(slab), from, body, copied, taken)
-    copied += taken
-  }
-  const headSize = (words[at + 2] as number) + (words[at + 3] as number) + (words[at + 4] as number)
-  const inFirst = bodySize - furtherBytes(words, at)
-  copy(words[at] as number, (words[at + 1] as number) + headSize, inFirst)
-  const extents = words[at + 6] as number
-  for (let i = 0; i < extents; i++) {
-    const next = at + entryWords + i * extentWords
-    copy(words[next] as number, words[next + 1] as number, words[next + 2] as number)
-  }
-  return body
 }

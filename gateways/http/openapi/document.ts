@@ -4,6 +4,7 @@ import type { Access } from '../access.ts'
 import { access } from './chapters/access.ts'
 import { clients } from './chapters/clients.ts'
 import { exchanges } from './chapters/exchanges.ts'
+import { links } from './chapters/links.ts'
 import { health, node, session } from './chapters/node.ts'
 import { queues } from './chapters/queues.ts'
 import { settings } from './chapters/settings.ts'
@@ -16,6 +17,7 @@ import { anything, fields, flag, integer, text } from './schema.ts'
 export const chapters: readonly Chapter[] = [
   queues,
   exchanges,
+  links,
   tracing,
   clients,
   settings,

@@ -11,6 +11,7 @@ import { addDefinitionRoutes } from './definitions.ts'
 import { addDelayedMessageRoutes } from './delayed-messages.ts'
 import { addEventRoutes } from './events.ts'
 import { addExchangeRoutes } from './exchanges.ts'
+import { addLinkRoutes } from './links.ts'
 import { addMessageRoutes } from './messages.ts'
 import { addOverviewRoutes } from './overview.ts'
 import { addProblemRoutes } from './problems.ts'
@@ -42,6 +43,7 @@ export function addRoutes(server: FastifyInstance, api: Api): void {
   addChannelRoutes(server, api)
   addStreamClientRoutes(server, api)
   addDefinitionRoutes(server, api)
+  addLinkRoutes(server, api)
   addEventRoutes(server, api)
   addProblemRoutes(server, api)
   addTraceRoutes(server, api)

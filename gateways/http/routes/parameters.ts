@@ -2,11 +2,12 @@
 // Operator policies and limits of vhosts are shown among them.
 
 import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { checkLinkParameter } from '../../../shared/links/parameters.ts'
 import type { VhostRecord } from '../../../shared/topology/records.ts'
-import { checkAccess } from '../access.ts'
+import { checkAccess, readsVhost } from '../access.ts'
 import type { Api } from '../api.ts'
 import { answerDone, answerPut, bodyOf, listFor, paramsOf } from '../api.ts'
-import { notFound } from '../api-error.ts'
+import { badRequest, notFound } from '../api-error.ts'
 import { requireFields } from '../body-fields.ts'
 import type { Json } from '../lists/list.ts'
 import { objectFor } from '../lists/object.ts'
@@ -48,8 +49,7 @@ export function addParameterRoutes(server: FastifyInstance, api: Api): void {
     const isNew = findParameter(api, request) === undefined
     const { component, name } = paramsOf(request) as { component: string; name: string }
     const { value } = requireFields(bodyOf(request), ['value'])
-    checkComponent(request, component)
-    await api.command({ op: 'setParameter', vhost, component, name, value })
+    await setParameter(api, request, { vhost, component, name, value })
     return answerPut(reply, isNew)
   })
 
@@ -98,6 +98,24 @@ export function addGlobalParameterRoutes(server: FastifyInstance, api: Api): voi
     await api.command({ op: 'clearGlobalParameter', name })
     return answerDone(reply)
   })
+}
+
+/** Throws a 400 for a link that would enter a vhost which the user has no access to. */
+export async function setParameter(
+  api: Api,
+  request: FastifyRequest,
+  parameter: Parameter,
+): Promise<void> {
+  const { component, name, value, vhost } = parameter
+  const { user } = request
+  checkComponent(request, component)
+  for (const entered of checkLinkParameter(component, value, vhost).localVhosts) {
+    if (readsVhost(api.topology, user, entered)) continue
+    throw badRequest(
+      `Validation failed\n\nuser "${user.name}" may not connect to vhost "${entered}"\n`,
+    )
+  }
+  await api.command({ op: 'setParameter', vhost, component, name, value })
 }
 
 function* parametersOf(record: VhostRecord): Generator<Parameter> {

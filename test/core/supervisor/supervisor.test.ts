@@ -40,6 +40,7 @@ function run(script: string, ...set: string[]): Run {
     localShardUrl: new URL('./fixtures/shard.js', import.meta.url),
     gatewayUrl: new URL('./fixtures/gateway.js', import.meta.url),
     httpUrl: new URL('./fixtures/gateway.js', import.meta.url),
+    linksUrl: new URL('./fixtures/gateway.js', import.meta.url),
     bridgeUrl: new URL('./fixtures/gateway.js', import.meta.url),
     prepare: async () => undefined,
     onReady: () => {

@@ -327,7 +327,13 @@ describe('after a restart', () => {
       run({ op: 'setVhostLimits', vhost, limits: { 'max-queues': 9 } })
       run({ ...policy('p', { definition: { 'max-length': 2 } }), vhost })
       run({ ...policy('o', { definition: { 'max-length': 1 }, operator: true }), vhost })
-      run({ op: 'setParameter', vhost, component: 'shovel', name: 's', value: { a: [1] } })
+      run({
+        op: 'setParameter',
+        vhost,
+        component: 'federation-upstream',
+        name: 's',
+        value: { uri: ['amqp://'] },
+      })
     }
     run({ op: 'setGlobalParameter', name: 'cluster_name', value: 'w' })
     run({ ...policy('cleared', { definition: { 'max-length': 2 } }), vhost: 'v' })
@@ -344,7 +350,7 @@ describe('after a restart', () => {
     expect(vhost).toMatchObject({ description: 'mine', tags: ['t'], limits: { 'max-queues': 9 } })
     expect(vhost?.policies.list().map(({ name }) => name)).toEqual(['p'])
     expect(vhost?.operatorPolicies.get('o')?.definition).toEqual({ 'max-length': 1 })
-    expect(vhost?.parameters.get('shovel')?.get('s')).toEqual({ a: [1] })
+    expect(vhost?.parameters.get('federation-upstream')?.get('s')).toEqual({ uri: ['amqp://'] })
     expect(back.globalParameters.get('cluster_name')).toBe('w')
     expect(back.users.get('u')?.limits).toEqual({ 'max-channels': 3 })
   })

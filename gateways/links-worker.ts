@@ -1,0 +1,7 @@
+// The entry of the gateway thread that runs shovels and federation. A node without links does not have it.
+
+import { runGatewayThread } from './gateway-thread.ts'
+import { createLinkHost } from './host/link-host.ts'
+import { startLinks } from './links/index.ts'
+
+runGatewayThread(() => ({ links: (gateway) => startLinks(createLinkHost(gateway)) }))

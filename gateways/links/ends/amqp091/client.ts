@@ -1,0 +1,52 @@
+// Another broker as one end of a link, by AMQP 0-9-1.
+
+import type { LinkUri } from '../../../../shared/links/uri.ts'
+import type { Method, MethodKind } from '../../../amqp091/codec/method.ts'
+import type { Attempt } from '../../runtime/attempt.ts'
+import type { BrokerClient, Declaration } from '../broker-client.ts'
+import { openSocket } from '../client-socket.ts'
+import { Amqp091Connection, declarationChannel, messageChannel } from './connection.ts'
+import { Amqp091Destination } from './destination.ts'
+import { Amqp091Source } from './source.ts'
+
+/** Each method has the same fields as its declaration. */
+const methodKinds: Readonly<Record<Declaration['op'], MethodKind>> = {
+  queueDeclare: 'queue.declare',
+  queueBind: 'queue.bind',
+  queueDelete: 'queue.delete',
+  exchangeDeclare: 'exchange.declare',
+  exchangeBind: 'exchange.bind',
+  exchangeUnbind: 'exchange.unbind',
+  exchangeDelete: 'exchange.delete',
+}
+
+export async function connectAmqp091(
+  attempt: Attempt,
+  uri: LinkUri,
+  vhost: string,
+): Promise<BrokerClient> {
+  const connection = await openSocket(attempt, uri, (socket) => new Amqp091Connection(socket))
+  await connection.open(vhost)
+  return {
+    site: { cluster: connection.clusterName, vhost },
+    declare: async (declaration) => {
+      const method = { ...declaration, kind: methodKinds[declaration.op], noWait: false } as Method
+      const answer = await connection.request(declarationChannel, method)
+      return answer.kind === 'queue.declare-ok'
+        ? { queue: answer.queue, messages: answer.messageCount }
+        : { queue: '', messages: 0 }
+    },
+    openSource: async (options) => {
+      const limits = { prefetchSize: 0, prefetchCount: options.prefetch, global: false }
+      await connection.request(messageChannel, { kind: 'basic.qos', ...limits })
+      return new Amqp091Source(connection, options)
+    },
+    openDestination: async (options) => {
+      await connection.openChannel(messageChannel)
+      if (options.ackMode === 'on-confirm') {
+        await connection.call(messageChannel, { kind: 'confirm.select', noWait: false })
+      }
+      return new Amqp091Destination(connection, options)
+    },
+  }
+}

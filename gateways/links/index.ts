@@ -1,0 +1,10 @@
+// The kinds of links, as a gateway starts them.
+
+import type { LinkHost } from '../host/link-host.ts'
+import { FederationPlanner } from './federation/planner.ts'
+import { Links, singleNode } from './runtime/links.ts'
+import { shovelPlanner } from './shovel/planner.ts'
+
+export function startLinks(host: LinkHost): Links {
+  return new Links(host, [shovelPlanner(host), new FederationPlanner(host)], singleNode)
+}

@@ -1,0 +1,99 @@
+// One run of a link, from opening its ends until it fails or is stopped. It owns all that was opened for it.
+
+import type { LinkHost } from '../../host/link-host.ts'
+import type { Destination, Source } from './ends.ts'
+import type { ForwardOptions } from './forwarder.ts'
+import { Forwarder } from './forwarder.ts'
+
+/** `stopped`: the link will run again, here or elsewhere. `removed`: it is no longer defined. */
+export type Ending = 'failed' | 'finished' | 'stopped' | 'removed'
+
+type CleanUp = () => unknown
+
+/** How long confirms, and then each step of the clean-up, are waited for. */
+const closeTimeoutMs = 2000
+
+export class Attempt {
+  readonly host: LinkHost
+  /** The title of the link. Other brokers show it as the name of the connection. */
+  readonly title: string
+  readonly forwarders: Forwarder[] = []
+  readonly ended: Promise<void>
+  /** Undefined while it goes on. */
+  ending: Ending | undefined
+  /** Why it has failed. */
+  reason = ''
+  private readonly cleanUps: CleanUp[] = []
+  private onEnded: () => void = () => undefined
+
+  constructor(host: LinkHost, title: string) {
+    this.host = host
+    this.title = title
+    this.ended = new Promise((resolve) => {
+      this.onEnded = resolve
+    })
+  }
+
+  /** Begins to move messages. A link may do so for several pairs of ends. */
+  forward(source: Source, destination: Destination, options: ForwardOptions): void {
+    if (this.ending !== undefined) return
+    const forwarder = new Forwarder(this, source, destination, options)
+    this.forwarders.push(forwarder)
+    destination.start(forwarder)
+    source.start(forwarder)
+  }
+
+  /**
+   * Registers what to do at the end, the latest first; it may return a promise. If the attempt has ended
+   * already, it is done at once and this throws, so that nothing more is opened.
+   */
+  defer(cleanUp: CleanUp): void {
+    if (this.ending === undefined) this.cleanUps.push(cleanUp)
+    else {
+      void this.bounded(cleanUp)
+      throw new Error('the link was stopped')
+    }
+  }
+
+  /** Ends the attempt. The text or the error's message is shown to operators, so it has no password. */
+  fail(error: unknown): void {
+    if (this.ending === undefined) this.reason = messageOf(error)
+    this.end('failed')
+    for (const forwarder of this.forwarders) forwarder.stop()
+  }
+
+  /** The link has moved all that it was meant to. */
+  finish(): void {
+    this.end('finished')
+  }
+
+  end(ending: Ending): void {
+    this.ending ??= ending
+    this.onEnded()
+  }
+
+  async close(): Promise<void> {
+    await this.bounded(() => Promise.all(this.forwarders.map((each) => each.drain())))
+    for (const forwarder of this.forwarders) forwarder.stop()
+    for (const cleanUp of this.cleanUps.splice(0).reverse()) await this.bounded(cleanUp)
+  }
+
+  private async bounded(step: CleanUp): Promise<void> {
+    let timer: NodeJS.Timeout | undefined
+    const timeout = new Promise((resolve) => {
+      timer = setTimeout(resolve, closeTimeoutMs)
+    })
+    try {
+      this.host.flushSoon()
+      await Promise.race([step(), timeout])
+    } catch (error) {
+      this.host.log.warn(`${this.title} could not clean up: ${messageOf(error)}`)
+    } finally {
+      clearTimeout(timer)
+    }
+  }
+}
+
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error)
+}

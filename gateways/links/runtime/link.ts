@@ -1,0 +1,180 @@
+// One link over its whole life: it is opened, and opened again after each failure, with exponential backoff.
+
+import { isDeepStrictEqual } from 'node:util'
+import type { LinkKind, LinkStatus } from '../../../shared/links/status.ts'
+import type { JsonObject } from '../../../shared/message/json-table.ts'
+import type { LinkHost } from '../../host/link-host.ts'
+import { Attempt, messageOf } from './attempt.ts'
+import type { Forwarder } from './forwarder.ts'
+
+/** A link that is defined. Plans are made anew after each change of definitions, so they do no work. */
+export interface LinkPlan {
+  readonly kind: LinkKind
+  readonly vhost: string | undefined
+  readonly title: string
+  /** The fields of its status that tell it from other links of its kind and vhost. */
+  readonly identity: JsonObject
+  /** JSON. When it changes, the link is replaced. */
+  readonly definition: unknown
+  /** Throws if the definition is wrong. */
+  createTask(): LinkTask
+}
+
+/** What a kind of link does. */
+export interface LinkTask {
+  /** 0: a failure is final. */
+  readonly reconnectDelayMs: number
+  /** Opens the ends and calls `attempt.forward`. The link is running when this resolves. */
+  open(attempt: Attempt): Promise<void>
+  /** Further fields of the status. */
+  describe(): JsonObject
+  /** An attempt has finished, and its ends are closed. */
+  onFinished?(): void
+}
+
+/** The delay doubles three times, but backoff does not make it longer than a minute. */
+const backoffFactorMax = 8
+const backoffMsMax = 60_000
+/** A failure after this time of running counts as the first one again. */
+const healthyMs = 10_000
+
+export class Link {
+  readonly id: string
+  plan: LinkPlan
+  private readonly host: LinkHost
+  private readonly done: Promise<void>
+  private task: LinkTask | undefined
+  private attempt: Attempt | undefined
+  private state: LinkStatus['state'] = 'starting'
+  private since: number
+  private reason: string | undefined
+  private failures = 0
+  /** What earlier attempts have forwarded. */
+  private forwarded = 0
+  private isStopped = false
+  private endDelay: (() => void) | undefined
+
+  /** It starts when `predecessor` resolves, so that the same link never runs twice. */
+  constructor(host: LinkHost, id: string, plan: LinkPlan, predecessor: Promise<void> | undefined) {
+    this.host = host
+    this.id = id
+    this.plan = plan
+    this.since = host.wall()
+    try {
+      this.task = plan.createTask()
+    } catch (error) {
+      this.onFailure(`its definition is invalid: ${messageOf(error)}`)
+    }
+    this.done = this.run(predecessor)
+  }
+
+  /**
+   * Takes over a newer plan, unless that needs a new link. Setting the same definition again leaves a link
+   * alone, but one that has finished is to run once more.
+   */
+  adopt(plan: LinkPlan): boolean {
+    const isSame = this.state === 'finished' ? Object.is : isDeepStrictEqual
+    if (!isSame(plan.definition, this.plan.definition)) return false
+    this.plan = plan
+    return true
+  }
+
+  /** Resolves when its ends are closed. */
+  stop(ending: 'stopped' | 'removed'): Promise<void> {
+    this.isStopped = true
+    this.attempt?.end(ending)
+    this.endDelay?.()
+    return this.done
+  }
+
+  restart(): void {
+    if (this.task === undefined || this.state === 'finished') return
+    this.failures = 0
+    this.enter('starting')
+    this.attempt?.end('stopped')
+    this.endDelay?.()
+  }
+
+  status(): LinkStatus {
+    const { id, plan, reason, since, state } = this
+    const flows = this.attempt?.forwarders.map((each) => each.flow())
+    return {
+      id,
+      vhost: plan.vhost,
+      title: plan.title,
+      state,
+      since,
+      reason,
+      flow: flows?.find((flow) => flow !== 'running') ?? 'running',
+      forwarded: this.forwarded + this.sum((each) => each.forwarded),
+      pending: this.sum((each) => each.pending()),
+      unconfirmed: this.sum((each) => each.unconfirmed()),
+      fields: { ...plan.identity, ...this.task?.describe() },
+    }
+  }
+
+  private async run(predecessor: Promise<void> | undefined): Promise<void> {
+    await predecessor
+    const { task } = this
+    while (task !== undefined && !this.isStopped) {
+      const attempt = new Attempt(this.host, this.plan.title)
+      await this.runAttempt(task, attempt)
+      if (this.isStopped) return
+      if (attempt.ending === 'finished') {
+        this.enter('finished')
+        this.host.log.info(`${this.plan.title} has finished`, { forwarded: this.forwarded })
+        task.onFinished?.()
+        return
+      }
+      if (this.state === 'failed') await this.delay(task.reconnectDelayMs)
+    }
+  }
+
+  private async runAttempt(task: LinkTask, attempt: Attempt): Promise<void> {
+    this.attempt = attempt
+    const onOpen = (): void => {
+      if (attempt.ending !== undefined) return
+      this.enter('running')
+      this.host.log.info(`${this.plan.title} is running`)
+    }
+    task.open(attempt).then(onOpen, (error: unknown) => attempt.fail(error))
+    await attempt.ended
+    if (attempt.ending === 'failed') this.onFailure(attempt.reason)
+    await attempt.close()
+    this.forwarded += this.sum((each) => each.forwarded)
+    this.attempt = undefined
+  }
+
+  private onFailure(reason: string): void {
+    const hasLasted = this.state === 'running' && this.host.wall() - this.since >= healthyMs
+    if (hasLasted || this.sum((each) => each.forwarded) > 0) this.failures = 0
+    this.failures++
+    // A link that fails all night for one reason logs it once.
+    if (reason !== this.reason) this.host.log.warn(`${this.plan.title} has failed: ${reason}`)
+    this.enter('failed')
+    this.reason = reason
+  }
+
+  private delay(baseMs: number): Promise<void> {
+    const factor = Math.min(2 ** (this.failures - 1), backoffFactorMax)
+    // Jitter keeps links that have failed together from connecting together.
+    const ms = Math.max(baseMs, Math.min(baseMs * factor, backoffMsMax)) * (1 + Math.random() / 5)
+    return new Promise((resolve) => {
+      const timer = baseMs === 0 ? undefined : setTimeout(resolve, ms)
+      this.endDelay = () => {
+        clearTimeout(timer)
+        resolve()
+      }
+    })
+  }
+
+  private enter(state: LinkStatus['state']): void {
+    if (state !== this.state) this.since = this.host.wall()
+    this.state = state
+    this.reason = undefined
+  }
+
+  private sum(countOf: (forwarder: Forwarder) => number): number {
+    return this.attempt?.forwarders.reduce((sum, each) => sum + countOf(each), 0) ?? 0
+  }
+}

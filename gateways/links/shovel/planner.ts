@@ -1,0 +1,30 @@
+// Which shovels are defined: the static ones of the configuration, and the dynamic ones of each vhost.
+
+import { readShovel } from '../../../shared/links/shovel.ts'
+import { staticShovelValue } from '../../../shared/links/static-shovels.ts'
+import type { LinkHost } from '../../host/link-host.ts'
+import type { LinkPlan } from '../runtime/link.ts'
+import type { LinkPlanner } from '../runtime/links.ts'
+import { Shovel } from './shovel.ts'
+
+export function shovelPlanner(host: LinkHost): LinkPlanner {
+  const planOf = (vhost: string | undefined, name: string, definition: unknown): LinkPlan => ({
+    kind: 'shovel',
+    vhost,
+    title: vhost === undefined ? `static shovel '${name}'` : `shovel '${name}' in vhost '${vhost}'`,
+    identity: { name },
+    definition,
+    createTask: () => new Shovel(host, vhost, name, readShovel(definition)),
+  })
+  const configured = host.settings['shovel.static'].map((shovel) =>
+    planOf(undefined, shovel.id, staticShovelValue(shovel)),
+  )
+  return {
+    *plans({ vhosts }) {
+      yield* configured
+      for (const { name: vhost, parameters } of vhosts.values()) {
+        for (const [name, value] of parameters.get('shovel') ?? []) yield planOf(vhost, name, value)
+      }
+    },
+  }
+}

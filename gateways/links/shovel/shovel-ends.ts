@@ -1,0 +1,105 @@
+// Opens the ends of a shovel, each by its protocol.
+
+import { shovelDefaultVhost } from '../../../shared/links/parameters.ts'
+import type {
+  QueueEnd,
+  ShovelDefinition,
+  ShovelDestination,
+  ShovelSource,
+} from '../../../shared/links/shovel.ts'
+import type { LinkUri } from '../../../shared/links/uri.ts'
+import type { FieldTable } from '../../../shared/message/value.ts'
+import { openAmqp10Destination } from '../ends/amqp10/destination.ts'
+import { openAmqp10Source } from '../ends/amqp10/source.ts'
+import type { BrokerClient, Declared } from '../ends/broker-client.ts'
+import { declareIfMissing, durableQueue } from '../ends/broker-client.ts'
+import { connectBroker } from '../ends/connect.ts'
+import type { Attempt } from '../runtime/attempt.ts'
+import type { Destination, Source } from '../runtime/ends.ts'
+import { sectionEdits } from './section-edits.ts'
+
+export interface OpenedSource {
+  readonly source: Source
+  /** How many messages wait there, if the protocol tells. */
+  readonly messages: number
+}
+
+export async function openSource(
+  attempt: Attempt,
+  { ackMode, prefetch, source: end }: ShovelDefinition,
+  uri: LinkUri,
+  name: string,
+): Promise<OpenedSource> {
+  if (end.protocol === 'amqp10') {
+    const options = { address: end.address, ackMode, prefetch }
+    return { source: await openAmqp10Source(attempt, uri, options), messages: 0 }
+  }
+  const client = await connectBroker(attempt, uri, shovelDefaultVhost)
+  const { messages, queue } =
+    end.queue === undefined
+      ? await subscribeToExchange(client, end)
+      : await prepareQueue(attempt, client, end, end.queue)
+  const tag = end.consumerTag ?? `shovel-${name.slice(0, 80)}`
+  const options = { queue, tag, prefetch, ackMode, arguments: end.consumerArguments }
+  return { source: await client.openSource(options), messages }
+}
+
+/** `origin` describes the shovel, for forward headers. */
+export async function openDestination(
+  attempt: Attempt,
+  definition: ShovelDefinition,
+  uri: LinkUri,
+  origin: FieldTable,
+): Promise<Destination> {
+  const { ackMode, destination: end } = definition
+  if (end.protocol === 'amqp10') {
+    const edit = sectionEdits(definition, end, origin, attempt.host)
+    return openAmqp10Destination(attempt, uri, { address: end.address, ackMode, edit })
+  }
+  const client = await connectBroker(attempt, uri, shovelDefaultVhost)
+  if (end.queue !== undefined) await prepareQueue(attempt, client, end, end.queue)
+  return client.openDestination({ ackMode, queue: end.queue })
+}
+
+/** What status and forward headers say of an end, by the keys of the definition. */
+export function describeEnd(
+  side: 'src' | 'dest',
+  end: ShovelSource | ShovelDestination,
+  uri: LinkUri,
+): Readonly<Record<string, string | undefined>> {
+  const where = { [`${side}-uri`]: uri.shown }
+  if (end.protocol === 'amqp10') return { ...where, [`${side}-address`]: end.address }
+  return {
+    ...where,
+    [`${side}-queue`]: end.queue,
+    [`${side}-exchange`]: end.exchange,
+    [`${side}-exchange-key`]: end.routingKey,
+  }
+}
+
+function prepareQueue(
+  { host }: Attempt,
+  client: BrokerClient,
+  end: QueueEnd,
+  name: string,
+): Promise<Declared> {
+  const queue = durableQueue(name, end.queueArguments)
+  return (end.isPredeclared ?? host.settings['shovel.topology.predeclared'])
+    ? client.declare({ ...queue, passive: true })
+    : declareIfMissing(client, queue)
+}
+
+/** The queue is exclusive, so it goes with the connection. */
+async function subscribeToExchange(
+  client: BrokerClient,
+  { exchange = '', routingKey = '' }: QueueEnd,
+): Promise<Declared> {
+  const declared = await client.declare({
+    ...durableQueue('', []),
+    durable: false,
+    exclusive: true,
+  })
+  const { queue } = declared
+  await client.declare({ op: 'queueBind', queue, exchange, routingKey, arguments: [] })
+  return declared
+}

@@ -1,0 +1,103 @@
+// A shovel: it consumes from one source and publishes to one destination.
+
+import { prefetchMax } from '../../../shared/links/keys.ts'
+import type { ShovelDefinition } from '../../../shared/links/shovel.ts'
+import type { JsonObject } from '../../../shared/message/json-table.ts'
+import type { FieldTable } from '../../../shared/message/value.ts'
+import type { LinkHost } from '../../host/link-host.ts'
+import { UriRotation } from '../ends/connect.ts'
+import type { Attempt } from '../runtime/attempt.ts'
+import type { LinkTask } from '../runtime/link.ts'
+import { textTable } from '../runtime/transforms.ts'
+import { describeEnd, openDestination, openSource } from './shovel-ends.ts'
+import { shovelTransforms } from './shovel-transforms.ts'
+
+export class Shovel implements LinkTask {
+  readonly reconnectDelayMs: number
+  private readonly host: LinkHost
+  /** Undefined for a static shovel. */
+  private readonly vhost: string | undefined
+  private readonly name: string
+  private readonly definition: ShovelDefinition
+  private readonly sourceUris: UriRotation
+  private readonly destinationUris: UriRotation
+  /** How many messages are still to be moved. A reconnect does not begin the count anew. */
+  private quota: { left: number } | undefined
+
+  constructor(host: LinkHost, vhost: string | undefined, name: string, given: ShovelDefinition) {
+    const { ackMode, deleteAfter, maxRate, prefetch } = given
+    this.host = host
+    this.vhost = vhost
+    this.name = name
+    this.reconnectDelayMs = given.reconnectDelayMs
+    this.sourceUris = new UriRotation(given.source.uris)
+    this.destinationUris = new UriRotation(given.destination.uris)
+    this.quota = typeof deleteAfter === 'number' ? { left: deleteAfter } : undefined
+    // A shovel with a limit takes no more from its source than it will forward soon.
+    const isLimited = deleteAfter !== 'never' || maxRate !== undefined
+    const most = prefetch || prefetchMax
+    this.definition = isLimited
+      ? {
+          ...given,
+          ackMode: ackMode === 'no-ack' ? 'on-publish' : ackMode,
+          prefetch: Math.min(most, maxRate ?? most, this.quota?.left || most),
+        }
+      : given
+  }
+
+  async open(attempt: Attempt): Promise<void> {
+    const { definition } = this
+    const { ackMode, deleteAfter, maxRate } = definition
+    const { source, messages } = await this.sourceUris.open((uri) =>
+      openSource(attempt, definition, uri, this.name),
+    )
+    const destination = await this.destinationUris.open((uri) =>
+      openDestination(attempt, definition, uri, this.origin()),
+    )
+    if (deleteAfter === 'queue-length') this.quota ??= { left: messages }
+    const { quota } = this
+    if (quota?.left === 0) return attempt.finish()
+    const transforms = shovelTransforms(definition, this.origin(), this.host)
+    attempt.forward(source, destination, { ackMode, maxRate, quota, transforms })
+  }
+
+  describe(): JsonObject {
+    const { destination, source } = this.definition
+    const ends = Object.entries(this.ends()).map(([key, text]) => [key.replaceAll('-', '_'), text])
+    return {
+      src_protocol: source.protocol,
+      dest_protocol: destination.protocol,
+      ...Object.fromEntries(ends),
+      remaining: this.quota?.left ?? 'unlimited',
+    }
+  }
+
+  /** A dynamic shovel deletes its own definition. */
+  onFinished(): void {
+    const { host, name, vhost } = this
+    if (vhost === undefined) return
+    host.port.command({ op: 'clearParameter', vhost, component: 'shovel', name }, ({ error }) => {
+      if (error === undefined) return
+      host.log.warn(`shovel '${name}' in vhost '${vhost}' could not delete itself: ${error.text}`)
+    })
+    host.flushSoon()
+  }
+
+  private ends(): Readonly<Record<string, string | undefined>> {
+    return {
+      ...describeEnd('src', this.definition.source, this.sourceUris.current()),
+      ...describeEnd('dest', this.definition.destination, this.destinationUris.current()),
+    }
+  }
+
+  /** What forward headers say. */
+  private origin(): FieldTable {
+    return textTable({
+      'shovelled-by': this.host.settings.cluster_name,
+      'shovel-type': this.vhost === undefined ? 'static' : 'dynamic',
+      'shovel-name': this.name,
+      'shovel-vhost': this.vhost,
+      ...this.ends(),
+    })
+  }
+}

@@ -1,0 +1,61 @@
+// The runtime parameters that define links.
+
+import { isJsonObject } from '../message/json-table.ts'
+import { DefinitionError } from './keys.ts'
+import { readShovel } from './shovel.ts'
+import { checkUpstreamSet, readUpstream } from './upstream.ts'
+import type { LinkUri } from './uri.ts'
+import { withoutPasswords } from './uri.ts'
+
+/** Throws DefinitionError for a wrong value. Gives the vhosts of this node that its link enters. */
+type Check = (value: unknown, vhost: string) => string[]
+
+/** The vhost of a shovel's URI that names none, as in RabbitMQ. */
+export const shovelDefaultVhost = '/'
+
+const checks: Readonly<Record<string, Check>> = {
+  shovel: (value) => {
+    const { destination, source } = readShovel(value)
+    return localVhosts([...source.uris, ...destination.uris], shovelDefaultVhost)
+  },
+  'federation-upstream': (value, vhost) => localVhosts(readUpstream(value).uris, vhost),
+  'federation-upstream-set': (value, vhost) => localVhosts(checkUpstreamSet(value), vhost),
+}
+
+export interface CheckedParameter {
+  /** Why the parameter cannot be set. */
+  readonly problem?: string
+  /** Whoever sets it needs access to these, since the link enters them without a login. */
+  readonly localVhosts: readonly string[]
+}
+
+export function checkLinkParameter(
+  component: string,
+  value: unknown,
+  vhost: string,
+): CheckedParameter {
+  try {
+    if (!Object.hasOwn(checks, component))
+      throw new DefinitionError(`component ${component} not found`)
+    return { localVhosts: (checks[component] as Check)(value, vhost) }
+  } catch (error) {
+    if (error instanceof DefinitionError) return { problem: error.message, localVhosts: [] }
+    throw error
+  }
+}
+
+/** The value of a parameter without the passwords in its URIs, and without keys that end in `secret`. */
+export function withoutSecrets(value: unknown, key = ''): unknown {
+  if (typeof value === 'string') return key.endsWith('uri') ? withoutPasswords(value) : value
+  if (Array.isArray(value)) return value.map((each) => withoutSecrets(each, key))
+  if (!isJsonObject(value)) return value
+  return Object.fromEntries(
+    Object.entries(value)
+      .filter(([name]) => !name.endsWith('secret'))
+      .map(([name, each]) => [name, withoutSecrets(each, name)]),
+  )
+}
+
+function localVhosts(uris: readonly LinkUri[], defaultVhost: string): string[] {
+  return uris.filter(({ host }) => host === '').map(({ vhost }) => vhost ?? defaultVhost)
+}

@@ -1,0 +1,39 @@
+// What the HTTP API asks the gateway that runs the links (by the request `askGateways`), and its answer.
+
+import type { JsonObject } from '../message/json-table.ts'
+
+/** The name of that gateway. A node starts it when its first link is defined. */
+export const linksGateway = 'links'
+
+export type LinkKind = 'shovel' | 'federation'
+
+/** Asks for the status of all links of a kind, as a list of LinkStatus. */
+export interface LinkQuestion {
+  readonly links: LinkKind
+  /** The id of a link that is to be restarted. */
+  readonly restart?: string | undefined
+}
+
+export interface LinkStatus {
+  /** The same on every node, and after a restart. */
+  readonly id: string
+  /** Undefined for a link of the configuration. */
+  readonly vhost: string | undefined
+  /** For people, such as `shovel 'orders' in vhost '/'`. */
+  readonly title: string
+  /** A link stays `failed` while it tries again. */
+  readonly state: 'starting' | 'running' | 'failed' | 'finished'
+  /** When it got into this state, in milliseconds since 1970. */
+  readonly since: number
+  /** Why it has failed. */
+  readonly reason: string | undefined
+  /** `flow`: messages wait for the destination. `blocked`: that has an alarm, or refuses them. */
+  readonly flow: 'running' | 'flow' | 'blocked'
+  /** Messages that the destination has taken since the link was started on this node. */
+  readonly forwarded: number
+  /** Messages that were received and are not sent yet, and those that wait for their confirm. */
+  readonly pending: number
+  readonly unconfirmed: number
+  /** What only this kind of link has, by the names of the HTTP API. */
+  readonly fields: JsonObject
+}

@@ -1,0 +1,91 @@
+// The URIs of links: where to connect, as whom, and with which options. Errors never quote a URI, since
+// nobody can tell where the password is in a malformed one.
+
+import { Buffer } from 'node:buffer'
+import type { Keys } from './keys.ts'
+import { DefinitionError } from './keys.ts'
+
+export interface LinkUri {
+  /** The URI without credentials and query, for status, headers and logs. */
+  readonly shown: string
+  /** Empty for this node, which is reached without a socket. */
+  readonly host: string
+  readonly port: number
+  readonly isTls: boolean
+  readonly user: string | undefined
+  readonly password: string | undefined
+  /** The decoded path without its first slash; undefined if that is empty. */
+  readonly vhost: string | undefined
+  readonly query: URLSearchParams
+}
+
+/** The schemes of a protocol with their default ports. Those that end in `s` use TLS. */
+export type Schemes = Readonly<Record<string, number>>
+
+const amqpSchemes: Schemes = { amqp: 5672, amqps: 5671 }
+
+// The class URL does not accept credentials without a host, as in amqp://user@/vhost.
+const uriPattern =
+  /^(\w+):\/\/(?:([^:/?#]*)(?::([^/?#]*))?@)?(\[[\da-f:.]+\]|[\w.-]*)(?::(\d+))?(\/[^/?#@]*)?(?:\?([^#]*))?$/i
+
+/** The URI or list of URIs under `key`. Throws DefinitionError. */
+export function readUris(keys: Keys, key: string, schemes: Schemes = amqpSchemes): LinkUri[] {
+  return keys.texts(key).map((text) => parseUri(text, key, schemes))
+}
+
+function parseUri(text: string, key: string, schemes: Schemes): LinkUri {
+  const [, scheme = '', user, password, host = '', port, path = '', query] =
+    uriPattern.exec(text) ?? []
+  if (!Object.hasOwn(schemes, scheme) || Number(port) > 65_535 || (host === '' && port)) {
+    throw new DefinitionError(
+      `${key} must have the form ${Object.keys(schemes).join('|')}://user:password@host:port/vhost, ` +
+        'with special characters percent-encoded, such as %2F for /',
+    )
+  }
+  const decode = (part: string | undefined): string | undefined => {
+    try {
+      return part === undefined ? undefined : decodeURIComponent(part)
+    } catch {
+      throw new DefinitionError(`${key} has a wrong percent-encoding; write %25 for %`)
+    }
+  }
+  const vhost = decode(path.slice(1)) || undefined
+  if (Buffer.byteLength(vhost ?? '') > 255) throw new DefinitionError(`${key}: vhost is too long`)
+  return {
+    shown: `${scheme}://${host}${port === undefined ? '' : `:${port}`}${path}`,
+    host: host.replace(/^\[|\]$/g, ''),
+    port: Number(port ?? schemes[scheme]),
+    isTls: scheme.endsWith('s'),
+    user: decode(user) || undefined,
+    password: decode(password),
+    vhost,
+    query: readQuery(query ?? '', key),
+  }
+}
+
+const queryRules: readonly (readonly [name: string, pattern: RegExp, expected: string])[] = [
+  ['heartbeat', /^\d{1,4}$/, 'a number of seconds below 10000'],
+  ['connection_timeout', /^[1-9]\d{0,7}$/, 'a number of milliseconds'],
+  ['verify', /^verify_(peer|none)$/, 'verify_peer or verify_none'],
+  ['auth_mechanism', /^(plain|amqplain|external|anonymous)$/i, 'plain, external or anonymous'],
+  ['sasl', /^(plain|external|anon|none)$/, 'plain, external, anon or none'],
+]
+
+function readQuery(text: string, key: string): URLSearchParams {
+  const query = new URLSearchParams(text)
+  for (const [name, pattern, expected] of queryRules) {
+    if (query.getAll(name).every((value) => pattern.test(value))) continue
+    throw new DefinitionError(`${key}: the query parameter ${name} must be ${expected}`)
+  }
+  return query
+}
+
+/** The same URI without the password of its user and that of its key file. It may be malformed. */
+export function withoutPasswords(uri: string): string {
+  const rest = uri.replace(/(?<=[?&])password=[^&]*&?/g, '').replace(/[?&]$/, '')
+  // A malformed URI may have any character in its password, so all up to the last @ is left out.
+  const credentials = uriPattern.test(rest)
+    ? /^(\w+:\/\/[^:/?#]*):[^/?#]*@/
+    : /^((?:\w+:\/\/)?[^:]*):(?!\/\/).*@/s
+  return rest.replace(credentials, '$1@')
+}
