@@ -163,7 +163,7 @@ function stopOnSignals(supervisor: Supervisor): void {
  */
 function stopWithNpm(supervisor: Supervisor): void {
   const { npm_lifecycle_event: event, npm_lifecycle_script: script = '' } = process.env
-  if (event !== 'start' && !(event === 'npx' && /^"?warren/.test(script))) return
+  if (event !== 'start' && !(event === 'npx' && /^\W?warren/.test(script))) return
   const shell = process.ppid
   const timer = setInterval(() => {
     if (process.ppid === shell) return
