@@ -1,0 +1,23 @@
+# In the top folder of the repository: docker build -t warren -f .packaging/Dockerfile .
+
+ARG BUILD_IMAGE=docker.io/library/node:24-bookworm-slim
+
+FROM ${BUILD_IMAGE} AS build
+RUN apt-get update && apt-get install --yes --no-install-recommends binutils busybox
+WORKDIR /source
+COPY package.json package-lock.json .npmrc ./
+RUN npm ci --ignore-scripts
+COPY . .
+RUN npm pack && .packaging/build-image-root warren-broker-*.tgz /image
+
+FROM scratch
+LABEL org.opencontainers.image.title="Warren" \
+      org.opencontainers.image.description="A message broker that speaks RabbitMQ's protocols" \
+      org.opencontainers.image.licenses="Apache-2.0"
+COPY --from=build /image /
+ENV PATH=/usr/bin:/bin XDG_STATE_HOME=/var/lib
+USER 999:999
+VOLUME /var/lib/warren
+EXPOSE 5672 1883 61613 5552 15672 15674 15675 15692
+HEALTHCHECK --interval=10s --timeout=10s --start-period=60s CMD ["warren", "ping", "--quiet"]
+ENTRYPOINT ["/bin/entrypoint"]
