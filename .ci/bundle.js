@@ -7,7 +7,7 @@ import { Script } from 'node:vm'
 import { rolldown } from 'rolldown'
 import { buildIfChanged, dist, root, writeFile } from './build-cache.js'
 import { writeDeclarations } from './declarations.js'
-import { entries, installed, libraries, publicModules } from './entries.js'
+import { entries, libraries, publicModules } from './entries.js'
 
 /** Returns the paths of all modules that are in the bundles. */
 export async function bundleAll(forPackage) {
@@ -59,6 +59,11 @@ async function bundle(name, input, forPackage) {
 const realTimers = `const { clearInterval, clearTimeout, setImmediate, setInterval, setTimeout } = require('node:timers')
 const { performance } = require('node:perf_hooks')
 `
+
+/** Users install only the packages that cannot be bundled: those with native code or threads of their own. */
+const installed = Object.keys(
+  JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).dependencies,
+)
 
 /** Libraries use these if they happen to be installed. */
 const optionalAddons = ['bufferutil', 'utf-8-validate', 'supports-color']

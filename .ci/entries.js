@@ -28,9 +28,6 @@ export const publicModules = ['core/embedded/index']
 
 /**
  * Packages that get a bundle of their own in dist/libraries/, because they are loaded by `import()`, or because
- * they are large and many bundles use them. All other packages become part of the bundles that import them.
+ * they are large and many bundles use them. Other `devDependencies` become part of the bundles that import them.
  */
 export const libraries = ['re2js', 'yaml']
-
-/** Packages that cannot be bundled, because they have native code or start threads from their own files. */
-export const installed = ['lmdb', 'piscina']

@@ -1,7 +1,6 @@
 // The licences of packages whose code is in a file that the build has joined.
 
 import { readdirSync, readFileSync } from 'node:fs'
-import { basename } from 'node:path'
 
 /** Those of the packages that the modules `ids` belong to. */
 export function licences(ids) {
@@ -11,6 +10,7 @@ export function licences(ids) {
   return [...folders].sort().map((folder) => {
     const file = readdirSync(folder).find((name) => /^licen[cs]e/i.test(name))
     const text = file === undefined ? '' : readFileSync(`${folder}/${file}`, 'utf8')
-    return `${basename(folder)}\n\n${text}\n`
+    const { name, version, license } = JSON.parse(readFileSync(`${folder}/package.json`, 'utf8'))
+    return `${name} ${version} (${license})\n\n${text}\n`
   })
 }

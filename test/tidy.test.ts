@@ -212,8 +212,8 @@ describe('imports', () => {
     expect(cycles(everything).filter((circle) => !isOld(circle))).toEqual([])
   })
 
-  test('of packages are the run-time dependencies, each used', () => {
-    const { dependencies } = JSON.parse(textOf('package.json')) as { dependencies: object }
+  test('of packages each have their reason in .packaging/README.md', () => {
+    const explained = textOf('.packaging/README.md').match(/(?<=^\| `)[@\w][^` ]*(?=`)/gm)
     // Those of the page are in the files that are built of it.
     const onServer = product.filter(({ path }) => !path.startsWith(pageFolder))
     const used = onServer.flatMap(({ imports }) =>
@@ -221,7 +221,7 @@ describe('imports', () => {
         .filter(({ specifier, file }) => file === undefined && !specifier.startsWith('node:'))
         .map(({ specifier }) => /^(?:@[^/]+\/)?[^/]+/.exec(specifier)?.[0]),
     )
-    expect([...new Set(used)].sort()).toEqual(Object.keys(dependencies).sort())
+    expect([...new Set(used)].sort()).toEqual(explained?.sort())
   })
 })
 
@@ -354,7 +354,7 @@ describe('files', () => {
     const fixed = ['bench', 'core', 'gateways', 'shared', 'test', 'README.md', 'tsconfig.json']
     const npm = ['package.json', 'package-lock.json', 'node_modules', 'dist']
     // What git ignores; a broker that was started here leaves its data.
-    const ignored = /^warren-data$|\.(log|cpuprofile)$/
+    const ignored = /^warren-data$|\.(log|cpuprofile|tgz|deb)$/
     const extra = readdirSync(root).filter(
       (name) =>
         !name.startsWith('.') &&
@@ -392,7 +392,7 @@ describe('documents', () => {
   })
 
   test('link to files and headings that are there', () => {
-    const pages = ['core', 'gateways', 'shared', 'test', 'bench'].flatMap((folder) =>
+    const pages = ['core', 'gateways', 'shared', 'test', 'bench', '.packaging'].flatMap((folder) =>
       filesBelow(folder, '.md'),
     )
     const broken = ['README.md', ...pages].flatMap((page) =>

@@ -1,0 +1,154 @@
+// `npm run test:package`: packs Warren, and installs and uses it in the ways that users do.
+
+import { execFile, spawnSync } from 'node:child_process'
+import {
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { amqpOnly, announcedPorts, freeListener } from '../support/listeners.ts'
+import type { Program } from '../support/program.ts'
+import { runProgram } from '../support/program.ts'
+import { root } from '../support/source-tree.ts'
+import { eventually } from '../support/wait.ts'
+
+interface Packed {
+  readonly filename: string
+  readonly size: number
+  readonly unpackedSize: number
+  readonly entryCount: number
+}
+
+const work = mkdtempSync(join(tmpdir(), 'warren-package-'))
+const majors = ['26', '24', '22', '20']
+const listeners = ['amqp', 'http'].map((each) => `--set ${freeListener(each)}`).join(' ')
+/** The variable PATH for each version of Node.js. */
+const paths = new Map<string, string>()
+const brokers: Program[] = []
+let packed: Packed
+let tarball: string
+
+/** An empty folder, and a shell in it with one version of Node.js. */
+class Folder {
+  readonly path = mkdtempSync(join(work, 'folder-'))
+  private readonly env: Record<string, string>
+
+  constructor(major = '') {
+    const PATH = paths.get(major) ?? process.env['PATH'] ?? ''
+    this.env = { ...amqpOnly, PATH, XDG_STATE_HOME: this.path }
+  }
+
+  async run(command: string): Promise<string> {
+    const options = { cwd: this.path, env: { ...process.env, ...this.env } }
+    const { stdout } = await promisify(execFile)('sh', ['-ec', command], options)
+    return stdout.trim()
+  }
+
+  async start(command: string): Promise<{ broker: Program; ports: ReadonlyMap<string, number> }> {
+    const script = `cd '${this.path}' && exec ${command} ${listeners} 2>&1`
+    const broker = runProgram('sh', ['-c', script], this.env)
+    brokers.push(broker)
+    const log = (): string => broker.lines().join('\n')
+    await eventually('ready', () => log().includes('Server startup complete')).catch(() =>
+      expect.fail(`${command} has not started:\n${log()}`),
+    )
+    return { broker, ports: announcedPorts(log()) }
+  }
+}
+
+/** Packs a copy of the sources, because packing replaces dist/. */
+async function pack(): Promise<void> {
+  const copy = new Folder()
+  for (const name of readdirSync(root)) {
+    if (['.git', 'dist', 'node_modules', 'warren-data'].includes(name)) continue
+    cpSync(join(root, name), join(copy.path, name), { recursive: true })
+  }
+  symlinkSync(join(root, 'node_modules'), join(copy.path, 'node_modules'))
+  packed = Object.values(JSON.parse(await copy.run('npm pack --json --silent')))[0] as Packed
+  tarball = join(copy.path, packed.filename)
+}
+
+beforeAll(async () => {
+  const downloads = majors.map(async (major) => {
+    const folder = await new Folder().run(`'${root}.ci/node-path' ${major}`)
+    paths.set(major, `${folder}:${process.env['PATH']}`)
+  })
+  await Promise.all([pack(), ...downloads])
+})
+
+afterAll(async () => {
+  await Promise.all(brokers.map((broker) => broker.stop()))
+  rmSync(work, { recursive: true })
+})
+
+test('the tarball has fewer than 60 files and 3 MB', () => {
+  const { entryCount, size, unpackedSize } = packed
+  console.log(`npm package: ${entryCount} files, ${size} bytes, ${unpackedSize} unpacked`)
+  expect(entryCount).toBeLessThan(60)
+  expect(size).toBeLessThan(3e6)
+})
+
+test.concurrent.each(majors)('Node.js %s installs it and runs the first example', async (major) => {
+  const folder = new Folder(major)
+  expect(await folder.run('node --version')).toMatch(`v${major}.`)
+  writeFileSync(join(folder.path, 'package.json'), '{}')
+  await folder.run(`npm install --prefer-offline --no-audit '${tarball}' amqplib@2`)
+  const lock = JSON.parse(await folder.run('cat package-lock.json'))
+  expect(lock.packages['node_modules/warren-broker']).not.toHaveProperty('hasInstallScript')
+
+  const { broker, ports } = await folder.start('npx warren-broker')
+  expect(broker.lines().join()).toContain(`data directory ${folder.path}/warren`)
+  expect(broker.lines().join()).not.toMatch(/\(node:\d+\).*Warning/)
+  const [, example = ''] = /```js\n(.*?)```/s.exec(readFileSync(`${root}README.md`, 'utf8')) ?? []
+  writeFileSync(join(folder.path, 'hello.mjs'), example.replace('5672', `${ports.get('amqp')}`))
+  expect(await folder.run('node hello.mjs')).toBe('Hello, Warren!')
+
+  const http = ports.get('http')
+  // A long file in YAML needs a thread pool and a library, which are both loaded late.
+  const definitions = `queues: [{ name: imported, vhost: /, durable: true }]\n#${'-'.repeat(200_000)}`
+  writeFileSync(join(folder.path, 'long.yaml'), definitions)
+  await folder.run(`node_modules/.bin/warren import_definitions long.yaml --port ${http}`)
+  expect(await folder.run(`npx warren-broker list_queues --port ${http}`)).toContain('imported')
+  for (const page of ['', 'docs/']) {
+    expect(await (await fetch(`http://127.0.0.1:${http}/${page}`)).text()).toContain('<title>')
+  }
+
+  await broker.stop()
+  expect(existsSync(join(folder.path, 'warren/clean-stop'))).toBe(true)
+})
+
+const succeeds = (command: string): boolean => spawnSync('sh', ['-c', command]).status === 0
+const isDebian = succeeds('command -v dpkg-deb && command -v strip')
+
+test.runIf(isDebian).concurrent('the Debian package has a broker that starts', async () => {
+  const folder = new Folder()
+  await folder.run(`DPKG_DEB_COMPRESSOR_TYPE=none '${root}.packaging/build-deb' '${tarball}'`)
+  await folder.run('dpkg-deb --extract warren_*.deb .')
+  await folder.start('usr/lib/warren/node usr/bin/warren start --config etc/warren/warren.conf')
+})
+
+// No container engine is needed for this. `container.sh` tests the image itself.
+const canChroot =
+  isDebian &&
+  succeeds('command -v busybox && unshare --mount-proc chroot --userspec 999:999 / true')
+
+test.runIf(canChroot).concurrent("the image's file system runs a broker by itself", async () => {
+  const folder = new Folder('24')
+  await folder.run(`'${root}.packaging/build-image-root' '${tarball}' image`)
+  const inside =
+    'unshare --mount-proc=image/proc chroot --userspec 999:999 image /bin/env PATH=/usr/bin:/bin XDG_STATE_HOME=/var/lib'
+  const { ports } = await folder.start(`${inside} entrypoint`)
+  await folder.run(`${inside} rabbitmq-diagnostics ping --port ${ports.get('http')}`)
+  const size = Number(await folder.run('tar -c image/usr image/bin image/lib* | gzip -1 | wc -c'))
+  console.log(`image: ${size} bytes, ${await folder.run('du -sb image | cut -f 1')} unpacked`)
+  expect(size).toBeLessThan(120e6)
+})

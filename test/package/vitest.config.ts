@@ -1,0 +1,15 @@
+import type { ViteUserConfig } from 'vitest/config'
+import { root } from '../support/source-tree.ts'
+
+// These checks need the npm registry, so they are not part of `npm test`.
+const config: ViteUserConfig = {
+  root,
+  test: {
+    include: ['test/package/*.check.ts'],
+    testTimeout: 240_000,
+    hookTimeout: 240_000,
+    reporters: ['verbose'],
+  },
+}
+
+export default config
