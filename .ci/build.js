@@ -1,11 +1,12 @@
-// `npm run build`: compiles the sources into dist/, and bundles them and the management page. It repeats only
-// what has changed, and does not check types (`npm run typecheck` does).
+// `npm run build`: compiles the sources into dist/, bundles them and the management page, and renders the
+// documentation. It repeats only what has changed, and does not check types (`npm run typecheck` does).
 
 import { execFileSync } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { dist, root, writeFile } from './build-cache.js'
 import { bundleAll } from './bundle.js'
+import { buildDocs } from './docs.js'
 import { licences } from './licences.js'
 import { buildPage } from './page.js'
 
@@ -16,7 +17,7 @@ if (forPackage) rmSync(dist, { recursive: true, force: true })
 const tsc = join(root, 'node_modules/typescript/bin/tsc')
 execFileSync(process.execPath, [tsc, '-p', '.tsconfig.build.json'], { cwd: root, stdio: 'inherit' })
 
-const inputs = await Promise.all([bundleAll(forPackage), buildPage()])
+const inputs = await Promise.all([bundleAll(forPackage), buildPage(), buildDocs()])
 writeFile(join(dist, 'LICENCES'), licences(inputs.flat()).join('\n'))
 
 // The bundles of a package have no code cache, so the next build must not keep them.

@@ -9,6 +9,7 @@ import { checkAccess } from './access.ts'
 import type { Api } from './api.ts'
 import { ApiError } from './api-error.ts'
 import { authenticate } from './authentication.ts'
+import { addDocsRoutes } from './docs-files.ts'
 import { readJsonBody } from './json-body.ts'
 import { tokensFor } from './login-tokens.ts'
 import { ApiPaths } from './other-methods.ts'
@@ -69,6 +70,7 @@ export async function createServer(api: Api, settings: ServerSettings): Promise<
   await server.register(
     async (scope) => {
       paths.collect(scope, () => addRoutes(scope, api))
+      addDocsRoutes(scope)
       addPageRoutes(scope)
     },
     { prefix: settings['management.path_prefix'] },

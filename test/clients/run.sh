@@ -230,6 +230,14 @@ tutorials() {
   python_ready && "$work/python/bin/python" "$root/test/tutorials/python/run_all.py"
 }
 
+first_message() {
+  if ! ruby -rbunny -e '' || ! php -r "require 'PhpAmqpLib/autoload.php';"; then
+    echo "needs Bunny and php-amqplib (Debian: apt-get install ruby-bunny php-cli php-amqplib)"
+    debian ruby-bunny php-cli php-amqplib || return 1
+  fi
+  node "$here/first-message.js"
+}
+
 go_client() { (cd "$here/go" && go build -o "$work/go-client" . && "$work/go-client"); }
 
 go_amqp10() {
@@ -280,7 +288,7 @@ if [ ${#clients[@]} = 0 ]; then
   clients+=(proton go_amqp10 java_amqp10)
   clients+=(stream_go stream_java)
   clients+=(paho_py paho_go paho_c mosquitto_tools)
-  clients+=(dashboard)
+  clients+=(first_message dashboard)
   clients+=(api_curl rabbitmqadmin pyrabbit2 amqpstorm api_npm rabbit_hole)
   if [ -n "${WARREN_TEST_RABBITMQ:-}" ]; then clients+=(api_compare definitions); fi
 fi

@@ -10,15 +10,20 @@ import type { Program } from '../support/program.ts'
 import { runProgram } from '../support/program.ts'
 import { filesBelow, root } from '../support/source-tree.ts'
 
-const pages = ['README.md', 'core', 'gateways'].flatMap((path) =>
-  path.endsWith('.md') ? [path] : filesBelow(path, 'README.md'),
-)
+const pages = [
+  'README.md',
+  'core/queue/EXAMPLES.md',
+  'core/guide/FIRST-MESSAGE.md',
+  'core',
+  'gateways',
+].flatMap((path) => (path.endsWith('.md') ? [path] : filesBelow(path, 'README.md')))
 
 /** Usual port -> protocol, as the broker announces its listeners. */
 const protocols = {
   5672: 'amqp',
   1883: 'mqtt',
   5552: 'stream',
+  15672: 'http',
   15674: 'http/web-stomp',
 } as const
 
@@ -70,7 +75,7 @@ describeBrokers(
   },
   {
     warrenOnly: true,
-    listen: ['mqtt', 'stream', 'http/web-stomp'],
+    listen: ['mqtt', 'stream', 'http', 'http/web-stomp'],
     alone: true,
     profiles: PROFILES.filter((profile) => profile.name === '3 shards'),
   },
