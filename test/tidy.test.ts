@@ -66,6 +66,7 @@ const coreFolders = [
   'cli',
   'embedded',
   'supervisor',
+  'backup',
   'config',
   'shard',
   'requests',

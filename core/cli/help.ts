@@ -10,6 +10,8 @@ export const nodeCommands: Readonly<Record<string, string>> = {
   start: 'run the broker',
   'test-server': 'run a broker for tests: in memory, with a clock and faults to control',
   config: 'check or show the configuration',
+  backup: 'copy all messages and definitions to a folder, while the broker runs',
+  restore: 'make a data directory of a backup, or check a backup',
   'check-data': 'read a data directory that no broker uses, and say what it finds',
 }
 

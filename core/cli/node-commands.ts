@@ -41,6 +41,7 @@ function program(): Command {
     .addHelpText('after', checkDataExitCodes)
     .exitOverride()
     .action(checkData)
+  addBackupCommands(root)
   addTestServer(root)
   const config = root
     .command('config')
@@ -61,6 +62,32 @@ function program(): Command {
     )
     .action(docs)
   return root
+}
+
+function addBackupCommands(root: Command): void {
+  withConfigOptions(root.command('backup'))
+    .description(
+      'copy all messages and definitions as they are at one moment; the broker keeps running',
+    )
+    .argument('<dir>', 'a new or empty folder for the backup')
+    .addHelpText(
+      'after',
+      "\nRun it on the broker's machine, with the same --data-dir or --config as the broker.",
+    )
+    .action(async (dir: string, options: ConfigOptions) => {
+      const loaded = await load(options)
+      if (loaded !== undefined) await (await import('./backup.ts')).runBackup(dir, loaded.config)
+    })
+  withConfigOptions(root.command('restore'))
+    .description('copy a backup into a data directory, which must be new or empty')
+    .argument('<dir>', 'the folder that warren backup has filled')
+    .option('--check', 'only verify the checksums of the backup, and tell its point in time')
+    .action(async (dir: string, options: ConfigOptions & { readonly check?: true }) => {
+      const { runCheck, runRestore } = await import('./backup.ts')
+      if (options.check) return runCheck(dir)
+      const loaded = await load(options)
+      if (loaded !== undefined) await runRestore(dir, loaded.config)
+    })
 }
 
 function withConfigOptions(command: Command): Command {

@@ -8,6 +8,7 @@ import { loadsDefinitions } from '../../shared/config/definitions-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { SendCommand } from '../../shared/definitions/import.ts'
 import type { Log } from '../../shared/log.ts'
+import type { BackupLeases } from '../backup/lease.ts'
 import type { LoadedConfig } from '../config/load.ts'
 import type { DataDirectory } from '../store/files/node-directory.ts'
 import { DataDirectoryError, openDataDirectory } from '../store/files/node-directory.ts'
@@ -93,7 +94,19 @@ export async function runNode(loaded: LoadedConfig): Promise<RunningNode | undef
   stopOnSignals(supervisor)
   stopWithNpm(supervisor)
   supervisor.start()
+  serveBackups(directory, supervisor, log)
   return { admin: (command) => supervisor.admin(command) }
+}
+
+function serveBackups({ facts, serve }: DataDirectory, supervisor: Supervisor, log: Log): void {
+  const pauseWriters = supervisor.pauseWriters.bind(supervisor)
+  let leases: Promise<BackupLeases> | undefined
+  serve?.((socket) => {
+    leases ??= import('../backup/lease.ts').then(
+      (loaded) => new loaded.BackupLeases({ shards: facts.shards, log, pauseWriters }),
+    )
+    void leases.then((loaded) => loaded.serve(socket))
+  })
 }
 
 /** Those that are to be imported, if any; 'unusable' after the reason was printed. */

@@ -251,6 +251,14 @@ export class Supervisor {
     })
   }
 
+  /** See LeasedNode in core/backup/lease.ts. */
+  pauseWriters(memory: SharedArrayBuffer): boolean {
+    if (this.phase !== 'running') return false
+    for (const shard of this.logs.keys()) this.postLog(shard, { mail: 'pause', memory })
+    this.metadata?.thread.post({ mail: 'pause', memory })
+    return true
+  }
+
   /** Ends every thread at once. */
   terminate(): void {
     for (const { thread } of this.shards) thread.terminate()

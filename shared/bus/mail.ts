@@ -113,6 +113,7 @@ export interface LogStart {
  * before it sends confirms (see CommitProgress).
  */
 export type LogMail =
+  | PauseMail
   | {
       readonly mail: 'gateway'
       readonly link: number
@@ -120,6 +121,12 @@ export type LogMail =
       readonly awaits: SharedArrayBuffer
     }
   | { readonly mail: 'gatewayLost'; readonly link: number }
+
+/** Main thread -> the threads that write files: a backup begins (see core/store/files/write-pause.ts). */
+export interface PauseMail {
+  readonly mail: 'pause'
+  readonly memory: SharedArrayBuffer
+}
 
 /** Main thread -> shard. */
 export type ShardMail =

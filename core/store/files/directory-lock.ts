@@ -5,7 +5,7 @@
 
 import { createHash, randomBytes } from 'node:crypto'
 import { closeSync, linkSync, openSync, realpathSync, renameSync, rmSync, statSync } from 'node:fs'
-import type { Server } from 'node:net'
+import type { Server, Socket } from 'node:net'
 import { createConnection, createServer } from 'node:net'
 import { join } from 'node:path'
 
@@ -18,8 +18,11 @@ const attemptsMax = 10
  */
 const answerMs = 500
 
+/** Hands over the clients of the lock's socket, after they were told the process number (see core/backup/). */
+export type ServeClients = (onClient: (socket: Socket) => void) => void
+
 export type LockOutcome =
-  | { readonly kind: 'locked'; readonly release: () => void }
+  | { readonly kind: 'locked'; readonly release: () => void; readonly serve: ServeClients }
   /** Another process has the lock. `pid` is undefined if it did not tell its number. */
   | { readonly kind: 'busy'; readonly pid: number | undefined }
   /** This file system has no sockets, so nothing keeps a second process out. */
@@ -28,15 +31,9 @@ export type LockOutcome =
 /** Locks an existing directory until `release` or the end of the process. */
 export async function lockDirectory(dir: string): Promise<LockOutcome> {
   if (process.platform === 'win32') return lockByPipe(dir)
-  // The path of a socket may have only 107 bytes. Through /proc, the path of the directory gets
-  // short.
-  const handle = process.platform === 'linux' ? openSync(dir, 'r') : undefined
-  const base = handle === undefined ? dir : `/proc/self/fd/${handle}`
+  const { base, close } = shortPath(dir)
   const path = join(base, lockName)
   const own = join(base, `${lockName}-${randomBytes(6).toString('hex')}`)
-  const close = (): void => {
-    if (handle !== undefined) closeSync(handle)
-  }
   let server: Server
   try {
     server = await listen(own)
@@ -58,7 +55,31 @@ export async function lockDirectory(dir: string): Promise<LockOutcome> {
     server.close()
     close()
   }
-  return { kind: 'locked', release }
+  return locked(server, release)
+}
+
+/** Connects to the process that has locked a directory. */
+export function connectToOwner(dir: string): Socket {
+  if (process.platform === 'win32') return createConnection(pipeOf(dir))
+  const { base, close } = shortPath(dir)
+  return createConnection(join(base, lockName)).once('close', close)
+}
+
+function locked(server: Server, release: () => void): LockOutcome {
+  const serve: ServeClients = (onClient) =>
+    server.off('connection', hangUp).on('connection', onClient)
+  return { kind: 'locked', release, serve }
+}
+
+function hangUp(socket: Socket): void {
+  socket.resume().end()
+}
+
+/** The path of a socket may have only 107 bytes. Through /proc, that of a directory is short until `close`. */
+function shortPath(dir: string): { readonly base: string; readonly close: () => void } {
+  if (process.platform !== 'linux') return { base: dir, close: () => {} }
+  const handle = openSync(dir, 'r')
+  return { base: `/proc/self/fd/${handle}`, close: () => closeSync(handle) }
 }
 
 /** Gives our socket the name of the lock, which only one file can have. */
@@ -101,8 +122,8 @@ function inodeOf(path: string): number | undefined {
 function listen(path: string): Promise<Server> {
   const server = createServer((socket) => {
     socket.on('error', () => {})
-    socket.end(`${process.pid}\n`)
-  })
+    socket.write(`${process.pid}\n`)
+  }).on('connection', hangUp)
   return new Promise((resolve, reject) => {
     server.once('error', reject)
     server.listen(path, () => resolve(server))
@@ -117,6 +138,7 @@ function ask(path: string): Promise<number | 'silent' | 'dead'> {
     socket.setTimeout(answerMs, () => socket.destroy())
     socket.on('data', (chunk: Buffer) => {
       text += chunk.toString('latin1')
+      if (text.endsWith('\n')) socket.destroy()
     })
     socket.on('error', ({ code }: NodeJS.ErrnoException) => {
       resolve(code === 'ECONNREFUSED' || code === 'ENOENT' ? 'dead' : 'silent')
@@ -130,14 +152,18 @@ function ask(path: string): Promise<number | 'silent' | 'dead'> {
  * it.
  */
 async function lockByPipe(dir: string): Promise<LockOutcome> {
-  const hash = createHash('sha256').update(realpathSync(dir).toLowerCase()).digest('hex')
-  const path = `\\\\.\\pipe\\warren-${hash}`
+  const path = pipeOf(dir)
   try {
     const server = await listen(path)
     server.unref()
-    return { kind: 'locked', release: () => void server.close() }
+    return locked(server, () => void server.close())
   } catch {
     const owner = await ask(path)
     return { kind: 'busy', pid: typeof owner === 'number' ? owner : undefined }
   }
+}
+
+function pipeOf(dir: string): string {
+  const hash = createHash('sha256').update(realpathSync(dir).toLowerCase()).digest('hex')
+  return `\\\\.\\pipe\\warren-${hash}`
 }

@@ -22,6 +22,7 @@ import {
 } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { warrenVersion } from '../../../shared/version.ts'
+import type { ServeClients } from './directory-lock.ts'
 import { lockDirectory } from './directory-lock.ts'
 import { makeFolder, syncFolder } from './disk.ts'
 import { metadataFolder } from './layout.ts'
@@ -58,6 +59,7 @@ export interface DataDirectory {
   readonly stoppedCleanly: boolean
   /** Why the directory could not be locked against a second process; undefined if it is locked. */
   readonly unlocked: string | undefined
+  readonly serve?: ServeClients | undefined
   /** Notes an orderly shutdown, when everything is on disk. */
   markCleanStop(): void
   release(): void
@@ -95,6 +97,7 @@ export async function openDataDirectory(
       existed: existing !== undefined,
       stoppedCleanly,
       unlocked: lock.kind === 'unsupported' ? lock.reason : undefined,
+      serve: lock.kind === 'locked' ? lock.serve : undefined,
       markCleanStop: () => writeFile(path, cleanStop, `${new Date().toISOString()}\n`),
       release,
     }

@@ -8,9 +8,10 @@ import type { OpOf } from '../../../shared/bus/control.ts'
 import { pack, unpack } from '../../../shared/bus/control.ts'
 import { Doorbell } from '../../../shared/bus/doorbell.ts'
 import { NodeWord } from '../../../shared/bus/link.ts'
-import type { ThreadReport } from '../../../shared/bus/mail.ts'
+import type { PauseMail, ThreadReport } from '../../../shared/bus/mail.ts'
 import type { Answer } from '../../../shared/bus/replies.ts'
 import { keyValueFolder, metadataFolder } from '../files/layout.ts'
+import { WritePause } from '../files/write-pause.ts'
 import { KeyValueStore } from './key-value-store.ts'
 import { hasRoom, Metadata, MetadataError } from './metadata.ts'
 import type {
@@ -110,7 +111,10 @@ function serve(opened: Metadata): void {
     }
     if (retry === undefined) work(opened)
   })
-  main.on('message', () => void stop(opened))
+  main.on('message', (mail: PauseMail | { readonly mail: 'stop' }) => {
+    if (mail.mail === 'pause') new WritePause(mail.memory).wait()
+    else void stop(opened)
+  })
   // What a broker that was killed has left in the journal.
   quiet = setTimeout(() => moveToTables(opened), quietMs)
 }

@@ -10,6 +10,7 @@ import type { LogMail, LogStart, ThreadReport } from '../../../shared/bus/mail.t
 import { RingReader, RingWriter } from '../../../shared/bus/ring.ts'
 import { nodeDisk } from '../files/disk.ts'
 import { asideFolder, segmentFolder, walFolder } from '../files/layout.ts'
+import { BackupPhase, WritePause } from '../files/write-pause.ts'
 import { DurableMark } from '../format/durable-mark.ts'
 import { listWal } from '../recovery/recovery.ts'
 import { StreamWriters } from '../streams/stream-writers.ts'
@@ -46,6 +47,11 @@ const { log: memory } = start
 const bell = new Doorbell(memory.bell)
 const arena = new Arena(start.arena)
 const folder = walFolder(start.folder)
+
+let wal: WalFiles | undefined
+/** That of the latest backup. */
+let backup: WritePause | undefined
+const isBackedUp = (): boolean => backup?.phase() === BackupPhase.copying
 
 const durable = new DurableMark(memory.durable)
 const log = new LogThread({
@@ -84,7 +90,8 @@ const log = new LogThread({
   }),
   openWal: (place) => {
     const { files: oldFiles, spares } = listWal(nodeDisk, folder)
-    return new WalFiles(nodeDisk, folder, memory.salt, { ...place, oldFiles, spares })
+    wal = new WalFiles(nodeDisk, folder, memory.salt, { ...place, oldFiles, spares, isBackedUp })
+    return wal
   },
   onTrouble: (cause) => {
     Atomics.add(nodeWords, NodeWord.failingLogs, 1)
@@ -130,8 +137,17 @@ function readMail(): void {
   for (let got = receiveMessageOnPort(port); got !== undefined; got = receiveMessageOnPort(port)) {
     const mail = got.message as LogMail
     if (mail.mail === 'gateway') durable.add(mail.link, mail.bell, mail.awaits)
+    else if (mail.mail === 'pause') pauseForBackup(mail.memory)
     else durable.remove(mail.link)
   }
+}
+
+function pauseForBackup(words: SharedArrayBuffer): void {
+  // Acknowledgements that wait for a message to be synced with belong into the backup.
+  while (log.turn() === 'waiting') Atomics.wait(pause, 0, 0, 1)
+  backup = new WritePause(words)
+  if (wal !== undefined) backup.setLogEnd(start.shard, wal.end())
+  backup.wait()
 }
 
 function report(level: 'info' | 'error', msg: string, fields: object): void {

@@ -6,6 +6,7 @@ import { basename, dirname, join } from 'node:path'
 import type { Disk } from '../files/disk.ts'
 import { placeMark } from '../files/disk.ts'
 import { logMark } from '../files/layout.ts'
+import type { LogEnd } from '../files/write-pause.ts'
 import { BlockBuilder } from '../format/block-builder.ts'
 import { blockAlign, paddedSize, walFileBytes, walFileName } from '../format/wal-format.ts'
 
@@ -36,6 +37,8 @@ export interface WalStart {
   /** Files that recovery has read, oldest first: all belong to earlier generations. */
   readonly oldFiles: readonly number[]
   readonly spares: readonly string[]
+  /** Whether a backup is reading the files. Retired ones are then removed, and not overwritten. */
+  readonly isBackedUp?: () => boolean
 }
 
 /** Whether the log in `folder` (see walFolder) was ever written. */
@@ -69,6 +72,7 @@ export class WalFiles {
   private first: number
   private firstSynced: number
   private readonly spares: string[]
+  private readonly isBackedUp: (() => boolean) | undefined
   private readonly zeros: Buffer
   private number: number
   private sequence: number
@@ -102,6 +106,7 @@ export class WalFiles {
     this.first = first
     this.firstSynced = first
     this.spares = [...start.spares]
+    this.isBackedUp = start.isBackedUp
     this.zeros = Buffer.alloc(growthBytes)
     this.number = start.file - 1
     this.sequence = start.sequence
@@ -193,6 +198,10 @@ export class WalFiles {
     }
   }
 
+  end(): LogEnd {
+    return { file: this.fd < 0 ? 0 : this.number, bytes: this.at }
+  }
+
   /** The files of generations up to `generation`, oldest first. */
   filesUpTo(generation: number): number[] {
     return this.files.filter((file) => file.generation <= generation).map(({ number }) => number)
@@ -254,7 +263,7 @@ export class WalFiles {
     for (let file = this.files[0]; file !== undefined; file = this.files[0]) {
       if (file.generation > generation || (file.number === this.number && this.fd >= 0)) return
       const path = join(this.folder, walFileName(file.number))
-      if (this.spares.length < sparesMax) {
+      if (this.spares.length < sparesMax && this.isBackedUp?.() !== true) {
         const spare = join(this.folder, `${sparePrefix}${walFileName(file.number)}`)
         this.disk.rename(path, spare)
         this.spares.push(spare)

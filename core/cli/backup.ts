@@ -1,0 +1,64 @@
+// What `warren backup` and `warren restore` print.
+
+import { totalmem } from 'node:os'
+import { resolve } from 'node:path'
+import type { Config } from '../../shared/config/schema.ts'
+import { backUp } from '../backup/backup.ts'
+import type { Manifest } from '../backup/manifest.ts'
+import { restore, verifyBackup } from '../backup/restore.ts'
+import { diskLimitBytes } from '../supervisor/disk-watch.ts'
+import { sizeText } from './verbs/overview.ts'
+
+export function runBackup(dir: string, config: Config): Promise<void> {
+  const [dataDir, to] = [resolve(config.data_dir), resolve(dir)]
+  return report('no backup was made', async () => {
+    const manifest = await backUp(dataDir, to, {
+      diskLimitBytes: diskLimitBytes(config, totalmem()),
+      onSnapshot: ({ files }, pausedMs) => {
+        const broker =
+          pausedMs === undefined
+            ? 'no broker runs on it'
+            : `the broker's writes were paused for ${pausedMs} ms`
+        print(`copying ${amountOf(files)} of ${dataDir}; ${broker}`)
+      },
+    })
+    print(`the backup in ${to} is complete`)
+    return manifest
+  })
+}
+
+export function runRestore(dir: string, config: Config): Promise<void> {
+  const dataDir = resolve(config.data_dir)
+  return report('nothing was restored', async () => {
+    const manifest = await restore(resolve(dir), dataDir)
+    print(
+      `restored ${amountOf(manifest.files)} from ${manifest.host} to ${dataDir}; the broker can be started`,
+    )
+    return manifest
+  })
+}
+
+export function runCheck(dir: string): Promise<void> {
+  return report('the check failed', () => {
+    const manifest = verifyBackup(resolve(dir))
+    print(`all ${amountOf(manifest.files)} from ${manifest.host} match their checksums`)
+    return manifest
+  })
+}
+
+async function report(failure: string, run: () => Promise<Manifest> | Manifest): Promise<void> {
+  try {
+    print(`point in time: ${(await run()).time}`)
+  } catch (error) {
+    process.stderr.write(`warren: ${failure}: ${error instanceof Error ? error.message : error}\n`)
+    process.exitCode = 1
+  }
+}
+
+function amountOf(files: readonly { readonly size: number }[]): string {
+  return `${files.length} files (${sizeText(files.reduce((sum, { size }) => sum + size, 0))})`
+}
+
+function print(line: string): void {
+  process.stdout.write(`${line}\n`)
+}
