@@ -1,0 +1,127 @@
+// Plays inputs of the fuzzer against a node.
+
+import { loadConfig } from '../../core/config/load.ts'
+import { Connection } from '../../gateways/host/connection.ts'
+import type { Peer, Protocol } from '../../gateways/host/protocol.ts'
+import type { Transport } from '../../gateways/host/transport.ts'
+import { planServices } from '../../gateways/services.ts'
+import { FuzzNode } from './fuzz-node.ts'
+import type { Dialect, Step } from './input.ts'
+import { clock, decodeSteps, Flag, hangUp } from './input.ts'
+import { dialects } from './seeds.ts'
+
+const { config } = loadConfig({
+  env: {},
+  set: ['shards=1', 'deprecated_features.permit.amqp_address_v1=true'],
+})
+
+const peer: Peer = {
+  name: '127.0.0.1:1 -> 127.0.0.1:2',
+  address: '127.0.0.1',
+  port: 1,
+  localAddress: '127.0.0.1',
+  localPort: 2,
+  loopback: true,
+  tls: false,
+  certificateUser: undefined,
+}
+
+export interface Outcome {
+  /** What the broker has sent, by client. */
+  readonly received: readonly string[]
+  readonly complaints: readonly string[]
+}
+
+export class Player {
+  private readonly node = new FuzzNode(config)
+  private readonly protocols: readonly Protocol[]
+  private readonly clients = new Map<number, Connection>()
+  /** Clients whose sockets the broker has closed. */
+  private readonly ended = new Set<number>()
+  private received: string[] = []
+
+  private constructor(protocols: readonly Protocol[]) {
+    this.protocols = protocols
+  }
+
+  static async create(): Promise<Player> {
+    const names = dialects.map(({ service }) => service)
+    return new Player(await Promise.all(planServices(names, config).map(({ load }) => load())))
+  }
+
+  /** Throws if the node crashes, hangs or leaks. The player cannot be used after that. */
+  play(input: Buffer): Outcome {
+    this.clients.clear()
+    this.ended.clear()
+    this.received = dialects.map(() => '')
+    for (const step of decodeSteps(input)) {
+      this.take(step)
+      if ((step.control & Flag.pipelined) === 0) this.node.settle()
+      for (const client of this.ended) this.disconnect(client)
+    }
+    const complaints = [...this.node.complaints]
+    this.node.reset()
+    return { received: this.received, complaints }
+  }
+
+  close(): void {
+    this.node.close()
+  }
+
+  private take({ control, bytes }: Step): void {
+    const client = control & 7
+    if (client === clock) return this.node.pass(2 ** ((bytes[0] ?? 0) % 22))
+    if (client === hangUp) return this.disconnect((bytes[0] ?? 0) & 7)
+    const { repair, login } = dialects[client] as Dialect
+    const connection =
+      this.clients.get(client) ?? this.connect(client, control & Flag.noLogin ? [] : login)
+    const frame = control & Flag.raw ? bytes : repair(bytes, this.received[client] ?? '')
+    const size = control & Flag.split ? 7 : frame.length
+    for (let at = 0; at < frame.length; at += size) send(connection, frame.subarray(at, at + size))
+  }
+
+  private connect(client: number, login: readonly Buffer[]): Connection {
+    const protocol = this.protocols[client] as Protocol
+    const connection = new Connection(this.transportOf(client), peer, protocol, this.node)
+    this.node.connections.add(connection)
+    this.clients.set(client, connection)
+    for (const frame of login) {
+      send(connection, Buffer.from(frame))
+      this.node.settle()
+    }
+    return connection
+  }
+
+  private disconnect(client: number): void {
+    this.clients.get(client)?.onClose()
+    this.clients.delete(client)
+    this.ended.delete(client)
+  }
+
+  private transportOf(client: number): Transport {
+    const end = (): void => void this.ended.add(client)
+    const ignore = (): void => {}
+    return {
+      reusesBuffer: true,
+      write: (pieces) => {
+        this.received[client] += Buffer.concat(pieces).toString('latin1')
+      },
+      queued: () => 0,
+      destroyed: () => this.ended.has(client),
+      describe: () => ({ bytesReceived: 0, bytesSent: 0, tls: undefined }),
+      end,
+      destroy: end,
+      start: ignore,
+      pause: ignore,
+      resume: ignore,
+      onTick: ignore,
+    }
+  }
+}
+
+function send(connection: Connection, chunk: Buffer): void {
+  connection.onData(chunk)
+  connection.onDataEnd()
+  // A socket reads into the same memory again.
+  chunk.fill(0x7e)
+}
