@@ -17,9 +17,8 @@ import { planServices } from './services.ts'
 const bridgeDescriptor = 3
 
 // Ctrl-C in a terminal reaches every process of the group. This one waits until the core tells it
-// to stop.
-process.on('SIGINT', () => {})
-process.on('SIGTERM', () => {})
+// to stop or to reload.
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGUSR1']) process.on(signal, () => {})
 
 const socket = new Socket({ fd: bridgeDescriptor, readable: true, writable: true })
 socket.on('error', () => {})

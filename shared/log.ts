@@ -44,3 +44,20 @@ export function createLog(
     error: (msg, fields) => write('error', msg, fields),
   }
 }
+
+/** Enough for a stack trace. */
+const textLengthMax = 2000
+
+/** Cuts a text whose length a client may have chosen. */
+export function shortened(text: string): string {
+  return text.length > textLengthMax ? `${text.slice(0, textLengthMax)}...` : text
+}
+
+/** A copy of `fields` in which `change` was applied to each text. */
+export function mapTexts<T extends object>(fields: T, change: (text: string) => string): T {
+  const entries = Object.entries(fields).map(([name, value]) => [
+    name,
+    typeof value === 'string' ? change(value) : value,
+  ])
+  return Object.fromEntries(entries)
+}

@@ -67,6 +67,7 @@ const coreFolders = [
   'embedded',
   'supervisor',
   'backup',
+  'doctor',
   'config',
   'shard',
   'requests',

@@ -9,6 +9,8 @@ import { groupsOf, verbsOf } from './verbs.ts'
 export const nodeCommands: Readonly<Record<string, string>> = {
   start: 'run the broker',
   'test-server': 'run a broker for tests: in memory, with a clock and faults to control',
+  doctor: 'name what is unsafe in this installation',
+  tls: 'make certificates for development',
   config: 'check or show the configuration',
   backup: 'copy all messages and definitions to a folder, while the broker runs',
   restore: 'make a data directory of a backup, or check a backup',

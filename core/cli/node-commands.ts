@@ -5,6 +5,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { Command, CommanderError } from 'commander'
 import type { ConfigSources, LoadedConfig } from '../config/load.ts'
+import type { SelfSignedOptions } from './self-signed.ts'
 import { addTestServer } from './test-server.ts'
 
 const usageExitCode = 2
@@ -61,6 +62,7 @@ function program(): Command {
       'write them, or the table of verbs, between the markers of this file',
     )
     .action(docs)
+  addSecurityCommands(root)
   return root
 }
 
@@ -88,6 +90,57 @@ function addBackupCommands(root: Command): void {
       const loaded = await load(options)
       if (loaded !== undefined) await runRestore(dir, loaded.config)
     })
+}
+
+function addSecurityCommands(root: Command): void {
+  withConfigOptions(root.command('doctor').description('name what is unsafe in this installation'))
+    .option('--json', 'print the findings as JSON')
+    .option('--ignore <code...>', 'leave out findings with these codes')
+    .addHelpText('after', doctorHelp)
+    .action(doctor)
+  root
+    .command('tls')
+    .description('make certificates for development')
+    .command('self-signed')
+    .description('write an authority and a server certificate, and print the settings for them')
+    .argument('[hosts...]', 'names and addresses of the broker (those of this machine)')
+    .option('--dir <dir>', 'folder for the files', 'warren-tls')
+    .option('--days <number>', 'how long the certificates are valid', '365')
+    .option('--client <user>', 'also write a client certificate for this user')
+    .option('--force', 'replace files that exist')
+    .addHelpText(
+      'after',
+      '\nExample:  warren tls self-signed > tls.conf && warren start -c tls.conf',
+    )
+    .action(selfSigned)
+}
+
+const doctorHelp = `
+Run it as the broker's user, with the broker's options and environment. It changes nothing.
+The exit code is 1 if something is unsafe, and 0 if there is only advice.`
+
+async function doctor(
+  options: ConfigOptions & { json?: boolean; ignore?: string[] },
+): Promise<void> {
+  const loaded = await load(options)
+  if (loaded === undefined) return
+  const { examine, renderFindings } = await import('../doctor/doctor.ts')
+  const findings = (await examine(loaded)).filter(({ code }) => !options.ignore?.includes(code))
+  const text = options.json
+    ? JSON.stringify(findings, null, 2)
+    : renderFindings(findings, loaded.file)
+  process.stdout.write(`${text}\n`)
+  if (findings.some(({ severity }) => severity === 'unsafe')) process.exitCode = 1
+}
+
+async function selfSigned(hosts: readonly string[], options: SelfSignedOptions): Promise<void> {
+  const { writeSelfSigned } = await import('./self-signed.ts')
+  try {
+    process.stdout.write(`${writeSelfSigned(hosts, options)}\n`)
+  } catch (error) {
+    process.stderr.write(`warren: ${(error as Error).message}\n`)
+    process.exitCode = usageExitCode
+  }
 }
 
 function withConfigOptions(command: Command): Command {

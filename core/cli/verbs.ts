@@ -17,6 +17,7 @@ import { pluginVerbs } from './verbs/plugins.ts'
 import { policyVerbs } from './verbs/policies.ts'
 import { queueControlVerbs } from './verbs/queue-control.ts'
 import { queueVerbs, replicaVerbs } from './verbs/queues.ts'
+import { securityVerbs } from './verbs/security.ts'
 import { shellVerbs } from './verbs/shell.ts'
 import { shortStatus } from './verbs/status.ts'
 import { tail } from './verbs/tail.ts'
@@ -37,6 +38,7 @@ const forOperators: readonly VerbGroup[] = [
   { title: 'Clients', verbs: connectionVerbs },
   { title: 'Users', verbs: userVerbs },
   { title: 'Permissions', verbs: permissionVerbs },
+  { title: 'Security', verbs: securityVerbs },
   { title: 'Virtual hosts', verbs: vhostVerbs },
   { title: 'Policies', verbs: policyVerbs },
   { title: 'Runtime parameters', verbs: parameterVerbs },

@@ -3,6 +3,7 @@
 
 import { settingTable } from '../../shared/config/schema.ts'
 import { keyOfEnv } from './key.ts'
+import { isSecretKey } from './resolution.ts'
 import type { Assignment } from './syntax.ts'
 
 export interface EnvironmentReading {
@@ -18,6 +19,9 @@ export function readEnvironment(
   const assignments: Assignment[] = []
   const warnings: string[] = []
   for (const [key, setting] of Object.entries(settingTable)) {
+    const fileVariable = `${setting.env}_FILE`
+    const path = setting.env === undefined ? undefined : env[fileVariable]
+    if (path && isSecretKey(key)) assignments.push(assignment(`${key}_file`, path, fileVariable))
     const value = setting.env === undefined ? '' : (env[setting.env] ?? '')
     if (value === '') continue
     const target = setting.type === 'listeners' ? `${key}.default` : key
@@ -27,7 +31,7 @@ export function readEnvironment(
     if (!name.startsWith('WARREN_') || name === 'WARREN_CONFIG_FILE' || value === '') continue
     // Those are for the verbs of the command line (core/cli/client/target.ts).
     if (name.startsWith('WARREN_CLI_')) continue
-    const key = keyOfEnv(name)
+    const key = secretFileKeyOf(name) ?? keyOfEnv(name)
     if (key !== undefined) assignments.push(assignment(key, value, name))
     else if (!isServiceLink(name)) {
       warnings.push(`environment variable ${name} is ignored, since there is no such setting`)
@@ -35,6 +39,12 @@ export function readEnvironment(
   }
   const configFile = env['WARREN_CONFIG_FILE'] || env['RABBITMQ_CONFIG_FILE'] || undefined
   return { assignments, configFile, warnings }
+}
+
+/** The key for a variable that names the file of a secret, such as WARREN_DEFAULT_PASS_FILE. */
+function secretFileKeyOf(name: string): string | undefined {
+  const key = name.endsWith('_FILE') ? keyOfEnv(name.slice(0, -'_FILE'.length)) : undefined
+  return key !== undefined && isSecretKey(key) ? `${key}_file` : undefined
 }
 
 function assignment(key: string, value: string, name: string): Assignment {

@@ -8,6 +8,7 @@ import { defaultDataDirectory } from './default-directory.ts'
 import { readEnvironment } from './environment.ts'
 import type { EffectiveLine } from './resolution.ts'
 import { ConfigError, Resolution } from './resolution.ts'
+import { filesWithSecrets, isSecretFileKey, readSecretFile } from './secret-files.ts'
 import type { Assignment } from './syntax.ts'
 import { parseConfigText } from './syntax.ts'
 
@@ -31,6 +32,8 @@ export interface LoadedConfig {
   readonly lines: readonly EffectiveLine[]
   /** The file that was read. */
   readonly file: string | undefined
+  /** The files that secrets were read from. The configuration file may be one of them. */
+  readonly secretFiles: readonly string[]
   /** Mistakes that do not keep the broker from starting, one line for each. */
   readonly warnings: readonly string[]
 }
@@ -62,8 +65,9 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
     data_dir: defaultDataDirectory(sources.env, process.platform),
     cluster_name: `warren@${hostname()}`,
   })
-  for (const assignment of assignments) {
-    const problem = resolution.assign(assignment)
+  for (const written of assignments) {
+    const assignment = isSecretFileKey(written.key) ? readSecretFile(written) : written
+    const problem = typeof assignment === 'string' ? assignment : resolution.assign(assignment)
     if (problem !== undefined) problems.push(problem)
   }
   if (problems.length === 0) problems.push(...resolution.contradictions())
@@ -72,6 +76,7 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
     config: resolution.config(),
     lines: resolution.lines(),
     file: read?.path,
+    secretFiles: filesWithSecrets(assignments, read?.path),
     warnings: environment.warnings,
   }
 }

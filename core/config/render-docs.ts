@@ -2,6 +2,7 @@
 
 import { settingTable } from '../../shared/config/schema.ts'
 import type { MemberSetting, Setting } from '../../shared/config/setting.ts'
+import { hidden, hideUrlPasswords } from '../../shared/redaction.ts'
 import { isScalar } from './key.ts'
 import type { EffectiveLine } from './resolution.ts'
 import { formatWritten } from './syntax.ts'
@@ -28,6 +29,7 @@ const subjects: readonly (readonly [title: string, keys: RegExp])[] = [
   ['Definitions at the start', /^(load_)?definitions/],
   ['Queues and exchanges', /^(consumer_timeout|default_queue_type|cluster_\w+_limit)/],
   ['Threads and processes', /^(shards$|shard_thread$|gateways\.)/],
+  ['Security', /^(login_throttle|allowed_addresses|max_connections_per_address|core_dumps)/],
   ['Log', /^log\./],
   ['What clients are told, and what is deprecated', /^(cluster_name|product|deprecated)/],
   ['AMQP', /^/],
@@ -82,7 +84,10 @@ export function insertBetween(
 export function renderEffective(lines: readonly EffectiveLine[]): string {
   const written = lines.map(({ key, text, secret, origin }) => {
     if (text === '') return { setting: `# ${key} is not set`, origin: '' }
-    return { setting: `${key} = ${secret ? '********' : formatWritten(text)}`, origin }
+    return {
+      setting: `${key} = ${secret ? hidden : formatWritten(hideUrlPasswords(text))}`,
+      origin,
+    }
   })
   const width = Math.max(...written.map(({ setting }) => setting.length))
   return written
@@ -150,6 +155,7 @@ function describe(setting: Setting): string {
     )
     parts.push(`Fields: ${fields.join(', ')}.`)
   }
+  if (setting.type === 'string' && setting.secret) parts.push('A [secret](#secrets).')
   if (setting.aliases !== undefined) parts.push(`Also ${setting.aliases.map(code).join(', ')}.`)
   if (setting.env !== undefined) parts.push(`Also ${code(setting.env)} in the environment.`)
   return parts.join(' ')

@@ -10,6 +10,7 @@ import type {
   ScalarSetting,
 } from '../../shared/config/setting.ts'
 import { isScalar, resolveKey, suggestKey } from './key.ts'
+import { checkSecuritySettings } from './security-checks.ts'
 import type { Assignment } from './syntax.ts'
 import type { Parsed } from './value.ts'
 import { parseAddress, parseBoolean, parseScalar, parseWord } from './value.ts'
@@ -89,6 +90,7 @@ export class Resolution {
         complain(key, `${key} needs ssl_options.certfile and ssl_options.keyfile`)
       }
     }
+    checkSecuritySettings(config, complain)
     if (config.initial_frame_max > config.frame_max)
       complain('initial_frame_max', 'initial_frame_max must not be larger than frame_max')
     return found
@@ -253,6 +255,12 @@ function defaultLines(key: string, setting: MemberSetting): EffectiveLine[] {
     case 'records':
       return []
   }
+}
+
+/** Whether a key, as users write it, is that of a secret. */
+export function isSecretKey(key: string): boolean {
+  const target = resolveKey(key)
+  return target !== undefined && isSecret(target.setting, target.member)
 }
 
 function isSecret(setting: ScalarSetting | MemberSetting, member: string): boolean {

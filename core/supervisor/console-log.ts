@@ -2,7 +2,8 @@
 
 import type { Config } from '../../shared/config/schema.ts'
 import type { Log, LogFields, LogLevel } from '../../shared/log.ts'
-import { createLog } from '../../shared/log.ts'
+import { createLog, mapTexts } from '../../shared/log.ts'
+import { hideUrlPasswords } from '../../shared/redaction.ts'
 
 /** Makes a log that can be used at once. Its lines are kept in memory until pino is loaded. */
 export function createConsoleLog(config: Config): Log {
@@ -34,7 +35,10 @@ async function openPino(config: Config): Promise<Write> {
   out.on('error', () => {})
   const plain = { write: (line: string) => void out.write(formatPlain(line)) }
   const logger = pino(options, config['log.console.formatter'] === 'json' ? out : plain)
-  return (lineLevel, msg, fields) => logger[lineLevel](fields ?? {}, msg)
+  return (lineLevel, msg, fields) => {
+    if (!logger.isLevelEnabled(lineLevel)) return
+    logger[lineLevel](mapTexts(fields ?? {}, hideUrlPasswords), hideUrlPasswords(msg))
+  }
 }
 
 /** Turns a JSON line of pino into plain text: time, level, message, then the fields as `name=value`. */
@@ -42,7 +46,15 @@ export function formatPlain(line: string): string {
   const { time, level, msg, ...fields } = JSON.parse(line) as Record<string, unknown>
   const facts = Object.entries(fields).map(([name, value]) => ` ${name}=${formatField(value)}`)
   const day = String(time).replace('T', ' ').replace('Z', '')
-  return `${day} [${level}] ${msg}${facts.join('')}\n`
+  return `${day} [${level}] ${escapeControls(`${msg}${facts.join('')}`)}\n`
+}
+
+/** Names that clients have chosen must neither begin a line of their own nor control a terminal. */
+function escapeControls(text: string): string {
+  return text.replaceAll(
+    /[\p{Cc}\p{Zl}\p{Zp}]/gu,
+    (control) => `\\u${control.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  )
 }
 
 function formatField(value: unknown): string {

@@ -8,6 +8,7 @@ import { loadsDefinitions } from '../../shared/config/definitions-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { SendCommand } from '../../shared/definitions/import.ts'
 import type { Log } from '../../shared/log.ts'
+import { hideUrlPasswords } from '../../shared/redaction.ts'
 import type { BackupLeases } from '../backup/lease.ts'
 import type { LoadedConfig } from '../config/load.ts'
 import type { DataDirectory } from '../store/files/node-directory.ts'
@@ -15,6 +16,7 @@ import { DataDirectoryError, openDataDirectory } from '../store/files/node-direc
 import { createConsoleLog } from './console-log.ts'
 import type { ConfiguredDefinitions } from './definitions-files.ts'
 import { diskLimitBytes } from './disk-watch.ts'
+import { keepMemoryOutOfCoreDumps, reloadOnSignals, watchFiles } from './hardening.ts'
 import { arenaBytes, availableBytes, highWatermarkBytes, reserveArena } from './memory-plan.ts'
 import { unmetRequirements } from './requirements.ts'
 import { Supervisor } from './supervisor.ts'
@@ -46,6 +48,7 @@ export async function runNode(loaded: LoadedConfig): Promise<RunningNode | undef
   }
   const log = createConsoleLog(asked)
   for (const warning of warnings) log.warn(warning)
+  if (!asked.core_dumps) keepMemoryOutOfCoreDumps(log)
   const read = await readDefinitions(asked)
   if (read === 'unusable') return undefined
   let definitions = read
@@ -93,8 +96,10 @@ export async function runNode(loaded: LoadedConfig): Promise<RunningNode | undef
   })
   stopOnSignals(supervisor)
   stopWithNpm(supervisor)
+  reloadOnSignals(supervisor)
   supervisor.start()
   serveBackups(directory, supervisor, log)
+  watchFiles(loaded, log)
   return { admin: (command) => supervisor.admin(command) }
 }
 
@@ -190,7 +195,7 @@ const parentLookMs = 500
 /** Writes to the descriptor without a buffer, since the process may end right after this. */
 function printError(text: string): void {
   try {
-    writeSync(2, `warren: ${text}\n`)
+    writeSync(2, `warren: ${hideUrlPasswords(text)}\n`)
   } catch {
     // Standard error is closed. The exit code still says that something went wrong.
   }

@@ -259,6 +259,11 @@ export class Supervisor {
     return true
   }
 
+  /** Makes all listeners read their certificate files again. */
+  reload(): void {
+    for (const slot of this.gateways) this.postGateway(slot, { mail: 'reloadTls' })
+  }
+
   /** Ends every thread at once. */
   terminate(): void {
     for (const { thread } of this.shards) thread.terminate()
@@ -489,6 +494,7 @@ export class Supervisor {
   private onGatewayReport(slot: GatewaySlot, report: ThreadReport): void {
     if (report.report === 'stopped') slot.stopped = true
     else if (report.report === 'failed') this.onGatewayEnd(slot, report.text)
+    else if (report.report === 'reloadAsked') this.reload()
     else if (report.report === 'listening') {
       this.onListening(report)
     } else if (report.report === 'serving') {

@@ -1,21 +1,22 @@
 // Opens listening sockets: plain ones, TLS, and both with HTTP for WebSockets.
 
 import { lookup } from 'node:dns/promises'
-import type { Server as HttpServer, RequestListener } from 'node:http'
-import { createServer as createHttpServer } from 'node:http'
+import type { RequestListener } from 'node:http'
+import { Server as HttpServer } from 'node:http'
 import { createServer as createHttpsServer } from 'node:https'
 import type { AddressInfo, ListenOptions, Server, Socket } from 'node:net'
 import { createServer, isIP } from 'node:net'
-import type { TLSSocket, TlsOptions, Server as TlsServer } from 'node:tls'
+import type { TLSSocket } from 'node:tls'
 import { createServer as createTlsServer } from 'node:tls'
 import type { Log } from '../../shared/log.ts'
+import { AddressLimit, detectTls } from './admission.ts'
 import { alternativeName, certificateUser, distinguishedName } from './certificate.ts'
 import type { ListenerPlan, TlsPlan, WebPlan } from './listener-plan.ts'
 import { endpoint, isLoopback, plainAddress } from './peer-address.ts'
 import type { Peer, WebFacts } from './protocol.ts'
 import type { ProxyFacts } from './proxy-header.ts'
 import { readProxyHeader } from './proxy-header.ts'
-import { TlsFiles } from './tls-files.ts'
+import { ListenerTls } from './tls-server.ts'
 import type { Transport } from './transport.ts'
 import { SocketTransport } from './transport.ts'
 
@@ -28,6 +29,8 @@ export interface Listener {
   close(): void
   /** Ends the HTTP connections, which belong to no session. */
   closeHttpConnections(): void
+  /** Reads the certificate files again, if it has any. */
+  reloadTls(): void
 }
 
 /**
@@ -39,6 +42,12 @@ export type OnTransport = (transport: Transport, peer: Peer) => void
 /** The clients behind a proxy, by the address and port from which the proxy connects. */
 type ProxiedPeers = Map<string, ProxyFacts>
 
+/** Makes the server that speaks to clients, with TLS or without. */
+type Create = (tls: ListenerTls | undefined, proxied: ProxiedPeers) => Server | Promise<Server>
+
+/** Who is at the other end. Undefined if the socket is closed, or its certificate was refused. */
+type PeerFor = (socket: Socket, web?: WebFacts) => Peer | undefined
+
 /**
  * Opens the listeners of a plan: one, or one for each address of a host name. Throws an Error whose
  * message names the address and the reason.
@@ -48,7 +57,15 @@ export function openListeners(
   log: Log,
   onTransport: OnTransport,
 ): Promise<Listener[]> {
-  return openServers(plan, () => createPlanned(plan, log, onTransport))
+  return openServers(plan, log, (tls, proxied) => {
+    const peerFor: PeerFor = (socket, web) => {
+      const user = plan.tls && tls && verifiedUser(socket as TLSSocket, plan.tls, log)
+      return user === false ? undefined : peerOf(socket, proxied, user, web)
+    }
+    return plan.web === undefined
+      ? socketServer(plan, tls, peerFor, onTransport)
+      : websocketServer(httpServer(plan, tls), plan.web, peerFor, onTransport)
+  })
 }
 
 /** As `openListeners`, for HTTP requests. */
@@ -57,14 +74,16 @@ export function openHttpListeners(
   log: Log,
   onRequest: RequestListener,
 ): Promise<Listener[]> {
-  return openServers(plan, () => Promise.resolve(httpServer(plan, log).on('request', onRequest)))
+  return openServers(plan, log, (tls) => httpServer(plan, tls).on('request', onRequest))
 }
 
-async function openServers(plan: ListenerPlan, create: () => Promise<Server>): Promise<Listener[]> {
+async function openServers(plan: ListenerPlan, log: Log, create: Create): Promise<Listener[]> {
   const opened: Listener[] = []
   try {
     for (const host of await resolve(plan.host)) {
-      opened.push(await listen(await create(), plan, host))
+      const tls = plan.tls && new ListenerTls(plan.tls, log)
+      const listener = await listen(await createPlanned(plan, tls, log, create), plan, host)
+      opened.push({ ...listener, reloadTls: () => tls?.reload() })
     }
   } catch (error) {
     for (const listener of opened) listener.close()
@@ -79,138 +98,108 @@ async function resolve(host: string): Promise<readonly string[]> {
   return [...new Set(found.map((item) => item.address))]
 }
 
+/**
+ * The server that listens. If the plan asks for it, that is one in front of the real server: it reads
+ * the PROXY header, counts the sockets of each address, and tells TLS from plain, in this order.
+ */
 async function createPlanned(
   plan: ListenerPlan,
+  tls: ListenerTls | undefined,
   log: Log,
-  onTransport: OnTransport,
+  create: Create,
 ): Promise<Server> {
+  const { proxyMs, socketsPerAddress } = plan
   const proxied: ProxiedPeers = new Map()
-  const server =
-    plan.web !== undefined
-      ? await websocketServer(plan, plan.web, log, proxied, onTransport)
-      : plan.tls !== undefined
-        ? tlsServer(plan, plan.tls, log, proxied, onTransport)
-        : plainServer(plan, proxied, onTransport)
-  return plan.proxyMs === undefined ? server : behindProxy(plan, plan.proxyMs, server, log, proxied)
-}
+  const server = await create(tls, proxied)
+  const plain = plan.tls?.allowsPlain ? await create(undefined, proxied) : undefined
+  const limit = socketsPerAddress === undefined ? undefined : new AddressLimit(socketsPerAddress)
+  if (proxyMs === undefined && plain === undefined && limit === undefined) return server
 
-function plainServer(plan: ListenerPlan, proxied: ProxiedPeers, onTransport: OnTransport): Server {
-  const options = { ...socketOptions(plan), pauseOnConnect: true }
-  return createServer(options, (socket) => {
-    const peer = peerOf(socket, proxied, undefined)
-    // After the PROXY header was read from a socket, its way of reading can no longer be changed.
-    const fresh = plan.proxyMs === undefined
-    if (peer !== undefined) onTransport(new SocketTransport(socket, fresh), peer)
+  const refuse = (peer: string, why: string): void =>
+    log.warn('connection refused', { peer, reason: why })
+  const admit = (socket: Socket, address = plainAddress(socket.remoteAddress ?? '')): void => {
+    if (limit?.admit(socket, address) === false) {
+      refuse(address, `max_connections_per_address (${socketsPerAddress}) is reached`)
+      socket.destroy()
+    } else if (plain === undefined || plan.tls === undefined) handOver(socket, server)
+    else
+      detectTls(socket, plan.tls.handshakeMs, (isTls) => handOver(socket, isTls ? server : plain))
+  }
+  const front = createServer({ ...socketOptions(plan), pauseOnConnect: true }, (socket) => {
+    socket.on('error', () => {})
+    if (proxyMs === undefined) return admit(socket)
+    const key = proxyKey(socket)
+    const onHeader = (facts: ProxyFacts | undefined): void => {
+      if (facts !== undefined) {
+        proxied.set(key, facts)
+        socket.once('close', () => proxied.delete(key))
+      }
+      admit(socket, facts?.address)
+    }
+    readProxyHeader(socket, proxyMs, onHeader, (why) => refuse(key, why))
   })
+  // An HTTP server enforces its timeouts only after it has heard that it listens.
+  const inners = plain === undefined ? [server] : [server, plain]
+  for (const inner of inners) {
+    front.once('listening', () => inner.emit('listening')).once('close', () => inner.close())
+  }
+  const closeAllConnections = (): void => {
+    for (const inner of inners) (inner as Partial<HttpServer>).closeAllConnections?.()
+  }
+  return Object.assign(front, { closeAllConnections })
 }
 
-function tlsServer(
+function handOver(socket: Socket, server: Server): void {
+  server.emit('connection', socket)
+  // Only HTTP needs this: TLS reads from the socket's handle, and a plain transport resumes when it
+  // starts.
+  if (server instanceof HttpServer) socket.resume()
+}
+
+function socketServer(
   plan: ListenerPlan,
-  tls: TlsPlan,
-  log: Log,
-  proxied: ProxiedPeers,
+  tls: ListenerTls | undefined,
+  peerFor: PeerFor,
   onTransport: OnTransport,
 ): Server {
-  const files = new TlsFiles(tls)
-  const server = createTlsServer(tlsOptions(plan, tls, files), (socket) => {
-    const user = verifiedUser(socket, tls, log)
-    if (user === false) return
-    const peer = peerOf(socket, proxied, user)
-    if (peer !== undefined) onTransport(new SocketTransport(socket, false), peer)
-  })
-  watchTls(server, files, log)
-  return server
+  // Once something was read from a socket, its way of reading can no longer be changed.
+  const fresh = plan.proxyMs === undefined && plan.tls === undefined
+  const accept = (socket: Socket): void => {
+    const peer = peerFor(socket)
+    if (peer !== undefined) onTransport(new SocketTransport(socket, fresh), peer)
+  }
+  const options = socketOptions(plan)
+  return tls === undefined
+    ? createServer({ ...options, pauseOnConnect: true }, accept)
+    : tls.serve((secure) => createTlsServer({ ...options, ...secure }, accept))
 }
 
-// The code for HTTP and WebSockets is loaded only if there is such a listener.
+// The code for WebSockets is loaded only if there is such a listener.
 async function websocketServer(
-  plan: ListenerPlan,
+  server: HttpServer,
   web: WebPlan,
-  log: Log,
-  proxied: ProxiedPeers,
+  peerFor: PeerFor,
   onTransport: OnTransport,
 ): Promise<Server> {
   const { serveWebSockets } = await import('./websocket-server.ts')
-  const { tls } = plan
-  const server = httpServer(plan, log)
   serveWebSockets(server, web, (transport, socket, facts) => {
-    const user = tls === undefined ? undefined : verifiedUser(socket as TLSSocket, tls, log)
-    const peer = user === false ? undefined : peerOf(socket, proxied, user, facts)
+    const peer = peerFor(socket, facts)
     if (peer !== undefined) onTransport(transport, peer)
   })
   return server
 }
 
-/** A server for HTTP, or for HTTPS if the plan has TLS. */
-function httpServer(plan: ListenerPlan, log: Log): HttpServer {
-  const { requestMs, tls } = plan
-  const limits = {
+function httpServer(plan: ListenerPlan, tls: ListenerTls | undefined): HttpServer {
+  const { requestMs } = plan
+  const options = {
+    ...socketOptions(plan),
     headersTimeout: requestMs,
     requestTimeout: requestMs * 30,
     connectionsCheckingInterval: Math.min(requestMs, 5000),
   }
-  if (tls === undefined) {
-    return createHttpServer({ ...limits, noDelay: plan.noDelay, keepAlive: plan.keepAlive })
-  }
-  const files = new TlsFiles(tls)
-  const server = createHttpsServer({ ...limits, ...tlsOptions(plan, tls, files) })
-  watchTls(server as unknown as TlsServer, files, log)
-  return server
-}
-
-// Reads the PROXY header of each connection, then hands the connection to `inner`, which does not
-// listen itself.
-function behindProxy(
-  plan: ListenerPlan,
-  limitMs: number,
-  inner: Server,
-  log: Log,
-  proxied: ProxiedPeers,
-): Server {
-  return createServer({ ...socketOptions(plan), pauseOnConnect: true }, (socket) => {
-    const key = proxyKey(socket)
-    readProxyHeader(
-      socket,
-      limitMs,
-      (facts) => {
-        if (facts !== undefined) {
-          proxied.set(key, facts)
-          socket.once('close', () => proxied.delete(key))
-        }
-        inner.emit('connection', socket)
-        // Only HTTP needs this: TLS reads from the socket's handle, and a plain transport resumes
-        // when it starts.
-        if (plan.web !== undefined && plan.tls === undefined) socket.resume()
-      },
-      (text) => log.warn('connection refused', { peer: key, reason: text }),
-    )
-  })
-}
-
-function tlsOptions(plan: ListenerPlan, tls: TlsPlan, files: TlsFiles): TlsOptions {
-  if (tls.certFile === '' || tls.keyFile === '') {
-    throw new Error('ssl_options.certfile and ssl_options.keyfile must be set')
-  }
-  return {
-    ...socketOptions(plan),
-    ...files.read(),
-    requestCert: tls.verifyPeer,
-    // A client without a certificate may still log in with a password. So `verifiedUser` checks
-    // certificates, unless they are required.
-    rejectUnauthorized: tls.verifyPeer && tls.requirePeer,
-    handshakeTimeout: tls.handshakeMs,
-  }
-}
-
-function watchTls(server: TlsServer, files: TlsFiles, log: Log): void {
-  // This has to run before the server's own listener, which begins the handshake with the
-  // certificates of that moment.
-  server.prependListener('connection', () => reload(server, files, log))
-  server.on('tlsClientError', (error, socket) => {
-    const address = socket.remoteAddress ?? ''
-    log.warn('TLS handshake failed', { peer: plainAddress(address), reason: reason(error) })
-    socket.destroy()
-  })
+  return tls === undefined
+    ? new HttpServer(options)
+    : tls.serve((secure) => createHttpsServer({ ...options, ...secure }))
 }
 
 /** The user that the client's certificate proves. False if the certificate is not accepted. */
@@ -218,7 +207,11 @@ function verifiedUser(socket: TLSSocket, tls: TlsPlan, log: Log): string | undef
   const certificate = tls.verifyPeer ? socket.getPeerX509Certificate() : undefined
   if (certificate === undefined) return undefined
   if (socket.authorized) return certificateUser(certificate, tls.loginFrom)
-  log.warn('client certificate refused', { reason: reason(socket.authorizationError) })
+  log.warn('client certificate refused', {
+    peer: plainAddress(socket.remoteAddress ?? ''),
+    subject: distinguishedName(certificate.subject),
+    reason: reason(socket.authorizationError),
+  })
   socket.destroy()
   return false
 }
@@ -231,20 +224,6 @@ function socketOptions(plan: ListenerPlan): {
   // With half-open sockets, we can still read and answer what a peer has sent before it closed its
   // side (see connection.ts).
   return { allowHalfOpen: true, noDelay: plan.noDelay, keepAlive: plan.keepAlive }
-}
-
-function reload(server: TlsServer, files: TlsFiles, log: Log): void {
-  try {
-    const changed = files.readIfChanged(performance.now())
-    if (changed === undefined) return
-    server.setSecureContext(changed)
-    log.info('TLS certificate files read again')
-  } catch (error) {
-    log.error('TLS certificate files are unusable; the old ones stay', {
-      code: 'tls_files_invalid',
-      reason: reason(error),
-    })
-  }
 }
 
 function peerOf(
@@ -294,7 +273,11 @@ function proxyKey(socket: Socket): string {
   return endpoint(plainAddress(socket.remoteAddress ?? ''), socket.remotePort ?? 0)
 }
 
-function listen(server: Server, plan: ListenerPlan, host: string): Promise<Listener> {
+function listen(
+  server: Server,
+  plan: ListenerPlan,
+  host: string,
+): Promise<Omit<Listener, 'reloadTls'>> {
   const options: ListenOptions & { reusePort?: boolean } = {
     port: plan.port,
     backlog: plan.backlog,

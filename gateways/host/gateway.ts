@@ -8,7 +8,6 @@ import { NodeWord } from '../../shared/bus/link.ts'
 import type { LocalShard } from '../../shared/bus/local-shard.ts'
 import type { GatewayMail, GatewayStart, ThreadReport } from '../../shared/bus/mail.ts'
 import type { Log } from '../../shared/log.ts'
-import { createLog } from '../../shared/log.ts'
 import type { LogFiles } from '../../shared/stream/log-cursor.ts'
 import type { Listener } from './acceptor.ts'
 import { openHttpListeners, openListeners } from './acceptor.ts'
@@ -18,6 +17,7 @@ import type { ConnectionOwner } from './connection.ts'
 import { Connection } from './connection.ts'
 import type { HttpService } from './http-requests.ts'
 import { HttpRequests } from './http-requests.ts'
+import { createLimitedLog } from './limited-log.ts'
 import type { ListenerPlan } from './listener-plan.ts'
 import type { BackgroundWork, GatewayHost, Peer, Protocol } from './protocol.ts'
 import { logFiles } from './stream-files.ts'
@@ -61,7 +61,7 @@ export class Gateway implements ConnectionOwner {
   readonly log: Log
   readonly settings: Readonly<Record<string, unknown>>
   private readonly services: readonly Service[]
-  private readonly report: (report: ThreadReport) => void
+  readonly report: (report: ThreadReport) => void
   private readonly loaded: Map<Service, Protocol>
   private readonly connections: Set<Connection>
   private listeners: Listener[]
@@ -82,7 +82,7 @@ export class Gateway implements ConnectionOwner {
     this.loop = new TurnLoop(new GatewayPort(start), time, localShard)
     this.files = files
     this.pool = new BlockPool()
-    this.log = createLog((level, msg, fields) =>
+    this.log = createLimitedLog(time, (level, msg, fields) =>
       report({ report: 'log', level, msg, ...(fields === undefined ? {} : { fields }) }),
     )
     this.settings = start.settings as Readonly<Record<string, unknown>>
@@ -116,6 +116,7 @@ export class Gateway implements ConnectionOwner {
     if (mail.mail === 'listen') void this.listen()
     else if (mail.mail === 'listening') this.http?.onListening(mail)
     else if (mail.mail === 'nodeReady') this.http?.prepare()
+    else if (mail.mail === 'reloadTls') for (const listener of this.listeners) listener.reloadTls()
     else this.shutdown(mail.reason)
   }
 

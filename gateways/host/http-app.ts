@@ -13,6 +13,8 @@ export interface HttpHost extends GatewayHost {
   readonly listening: readonly ListeningAddress[]
   /** Handles what has come from the shards until now. */
   catchUp(): void
+  /** Makes all listeners of the node read their certificate files again. Throws if those are unusable. */
+  reloadTls(): void
   /**
    * Calls `proceed` whenever something has come from the shards, and about twice a second, until it
    * returns false.

@@ -3,12 +3,15 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { assert } from '../../shared/assert.ts'
-import type { GatewayStart, ListeningAddress } from '../../shared/bus/mail.ts'
+import type { GatewayStart, ListeningAddress, ThreadReport } from '../../shared/bus/mail.ts'
+import type { Config } from '../../shared/config/schema.ts'
 import type { Log } from '../../shared/log.ts'
 import { BusWaits } from './bus-waits.ts'
 import type { HttpApp, HttpHost } from './http-app.ts'
 import type { ListenerPlan } from './listener-plan.ts'
+import { planTls } from './listener-plan.ts'
 import type { GatewayHost } from './protocol.ts'
+import { readTlsFiles } from './tls-files.ts'
 import type { TurnLoop } from './turn-loop.ts'
 
 /** What answers HTTP requests, and its listeners. */
@@ -22,6 +25,7 @@ export interface HttpService {
 interface Owner {
   readonly loop: TurnLoop
   readonly log: Log
+  report(report: ThreadReport): void
   readonly host: GatewayHost
 }
 
@@ -94,6 +98,10 @@ export class HttpRequests {
         loop.end()
       },
       whenMoved: (proceed) => this.waits.whenMoved(proceed),
+      reloadTls: () => {
+        readTlsFiles(planTls(host.settings as Config))
+        this.owner.report({ report: 'reloadAsked' })
+      },
     }
   }
 }

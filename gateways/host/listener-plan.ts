@@ -1,16 +1,28 @@
 // Finds out from the configuration where a service listens.
 
 import type { Config } from '../../shared/config/schema.ts'
-import type { ListenerKey, ListenerRow, ServiceName } from '../../shared/config/services.ts'
-import { serviceListeners } from '../../shared/config/services.ts'
+import type { ListenerRow, ServiceName } from '../../shared/config/services.ts'
+import { listenerHost, serviceListeners } from '../../shared/config/services.ts'
 import type { ListenerAddress } from '../../shared/config/setting.ts'
 
-/** The TLS settings of one listener. */
-export interface TlsPlan {
+/** The files of a certificate and its key. */
+export interface KeyPairPlan {
   readonly certFile: string
   readonly keyFile: string
-  readonly caFile: string
   readonly passphrase: string
+}
+
+/** The TLS settings of one listener. A text that is empty is not set. */
+export interface TlsPlan extends KeyPairPlan {
+  readonly caFile: string
+  readonly crlFile?: string
+  readonly ocspFile?: string
+  /** Further certificates, chosen by the host name that a client asks for. */
+  readonly sniHosts?: readonly KeyPairPlan[]
+  /** Separated by colons, as OpenSSL wants them. */
+  readonly ciphers?: string
+  /** Whether clients without TLS are served too. */
+  readonly allowsPlain?: boolean
   /** Whether clients are asked for a certificate. */
   readonly verifyPeer: boolean
   readonly requirePeer: boolean
@@ -59,6 +71,8 @@ export interface ListenerPlan {
   readonly shared: boolean
   /** If every connection begins with a PROXY header: how long that may take, in milliseconds. */
   readonly proxyMs: number | undefined
+  /** How many sockets one address may have open, if that is limited. */
+  readonly socketsPerAddress?: number | undefined
   readonly tls: TlsPlan | undefined
   readonly web: WebPlan | undefined
   /** How long the headers of an HTTP request may take. */
@@ -73,6 +87,8 @@ export function planListeners(
   shared: boolean,
 ): ListenerPlan[] {
   const rows: readonly ListenerRow[] = serviceListeners[service]
+  const perAddress = config.max_connections_per_address
+  const plainPorts = config['ssl_options.allow_plain_ports']
   return rows.flatMap((row) => {
     const addresses: readonly ListenerAddress[] = config[row.key]
     if (addresses.length === 0) return []
@@ -82,14 +98,15 @@ export function planListeners(
     return addresses.map((address) => ({
       protocol: row.protocol,
       name: address.name,
-      host: address.host === '' ? defaultHost(config, row.key) : address.host,
+      host: listenerHost(config, row.key, address),
       port: address.port,
       backlog: config['tcp_listen_options.backlog'],
       noDelay: config['tcp_listen_options.nodelay'],
       keepAlive: config['tcp_listen_options.keepalive'],
       shared,
       proxyMs: proxy ? config.handshake_timeout : undefined,
-      tls,
+      socketsPerAddress: Number.isFinite(perAddress) ? perAddress : undefined,
+      tls: tls && { ...tls, allowsPlain: plainPorts.includes(String(address.port)) },
       web,
       requestMs: config['management.tcp.request_timeout'],
     }))
@@ -104,18 +121,6 @@ export function supportsSharedPort(nodeVersion: string, platform: string): boole
   const [major = 0, minor = 0] = nodeVersion.split('.').map(Number)
   const hasOption = major > 23 || (major === 23 && minor >= 1) || (major === 22 && minor >= 12)
   return hasOption && platform === 'linux'
-}
-
-function defaultHost(config: Config, key: ListenerKey): string {
-  switch (key) {
-    case 'web_stomp.tcp':
-    case 'web_mqtt.tcp':
-    case 'management.tcp':
-    case 'prometheus.tcp':
-      return config[`${key}.ip`]
-    default:
-      return ''
-  }
 }
 
 function planWeb(
@@ -134,12 +139,20 @@ function planWeb(
   }
 }
 
-function planTls(config: Config): TlsPlan {
+export function planTls(config: Config): TlsPlan {
   const versions = config['ssl_options.versions']
   return {
     certFile: config['ssl_options.certfile'],
     keyFile: config['ssl_options.keyfile'],
     caFile: config['ssl_options.cacertfile'],
+    crlFile: config['ssl_options.crlfile'],
+    ocspFile: config['ssl_options.ocsp_staple_file'],
+    sniHosts: config['ssl_options.sni_hosts'].map((host) => ({
+      certFile: host.certfile,
+      keyFile: host.keyfile,
+      passphrase: host.password,
+    })),
+    ciphers: config['ssl_options.ciphers'].join(':'),
     passphrase: config['ssl_options.password'],
     verifyPeer: config['ssl_options.verify'] === 'verify_peer',
     requirePeer: config['ssl_options.fail_if_no_peer_cert'],

@@ -2,6 +2,8 @@
 // https://www.haproxy.org/download/2.9/doc/proxy-protocol.txt
 
 import type { Socket } from 'node:net'
+import { isIP } from 'node:net'
+import { plainAddress } from './peer-address.ts'
 
 /**
  * Both ends of the client's connection to the proxy. They are undefined if the proxy connects for
@@ -28,6 +30,8 @@ const headerBytesMax = 4096
 const versionOneMax = 107
 
 const signature = Buffer.from('\r\n\r\n\0\r\nQUIT\n', 'latin1')
+/** What an IPv4 address begins with when it is written as one of IPv6. */
+const ipv4Prefix = Buffer.from('00000000000000000000ffff', 'hex')
 const more: ProxyParse = { state: 'more' }
 const invalid: ProxyParse = { state: 'invalid' }
 
@@ -45,11 +49,16 @@ function parseText(text: string): ProxyParse {
   const end = text.indexOf('\r\n')
   if (end < 0) return text.length < versionOneMax ? more : invalid
   const size = end + 2
-  const [, family, address, localAddress, port, localPort] = text.slice(0, end).split(' ')
+  const [, family, address = '', localAddress = '', port, localPort] = text.slice(0, end).split(' ')
   if (family === 'UNKNOWN') return { state: 'whole', size, facts: undefined }
   if (family !== 'TCP4' && family !== 'TCP6') return invalid
-  if (!isPort(port) || !isPort(localPort) || !address || !localAddress) return invalid
-  const facts = { address, localAddress, port: Number(port), localPort: Number(localPort) }
+  if (!isPort(port) || !isPort(localPort) || !isIP(address) || !isIP(localAddress)) return invalid
+  const facts = {
+    address: plainAddress(address),
+    localAddress,
+    port: Number(port),
+    localPort: Number(localPort),
+  }
   return { state: 'whole', size, facts }
 }
 
@@ -81,6 +90,7 @@ function parseBinary(bytes: Buffer): ProxyParse {
 
 function formatAddress(bytes: Buffer, at: number, size: number): string {
   if (size === 4) return bytes.subarray(at, at + 4).join('.')
+  if (bytes.subarray(at, at + 12).equals(ipv4Prefix)) return formatAddress(bytes, at + 12, 4)
   const groups = Array.from({ length: 8 }, (_, i) => bytes.readUInt16BE(at + i * 2).toString(16))
   // The URL parser writes an IPv6 address in its short form.
   return new URL(`http://[${groups.join(':')}]`).hostname.slice(1, -1)

@@ -1,57 +1,91 @@
-// Reads certificate files, and reads them again when they have changed. So a renewed certificate
-// needs no restart.
+// Reads and checks the files of TLS: certificates, keys, revocation lists and the OCSP response.
 
+import { constants, createPrivateKey, X509Certificate } from 'node:crypto'
 import { readFileSync, statSync } from 'node:fs'
-import type { SecureContextOptions } from 'node:tls'
-import type { TlsPlan } from './listener-plan.ts'
+import type { SecureContext, SecureContextOptions } from 'node:tls'
+import { createSecureContext } from 'node:tls'
+import { pemBlocks } from '../../shared/certificates.ts'
+import type { KeyPairPlan, TlsPlan } from './listener-plan.ts'
 
-// Files are checked at most once a second, however many clients connect.
-const checkMs = 1000
+/** A certificate with its key. */
+interface KeyPair {
+  readonly certificate: X509Certificate
+  readonly options: SecureContextOptions
+  readonly context: SecureContext
+}
 
-/** The certificate files of one listener. */
-export class TlsFiles {
-  private readonly plan: TlsPlan
-  private stamp: string
-  private checkedAt: number
+export interface TlsFiles {
+  readonly main: KeyPair
+  readonly sniHosts: readonly KeyPair[]
+  readonly ocspResponse: Buffer | undefined
+}
 
-  constructor(plan: TlsPlan) {
-    this.plan = plan
-    this.stamp = ''
-    this.checkedAt = Number.NEGATIVE_INFINITY
+/** Throws an Error that names the file if one is missing or unusable. */
+export function readTlsFiles(plan: TlsPlan): TlsFiles {
+  if (plan.certFile === '' || plan.keyFile === '') {
+    throw new Error('ssl_options.certfile and ssl_options.keyfile must be set')
   }
+  const { caFile, crlFile, ocspFile, ciphers, minVersion, maxVersion, sniHosts = [] } = plan
+  const common: SecureContextOptions = {
+    ...(caFile ? { ca: readPem(caFile, 'CERTIFICATE') } : {}),
+    ...(crlFile ? { crl: readPem(crlFile, 'X509 CRL') } : {}),
+    ...(ciphers ? { ciphers } : {}),
+    minVersion,
+    maxVersion,
+    honorCipherOrder: true,
+    // A renegotiation costs the server a signature, and could change the certificate of a client.
+    secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
+  }
+  return {
+    main: readKeyPair(plan, common),
+    sniHosts: sniHosts.map((host) => readKeyPair(host, common)),
+    ocspResponse: ocspFile ? readFileSync(ocspFile) : undefined,
+  }
+}
 
-  /** Reads the files. Throws if one is missing. */
-  read(): SecureContextOptions {
-    const { plan } = this
-    this.stamp = this.stampNow()
-    return {
-      cert: readFileSync(plan.certFile),
-      key: readFileSync(plan.keyFile),
-      ...(plan.caFile === '' ? {} : { ca: readFileSync(plan.caFile) }),
-      ...(plan.passphrase === '' ? {} : { passphrase: plan.passphrase }),
-      minVersion: plan.minVersion,
-      maxVersion: plan.maxVersion,
+/** A text that changes whenever one of the files does. */
+export function stampOf(plan: TlsPlan): string {
+  const pairs = [plan, ...(plan.sniHosts ?? [])].flatMap((each) => [each.certFile, each.keyFile])
+  const stamps = [...pairs, plan.caFile, plan.crlFile, plan.ocspFile].map((file) => {
+    try {
+      const stats = file ? statSync(file) : undefined
+      return [stats?.ctimeMs, stats?.size, stats?.ino]
+    } catch {
+      return 'missing'
     }
-  }
+  })
+  return stamps.join()
+}
 
-  /**
-   * The new contents if the files have changed since the last read. Checks them at most once a
-   * second.
-   */
-  readIfChanged(now: number): SecureContextOptions | undefined {
-    if (now - this.checkedAt < checkMs) return undefined
-    this.checkedAt = now
-    return this.stampNow() === this.stamp ? undefined : this.read()
+function readKeyPair(plan: KeyPairPlan, common: SecureContextOptions): KeyPair {
+  const { certFile, keyFile, passphrase } = plan
+  const [cert, key] = [readFileSync(certFile), readFileSync(keyFile)]
+  const certificate = explained(`${certFile} has no certificate`, () => new X509Certificate(cert))
+  const privateKey = explained(`${keyFile} has no private key, or its password is wrong`, () =>
+    createPrivateKey({ key, passphrase }),
+  )
+  // OpenSSL itself accepts a key of another algorithm, and then fails in every handshake.
+  if (!certificate.checkPrivateKey(privateKey)) {
+    throw new Error(`${keyFile} is not the key of ${certFile}`)
   }
+  const options = { ...common, cert, key, passphrase }
+  const context = explained(`${certFile} cannot be used with these ssl_options`, () =>
+    createSecureContext(options),
+  )
+  return { certificate, options, context }
+}
 
-  private stampNow(): string {
-    const { certFile, keyFile, caFile } = this.plan
-    return [certFile, keyFile, caFile]
-      .filter((file) => file !== '')
-      .map((file) => {
-        const { mtimeMs, size, ino } = statSync(file)
-        return `${mtimeMs}/${size}/${ino}`
-      })
-      .join(' ')
+// Node.js reads only the first revocation list of a text, and takes an empty one as "check nothing".
+function readPem(file: string, label: 'CERTIFICATE' | 'X509 CRL'): string[] {
+  const blocks = pemBlocks(readFileSync(file, 'latin1'), label)
+  if (blocks.length === 0) throw new Error(`${file} has no ${label} in PEM format`)
+  return blocks
+}
+
+function explained<T>(problem: string, read: () => T): T {
+  try {
+    return read()
+  } catch (error) {
+    throw new Error(`${problem} (${(error as Error).message})`)
   }
 }

@@ -182,6 +182,7 @@ export interface LocalShardStart {
 /** Main thread -> gateway. */
 export type GatewayMail =
   | { readonly mail: 'listen' }
+  | { readonly mail: 'reloadTls' }
   | { readonly mail: 'shutdown'; readonly reason: string }
   /** To the gateway that shows it: some gateway listens there. */
   | ({ readonly mail: 'listening' } & ListeningAddress)
@@ -199,6 +200,8 @@ export type ThreadReport =
     }
   /** Every listener of a gateway is open. */
   | { readonly report: 'serving' }
+  /** An operator has asked by the HTTP API for what SIGHUP does. */
+  | { readonly report: 'reloadAsked' }
   | { readonly report: 'failed'; readonly text: string }
   /** A shard's answer to the mail `finish`. */
   | { readonly report: 'finished' }

@@ -1,10 +1,9 @@
 // The configuration in effect, as a file that would bring it about.
 
+import { hidden, hideUrlPasswords } from '../redaction.ts'
 import type { Config } from './schema.ts'
 import { settingTable } from './schema.ts'
 import type { ListenerAddress, RecordValue, Setting } from './setting.ts'
-
-const hidden = '********'
 
 type Line = readonly [key: string, value: unknown, secret?: boolean | undefined]
 
@@ -17,7 +16,7 @@ export function effectiveText(config: Config): string {
   return lines
     .map(([key, value, secret]) => {
       if (value === '') return `# ${key} is not set\n`
-      return `${key} = ${secret === true ? hidden : value}\n`
+      return `${key} = ${secret === true ? hidden : hideUrlPasswords(String(value))}\n`
     })
     .join('')
 }

@@ -7,6 +7,7 @@ import { definitionsSettings } from './definitions-settings.ts'
 import { httpSettings } from './http-settings.ts'
 import { linkSettings } from './link-settings.ts'
 import { mqttSettings } from './mqtt-settings.ts'
+import { securitySettings } from './security-settings.ts'
 import type { SettingTable, SettingValue } from './setting.ts'
 import { stompSettings } from './stomp-settings.ts'
 import { streamSettings } from './stream-settings.ts'
@@ -534,6 +535,7 @@ const ownSettings = {
 
 /** The table, with literal types. */
 export const settings: typeof ownSettings &
+  typeof securitySettings &
   typeof vhostSettings &
   typeof definitionsSettings &
   typeof stompSettings &
@@ -542,6 +544,7 @@ export const settings: typeof ownSettings &
   typeof linkSettings &
   typeof streamSettings = {
   ...ownSettings,
+  ...securitySettings,
   ...vhostSettings,
   ...definitionsSettings,
   ...stompSettings,

@@ -2,6 +2,7 @@
 // table which gateway threads to start, and gateways decide which listeners to open.
 
 import type { Config } from './schema.ts'
+import type { ListenerAddress } from './setting.ts'
 
 /** A setting that says where to listen. */
 export type ListenerKey =
@@ -89,6 +90,23 @@ export const tlsListenerKeys: readonly ListenerKey[] = Object.values(serviceList
   .flat()
   .filter(({ tls }) => tls)
   .map(({ key }) => key)
+
+/** The address that a listener is bound to. Empty for all interfaces. */
+export function listenerHost(config: Config, key: ListenerKey, { host }: ListenerAddress): string {
+  switch (key) {
+    case 'web_stomp.tcp':
+    case 'web_mqtt.tcp':
+    case 'management.tcp':
+    case 'prometheus.tcp':
+      return host || config[`${key}.ip`]
+    default:
+      return host
+  }
+}
+
+export function usesTls(config: Config): boolean {
+  return tlsListenerKeys.some((key) => config[key].length > 0)
+}
 
 /** On how many addresses a protocol is served. */
 export function countListeners(config: Config, service: ServiceName): number {

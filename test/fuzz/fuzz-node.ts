@@ -175,7 +175,7 @@ export class FuzzNode implements ConnectionOwner {
       queueMemoryBudget: 1024,
       shardBell: createDoorbell(),
       onReaderNeeded: () => {},
-      onReport: (level, text) => {
+      onReport: (...[level, text]) => {
         if (level === 'error') throw new Error(text)
       },
     })

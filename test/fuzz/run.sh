@@ -16,7 +16,7 @@ export NODE_PATH=$root/node_modules
 # The target is one file, so the source may change while the fuzzer runs.
 build() {
   (cd "$root" && node_modules/.bin/rolldown test/fuzz/target.ts --platform node --format cjs --no-codeSplitting \
-    --external msgpackr/pack,msgpackr/unpack,msgpackr,re2js,lmdb,piscina --file "$work/$1" >/dev/null)
+    --external msgpackr/pack,re2js,lmdb,piscina --file "$work/$1" >/dev/null)
 }
 
 mkdir -p "$work/corpus" "$work/findings"
@@ -38,7 +38,8 @@ if [ "${1:-}" = sweep ]; then
 else
   [ -d "$jazzer" ] || npm install --prefix "$jazzer" --ignore-scripts --no-audit @jazzer.js/core@4.0.0
   node -e 'require("./target.js").writeSeeds("corpus")'
-  time "$jazzer/node_modules/.bin/jazzer" target.js corpus --timeout 300000 --disableBugDetectors '.*' -- \
+  time "$jazzer/node_modules/.bin/jazzer" target.js corpus --timeout 300000 --disableBugDetectors '.*' \
+    --includes target.js --customHooks "$root/test/fuzz/cheap-hooks.cjs" -- \
     -max_total_time="${1:-3600}" -max_len=4096 -rss_limit_mb=4096 -report_slow_units=300 \
     -artifact_prefix=findings/ -print_final_stats=1
 fi

@@ -15,6 +15,8 @@ export interface Certificates {
   /** A client certificate of an authority that the server does not know. */
   readonly strangerCert: Buffer
   readonly strangerKey: Buffer
+  /** Writes the lists of both authorities into one file, and returns its path. */
+  writeRevocations(isClientRevoked: boolean): string
   remove(): void
 }
 
@@ -22,9 +24,8 @@ export interface Certificates {
 export function makeCertificates(clientName: string): Certificates {
   const dir = mkdtempSync(join(tmpdir(), 'warren-certificates-'))
   const file = (name: string): string => join(dir, name)
-  const openssl = (...args: string[]): void => {
+  const openssl = (...args: string[]): Buffer =>
     execFileSync('openssl', args, { cwd: dir, stdio: 'pipe' })
-  }
   const authority = (name: string): void => {
     const subject = `/CN=${name}`
     openssl(
@@ -61,6 +62,28 @@ export function makeCertificates(clientName: string): Certificates {
     clientKey: readFileSync(file('client.key')),
     strangerCert: readFileSync(file('stranger.pem')),
     strangerKey: readFileSync(file('stranger.key')),
+    writeRevocations: (isClientRevoked) => {
+      writeFileSync(
+        file('ca.conf'),
+        '[ca]\ndefault_ca=own\n[own]\ndatabase=index\ndefault_md=sha256',
+      )
+      writeFileSync(file('index'), '')
+      const ca = (name: string, ...args: string[]): Buffer =>
+        openssl(
+          'ca',
+          '-config',
+          'ca.conf',
+          '-cert',
+          `${name}.pem`,
+          '-keyfile',
+          `${name}.key`,
+          ...args,
+        )
+      if (isClientRevoked) ca('authority', '-revoke', 'client.pem')
+      const lists = ['other', 'authority'].map((name) => ca(name, '-gencrl', '-crldays', '1'))
+      writeFileSync(file('crl.pem'), Buffer.concat(lists))
+      return file('crl.pem')
+    },
     remove: () => rmSync(dir, { recursive: true, force: true }),
   }
 }

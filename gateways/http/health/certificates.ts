@@ -1,7 +1,7 @@
 // When the certificates of the node expire.
 
-import { X509Certificate } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
+import { expiriesIn } from '../../../shared/certificates.ts'
 
 const dayMs = 86_400_000
 
@@ -36,8 +36,5 @@ export async function firstExpiry(file: string): Promise<number | undefined> {
 }
 
 async function readExpiries(file: string): Promise<number[]> {
-  if (file === '') return []
-  const text = await readFile(file, 'latin1')
-  const certificates = text.match(/-----BEGIN CERTIFICATE-----.+?-----END CERTIFICATE-----/gs) ?? []
-  return certificates.map((pem) => Date.parse(new X509Certificate(pem).validTo))
+  return file === '' ? [] : expiriesIn(await readFile(file, 'latin1'))
 }

@@ -1,19 +1,19 @@
 // The certificates of the node's listeners expire soon, or have expired.
 
+import { certificateFiles, expiryNoticeMs } from '../../../shared/certificates.ts'
 import { firstExpiry } from '../health/certificates.ts'
 import { nodeName } from '../node-name.ts'
 import type { Problem } from './problem.ts'
 import type { Watch } from './watch.ts'
 import { duration } from './words.ts'
 
-const noticeMs = 30 * 86_400_000
-
 export async function findExpiringCertificates({ api, now }: Watch): Promise<Problem[]> {
-  const isEncrypted = api.host.listening.some(({ protocol }) => /^https|\/ssl$/.test(protocol))
-  if (!isEncrypted) return []
-  const file = api.settings['ssl_options.certfile']
-  const expiry = await firstExpiry(file)
-  if (expiry === undefined || expiry > now + noticeMs) return []
+  const all = certificateFiles(api.settings).map(async (file) => {
+    return { file, expiry: (await firstExpiry(file)) ?? Number.POSITIVE_INFINITY }
+  })
+  const [first] = (await Promise.all(all)).sort((a, b) => a.expiry - b.expiry)
+  if (first === undefined || first.expiry > now + expiryNoticeMs) return []
+  const { expiry, file } = first
   const hasExpired = expiry <= now
   return [
     {
@@ -23,7 +23,7 @@ export async function findExpiringCertificates({ api, now }: Watch): Promise<Pro
         ? `The TLS certificate expired ${duration(now - expiry)} ago, so clients that check it cannot connect.`
         : `The TLS certificate expires in ${duration(expiry - now)}. Clients that check it cannot connect then.`,
       object: { type: 'node', name: nodeName },
-      since: hasExpired ? expiry : expiry - noticeMs,
+      since: hasExpired ? expiry : expiry - expiryNoticeMs,
       remedy: { text: `Put a new certificate into ${file}. It is used at once.` },
     },
   ]

@@ -11,10 +11,12 @@ import { addGlobalParameterRoutes, addParameterRoutes } from './parameters.ts'
 import { addPermissionRoutes, addTopicPermissionRoutes } from './permissions.ts'
 import { addPolicyRoutes } from './policies.ts'
 import { addSessionRoutes } from './session.ts'
+import { addTlsRoutes } from './tls.ts'
 
 export function addAdministrationRoutes(server: FastifyInstance, api: Api): void {
   addSessionRoutes(server, api)
   addNodeRoutes(server, api)
+  addTlsRoutes(server, api)
   addHealthRoutes(server, api)
   addFeatureRoutes(server, api)
   addLoginAttemptRoutes(server, api)

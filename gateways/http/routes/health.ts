@@ -2,6 +2,7 @@
 
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { Alarm, NodeWord } from '../../../shared/bus/link.ts'
+import { serverCertificateFiles } from '../../../shared/certificates.ts'
 import type { Access } from '../access.ts'
 import type { Api } from '../api.ts'
 import { paramsOf } from '../api.ts'
@@ -119,7 +120,8 @@ async function checkCertificates(api: Api, request: FastifyRequest): Promise<Fin
     api.settings['ssl_options.cacertfile'],
   ]
   const time = Date.now() + period
-  const expiries = await expiriesBefore(certfile, time)
+  const files = serverCertificateFiles(api.settings)
+  const expiries = (await Promise.all(files.map((file) => expiriesBefore(file, time)))).flat()
   const authorityExpiries = await expiriesBefore(cacertfile, time)
   if (expiries.length + authorityExpiries.length === 0) return fine
   const expired = listeners.map(({ address, port, protocol }) => ({

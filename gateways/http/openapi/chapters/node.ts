@@ -94,6 +94,7 @@ export const node: Chapter = {
       answers: { 200: allFields({ name: text }) },
     },
     'PUT /cluster-name': does('Names the cluster', { body: allFields({ name: text }) }),
+    'POST /tls/reload': does('Makes all listeners read their certificate files again'),
     'GET /config/effective': {
       summary: 'Shows every setting and its value',
       answers: { 200: text },

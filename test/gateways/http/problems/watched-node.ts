@@ -1,6 +1,7 @@
 // A node that exists only as counters and declarations, with a clock that the test moves.
 
 import { tmpdir } from 'node:os'
+import { loadConfig } from '../../../../core/config/load.ts'
 import { createShardCounters } from '../../../../core/state/shard-counters.ts'
 import type { HttpHost } from '../../../../gateways/host/http-app.ts'
 import type { Api } from '../../../../gateways/http/api.ts'
@@ -130,7 +131,7 @@ export class WatchedNode {
       node: { startedAt: this.now, diskLimit: 0, memoryLimit: 1 },
       now: () => this.now,
       port: { nodeWords: this.nodeWords },
-      settings: { data_dir: tmpdir() },
+      settings: loadConfig({ env: {}, set: [], dataDir: tmpdir() }).config,
       wall: () => this.now,
     } as unknown as HttpHost
     const derived = { derive: (_source: object, make: () => unknown) => make() }

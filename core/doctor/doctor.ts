@@ -1,0 +1,61 @@
+// `warren doctor`: names what is unsafe in an installation, and what to do about it.
+
+import type { LoadedConfig } from '../config/load.ts'
+import { checkCertificates, checkPermissions } from './files.ts'
+import type { Finding } from './finding.ts'
+import { advice, unsafe } from './finding.ts'
+import { checkListeners } from './listeners.ts'
+import { checkLogins, hasGuestPassword } from './logins.ts'
+
+/** All findings, the unsafe ones first. */
+export async function examine(loaded: LoadedConfig): Promise<Finding[]> {
+  const { config } = loaded
+  const findings = [
+    ...checkLogins(config, await hasGuestPassword(config)),
+    ...checkListeners(config),
+    ...checkCertificates(config, Date.now()),
+    ...checkPermissions(loaded),
+    ...checkProcess(loaded),
+  ]
+  return findings.sort((a, b) => Number(a.severity === 'advice') - Number(b.severity === 'advice'))
+}
+
+export function renderFindings(
+  findings: readonly Finding[],
+  configFile: string | undefined,
+): string {
+  const count = findings.filter(({ severity }) => severity === 'unsafe').length
+  const subject = configFile ?? 'the settings without a configuration file (--config names one)'
+  return [
+    ...findings.map(
+      ({ severity, code, text, remedy }) =>
+        `${severity.toUpperCase()}  ${code}\n  ${text}\n  ${remedy}\n`,
+    ),
+    `Checked ${subject}: ${count} unsafe, ${findings.length - count} to consider.`,
+  ].join('\n')
+}
+
+function* checkProcess({ config, lines }: LoadedConfig): Generator<Finding> {
+  for (const { key, origin, secret } of lines) {
+    if (!secret || !origin.startsWith('--set')) continue
+    yield unsafe(
+      'secret_in_arguments',
+      `${key} is on the command line, where every user of this machine can see it.`,
+      `Put it into a file, and set ${key}_file.`,
+    )
+  }
+  if (config.core_dumps) {
+    yield advice(
+      'core_dumps',
+      'A core dump would contain keys, passwords and messages.',
+      'Remove core_dumps = true when you have finished debugging.',
+    )
+  }
+  if (process.getuid?.() === 0) {
+    yield advice(
+      'root',
+      'This command runs as root. The broker needs no privileges.',
+      'Run the broker as a user of its own.',
+    )
+  }
+}

@@ -1,0 +1,97 @@
+// Checks who may read the files of a node, and when its certificates expire.
+
+import { readFileSync, realpathSync, statSync } from 'node:fs'
+import { dirname, resolve } from 'node:path'
+import { certificateFiles, expiriesIn, expiryNoticeMs } from '../../shared/certificates.ts'
+import type { Config } from '../../shared/config/schema.ts'
+import type { LoadedConfig } from '../config/load.ts'
+import { metadataFolder, shardFolder } from '../store/files/layout.ts'
+import type { Finding } from './finding.ts'
+import { advice, unsafe } from './finding.ts'
+
+/** The bits of a file's mode for users that are neither its owner nor in its group. */
+const Others = { read: 4, write: 2, enter: 1 } as const
+
+export function* checkPermissions({
+  config,
+  file,
+  lines,
+  secretFiles,
+}: LoadedConfig): Generator<Finding> {
+  // Windows has access lists, of which the mode tells nothing.
+  if (process.platform === 'win32') return
+  const dataDir = resolve(config.data_dir)
+  const contents = [metadataFolder(dataDir), shardFolder(dataDir, 0)]
+  if (othersMay(Others.write, dataDir) || contents.some((path) => othersMay(Others.enter, path))) {
+    yield unsafe(
+      'data_dir_open',
+      `The data directory ${dataDir} is open to every user of this machine.`,
+      `Run: chmod -R o-rwx ${dataDir}`,
+    )
+  }
+  if (file !== undefined && othersMay(Others.write, file)) {
+    yield unsafe(
+      'config_writable',
+      `Every user of this machine can change ${file}.`,
+      `Run: chmod o-w ${file}`,
+    )
+  }
+  const keyFiles = lines.filter(({ key, text }) => key.endsWith('.keyfile') && text !== '')
+  for (const path of new Set([...secretFiles, ...keyFiles.map(({ text }) => text)])) {
+    if (!othersMay(Others.read, path)) continue
+    yield unsafe(
+      'secret_readable',
+      `${path} contains a secret, and every user of this machine can read it.`,
+      `Run: chmod o-rwx ${path}`,
+    )
+  }
+}
+
+export function* checkCertificates(config: Config, now: number): Generator<Finding> {
+  for (const file of certificateFiles(config)) {
+    const expiry = firstExpiry(file)
+    const remedy = 'Put a new certificate into that file. The broker needs no restart.'
+    if (expiry === undefined) {
+      yield unsafe(
+        'certificate_unreadable',
+        `No certificate can be read from ${file}.`,
+        'Check the path, the permissions, and that the format is PEM.',
+      )
+    } else if (expiry <= now) {
+      yield unsafe(
+        'certificate_expired',
+        `A certificate in ${file} expired on ${dayOf(expiry)}.`,
+        remedy,
+      )
+    } else if (expiry <= now + expiryNoticeMs) {
+      yield advice(
+        'certificate_expiring',
+        `A certificate in ${file} expires on ${dayOf(expiry)}.`,
+        remedy,
+      )
+    }
+  }
+}
+
+function firstExpiry(file: string): number | undefined {
+  try {
+    return expiriesIn(readFileSync(file, 'latin1')).sort((a, b) => a - b)[0]
+  } catch {
+    return undefined
+  }
+}
+
+function dayOf(time: number): string {
+  return new Date(time).toISOString().slice(0, 10)
+}
+
+/** Whether the mode allows it, and no folder on the way keeps others out. False for a missing file. */
+function othersMay(access: number, path: string): boolean {
+  try {
+    const real = realpathSync(path)
+    if ((statSync(real).mode & access) === 0) return false
+    return dirname(real) === real || othersMay(Others.enter, dirname(real))
+  } catch {
+    return false
+  }
+}

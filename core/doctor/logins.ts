@@ -1,0 +1,73 @@
+// Checks who can log in without knowing a secret.
+
+import { loadsDefinitions } from '../../shared/config/definitions-settings.ts'
+import type { Config } from '../../shared/config/schema.ts'
+import { countListeners, listenerHost } from '../../shared/config/services.ts'
+import type { Finding } from './finding.ts'
+import { advice, unsafe } from './finding.ts'
+import { exposedListeners } from './listeners.ts'
+
+const probeTimeoutMs = 3000
+
+/**
+ * Whether the default user has the password `guest`. A running broker is asked, since the password may
+ * have been changed after the first start. Otherwise the configuration tells.
+ */
+export async function hasGuestPassword(config: Config): Promise<boolean> {
+  const isConfigured = config.default_pass === 'guest' && !loadsDefinitions(config)
+  const [address] = config['management.tcp']
+  if (address === undefined) return isConfigured
+  const host = listenerHost(config, 'management.tcp', address) || '127.0.0.1'
+  const origin = `http://${host.includes(':') ? `[${host}]` : host}:${address.port}`
+  try {
+    const response = await fetch(`${origin}${config['management.path_prefix']}/api/whoami`, {
+      headers: {
+        authorization: `Basic ${Buffer.from(`${config.default_user}:guest`).toString('base64')}`,
+      },
+      signal: AbortSignal.timeout(probeTimeoutMs),
+    })
+    // A right password may be refused too, for a missing tag, but with another error.
+    const { error } = (await response.json()) as { readonly error?: string }
+    return response.status === 401 ? error !== 'not_authorized' : response.ok || isConfigured
+  } catch {
+    return isConfigured
+  }
+}
+
+export function* checkLogins(config: Config, hasGuestPassword: boolean): Generator<Finding> {
+  const isExposed = exposedListeners(config).some(({ isForMetrics }) => !isForMetrics)
+  const isRemote = (user: string): boolean => isExposed && !config.loopback_users.includes(user)
+  if (hasGuestPassword) {
+    const user = config.default_user
+    const text = `The user ${user} has the password guest`
+    const remedy = `Set default_pass before the first start, or run: warren change_password ${user}`
+    yield isRemote(user)
+      ? unsafe('guest_from_outside', `${text}, and may log in from other machines.`, remedy)
+      : advice(
+          'guest_password',
+          `${text}, so every program and proxy on this machine can log in.`,
+          remedy,
+        )
+  }
+  const hasMqtt = countListeners(config, 'mqtt') > 0 && config['mqtt.allow_anonymous']
+  const ways = [
+    [
+      'anonymous_login_user',
+      config.anonymous_login_pass,
+      hasMqtt || config.auth_mechanisms.includes('ANONYMOUS'),
+    ],
+    ['stomp.default_user', config['stomp.default_pass'], countListeners(config, 'stomp') > 0],
+  ] as const
+  for (const [key, password, isOffered] of ways) {
+    const user = config[key]
+    // The defaults work only while guest has its first password, which is reported above.
+    const isDefault = user === 'guest' && password === 'guest'
+    const isOff = user === '' || user === 'none' || password === 'none'
+    if (!isOffered || isDefault || isOff || !isRemote(user)) continue
+    yield unsafe(
+      'anonymous_from_outside',
+      `Clients of other machines are logged in as ${user} without a password.`,
+      `Remove ${key}, or set loopback_users.${user} = true.`,
+    )
+  }
+}

@@ -1,0 +1,46 @@
+// What the process of a node does for its own security.
+
+import { writeFileSync } from 'node:fs'
+import { isatty } from 'node:tty'
+import type { Log } from '../../shared/log.ts'
+import type { LoadedConfig } from '../config/load.ts'
+import { checkCertificates, checkPermissions } from '../doctor/files.ts'
+
+const dayMs = 86_400_000
+
+/**
+ * Makes Linux leave all memory out of core dumps, also of child processes. Unlike `ulimit -c`, this
+ * holds where dumps are piped to a program.
+ */
+export function keepMemoryOutOfCoreDumps(log: Log): void {
+  if (process.platform !== 'linux') return
+  try {
+    writeFileSync('/proc/self/coredump_filter', '0')
+  } catch (error) {
+    log.warn('core dumps may contain secrets, so turn them off for the broker', {
+      reason: String(error),
+    })
+  }
+}
+
+/** Warns of open files and of certificates that expire, now and then once a day. */
+export function watchFiles(loaded: LoadedConfig, log: Log): void {
+  const check = (): void => {
+    const findings = [...checkPermissions(loaded), ...checkCertificates(loaded.config, Date.now())]
+    for (const { text, remedy } of findings) log.warn(`${text} ${remedy}`)
+  }
+  check()
+  setInterval(check, dayMs).unref()
+}
+
+/** SIGHUP asks for a reload, unless it says that the terminal of the broker was closed. */
+export function reloadOnSignals(node: { reload(): void; stop(reason: string): void }): void {
+  const terminals = [0, 1, 2].filter(isatty)
+  process.on('SIGHUP', () => {
+    if (terminals.every(isatty)) node.reload()
+    else node.stop('the terminal was closed')
+  })
+  // Scripts that rotate logs often send this one. Without a listener, Node.js would open its debugger
+  // to every user of the machine.
+  process.on('SIGUSR1', () => node.reload())
+}

@@ -1,0 +1,56 @@
+// IP addresses and their ranges, for limits and rules about where clients come from.
+
+import { Buffer } from 'node:buffer'
+
+/** The addresses whose first `bits` bits are those of `bytes`. */
+export interface AddressRange {
+  readonly bytes: Buffer
+  readonly bits: number
+}
+
+/** The 4 bytes of an IPv4 address or the 16 of an IPv6 address. Undefined for any other text. */
+export function addressBytes(address: string): Buffer | undefined {
+  if (/^(?:(?:0|[1-9]\d*)\.){3}(?:0|[1-9]\d*)$/.test(address)) {
+    const parts = address.split('.').map(Number)
+    return parts.every((part) => part < 256) ? Buffer.from(parts) : undefined
+  }
+  // The URL parser checks an IPv6 address and writes it in hex digits alone. It knows no zones.
+  const url = `http://[${/^([\da-f:.]+)(?:%.+)?$/i.exec(address)?.[1]}]`
+  if (!URL.canParse(url)) return undefined
+  const halves = new URL(url).hostname.slice(1, -1).split('::')
+  const [head = '', tail = ''] = halves.map((half) =>
+    half.replaceAll(/(\w+):?/g, (_, group: string) => group.padStart(4, '0')),
+  )
+  return Buffer.from(head + tail.padStart(32 - head.length, '0'), 'hex')
+}
+
+/** Reads `10.0.0.0/8`, `fd00::/8` or a single address. Undefined for any other text. */
+export function parseRange(text: string): AddressRange | undefined {
+  const [, address = '', prefix] = /^([^/]+)(?:\/(\d+))?$/.exec(text) ?? []
+  const bytes = addressBytes(address)
+  if (bytes === undefined) return undefined
+  const bits = Number(prefix ?? bytes.length * 8)
+  return bits <= bytes.length * 8 ? { bytes, bits } : undefined
+}
+
+export function isInRanges(address: string, ranges: readonly AddressRange[]): boolean {
+  const own = addressBytes(address)
+  return ranges.some(
+    ({ bytes, bits }) =>
+      own?.length === bytes.length &&
+      own.every((byte, i) => {
+        const ignoredBits = Math.min(8, Math.max(0, (i + 1) * 8 - bits))
+        return (byte ^ bytes.readUInt8(i)) >> ignoredBits === 0
+      }),
+  )
+}
+
+/**
+ * What limits count as one source: an IPv4 address, or the /64 network of an IPv6 address, since
+ * whoever has one address of such a network usually has them all.
+ */
+export function sourceOf(address: string): string {
+  const bytes = address.includes(':') ? addressBytes(address) : undefined
+  if (bytes === undefined) return address
+  return `${[0, 2, 4, 6].map((at) => bytes.readUInt16BE(at).toString(16)).join(':')}::/64`
+}

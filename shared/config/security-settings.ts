@@ -1,0 +1,46 @@
+// Settings that harden a node: what TLS has beyond one certificate, limits for addresses, and the audit log.
+
+export const securitySettings = {
+  'ssl_options.sni_hosts': {
+    type: 'records',
+    default: [],
+    fields: {
+      certfile: { type: 'string', default: '', doc: 'PEM file with the certificate' },
+      keyfile: { type: 'string', default: '', doc: 'PEM file with its key' },
+      password: { type: 'string', default: '', secret: true, doc: 'passphrase of the key' },
+    },
+    doc: 'Further certificates. A client gets the first one that is valid for the host name it asks for (SNI), else `ssl_options.certfile`. NAME is only a label.',
+  },
+  'ssl_options.crlfile': {
+    type: 'string',
+    default: '',
+    doc: 'PEM file with certificate revocation lists, one for every authority in the chains of clients. Needs `verify_peer`.',
+  },
+  'ssl_options.ocsp_staple_file': {
+    type: 'string',
+    default: '',
+    doc: 'DER file with an OCSP response for `ssl_options.certfile`, which is sent to clients that ask for it.',
+  },
+  'ssl_options.ciphers': {
+    type: 'list',
+    default: [],
+    doc: 'Cipher suites by their OpenSSL names, the preferred one first. Without any, those of Node.js are offered.',
+  },
+  'ssl_options.allow_plain_ports': {
+    type: 'list',
+    default: [],
+    doc: 'Ports of TLS listeners that also serve clients without TLS, for the time of a migration.',
+  },
+  max_connections_per_address: {
+    type: 'integer',
+    default: 'infinity',
+    min: 1,
+    max: 1000000000,
+    doc: 'Sockets that one address (for IPv6, one /64 network) may have open on each listener, logged in or not.',
+  },
+  core_dumps: {
+    type: 'boolean',
+    default: false,
+    doc: 'Whether core dumps may contain the memory of the broker, with its keys, passwords and messages. Linux only.',
+  },
+} as const

@@ -1,0 +1,26 @@
+// Limits how often something happens, and allows for bursts.
+
+export class TokenBucket {
+  private readonly burst: number
+  private readonly intervalMs: number
+  /** When the bucket is full again, if nothing more is taken. */
+  private fullAt = Number.NEGATIVE_INFINITY
+
+  /** The bucket holds `burst` tokens, and gets a new one every `intervalMs`. */
+  constructor(burst: number, intervalMs: number) {
+    this.burst = burst
+    this.intervalMs = intervalMs
+  }
+
+  /** How long it takes until there is a token; 0 if there is one. */
+  waitMs(now: number): number {
+    return Math.max(0, this.fullAt - (this.burst - 1) * this.intervalMs - now)
+  }
+
+  /** Takes a token. False if there is none. */
+  take(now: number): boolean {
+    if (this.waitMs(now) > 0) return false
+    this.fullAt = Math.max(this.fullAt, now) + this.intervalMs
+    return true
+  }
+}

@@ -1,0 +1,100 @@
+import { execFileSync } from 'node:child_process'
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, expect, test } from 'vitest'
+import { writeSelfSigned } from '../../../core/cli/self-signed.ts'
+import { loadConfig } from '../../../core/config/load.ts'
+import { examine } from '../../../core/doctor/doctor.ts'
+import { checkCertificates } from '../../../core/doctor/files.ts'
+import { amqpOnly } from '../../support/listeners.ts'
+
+// Not in TMPDIR, which other users may be unable to enter.
+const dir = mkdtempSync('/tmp/warren-doctor-')
+chmodSync(dir, 0o755)
+afterAll(() => rmSync(dir, { recursive: true }))
+
+const file = join(dir, 'warren.conf')
+const safe = [
+  writeSelfSigned([], { dir, days: '40', client: 'app' }),
+  'listeners.tcp.default = 127.0.0.1:5672',
+  'default_pass = a-long-password',
+  'max_connections_per_address = 1000',
+  `data_dir = ${dir}/data`,
+]
+writeFileSync(file, safe.join('\n'), { mode: 0o600 })
+mkdirSync(join(dir, 'data/metadata'), { recursive: true, mode: 0o700 })
+
+async function codes(
+  env: Readonly<Record<string, string>> = {},
+  set: string[] = [],
+): Promise<string[]> {
+  const findings = await examine(
+    loadConfig({ file, env: { ...amqpOnly, WARREN_LISTENERS_SSL: '', ...env }, set }),
+  )
+  return findings.map(({ code }) => code).filter((code) => code !== 'root')
+}
+
+test('a safe installation has no findings', async () => {
+  expect(await codes()).toEqual([])
+})
+
+test.each([
+  ['no_tls', ['mqtt.listeners.tcp.a=1883']],
+  ['no_tls', ['ssl_options.allow_plain_ports.1=5671']],
+  ['metrics_open', ['prometheus.tcp.port=15692']],
+  ['proxy_trusted', ['proxy_protocol=true']],
+  ['no_address_limit', ['max_connections_per_address=infinity']],
+  ['anonymous_from_outside', ['auth_mechanisms.1=ANONYMOUS', 'anonymous_login_user=app']],
+  [
+    'peer_not_verified',
+    ['ssl_options.verify=verify_none', 'ssl_options.fail_if_no_peer_cert=true'],
+  ],
+  ['certificate_unreadable', ['ssl_options.certfile=/no/such/file']],
+  ['secret_in_arguments', ['default_pass=other']],
+  ['core_dumps', ['core_dumps=true']],
+])('%s is found for %j', async (code, set) => {
+  expect(await codes({}, set)).toEqual([code])
+})
+
+test('the password guest is unsafe if other machines may use it', async () => {
+  const env = { WARREN_DEFAULT_PASS: 'guest' }
+  expect(await codes(env)).toEqual(['guest_password'])
+  expect(await codes(env, ['loopback_users=none'])).toEqual(['guest_from_outside'])
+})
+
+test.each([
+  ['secret_readable', 0o644, ['server.key']],
+  ['secret_readable', 0o644, ['warren.conf']],
+  ['config_writable', 0o602, ['warren.conf']],
+  ['data_dir_open', 0o777, ['data']],
+  ['data_dir_open', 0o755, ['data', 'data/metadata']],
+])(
+  '%s is found for the mode %d of %j, unless their folder is closed',
+  async (code, mode, names) => {
+    for (const name of names) chmodSync(join(dir, name), mode)
+    expect(await codes()).toEqual([code])
+    chmodSync(dir, 0o700)
+    expect(await codes()).toEqual([])
+    chmodSync(dir, 0o755)
+    for (const name of names) chmodSync(join(dir, name), 0o700)
+  },
+)
+
+test('certificates are reported from 30 days before they expire', () => {
+  const { config } = loadConfig({ file, env: {}, set: [] })
+  const after = (days: number) =>
+    [...checkCertificates(config, Date.now() + days * 86_400_000)][0]?.code
+  expect([9, 11, 41].map(after)).toEqual([undefined, 'certificate_expiring', 'certificate_expired'])
+})
+
+test('certificates for development pass the strict checks of OpenSSL, and are not overwritten', () => {
+  const verify = (...args: string[]): string =>
+    String(
+      execFileSync('openssl', ['verify', '-x509_strict', '-CAfile', 'ca.pem', ...args], {
+        cwd: dir,
+      }),
+    )
+  expect(verify('-purpose', 'sslserver', '-verify_ip', '::1', 'server.pem')).toContain('OK')
+  expect(verify('-purpose', 'sslclient', 'client.pem')).toContain('OK')
+  expect(() => writeSelfSigned([], { dir, days: '1' })).toThrow('--force')
+})

@@ -1,0 +1,202 @@
+// Listeners as the configuration makes them, over real sockets.
+
+import { once } from 'node:events'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import type { Socket } from 'node:net'
+import { connect } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { ConnectionOptions, TLSSocket } from 'node:tls'
+import { connect as connectTls } from 'node:tls'
+import { afterAll, afterEach, describe, expect, test } from 'vitest'
+import { writeSelfSigned } from '../../../core/cli/self-signed.ts'
+import { loadConfig } from '../../../core/config/load.ts'
+import type { Listener } from '../../../gateways/host/acceptor.ts'
+import { openHttpListeners, openListeners } from '../../../gateways/host/acceptor.ts'
+import type { ListenerPlan } from '../../../gateways/host/listener-plan.ts'
+import { planListeners } from '../../../gateways/host/listener-plan.ts'
+import { createLog } from '../../../shared/log.ts'
+import { makeCertificates } from '../../support/certificates.ts'
+import { eventually } from '../../support/wait.ts'
+
+const certificates = makeCertificates('kim')
+const dir = mkdtempSync(join(tmpdir(), 'warren-tls-'))
+writeSelfSigned(['*.shop.example'], { dir, days: '1' })
+const ca = [certificates.ca, readFileSync(join(dir, 'ca.pem'))]
+const kim = { cert: certificates.clientCert, key: certificates.clientKey }
+const plain = ['listeners.tcp.a=127.0.0.1:0']
+const tls = [
+  'listeners.tcp=none',
+  'listeners.ssl.a=127.0.0.1:0',
+  `ssl_options.certfile=${certificates.serverCertFile}`,
+  `ssl_options.keyfile=${certificates.serverKeyFile}`,
+  `ssl_options.cacertfile=${certificates.caFile}`,
+  `ssl_options.sni_hosts.shop.certfile=${dir}/server.pem`,
+  `ssl_options.sni_hosts.shop.keyfile=${dir}/server.key`,
+]
+const mixed = [...tls, 'ssl_options.allow_plain_ports.1=0']
+
+const lines: string[] = []
+const log = createLog((_, msg, fields) => lines.push(`${msg} ${fields?.['reason']}`))
+const sockets: Socket[] = []
+let listener: Listener
+
+afterEach(() => {
+  listener.close()
+  for (const socket of sockets.splice(0)) socket.destroy()
+  lines.length = 0
+})
+
+afterAll(() => {
+  certificates.remove()
+  rmSync(dir, { recursive: true })
+})
+
+function planOf(set: readonly string[]): ListenerPlan {
+  return planListeners(loadConfig({ env: {}, set }).config, 'amqp', [], false)[0] as ListenerPlan
+}
+
+/** Opens a listener that answers each chunk with the chunk and with whether it came by TLS. */
+async function listen(...set: string[]): Promise<void> {
+  const ignore = (): void => {}
+  const opened = await openListeners(planOf(set), log, (transport, peer) =>
+    transport.start({
+      onData: (chunk) =>
+        transport.write([Buffer.from(`${chunk} ${peer.tls ? 'tls' : 'plain'}`)], ignore),
+      onEnd: () => transport.end(),
+      readsShort: () => false,
+      onDataEnd: ignore,
+      onError: ignore,
+      onClose: ignore,
+    }),
+  )
+  listener = opened[0] as Listener
+}
+
+const dial = (): Socket => connect(listener.port, '127.0.0.1')
+const dialTls = (options: ConnectionOptions & { requestOCSP?: boolean } = {}): TLSSocket =>
+  connectTls({ port: listener.port, host: '127.0.0.1', ca, ...options })
+
+function ask(socket: Socket, text = 'hi'): Promise<string> {
+  sockets.push(socket)
+  socket.on('error', () => {}).write(text)
+  return new Promise((resolve) => {
+    socket.once('data', (chunk) => resolve(String(chunk))).once('close', () => resolve('closed'))
+  })
+}
+
+describe('a TLS listener', () => {
+  test('chooses the certificate by the name that the client asks for', async () => {
+    await listen(...tls)
+    expect(await ask(dialTls({ servername: 'eu.shop.example' }))).toBe('hi tls')
+    expect(await ask(dialTls({ servername: 'localhost' }))).toBe('hi tls')
+    expect(await ask(dialTls({ servername: '.\n*', rejectUnauthorized: false }))).toBe('hi tls')
+  })
+
+  test.each([true, false])(
+    'refuses a revoked certificate, also by SNI or a resumed session (required: %s)',
+    async (isRequired) => {
+      await listen(
+        ...tls,
+        'ssl_options.verify=verify_peer',
+        `ssl_options.fail_if_no_peer_cert=${isRequired}`,
+        `ssl_options.crlfile=${certificates.writeRevocations(false)}`,
+      )
+      const first = dialTls(kim)
+      const [session] = await once(first, 'session')
+      const ways = [kim, { ...kim, servername: 'eu.shop.example' }, { ...kim, session }]
+      for (const way of ways) expect(await ask(dialTls(way))).toBe('hi tls')
+      expect((sockets.at(-1) as TLSSocket).isSessionReused()).toBe(true)
+      certificates.writeRevocations(true)
+      listener.reloadTls()
+      for (const way of ways) expect(await ask(dialTls(way))).toBe('closed')
+      await eventually('the reason is logged', () => lines.join().includes('CERT_REVOKED'))
+      expect(await ask(first)).toBe('hi tls')
+    },
+  )
+
+  test('staples the OCSP response to its own certificate alone', async () => {
+    // The shortest well-formed response: its status is "try later".
+    const response = Buffer.from('30030a0103', 'hex')
+    writeFileSync(join(dir, 'ocsp.der'), response)
+    await listen(...tls, `ssl_options.ocsp_staple_file=${dir}/ocsp.der`)
+    const stapled = async (servername: string): Promise<unknown> => {
+      const socket = dialTls({ servername, requestOCSP: true })
+      return (await Promise.all([once(socket, 'OCSPResponse'), ask(socket)]))[0][0]
+    }
+    expect(await stapled('localhost')).toEqual(response)
+    expect(await stapled('eu.shop.example')).toBeNull()
+  })
+
+  test('keeps its certificate if the new files are unusable', async () => {
+    const keyFile = join(dir, 'changing.key')
+    writeFileSync(keyFile, readFileSync(certificates.serverKeyFile))
+    await listen(...tls, `ssl_options.keyfile=${keyFile}`)
+    writeFileSync(keyFile, certificates.clientKey)
+    listener.reloadTls()
+    expect(lines.join()).toContain(`${keyFile} is not the key of`)
+    expect(await ask(dialTls())).toBe('hi tls')
+  })
+
+  test('offers only the configured versions and ciphers', async () => {
+    await listen(
+      ...tls,
+      'ssl_options.versions.1=tlsv1.3',
+      'ssl_options.ciphers.1=TLS_AES_128_GCM_SHA256',
+    )
+    expect(await ask(dialTls())).toBe('hi tls')
+    expect(await ask(dialTls({ maxVersion: 'TLSv1.2' }))).toBe('closed')
+    expect(await ask(dialTls({ ciphers: 'TLS_AES_256_GCM_SHA384' }))).toBe('closed')
+  })
+
+  test('serves plain clients only where it is told to', async () => {
+    await listen(...tls)
+    expect(await ask(dial(), 'hello there')).not.toContain('hello')
+    listener.close()
+    await listen(...mixed)
+    expect([await ask(dial()), await ask(dialTls())]).toEqual(['hi plain', 'hi tls'])
+  })
+
+  test('serves both behind a proxy', async () => {
+    await listen(...mixed, 'proxy_protocol=true')
+    const header = 'PROXY TCP4 192.0.2.1 192.0.2.2 1 2\r\n'
+    expect(await ask(dial(), `${header}hi`)).toBe('hi plain')
+    const socket = dial()
+    await new Promise((resolve) => socket.write(header, resolve))
+    expect(await ask(dialTls({ socket }))).toBe('hi tls')
+  })
+
+  test('serves HTTP and HTTPS on one port, and closes requests that stall', async () => {
+    const plan = planOf([...mixed, 'management.tcp.request_timeout=100'])
+    const opened = await openHttpListeners(plan, log, (_, response) => response.end())
+    listener = opened[0] as Listener
+    for (const open of [dial, dialTls]) {
+      await eventually('an answer', async () =>
+        (await ask(open(), 'GET / HTTP/1.0\r\n\r\n')).includes('200 OK'),
+      )
+      expect(await ask(open(), 'GET / HT')).toContain('408')
+    }
+  })
+})
+
+describe('the limit per address', () => {
+  test.each([
+    ['plain', plain, dial],
+    ['tls', tls, dialTls],
+  ] as const)('counts %s sockets until they close', async (kind, settings, open) => {
+    await listen(...settings, 'max_connections_per_address=1')
+    const first = open()
+    expect([await ask(first), await ask(open())]).toEqual([`hi ${kind}`, 'closed'])
+    first.end()
+    await eventually('there is room again', async () => (await ask(open())) !== 'closed')
+  })
+
+  test('counts the clients behind a proxy, and IPv6 by networks', async () => {
+    await listen(...plain, 'proxy_protocol=true', 'max_connections_per_address=1')
+    const from = (address: string) => ask(dial(), `PROXY TCP6 ${address} ::1 1 2\r\nhi`)
+    expect(await from('2001:db8::1')).toBe('hi plain')
+    expect(await from('2001:db8::2')).toBe('closed')
+    expect(await from('2001:db8:0:1::2')).toBe('hi plain')
+    expect(await from('127.example')).toBe('closed')
+  })
+})
