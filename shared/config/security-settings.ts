@@ -1,6 +1,51 @@
-// Settings that harden a node: what TLS has beyond one certificate, limits for addresses, and the audit log.
+// Settings that harden a node: TLS, limits for addresses, and the audit log.
 
 export const securitySettings = {
+  ssl_handshake_timeout: {
+    type: 'duration',
+    default: 5000,
+    min: 1,
+    max: 3600000,
+    doc: 'How long the TLS handshake may take.',
+  },
+  'ssl_options.cacertfile': {
+    type: 'string',
+    default: '',
+    doc: 'PEM file with the authorities that may sign client certificates.',
+  },
+  'ssl_options.certfile': {
+    type: 'string',
+    default: '',
+    doc: "PEM file with the server's certificate, intermediate ones after it.",
+  },
+  'ssl_options.keyfile': {
+    type: 'string',
+    default: '',
+    doc: "PEM file with the certificate's private key.",
+  },
+  'ssl_options.password': {
+    type: 'string',
+    default: '',
+    secret: true,
+    doc: 'Passphrase of an encrypted private key.',
+  },
+  'ssl_options.verify': {
+    type: 'enum',
+    values: ['verify_none', 'verify_peer'],
+    default: 'verify_none',
+    doc: 'Whether a client certificate is asked for and checked.',
+  },
+  'ssl_options.fail_if_no_peer_cert': {
+    type: 'boolean',
+    default: false,
+    doc: 'With `verify_peer`: refuse clients that present no certificate.',
+  },
+  'ssl_options.versions': {
+    type: 'list',
+    values: ['tlsv1.3', 'tlsv1.2'],
+    default: ['tlsv1.3', 'tlsv1.2'],
+    doc: 'TLS versions that are offered.',
+  },
   'ssl_options.sni_hosts': {
     type: 'records',
     default: [],

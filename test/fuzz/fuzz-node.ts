@@ -23,6 +23,7 @@ import type { RegistryOp } from '../../core/topology/registry-op.ts'
 import { BlockPool } from '../../gateways/host/block-pool.ts'
 import type { Connection, ConnectionOwner } from '../../gateways/host/connection.ts'
 import type { GatewayHost } from '../../gateways/host/protocol.ts'
+import { logFiles } from '../../gateways/host/stream-files.ts'
 import { TurnLoop } from '../../gateways/host/turn-loop.ts'
 import { Arena, createArena, spareSlabs } from '../../shared/bus/arena.ts'
 import { createDoorbell, Doorbell } from '../../shared/bus/doorbell.ts'
@@ -34,6 +35,7 @@ import { RingReader, RingWriter } from '../../shared/bus/ring.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { Log } from '../../shared/log.ts'
 import { createLog } from '../../shared/log.ts'
+import type { LogFiles } from '../../shared/stream/log-cursor.ts'
 import { Random } from '../sim/random.ts'
 import { password, user } from './input.ts'
 
@@ -51,6 +53,7 @@ export class FuzzNode implements ConnectionOwner {
       this.complaints.push(`${msg} ${JSON.stringify(fields)}`)
   })
   readonly settings: Config
+  readonly files: LogFiles = logFiles
   readonly host: GatewayHost
   readonly connections: Set<Connection> = new Set()
   private now = 1000
