@@ -10,8 +10,8 @@ import type { BlockId, FeedBlock, FeedRecord } from '../store/format/feed-record
 import { isBefore, isSame } from '../store/format/feed-record.ts'
 import type { Feed, StoredRecord } from './feed.ts'
 import { readSome } from './feed.ts'
-import type { ShelvedBlock, StreamPlace } from './shelf.ts'
-import { Shelf } from './shelf.ts'
+import type { PendingBlock, StreamPlace } from './pending-blocks.ts'
+import { PendingBlocks } from './pending-blocks.ts'
 
 /** Milliseconds until the streams are read again when they lack a block, or the disk refuses it. */
 const retryMs = 20
@@ -43,8 +43,8 @@ export interface FollowerParts {
 
 export class Follower {
   private readonly parts: FollowerParts
-  private readonly shelf: Shelf
-  /** For each stream, the sequence number up to which it is on the shelf or in the log. */
+  private readonly pending: PendingBlocks
+  /** For each stream, the sequence number up to which it is pending or in the log. */
   private readonly read: number[]
   /** The feed is committed up to here, at least. */
   private committed: BlockId
@@ -54,7 +54,7 @@ export class Follower {
 
   constructor(parts: FollowerParts) {
     this.parts = parts
-    this.shelf = new Shelf()
+    this.pending = new PendingBlocks()
     this.read = [...parts.log.seen]
     this.committed = parts.log.id
     this.writing = false
@@ -63,7 +63,7 @@ export class Follower {
 
   /** A block that may be committed later. */
   offer(block: FeedBlock, place?: StreamPlace): void {
-    if (isBefore(this.parts.log.id, block.id)) this.shelf.put(block, place)
+    if (isBefore(this.parts.log.id, block.id)) this.pending.put(block, place)
   }
 
   /** The feed is committed up to the block `id`. */
@@ -86,11 +86,11 @@ export class Follower {
   }
 
   /** The committed block that comes next in the log; undefined if it is not known yet. */
-  private next(): ShelvedBlock | undefined {
+  private next(): PendingBlock | undefined {
     const { id } = this.parts.log
     let { epoch } = this.committed
     while (epoch !== id.epoch) {
-      const first = this.shelf.get(epoch, 1)
+      const first = this.pending.get(epoch, 1)
       if (first?.after === undefined) return undefined
       const { after } = first
       if (isBefore(after, id)) {
@@ -100,14 +100,14 @@ export class Follower {
       if (isSame(after, id)) return first
       epoch = after.epoch
     }
-    return this.shelf.get(id.epoch, id.number + 1)
+    return this.pending.get(id.epoch, id.number + 1)
   }
 
   /** Reads a block whose place is known, or else reads on in the streams to find it. */
-  private async fetch(shelved: ShelvedBlock | undefined): Promise<FeedBlock | undefined> {
+  private async fetch(pending: PendingBlock | undefined): Promise<FeedBlock | undefined> {
     const { streams } = this.parts.feed
-    if (shelved?.place !== undefined) {
-      const { stream, sequence } = shelved.place
+    if (pending?.place !== undefined) {
+      const { stream, sequence } = pending.place
       const found = await streams[stream]?.read(sequence)
       const record = found?.sequence === sequence ? found.record : undefined
       return record?.kind === 'block' ? record : undefined
@@ -123,7 +123,7 @@ export class Follower {
     } catch {
       return false
     }
-    this.shelf.remove(block.id)
+    this.pending.remove(block.id)
     for (const [stream, seen] of block.seen.entries()) {
       this.read[stream] = Math.max(this.read[stream] as number, seen)
     }
@@ -168,7 +168,7 @@ export class Follower {
   /** The last block that the streams hold of all leaders, as far as they were read. */
   lastBlock(): BlockId {
     const { id } = this.parts.log
-    const epoch = this.shelf.lastEpoch(id.epoch)
-    return this.shelf.endOf(epoch === 0 ? id : { epoch, number: 0 })
+    const epoch = this.pending.lastEpoch(id.epoch)
+    return this.pending.endOf(epoch === 0 ? id : { epoch, number: 0 })
   }
 }

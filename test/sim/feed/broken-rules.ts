@@ -59,8 +59,8 @@ export const mistakes: Readonly<Record<string, readonly Edit[]>> = {
     ],
   ],
   'blocks count that no stream has': [
-    ['shelf', '?.place !== undefined', ' !== undefined'],
-    ['shelf', ' && place !== undefined', ''],
+    ['pending-blocks', '?.place !== undefined', ' !== undefined'],
+    ['pending-blocks', ' && place !== undefined', ''],
   ],
   'only one stream gets a fence': [
     ['fence', 'await place(', 'index === 1 ? follower.readTo(1) : await place('],

@@ -12,7 +12,7 @@ export interface StreamPlace {
   readonly sequence: number
 }
 
-export interface ShelvedBlock {
+export interface PendingBlock {
   readonly id: BlockId
   readonly after: BlockId | undefined
   /** Undefined if the block came straight from the leader: no stream may ever have it. */
@@ -21,8 +21,8 @@ export interface ShelvedBlock {
   block: FeedBlock | undefined
 }
 
-export class Shelf {
-  private readonly blocks: Map<string, ShelvedBlock>
+export class PendingBlocks {
+  private readonly blocks: Map<string, PendingBlock>
   private bytes: number
 
   constructor() {
@@ -30,7 +30,7 @@ export class Shelf {
     this.bytes = 0
   }
 
-  get(epoch: number, number: number): ShelvedBlock | undefined {
+  get(epoch: number, number: number): PendingBlock | undefined {
     return this.blocks.get(`${epoch}:${number}`)
   }
 
@@ -56,7 +56,7 @@ export class Shelf {
   remove(id: BlockId): void {
     this.forget(`${id.epoch}:${id.number}`)
     if (id.number > 1) return
-    for (const [key, shelved] of this.blocks) if (shelved.id.epoch < id.epoch) this.forget(key)
+    for (const [key, pending] of this.blocks) if (pending.id.epoch < id.epoch) this.forget(key)
   }
 
   private forget(key: string): void {
