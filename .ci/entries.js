@@ -8,6 +8,9 @@
 export const entries = [
   'core/cli/cli',
   'core/cli/node-commands',
+  'core/cluster-node/broker-worker',
+  'core/cluster-node/commands',
+  'core/replica/replicated-storage',
   'core/shard/local-shard',
   'core/shard/worker',
   'core/store/metadata/metadata-worker',

@@ -44,14 +44,9 @@ const entries = [
   'bench/main.ts',
 ]
 
-/** What only members of a cluster load. No setting makes a node one yet: core/cluster/README.md. */
-const clusterEntries = [
-  'core/cluster/disk-log.ts',
-  'core/cluster/member.ts',
-  'core/feed/jetstream.ts',
-  'core/feed/nats-server.ts',
-]
-const clusterFolders = ['core/cluster/', 'core/feed/']
+/** What only the nodes of a cluster load, and the one file by which they do. */
+const clusterFolders = ['core/cluster/', 'core/cluster-node/', 'core/feed/', 'core/replica/']
+const clusterEntry = 'core/cluster-node/commands.ts'
 
 /** What protocols may use of the host beside its types. */
 const hostForProtocols = [
@@ -65,6 +60,7 @@ const hostForProtocols = [
 const coreFolders = [
   'cli',
   'embedded',
+  'cluster-node',
   'supervisor',
   'backup',
   'doctor',
@@ -75,6 +71,7 @@ const coreFolders = [
   'registry',
   'dispatch',
   'feed',
+  'replica',
   'cluster',
   'store',
   'state',
@@ -263,10 +260,10 @@ function textDecisions(source: string): string[] {
 }
 
 /** All files that are loaded from these on, also by URL. */
-function reachedFrom(paths: readonly string[]): ReadonlySet<string> {
+function reachedFrom(paths: readonly string[], except?: string): ReadonlySet<string> {
   const reached = new Set<string>()
   const visit = (path: string): void => {
-    if (reached.has(path)) return
+    if (reached.has(path) || path === except) return
     reached.add(path)
     for (const { file } of byPath.get(path)?.imports ?? []) if (file !== undefined) visit(file)
   }
@@ -289,7 +286,7 @@ describe('files', () => {
   })
 
   test('are reached from an entry of the program', () => {
-    const reached = reachedFrom([...entries, ...clusterEntries])
+    const reached = reachedFrom(entries)
     const dead = product.map(({ path }) => path).filter((path) => !reached.has(path))
     expect(dead).toEqual([])
   })
@@ -297,8 +294,8 @@ describe('files', () => {
   test('for clusters are not loaded by a node that is in none', () => {
     const isForClusters = (path: string): boolean =>
       clusterFolders.some((folder) => path.startsWith(folder))
-    expect([...reachedFrom(clusterEntries)].filter(isForClusters)).not.toEqual([])
-    expect([...reachedFrom(entries)].filter(isForClusters)).toEqual([])
+    expect([...reachedFrom([clusterEntry])].filter(isForClusters)).not.toEqual([])
+    expect([...reachedFrom(entries, clusterEntry)].filter(isForClusters)).toEqual([])
   })
 
   test('have names that say what they are', () => {

@@ -37,9 +37,9 @@ export async function runCli(argv: readonly string[], loadNode: NodeCommands): P
 
 /** Returns the arguments for `node-commands.ts` if the command, or the help for it, is found there. */
 function nodeCommand(args: readonly string[]): readonly string[] | undefined {
-  const [first = '', second = ''] = args
-  if (first in nodeCommands) return args
-  return first === 'help' && second in nodeCommands ? [second, '--help'] : undefined
+  const words = args[0] === 'help' ? [...args.slice(1), '--help'] : args
+  const [first = '', second = ''] = words
+  return first in nodeCommands || `${first} ${second}` in nodeCommands ? words : undefined
 }
 
 async function run(tool: Tool, args: readonly string[]): Promise<number> {

@@ -11,6 +11,7 @@ export const nodeCommands: Readonly<Record<string, string>> = {
   'test-server': 'run a broker for tests: in memory, with a clock and faults to control',
   doctor: 'name what is unsafe in this installation',
   tls: 'make certificates for development',
+  'cluster try': 'run a cluster of three nodes on this machine',
   config: 'check or show the configuration',
   backup: 'copy all messages and definitions to a folder, while the broker runs',
   restore: 'make a data directory of a backup, or check a backup',

@@ -4,6 +4,7 @@
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { Command, CommanderError } from 'commander'
+import { isClustered } from '../../shared/config/cluster-settings.ts'
 import type { ConfigSources, LoadedConfig } from '../config/load.ts'
 import type { SelfSignedOptions } from './self-signed.ts'
 import { addTestServer } from './test-server.ts'
@@ -44,6 +45,15 @@ function program(): Command {
     .action(checkData)
   addBackupCommands(root)
   addTestServer(root)
+  root
+    .command('cluster')
+    .command('try')
+    .description(
+      'run three nodes on 127.0.0.1, 127.0.0.2 and 127.0.0.3 with fresh data, until Ctrl-C',
+    )
+    .option('--json', 'print one line of JSON that describes the nodes, when they are ready')
+    .option('-s, --set <key=value>', 'change a setting of all nodes', collect)
+    .action(tryCluster)
   const config = root
     .command('config')
     .description('check or print the configuration')
@@ -143,8 +153,11 @@ async function selfSigned(hosts: readonly string[], options: SelfSignedOptions):
   }
 }
 
+function collect(value: string, before: readonly string[] = []): string[] {
+  return [...before, value]
+}
+
 function withConfigOptions(command: Command): Command {
-  const collect = (value: string, before: readonly string[] = []): string[] => [...before, value]
   return command
     .option('-c, --config <file>', 'configuration file in the syntax of rabbitmq.conf')
     .option('-d, --data-dir <dir>', 'folder for all files of the broker (the setting data_dir)')
@@ -154,8 +167,19 @@ function withConfigOptions(command: Command): Command {
 async function start(options: ConfigOptions): Promise<void> {
   const loaded = await load(options)
   if (loaded === undefined) return
+  if (isClustered(loaded.config)) return (await loadCluster()).runClusterNode(loaded)
   const { runNode } = await import('../supervisor/node.ts')
   await runNode(loaded)
+}
+
+/** The code for clusters is a file of its own, which a single node does not load. */
+async function loadCluster() {
+  return (await import('../cluster-node/commands.ts')).clusterCommands
+}
+
+async function tryCluster(options: ConfigOptions): Promise<void> {
+  const loaded = await load(options)
+  if (loaded !== undefined) await (await loadCluster()).tryCluster(loaded.config, options)
 }
 
 const startExample = `
@@ -182,6 +206,10 @@ async function check(options: ConfigOptions): Promise<void> {
   const loaded = await load(options)
   if (loaded === undefined) return
   for (const warning of loaded.warnings) process.stderr.write(`warren: ${warning}\n`)
+  if (isClustered(loaded.config) && !(await loadCluster()).checkSettings(loaded.config)) {
+    process.exitCode = usageExitCode
+    return
+  }
   const { file } = loaded
   const subject = file === undefined ? 'without a configuration file' : file
   process.stdout.write(`${subject}: configuration is valid\n`)

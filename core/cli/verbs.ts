@@ -2,6 +2,7 @@
 
 import type { Tool } from './tools.ts'
 import type { Verb } from './verb.ts'
+import { memberVerbs } from './verbs/cluster.ts'
 import { connectionVerbs } from './verbs/connections.ts'
 import { contextVerbs } from './verbs/contexts.ts'
 import { definitionVerbs } from './verbs/definitions.ts'
@@ -44,7 +45,7 @@ const forOperators: readonly VerbGroup[] = [
   { title: 'Runtime parameters', verbs: parameterVerbs },
   { title: 'Definitions', verbs: definitionVerbs },
   { title: 'Checks', verbs: healthVerbs },
-  { title: 'Cluster', verbs: clusterVerbs },
+  { title: 'Cluster', verbs: [...memberVerbs, ...clusterVerbs] },
 ]
 
 const objectGroups: readonly VerbGroup[] = [

@@ -80,7 +80,7 @@ export class Follower {
     while (isBefore(log.id, this.committed) && !this.isLeftBehind) {
       const next = this.next()
       const block = next?.block ?? (await this.fetch(next))
-      if (block === undefined || !this.writeOne(block)) await pause(retryMs)
+      if (block === undefined || this.isLeftBehind || !this.writeOne(block)) await pause(retryMs)
     }
     this.writing = false
   }
@@ -109,6 +109,7 @@ export class Follower {
     if (pending?.place !== undefined) {
       const { stream, sequence } = pending.place
       const found = await streams[stream]?.read(sequence)
+      if (found !== undefined && found.sequence > sequence) this.leaveBehind()
       const record = found?.sequence === sequence ? found.record : undefined
       return record?.kind === 'block' ? record : undefined
     }

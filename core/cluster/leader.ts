@@ -93,6 +93,12 @@ export class Leader {
     this.send()
   }
 
+  /** As `add` for each group, in as few blocks as possible. */
+  addAll(groups: readonly Int32Array[]): void {
+    for (const group of groups) this.ops.add(group)
+    this.send()
+  }
+
   /** Ends this leader, since another member leads or means to, in the epoch `later`. */
   end(later: number): void {
     if (this.ended) return
@@ -102,7 +108,7 @@ export class Leader {
   }
 
   private send(): void {
-    while (!this.halted && this.underWay.length < underWayMax) {
+    while (!this.halted && !this.ended && this.underWay.length < underWayMax) {
       const index = this.underWay.length
       const made = this.blocks[index] ?? this.make()
       if (made === undefined) return

@@ -14,7 +14,7 @@ import { isLater, Leader } from './leader.ts'
 const memberSpan = 64
 
 /** Milliseconds between two syncs of the log, and between two notices if nothing happens. */
-const beatMs = 100
+const beatMs = 250
 
 export interface SyncedLog extends ReplicaLog {
   /** Syncs what was written. Returns how much of each stream is covered by what is synced. */
@@ -100,8 +100,28 @@ export class Member {
     return true
   }
 
+  /** The epoch in which this member leads or tries to; 0 if it follows. */
+  get ownEpoch(): number {
+    return this.candidate?.epoch ?? 0
+  }
+
+  /** Gives up the lead, or the attempt to take it. */
+  resign(): void {
+    if (this.candidate !== undefined) this.hearOf(this.candidate.epoch + 1)
+  }
+
+  /** Removes what the leader and a majority have. The other members are left behind. */
+  purgeForMajority(): void {
+    const { members, number } = this.parts
+    this.purge((all) => {
+      const ofMajority = all.toSorted((a, b) => b - a)[all.length >> 1] as number
+      return Math.min(ofMajority, all[members.indexOf(number)] as number)
+    })
+  }
+
   stop(): void {
     this.stopped = true
+    this.resign()
   }
 
   /** A block that its leader is about to append. */
@@ -154,6 +174,7 @@ export class Member {
     const { log, feed, pause, number } = this.parts
     while (!this.stopped) {
       await pause(beatMs)
+      if (this.stopped) return
       const seen = log.sync()
       feed.tell({ about: 'synced', member: number, seen })
       this.onSynced(number, seen)
@@ -168,10 +189,15 @@ export class Member {
   /** The leader removes from the streams what all members have on their disks. */
   private onSynced(member: number, seen: readonly number[]): void {
     this.synced.set(member, seen)
+    if (member === this.parts.number) this.purge((all) => Math.min(...all))
+  }
+
+  /** `choose` gets how far each member has synced a stream, and says how much of it goes. */
+  private purge(choose: (synced: number[]) => number): void {
     if (this.leader === undefined) return
     for (const [index, stream] of this.parts.feed.streams.entries()) {
       const all = this.parts.members.map((each) => this.synced.get(each)?.[index] ?? 0)
-      const least = Math.min(...all)
+      const least = choose(all)
       if (least <= (this.purged[index] as number)) continue
       this.purged[index] = least
       stream.purge(least)

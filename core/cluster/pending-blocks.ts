@@ -37,7 +37,8 @@ export class PendingBlocks {
   put(block: FeedBlock, place: StreamPlace | undefined): void {
     const { id, after, bytes } = block
     const known = this.get(id.epoch, id.number)
-    const hasRoom = this.bytes + bytes.length <= bytesMax
+    // A member that is catching up needs room for what it reads, however much the leader sends meanwhile.
+    const hasRoom = this.bytes + bytes.length <= (place === undefined ? bytesMax / 2 : bytesMax)
     if (known === undefined) {
       if (!hasRoom && place === undefined) return
       const kept = hasRoom ? block : undefined

@@ -19,6 +19,7 @@ const subjects: readonly (readonly [title: string, keys: RegExp])[] = [
   ['MQTT', /^(web_)?mqtt\./],
   ['STOMP', /^(web_)?stomp\./],
   ['Shovels', /^shovel\./],
+  ['Cluster', /^cluster(_formation)?\./],
   ['Streams', /^stream\./],
   ['TCP and TLS', /^(tcp_listen_options|ssl_\w+|handshake_timeout)/],
   ['Memory and disk', /^(vm_memory|disk_free|queue_memory|data_dir)/],

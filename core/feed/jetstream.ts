@@ -1,15 +1,18 @@
 // A feed in NATS JetStream. Its two streams are on the disks of all servers, and JetStream answers an
 // append when a majority has synced it (`sync_interval: always`, see nats-server.ts).
 
+import { setTimeout as delay } from 'node:timers/promises'
 import type { Msg, NatsConnection } from '@nats-io/transport-node'
 import { connect, headers } from '@nats-io/transport-node'
 import type { AppendAnswer, Feed, FeedNotice, FeedStream, StoredRecord } from '../cluster/feed.ts'
 import type { FeedBlock } from '../store/format/feed-record.ts'
 import { parseRecord } from '../store/format/feed-record.ts'
 
-/** Milliseconds after which a request counts as not answered. */
+/** Bounds of the timeout for a request. It grows while answers are slow, or a slow disk would commit nothing. */
 const answerMs = 250
-const createMs = 5000
+const answerMaxMs = 4000
+const slowStartMs = 15_000
+const createMs = 1000
 /** Milliseconds until a server that is away is tried again. */
 const reconnectMs = 50
 
@@ -18,9 +21,11 @@ export interface JetStreamParts {
   readonly servers: readonly string[]
   readonly user: string
   readonly password: string
-  /** Names the feed. Streams of that name are created if they are missing. */
   readonly name: string
-  readonly replicas: number
+  /** If it is given, missing streams are created with so many replicas. */
+  readonly replicas: number | undefined
+  /** Called now and then while the streams cannot be created. */
+  readonly onSlowStart: (reason: string) => void
   readonly salt: number
   /** A leader is about to append a block. */
   readonly onOffer: (block: FeedBlock) => void
@@ -33,12 +38,21 @@ interface StreamAnswer {
   readonly message?: { readonly seq: number; readonly data: string }
 }
 
+interface StreamInfo {
+  readonly state?: { readonly bytes: number }
+  readonly cluster?: {
+    readonly leader?: string
+    readonly replicas?: readonly { readonly name: string; readonly current: boolean }[]
+  }
+}
+
 /** Requests with answers of our own matching: the client's own takes ten times as long for each. */
 class Requests {
   private readonly connection: NatsConnection
   private readonly inbox: string
   private readonly waiting: Map<string, (answer: Msg | undefined) => void>
   private count: number
+  private timeoutMs: number = answerMs
 
   constructor(connection: NatsConnection, inbox: string) {
     this.connection = connection
@@ -47,7 +61,12 @@ class Requests {
     this.count = 0
     connection.subscribe(`${inbox}.*`, {
       callback: (error, message) => {
-        if (error === null) this.waiting.get(message.subject)?.(message)
+        if (error !== null) return
+        // The subject ends in the time of the request, so an answer that comes too late counts too.
+        const { subject } = message
+        const tookMs = performance.now() - Number(subject.slice(subject.lastIndexOf('-') + 1))
+        this.timeoutMs = Math.min(answerMaxMs, Math.max(answerMs, 2 * tookMs, 0.9 * this.timeoutMs))
+        this.waiting.get(subject)?.(message)
       },
     })
   }
@@ -56,10 +75,10 @@ class Requests {
   send(
     subject: string,
     body: Uint8Array | string,
-    { expected, ms = answerMs }: { expected?: number | undefined; ms?: number } = {},
+    { expected, ms = this.timeoutMs }: { expected?: number | undefined; ms?: number } = {},
   ): Promise<Msg | undefined> {
     this.count++
-    const reply = `${this.inbox}.${this.count}`
+    const reply = `${this.inbox}.${this.count}-${Math.floor(performance.now())}`
     return new Promise((resolve) => {
       const end = (answer: Msg | undefined): void => {
         clearTimeout(timer)
@@ -94,8 +113,8 @@ class JetStream implements FeedStream {
     this.salt = salt
   }
 
-  /** Creates the stream if it is missing. False if that did not work yet. */
-  async create(replicas: number): Promise<boolean> {
+  /** Creates the stream if it is missing. Returns the reason if that did not work. */
+  async create(replicas: number): Promise<string | undefined> {
     const config = {
       name: this.name,
       subjects: [this.name],
@@ -107,7 +126,17 @@ class JetStream implements FeedStream {
     }
     const subject = `$JS.API.STREAM.CREATE.${this.name}`
     const answer = await this.requests.send(subject, JSON.stringify(config), { ms: createMs })
-    return answer !== undefined && answer.json<StreamAnswer>().error === undefined
+    if (answer === undefined) return 'the nats-servers have no leader'
+    return answer.json<StreamAnswer>().error?.description
+  }
+
+  async info(): Promise<StreamInfo> {
+    return (await this.requests.send(`$JS.API.STREAM.INFO.${this.name}`, ''))?.json() ?? {}
+  }
+
+  async moveLeader(preferred: string): Promise<void> {
+    const request = JSON.stringify({ placement: { preferred } })
+    await this.requests.send(`$JS.API.STREAM.LEADER.STEPDOWN.${this.name}`, request)
   }
 
   async append(bytes: Uint8Array, expected: number | undefined): Promise<AppendAnswer> {
@@ -143,7 +172,8 @@ class JetStream implements FeedStream {
 }
 
 export class JetStreamFeed implements Feed {
-  readonly streams: readonly FeedStream[]
+  readonly streams: readonly JetStream[]
+  isConnected = true
   private readonly connection: NatsConnection
   private readonly notices: string
 
@@ -156,6 +186,8 @@ export class JetStreamFeed implements Feed {
       pass: parts.password,
       // What this member says comes back to the others alone.
       noEcho: true,
+      // The servers of the other nodes take clients on their own loopback only.
+      ignoreClusterUpdates: true,
       maxReconnectAttempts: -1,
       reconnectTimeWait: reconnectMs,
       waitOnFirstConnect: true,
@@ -164,7 +196,7 @@ export class JetStreamFeed implements Feed {
     })
     const requests = new Requests(connection, `_INBOX.${name}.${crypto.randomUUID()}`)
     const streams = ['a', 'b'].map((each) => new JetStream(requests, `${name}-${each}`, salt))
-    for (const stream of streams) while (!(await stream.create(parts.replicas)));
+    await Promise.all(streams.map((stream) => createStream(stream, parts)))
     const notices = `${name}-notices`
     for (const each of ['a', 'b']) {
       connection.subscribe(`${name}-${each}`, {
@@ -182,15 +214,58 @@ export class JetStreamFeed implements Feed {
     return new JetStreamFeed(connection, streams, notices)
   }
 
-  private constructor(connection: NatsConnection, streams: readonly FeedStream[], notices: string) {
+  private constructor(connection: NatsConnection, streams: readonly JetStream[], notices: string) {
     this.connection = connection
     this.streams = streams
     this.notices = notices
+    void this.watchConnection()
+  }
+
+  /**
+   * Has the streams led by the first two of `servers`, one each. A call moves one leader at most, so that the
+   * other stream takes appends meanwhile. Returns how many bytes the streams hold.
+   */
+  async placeLeaders(servers: readonly string[]): Promise<number> {
+    const infos = await Promise.all(this.streams.map((stream) => stream.info()))
+    const leaders = infos.map(({ cluster }) => cluster?.leader)
+    const wanted = servers.slice(0, 2)
+    const free = wanted.find((server) => !leaders.includes(server))
+    const misplaced = leaders.findIndex(
+      (leader, i) => !wanted.includes(leader ?? '') || leaders.indexOf(leader) < i,
+    )
+    const target = infos[misplaced]?.cluster?.replicas?.find(({ name }) => name === free)
+    if (target?.current === true && !leaders.includes(undefined))
+      await this.streams[misplaced]?.moveLeader(target.name)
+    return infos.reduce((sum, { state }) => sum + (state?.bytes ?? 0), 0)
+  }
+
+  private async watchConnection(): Promise<void> {
+    for await (const { type } of this.connection.status()) {
+      if (type === 'disconnect' || type === 'reconnect') this.isConnected = type === 'reconnect'
+    }
+    this.isConnected = false
   }
 
   tell(notice: FeedNotice): void {
     if (!this.connection.isClosed()) {
       this.connection.publish(this.notices, JSON.stringify(notice))
     }
+  }
+}
+
+async function createStream(
+  stream: JetStream,
+  { replicas, onSlowStart }: JetStreamParts,
+): Promise<void> {
+  if (replicas === undefined) return
+  let reportAt = performance.now() + slowStartMs
+  while ((await stream.info()).state === undefined) {
+    const reason = await stream.create(replicas)
+    if (reason === undefined) return
+    if (performance.now() > reportAt) {
+      reportAt += slowStartMs
+      onSlowStart(reason)
+    }
+    await delay(100)
   }
 }

@@ -16,8 +16,8 @@ import type { Declarations } from '../registry/declarations.ts'
 import type { LoadedMetadata } from '../registry/metadata-port.ts'
 import { MetadataPort } from '../registry/metadata-port.ts'
 import { provision, registrySettings } from '../registry/provision.ts'
-import { nodeDisk } from '../store/files/disk.ts'
 import { shardFolder } from '../store/files/layout.ts'
+import { openThreadStorage } from '../store/files/thread-storage.ts'
 import { NoMetadata } from '../store/metadata/metadata-store.ts'
 import { ShardStore } from '../store/shard-store.ts'
 import { generationBytes } from '../store/wal/wal-log.ts'
@@ -51,7 +51,7 @@ export class ShardRunner {
     this.port = port
     this.config = config
     this.storage = new ShardStore({
-      disk: nodeDisk,
+      disk: openThreadStorage().disk,
       folder: shardFolder(config.data_dir, start.shard),
       ...start.log,
       generationBytes,

@@ -4,6 +4,7 @@ import { writeSync } from 'node:fs'
 import { totalmem } from 'node:os'
 import { extname } from 'node:path'
 import type { CommandAnswer, CommandName, CommandOf } from '../../shared/bus/commands.ts'
+import type { ClusterReport } from '../../shared/cluster.ts'
 import { loadsDefinitions } from '../../shared/config/definitions-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { SendCommand } from '../../shared/definitions/import.ts'
@@ -34,11 +35,23 @@ export interface RunningNode {
   admin<K extends CommandName>(command: CommandOf<K>): Promise<CommandAnswer<K>>
 }
 
+/** On the leader of a cluster, the broker runs in a thread, and this takes the place of the process. */
+export interface LeaderHost {
+  readonly directory: DataDirectory
+  readonly log: Log
+  readonly onStarted: (supervisor: Supervisor) => void
+  readonly onReport: (report: ClusterReport) => void
+  readonly onReady: () => void
+}
+
 /**
  * Starts a node, and returns when its threads have been started. If it can't start, the reason is printed,
  * and this returns undefined. When the node stops, it ends the process by `process.exit`.
  */
-export async function runNode(loaded: LoadedConfig): Promise<RunningNode | undefined> {
+export async function runNode(
+  loaded: LoadedConfig,
+  leader?: LeaderHost,
+): Promise<RunningNode | undefined> {
   const { config: asked, warnings } = loaded
   const unmet = unmetRequirements(asked, process.versions.node)
   if (unmet.length > 0) {
@@ -46,13 +59,13 @@ export async function runNode(loaded: LoadedConfig): Promise<RunningNode | undef
     process.exitCode = 1
     return undefined
   }
-  const log = createConsoleLog(asked)
+  const log = leader?.log ?? createConsoleLog(asked)
   for (const warning of warnings) log.warn(warning)
   if (!asked.core_dumps) keepMemoryOutOfCoreDumps(log)
   const read = await readDefinitions(asked)
   if (read === 'unusable') return undefined
   let definitions = read
-  const directory = await openDirectory(loaded)
+  const directory = leader?.directory ?? (await openDirectory(loaded))
   if (directory === undefined) return undefined
   reportDirectory(log, directory)
   const config = { ...asked, data_dir: directory.path, shards: directory.facts.shards }
@@ -84,9 +97,8 @@ export async function runNode(loaded: LoadedConfig): Promise<RunningNode | undef
       definitions = undefined
       return importConfiguredDefinitions(toImport, skipIfUnchanged, send, log)
     },
-    // Testcontainers waits for the first three words, which RabbitMQ prints too.
-    onReady: () =>
-      log.info(`Server startup complete, ready in ${Math.round(performance.now())} ms`),
+    onReady: leader?.onReady ?? (() => logReady(log)),
+    onClusterReport: leader?.onReport,
     onCleanStop: () => directory.markCleanStop(),
     exit: (code, text) => {
       directory.release()
@@ -94,12 +106,12 @@ export async function runNode(loaded: LoadedConfig): Promise<RunningNode | undef
       process.exit(code)
     },
   })
-  stopOnSignals(supervisor)
-  stopWithNpm(supervisor)
+  if (leader === undefined) stopWithProcess(supervisor)
   reloadOnSignals(supervisor)
   supervisor.start()
   serveBackups(directory, supervisor, log)
   watchFiles(loaded, log)
+  leader?.onStarted(supervisor)
   return { admin: (command) => supervisor.admin(command) }
 }
 
@@ -160,8 +172,21 @@ function reportDirectory(log: Log, directory: DataDirectory): void {
   }
 }
 
+/** Testcontainers waits for the first three words, which RabbitMQ prints too. */
+export function logReady(log: Log): void {
+  log.info(`Server startup complete, ready in ${Math.round(performance.now())} ms`)
+}
+
+type Stoppable = Pick<Supervisor, 'stop'>
+
+/** Stops `node` in order when the process is asked to end. */
+export function stopWithProcess(node: Stoppable): void {
+  stopOnSignals(node)
+  stopWithNpm(node)
+}
+
 /** The first signal stops the node in order. The second one ends the process at once, with exit code 1. */
-function stopOnSignals(supervisor: Supervisor): void {
+function stopOnSignals(supervisor: Stoppable): void {
   let stoppingSince: number | undefined
   const onSignal = (signal: NodeJS.Signals): void => {
     if (stoppingSince === undefined) {
@@ -179,7 +204,7 @@ function stopOnSignals(supervisor: Supervisor): void {
  * Whoever ends `npm start` or `npx warren-broker` wants to end the broker. npm passes the signal to a shell,
  * which ends and leaves the broker behind, so that is what the broker looks for.
  */
-function stopWithNpm(supervisor: Supervisor): void {
+function stopWithNpm(supervisor: Stoppable): void {
   const { npm_lifecycle_event: event, npm_lifecycle_script: script = '' } = process.env
   if (event !== 'start' && !(event === 'npx' && /^\W?warren/.test(script))) return
   const shell = process.ppid
@@ -193,7 +218,7 @@ function stopWithNpm(supervisor: Supervisor): void {
 const parentLookMs = 500
 
 /** Writes to the descriptor without a buffer, since the process may end right after this. */
-function printError(text: string): void {
+export function printError(text: string): void {
   try {
     writeSync(2, `warren: ${hideUrlPasswords(text)}\n`)
   } catch {

@@ -22,6 +22,7 @@ import type {
   StreamReaderStart,
   ThreadReport,
 } from '../../shared/bus/mail.ts'
+import type { ClusterReport } from '../../shared/cluster.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { ErrorFields, Log } from '../../shared/log.ts'
 import { freeBytes } from '../store/files/free-space.ts'
@@ -77,6 +78,8 @@ export interface SupervisorOptions {
   readonly prepare: () => Promise<string | undefined>
   /** Called when all listeners accept clients. */
   readonly onReady: () => void
+  /** Only on the leader of a cluster. */
+  readonly onClusterReport?: ((report: ClusterReport) => void) | undefined
   /** Called when every thread has stopped in order, so everything that was confirmed is on disk. */
   readonly onCleanStop: () => void
   /** Ends the process with this exit code, and writes `text` to standard error. */
@@ -501,7 +504,8 @@ export class Supervisor {
       slot.serving = true
       if (this.phase === 'starting') this.startOtherGateways()
       this.checkReady()
-    } else if (report.report === 'log') this.onCommonReport(report)
+    } else if (report.report === 'cluster') this.options.onClusterReport?.(report)
+    else this.onCommonReport(report)
   }
 
   private onListening({ address, port, protocol }: ListeningAddress): void {
@@ -509,12 +513,13 @@ export class Supervisor {
     // Several threads serve one port, and a restarted one serves it again.
     if (this.listening.has(line)) return
     this.listening.set(line, { protocol, address, port })
-    this.options.log.info(line)
-    for (const slot of this.gateways) {
-      if (showsNode(slot.plan)) {
-        this.postGateway(slot, { mail: 'listening', protocol, address, port })
-      }
-    }
+    // A cluster node has opened its ports long before it leads, and has logged them then.
+    if (this.options.onClusterReport === undefined) this.options.log.info(line)
+    this.tellHttp({ mail: 'listening', protocol, address, port })
+  }
+
+  tellHttp(mail: GatewayMail): void {
+    for (const slot of this.gateways) if (showsNode(slot.plan)) this.postGateway(slot, mail)
   }
 
   private onCommonReport(report: ThreadReport): void {
@@ -528,9 +533,7 @@ export class Supervisor {
     this.phase = 'running'
     if (this.needsLinks) this.startLinks()
     this.options.onReady()
-    for (const slot of this.gateways) {
-      if (showsNode(slot.plan)) this.postGateway(slot, { mail: 'nodeReady' })
-    }
+    this.tellHttp({ mail: 'nodeReady' })
   }
 
   /** The gateway has crashed, or reports that it can't go on. It is started again after a while. */
@@ -649,7 +652,7 @@ function portsOf(start: ShardStart): MessagePort[] {
   return start.metadata === undefined ? [] : [start.metadata]
 }
 
-function formatAddress(address: string, port: number): string {
+export function formatAddress(address: string, port: number): string {
   return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`
 }
 

@@ -11,6 +11,7 @@ import { createServer as createTlsServer } from 'node:tls'
 import type { Log } from '../../shared/log.ts'
 import { AddressLimit, detectTls } from './admission.ts'
 import { alternativeName, certificateUser, distinguishedName } from './certificate.ts'
+import { forwardingServer, inheritOrigin } from './forwarded-listener.ts'
 import type { ListenerPlan, TlsPlan, WebPlan } from './listener-plan.ts'
 import { endpoint, isLoopback, plainAddress } from './peer-address.ts'
 import type { Peer, WebFacts } from './protocol.ts'
@@ -25,6 +26,8 @@ export interface Listener {
   readonly plan: ListenerPlan
   readonly address: string
   readonly port: number
+  /** In a cluster: the port on loopback to which clients of that address are forwarded. */
+  readonly forwardPort?: number
   /** Accepts no further connections. Those that are open stay. */
   close(): void
   /** Ends the HTTP connections, which belong to no session. */
@@ -82,7 +85,8 @@ async function openServers(plan: ListenerPlan, log: Log, create: Create): Promis
   try {
     for (const host of await resolve(plan.host)) {
       const tls = plan.tls && new ListenerTls(plan.tls, log)
-      const listener = await listen(await createPlanned(plan, tls, log, create), plan, host)
+      const server = await createPlanned(plan, tls, log, create)
+      const listener = await (plan.forwarded ? listenForwarded : listen)(server, plan, host)
       opened.push({ ...listener, reloadTls: () => tls?.reload() })
     }
   } catch (error) {
@@ -111,6 +115,7 @@ async function createPlanned(
   const { proxyMs, socketsPerAddress } = plan
   const proxied: ProxiedPeers = new Map()
   const server = await create(tls, proxied)
+  if (plan.forwarded) server.prependListener('secureConnection', inheritOrigin)
   const plain = plan.tls?.allowsPlain ? await create(undefined, proxied) : undefined
   const limit = socketsPerAddress === undefined ? undefined : new AddressLimit(socketsPerAddress)
   if (proxyMs === undefined && plain === undefined && limit === undefined) return server
@@ -149,6 +154,21 @@ async function createPlanned(
   return Object.assign(front, { closeAllConnections })
 }
 
+async function listenForwarded(
+  server: Server,
+  plan: ListenerPlan,
+  host: string,
+): Promise<Omit<Listener, 'reloadTls'>> {
+  const front = forwardingServer((socket) => handOver(socket, server))
+  front.once('listening', () => server.emit('listening')).once('close', () => server.close())
+  const listener = await listen(
+    front,
+    { ...plan, port: 0, backlog: 4096, shared: false },
+    '127.0.0.1',
+  )
+  return { ...listener, plan, address: host || '::', port: plan.port, forwardPort: listener.port }
+}
+
 function handOver(socket: Socket, server: Server): void {
   server.emit('connection', socket)
   // Only HTTP needs this: TLS reads from the socket's handle, and a plain transport resumes when it
@@ -163,7 +183,7 @@ function socketServer(
   onTransport: OnTransport,
 ): Server {
   // Once something was read from a socket, its way of reading can no longer be changed.
-  const fresh = plan.proxyMs === undefined && plan.tls === undefined
+  const fresh = plan.proxyMs === undefined && plan.tls === undefined && !plan.forwarded
   const accept = (socket: Socket): void => {
     const peer = peerFor(socket)
     if (peer !== undefined) onTransport(new SocketTransport(socket, fresh), peer)

@@ -117,6 +117,7 @@ export class Gateway implements ConnectionOwner {
     else if (mail.mail === 'listening') this.http?.onListening(mail)
     else if (mail.mail === 'nodeReady') this.http?.prepare()
     else if (mail.mail === 'reloadTls') for (const listener of this.listeners) listener.reloadTls()
+    else if (mail.mail === 'members') this.http?.onMembers(mail.members)
     else this.shutdown(mail.reason)
   }
 
@@ -159,7 +160,15 @@ export class Gateway implements ConnectionOwner {
   private onListening(opened: readonly Listener[]): void {
     this.listeners.push(...opened)
     if (this.stopping) this.closeListeners()
-    for (const { plan, address, port } of opened) {
+    for (const { plan, address, port, forwardPort } of opened) {
+      if (forwardPort !== undefined) {
+        this.report({
+          report: 'cluster',
+          about: 'listener',
+          protocol: plan.protocol,
+          port: forwardPort,
+        })
+      }
       this.report({ report: 'listening', protocol: plan.protocol, address, port })
     }
   }

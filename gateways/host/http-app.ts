@@ -2,6 +2,7 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { ListeningAddress, NodeFacts, ShardCounters } from '../../shared/bus/mail.ts'
+import type { ClusterMember } from '../../shared/cluster.ts'
 import type { GatewayHost } from './protocol.ts'
 
 /** What such a service is given. */
@@ -11,6 +12,10 @@ export interface HttpHost extends GatewayHost {
   readonly node: NodeFacts
   /** Where the node listens; it becomes longer while the node starts. */
   readonly listening: readonly ListeningAddress[]
+  /** The nodes of the cluster as they are now; empty on a single node. */
+  readonly members: readonly ClusterMember[]
+  /** Puts a node of the cluster into maintenance mode, or takes it out. */
+  drain(node: string, drained: boolean): void
   /** Handles what has come from the shards until now. */
   catchUp(): void
   /** Makes all listeners of the node read their certificate files again. Throws if those are unusable. */

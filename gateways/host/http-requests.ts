@@ -4,6 +4,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { assert } from '../../shared/assert.ts'
 import type { GatewayStart, ListeningAddress, ThreadReport } from '../../shared/bus/mail.ts'
+import type { ClusterMember } from '../../shared/cluster.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { Log } from '../../shared/log.ts'
 import { BusWaits } from './bus-waits.ts'
@@ -35,6 +36,7 @@ export class HttpRequests {
   private readonly owner: Owner
   private readonly start: GatewayStart
   private readonly listening: ListeningAddress[]
+  private readonly members: ClusterMember[] = []
   private app: Promise<HttpApp> | undefined
   private readonly waits: BusWaits
 
@@ -51,6 +53,10 @@ export class HttpRequests {
   /** Some gateway of the node listens there. */
   onListening({ address, port, protocol }: ListeningAddress): void {
     this.listening.push({ protocol, address, port })
+  }
+
+  onMembers(members: readonly ClusterMember[]): void {
+    this.members.splice(0, members.length, ...members)
   }
 
   /** Loads what answers requests, so that the first one need not wait for it. */
@@ -93,6 +99,9 @@ export class HttpRequests {
       counters,
       node,
       listening: this.listening,
+      members: this.members,
+      drain: (name, drained) =>
+        this.owner.report({ report: 'cluster', about: 'drain', node: name, drained }),
       catchUp: () => {
         loop.begin()
         loop.end()

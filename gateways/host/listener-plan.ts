@@ -1,5 +1,6 @@
 // Finds out from the configuration where a service listens.
 
+import { isClustered } from '../../shared/config/cluster-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { ListenerRow, ServiceName } from '../../shared/config/services.ts'
 import { listenerHost, serviceListeners } from '../../shared/config/services.ts'
@@ -69,6 +70,8 @@ export interface ListenerPlan {
   readonly keepAlive: boolean
   /** Whether several threads listen on the same port. */
   readonly shared: boolean
+  /** The nodes of a cluster listen at this address, and forward clients (forwarded-listener.ts). */
+  readonly forwarded?: boolean
   /** If every connection begins with a PROXY header: how long that may take, in milliseconds. */
   readonly proxyMs: number | undefined
   /** How many sockets one address may have open, if that is limited. */
@@ -104,6 +107,7 @@ export function planListeners(
       noDelay: config['tcp_listen_options.nodelay'],
       keepAlive: config['tcp_listen_options.keepalive'],
       shared,
+      ...(isClustered(config) && { forwarded: true }),
       proxyMs: proxy ? config.handshake_timeout : undefined,
       socketsPerAddress: Number.isFinite(perAddress) ? perAddress : undefined,
       tls: tls && { ...tls, allowsPlain: plainPorts.includes(String(address.port)) },

@@ -11,6 +11,7 @@ import { nodeUser } from '../../shared/topology/permissions.ts'
 import type { HttpHost } from '../host/http-app.ts'
 import { isLoopback, plainAddress } from '../host/peer-address.ts'
 import type { ApiUser } from './access.ts'
+import { askedMember } from './cluster.ts'
 
 /** Who has the token may do everything, whatever has become of the users. */
 const localOperator: ApiUser = { name: nodeUser, tags: ['administrator'] }
@@ -29,8 +30,10 @@ export class LocalToken {
     this.written = undefined
   }
 
-  /** The path of the file. */
-  file(): Promise<string> {
+  /** The path of the file. In a cluster, each node writes its own. */
+  file(request: IncomingMessage): Promise<string> {
+    const ofNode = askedMember(this.host, request)?.process?.localToken
+    if (ofNode !== undefined) return Promise.resolve(ofNode.file)
     this.written ??= this.write().catch((error: unknown) => {
       this.written = undefined
       throw error
@@ -42,7 +45,8 @@ export class LocalToken {
   operatorOf(request: IncomingMessage): ApiUser | undefined {
     const [, given] = /^LocalToken ([\w-]+)$/.exec(request.headers.authorization ?? '') ?? []
     if (given === undefined || !isFromHere(request)) return undefined
-    const [one, other] = [Buffer.from(given), Buffer.from(this.token)]
+    const token = askedMember(this.host, request)?.process?.localToken.token ?? this.token
+    const [one, other] = [Buffer.from(given), Buffer.from(token)]
     return one.length === other.length && timingSafeEqual(one, other) ? localOperator : undefined
   }
 

@@ -3,6 +3,7 @@
 // by its event loop. A shard has none: its doorbell says that there is mail.
 
 import type { MessagePort } from 'node:worker_threads'
+import type { ClusterMember, ClusterReport } from '../cluster.ts'
 import type { CounterMemory } from '../statistics/counter-table.ts'
 import type { ArenaMemory } from './arena.ts'
 import type { CommandAnswer, CommandName, OperatorCommand } from './commands.ts'
@@ -188,6 +189,8 @@ export type GatewayMail =
   | ({ readonly mail: 'listening' } & ListeningAddress)
   /** To the same gateway: all listeners of the node accept clients. */
   | { readonly mail: 'nodeReady' }
+  /** To the same gateway, on the leader of a cluster: how the nodes are. */
+  | { readonly mail: 'members'; readonly members: readonly ClusterMember[] }
 
 /** Any thread -> main thread. */
 export type ThreadReport =
@@ -202,6 +205,7 @@ export type ThreadReport =
   | { readonly report: 'serving' }
   /** An operator has asked by the HTTP API for what SIGHUP does. */
   | { readonly report: 'reloadAsked' }
+  | ({ readonly report: 'cluster' } & ClusterReport)
   | { readonly report: 'failed'; readonly text: string }
   /** A shard's answer to the mail `finish`. */
   | { readonly report: 'finished' }

@@ -3,6 +3,7 @@
 // here. Keys that RabbitMQ has keep its name, unit and default; the others are Warren's own. A change
 // takes effect at the next start.
 
+import { clusterSettings } from './cluster-settings.ts'
 import { definitionsSettings } from './definitions-settings.ts'
 import { httpSettings } from './http-settings.ts'
 import { linkSettings } from './link-settings.ts'
@@ -492,6 +493,7 @@ const ownSettings = {
 export const settings: typeof ownSettings &
   typeof securitySettings &
   typeof vhostSettings &
+  typeof clusterSettings &
   typeof definitionsSettings &
   typeof stompSettings &
   typeof mqttSettings &
@@ -501,6 +503,7 @@ export const settings: typeof ownSettings &
   ...ownSettings,
   ...securitySettings,
   ...vhostSettings,
+  ...clusterSettings,
   ...definitionsSettings,
   ...stompSettings,
   ...mqttSettings,

@@ -6,7 +6,10 @@ declare module 'stompit' {
   }
 
   interface Transaction {
-    send(headers: Readonly<Record<string, string>>): { end(body: string): void }
+    send(
+      headers: Readonly<Record<string, string>>,
+      options?: { onReceipt(): void },
+    ): NodeJS.WritableStream
     commit(): void
   }
 
@@ -21,5 +24,8 @@ declare module 'stompit' {
     destroy(): void
   }
 
-  function connect(options: object, done: (error: Error | null, client: Client) => void): void
+  function connect(
+    options: object,
+    done: (error: Error | null, client: Client) => void,
+  ): NodeJS.EventEmitter
 }

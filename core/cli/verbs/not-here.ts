@@ -6,7 +6,10 @@ import type { Verb } from '../verb.ts'
 const stop = 'send the process SIGTERM (or Ctrl-C), and it writes everything to disk and ends'
 const setting = (key: string): string =>
   `set ${key} in the configuration file and start the broker again`
-const noCluster = 'Warren runs as a single node'
+const fixedNodes =
+  'the nodes of a cluster are those of cluster.nodes at its first start; to replace a machine, start its node with an empty data directory'
+const everywhere = 'every node of a cluster has a replica of every queue'
+const oneLeader = 'one node leads all queues, and `warren cluster drain` moves the lead'
 const emptied = 'stop the broker, delete its data directory and start it again'
 
 const instead: Readonly<Record<string, string>> = {
@@ -16,14 +19,17 @@ const instead: Readonly<Record<string, string>> = {
   start_app: 'start the broker by `warren start`',
   reset: emptied,
   force_reset: emptied,
-  force_boot: noCluster,
-  join_cluster: noCluster,
-  forget_cluster_node: noCluster,
-  grow: noCluster,
-  shrink: noCluster,
-  add_member: noCluster,
-  delete_member: noCluster,
-  transfer_leadership: noCluster,
+  force_boot: 'a cluster serves when a majority of its nodes runs',
+  'cluster join': fixedNodes,
+  'cluster leave': fixedNodes,
+  'cluster rebalance': oneLeader,
+  join_cluster: fixedNodes,
+  forget_cluster_node: fixedNodes,
+  grow: everywhere,
+  shrink: everywhere,
+  add_member: everywhere,
+  delete_member: everywhere,
+  transfer_leadership: oneLeader,
   set_vm_memory_high_watermark: setting('vm_memory_high_watermark.relative'),
   set_disk_free_limit: setting('disk_free_limit.absolute'),
   set_log_level: setting('log.console.level'),

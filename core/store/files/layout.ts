@@ -3,6 +3,11 @@
 
 import { join } from 'node:path'
 
+/** Exists only in the data directory of a cluster node. */
+export function clusterFile(dataDir: string): string {
+  return join(dataDir, 'cluster.json')
+}
+
 /** All that is declared. */
 export function metadataFolder(dataDir: string): string {
   return join(dataDir, 'metadata')

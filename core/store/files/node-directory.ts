@@ -25,7 +25,7 @@ import { warrenVersion } from '../../../shared/version.ts'
 import type { ServeClients } from './directory-lock.ts'
 import { lockDirectory } from './directory-lock.ts'
 import { makeFolder, syncFolder } from './disk.ts'
-import { metadataFolder } from './layout.ts'
+import { clusterFile, metadataFolder } from './layout.ts'
 
 /** Increased whenever older versions of Warren could not read what this one writes. */
 const format = 1
@@ -113,6 +113,11 @@ export async function openDataDirectory(
  * DataDirectoryError.
  */
 export function readFacts(path: string): NodeFacts | undefined {
+  if (existsSync(clusterFile(path))) {
+    throw new DataDirectoryError(
+      `data directory ${path} is that of a cluster node: only \`warren start\` with the cluster's settings can use it`,
+    )
+  }
   const file = join(path, 'node.json')
   if (!existsSync(file)) {
     const left = readdirSync(path).filter((name) => name === 'metadata' || isShard(name))
@@ -141,18 +146,18 @@ export function hasCleanStop(path: string): boolean {
   return existsSync(join(path, cleanStop))
 }
 
-const cleanStop = 'clean-stop'
+export const cleanStop = 'clean-stop'
 
 function isShard(name: string): boolean {
   return /^shard-\d+$/.test(name)
 }
 
-function busyText(path: string, pid: number | undefined): string {
+export function busyText(path: string, pid: number | undefined): string {
   const who = pid === undefined ? 'another process' : `process ${pid}`
   return `data directory ${path} is in use by ${who}`
 }
 
-function newFacts(shards: number): NodeFacts {
+export function newFacts(shards: number): NodeFacts {
   return { format, shards, version: warrenVersion, salt: randomInt(2 ** 32) }
 }
 

@@ -9,25 +9,33 @@ import { open } from 'lmdb'
 import type { KeyValueOp } from '../../../shared/bus/control.ts'
 import { nodeDisk } from '../files/disk.ts'
 import { keyValueFolder } from '../files/layout.ts'
+import type { RowLog } from '../files/thread-storage.ts'
 import { tableKey } from './key-value-key.ts'
 import type { KeyValueRows } from './key-value-scan.ts'
 import { scanRows } from './key-value-scan.ts'
-import { eachRow } from './row-batch.ts'
+import { eachRow, RowBatch } from './row-batch.ts'
 
 type Op<K extends KeyValueOp['op']> = Extract<KeyValueOp, { readonly op: K }>
 
 export class KeyValueStore {
   private readonly folder: string
   private db: RootDatabase<Buffer, Buffer> | undefined
+  /** In a cluster, the rows are kept here, and the table is built from them when it is first used. */
+  private readonly replicated: RowLog | undefined
 
-  constructor(dataDir: string) {
+  constructor(dataDir: string, replicated?: RowLog) {
+    this.replicated = replicated
     this.folder = keyValueFolder(dataDir)
     this.db = undefined
   }
 
   /** Writes batches (see RowBatch) in one transaction; returns when it is on disk. */
   write(batches: readonly Uint8Array[]): void {
-    const db = this.opened()
+    this.writeTable(this.opened(), batches)
+    this.replicated?.append(batches)
+  }
+
+  private writeTable(db: RootDatabase<Buffer, Buffer>, batches: readonly Uint8Array[]): void {
     db.transactionSync(() => {
       for (const batch of batches) {
         eachRow(batch, (key, value) => {
@@ -48,8 +56,9 @@ export class KeyValueStore {
   take({ table, key }: Op<'keyValueTake'>): Buffer | null {
     const [value] = this.get({ op: 'keyValueGet', table, keys: [key] })
     if (value === undefined || value === null) return null
-    const db = this.opened()
-    db.transactionSync(() => db.removeSync(tableKey(table, key)))
+    const removal = new RowBatch()
+    removal.remove(tableKey(table, key))
+    this.write([removal.take()])
     return value
   }
 
@@ -63,14 +72,15 @@ export class KeyValueStore {
 
   /** Whether nothing was ever written. Then a read need not create the file. */
   private isBlank(): boolean {
-    return this.db === undefined && !existsSync(join(this.folder, 'data.mdb'))
+    if (this.db !== undefined) return false
+    return this.replicated?.isEmpty() ?? !existsSync(join(this.folder, 'data.mdb'))
   }
 
   private opened(): RootDatabase<Buffer, Buffer> {
     if (this.db !== undefined) return this.db
     nodeDisk.makeFolder(this.folder)
     // Without overlapping sync, a transaction is on disk when it returns.
-    this.db = open<Buffer, Buffer>({
+    const db = open<Buffer, Buffer>({
       path: this.folder,
       noSubdir: false,
       encoding: 'binary',
@@ -78,6 +88,8 @@ export class KeyValueStore {
       cache: false,
       overlappingSync: false,
     })
-    return this.db
+    if (this.replicated !== undefined) this.writeTable(db, this.replicated.read())
+    this.db = db
+    return db
   }
 }

@@ -11,6 +11,7 @@ import { NodeWord } from '../../../shared/bus/link.ts'
 import type { PauseMail, ThreadReport } from '../../../shared/bus/mail.ts'
 import type { Answer } from '../../../shared/bus/replies.ts'
 import { keyValueFolder, metadataFolder } from '../files/layout.ts'
+import { openThreadStorage } from '../files/thread-storage.ts'
 import { WritePause } from '../files/write-pause.ts'
 import { KeyValueStore } from './key-value-store.ts'
 import { hasRoom, Metadata, MetadataError } from './metadata.ts'
@@ -38,13 +39,15 @@ const quietMs = 500
 
 assert(parentPort !== null, 'metadata is kept in a worker thread')
 const main = parentPort
-const { dataDir, port, bell: bellMemory, nodeWords } = workerData as MetadataStart
+const { dataDir: ownFolder, port, bell: bellMemory, nodeWords } = workerData as MetadataStart
+const { tables } = openThreadStorage()
+const dataDir = tables?.folder ?? ownFolder
 const bell = new Doorbell(bellMemory)
 /** Batches of metadata that were handed over and are not on disk yet. */
 let waiting: MetadataWrite[] = []
 /** Requests to the key-value store, in order, so that a read sees the writes before it. */
 const keyedWaiting: (KeyValueWrite | KeyValueRead)[] = []
-const keyValues = new KeyValueStore(dataDir)
+const keyValues = new KeyValueStore(dataDir, tables?.open('keyed'))
 let retry: NodeJS.Timeout | undefined
 let quiet: NodeJS.Timeout | undefined
 /** The disk has refused the last write, of the metadata or of the key-value store. */
@@ -76,7 +79,7 @@ function openMetadata(): Metadata | undefined {
 }
 
 function load(): Metadata {
-  const opened = new Metadata(dataDir)
+  const opened = new Metadata(dataDir, tables?.open('metadata'))
   const changes = new PackedChanges()
   // Shard 0 applies the first changes while the next ones are read.
   const { lastId, provisioned, damaged, dangling } = opened.load((packed) => {

@@ -7,6 +7,7 @@ import type { RootDatabase } from 'lmdb'
 import { open } from 'lmdb'
 import { nodeDisk } from '../files/disk.ts'
 import { journalFile, metadataFolder } from '../files/layout.ts'
+import type { RowLog } from '../files/thread-storage.ts'
 import { findDamagedPages } from './lmdb-pages.ts'
 import { MetadataJournal } from './metadata-journal.ts'
 import type { ChangeSink, Restoration } from './restoration.ts'
@@ -23,9 +24,12 @@ export class Metadata {
   private readonly journal: MetadataJournal
   /** Rows that are in the journal, but not in LMDB. */
   private recent: Uint8Array[]
+  /** In a cluster, the rows are kept here instead. */
+  private readonly replicated: RowLog | undefined
 
   /** Opens the metadata of a data directory, or creates it. Throws MetadataError. */
-  constructor(dataDir: string) {
+  constructor(dataDir: string, replicated?: RowLog) {
+    this.replicated = replicated
     const folder = metadataFolder(dataDir)
     const file = join(folder, 'data.mdb')
     const damage = existsSync(file) ? damageOf(file) : undefined
@@ -55,13 +59,14 @@ export class Metadata {
 
   /** Everything that is stored. Changes are handed to `sink`, if there is one. */
   load(sink?: ChangeSink): Restoration {
-    return restore(applyBatches(this.db.getRange(), this.recent), sink)
+    return restore(applyBatches(this.db.getRange(), this.replicated?.read() ?? this.recent), sink)
   }
 
   /** Writes batches (see RowBatch). All of them are on disk when it returns, or none after an error. */
   write(batches: readonly Uint8Array[]): void {
     const rows = Buffer.concat(batches)
-    if (this.journal.append(rows)) this.recent.push(rows)
+    if (this.replicated !== undefined) this.replicated.append(batches)
+    else if (this.journal.append(rows)) this.recent.push(rows)
     else this.moveToTables([rows])
   }
 

@@ -8,8 +8,8 @@ import { Doorbell } from '../../../shared/bus/doorbell.ts'
 import { NodeWord } from '../../../shared/bus/link.ts'
 import type { LogMail, LogStart, ThreadReport } from '../../../shared/bus/mail.ts'
 import { RingReader, RingWriter } from '../../../shared/bus/ring.ts'
-import { nodeDisk } from '../files/disk.ts'
 import { asideFolder, segmentFolder, walFolder } from '../files/layout.ts'
+import { openThreadStorage } from '../files/thread-storage.ts'
 import { BackupPhase, WritePause } from '../files/write-pause.ts'
 import { DurableMark } from '../format/durable-mark.ts'
 import { listWal } from '../recovery/recovery.ts'
@@ -45,6 +45,7 @@ const nodeWords = new Int32Array(start.nodeWords)
 const pause = new Int32Array(new SharedArrayBuffer(4))
 const { log: memory } = start
 const bell = new Doorbell(memory.bell)
+const { disk } = openThreadStorage()
 const arena = new Arena(start.arena)
 const folder = walFolder(start.folder)
 
@@ -66,7 +67,7 @@ const log = new LogThread({
     requests: new RingReader(memory.requests),
     replies: new RingWriter(memory.replies),
     arena,
-    disk: nodeDisk,
+    disk,
     salt: memory.salt,
     onDamage: (generation, bytes) =>
       report('error', 'a part of the log was damaged while it waited: messages in it may be lost', {
@@ -83,14 +84,14 @@ const log = new LogThread({
   }),
   streams: new StreamWriters({
     arena,
-    disk: nodeDisk,
+    disk,
     folder: start.folder,
     replies: new RingWriter(memory.streams.replies),
     clock: () => Date.now(),
   }),
   openWal: (place) => {
-    const { files: oldFiles, spares } = listWal(nodeDisk, folder)
-    wal = new WalFiles(nodeDisk, folder, memory.salt, { ...place, oldFiles, spares, isBackedUp })
+    const { files: oldFiles, spares } = listWal(disk, folder)
+    wal = new WalFiles(disk, folder, memory.salt, { ...place, oldFiles, spares, isBackedUp })
     return wal
   },
   onTrouble: (cause) => {

@@ -7,6 +7,7 @@ import type { Access } from '../access.ts'
 import type { Api } from '../api.ts'
 import { paramsOf } from '../api.ts'
 import { badRequest, notFound } from '../api-error.ts'
+import { askedMember, isQuorumCritical } from '../cluster.ts'
 import { expiriesBefore, periodMs } from '../health/certificates.ts'
 import { protocolOf } from '../health/protocol-names.ts'
 import type { Json } from '../lists/list.ts'
@@ -62,7 +63,7 @@ const checks: Readonly<Record<string, Check>> = {
   'quorum-queues-without-elected-leaders/all-vhosts/pattern/:pattern': () => fine,
   'quorum-queues-without-elected-leaders/vhost/:vhost': () => fine,
   'quorum-queues-without-elected-leaders/vhost/:vhost/pattern/:pattern': () => fine,
-  'node-is-quorum-critical': () => ({ facts: { reason: 'single node cluster' } }),
+  'node-is-quorum-critical': checkQuorum,
   'metadata-store/initialized': () => fine,
   'metadata-store/initialized/with-data': ({ topology }) =>
     topology.vhosts.size > 0
@@ -76,13 +77,16 @@ const checks: Readonly<Record<string, Check>> = {
 const openChecks: Readonly<Record<string, Check>> = {
   'is-in-service': checkService,
   'below-node-connection-limit': checkConnections,
-  'ready-to-serve-clients': async (api) => {
-    const service = checkService(api)
+  'ready-to-serve-clients': async (api, request) => {
+    const service = checkService(api, request)
     if (service.wrong !== undefined) return service
     const serves = api.host.listening.some(({ protocol }) => /^amqp(\/ssl)?$/.test(protocol))
     return serves ? checkConnections(api) : { wrong: 'no active listeners for AMQP/AMQPS' }
   },
-  'reached-target-cluster-size': () => fine,
+  'reached-target-cluster-size': ({ host }) => {
+    const down = host.members.filter(({ role }) => role === 'down').map(({ name }) => name)
+    return down.length === 0 ? fine : { wrong: `nodes are down: ${down.join(', ')}` }
+  },
 }
 
 function alarmsOf({ host }: Api): string[] {
@@ -158,8 +162,19 @@ function checkProtocols(api: Api, request: FastifyRequest): Finding {
   return { wrong: 'No active listener', facts: { missing, protocols } }
 }
 
-function checkService({ host }: Api): Finding {
-  if (Atomics.load(host.port.nodeWords, NodeWord.shutdown) === 0) return fine
+function checkQuorum({ host }: Api, { raw }: FastifyRequest): Finding {
+  const member = askedMember(host, raw)
+  if (member === undefined) return { facts: { reason: 'single node cluster' } }
+  if (!isQuorumCritical(host, member)) return fine
+  return { wrong: `the cluster would lose its majority if node ${member.name} stopped` }
+}
+
+function checkService({ host }: Api, { raw }: FastifyRequest): Finding {
+  const member = askedMember(host, raw)
+  // A follower stays in service when the leader stops.
+  const stops =
+    member?.role !== 'follower' && Atomics.load(host.port.nodeWords, NodeWord.shutdown) !== 0
+  if (!stops && member?.drained !== true) return fine
   return { wrong: 'this rabbit node is not currently available to serve' }
 }
 

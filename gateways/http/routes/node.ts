@@ -6,7 +6,7 @@ import { effectiveText } from '../../../shared/config/effective-text.ts'
 import { hashPassword } from '../../../shared/topology/passwords.ts'
 import type { Api } from '../api.ts'
 import { answerDone, bodyOf, paramsOf } from '../api.ts'
-import { notFound } from '../api-error.ts'
+import { badRequest, notFound } from '../api-error.ts'
 import { requireTexts } from '../body-fields.ts'
 import { nodeName } from '../node-name.ts'
 
@@ -45,8 +45,29 @@ export function addNodeRoutes(server: FastifyInstance, api: Api): void {
     })
   }
 
-  // All queues are led by the one node, so none has to move.
+  for (const [method, drained] of [
+    ['put', true],
+    ['delete', false],
+  ] as const) {
+    server[method]('/api/nodes/:node/drain', administrator, (request, reply) => {
+      drain(api, paramsOf(request)['node'] as string, drained)
+      return answerDone(reply)
+    })
+  }
+
+  // All queues are led by one node, so none has to move.
   server.post('/api/rebalance/queues', administrator, (_request, reply) => answerDone(reply))
+}
+
+function drain({ host }: Api, node: string, drained: boolean): void {
+  const { members } = host
+  if (members.length === 0) throw badRequest('Only a node of a cluster can be drained')
+  const member = members.find(({ name }) => name === node)
+  if (member === undefined) throw notFound(`The cluster has no node ${node}`)
+  if (member.role === 'down') throw badRequest(`Node ${node} is down`)
+  const others = members.filter((each) => each !== member && !each.drained && !each.problem)
+  if (drained && others.length === 0) throw badRequest('No other node could serve the clients')
+  host.drain(node, drained)
 }
 
 /** RabbitMQ keeps the name that operators give in this global parameter. */

@@ -8,6 +8,7 @@ import { hasAccess, visibleVhosts } from '../access.ts'
 import type { Api } from '../api.ts'
 import { paramsOf, queryOf } from '../api.ts'
 import { notFound } from '../api-error.ts'
+import { memberJson } from '../cluster.ts'
 import { clusterNameOf } from '../cluster-name.ts'
 import type { Json } from '../lists/list.ts'
 import { objectFor } from '../lists/object.ts'
@@ -75,12 +76,15 @@ export function addOverviewRoutes(server: FastifyInstance, api: Api): void {
   })
 
   server.get('/api/nodes', monitoring, async (request, reply) =>
-    reply.send([objectFor(request, await renderNode(api, config))]),
+    reply.send((await renderNodes(api, config)).map((node) => objectFor(request, node))),
   )
 
   server.get('/api/nodes/:node', monitoring, async (request, reply) => {
-    if (paramsOf(request)['node'] !== nodeName) throw notFound()
-    return reply.send(objectFor(request, await renderNode(api, config)))
+    const node = (await renderNodes(api, config)).find(
+      ({ name }) => name === paramsOf(request)['node'],
+    )
+    if (node === undefined) throw notFound()
+    return reply.send(objectFor(request, node))
   })
 
   for (const [path, render] of [
@@ -92,6 +96,16 @@ export function addOverviewRoutes(server: FastifyInstance, api: Api): void {
       return reply.send({ memory: render(readMemoryParts(api.host)) })
     })
   }
+}
+
+/** The leader comes first: it has the queues and connections, and so the figures that matter. */
+async function renderNodes(api: Api, config: Config): Promise<Json[]> {
+  const members = api.host.members.map(memberJson)
+  const own = {
+    ...(await renderNode(api, config)),
+    ...members.find(({ name }) => name === nodeName),
+  }
+  return [own, ...members.filter(({ name }) => name !== nodeName)]
 }
 
 async function renderNode(api: Api, config: Config): Promise<Json> {

@@ -10,6 +10,7 @@ import { tableFromJson, tableToJson } from '../arguments.ts'
 import { bindingsTo, inBindingOrder, listOfBindings } from '../bindings/binding-list.ts'
 import { booleanOf, requireFields, shortTextOf } from '../body-fields.ts'
 import { consumerDetails } from '../clients/consumers.ts'
+import { replicasOf, rolesOf } from '../cluster.ts'
 import type { Json } from '../lists/list.ts'
 import { objectFor } from '../lists/object.ts'
 import { nodeName } from '../node-name.ts'
@@ -66,7 +67,7 @@ export function addQueueRoutes(server: FastifyInstance, api: Api): void {
 
   server.get('/api/queues/quorum/:vhost/:queue/status', management, (request, reply) => {
     const { type } = queueOf(api, request)
-    if (type === 'quorum') return reply.send([memberStatus])
+    if (type === 'quorum') return reply.send(memberStatus(api))
     const reason = type === 'classic' ? 'classic_queue_not_supported' : 'not_quorum_queue'
     return reply.code(503).send({ status: 'failed', reason })
   })
@@ -82,10 +83,14 @@ export function addQueueRoutes(server: FastifyInstance, api: Api): void {
   addQueueDeclarations(server, api)
 }
 
-/** Where a quorum queue or a stream is: on this node alone. */
-const onlyMember = { leader: nodeName, members: [nodeName], online: [nodeName] } as const
-/** The status of the only member of a quorum queue. */
-const memberStatus = { 'Node Name': nodeName, 'Raft State': 'leader', Membership: 'voter' } as const
+/** The status of the members of a quorum queue. RabbitMQ says `noproc` of one that is down. */
+function memberStatus({ host }: Api): object[] {
+  return rolesOf(host).map(({ name, role }) => ({
+    'Node Name': name,
+    'Raft State': role === 'down' ? 'noproc' : role,
+    Membership: 'voter',
+  }))
+}
 
 function addQueueDeclarations(server: FastifyInstance, api: Api): void {
   server.put('/api/queues/:vhost/:queue', management, (request, reply) =>
@@ -168,7 +173,7 @@ function renderQueue(api: Api, queue: QueueRecord, spans: Spans = {}): Json {
     operator_policy: operatorPolicy?.name,
     effective_policy_definition: effectiveDefinition(queue),
     node: nodeName,
-    ...(type === 'classic' ? undefined : onlyMember),
+    ...(type === 'classic' ? undefined : replicasOf(api.host)),
     ...api.statistics.ofQueue(queue, spans),
   }
 }

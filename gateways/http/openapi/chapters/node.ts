@@ -89,6 +89,8 @@ export const node: Chapter = {
       summary: 'Shows what memory is used for, in percent',
       answers: { 200: memory },
     },
+    'PUT /nodes/:node/drain': does('Closes the clients of a cluster node, and moves the lead away'),
+    'DELETE /nodes/:node/drain': does('Lets a drained node take clients again'),
     'GET /cluster-name': {
       summary: 'Shows the name of the cluster',
       answers: { 200: allFields({ name: text }) },

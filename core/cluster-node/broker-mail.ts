@@ -1,0 +1,29 @@
+// What the main thread of the leader and the thread that supervises its broker tell each other.
+
+import type { ClusterMember, ClusterReport } from '../../shared/cluster.ts'
+import type { LogFields, LogLevel } from '../../shared/log.ts'
+import type { LoadedConfig } from '../config/load.ts'
+import type { ReplicationStart } from '../store/files/thread-storage.ts'
+
+/** `workerData` of the thread. */
+export interface BrokerStart {
+  readonly loaded: LoadedConfig
+  readonly replica: string
+  readonly replication: ReplicationStart
+}
+
+export type BrokerMail =
+  /** The replica has all that was ever committed, and writes are taken. This is the first mail. */
+  | { readonly mail: 'start' }
+  | { readonly mail: 'members'; readonly members: readonly ClusterMember[] }
+  | { readonly mail: 'stop'; readonly reason: string }
+
+export type BrokerReport =
+  | ClusterReport
+  | { readonly about: 'ready' }
+  | {
+      readonly about: 'log'
+      readonly level: LogLevel
+      readonly msg: string
+      readonly fields: LogFields | undefined
+    }

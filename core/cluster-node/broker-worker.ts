@@ -1,0 +1,70 @@
+// Thread entry of the leader's broker. It does what the main thread of a single node does, on the replicated
+// files. When the node loses the lead, this thread is terminated, and all threads and memory of the broker go
+// with it.
+
+import { randomUUID } from 'node:crypto'
+import { join } from 'node:path'
+import { parentPort, setEnvironmentData, workerData } from 'node:worker_threads'
+import { assert } from '../../shared/assert.ts'
+import { createLog } from '../../shared/log.ts'
+import { replaceFile } from '../replica/replicated-disk.ts'
+import { placeMark } from '../store/files/disk.ts'
+import type { DataDirectory } from '../store/files/node-directory.ts'
+import { cleanStop, hasCleanStop, newFacts } from '../store/files/node-directory.ts'
+import { openThreadStorage, replicationKey } from '../store/files/thread-storage.ts'
+import { runNode } from '../supervisor/node.ts'
+import type { BrokerMail, BrokerReport, BrokerStart } from './broker-mail.ts'
+import { factsFile, readClusterFacts } from './cluster-directory.ts'
+
+assert(parentPort !== null, 'the broker of a leader runs in a worker thread')
+const main = parentPort
+const { loaded, replica, replication } = workerData as BrokerStart
+
+setEnvironmentData(replicationKey, replication)
+const { disk } = openThreadStorage()
+main.once('message', () => void start())
+
+async function start(): Promise<void> {
+  const node = await runNode(loaded, {
+    directory: openDirectory(),
+    log: createLog((level, msg, fields) => report({ about: 'log', level, msg, fields })),
+    onReport: report,
+    onReady: () => report({ about: 'ready' }),
+    onStarted: (supervisor) => {
+      main.on('message', (mail: BrokerMail) => {
+        if (mail.mail === 'stop') supervisor.stop(mail.reason)
+        else if (mail.mail === 'members') supervisor.tellHttp(mail)
+      })
+    },
+  })
+  if (node === undefined) process.exit(1)
+}
+
+function openDirectory(): DataDirectory {
+  const path = replication.folder
+  const stored = readClusterFacts(replica)
+  const fresh = { ...newFacts(loaded.config.shards), clusterId: randomUUID() }
+  if (stored === undefined)
+    replaceFile(disk, factsFile(replica), Buffer.from(JSON.stringify(fresh)))
+  else if (stored.format > fresh.format) {
+    throw new Error(
+      `the data was written by Warren ${stored.version}, which is too new for this node`,
+    )
+  }
+  const stoppedCleanly = hasCleanStop(path)
+  if (stoppedCleanly) disk.remove(join(path, cleanStop))
+  return {
+    path,
+    facts: stored ?? fresh,
+    existed: stored !== undefined,
+    stoppedCleanly,
+    unlocked: undefined,
+    markCleanStop: () => placeMark(disk, join(path, cleanStop)),
+    serve: () => {},
+    release: () => {},
+  }
+}
+
+function report(what: BrokerReport): void {
+  main.postMessage(what)
+}

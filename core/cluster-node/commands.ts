@@ -1,0 +1,24 @@
+// What the command line loads for a cluster.
+
+import type { Config } from '../../shared/config/schema.ts'
+import { printError } from '../supervisor/node.ts'
+import { planCluster } from './cluster-plan.ts'
+import { runClusterNode } from './start.ts'
+import { tryCluster } from './try-cluster.ts'
+
+export const clusterCommands: {
+  readonly runClusterNode: typeof runClusterNode
+  readonly tryCluster: typeof tryCluster
+  readonly checkSettings: (config: Config) => boolean
+} = { runClusterNode, tryCluster, checkSettings }
+
+/** Prints what is wrong with the cluster settings, and returns false then. */
+function checkSettings(config: Config): boolean {
+  try {
+    planCluster(config)
+    return true
+  } catch (error) {
+    printError((error as Error).message)
+    return false
+  }
+}

@@ -1,0 +1,133 @@
+// The broker that a node runs for one epoch as the leader, as the main thread sees it.
+
+import { randomUUID } from 'node:crypto'
+import { rm } from 'node:fs/promises'
+import type { Socket } from 'node:net'
+import { connect } from 'node:net'
+import { extname, join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { BroadcastChannel, Worker } from 'node:worker_threads'
+import type { ClientOrigin } from '../../shared/cluster.ts'
+import { originBytes } from '../../shared/cluster.ts'
+import type { ErrorFields, Log } from '../../shared/log.ts'
+import { nodeNameVariable } from '../../shared/node-name.ts'
+import type { Leader } from '../cluster/leader.ts'
+import type { LoadedConfig } from '../config/load.ts'
+import { replicaFiles } from '../replica/replica.ts'
+import { WriteBuffers } from '../replica/write-buffer.ts'
+import type { BlockId } from '../store/format/feed-record.ts'
+import type { BrokerMail, BrokerReport, BrokerStart } from './broker-mail.ts'
+import type { ClusterDirectory } from './cluster-directory.ts'
+import { relay } from './relay.ts'
+
+export interface BrokerParts {
+  readonly name: string
+  readonly loaded: LoadedConfig
+  readonly directory: ClusterDirectory
+  readonly log: Log
+  readonly hasLease: () => boolean
+  readonly onReady: () => void
+  readonly onDrain: (node: string, drained: boolean) => void
+  /** The broker has ended by itself, with the exit code that a single node would have. */
+  readonly onExit: (code: number) => void
+}
+
+export class LeaderBroker {
+  state: 'waiting' | 'starting' | 'serving' | 'stopping' | 'ended' = 'waiting'
+  private readonly parts: BrokerParts
+  private readonly worker: Worker
+  private readonly channel: BroadcastChannel
+  private readonly writes: WriteBuffers = new WriteBuffers((ops) => this.leader?.addAll(ops))
+  /** The ports on loopback where its gateways take forwarded connections, by protocol. */
+  private readonly ports: Map<string, number> = new Map()
+  private readonly sockets: Set<Socket> = new Set()
+  private leader: Leader | undefined
+
+  /** Starts the thread, which loads its code while the node takes the lead. */
+  constructor(parts: BrokerParts) {
+    this.parts = parts
+    const { replica } = parts.directory
+    const ending = extname(import.meta.url)
+    const scratch = join(parts.directory.scratch, randomUUID())
+    const module = fileURLToPath(new URL(`../replica/replicated-storage${ending}`, import.meta.url))
+    const replication = { module, folder: replicaFiles(replica), scratch, channel: scratch }
+    this.channel = new BroadcastChannel(replication.channel)
+    this.channel.onmessage = (event) => this.writes.add((event as { data: SharedArrayBuffer }).data)
+    this.worker = new Worker(new URL(`./broker-worker${ending}`, import.meta.url), {
+      name: 'broker',
+      workerData: { loaded: parts.loaded, replica, replication } satisfies BrokerStart,
+      env: { ...process.env, [nodeNameVariable]: parts.name },
+    })
+    this.worker.on('message', (report: BrokerReport) => this.onReport(report))
+    this.worker.on('error', ({ stack }) =>
+      parts.log.error('the broker has failed', { code: 'internal_error', cause: stack }),
+    )
+    this.worker.on('exit', (code) => {
+      // What is left here is removed at the next start.
+      rm(scratch, { recursive: true, force: true }).catch(() => {})
+      if (this.state !== 'ended') parts.onExit(code)
+    })
+  }
+
+  /** Whether the broker waits for the feed: for the lead, or for a commit. */
+  get isWaiting(): boolean {
+    return this.state === 'waiting' || this.writes.isWaiting
+  }
+
+  start(leader: Leader): void {
+    this.leader = leader
+    this.state = 'starting'
+    this.post({ mail: 'start' })
+  }
+
+  onApplied({ epoch }: BlockId, ops: number): void {
+    if (epoch === this.leader?.lead.epoch) this.writes.onApplied(ops)
+  }
+
+  post(mail: BrokerMail): void {
+    this.worker.postMessage(mail)
+  }
+
+  /** Connects a client with a gateway. Throws if there is none for its protocol. */
+  accept(protocol: string, origin: ClientOrigin, client: Socket): void {
+    const port = this.ports.get(protocol)
+    if (port === undefined) {
+      const text = `the leader has no listener for ${protocol}: all nodes need the same listeners`
+      this.parts.log.warn(text)
+      throw new Error(text)
+    }
+    const socket = connect({ host: '127.0.0.1', port, noDelay: true, allowHalfOpen: true })
+    this.sockets.add(socket)
+    socket.once('close', () => this.sockets.delete(socket))
+    socket.write(JSON.stringify(origin).padEnd(originBytes))
+    // A leader that was frozen or cut off must not deliver what its successor delivers too.
+    relay(client, socket, this.parts.hasLease)
+  }
+
+  /** Stops a broker that is serving in order. `onExit` follows. */
+  stop(reason: string): void {
+    this.state = 'stopping'
+    this.post({ mail: 'stop', reason })
+  }
+
+  /** Ends the broker at once. Nothing that it writes or sends from now on has an effect. */
+  terminate(): void {
+    this.state = 'ended'
+    this.writes.close()
+    this.channel.close()
+    for (const socket of this.sockets) socket.destroy()
+    void this.worker.terminate()
+  }
+
+  private onReport(report: BrokerReport): void {
+    if (this.state === 'ended') return
+    if (report.about === 'log')
+      this.parts.log[report.level](report.msg, report.fields as ErrorFields)
+    else if (report.about === 'listener') this.ports.set(report.protocol, report.port)
+    else if (report.about === 'drain') this.parts.onDrain(report.node, report.drained)
+    else {
+      this.state = 'serving'
+      this.parts.onReady()
+    }
+  }
+}

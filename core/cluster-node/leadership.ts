@@ -1,0 +1,161 @@
+// Decides when this node takes the lead and when it gives it up, and runs the broker in between.
+
+import type { ClusterMember } from '../../shared/cluster.ts'
+import type { Membership, NodeStatus } from '../cluster/membership.ts'
+import type { BlockId } from '../store/format/feed-record.ts'
+import { shardCrashExitCode } from '../supervisor/supervisor.ts'
+import type { ClusterPlan } from './cluster-plan.ts'
+import { ConditionTimer } from './condition-timer.ts'
+import type { BrokerParts } from './leader-broker.ts'
+import { LeaderBroker } from './leader-broker.ts'
+import type { Replication } from './replication.ts'
+
+export interface LeadershipParts
+  extends Pick<BrokerParts, 'loaded' | 'directory' | 'log' | 'onDrain'> {
+  readonly plan: ClusterPlan
+  readonly membership: Membership
+  readonly replication: Replication
+  readonly onChange: () => void
+  readonly onFatal: (text: string) => void
+}
+
+/** A leader that commits nothing for so long steps down. An election in JetStream takes up to 9 s. */
+const commitTimeoutMs = 15_000
+/** A node that has failed as the leader leaves the lead to others for this long. */
+const backoffMs = 3000
+const maintenanceMs = 1000
+const catchUpFactor = 10
+
+export class Leadership {
+  /** Defined from the moment at which the node tries to take the lead. */
+  broker: LeaderBroker | undefined
+  private readonly parts: LeadershipParts
+  private readonly unfit: ConditionTimer = new ConditionTimer()
+  private readonly stalled: ConditionTimer = new ConditionTimer()
+  private failedAt: number = Number.NEGATIVE_INFINITY
+  private maintainedAt = 0
+  private lastMembers = ''
+
+  constructor(parts: LeadershipParts) {
+    this.parts = parts
+  }
+
+  /** The epoch in which this node leads or is about to; 0 for a follower. */
+  get epoch(): number {
+    return this.broker === undefined ? 0 : (this.parts.replication.member?.ownEpoch ?? 0)
+  }
+
+  hasFailedLately(now: number): boolean {
+    return now - this.failedAt < backoffMs
+  }
+
+  /** Acts on the state of the cluster. It is called whenever that may have changed. */
+  update(own: NodeStatus, now: number): void {
+    const { membership, plan } = this.parts
+    const shouldLead = membership.shouldLead(own, now)
+    const { broker } = this
+    const problem = own.problem ?? (membership.hasLease(now) ? undefined : 'its lease has expired')
+    const unfitMs = this.unfit.observe(broker !== undefined && problem !== undefined, now)
+    const stalledMs = this.stalled.observe(broker?.isWaiting === true, now)
+    if (broker === undefined) {
+      if (shouldLead) void this.takeOver()
+    } else if (own.leader !== own.name) this.stepDown('another node takes over')
+    else if (unfitMs > plan.timeoutMs && broker.state !== 'stopping') this.stepDown(`${problem}`)
+    else if (stalledMs > commitTimeoutMs) this.fail('nats-server commits nothing')
+    else if (broker.state === 'serving') this.lead(broker, own, now)
+  }
+
+  onApplied(id: BlockId, ops: number): void {
+    this.stalled.observe(false, 0)
+    this.broker?.onApplied(id, ops)
+  }
+
+  /** Gives up the lead, in order if the broker is running. */
+  handOver(reason: string): void {
+    if (this.broker?.state === 'serving') this.broker.stop(reason)
+    else if (this.broker?.state !== 'stopping') this.stepDown(reason)
+  }
+
+  stepDown(reason: string): void {
+    const { broker, parts } = this
+    if (broker === undefined) return
+    const level = broker.state === 'serving' ? 'warn' : 'info'
+    parts.log[level](`this node gives up the lead: ${reason}`)
+    this.broker = undefined
+    broker.terminate()
+    parts.replication.member?.resign()
+    parts.onChange()
+  }
+
+  private fail(reason: string): void {
+    this.failedAt = performance.now()
+    this.stepDown(reason)
+  }
+
+  private async takeOver(): Promise<void> {
+    const { parts } = this
+    const { member } = parts.replication
+    // An earlier attempt may still wait for an answer.
+    if (member?.ownEpoch !== 0) return
+    parts.log.info('the cluster has no leader, so this node takes over')
+    const broker = new LeaderBroker({
+      ...parts,
+      name: parts.plan.own.name,
+      hasLease: () => parts.membership.hasLease(performance.now()),
+      onReady: parts.onChange,
+      onExit: (code) => this.onExit(code),
+    })
+    this.broker = broker
+    this.lastMembers = ''
+    parts.onChange()
+    if (!(await member.lead()) && this.broker === broker) this.stepDown('another node was first')
+  }
+
+  private onExit(code: number): void {
+    if (code === 0) this.stepDown('its broker has stopped in order')
+    // The same input may crash the next leader too, so ending the process could end all nodes in turn.
+    else if (code === shardCrashExitCode) this.fail('a shard has crashed')
+    else this.parts.onFatal('the broker cannot run on this node')
+  }
+
+  private lead(broker: LeaderBroker, own: NodeStatus, now: number): void {
+    const { membership, plan, replication, loaded } = this.parts
+    const others = membership.alive(now)
+    const members = plan.nodes.map(({ name }) => describeMember(name, own, others))
+    const successors = members.filter(
+      ({ role, problem, drained }) => role === 'follower' && problem === undefined && !drained,
+    )
+    const summary = members.map(({ role, drained, problem }) => [role, drained, problem]).join()
+    const isDue = now - this.maintainedAt >= maintenanceMs
+    if (isDue || summary !== this.lastMembers) broker.post({ mail: 'members', members })
+    this.lastMembers = summary
+    if (own.drained && successors.length > 0) this.handOver('the node is drained')
+    if (!isDue) return
+    this.maintainedAt = now
+    const servers = [...successors.map(({ name }) => name), own.name]
+    // A node that receives a snapshot needs all that is written meanwhile, or it would have to begin again.
+    const isCatchingUp = members.some(({ role, problem }) => role === 'follower' && problem)
+    const bytesMax = loaded.config['cluster.feed_max'] * (isCatchingUp ? catchUpFactor : 1)
+    void replication.maintain(servers, bytesMax)
+  }
+}
+
+/** A status is up to one ping old, in which a busy leader commits up to some hundred blocks. */
+const lagMax = 1000
+
+function describeMember(
+  name: string,
+  leader: NodeStatus,
+  others: readonly NodeStatus[],
+): ClusterMember {
+  const status = [leader, ...others].find((each) => each.name === name)
+  if (status === undefined) {
+    const problem = 'the leader does not hear it'
+    return { name, role: 'down', drained: false, problem, lag: undefined, process: undefined }
+  }
+  const { drained, position, process } = status
+  const lag = position.epoch === leader.epoch ? leader.position.number - position.number : undefined
+  const problem =
+    status.problem ?? (lag === undefined || lag > lagMax ? 'it is catching up' : undefined)
+  return { name, role: status === leader ? 'leader' : 'follower', drained, problem, lag, process }
+}

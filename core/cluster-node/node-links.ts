@@ -1,0 +1,118 @@
+// Connections between nodes. They use TLS with a pre-shared key that is derived from `cluster.secret`, so both
+// sides are authenticated without certificates. The first frame says what a connection is for.
+
+import { once } from 'node:events'
+import type { Socket } from 'node:net'
+import { connect, createServer } from 'node:tls'
+import type { ClientOrigin } from '../../shared/cluster.ts'
+import type { ClusterPlan, NodeAddress } from './cluster-plan.ts'
+import { namesOf } from './cluster-plan.ts'
+import { readFrame, writeFrame } from './frames.ts'
+
+export type LinkRequest =
+  /** Both sides send their status in turns. */
+  | { readonly purpose: 'pings' }
+  /** The bytes of a client follow, for the leader. */
+  | { readonly purpose: 'client'; readonly protocol: string; readonly origin: ClientOrigin }
+  /** The other side sends a snapshot of its replica. */
+  | { readonly purpose: 'snapshot' }
+  | { readonly purpose: 'drain'; readonly drained: boolean }
+
+interface Hello {
+  readonly from: string
+  readonly to: string
+  /** What all nodes must agree on. */
+  readonly terms: string
+  readonly request: LinkRequest
+}
+
+/** Increased whenever nodes of an older version could not understand this one, or could not read its files. */
+const protocolVersion = 1
+
+/** With TLS 1.3, a server could present a certificate in place of the key. This cipher allows only the key. */
+const options = {
+  ciphers: 'ECDHE-PSK-CHACHA20-POLY1305',
+  maxVersion: 'TLSv1.2',
+  allowHalfOpen: true,
+} as const
+
+const handshakeMs = 10_000
+
+export class NodeLinks {
+  private readonly plan: ClusterPlan
+  private readonly key: Buffer
+  private readonly terms: string
+  /** Open connections of both directions, with the name of the other node. */
+  private readonly sockets: Map<Socket, string> = new Map()
+
+  constructor(plan: ClusterPlan, key: Buffer) {
+    this.plan = plan
+    this.key = key
+    this.terms = `protocol ${protocolVersion}, failure timeout ${plan.timeoutMs} ms, nodes ${namesOf(plan)}`
+  }
+
+  /** If `serve` fails, the connection is closed. */
+  async listen(serve: (request: LinkRequest, socket: Socket) => Promise<void>): Promise<void> {
+    const accept = async (socket: Socket): Promise<void> => {
+      const { from, to, terms, request } = await readFrame<Hello>(socket)
+      const { name } = this.plan.own
+      const agrees = terms === this.terms && to === name
+      const refusal = `it is ${name} with ${this.terms}, but this node has ${terms}`
+      this.track(socket, from)
+      await writeFrame(socket, agrees ? null : refusal)
+      if (agrees) await serve(request, socket)
+      else socket.destroySoon()
+    }
+    const server = createServer(
+      { ...options, noDelay: true, pskCallback: () => this.key, handshakeTimeout: handshakeMs },
+      (socket) => {
+        socket.on('error', () => {})
+        accept(socket).catch(() => socket.destroy())
+      },
+    )
+    server.on('tlsClientError', (_, socket) => socket.destroy())
+    await once(server.listen(this.plan.own.port, this.plan.bindHost), 'listening')
+    // Only accept() can fail from here on, when there are no file descriptors left.
+    server.on('error', () => {})
+  }
+
+  /** Opens a connection to the node `to`. Throws with the reason if that does not work. */
+  async open(to: string, request: LinkRequest, timeoutMs: number = handshakeMs): Promise<Socket> {
+    const { nodes, own } = this.plan
+    const { host, port } = nodes.find(({ name }) => name === to) as NodeAddress
+    const socket = connect({
+      ...options,
+      host,
+      port,
+      pskCallback: () => ({ psk: this.key, identity: 'warren' }),
+      checkServerIdentity: () => undefined,
+    })
+    socket.setNoDelay().on('error', () => {})
+    const timer = setTimeout(() => socket.destroy(new Error('it does not answer')), timeoutMs)
+    try {
+      await once(socket, 'secureConnect')
+      await writeFrame(socket, { from: own.name, to, terms: this.terms, request } satisfies Hello)
+      const refusal = await readFrame<string | null>(socket)
+      if (refusal !== null) throw new Error(refusal)
+      this.track(socket, to)
+      return socket
+    } catch (error) {
+      socket.destroy()
+      const isKey = /BAD_RECORD_MAC|DECRYPT/.test((error as NodeJS.ErrnoException).code ?? '')
+      throw isKey ? new Error('it has another cluster.secret') : error
+    } finally {
+      clearTimeout(timer)
+    }
+  }
+
+  /** Closes all connections with a node that is down. TCP would take minutes to find that out. */
+  drop(name: string): void {
+    for (const [socket, other] of this.sockets) if (other === name) socket.destroy()
+  }
+
+  private track(socket: Socket, name: string): void {
+    if (socket.destroyed) return
+    this.sockets.set(socket, name)
+    socket.once('close', () => this.sockets.delete(socket))
+  }
+}

@@ -1,0 +1,115 @@
+// Each node pings each other one. A ping and its answer both carry the status of their sender.
+
+import type { Socket } from 'node:net'
+import { setTimeout as delay } from 'node:timers/promises'
+import type { Log } from '../../shared/log.ts'
+import type { Membership, NodeStatus } from '../cluster/membership.ts'
+import type { ClusterPlan } from './cluster-plan.ts'
+import { readFrame, writeFrame } from './frames.ts'
+import type { NodeLinks } from './node-links.ts'
+
+export interface PingParts {
+  readonly plan: ClusterPlan
+  readonly links: NodeLinks
+  readonly membership: Membership
+  readonly log: Log
+  readonly status: () => NodeStatus
+  readonly onNews: () => void
+}
+
+interface Ping {
+  readonly status: NodeStatus
+  /** The wall clock of the sender. */
+  readonly time: number
+}
+
+const intervalMs = 200
+/** Messages expire by the clock of the leader, so a larger difference is worth a warning. */
+const clockSkewMaxMs = 2000
+
+export class Pings {
+  private readonly parts: PingParts
+  /** The last line that was logged about each node. */
+  private readonly logged: Map<string, string> = new Map()
+  /** For each node, ends the pause before the next ping. */
+  private readonly wakers: Map<string, () => void> = new Map()
+
+  constructor(parts: PingParts) {
+    this.parts = parts
+  }
+
+  start(): void {
+    const { nodes, own } = this.parts.plan
+    for (const { name } of nodes) if (name !== own.name) void this.watch(name)
+  }
+
+  /** The status of this node has changed, and the others should not wait for the next ping to hear it. */
+  sendNow(): void {
+    for (const wake of this.wakers.values()) wake()
+  }
+
+  /** Answers the pings of another node until the connection fails. */
+  async answer(socket: Socket): Promise<void> {
+    for (;;) {
+      await this.receive(socket)
+      await this.send(socket)
+    }
+  }
+
+  private async watch(name: string): Promise<void> {
+    const { links, membership, plan, onNews } = this.parts
+    for (;;) {
+      try {
+        await this.ping(name, await links.open(name, { purpose: 'pings' }, plan.timeoutMs))
+      } catch (error) {
+        const { code, message } = error as NodeJS.ErrnoException
+        if (code === 'ECONNREFUSED') membership.forget(name)
+        const isHeard = membership.alive(performance.now()).some((each) => each.name === name)
+        if (!isHeard) {
+          links.drop(name)
+          this.note(name, 'warn', `node ${name} is down: ${message || code}`)
+          onNews()
+        }
+        await delay(isHeard ? intervalMs / 10 : intervalMs)
+      }
+    }
+  }
+
+  /** Returns when the connection fails. The next attempt to connect tells why. */
+  private async ping(name: string, socket: Socket): Promise<void> {
+    socket.setTimeout(this.parts.plan.timeoutMs + intervalMs, () => socket.destroy())
+    try {
+      for (;;) {
+        const sentAt = performance.now()
+        const pause = new Promise<void>((resolve) => {
+          this.wakers.set(name, resolve)
+          setTimeout(resolve, intervalMs)
+        })
+        await this.send(socket)
+        const { time } = await this.receive(socket, sentAt)
+        const skew = Math.abs(Date.now() - time) - (performance.now() - sentAt)
+        if (skew < clockSkewMaxMs) this.note(name, 'info', `node ${name} is up`)
+        else this.note(name, 'warn', `node ${name} is up, but its clock differs by seconds`)
+        await pause
+      }
+    } catch {
+      socket.destroy()
+    }
+  }
+
+  private send(socket: Socket): Promise<void> {
+    return writeFrame(socket, { status: this.parts.status(), time: Date.now() } satisfies Ping)
+  }
+
+  private async receive(socket: Socket, sentAt?: number): Promise<Ping> {
+    const ping = await readFrame<Ping>(socket)
+    this.parts.membership.hear(ping.status, performance.now(), sentAt)
+    this.parts.onNews()
+    return ping
+  }
+
+  private note(name: string, level: 'info' | 'warn', line: string): void {
+    if (this.logged.get(name) !== line) this.parts.log[level](line)
+    this.logged.set(name, line)
+  }
+}

@@ -1,0 +1,43 @@
+// Copies bytes between the socket of a client and the one that leads to the broker, with backpressure.
+
+import type { Socket } from 'node:net'
+
+/** How long a socket may take to accept the last bytes when the other one is done. */
+const lingerMs = 10_000
+const retryMs = 10
+
+/** Nothing is sent to the client while `maySend` returns false. */
+export function relay(client: Socket, broker: Socket, maySend: () => boolean = always): void {
+  copy(client, broker, always)
+  copy(broker, client, maySend)
+  // A client may close its side and still read. When the broker has closed its side, the connection is over.
+  broker.once('end', () => closeLater(client))
+}
+
+function copy(from: Socket, to: Socket, maySend: () => boolean): void {
+  const onClose = (): void => {
+    to.destroySoon()
+    closeLater(to)
+  }
+  if (from.destroyed) onClose()
+  from.on('error', () => {}).once('close', onClose)
+  from.once('end', () => to.end())
+  from.on('data', (chunk: Buffer) => {
+    if (!maySend()) {
+      from.pause().unshift(chunk)
+      setTimeout(() => from.destroyed || from.resume(), retryMs)
+    } else if (!to.write(chunk)) from.pause()
+  })
+  to.on('drain', () => from.resume())
+  from.resume()
+}
+
+function closeLater(socket: Socket): void {
+  if (socket.destroyed) return
+  const timer = setTimeout(() => socket.destroy(), lingerMs)
+  socket.once('close', () => clearTimeout(timer))
+}
+
+function always(): boolean {
+  return true
+}

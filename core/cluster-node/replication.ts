@@ -1,0 +1,146 @@
+// Keeps the replica of this node up to date: by the feed, or by a snapshot where the feed does not reach.
+
+import { randomInt } from 'node:crypto'
+import type { Socket } from 'node:net'
+import { setTimeout as delay } from 'node:timers/promises'
+import type { Log } from '../../shared/log.ts'
+import type { Leader } from '../cluster/leader.ts'
+import { Member } from '../cluster/member.ts'
+import { JetStreamFeed } from '../feed/jetstream.ts'
+import type { NatsServerParts } from '../feed/nats-server.ts'
+import type { ReplicaEvents } from '../replica/replica.ts'
+import { Replica } from '../replica/replica.ts'
+import { receiveSnapshot, sendSnapshot } from '../replica/snapshot.ts'
+import { nodeDisk } from '../store/files/disk.ts'
+import type { BlockId } from '../store/format/feed-record.ts'
+import type { ClusterDirectory } from './cluster-directory.ts'
+import { readClusterFacts } from './cluster-directory.ts'
+import type { ClusterPlan } from './cluster-plan.ts'
+import { readFrame, writeFrame } from './frames.ts'
+
+export interface ReplicationParts extends ReplicaEvents {
+  readonly plan: ClusterPlan
+  readonly directory: ClusterDirectory
+  readonly nats: NatsServerParts
+  readonly log: Log
+  readonly onLead: (leader: Leader) => void
+  readonly onDeposed: () => void
+  /** Connects to a node that sends its replica. */
+  readonly openSnapshot: () => Promise<Socket>
+}
+
+/** Clients cannot write to the feed, so its checksums need no secret to start from. */
+const salt = 0
+const retryMs = 1000
+
+export class Replication {
+  /** Undefined until the feed is open, and while a snapshot is received. */
+  member: Member | undefined
+  private readonly parts: ReplicationParts
+  private replica: Replica
+  private feed: JetStreamFeed | undefined
+  private knownId: string | undefined
+
+  constructor(parts: ReplicationParts) {
+    this.parts = parts
+    this.replica = new Replica(nodeDisk, parts.directory.replica, parts)
+  }
+
+  get position(): BlockId {
+    return this.replica.id
+  }
+
+  clusterId(): string | undefined {
+    this.knownId ??= readClusterFacts(this.parts.directory.replica)?.clusterId
+    return this.knownId
+  }
+
+  /** Why this node cannot replicate now. */
+  problem(): string | undefined {
+    if (this.feed?.isConnected !== true) return 'it waits for its nats-server'
+    if (this.member === undefined) return 'it needs a copy of the data from the leader'
+    const { failure } = this.replica
+    return failure instanceof Error ? `its disk refuses writes (${failure.message})` : undefined
+  }
+
+  async start(): Promise<void> {
+    const { nats, plan, log } = this.parts
+    this.feed = await JetStreamFeed.open({
+      servers: [`${nats.host}:${nats.port}`],
+      user: nats.user,
+      password: nats.password,
+      name: 'warren',
+      // A node that has data never creates the streams: empty ones would hide that they were lost.
+      replicas: this.position.epoch === 0 ? plan.nodes.length : undefined,
+      salt,
+      onOffer: (block) => this.member?.onOffer(block),
+      onNotice: (notice) => this.member?.onNotice(notice),
+      onSlowStart: (reason) => log.warn('the replication log cannot be created yet', { reason }),
+    })
+    this.follow(this.feed)
+  }
+
+  /**
+   * The leader calls this now and then. It keeps the feed below `bytesMax`, and has its streams led by
+   * `servers`, so that the death of this machine does not cost an election in JetStream too.
+   */
+  async maintain(servers: readonly string[], bytesMax: number): Promise<void> {
+    const bytes = (await this.feed?.placeLeaders(servers)) ?? 0
+    if (bytes > bytesMax) this.member?.purgeForMajority()
+  }
+
+  async sendSnapshot(socket: Socket): Promise<void> {
+    const { replica, scratch } = this.parts.directory
+    await sendSnapshot(replica, this.replica.position, scratch, (part) => writeFrame(socket, part))
+    socket.destroySoon()
+  }
+
+  stop(): void {
+    this.member?.stop()
+    this.member = undefined
+    this.replica.close()
+  }
+
+  private follow(feed: JetStreamFeed): void {
+    const { plan, onLead, onDeposed } = this.parts
+    this.member = new Member({
+      number: plan.nodes.indexOf(plan.own) + 1,
+      members: plan.nodes.map((_, index) => index + 1),
+      feed,
+      log: this.replica,
+      salt,
+      pause: delay,
+      random: () => randomInt(2 ** 32) | 0,
+      onLead,
+      onDeposed,
+      // The broker goes on when its writes are in the local files too, which the replica reports.
+      onCommitted: () => {},
+      onLeftBehind: () => void this.copyFromLeader(feed),
+    })
+  }
+
+  private async copyFromLeader(feed: JetStreamFeed): Promise<void> {
+    const { directory, log } = this.parts
+    this.stop()
+    log.info('this node has missed too much, so it copies the data from the leader')
+    while (!(await this.tryCopy())) await delay(retryMs)
+    this.replica = new Replica(nodeDisk, directory.replica, this.parts)
+    log.info('the copy of the data is complete')
+    this.follow(feed)
+  }
+
+  private async tryCopy(): Promise<boolean> {
+    const { directory, log, openSnapshot } = this.parts
+    try {
+      const socket = await openSnapshot()
+      const { replica, scratch } = directory
+      await receiveSnapshot(nodeDisk, replica, scratch, () => readFrame(socket)).finally(() =>
+        socket.destroy(),
+      )
+      return true
+    } catch (error) {
+      log.warn('the data cannot be copied yet', { reason: (error as Error).message })
+      return false
+    }
+  }
+}

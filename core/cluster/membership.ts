@@ -1,0 +1,112 @@
+// What a node concludes from the pings of the others: who leads, whether it should take over, and whether it
+// still has the lease to serve clients. A wrong conclusion loses no data, which the fences see to (fence.ts).
+
+import type { ProcessFacts } from '../../shared/cluster.ts'
+import type { BlockId } from '../store/format/feed-record.ts'
+import { isBefore, isSame } from '../store/format/feed-record.ts'
+
+/** What a node says of itself in each ping, and in each answer to one. */
+export interface NodeStatus {
+  readonly name: string
+  /** The epoch in which it leads or is about to; 0 for a follower. */
+  readonly epoch: number
+  /** It leads, and its broker takes clients. */
+  readonly serving: boolean
+  /** The node that it takes for the leader. */
+  readonly leader: string | undefined
+  /** Why it cannot lead. */
+  readonly problem: string | undefined
+  readonly drained: boolean
+  readonly position: BlockId
+  /** Undefined as long as it has no data. */
+  readonly clusterId: string | undefined
+  readonly process: ProcessFacts
+}
+
+interface Peer {
+  status: NodeStatus
+  heardAt: number
+  /** When the last ping was sent whose answer named this node as the leader. */
+  grantedAt: number
+}
+
+/** The second best node waits this long for the best one to take over, and so on. */
+const turnMs = 400
+
+export class Membership {
+  private readonly name: string
+  private readonly majority: number
+  private readonly timeoutMs: number
+  private readonly peers: Map<string, Peer> = new Map()
+  private leaderlessSince: number | undefined
+
+  constructor(name: string, size: number, timeoutMs: number) {
+    this.name = name
+    this.majority = (size >> 1) + 1
+    this.timeoutMs = timeoutMs
+  }
+
+  /** `sentAt` is given for an answer: it is the time at which this node has sent the ping. */
+  hear(status: NodeStatus, now: number, sentAt?: number): void {
+    const before = this.peers.get(status.name)?.grantedAt ?? Number.NEGATIVE_INFINITY
+    const grantedAt = status.leader === this.name ? (sentAt ?? before) : Number.NEGATIVE_INFINITY
+    this.peers.set(status.name, { status, heardAt: now, grantedAt })
+  }
+
+  /** The process of a node is known to have ended, so nobody has to wait for its lease. */
+  forget(name: string): void {
+    this.peers.delete(name)
+  }
+
+  /** The other nodes that were heard within the timeout. */
+  alive(now: number): NodeStatus[] {
+    const heard = [...this.peers.values()].filter(({ heardAt }) => now - heardAt < this.timeoutMs)
+    return heard.map(({ status }) => status)
+  }
+
+  hasMajority(now: number): boolean {
+    return this.alive(now).length + 1 >= this.majority
+  }
+
+  /** The other node that leads, or is about to, in a later epoch than `epoch`. */
+  leaderAfter(epoch: number, now: number): NodeStatus | undefined {
+    const later = this.alive(now).filter((status) => status.epoch > epoch)
+    return later.sort((a, b) => b.epoch - a.epoch)[0]
+  }
+
+  /**
+   * Whether a majority has lately named this node as the leader. Each of them supports no takeover until the
+   * timeout after it got the ping. The lease counts from when the ping was sent, so it ends before that.
+   */
+  hasLease(now: number): boolean {
+    let grants = 1
+    for (const { grantedAt } of this.peers.values()) if (now - grantedAt < this.timeoutMs) grants++
+    return grants >= this.majority
+  }
+
+  /** Whether this node should take over now: a majority hears no leader, and better nodes had their turn. */
+  shouldLead(own: NodeStatus, now: number): boolean {
+    const voters = this.alive(now).filter(({ leader }) => leader === undefined)
+    if (
+      own.leader !== undefined ||
+      own.problem !== undefined ||
+      voters.length + 1 < this.majority
+    ) {
+      this.leaderlessSince = undefined
+      return false
+    }
+    // A node with an empty disk must not begin a new cluster beside nodes that have data.
+    if (own.clusterId === undefined && voters.some(({ clusterId }) => clusterId !== undefined)) {
+      return false
+    }
+    this.leaderlessSince ??= now
+    const better = voters.filter((other) => other.problem === undefined && isBetter(other, own))
+    return now - this.leaderlessSince >= better.length * turnMs
+  }
+}
+
+function isBetter(one: NodeStatus, other: NodeStatus): boolean {
+  if (one.drained !== other.drained) return other.drained
+  if (isSame(one.position, other.position)) return one.name < other.name
+  return isBefore(other.position, one.position)
+}

@@ -1,0 +1,18 @@
+// What a thread of the leader loads in order to write (see core/store/files/thread-storage.ts).
+
+import { join } from 'node:path'
+import { BroadcastChannel } from 'node:worker_threads'
+import type { ReplicationStart, ThreadStorage } from '../store/files/thread-storage.ts'
+import { replicatedDisk } from './replicated-disk.ts'
+import { RowFile } from './row-file.ts'
+import { WriteBuffer } from './write-buffer.ts'
+
+export function openReplicatedStorage(start: ReplicationStart): ThreadStorage {
+  const buffer = new WriteBuffer()
+  const channel = new BroadcastChannel(start.channel)
+  channel.postMessage(buffer.memory)
+  channel.close()
+  const disk = replicatedDisk(start.folder, buffer)
+  const open = (name: string): RowFile => new RowFile(disk, join(start.folder, `${name}.rows`))
+  return { disk, tables: { folder: start.scratch, open } }
+}

@@ -1,0 +1,42 @@
+// Where the threads of a broker write: to the local disk, or on the leader of a cluster to the disks of all
+// nodes. The code for that (core/replica/) is loaded by its path, so a single node does not load it.
+
+import { createRequire } from 'node:module'
+import { getEnvironmentData } from 'node:worker_threads'
+import type { Disk } from './disk.ts'
+import { nodeDisk } from './disk.ts'
+
+/** The key under which all threads of a leader inherit their ReplicationStart. */
+export const replicationKey = 'warren.replication'
+
+export interface ReplicationStart {
+  /** Path of the module that exports `openReplicatedStorage`. */
+  readonly module: string
+  /** The folder whose files are replicated. */
+  readonly folder: string
+  /** An empty folder that is not replicated, and removed when the node stops leading. */
+  readonly scratch: string
+  /** Name of the BroadcastChannel on which the main thread takes the write buffers of threads. */
+  readonly channel: string
+}
+
+/** Replicated rows. LMDB writes its files by itself, so each leader builds its tables from these. */
+export interface RowLog {
+  /** All batches so far (see RowBatch), oldest first. */
+  read(): Uint8Array[]
+  isEmpty(): boolean
+  /** Returns when a majority of the nodes has the batches. */
+  append(batches: readonly Uint8Array[]): void
+}
+
+export interface ThreadStorage {
+  readonly disk: Disk
+  /** Only in a cluster: the folder for LMDB's tables, and the logs from which they are built. */
+  readonly tables?: { readonly folder: string; open(name: string): RowLog }
+}
+
+export function openThreadStorage(): ThreadStorage {
+  const start = getEnvironmentData(replicationKey) as ReplicationStart | undefined
+  if (start === undefined) return { disk: nodeDisk }
+  return createRequire(start.module)(start.module).openReplicatedStorage(start)
+}

@@ -1,0 +1,40 @@
+// A listener on the leader of a cluster. Clients connect to any node, which forwards them to this one on
+// loopback. Each socket is given the addresses of its client, so that rules such as `loopback_users` hold.
+
+import type { Server, Socket } from 'node:net'
+import { createServer } from 'node:net'
+import type { ClientOrigin } from '../../shared/cluster.ts'
+import { originBytes } from '../../shared/cluster.ts'
+
+/** `onSocket` gets each connection paused, with the bytes of the client still to be read. */
+export function forwardingServer(onSocket: (socket: Socket) => void): Server {
+  return createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
+    const drop = (): void => void socket.destroy()
+    const onReadable = (): void => {
+      const bytes: Buffer | null = socket.read(originBytes)
+      if (bytes === null) return
+      socket.off('readable', onReadable).off('end', drop)
+      try {
+        setOrigin(socket, JSON.parse(bytes.toString()))
+      } catch {
+        return drop()
+      }
+      // The socket leaves the mode in which it is read by `read` only in the next tick.
+      process.nextTick(() => onSocket(socket.pause()))
+    }
+    socket.on('readable', onReadable).on('end', drop).on('error', drop)
+  })
+}
+
+/** A TLS socket takes its addresses from the system, so it has to be told those of the socket that it wraps. */
+export function inheritOrigin(socket: Socket): void {
+  const { _parent: wrapped } = socket as Socket & { _parent?: Partial<ClientOrigin> }
+  if (wrapped?.clusterNode === undefined) socket.destroy()
+  else setOrigin(socket, wrapped)
+}
+
+function setOrigin(socket: Socket, origin: Partial<ClientOrigin>): void {
+  for (const field of fields) Object.defineProperty(socket, field, { value: origin[field] })
+}
+
+const fields = ['remoteAddress', 'remotePort', 'localAddress', 'localPort', 'clusterNode'] as const

@@ -1,0 +1,78 @@
+// Settings of clusters, a part of the table in schema.ts.
+
+import type { SettingValue } from './setting.ts'
+
+/** The rows, with literal types. */
+export const clusterSettings = {
+  'cluster.nodes': {
+    type: 'string',
+    default: '',
+    doc: 'All nodes of the cluster, three or five, as `name@host` or `name@host:port` with commas in between. Empty: this node is in no cluster.',
+  },
+  'cluster_formation.classic_config.nodes': {
+    type: 'list',
+    default: [],
+    doc: "RabbitMQ's way to write `cluster.nodes`, with one node on each line.",
+  },
+  'cluster_formation.peer_discovery_backend': {
+    type: 'enum',
+    default: 'classic_config',
+    values: ['classic_config', 'rabbit_peer_discovery_classic_config'],
+    doc: 'How nodes find each other. Only a list in the configuration is supported.',
+  },
+  'cluster.node': {
+    type: 'string',
+    default: '',
+    env: 'RABBITMQ_NODENAME',
+    doc: 'Which of `cluster.nodes` this node is. Empty: the one with the host name or an address of this machine.',
+  },
+  'cluster.secret': {
+    type: 'string',
+    default: '',
+    secret: true,
+    env: 'RABBITMQ_ERLANG_COOKIE',
+    doc: 'A random text of at least 16 characters, the same on all nodes. Whoever knows it has full access to the cluster.',
+  },
+  'cluster.port': {
+    type: 'integer',
+    default: 25672,
+    min: 1,
+    max: 65533,
+    doc: 'Port for connections between nodes. nats-server takes the next two: the first on loopback only, the second for replication.',
+  },
+  'cluster.nats_server': {
+    type: 'string',
+    default: 'nats-server',
+    doc: 'The program that replicates the data, version 2.11 or newer: a path, or a name in `PATH`.',
+  },
+  'cluster.failure_timeout': {
+    type: 'duration',
+    default: 1500,
+    min: 500,
+    max: 60000,
+    doc: 'A node that is silent for this long counts as down. It must be the same on all nodes.',
+  },
+  'cluster.feed_max': {
+    type: 'bytes',
+    default: 1073741824,
+    min: 1048576,
+    max: 1099511627776,
+    doc: 'How much of the replication log is kept for a node that is away. A node that has missed more gets a full copy from the leader, during which ten times as much is kept.',
+  },
+} as const
+
+type NodeLists = {
+  readonly [K in 'cluster.nodes' | 'cluster_formation.classic_config.nodes']: SettingValue<
+    (typeof clusterSettings)[K]
+  >
+}
+
+/** The nodes as they are written in the configuration. */
+export function configuredNodes(config: NodeLists): readonly string[] {
+  const listed = config['cluster.nodes'].split(/[\s,]+/).filter(Boolean)
+  return listed.length > 0 ? listed : config['cluster_formation.classic_config.nodes']
+}
+
+export function isClustered(config: NodeLists): boolean {
+  return configuredNodes(config).length > 0
+}

@@ -1,0 +1,229 @@
+// Three nodes of a cluster as real processes, each with its nats-server.
+
+import type { ChildProcess } from 'node:child_process'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { natsFolder } from '../../core/cluster-node/cluster-directory.ts'
+import { checkNatsServer, signalNatsServer } from '../../core/feed/nats-server.ts'
+import { accepts, freePort } from '../support/broker.ts'
+import { amqpOnly } from '../support/listeners.ts'
+import { eventually, pause } from '../support/wait.ts'
+
+/** An election in JetStream takes up to 9 s, there may be several in a row, and the machine may be busy. */
+export const CLUSTER_PATIENCE_MS = 120_000
+
+export const natsServer: string = process.env['NATS_SERVER'] ?? 'nats-server'
+const builtMain: string = fileURLToPath(new URL('../../dist/core/main.js', import.meta.url))
+
+export function hasNatsServer(): boolean {
+  try {
+    checkNatsServer(natsServer)
+    return true
+  } catch {
+    console.log('no nats-server 2.11 or newer here: the tests of real clusters are left out')
+    return false
+  }
+}
+
+const listenerKeys = {
+  amqp: 'listeners.tcp',
+  mqtt: 'mqtt.listeners.tcp',
+  stomp: 'stomp.listeners.tcp',
+  stream: 'stream.listeners.tcp',
+  http: 'management.tcp',
+  metrics: 'prometheus.tcp',
+} as const
+
+type Ports = Record<keyof typeof listenerKeys | 'cluster', number>
+
+/** Where a node runs: its address, and the words that run a command there. */
+export interface Machine {
+  readonly host: string
+  readonly prefix: readonly string[]
+}
+
+export interface ClusterOptions {
+  readonly settings?: readonly string[]
+  readonly machines?: readonly Machine[] | undefined
+  readonly main?: string | undefined
+}
+
+/** What `/api/nodes` says of one node. */
+interface NodeJson {
+  readonly name: string
+  readonly cluster_problem?: string
+  readonly being_drained: boolean
+}
+
+export class TestNode {
+  readonly name: string
+  readonly host: string
+  readonly ports: Ports
+  readonly dataDir: string
+  command: readonly string[] = []
+  /** All that its processes have printed. */
+  output = ''
+  private child: ChildProcess | undefined
+
+  constructor(name: string, host: string, ports: Ports, dataDir: string) {
+    this.name = name
+    this.host = host
+    this.ports = ports
+    this.dataDir = dataDir
+  }
+
+  get url(): string {
+    return `amqp://${this.host}:${this.ports.amqp}`
+  }
+
+  get isRunning(): boolean {
+    return this.child?.exitCode === null && this.child.signalCode === null
+  }
+
+  start(): void {
+    const [program = '', ...args] = this.command
+    this.child = spawn(program, args, { env: { ...process.env, ...amqpOnly }, detached: true })
+    for (const stream of [this.child.stdout, this.child.stderr]) {
+      stream?.on('data', (chunk) => {
+        this.output += chunk
+      })
+    }
+  }
+
+  /** Signals the broker with its child processes, but not its nats-server. */
+  signal(signal: NodeJS.Signals): void {
+    if (this.isRunning) process.kill(-(this.child?.pid as number), signal)
+  }
+
+  signalNats(signal: NodeJS.Signals | 0): boolean {
+    return signalNatsServer(natsFolder(this.dataDir), signal)
+  }
+
+  /** Signals the main process, and returns its exit code. */
+  async end(signal: NodeJS.Signals): Promise<number | null> {
+    if (this.child === undefined || !this.isRunning) return null
+    this.child.kill(signal)
+    return (await once(this.child, 'close'))[0]
+  }
+
+  async killMachine(): Promise<void> {
+    this.signal('SIGKILL')
+    this.signalNats('SIGKILL')
+    await this.end('SIGKILL')
+    await eventually('nats-server ends', () => !this.signalNats('SIGKILL'))
+  }
+
+  api(path: string, method = 'GET'): Promise<Response> {
+    return fetch(`http://${this.host}:${this.ports.http}/api${path}`, {
+      method,
+      headers: { authorization: `Basic ${btoa('guest:guest')}`, connection: 'close' },
+      signal: AbortSignal.timeout(20_000),
+    })
+  }
+}
+
+export class TestCluster {
+  readonly nodes: TestNode[] = []
+  readonly folder: string = mkdtempSync(join(tmpdir(), 'warren-cluster-test-'))
+  private readonly taken: Set<number> = new Set()
+
+  /** Prepares the nodes without starting them. */
+  async plan({ settings = [], machines, main = builtMain }: ClusterOptions = {}): Promise<void> {
+    for (const [index, letter] of ['a', 'b', 'c'].entries()) {
+      const host = machines?.[index]?.host ?? '127.0.0.1'
+      const ports = { cluster: await this.freePorts(3) } as Ports
+      for (const key of Object.keys(listenerKeys)) ports[key as 'amqp'] = await this.freePorts(1)
+      this.nodes.push(new TestNode(`${letter}@${host}`, host, ports, join(this.folder, letter)))
+    }
+    for (const [index, node] of this.nodes.entries()) {
+      const all = [
+        `cluster.nodes=${this.nodes.map(({ name, ports }) => `${name}:${ports.cluster}`)}`,
+        `cluster.node=${node.name}`,
+        'cluster.secret=only for this test cluster',
+        `cluster.nats_server=${natsServer}`,
+        ...Object.entries(listenerKeys).map(
+          ([name, key]) => `${key}.local=${node.host}:${node.ports[name as 'amqp']}`,
+        ),
+        ...settings,
+      ]
+      const start = [process.execPath, main, 'start', '--data-dir', node.dataDir]
+      node.command = [
+        ...(machines?.[index]?.prefix ?? []),
+        ...start,
+        ...all.flatMap((each) => ['--set', each]),
+      ]
+    }
+    process.once('exit', this.killAll)
+  }
+
+  async start(): Promise<void> {
+    for (const node of this.nodes) node.start()
+    await this.healthy()
+  }
+
+  /** Waits until all of `nodes` are up to date and take clients. Returns them with the leader first. */
+  healthy(nodes: readonly TestNode[] = this.nodes): Promise<[TestNode, TestNode, TestNode]> {
+    return this.until('the nodes are healthy', async () => {
+      for (const node of nodes) if (!(await accepts(node.ports.amqp, node.host))) return undefined
+      const seen = await nodes[0]
+        ?.api('/nodes')
+        .then((answer) => answer.json())
+        .catch(() => undefined)
+      if (!Array.isArray(seen)) return undefined
+      const fit = (seen as NodeJson[]).filter(
+        (each) => !each.cluster_problem && !each.being_drained,
+      )
+      const sorted = fit.flatMap(({ name }) => nodes.filter((node) => node.name === name))
+      const isWhole = sorted.length === nodes.length && sorted[0]?.name === seen[0].name
+      return isWhole ? (sorted as [TestNode, TestNode, TestNode]) : undefined
+    })
+  }
+
+  /** As `eventually`, with the logs of the nodes in its error. */
+  async until<T>(what: string, condition: () => T | Promise<T>): Promise<NonNullable<T>> {
+    const slowly = async () => (await condition()) || (await pause(100).then(() => undefined))
+    try {
+      return await eventually(what, slowly, CLUSTER_PATIENCE_MS)
+    } catch (error) {
+      throw new Error(`${String(error)}\n${this.logs().slice(-60).join('\n')}`)
+    }
+  }
+
+  /** The lines of all nodes, by their time. */
+  logs(): string[] {
+    const lines = this.nodes.flatMap(({ name, output }) =>
+      output
+        .split('\n')
+        .filter(Boolean)
+        .map((line) => `${line}  (${name})`),
+    )
+    return lines.filter((line) => !/listening: | -> /.test(line)).sort()
+  }
+
+  async remove(): Promise<void> {
+    await Promise.all(this.nodes.map((node) => node.killMachine()))
+    process.off('exit', this.killAll)
+    rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 })
+  }
+
+  private readonly killAll = (): void => {
+    for (const node of this.nodes) {
+      node.signal('SIGKILL')
+      node.signalNats('SIGKILL')
+    }
+  }
+
+  /** The first of `count` free ports in a row. */
+  private async freePorts(count: number): Promise<number> {
+    const first = await freePort()
+    for (let port = first; port < first + count; port++) {
+      if (this.taken.has(port) || (await accepts(port))) return this.freePorts(count)
+      this.taken.add(port)
+    }
+    return first
+  }
+}

@@ -1,0 +1,58 @@
+// The long form: random faults under load, with a check of the ledger after every few (see test/cluster/README.md).
+
+import { expect, onTestFinished, test } from 'vitest'
+import { Random } from '../sim/random.ts'
+import type { TestNode } from './cluster.ts'
+import { TestCluster } from './cluster.ts'
+import { machineFaults, processFaults } from './faults.ts'
+import { Load } from './load.ts'
+import { createMachines, mountDisk, unmountDisk } from './machines.ts'
+
+const { CLUSTER_FAULTS, CLUSTER_MACHINES, CLUSTER_ONLY, SIM_SEED } = process.env
+const count = Number(CLUSTER_FAULTS ?? 0)
+const faultsPerCheck = 5
+
+test.skipIf(count === 0)('nothing that was confirmed is lost', { timeout: 0 }, async () => {
+  const random = new Random(Number(SIM_SEED ?? 1))
+  const machines = CLUSTER_MACHINES === undefined ? undefined : createMachines()
+  const faults = { ...processFaults, ...(machines && machineFaults) }
+  const names = CLUSTER_ONLY?.split(',') ?? Object.keys(faults)
+  expect(Object.keys(faults)).toEqual(expect.arrayContaining(names))
+  const cluster = new TestCluster()
+  const load = new Load(cluster, 100)
+  onTestFinished(async () => {
+    await load.stop()
+    if (machines)
+      for (const node of cluster.nodes) await node.killMachine().then(() => unmountDisk(node))
+    await cluster.remove()
+  })
+  // With so short a feed, a node that was away often needs a snapshot.
+  await cluster.plan({
+    machines,
+    settings: ['shards=2', 'loopback_users=none', 'cluster.feed_max=8MiB'],
+  })
+  if (machines) for (const node of cluster.nodes) mountDisk(node)
+  await cluster.start()
+  for (let done = 0; done < count; ) {
+    await load.start()
+    do {
+      const nodes = await cluster.healthy()
+      const index = random.chance(0.7) ? 0 : random.between(1, 2)
+      const name = random.pick(names) as string
+      const role = index === 0 ? 'leader' : 'follower'
+      console.log(
+        `${new Date().toISOString()} fault ${++done}: ${name}, ${role} ${nodes[index]?.name}`,
+      )
+      await faults[name]?.({
+        cluster,
+        load,
+        victim: nodes[index] as TestNode,
+        others: nodes.toSpliced(index, 1),
+      })
+      await load.flows(nodes)
+    } while (done % faultsPerCheck !== 0 && done < count)
+    expect((await load.check()).slice(0, 20), cluster.logs().slice(-100).join('\n')).toEqual([])
+    expect(cluster.logs().filter((line) => /is damaged|is missing|crashed/.test(line))).toEqual([])
+    console.log(`checked: ${load.confirmed} confirmed, none lost, ${load.duplicates} twice`)
+  }
+})

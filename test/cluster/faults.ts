@@ -1,0 +1,109 @@
+// What can happen to a cluster. Each fault lasts until the other nodes serve their clients again, and is then undone.
+
+import { readdirSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect } from 'vitest'
+import { accepts } from '../support/broker.ts'
+import { pause } from '../support/wait.ts'
+import type { TestCluster, TestNode } from './cluster.ts'
+import type { Load } from './load.ts'
+import { dropPackets, heal, setDiskFull } from './machines.ts'
+
+interface Scene {
+  readonly cluster: TestCluster
+  readonly load: Load
+  readonly victim: TestNode
+  readonly others: readonly TestNode[]
+}
+
+export type Fault = (scene: Scene) => Promise<void>
+
+export const processFaults: Readonly<Record<string, Fault>> = {
+  kill: async ({ load, victim, others }) => {
+    await victim.end('SIGKILL')
+    await load.flows(others)
+    victim.start()
+  },
+  killMachine: async ({ load, victim, others }) => {
+    await victim.killMachine()
+    await load.flows(others)
+    victim.start()
+  },
+  killNats: async ({ load, victim, others }) => {
+    victim.signalNats('SIGKILL')
+    await load.flows(others)
+  },
+  killAll: async ({ cluster }) => {
+    await Promise.all(cluster.nodes.map((node) => node.killMachine()))
+    for (const node of cluster.nodes) node.start()
+  },
+  killDuringTakeover: async ({ victim, others }) => {
+    await victim.end('SIGKILL')
+    await pause(Math.random() * 1000)
+    await others[0]?.end('SIGKILL')
+    victim.start()
+    others[0]?.start()
+  },
+  freeze: async ({ load, victim, others }) => {
+    victim.signal('SIGSTOP')
+    await load.flows(others)
+    victim.signal('SIGCONT')
+  },
+  freezeMachine: async ({ load, victim, others }) => {
+    victim.signal('SIGSTOP')
+    victim.signalNats('SIGSTOP')
+    await load.flows(others)
+    victim.signalNats('SIGCONT')
+    victim.signal('SIGCONT')
+  },
+  restart: async ({ load, victim, others }) => {
+    expect(await victim.end('SIGTERM')).toBe(0)
+    expect(victim.signalNats(0)).toBe(false)
+    await load.flows(others)
+    victim.start()
+  },
+  replaceDisk: async ({ load, victim, others }) => {
+    await victim.killMachine()
+    const { dataDir } = victim
+    for (const name of readdirSync(dataDir)) rmSync(join(dataDir, name), { recursive: true })
+    await load.flows(others)
+    victim.start()
+  },
+}
+
+/** These need machines.ts. */
+export const machineFaults: Readonly<Record<string, Fault>> = {
+  isolate: async (scene) => {
+    for (const other of scene.others) dropPackets(scene.victim, other)
+    await deafen(scene)
+  },
+  oneWay: deafen,
+  bridge: async ({ cluster, load, victim, others }) => {
+    const [far, middle] = others as [TestNode, TestNode]
+    dropPackets(victim, far)
+    dropPackets(far, victim)
+    await pause(4000)
+    await load.flows([middle])
+    heal(cluster.nodes)
+  },
+  fullDisk: async ({ load, victim, others }) => {
+    setDiskFull(victim, true)
+    await pause(3000)
+    await load.flows(others)
+    setDiskFull(victim, false)
+    if (!victim.isRunning) victim.start()
+  },
+}
+
+/** The victim hears nobody. It has to close its port, and must confirm nothing. */
+async function deafen({ cluster, load, victim, others }: Scene): Promise<void> {
+  for (const other of others) dropPackets(other, victim)
+  const since = performance.now()
+  await load.flows(others)
+  await cluster.until(
+    'the minority pauses',
+    async () => !(await accepts(victim.ports.amqp, victim.host)),
+  )
+  expect(load.hasConfirmed(victim, since)).toBe(false)
+  heal(cluster.nodes)
+}

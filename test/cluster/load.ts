@@ -1,0 +1,250 @@
+// Clients on every node that publish, consume and declare while faults happen, and connect again when they have
+// to. Afterwards all queues are read, and compared with the ledger of what was confirmed.
+
+import { once } from 'node:events'
+import type { ConfirmChannel } from 'amqplib'
+import { bodyOf, Ledger } from '../crash/ledger.ts'
+import { pause } from '../support/wait.ts'
+import type { TestCluster, TestNode } from './cluster.ts'
+import type { OpenPublisher } from './publishers.ts'
+import { connectAmqp, publishers, routingKey } from './publishers.ts'
+
+/** Each message goes to all of these. Only `work` is consumed while faults happen. */
+const queueTypes = { kept: 'quorum', work: 'quorum', classic: 'classic', log: 'stream' } as const
+const queues = Object.keys(queueTypes)
+const unconfirmedMax = 20
+const idOf = (body: Buffer): string => body.toString('latin1', 0, 80).split(':', 2).join(':')
+
+export class Load {
+  readonly ledger: Ledger = new Ledger()
+  confirmed = 0
+  /** Messages that were in a queue twice, because a node sent them again to a new leader. */
+  duplicates = 0
+  private readonly cluster: TestCluster
+  private readonly pauseMs: number
+  /** For each client, when it began the last thing that the broker has answered. */
+  private readonly progress: Map<string, number> = new Map()
+  private readonly lives: Set<AbortController> = new Set()
+  private clients: Promise<void>[] = []
+  private isRunning = false
+  private names = 0
+  private streamOffset = 0
+  private readonly declared: Set<string> = new Set()
+  private readonly deleted: Set<string> = new Set()
+
+  constructor(cluster: TestCluster, pauseMs: number) {
+    this.cluster = cluster
+    this.pauseMs = pauseMs
+  }
+
+  async start(entrances: readonly TestNode[] = this.cluster.nodes): Promise<void> {
+    await this.withChannel(async (channel) => {
+      for (const [queue, type] of Object.entries(queueTypes)) {
+        const limit = type === 'quorum' ? { 'x-delivery-limit': 1000 } : {}
+        await channel.assertQueue(queue, { arguments: { 'x-queue-type': type, ...limit } })
+        await channel.bindQueue(queue, 'amq.topic', routingKey)
+      }
+    })
+    this.isRunning = true
+    this.clients = entrances.flatMap((node) => [
+      ...Object.entries(publishers).map(([protocol, open]) =>
+        this.keep((life) => this.publish(node, protocol, open, life)),
+      ),
+      this.keep((life) => this.consume(node, life)),
+      this.keep((life) => this.declare(node, life)),
+    ])
+    await this.flows(entrances)
+  }
+
+  /** Waits until all clients of these nodes have got something done that they began after this call. */
+  async flows(nodes: readonly TestNode[]): Promise<void> {
+    const since = performance.now()
+    for (const { name } of nodes) {
+      for (const kind of [...Object.keys(publishers), 'consumer', 'declarer']) {
+        const client = `${kind} on ${name}`
+        await this.cluster.until(
+          `${client} goes on`,
+          () => (this.progress.get(client) ?? 0) > since,
+        )
+      }
+    }
+  }
+
+  /** Whether a message that was sent to `node` after `since` was confirmed. */
+  hasConfirmed({ name }: TestNode, since: number): boolean {
+    return Object.keys(publishers).some(
+      (kind) => (this.progress.get(`${kind} on ${name}`) ?? 0) > since,
+    )
+  }
+
+  async stop(): Promise<void> {
+    this.isRunning = false
+    for (const life of this.lives) life.abort()
+    await Promise.all(this.clients)
+  }
+
+  /** Stops the clients, reads and empties all queues, and returns what is wrong. */
+  async check(): Promise<readonly string[]> {
+    await this.stop()
+    const [leader] = await this.cluster.healthy()
+    const namesAt = (path: string): Promise<string[] | undefined> =>
+      leader
+        .api(path)
+        .then(async (answer) =>
+          ((await answer.json()) as { name: string }[]).map(({ name }) => name),
+        )
+        .catch(() => undefined)
+    await this.cluster.until(
+      'all clients are gone',
+      async () => (await namesAt('/connections'))?.length === 0,
+    )
+    for (const queue of queues) await this.checkQueue(queue)
+    const exchanges = new Set(
+      await this.cluster.until('a list of exchanges', () => namesAt('/exchanges')),
+    )
+    return [
+      ...this.ledger.problems,
+      ...[...this.declared]
+        .filter((name) => !exchanges.has(name))
+        .map((name) => `${name} was declared and is lost`),
+      ...[...this.deleted]
+        .filter((name) => exchanges.has(name))
+        .map((name) => `${name} was deleted and came back`),
+    ]
+  }
+
+  private async checkQueue(queue: string): Promise<void> {
+    const bodies = await this.withChannel((channel) => this.readAll(channel, queue))
+    const first = new Map(bodies.map((body) => [idOf(body), { body }]))
+    if (queue === 'kept') this.duplicates += bodies.length - first.size
+    this.ledger.check(queue, [...first.values()])
+    if (queue !== 'log') {
+      await this.withChannel(async (channel) => {
+        await channel.purgeQueue(queue)
+        // What is logged before a confirmed message is as safe as that message.
+        await this.mark(channel, queue)
+      })
+    }
+    for (const id of first.keys()) {
+      this.ledger.acked(queue, id)
+      this.ledger.settled(queue, id)
+    }
+  }
+
+  /** Reads up to a mark without acknowledging, so that it can be repeated. */
+  private async readAll(channel: ConfirmChannel, queue: string): Promise<Buffer[]> {
+    const mark = await this.mark(channel, queue)
+    const bodies: Buffer[] = []
+    const options = queue === 'log' ? { arguments: { 'x-stream-offset': this.streamOffset } } : {}
+    await channel.prefetch(65_535)
+    const offset = await new Promise<number>((resolve, reject) => {
+      channel
+        .consume(
+          queue,
+          (message) => {
+            const id = idOf(message?.content ?? Buffer.alloc(0))
+            if (id === mark) resolve(message?.properties.headers?.['x-stream-offset'])
+            else if (message !== null && !id.startsWith('mark')) bodies.push(message.content)
+          },
+          options,
+        )
+        .catch(reject)
+    })
+    await channel.close()
+    if (queue === 'log') this.streamOffset = offset
+    return bodies
+  }
+
+  private async mark(channel: ConfirmChannel, queue: string): Promise<string> {
+    const mark = `mark:${this.names++}`
+    channel.sendToQueue(queue, Buffer.from(mark), { persistent: true })
+    await channel.waitForConfirms()
+    return mark
+  }
+
+  /** Tries until it works. */
+  private async withChannel<T>(work: (channel: ConfirmChannel) => Promise<T>): Promise<T> {
+    const [result] = await this.cluster.until('a channel does its work', () =>
+      this.attempt(async (life) => {
+        const connection = await connectAmqp((this.cluster.nodes[1] as TestNode).url, life)
+        const channel = await connection.createConfirmChannel()
+        // With an exclusive queue, the connection ends at a takeover, and the work begins anew.
+        await channel.assertQueue('', { exclusive: true })
+        return [await work(channel)] as const
+      }),
+    )
+    return result
+  }
+
+  private async keep(client: (life: AbortController) => Promise<unknown>): Promise<void> {
+    while (this.isRunning) {
+      await this.attempt(client)
+      await pause(200)
+    }
+  }
+
+  /** Undefined if the client fails, or its connection ends. */
+  private async attempt<T>(client: (life: AbortController) => Promise<T>): Promise<T | undefined> {
+    const life = new AbortController()
+    this.lives.add(life)
+    const ended = once(life.signal, 'abort').then(() => undefined)
+    const result = await Promise.race([ended, client(life).catch(() => undefined)])
+    life.abort()
+    this.lives.delete(life)
+    return result
+  }
+
+  private async publish(
+    node: TestNode,
+    protocol: string,
+    open: OpenPublisher,
+    life: AbortController,
+  ): Promise<void> {
+    const send = await open(node, life)
+    const name = `${protocol}-${this.names++}`
+    let unconfirmed = 0
+    for (let place = 0; !life.signal.aborted; place++, await pause(this.pauseMs)) {
+      if (unconfirmed >= unconfirmedMax) continue
+      const sentAt = performance.now()
+      const id = `${name}:${place}`
+      unconfirmed++
+      for (const queue of queues) this.ledger.sent(queue, id)
+      // Some are larger than a block of the feed.
+      send(bodyOf(name, place, Math.random() < 0.01 ? 400_000 : 500), () => {
+        unconfirmed--
+        this.confirmed++
+        this.progress.set(`${protocol} on ${node.name}`, sentAt)
+        for (const queue of queues) this.ledger.confirmed(queue, id)
+      })
+    }
+  }
+
+  /** Acknowledges most messages late, so that some acknowledgements cross a takeover, and keeps the others. */
+  private async consume(node: TestNode, life: AbortController): Promise<void> {
+    const channel = await (await connectAmqp(node.url, life)).createChannel()
+    channel.on('close', () => life.abort())
+    await channel.prefetch(65_535)
+    await channel.consume('work', async (message) => {
+      this.progress.set(`consumer on ${node.name}`, performance.now())
+      // The same messages are kept each time, so an acknowledgement that hits a wrong one shows as a loss.
+      if (message === null || /[37]$/.test(idOf(message.content))) return
+      await pause(Math.random() * 3000)
+      if (life.signal.aborted) return
+      this.ledger.acked('work', idOf(message.content))
+      channel.ack(message)
+    })
+    await once(life.signal, 'abort')
+  }
+
+  private async declare(node: TestNode, life: AbortController): Promise<void> {
+    const channel = await (await connectAmqp(node.url, life)).createChannel()
+    while (!life.signal.aborted) {
+      const [name, since] = [`exchange-${this.names++}`, performance.now()]
+      await channel.assertExchange(name, 'direct')
+      if (Math.random() < 0.2) this.declared.add(name)
+      else await channel.deleteExchange(name).then(() => this.deleted.add(name))
+      this.progress.set(`declarer on ${node.name}`, since)
+      await pause(4 * this.pauseMs)
+    }
+  }
+}

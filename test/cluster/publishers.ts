@@ -1,0 +1,94 @@
+// One real client for each protocol that publishes to `amq.topic`, and reports what the broker has confirmed.
+
+import { once } from 'node:events'
+import { connect as connectSocket } from 'node:net'
+import type { ChannelModel } from 'amqplib'
+import { connect } from 'amqplib'
+import mqtt from 'mqtt'
+import rhea from 'rhea'
+import stompit from 'stompit'
+import type { TestNode } from './cluster.ts'
+
+export const routingKey = 'load'
+
+export type Publish = (body: Buffer, onConfirm: () => void) => void
+
+/** The client aborts `life` when its connection ends, and drops the connection when `life` is aborted. */
+export type OpenPublisher = (node: TestNode, life: AbortController) => Promise<Publish>
+
+export async function connectAmqp(url: string, life: AbortController): Promise<ChannelModel> {
+  const options = { signal: life.signal, noDelay: true }
+  const connection = await connect(url, options)
+  connection.on('error', () => {}).on('close', () => life.abort())
+  return connection
+}
+
+export const publishers: Readonly<Record<string, OpenPublisher>> = {
+  amqp091: async ({ url }, life) => {
+    const channel = await (await connectAmqp(url, life)).createConfirmChannel()
+    channel.on('error', () => life.abort())
+    return (body, onConfirm) => {
+      channel.publish('amq.topic', routingKey, body, { persistent: true }, (error) =>
+        error ? life.abort() : onConfirm(),
+      )
+    }
+  },
+  amqp10: async ({ host, ports }, life) => {
+    const container = rhea.create_container()
+    for (const event of ['error', 'disconnected', 'connection_close'])
+      container.on(event, () => life.abort())
+    const connection = container.connect({
+      host,
+      port: ports.amqp,
+      username: 'guest',
+      password: 'guest',
+      reconnect: false,
+    })
+    life.signal.addEventListener('abort', () => connection['socket']?.destroy())
+    const sender = connection.open_sender(`/exchanges/amq.topic/${routingKey}`)
+    const waiting = new WeakMap<object, () => void>()
+    sender.on('accepted', ({ delivery }) => waiting.get(delivery)?.())
+    await once(sender, 'sendable', life)
+    return (body, onConfirm) => {
+      waiting.set(sender.send({ durable: true, body: rhea.message.data_section(body) }), onConfirm)
+    }
+  },
+  mqtt: async ({ host, ports }, life) => {
+    const client = mqtt.connect({
+      host,
+      port: ports.mqtt,
+      username: 'guest',
+      password: 'guest',
+      reconnectPeriod: 0,
+    })
+    client.on('error', () => {}).on('close', () => life.abort())
+    life.signal.addEventListener('abort', () => client.end(true))
+    await new Promise((resolve) => client.once('connect', resolve))
+    return (body, onConfirm) => {
+      client.publish(routingKey, body, { qos: 1 }, (error) => (error ? life.abort() : onConfirm()))
+    }
+  },
+  stomp: ({ host, ports }, life) =>
+    new Promise((resolve, reject) => {
+      const address = { host, port: ports.stomp, signal: life.signal }
+      const options = {
+        connectHeaders: { host: '/', login: 'guest', passcode: 'guest' },
+        connect: (_: unknown, onConnect: () => void) =>
+          connectSocket(address, onConnect)
+            .on('error', () => {})
+            .on('close', () => life.abort()),
+      }
+      stompit
+        .connect(options, (error, client) => {
+          if (error) return reject(error)
+          const headers = { destination: `/topic/${routingKey}`, persistent: 'true' }
+          resolve((body, onReceipt) =>
+            client
+              .send({ ...headers }, { onReceipt })
+              .on('error', () => {})
+              .end(body),
+          )
+        })
+        .on('error', () => life.abort())
+    }),
+}
