@@ -579,7 +579,7 @@ export class Supervisor {
     const change = this.memoryWatch.look({
       residentBytes: process.memoryUsage.rss(),
       slabsUsed: this.arena.used(),
-      slabsTouched: this.slabsTouched(),
+      slabsTouched: this.arena.slabsUpToHighestUsed(),
     })
     if (change === undefined) return
     const limit = Math.round(this.options.watermarkBytes / 1024 / 1024)
@@ -620,11 +620,6 @@ export class Supervisor {
     else Atomics.and(words, NodeWord.alarms, ~alarm)
     for (const { bell } of this.gateways) bell.ring()
     for (const { bell } of this.shards) bell.ring()
-  }
-
-  private slabsTouched(): number {
-    for (let i = this.arena.slabCount - 1; i >= 0; i--) if (this.arena.owner(i) !== 0) return i + 1
-    return 0
   }
 
   private postShard(slot: ShardSlot, mail: ShardMail): void {

@@ -112,6 +112,18 @@ export class Arena {
     return Atomics.load(this.owners, this.slabCount)
   }
 
+  /** One more than the number of the highest slab in use; 0 if none is. */
+  slabsUpToHighestUsed(): number {
+    // Slabs are taken from the bottom, so the search ends long before the tens of thousands that are free.
+    let extent = 0
+    for (let slab = 0, found = 0; slab < this.slabCount && found < this.used(); slab++) {
+      if (this.owner(slab) === 0) continue
+      found++
+      extent = slab + 1
+    }
+    return extent
+  }
+
   private open(index: number): Buffer {
     const made = Buffer.from(this.data, index * this.slabBytes, this.slabBytes)
     this.slabs[index] = made
