@@ -6,6 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { Command, CommanderError } from 'commander'
 import { isClustered } from '../../shared/config/cluster-settings.ts'
 import type { ConfigSources, LoadedConfig } from '../config/load.ts'
+import type { RunningNode } from '../supervisor/node.ts'
 import type { SelfSignedOptions } from './self-signed.ts'
 import { addTestServer } from './test-server.ts'
 
@@ -35,7 +36,7 @@ function program(): Command {
     .exitOverride()
   withConfigOptions(root.command('start').description('run the broker'))
     .addHelpText('after', startExample)
-    .action(start)
+    .action(async (options: ConfigOptions) => void (await start(options)))
   root
     .command('check-data')
     .description('look for damage in a data directory while no broker uses it')
@@ -164,12 +165,16 @@ function withConfigOptions(command: Command): Command {
     .option('-s, --set <key=value>', 'change any setting; can be given more than once', collect)
 }
 
-async function start(options: ConfigOptions): Promise<void> {
+/** Does what `warren start` does. Returns the node, unless it cannot start or is part of a cluster. */
+export async function start(options: ConfigOptions): Promise<RunningNode | undefined> {
   const loaded = await load(options)
-  if (loaded === undefined) return
-  if (isClustered(loaded.config)) return (await loadCluster()).runClusterNode(loaded)
+  if (loaded === undefined) return undefined
+  if (isClustered(loaded.config)) {
+    await (await loadCluster()).runClusterNode(loaded)
+    return undefined
+  }
   const { runNode } = await import('../supervisor/node.ts')
-  await runNode(loaded)
+  return runNode(loaded)
 }
 
 /** The code for clusters is a file of its own, which a single node does not load. */

@@ -1,11 +1,10 @@
-// A broker whose parent process may send it operators' commands: `warren start` with a door.
+// Runs `warren start`, and passes operators' commands from the parent process on to the node.
 
-import { loadConfig } from '../../dist/core/config/load.js'
-import { runNode } from '../../dist/core/supervisor/node.js'
+import { createRequire } from 'node:module'
 
+const { start } = createRequire(import.meta.url)('../../dist/core/cli/node-commands.cjs')
 const [dataDir, ...set] = process.argv.slice(2)
-const loaded = loadConfig({ file: undefined, dataDir, set, env: process.env })
-const node = await runNode(loaded)
+const node = await start({ dataDir, set })
 process.on('message', async ({ request, command }) => {
   process.send({ request, reply: await node?.admin(command) })
 })
