@@ -15,7 +15,7 @@ import { PATIENCE_MS, within } from './wait.ts'
 export type PoolOptions = Required<Pick<StartOptions, 'settings' | 'listen'>>
 
 /** A broker that nobody else uses until it is given back. */
-export interface IdleExpiry {
+export interface BrokerLease {
   readonly broker: Broker
   /** Only `healthy` ones are given to others: no test has failed on them. */
   giveBack(healthy: boolean): Promise<void>
@@ -60,7 +60,7 @@ export async function setup(project: TestProject): Promise<() => Promise<void>> 
 }
 
 /** In a test file: a broker with these settings, started or given back by another file. */
-export async function leaseBroker(options: PoolOptions): Promise<IdleExpiry> {
+export async function leaseBroker(options: PoolOptions): Promise<BrokerLease> {
   const socket = connect(inject('brokerPoolPort'), '127.0.0.1')
   const line = nextLine(socket)
   socket.write(`${JSON.stringify(options)}\n`)

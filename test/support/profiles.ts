@@ -3,7 +3,7 @@
 
 import { afterAll, afterEach, beforeAll, describe, it } from 'vitest'
 import { externalBroker, startWarren } from './broker.ts'
-import type { IdleExpiry } from './broker-pool.ts'
+import type { BrokerLease } from './broker-pool.ts'
 import { leaseBroker } from './broker-pool.ts'
 import { Clients } from './clients.ts'
 
@@ -113,7 +113,7 @@ export function describeCore(title: string, body: (use: () => Clients) => void):
 }
 
 /** A broker of the pool; one of its own for tests with settings that others do not share. */
-async function brokerFor(profile: Profile, options: BrokerOptions): Promise<IdleExpiry> {
+async function brokerFor(profile: Profile, options: BrokerOptions): Promise<BrokerLease> {
   const { settings = [], listen = [], admin = false, alone = false } = options
   if (settings.length === 0 && !admin && !alone) {
     return leaseBroker({ settings: profile.settings, listen: withUsualListeners(listen) })
