@@ -45,7 +45,7 @@ async function refused(...settings: readonly string[]): Promise<string> {
   const port = `listeners.tcp.local=127.0.0.1:${await freePort()}`
   const set = [port, ...settings].flatMap((each) => ['--set', each])
   const child = runWarren(['start', '--data-dir', data.path, ...set])
-  const { code } = await within('it exits', child.exited, 10_000)
+  const { code } = await within('it exits', child.exited)
   expect(code).toBe(1)
   return child.output()
 }
@@ -216,7 +216,7 @@ describe('a data directory', () => {
     try {
       for (const [dir, why] of places) {
         const child = runWarren(['start', '--data-dir', dir])
-        const { code } = await within(`it refuses ${dir}`, child.exited, 10_000)
+        const { code } = await within(`it refuses ${dir}`, child.exited)
         expect(code).toBe(1)
         const [, named, text] = cause.exec(child.output()) ?? []
         expect(named).toBe(dir)

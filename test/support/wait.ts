@@ -1,6 +1,8 @@
 // Waiting on conditions, so that no test has to guess how long something takes.
 
-const PAUSE_MS = 5
+const FIRST_PAUSE_MS = 5
+/** Many conditions are requests to a broker. Asking all the time would take the processor from the broker. */
+const LONGEST_PAUSE_MS = 50
 /** A bound for what hangs, not for what is slow: other tests and programs may take most of the machine. */
 export const PATIENCE_MS = 30_000
 
@@ -11,11 +13,11 @@ export async function eventually<T>(
   timeoutMs: number = PATIENCE_MS,
 ): Promise<NonNullable<T>> {
   const deadline = Date.now() + timeoutMs
-  for (;;) {
+  for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(pauseMs * 1.2, LONGEST_PAUSE_MS)) {
     const value = await condition()
     if (value) return value
     if (Date.now() >= deadline) throw new Error(`not within ${timeoutMs} ms: ${what}`)
-    await pause(PAUSE_MS)
+    await pause(pauseMs)
   }
 }
 
