@@ -1,7 +1,14 @@
 import { fileURLToPath } from 'node:url'
 import type { ViteUserConfig } from 'vitest/config'
 
+const registerTypeScript = new URL('support/register-typescript.js', import.meta.url).href
+// The global set-up runs in this process.
+await import(registerTypeScript)
+const { sourcePosition } = await import(new URL('typescript-hooks.js', registerTypeScript).href)
+const importedByNode = /^(?!.*node_modules).*(?<!\.test)\.ts$/
+
 const measured = ['test/bench/micro/**/*.test.ts']
+const simulated = ['test/{core/store,shared,sim}/**/*.test.ts']
 
 // The top level of the repository is fixed, so the configuration lives beside the tests.
 const config: ViteUserConfig = {
@@ -13,18 +20,27 @@ const config: ViteUserConfig = {
     // Many files wait for a broker's timers: four at a time even on two cores.
     maxWorkers: 4,
     reporters: ['default'],
+    // Node.js imports all but the test files itself: support/typescript-hooks.js says why.
+    server: { deps: { external: [importedByNode] } },
+    execArgv: ['--import', registerTypeScript],
+    onStackTrace: (_, frame) => {
+      if (importedByNode.test(frame.file)) Object.assign(frame, sourcePosition(frame))
+    },
     projects: [
       {
         extends: true,
         test: {
           name: 'tests',
           include: ['test/**/*.test.ts'],
-          exclude: measured,
+          exclude: [...measured, ...simulated],
           globalSetup: ['test/support/broker-pool.ts', 'test/support/browser-pool.ts'],
           // A process for each file costs 0.3 s of CPU, and no file changes anything of the process.
           isolate: false,
         },
       },
+      // These allocate large buffers, which causes many full garbage collections. In processes that have not
+      // loaded any client library, each collection has a small heap to go through.
+      { extends: true, test: { name: 'simulated', include: simulated, isolate: false } },
       // What code allocates depends on what the process has run before.
       { extends: true, test: { name: 'measured', include: measured } },
     ],
