@@ -22,6 +22,8 @@ export const entries = [
   'gateways/http/index',
   'gateways/http-worker',
   'gateways/links-worker',
+  'gateways/login/backend-chain',
+  'gateways/login/login-worker',
   'gateways/process',
   'gateways/worker',
 ]

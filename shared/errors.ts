@@ -44,6 +44,12 @@ export type Reason =
   | 'login'
   /** They do, but this user may log in only from the machine that the node runs on. */
   | 'notFromHere'
+  /** The password or token has expired. */
+  | 'expired'
+  /** A directory or another backend has failed, so the login could not be checked. */
+  | 'unavailable'
+  /** The password has a slow hash. The gateway has to check it and ask again; no client sees this. */
+  | 'slowHash'
   | 'noVhost'
   /** The user has no permissions at all in the vhost. */
   | 'vhostAccess'

@@ -13,7 +13,7 @@ export type Target =
 
 /** Whether a setting has a single value, not members. */
 export function isScalar(setting: Setting): setting is ScalarSetting {
-  return !['listeners', 'list', 'flags', 'records'].includes(setting.type)
+  return !['listeners', 'list', 'flags', 'map', 'records'].includes(setting.type)
 }
 
 const scalars = new Map<string, { key: string; setting: ScalarSetting }>()
@@ -54,6 +54,8 @@ export function keyOfEnv(name: string): string | undefined {
     if (name === prefix) return key
     if (!name.startsWith(`${prefix}_`)) continue
     const member = name.slice(prefix.length + 1).toLowerCase()
+    // WARREN_AUTH_BACKENDS_1_AUTHN is auth_backends.1.authn.
+    if (setting.type === 'map') return `${key}.${member.replace(/^(\d+)_/, '$1.')}`
     if (setting.type !== 'records') return `${key}.${member}`
     const field = Object.keys(setting.fields).find((each) => member.endsWith(`_${each}`))
     if (field !== undefined) return `${key}.${member.slice(0, -field.length - 1)}.${field}`

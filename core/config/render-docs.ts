@@ -20,6 +20,10 @@ const subjects: readonly (readonly [title: string, keys: RegExp])[] = [
   ['STOMP', /^(web_)?stomp\./],
   ['Shovels', /^shovel\./],
   ['Cluster', /^cluster(_formation)?\./],
+  [
+    'Logins and passwords',
+    /^(auth_(?!mech)|password_|credential_|management\.(oauth|disable_basic))/,
+  ],
   ['Streams', /^stream\./],
   ['TCP and TLS', /^(tcp_listen_options|ssl_\w+|handshake_timeout)/],
   ['Memory and disk', /^(vm_memory|disk_free|queue_memory|data_dir)/],
@@ -106,6 +110,7 @@ const memberForms = {
   listeners: '.NAME',
   list: '.N',
   flags: '.NAME',
+  map: '.NAME',
   records: '.NAME.FIELD',
 } as const satisfies Record<MemberSetting['type'], string>
 
@@ -121,6 +126,7 @@ function describeMember(setting: MemberSetting): string {
       return setting.values === undefined ? 'text' : setting.values.join(', ')
     case 'flags':
       return 'true or false; `none` for the whole key'
+    case 'map':
     case 'records':
       return 'text'
   }
@@ -136,6 +142,7 @@ function describeDefault(setting: Setting): string {
       return setting.default.length === 0 ? 'none' : setting.default.map(code).join(', ')
     case 'flags':
       return setting.default.map((name) => code(`.${name} = true`)).join(', ')
+    case 'map':
     case 'records':
       return 'none'
     case 'string':

@@ -10,6 +10,7 @@ import type {
   ScalarSetting,
 } from '../../shared/config/setting.ts'
 import { isScalar, resolveKey, suggestKey } from './key.ts'
+import { findLoginProblems } from './login-problems.ts'
 import { checkSecuritySettings } from './security-checks.ts'
 import type { Assignment } from './syntax.ts'
 import type { Parsed } from './value.ts'
@@ -93,6 +94,7 @@ export class Resolution {
     checkSecuritySettings(config, complain)
     if (config.initial_frame_max > config.frame_max)
       complain('initial_frame_max', 'initial_frame_max must not be larger than frame_max')
+    findLoginProblems(config, complain)
     return found
   }
 
@@ -168,6 +170,7 @@ export class Resolution {
     const members = this.members.get(key)
     if (members === undefined) return setting.default
     if (setting.type === 'records') return records(setting, members.byName)
+    if (setting.type === 'map') return [...members.byName].map(([name, { text }]) => [name, text])
     if (setting.type === 'flags')
       return [...members.byName].filter(([, each]) => each.value === true).map(([name]) => name)
     return inOrder(setting, members.byName).map(([, each]) => each.value)
@@ -195,6 +198,8 @@ function parseMember(
       return parseAddress(member, text)
     case 'flags':
       return parseBoolean(text)
+    case 'map':
+      return { value: text }
     case 'list':
       if (!/^\d+$/.test(member)) return { expected: 'a number as the last part of the key' }
       return setting.values === undefined ? { value: text } : parseWord(setting.values, text)
@@ -252,6 +257,7 @@ function defaultLines(key: string, setting: MemberSetting): EffectiveLine[] {
       return setting.default.map((word, index) => line(String(index + 1), word))
     case 'flags':
       return setting.default.map((name) => line(name, 'true'))
+    case 'map':
     case 'records':
       return []
   }

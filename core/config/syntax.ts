@@ -1,5 +1,7 @@
 // Reads the syntax of rabbitmq.conf: lines with `key = value`, comments behind `#`, and values in single
-// quotes.
+// quotes, or of several lines in triple quotes.
+
+import { formatLines } from '../../shared/config/effective-text.ts'
 
 /** The sources of settings. A later one wins over an earlier one. */
 export const layers = ['file', 'environment', 'flags'] as const
@@ -23,8 +25,11 @@ export interface ParsedFile {
 export function parseConfigText(text: string, name: string): ParsedFile {
   const assignments: Assignment[] = []
   const problems: string[] = []
-  const lines = text.replace(/^\uFEFF/, '').split(/\r\n|\n|\r/)
-  for (const [index, line] of lines.entries()) {
+  const lines = text
+    .replace(/^\uFEFF/, '')
+    .split(/\r\n|\n|\r/)
+    .entries()
+  for (const [index, line] of lines) {
     const origin = `${name}:${index + 1}`
     const trimmed = line.trim()
     if (trimmed === '' || trimmed.startsWith('#')) continue
@@ -34,7 +39,7 @@ export function parseConfigText(text: string, name: string): ParsedFile {
       continue
     }
     const [, key = '', written = ''] = parts
-    const value = parseWritten(written)
+    const value = written === "'''" ? takeLines(lines) : parseWritten(written)
     if (value.problem !== undefined) problems.push(`${origin}: ${key}: ${value.problem}`)
     else assignments.push({ key, value: value.text, layer: 'file', origin })
   }
@@ -43,12 +48,24 @@ export function parseConfigText(text: string, name: string): ParsedFile {
 
 /** Writes a value in such a way that `parseConfigText` reads the same value. */
 export function formatWritten(value: string): string {
+  if (value.includes('\n')) return formatLines(value)
   return /^['\s]|#|\s$/.test(value) ? `'${value}'` : value
 }
 
 type Written =
   | { readonly text: string; readonly problem?: undefined }
   | { readonly problem: string }
+
+/** Takes the lines up to the closing triple quotes. */
+function takeLines(lines: Iterator<[number, string]>): Written {
+  const taken: string[] = []
+  for (let next = lines.next(); next.done !== true; next = lines.next()) {
+    const [, line] = next.value
+    if (/^\s*'''\s*(#.*)?$/.test(line)) return { text: taken.join('\n').trim() }
+    taken.push(line)
+  }
+  return { problem: "expected a line with the closing '''" }
+}
 
 function parseWritten(written: string): Written {
   if (written.startsWith("'")) {

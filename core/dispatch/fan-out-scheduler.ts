@@ -25,6 +25,8 @@ export class FanOutScheduler {
   /** The connections that have a backlog; the first is next. */
   private readonly connections: Set<ShardConnection> = new Set()
   private readonly paused: Set<ShardConnection> = new Set()
+  /** Connections whose backlog waits for an authorization backend. They take no turns. */
+  private readonly suspended: Set<ShardConnection> = new Set()
   private budget: number = copiesPerTurn
   /** When the last turn began. */
   private turnAt = 0
@@ -63,17 +65,30 @@ export class FanOutScheduler {
   /** Adds to the backlog of a connection. `work` returns false if it has to be tried again. */
   defer(connection: ShardConnection, work: () => boolean): void {
     this.deferred++
-    this.connections.add(connection)
+    const isSuspended = this.suspended.has(connection)
+    if (!isSuspended) this.connections.add(connection)
     connection.backlog ??= []
-    if (connection.backlog.push(work) > backlogMax && !this.paused.has(connection)) {
+    if (
+      connection.backlog.push(work) > (isSuspended ? 1 : backlogMax) &&
+      !this.paused.has(connection)
+    ) {
       this.paused.add(connection)
       this.tell(connection, true)
     }
   }
 
+  suspend(connection: ShardConnection): void {
+    this.suspended.add(connection)
+    this.connections.delete(connection)
+  }
+
+  resume(connection: ShardConnection): void {
+    if (this.suspended.delete(connection)) this.connections.add(connection)
+  }
+
   /** Calls `run` now, or after the backlog of the connection that has sent the request. */
   inOrder(end: GatewayEnd, request: number, op: ControlOp, run: () => void): void {
-    const connection = this.isEmpty || mayOvertake(request, op) ? undefined : senderOf(end, op)
+    const connection = mayOvertake(request, op) ? undefined : senderOf(end, op)
     if (connection?.backlog === undefined) return run()
     this.defer(connection, () => {
       if (!end.lost) run()
@@ -105,6 +120,7 @@ export class FanOutScheduler {
     for (; this.budget > 0 && backlog[done]?.() === true; done++) this.budget--
     if (done === 0) return
     backlog.splice(0, done)
+    if (this.suspended.has(connection)) return
     this.connections.delete(connection)
     if (backlog.length > 0) this.connections.add(connection)
     else connection.backlog = undefined
@@ -128,7 +144,7 @@ function mayOvertake(request: number, { op }: ControlOp): boolean {
   return request === 0 || op === 'openChannel' || op === 'consume'
 }
 
-function senderOf(end: GatewayEnd, op: ControlOp): ShardConnection | undefined {
-  if ('channel' in op) return end.channels[op.channel]?.connection
-  return 'connection' in op ? end.connections[op.connection] : undefined
+export function senderOf(end: GatewayEnd, op: ControlOp): ShardConnection | undefined {
+  if ('connection' in op) return end.connections[op.connection]
+  return 'channel' in op ? end.channels[op.channel]?.connection : undefined
 }

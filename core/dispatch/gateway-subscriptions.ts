@@ -112,7 +112,7 @@ export class GatewaySubscriptions {
     const id = --this.last
     // The window is unlimited, since nobody gives credit back for a subscription. Its gateway
     // limits how many messages may wait for each client.
-    const connection = new ShardConnection(0, '', end, '', vhost, 0, Number.MAX_SAFE_INTEGER)
+    const connection = new ShardConnection(0, '', end, '', vhost, Number.MAX_SAFE_INTEGER)
     const channel = new ShardChannel(0, connection, this.state.clock, this.state.confirmed)
     const queue = this.queues.createInternal(id, subscriptionSettings)
     const consumer = new Consumer(op.subscription, channel, queue, {

@@ -11,15 +11,18 @@ import {
   Record,
 } from '../../shared/bus/wire.ts'
 import type { Refusal } from '../../shared/errors.ts'
-import { ReplyCode } from '../../shared/errors.ts'
+import { channelRefusal, ReplyCode } from '../../shared/errors.ts'
 import { NativePart, routingSize, topicToRoutingKey } from '../../shared/message/native-part.ts'
 import { ProtocolColumn } from '../../shared/statistics/columns.ts'
 import {
   checkAccess,
   checkTopicAccess,
   hasTopicPermissions,
+  nodeUser,
+  permissionFor,
 } from '../../shared/topology/permissions.ts'
 import type { ExchangeRecord, QueueRecord } from '../../shared/topology/records.ts'
+import type { Permission } from '../../shared/topology/rights.ts'
 import { furtherKeysOf } from '../message/further-keys.ts'
 import type { Route } from '../routing/router.ts'
 import { newRoute } from '../routing/router.ts'
@@ -32,6 +35,7 @@ import type { RouteCounts } from '../state/shard-counters.ts'
 import { smallBody } from '../state/shard-counters.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import { internalExchange, noExchange } from '../topology/refusals.ts'
+import type { BackendQuestions } from './backend-questions.ts'
 import type { DeduplicatedMessages } from './deduplicated-messages.ts'
 import { addQueue, durableHere } from './destinations.ts'
 import type { Dispatcher } from './dispatch.ts'
@@ -50,6 +54,8 @@ const routingKeyMax = 255
 /** The size of the longest exchange name and the longest routing key, each written as a shortstr. */
 const keyBytesMax = 512
 const replyPrefix = 'amq.rabbitmq.reply-to.'
+/** No client gets this: the message waits in the backlog until a backend has answered. */
+const undecided = channelRefusal('unavailable', 'ACCESS_REFUSED', 'a backend is being asked')
 
 export class Publisher {
   private readonly context: ShardState
@@ -65,6 +71,9 @@ export class Publisher {
   private readonly subscriptions: GatewaySubscriptions
   private readonly taps: MessageTaps
   private readonly fanOuts: FanOutScheduler
+  private readonly questions: BackendQuestions
+  /** Set while an external user's transaction commits: its messages were permitted when they came. */
+  private isPermitted = false
   /** The message of a channel that only some of its queues have yet. */
   private readonly splits: WeakMap<ShardChannel, SplitPublish>
   /**
@@ -83,6 +92,7 @@ export class Publisher {
     subscriptions: GatewaySubscriptions,
     taps: MessageTaps,
     fanOuts: FanOutScheduler,
+    questions: BackendQuestions,
   ) {
     this.context = context
     this.dispatcher = dispatcher
@@ -96,6 +106,7 @@ export class Publisher {
     this.subscriptions = subscriptions
     this.taps = taps
     this.fanOuts = fanOuts
+    this.questions = questions
     this.splits = new WeakMap()
     this.dependsOnClient = false
     this.heldWords = new Int32Array(entryWords + extentsMax * extentWords)
@@ -115,7 +126,8 @@ export class Publisher {
     const e = i + publishEntryAt
     if (channel.connection.backlog === undefined) {
       const route = this.resolve(channel, words, e)
-      if (route.counts.copies < wideRouteMin) return this.take(channel, route, words, e, flags, -1)
+      if (route.counts.copies < wideRouteMin && route.refusal !== undecided)
+        return this.take(channel, route, words, e, flags, -1)
       if (this.fanOuts.admits() && this.take(channel, route, words, e, flags, -1)) return true
     }
     this.defer(channel, this.context.messages.add(words, e, flags), flags)
@@ -145,6 +157,7 @@ export class Publisher {
     flags: number,
     row: number,
   ): boolean {
+    if (route.refusal === undecided) return false
     if ((flags & EntryFlag.transactional) !== 0) return this.hold(channel, route, words, e, flags)
     if (route.refusal !== undefined) {
       if ((flags & EntryFlag.lenient) === 0) this.fail(channel, route.refusal)
@@ -168,6 +181,7 @@ export class Publisher {
   commit(channel: ShardChannel): boolean {
     const { messages } = this.context
     let done = 0
+    this.isPermitted = channel.connection.rights !== undefined
     for (const { row, flags } of channel.held) {
       messages.writeEntry(row, this.heldWords, 0)
       const route = this.resolve(channel, this.heldWords, 0)
@@ -180,6 +194,7 @@ export class Publisher {
       messages.release(row)
       done++
     }
+    this.isPermitted = false
     channel.held.splice(0, done)
     return channel.held.length === 0
   }
@@ -416,7 +431,8 @@ export class Publisher {
       if (isOpen) router.routeNow(vhost, bytes, at, extraAt, extraSize, this.facts, this.fullRoute)
       const { queues, cacheable } = isOpen ? this.fullRoute : this.route
       found = this.build(channel, bytes, at, extraAt, extraSize, queues)
-      if (!this.route.cacheable || !cacheable) return found
+      if (!this.route.cacheable || !cacheable || this.isPermitted) return found
+      if (found.refusal !== undefined && channel.connection.rights !== undefined) return found
       // Another client of the same user may have other permissions.
       if (!this.dependsOnClient) this.cache.add(scope, bytes, at, size, found)
     }
@@ -495,22 +511,41 @@ export class Publisher {
     keys: readonly string[],
   ): Refusal | undefined {
     const { users } = this.context.topology
-    const { user, vhost, clientId } = channel.connection
+    const { connection } = channel
+    const { vhost, clientId } = connection
     this.dependsOnClient = false
+    const who = this.isPermitted ? { user: nodeUser, rights: undefined } : connection
+    if (
+      who.rights?.answers !== undefined &&
+      !this.questions.areAnswered(connection, toPublish(exchange, name, keys))
+    )
+      return undecided
     // Permission is checked before the look-up, so that nobody can find out which names exist.
-    const refused = checkAccess(users, user, vhost.name, 'exchange', name, 'write')
+    const refused = checkAccess(users, who, vhost.name, 'exchange', name, 'write')
     if (refused !== undefined) return refused
     if (exchange === undefined) return noExchange(name, vhost.name)
     if (exchange.internal) return internalExchange(name, vhost.name)
-    if (exchange.type === 'topic' && hasTopicPermissions(users, user, vhost.name, name)) {
+    if (exchange.type === 'topic' && hasTopicPermissions(users, who, vhost.name, name)) {
       this.dependsOnClient = clientId !== undefined
       for (const key of keys) {
-        const denied = checkTopicAccess(users, user, vhost.name, name, key, 'write', clientId)
+        const denied = checkTopicAccess(users, who, vhost.name, name, key, 'write', clientId)
         if (denied !== undefined) return denied
       }
     }
     return undefined
   }
+}
+
+function toPublish(
+  exchange: ExchangeRecord | undefined,
+  name: string,
+  keys: readonly string[],
+): Permission[] {
+  const topics = exchange?.type === 'topic' ? keys : []
+  return [
+    permissionFor('exchange', name, 'write'),
+    ...topics.map((key) => ({ kind: 'topic', name, access: 'write', key }) as const),
+  ]
 }
 
 function isHeldUp({ outlet }: ShardChannel, { brakes }: PublishRoute): boolean {

@@ -3,6 +3,7 @@
 import { loadsDefinitions } from '../../shared/config/definitions-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import { compilePattern } from '../../shared/topology/name-matcher.ts'
+import { scryptAlgorithm, sha256Algorithm } from '../../shared/topology/passwords.ts'
 import type { Topology } from '../../shared/topology/topology.ts'
 import type { RegistrySettings } from '../topology/decision.ts'
 import type { RegistryCommand } from '../topology/registry-op.ts'
@@ -15,16 +16,16 @@ export function registrySettings(
   config: Config,
   randomBytes: (size: number) => Uint8Array,
 ): RegistrySettings {
-  const anonymous = config.anonymous_login_user
+  const algorithm = config.password_hashing_module
   return {
     shards: config.shards,
     randomBytes,
     permitTransientNonexclusiveQueues:
       config['deprecated_features.permit.transient_nonexcl_queues'],
     loopbackUsers: new Set(config.loopback_users),
-    anonymousUser:
-      anonymous === 'none' || config.anonymous_login_pass === 'none' ? undefined : anonymous,
-    hashingAlgorithm: 'rabbit_password_hashing_sha256',
+    // A shard hashes only passwords that stand in configuration or definitions files anyway.
+    hashingAlgorithm: algorithm === scryptAlgorithm ? sha256Algorithm : algorithm,
+    passwordRules: config,
     defaultQueueType: config.default_queue_type,
     connectionCountMax: finite(config.max_connections),
     queueCountMax: finite(config.cluster_queue_limit),

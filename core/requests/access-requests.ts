@@ -1,8 +1,10 @@
 // Answers gateways that ask what the user of a connection may do.
 
 import type { AccessQuestion, ControlOp, RequestId } from '../../shared/bus/control.ts'
+import type { Answer } from '../../shared/bus/replies.ts'
 import type { Refusal } from '../../shared/errors.ts'
 import { channelRefusal } from '../../shared/errors.ts'
+import { passwordsOf } from '../../shared/topology/passwords.ts'
 import {
   checkAccess,
   checkTopicAccess,
@@ -10,7 +12,7 @@ import {
 } from '../../shared/topology/permissions.ts'
 import type { GatewayEnd, ShardConnection } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
-import { noExchange } from '../topology/refusals.ts'
+import { noExchange, noSuch } from '../topology/refusals.ts'
 
 type Op<K extends ControlOp['op']> = Extract<ControlOp, { op: K }>
 
@@ -26,27 +28,34 @@ export function answerAccess(
   state.reply(end, request, { refused })
 }
 
+export function findUser({ topology }: ShardState, name: string): Answer<'findUser'> {
+  const user = topology.users.get(name)
+  return user === undefined
+    ? { error: noSuch('user', name) }
+    : { tags: user.tags, passwords: passwordsOf(user) }
+}
+
 function judge(
   state: ShardState,
   connection: ShardConnection,
   question: AccessQuestion,
 ): Refusal | undefined {
   const { users } = state.topology
-  const { user, vhost, clientId } = connection
+  const { vhost, clientId } = connection
   const { kind } = question
   if (kind === 'every topic') {
-    const limited = hasTopicPermissions(users, user, vhost.name, question.exchange)
+    const limited = hasTopicPermissions(users, connection, vhost.name, question.exchange)
     return limited
       ? channelRefusal('access', 'ACCESS_REFUSED', 'topic permissions hold')
       : undefined
   }
   if (kind !== 'topic') {
     const { access, name } = question
-    const refused = checkAccess(users, user, vhost.name, kind, name, access)
+    const refused = checkAccess(users, connection, vhost.name, kind, name, access)
     if (refused !== undefined || kind === 'queue') return refused
     const there = vhost.exchanges.has(name)
     return there ? undefined : noExchange(name, vhost.name)
   }
   const { access, exchange, key } = question
-  return checkTopicAccess(users, user, vhost.name, exchange, key, access, clientId)
+  return checkTopicAccess(users, connection, vhost.name, exchange, key, access, clientId)
 }

@@ -1,10 +1,11 @@
 // Opens and closes connections and channels, with all that belongs to them.
 
 import type { ControlOp } from '../../shared/bus/control.ts'
+import type { Answer } from '../../shared/bus/replies.ts'
 import { Outcome } from '../../shared/bus/wire.ts'
 import { registryShard } from '../../shared/placement.ts'
 import { NodeColumn, ProtocolColumn } from '../../shared/statistics/columns.ts'
-import { checkAccess } from '../../shared/topology/permissions.ts'
+import { checkAccess, checkVhostAccess } from '../../shared/topology/permissions.ts'
 import type { QueueRecord } from '../../shared/topology/records.ts'
 import type { Consumer } from '../queue/consumer.ts'
 import { Block } from '../queue/consumer.ts'
@@ -15,6 +16,7 @@ import type { ShardState } from '../state/shard-state.ts'
 import { removeConsumer } from './queue-requests.ts'
 import type { RequestParts } from './request-parts.ts'
 import { release, settleAll } from './settlement.ts'
+import { setTokenExpiry } from './token-expiry.ts'
 
 type Op<K extends ControlOp['op']> = Extract<ControlOp, { op: K }>
 
@@ -27,7 +29,6 @@ export function openConnection(
   const vhost = state.topology.vhosts.get(op.vhost)
   if (vhost === undefined) return false
   const { protocol = 'amqp091' } = op
-  const scope = state.scopeOf(op.user, vhost.id, protocol)
   state.counters.onNode(NodeColumn.connectionsOpened)
   end.connectionCount++
   state.openCounts.vhostConnections.add(vhost.name)
@@ -38,11 +39,12 @@ export function openConnection(
     end,
     op.user,
     vhost,
-    scope,
     op.window,
     op.clientId,
     protocol,
   )
+  state.setGrant(connection, op.grant)
+  setTokenExpiry(state, connection, op.expiresAt)
   end.connections[op.connection] = connection
   // Every shard hears of connections and channels, and one of them tells.
   if (state.shard === registryShard) state.clients.onConnection('connectionOpened', connection)
@@ -104,6 +106,9 @@ export function closeConnection(
     unused.push(...closeChannel(parts, end, channel))
   }
   streamClients.dropConnection(end, connection)
+  setTokenExpiry(state, connection, undefined)
+  // A gateway that has crashed answers no question any more.
+  parts.backendQuestions.onAnswer(connection, [])
   end.connections[connection.id] = undefined
   end.connectionCount--
   state.counters.onNode(NodeColumn.connectionsClosed)
@@ -113,15 +118,30 @@ export function closeConnection(
   return unused
 }
 
+/** Ends what the user may no longer do. PermissionGate has given the connection its new rights. */
+export function recheckAccess(
+  { state, streamClients }: RequestParts,
+  end: GatewayEnd,
+  op: Op<'recheckAccess'>,
+): Answer<'recheckAccess'> {
+  const connection = end.connections[op.connection]
+  if (connection === undefined) return {}
+  setTokenExpiry(state, connection, op.expiresAt)
+  recheckConsumers(state, connection)
+  streamClients.recheck(end, connection)
+  const error = checkVhostAccess(state.topology.users, connection, connection.vhost.name)
+  return error === undefined ? {} : { error }
+}
+
 /** Cancels the connection's consumers of queues that its user may no longer read. */
-export function recheckConsumers(state: ShardState, connection: ShardConnection): void {
-  const { user, vhost } = connection
+function recheckConsumers(state: ShardState, connection: ShardConnection): void {
+  const { vhost } = connection
   for (const channel of connection.channels) {
     const refused = [...channel.consumers].filter((consumer) => {
       const record = state.topology.queuesById.get((consumer.queue as Queue).id)
       if (record === undefined) return false
       const { users } = state.topology
-      return checkAccess(users, user, vhost.name, 'queue', record.name, 'read') !== undefined
+      return checkAccess(users, connection, vhost.name, 'queue', record.name, 'read') !== undefined
     })
     cancelConsumers(state, refused)
   }

@@ -37,11 +37,12 @@ export function lookUp(state: ShardState, end: GatewayEnd, request: number, op: 
  */
 function checkTarget(
   state: ShardState,
-  { user, vhost }: ShardConnection,
+  connection: ShardConnection,
   { exchange, queue }: Op<'checkTarget'>,
 ): Answer<'checkTarget'> {
+  const { vhost } = connection
   const { users } = state.topology
-  const refused = checkAccess(users, user, vhost.name, 'exchange', exchange, 'write')
+  const refused = checkAccess(users, connection, vhost.name, 'exchange', exchange, 'write')
   if (refused !== undefined) return { error: refused }
   const found = vhost.exchanges.get(exchange)
   if (found === undefined) return { error: noExchange(exchange, vhost.name) }
@@ -52,10 +53,11 @@ function checkTarget(
 
 function describeQueue(
   state: ShardState,
-  { user, vhost }: ShardConnection,
+  connection: ShardConnection,
   { queue: name }: Op<'describeQueue'>,
 ): Answer<'describeQueue'> {
-  const refused = checkAnyAccess(state.topology.users, user, vhost.name, 'queue', name)
+  const { vhost } = connection
+  const refused = checkAnyAccess(state.topology.users, connection, vhost.name, 'queue', name)
   if (refused !== undefined) return { error: refused }
   const record = vhost.queues.get(name)
   const queue = record === undefined ? undefined : state.queues.get(record.id)

@@ -44,8 +44,8 @@ function readable(
   connection: ShardConnection,
   name: string,
 ): OwnQueue | Refusal {
-  const { user, vhost } = connection
-  const refused = checkAccess(state.topology.users, user, vhost.name, 'queue', name, 'read')
+  const { vhost } = connection
+  const refused = checkAccess(state.topology.users, connection, vhost.name, 'queue', name, 'read')
   if (refused !== undefined) return refused
   const record = vhost.queues.get(name)
   if (record === undefined) return noQueue(name, vhost.name)

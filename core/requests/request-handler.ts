@@ -10,7 +10,6 @@ import type { Refusal } from '../../shared/errors.ts'
 import { connectionRefusal } from '../../shared/errors.ts'
 import { NodeColumn } from '../../shared/statistics/columns.ts'
 import { noBindingTables } from '../../shared/topology/no-binding-tables.ts'
-import { checkVhostAccess } from '../../shared/topology/permissions.ts'
 import type { QueueRecord } from '../../shared/topology/records.ts'
 import type { TopologyEffect } from '../../shared/topology/topology.ts'
 import { Topology } from '../../shared/topology/topology.ts'
@@ -32,7 +31,7 @@ import type { QueueStats, RegistrySettings } from '../topology/decision.ts'
 import { closed, noQueue, preconditionFailed } from '../topology/refusals.ts'
 import { Registry } from '../topology/registry.ts'
 import type { Actor, DeclareOp, RegistryOpName, RegistryOpOf } from '../topology/registry-op.ts'
-import { answerAccess } from './access-requests.ts'
+import { answerAccess, findUser } from './access-requests.ts'
 import { ClientIds } from './client-ids.ts'
 import {
   cancelConsumers,
@@ -41,7 +40,7 @@ import {
   globalPrefetch,
   openChannel,
   openConnection,
-  recheckConsumers,
+  recheckAccess,
 } from './connection-requests.ts'
 import { GatewayQuestions } from './gateway-questions.ts'
 import { KeyValueRequests } from './key-value-requests.ts'
@@ -56,7 +55,15 @@ import { isStreamOp } from './stream-clients.ts'
 
 type Op<K extends ControlOp['op']> = Extract<ControlOp, { op: K }>
 
-type Inquiry = Op<LookUpName | 'readTopology' | 'askGateways' | 'answerQuestion' | 'admin'>
+type Inquiry = Op<
+  | LookUpName
+  | 'findUser'
+  | 'permissionsAnswered'
+  | 'readTopology'
+  | 'askGateways'
+  | 'answerQuestion'
+  | 'admin'
+>
 
 /** A `get` that waits for room in the ring. */
 interface PendingGet {
@@ -191,7 +198,7 @@ export class RequestHandler {
       case 'closeConnection':
         return this.onCloseConnection(end, request, op)
       case 'recheckAccess':
-        return this.onRecheck(end, request, op)
+        return this.state.reply<'recheckAccess'>(end, request, recheckAccess(this.parts, end, op))
       case 'openChannel':
         return this.onOpenChannel(end, request, op)
       case 'closeChannel':
@@ -236,6 +243,8 @@ export class RequestHandler {
         return transferTo(this.state, end, request, op)
       case 'watchClients':
         return this.state.clients.set(end, op.isWatching)
+      case 'findUser':
+      case 'permissionsAnswered':
       case 'checkTarget':
       case 'describeQueue':
       case 'listBindings':
@@ -253,6 +262,10 @@ export class RequestHandler {
   /** What tells about the node, and commands of operators. */
   private onInquiry(end: GatewayEnd, request: number, op: Inquiry): void {
     switch (op.op) {
+      case 'findUser':
+        return this.state.reply<'findUser'>(end, request, findUser(this.state, op.user))
+      case 'permissionsAnswered':
+        return this.parts.backendQuestions.onAnswer(end.connections[op.connection], op.allowed)
       case 'readTopology':
         return this.state.reply<'readTopology'>(end, request, { changes: this.feed.next(end) })
       case 'askGateways':
@@ -431,7 +444,8 @@ export class RequestHandler {
     op: Op<'authenticate'>,
   ): void {
     this.declarations?.run(op, undefined, (answer) => {
-      this.state.loginAttempts.count(op, answer.error === undefined)
+      if (answer.error?.reason !== 'slowHash')
+        this.state.loginAttempts.count(op, answer.error === undefined)
       this.state.reply(end, request, answer)
     })
   }
@@ -473,23 +487,6 @@ export class RequestHandler {
   private onFence(end: GatewayEnd, request: RequestId<'fence'>): void {
     const { state } = this
     this.peers.askAll(state.peers, { peer: 'fence' }, () => state.reply(end, request, {}))
-  }
-
-  private onRecheck(
-    end: GatewayEnd,
-    request: RequestId<'recheckAccess'>,
-    op: Op<'recheckAccess'>,
-  ): void {
-    const { state } = this
-    const connection = end.connections[op.connection]
-    if (connection !== undefined) {
-      recheckConsumers(state, connection)
-      this.parts.streamClients.recheck(end, connection)
-      const { users } = state.topology
-      const refused = checkVhostAccess(users, connection.user, connection.vhost.name)
-      if (refused !== undefined) return state.refuse(end, request, refused)
-    }
-    state.reply(end, request, {})
   }
 
   private onTakeClientId(
@@ -640,6 +637,7 @@ export class RequestHandler {
     }
     const actor: Actor = {
       user: connection.user,
+      rights: connection.rights,
       vhost: connection.vhost.name,
       owner: connection.owner,
       clientId: connection.clientId,

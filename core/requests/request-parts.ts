@@ -1,5 +1,6 @@
 // The parts of a shard that carry out what gateways ask for. Shard builds each of them once.
 
+import type { BackendQuestions } from '../dispatch/backend-questions.ts'
 import type { DeduplicatingExchanges } from '../dispatch/deduplicating-exchanges.ts'
 import type { DelayedReleases } from '../dispatch/delayed-releases.ts'
 import type { GatewaySubscriptions } from '../dispatch/gateway-subscriptions.ts'
@@ -13,6 +14,7 @@ import type { StreamClients } from './stream-clients.ts'
 
 export interface RequestParts {
   readonly state: ShardState
+  readonly backendQuestions: BackendQuestions
   readonly queues: QueueFactory
   readonly delayed: DelayedReleases
   readonly deduplicating: DeduplicatingExchanges

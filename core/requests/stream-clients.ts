@@ -134,6 +134,8 @@ export class StreamClients {
     if (channel === undefined || publisher === undefined) return true
     if (
       publisher.accessVersion !== state.topology.version &&
+      // The rights of external users do not change with the topology.
+      (channel.connection.rights === undefined || publisher.accessVersion < 0) &&
       !this.mayPublish(channel, publisher)
     ) {
       channel.confirms.refuse(channel.confirms.push(0, 0))
@@ -200,6 +202,13 @@ export class StreamClients {
       const { publisher } = channel
       if (publisher !== undefined) this.mayPublish(channel, publisher)
     }
+  }
+
+  /** The names of the streams that a connection has subscribed to. */
+  readBy(connection: ShardConnection): string[] {
+    return [...(this.subscriptions.get(connection.end)?.values() ?? [])]
+      .filter((each) => each.connection === connection)
+      .map(({ stream }) => stream.name)
   }
 
   /** Removes the publisher of a closed channel. */
@@ -288,13 +297,15 @@ export class StreamClients {
    * ended.
    */
   private mayPublish(channel: ShardChannel, publisher: StreamPublisher): boolean {
-    const { user, vhost } = channel.connection
+    const { connection } = channel
+    const { vhost } = connection
     const { users, version } = this.state.topology
     const { name } = publisher.stream
-    if (checkAccess(users, user, vhost.name, 'queue', name, 'write') === undefined) {
+    if (checkAccess(users, connection, vhost.name, 'queue', name, 'write') === undefined) {
       publisher.accessVersion = version
       return true
     }
+    publisher.accessVersion = -1
     this.state.event(channel.outlet, { event: 'publisherEnded', channel: channel.id })
     return false
   }
@@ -352,12 +363,12 @@ export class StreamClients {
 
   /** Why the connection's user can neither read nor write a stream. */
   private refusalOf(connection: ShardConnection, name: string): Refusal | undefined {
-    const { user, vhost } = connection
+    const { vhost } = connection
     const { users } = this.state.topology
-    const unreadable = checkAccess(users, user, vhost.name, 'queue', name, 'read')
+    const unreadable = checkAccess(users, connection, vhost.name, 'queue', name, 'read')
     const may =
       unreadable === undefined ||
-      checkAccess(users, user, vhost.name, 'queue', name, 'write') === undefined
+      checkAccess(users, connection, vhost.name, 'queue', name, 'write') === undefined
     if (!may) return unreadable
     return vhost.queues.get(name)?.type === 'stream' ? undefined : noQueue(name, vhost.name)
   }
@@ -371,9 +382,9 @@ export class StreamClients {
     name: string,
     access: 'read' | 'write',
   ): StreamQueue | Refusal {
-    const { user, vhost } = connection
+    const { vhost } = connection
     const { users } = this.state.topology
-    const refused = checkAccess(users, user, vhost.name, 'queue', name, access)
+    const refused = checkAccess(users, connection, vhost.name, 'queue', name, access)
     if (refused !== undefined) return refused
     const record = vhost.queues.get(name)
     const queue = record === undefined ? undefined : this.state.queues.get(record.id)
@@ -384,13 +395,13 @@ export class StreamClients {
     const connection = end.connections[op.connection]
     if (connection === undefined) return
     const { state } = this
-    const { user, vhost } = connection
+    const { vhost } = connection
     const exchange = vhost.exchanges.get(op.name)
     const { users } = state.topology
     const refused =
       op.routingKey === undefined
-        ? checkAnyAccess(users, user, vhost.name, 'exchange', op.name)
-        : checkAccess(users, user, vhost.name, 'exchange', op.name, 'write')
+        ? checkAnyAccess(users, connection, vhost.name, 'exchange', op.name)
+        : checkAccess(users, connection, vhost.name, 'exchange', op.name, 'write')
     if (refused !== undefined) return state.refuse(end, request, refused)
     if (exchange === undefined) {
       return state.refuse(end, request, noExchange(op.name, vhost.name))

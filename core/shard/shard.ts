@@ -13,6 +13,7 @@ import { timeOf } from '../../shared/clock.ts'
 import type { WriteLog } from '../../shared/log.ts'
 import { ProtocolColumn } from '../../shared/statistics/columns.ts'
 import { Arrivals } from '../dispatch/arrivals.ts'
+import { BackendQuestions } from '../dispatch/backend-questions.ts'
 import { DeadLetters } from '../dispatch/dead-letters.ts'
 import { DeduplicatedMessages } from '../dispatch/deduplicated-messages.ts'
 import { DeduplicatingExchanges } from '../dispatch/deduplicating-exchanges.ts'
@@ -29,6 +30,7 @@ import { Redrives } from '../operator/redrive.ts'
 import { Block } from '../queue/consumer.ts'
 import type { Queue } from '../queue/queue.ts'
 import { DeliveryTimeouts } from '../requests/delivery-timeouts.ts'
+import { PermissionGate } from '../requests/permission-gate.ts'
 import { ReplyQueues } from '../requests/reply-queues.ts'
 import { RequestHandler } from '../requests/request-handler.ts'
 import type { RequestParts } from '../requests/request-parts.ts'
@@ -91,6 +93,7 @@ export class Shard {
   private readonly parts: RequestParts
   private readonly publisher: Publisher
   private readonly fanOuts: FanOutScheduler
+  private readonly gate: PermissionGate
   private readonly arrivals: Arrivals
   private readonly compactor: Compactor
   /** Channels whose confirms wait for the log. */
@@ -124,8 +127,10 @@ export class Shard {
     this.deduplicated = deduplicated
     this.deadLetters = deadLetters
     this.firehose = firehose
+    this.fanOuts = new FanOutScheduler(state)
     this.parts = {
       state,
+      backendQuestions: new BackendQuestions(state, this.fanOuts),
       queues,
       delayed: new DelayedReleases(state, dispatcher, deduplicated),
       deduplicating,
@@ -137,7 +142,7 @@ export class Shard {
       taps,
     }
     this.requests = new RequestHandler(this.parts, options)
-    this.fanOuts = new FanOutScheduler(state)
+    this.gate = new PermissionGate(this.parts, this.fanOuts, options.registry.randomBytes)
     this.publisher = new Publisher(
       state,
       dispatcher,
@@ -146,6 +151,7 @@ export class Shard {
       subscriptions,
       taps,
       this.fanOuts,
+      this.parts.backendQuestions,
     )
     this.arrivals = new Arrivals(state, dispatcher, (key, id) => replies.isOpen(key, id))
     const { reclaimer, messages, slabs } = state
@@ -331,7 +337,7 @@ export class Shard {
     const payload = end.assembler.take(end.in, i)
     if (payload === undefined) return true
     const op = unpack<ControlOp>(payload)
-    this.fanOuts.inOrder(end, request, op, () => this.requests.onGateway(end, request, op))
+    this.gate.pass(end, request, op, (passed) => this.requests.onGateway(end, request, passed))
     return true
   }
 

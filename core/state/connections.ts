@@ -8,6 +8,7 @@ import type { SlabReclaimer } from '../../shared/bus/slab-reclaimer.ts'
 import { noBytes } from '../../shared/bytes/empty.ts'
 import type { ClientProtocol } from '../../shared/statistics/client-protocols.ts'
 import type { UserRecord, VhostRecord } from '../../shared/topology/records.ts'
+import type { Rights } from '../../shared/topology/rights.ts'
 import { ConfirmTracker } from '../confirm/confirm-tracker.ts'
 import type { Consumer, ConsumerChannel, Outlet, Window } from '../queue/consumer.ts'
 import type { Receipt } from '../queue/receipt.ts'
@@ -71,7 +72,11 @@ export class ShardConnection implements Window {
   readonly user: string
   readonly vhost: VhostRecord
   /** A number for user, vhost and protocol, by which the route cache tells publishers apart. */
-  readonly scope: number
+  scope: number
+  /** Undefined if the user's permissions are in the broker's own database. */
+  rights: Rights | undefined = undefined
+  /** The timer that closes the connection when its token expires; -1: there is none. */
+  expiryTimer = -1
   /** The client id of MQTT; undefined for other protocols. */
   readonly clientId: string | undefined
   readonly protocol: ClientProtocol
@@ -92,7 +97,6 @@ export class ShardConnection implements Window {
     end: GatewayEnd,
     user: UserRecord['name'],
     vhost: VhostRecord,
-    scope: number,
     window: number,
     clientId?: string,
     protocol: ClientProtocol = 'amqp091',
@@ -102,7 +106,7 @@ export class ShardConnection implements Window {
     this.end = end
     this.user = user
     this.vhost = vhost
-    this.scope = scope
+    this.scope = 0
     this.clientId = clientId
     this.protocol = protocol
     this.channels = new Set()

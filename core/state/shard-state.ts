@@ -13,6 +13,8 @@ import { Record } from '../../shared/bus/wire.ts'
 import type { Refusal } from '../../shared/errors.ts'
 import type { WriteLog } from '../../shared/log.ts'
 import type { ClientProtocol } from '../../shared/statistics/client-protocols.ts'
+import type { Grant } from '../../shared/topology/rights.ts'
+import { rightsOf } from '../../shared/topology/rights.ts'
 import { Topology } from '../../shared/topology/topology.ts'
 import { UnreadIds } from '../dedup/id-journal.ts'
 import type { DelayedMessages } from '../delay/delayed-messages.ts'
@@ -28,7 +30,7 @@ import type { StreamQueue } from '../stream/stream-queue.ts'
 import { ShardClock } from '../time/clock.ts'
 import { TimerWheel } from '../time/timer-wheel.ts'
 import { ClientWatch } from './client-watch.ts'
-import type { GatewayEnd, ShardChannel } from './connections.ts'
+import type { GatewayEnd, ShardChannel, ShardConnection } from './connections.ts'
 import { LoginAttempts } from './login-attempts.ts'
 import { OpenCounts } from './open-counts.ts'
 import type { PeerLink } from './peer-link.ts'
@@ -107,6 +109,8 @@ export class ShardState implements ShardMemory {
   readonly counters: ShardCounters
   readonly clients: ClientWatch
   readonly latencies: Latencies
+  /** Connections with rights of their own have scopes of their own, which are negative. */
+  private lastOwnScope = 0
   private readonly scopes: Map<string, number>
 
   constructor({ shards, memory, log, ...options }: ShardStateOptions) {
@@ -158,6 +162,15 @@ export class ShardState implements ShardMemory {
       this.scopes.set(key, scope)
     }
     return scope
+  }
+
+  /** Gives a connection other rights. Routes that were permitted by its earlier ones are not used again. */
+  setGrant(connection: ShardConnection, grant: Grant | undefined): void {
+    const { protocol, user, vhost } = connection
+    connection.rights = grant && rightsOf(grant)
+    connection.scope =
+      grant === undefined ? this.scopeOf(user, vhost.id, protocol) : --this.lastOwnScope
+    for (const channel of connection.channels) channel.lastRoute = undefined
   }
 
   /** Makes the shard call `pump` of the queue before its turn ends. */

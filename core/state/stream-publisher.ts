@@ -8,7 +8,7 @@ export interface StreamPublisher {
   readonly stream: StreamQueue
   /** The name by which the stream finds duplicates of this publisher; empty: it does not. */
   readonly reference: string
-  /** The version of the topology at which the permission to publish was checked last. */
+  /** The version of the topology at which the permission to publish was checked last; -1: it is gone. */
   accessVersion: number
   /** The rate limits that count its messages, as of the version `ratesVersion` of the topology. */
   rates: readonly RateLimit[] | undefined

@@ -2,13 +2,23 @@
 
 import type { CommandOf } from '../../shared/bus/commands.ts'
 import type { Refusal } from '../../shared/errors.ts'
-import { hashPassword, isHashingAlgorithm } from '../../shared/topology/passwords.ts'
+import type { UserPasswords } from '../../shared/topology/passwords.ts'
+import {
+  hashPassword,
+  isHashingAlgorithm,
+  passwordFieldsOf,
+  passwordProblem,
+  scryptAlgorithm,
+} from '../../shared/topology/passwords.ts'
 import { compilePermissions, compileTopicPermissions } from '../../shared/topology/permissions.ts'
 import type { TopologyChange } from '../../shared/topology/topology-change.ts'
 import type { Decision, RegistryContext } from './decision.ts'
 import { decided, refused, unchanged } from './decision.ts'
 import { limitReached, noSuch, preconditionFailed, protectedVhost } from './refusals.ts'
 import { defaultsFor } from './vhost-defaults.ts'
+
+/** A wrong password is hashed once for each. */
+const additionalPasswordsMax = 8
 
 /** Adds a vhost with its predeclared exchanges. A vhost that exists already stays as it is. */
 export function addVhost(context: RegistryContext, op: CommandOf<'addVhost'>): Decision {
@@ -84,13 +94,54 @@ export function addUser(context: RegistryContext, op: CommandOf<'addUser'>): Dec
   if (!isHashingAlgorithm(algorithm)) {
     return refused(preconditionFailed(`unknown hashing algorithm '${algorithm}'`))
   }
+  const problem =
+    op.password === undefined ? undefined : plainPasswordProblem(context, op.password, algorithm)
+  if (problem !== undefined) return refused(preconditionFailed(`user '${op.name}': ${problem}`))
   const passwordHash =
     op.password === undefined
       ? (op.passwordHash ?? '')
       : hashPassword(op.password, algorithm, context.settings.randomBytes)
-  return decided([
-    { change: 'userSet', name: op.name, passwordHash, hashingAlgorithm: algorithm, tags: op.tags },
-  ])
+  const old = context.topology.users.get(op.name)
+  const keepsExpiry = op.expiresAt === undefined && old?.passwordHash === passwordHash
+  return setUser(op, {
+    passwordHash,
+    hashingAlgorithm: algorithm,
+    expiresAt: keepsExpiry ? old.expiresAt : (op.expiresAt ?? undefined),
+    additionalPasswords: op.additionalPasswords ?? old?.additionalPasswords,
+  })
+}
+
+function plainPasswordProblem(
+  { settings }: RegistryContext,
+  password: string,
+  algorithm: string,
+): string | undefined {
+  if (algorithm === scryptAlgorithm)
+    return 'scrypt needs a password_hash, which `warren hash_password` makes'
+  return settings.passwordRules && passwordProblem(password, settings.passwordRules)
+}
+
+export function setAdditionalPassword(
+  context: RegistryContext,
+  { name, password, user: userName }: CommandOf<'setAdditionalPassword'>,
+): Decision {
+  const user = context.topology.users.get(userName)
+  if (user === undefined) return refused(noSuch('user', userName))
+  const additionalPasswords = user.additionalPasswords?.filter((each) => each.name !== name) ?? []
+  if (password !== undefined) additionalPasswords.push({ name, ...passwordFieldsOf(password) })
+  return setUser(user, { ...user, additionalPasswords })
+}
+
+function setUser(
+  { name, tags }: { readonly name: string; readonly tags: readonly string[] },
+  passwords: UserPasswords,
+): Decision {
+  if ((passwords.additionalPasswords?.length ?? 0) > additionalPasswordsMax) {
+    return refused(
+      preconditionFailed(`a user can have at most ${additionalPasswordsMax} additional passwords`),
+    )
+  }
+  return decided([{ change: 'userSet', name, ...passwordFieldsOf(passwords), tags }])
 }
 
 export function changePassword(
@@ -110,8 +161,7 @@ export function changePassword(
 export function setUserTags(context: RegistryContext, op: CommandOf<'setUserTags'>): Decision {
   const user = context.topology.users.get(op.name)
   if (user === undefined) return refused(noSuch('user', op.name))
-  const { name, passwordHash, hashingAlgorithm } = user
-  return decided([{ change: 'userSet', name, passwordHash, hashingAlgorithm, tags: op.tags }])
+  return setUser(op, user)
 }
 
 export function deleteUser(context: RegistryContext, op: CommandOf<'deleteUser'>): Decision {

@@ -106,13 +106,13 @@ function checkPermitted(
     )
   }
   const users = context.topology.users
-  const denied = checkAccess(users, actor.user, vhost.name, kind, destination, 'write')
+  const denied = checkAccess(users, actor, vhost.name, kind, destination, 'write')
   if (denied !== undefined) return denied
   if (source === '' || (kind === 'exchange' && destination === '')) return defaultExchangeRefusal()
-  const unreadable = checkAccess(users, actor.user, vhost.name, 'exchange', source, 'read')
+  const unreadable = checkAccess(users, actor, vhost.name, 'exchange', source, 'read')
   if (unreadable !== undefined) return unreadable
   return isTopic(vhost.exchanges.get(source))
-    ? checkTopicAccess(users, actor.user, vhost.name, source, routingKey, 'read', actor.clientId)
+    ? checkTopicAccess(users, actor, vhost.name, source, routingKey, 'read', actor.clientId)
     : undefined
 }
 

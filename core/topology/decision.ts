@@ -3,6 +3,7 @@
 import type { Done } from '../../shared/bus/answered.ts'
 import type { Refusal } from '../../shared/errors.ts'
 import type { QueueTypeName } from '../../shared/queue-settings.ts'
+import type { PasswordRules } from '../../shared/topology/passwords.ts'
 import type { QueueRecord } from '../../shared/topology/records.ts'
 import type { Topology } from '../../shared/topology/topology.ts'
 import type { TopologyChange } from '../../shared/topology/topology-change.ts'
@@ -36,10 +37,9 @@ export interface RegistrySettings {
   readonly loopbackUsers: ReadonlySet<string>
   /** Whether a direct reply-to queue, `amq.rabbitmq.reply-to.<suffix>`, has a consumer. */
   readonly replyQueueExists: (name: string) => boolean
-  /** The user for clients that log in by the mechanism ANONYMOUS; undefined: they can't. */
-  readonly anonymousUser: string | undefined
   /** The algorithm for new passwords: `rabbit_password_hashing_sha256` or `_sha512`. */
   readonly hashingAlgorithm: string
+  readonly passwordRules?: PasswordRules
   /** The setting `default_queue_type`, for vhosts without a default of their own. */
   readonly defaultQueueType?: QueueTypeName | undefined
   /** The setting `max_connections`; undefined: there is no limit. */

@@ -36,7 +36,7 @@ export function declareExchange(
   }
   if (name === '') return refused(defaultExchangeRefusal())
   const users = context.topology.users
-  const denied = checkAccess(users, actor.user, vhost.name, 'exchange', name, 'configure')
+  const denied = checkAccess(users, actor, vhost.name, 'exchange', name, 'configure')
   if (denied !== undefined) return refused(denied)
   const existing = vhost.exchanges.get(name)
   if (existing !== undefined) return compareExchange(existing, op)
@@ -54,7 +54,7 @@ export function deleteExchange(
   if (name === '') return refused(defaultExchangeRefusal())
   if (name.startsWith('amq.')) return refused(systemExchangeRefusal(name, vhost.name))
   const users = context.topology.users
-  const denied = checkAccess(users, actor.user, vhost.name, 'exchange', name, 'configure')
+  const denied = checkAccess(users, actor, vhost.name, 'exchange', name, 'configure')
   if (denied !== undefined) return refused(denied)
   const exchange = vhost.exchanges.get(name)
   if (exchange === undefined) return unchanged()
@@ -74,7 +74,7 @@ function declareExchangePassively(
   actor: Actor,
 ): Decision {
   if (name === '') return refused(defaultExchangeRefusal())
-  const denied = checkAnyAccess(context.topology.users, actor.user, vhost.name, 'exchange', name)
+  const denied = checkAnyAccess(context.topology.users, actor, vhost.name, 'exchange', name)
   if (denied !== undefined) return refused(denied)
   return vhost.exchanges.has(name) ? unchanged() : refused(noExchange(name, vhost.name))
 }
@@ -148,8 +148,8 @@ function checkAlternate(
   }
   const users = context.topology.users
   const denied =
-    checkAccess(users, actor.user, vhost.name, 'exchange', name, 'read') ??
-    checkAccess(users, actor.user, vhost.name, 'exchange', alternate, 'write')
+    checkAccess(users, actor, vhost.name, 'exchange', name, 'read') ??
+    checkAccess(users, actor, vhost.name, 'exchange', alternate, 'write')
   return denied === undefined ? undefined : refused(denied)
 }
 

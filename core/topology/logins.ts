@@ -1,31 +1,35 @@
 // Decides whether users may log in, open connections to a vhost, and open channels.
 
 import type { Replies } from '../../shared/bus/replies.ts'
+import type { Reason } from '../../shared/errors.ts'
 import { connectionRefusal } from '../../shared/errors.ts'
-import { verifyPassword } from '../../shared/topology/passwords.ts'
+import {
+  hasExpired,
+  isSlowHash,
+  passwordsOf,
+  verifyPassword,
+} from '../../shared/topology/passwords.ts'
 import { checkVhostAccess } from '../../shared/topology/permissions.ts'
 import type { UserRecord } from '../../shared/topology/records.ts'
+import { rightsOf } from '../../shared/topology/rights.ts'
 import type { Decision, RegistryContext } from './decision.ts'
 import { answered, refused, unchanged } from './decision.ts'
 import { checkUserChannels, checkUserConnections, checkVhostConnections } from './limits.ts'
 import { vhostNotFound } from './refusals.ts'
 import type { Authenticate, OpenChannel, OpenConnection } from './registry-op.ts'
 
-/** Decides whether a client may log in: by password, by TLS certificate (EXTERNAL) or anonymously. */
+/** Decides whether a client may log in, by the verdict of its gateway or else by the node's own users. */
 export function authenticate(
   context: RegistryContext,
   op: Authenticate,
 ): Decision<Replies['authenticate']> {
-  const anonymous = op.mechanism === 'ANONYMOUS'
-  const name = anonymous ? context.settings.anonymousUser : op.user
-  const user = name === undefined ? undefined : context.topology.users.get(name)
-  const known =
-    user !== undefined && (anonymous || op.mechanism === 'EXTERNAL' || provesPassword(user, op))
-  const local = op.loopback || name === undefined || !context.settings.loopbackUsers.has(name)
-  if (known && local) return answered({ user: user.name, tags: user.tags })
+  const user = context.topology.users.get(op.user)
+  const verdict = op.verdict ?? verdictOn(user, op)
+  const local = op.loopback || !context.settings.loopbackUsers.has(op.user)
+  if (verdict === 'accepted' && local) return answered({ user: op.user, tags: user?.tags ?? [] })
   return refused(
     connectionRefusal(
-      known ? 'notFromHere' : 'login',
+      verdict === 'accepted' ? 'notFromHere' : verdict,
       'ACCESS_REFUSED',
       `Login was refused using authentication mechanism ${op.mechanism}. ` +
         'For details see the broker logfile.',
@@ -52,7 +56,7 @@ export function openConnection(
   const denied =
     checkVhostConnections(vhost, op.user, op.openInVhost ?? 0) ??
     checkUserConnections(limits, op.user, op.openOfUser ?? 0) ??
-    checkVhostAccess(users, op.user, op.vhost)
+    checkVhostAccess(users, { user: op.user, rights: op.grant && rightsOf(op.grant) }, op.vhost)
   return denied === undefined ? answered({ vhostId: vhost.id }) : refused(denied)
 }
 
@@ -63,7 +67,17 @@ export function openUserChannel(context: RegistryContext, op: OpenChannel): Deci
   return denied === undefined ? unchanged() : refused(denied)
 }
 
-function provesPassword(user: UserRecord, op: Authenticate): boolean {
-  if (op.password === undefined) return false
-  return verifyPassword(op.password, user.passwordHash, user.hashingAlgorithm)
+function verdictOn(
+  user: UserRecord | undefined,
+  { mechanism, password = '', wall = 0 }: Authenticate,
+): 'accepted' | Reason {
+  if (user === undefined) return 'login'
+  if (mechanism === 'EXTERNAL') return 'accepted'
+  const passwords = passwordsOf(user)
+  const matching = passwords.filter((each) =>
+    verifyPassword(password, each.passwordHash, each.hashingAlgorithm),
+  )
+  if (matching.some((each) => !hasExpired(each, wall))) return 'accepted'
+  if (matching.length > 0) return 'expired'
+  return passwords.some(isSlowHash) ? 'slowHash' : 'login'
 }

@@ -47,7 +47,7 @@ export function declareQueue(
   const users = context.topology.users
   if (asked.startsWith(DIRECT_REPLY_TO)) return findReplyQueue(context, vhost, asked)
   if (op.passive) {
-    const denied = checkAnyAccess(users, actor.user, vhost.name, 'queue', asked)
+    const denied = checkAnyAccess(users, actor, vhost.name, 'queue', asked)
     if (denied !== undefined) return refused(denied)
     const queue = vhost.queues.get(asked)
     if (queue === undefined) return refused(noQueue(asked, vhost.name))
@@ -56,7 +56,7 @@ export function declareQueue(
   }
   const named = asked === '' ? serverName(context, vhost, op) : asked
   if (typeof named !== 'string') return refused(named)
-  const denied = checkAccess(users, actor.user, vhost.name, 'queue', named, 'configure')
+  const denied = checkAccess(users, actor, vhost.name, 'queue', named, 'configure')
   if (denied !== undefined) return refused(denied)
   const existing = vhost.queues.get(named)
   if (existing === undefined) return createQueue(context, vhost, named, op, actor)
@@ -74,7 +74,7 @@ export function deleteQueue(
 ): Decision<Replies['queueDelete']> {
   const name = stripLineBreaks(op.queue)
   const users = context.topology.users
-  const denied = checkAccess(users, actor.user, vhost.name, 'queue', name, 'configure')
+  const denied = checkAccess(users, actor, vhost.name, 'queue', name, 'configure')
   if (denied !== undefined) return refused(denied)
   const queue = vhost.queues.get(name)
   if (queue === undefined) return answered({ messages: 0 })
@@ -144,7 +144,8 @@ function serverName(
   op: QueueDeclare,
 ): string | Refusal {
   const type = effectiveType(context, vhost, op)
-  if (type === 'classic') return generatedName('amq.gen', context.settings.randomBytes)
+  if (type === 'classic')
+    return op.serverName ?? generatedName('amq.gen', context.settings.randomBytes)
   return preconditionFailed(`Cannot declare a server-named queue for type ${queueTypeModule(type)}`)
 }
 
@@ -251,8 +252,8 @@ function checkDeadLetterAccess(
   }
   const users = context.topology.users
   return (
-    checkAccess(users, actor.user, vhost.name, 'queue', name, 'read') ??
-    checkAccess(users, actor.user, vhost.name, 'exchange', exchange, 'write')
+    checkAccess(users, actor, vhost.name, 'queue', name, 'read') ??
+    checkAccess(users, actor, vhost.name, 'exchange', exchange, 'write')
   )
 }
 

@@ -3,12 +3,14 @@
 
 import type { Done } from '../../shared/bus/answered.ts'
 import type { CommandName, CommandOf, CommandReplies } from '../../shared/bus/commands.ts'
+import type { Verdict } from '../../shared/bus/control.ts'
 import type { Replies } from '../../shared/bus/replies.ts'
 import type { FieldTable } from '../../shared/message/value.ts'
+import type { Principal } from '../../shared/topology/permissions.ts'
+import type { Grant } from '../../shared/topology/rights.ts'
 
 /** The connection that makes a request. `owner` is the id by which it owns exclusive queues. */
-export interface Actor {
-  readonly user: string
+export interface Actor extends Principal {
   readonly vhost: string
   readonly owner: string
   /** The client id of MQTT; undefined for other protocols. */
@@ -45,6 +47,8 @@ export interface QueueDeclare {
   readonly queue: string
   /** A gateway has generated the name, so it can begin with `amq.`, which is reserved otherwise. */
   readonly generated?: boolean
+  /** The name for a queue without one, if it had to be known before, to ask a backend about it. */
+  readonly serverName?: string
   readonly passive: boolean
   readonly durable: boolean
   readonly exclusive: boolean
@@ -70,18 +74,21 @@ export interface QueueDelete {
 export interface Authenticate {
   readonly op: 'authenticate'
   readonly mechanism: string
-  /** Ignored for the mechanism ANONYMOUS. */
   readonly user: string
-  /** Undefined for EXTERNAL, where a TLS certificate proves who the user is, and for ANONYMOUS. */
+  /** Undefined for EXTERNAL, where a TLS certificate proves who the user is. */
   readonly password: string | undefined
   /** Whether the client runs on this machine. */
   readonly loopback: boolean
+  readonly verdict?: Verdict
+  /** Milliseconds since 1970, by which passwords expire. */
+  readonly wall?: number
 }
 
 export interface OpenConnection {
   readonly op: 'openConnection'
   readonly user: string
   readonly vhost: string
+  readonly grant?: Grant | undefined
   /** How many connections are open already: on the node, in the vhost, and of the user. */
   readonly open?: number
   readonly openInVhost?: number

@@ -3,12 +3,13 @@
 
 import { randomUUID } from 'node:crypto'
 import { assert } from '../../shared/assert.ts'
-import type { OpOf, ShardEvent } from '../../shared/bus/control.ts'
+import type { ExternalAccess, OpOf, ShardEvent } from '../../shared/bus/control.ts'
 import type { ConnectionListener, GatewayPort } from '../../shared/bus/gateway-port.ts'
 import { NodeWord } from '../../shared/bus/link.ts'
 import type { Answer, RequestName } from '../../shared/bus/replies.ts'
 import { connectionWindow, deliveryCost } from '../../shared/bus/wire.ts'
 import type { Refusal } from '../../shared/errors.ts'
+import { connectionRefusal } from '../../shared/errors.ts'
 import { placeQueue, registryShard } from '../../shared/placement.ts'
 import type { ClientProtocol } from '../../shared/statistics/client-protocols.ts'
 import type {
@@ -22,7 +23,7 @@ import type {
 } from '../host/client-facts.ts'
 import type { GatewayHost, Peer } from '../host/protocol.ts'
 import type { Credentials } from '../login/credentials.ts'
-import type { LoginAnswer } from '../login/logins.ts'
+import type { ExternalLogin, LoginAnswer } from '../login/identity.ts'
 import { loginsOf } from '../login/logins.ts'
 import { SettleBacklog } from './settle-backlog.ts'
 import { Window } from './window.ts'
@@ -108,6 +109,8 @@ export class BusConnection implements ConnectionListener, Describable {
   /** Whether `close` was called. Answers that come later are ignored. */
   closed: boolean
   user: string
+  /** Set if a directory, a web service or a token has taken part in the login. */
+  external: ExternalLogin | undefined
   /** Whether the user may publish in the name of others. */
   impersonator: boolean
   vhost: string
@@ -138,6 +141,7 @@ export class BusConnection implements ConnectionListener, Describable {
     this.slot = 0
     this.closed = false
     this.user = ''
+    this.external = undefined
     this.impersonator = false
     this.vhost = ''
     this.vhostId = 0
@@ -163,6 +167,7 @@ export class BusConnection implements ConnectionListener, Describable {
     const answered = this.awaiting((answer: LoginAnswer) => {
       if (answer.error === undefined) {
         this.user = answer.user
+        this.external = answer.external
         this.impersonator = answer.tags.includes('impersonator')
       }
       done(answer)
@@ -175,6 +180,25 @@ export class BusConnection implements ConnectionListener, Describable {
    * of the connection afterwards.
    */
   open(options: OpenOptions, done: (answer: Answer<'openConnection'>) => void): void {
+    this.withAccess(options.vhost, (access) => this.enter(options, access, done))
+  }
+
+  /** Calls `next` with what shards have to know of an external user; for others at once. */
+  private withAccess(vhost: string, next: (access: ExternalAccess) => void): void {
+    const { external } = this
+    if (external === undefined) return next({})
+    const known = this.awaiting(next)
+    void external.grantFor([vhost]).then((grant) => {
+      known({ grant, expiresAt: external.expiresAt })
+      this.host.gateway?.flushSoon()
+    })
+  }
+
+  private enter(
+    options: OpenOptions,
+    access: ExternalAccess,
+    done: (answer: Answer<'openConnection'>) => void,
+  ): void {
     const { port, user } = this
     const { clientId, name, protocol, vhost } = options
     const slot = port.connections.add(this)
@@ -185,6 +209,7 @@ export class BusConnection implements ConnectionListener, Describable {
       user,
       vhost,
       window: connectionWindow,
+      ...access,
       ...(clientId === undefined ? {} : { clientId }),
       ...(protocol === undefined ? {} : { protocol }),
     } as const
@@ -215,8 +240,8 @@ export class BusConnection implements ConnectionListener, Describable {
 
   /**
    * Takes a client id, which only one connection of a vhost can have. `done` is called when the
-   * connection that had it before has closed. This may be called right after `open`; if that is
-   * refused, `done` is not called.
+   * connection that had it before has closed. Unless the user is `external`, this may be called
+   * right after `open`; if that is refused, `done` is not called.
    */
   takeClientId(clientId: string, done: () => void): void {
     const op = { op: 'takeClientId', connection: this.slot, name: clientId } as const
@@ -240,7 +265,28 @@ export class BusConnection implements ConnectionListener, Describable {
    * The user's permissions may have changed. Every shard checks again what the connection has open.
    */
   recheckAccess(done: (error: Refusal | undefined) => void): void {
-    this.port.requestAll({ op: 'recheckAccess', connection: this.slot }, this.awaiting(done))
+    this.withAccess(this.vhost, (access) => {
+      this.port.requestAll(
+        { op: 'recheckAccess', connection: this.slot, ...access },
+        this.awaiting(done),
+      )
+    })
+  }
+
+  /**
+   * Replaces the connection's token, then does `recheckAccess`. As in RabbitMQ, a connection that has
+   * no token may give any secret. After an error the connection has to be closed.
+   */
+  updateSecret(secret: string, done: (error: Refusal | undefined) => void): void {
+    const { external, user } = this
+    if (external?.expiresAt === undefined) return this.recheckAccess(done)
+    this.login({ ...external.credentials, password: secret }, ({ error }) => {
+      if (error === undefined && this.user === user) return this.recheckAccess(done)
+      this.user = user
+      done(
+        connectionRefusal('login', 'NOT_ALLOWED', 'New secret was refused by one of the backends'),
+      )
+    })
   }
 
   /**
@@ -499,6 +545,19 @@ export class BusConnection implements ConnectionListener, Describable {
   /** For ConnectionListener. */
   onClientIdWanted(): void {
     if (!this.closed) this.events.onClientIdWanted?.()
+  }
+
+  /** For ConnectionListener. A closed connection answers too, since its last messages still wait. */
+  onPermissionsAsked({
+    connection,
+    permissions,
+    shard,
+  }: Extract<ShardEvent, { event: 'permissionsAsked' }>): void {
+    const asked = this.external?.allows(this.vhost, permissions) ?? Promise.resolve([])
+    void asked.then((allowed) => {
+      this.port.notify(shard, { op: 'permissionsAnswered', connection, allowed })
+      this.host.gateway?.flushSoon()
+    })
   }
 
   /** Whether it is open, and one that `filter` asks for. */

@@ -1,7 +1,7 @@
 // Finds the user name in a verified client certificate.
 
 import type { X509Certificate } from 'node:crypto'
-import type { CertificateLogin } from './listener-plan.ts'
+import type { AlternativeNameChoice, CertificateLogin } from './listener-plan.ts'
 
 /**
  * The user name by the setting `ssl_cert_login_from`. Undefined if the certificate lacks the field.
@@ -12,7 +12,7 @@ export function certificateUser(
 ): string | undefined {
   if (from === 'distinguished_name') return distinguishedName(certificate.subject)
   if (from === 'common_name') return commonName(certificate.subject)
-  return alternativeName(certificate.subjectAltName)
+  return alternativeName(certificate.subjectAltName, from)
 }
 
 /**
@@ -30,17 +30,29 @@ export function commonName(subject: string | undefined): string | undefined {
   return found === undefined ? undefined : unescapeValue(found.slice(3))
 }
 
+/** How Node labels each kind of name. Of other names it reads few, such as Microsoft's UPN. */
+const labels = {
+  '': /^[^:]+:/,
+  dns: /^DNS:/,
+  ip: /^IP Address:/,
+  email: /^email:/,
+  uri: /^URI:/,
+  other_name: /^othername:(?!<)/,
+}
+
 /**
- * The first DNS name, or the first name of another kind if there is none. Node gives them as
- * `DNS:a, IP Address:::1`.
+ * One of the subject alternative names. Node gives them as `DNS:a, IP Address:::1`, and writes a name
+ * with special characters as a JSON string, in which commas are escaped.
  */
-export function alternativeName(names: string | undefined): string | undefined {
-  if (names === undefined || names === '') return undefined
-  const entries = names.split(', ')
-  const entry = entries.find((item) => item.startsWith('DNS:')) ?? entries[0]
-  if (entry === undefined) return undefined
-  const value = entry.slice(entry.indexOf(':') + 1)
-  return value === '' ? undefined : value
+export function alternativeName(
+  names: string | undefined,
+  { index, type }: AlternativeNameChoice = { type: '', index: 0 },
+): string | undefined {
+  const entries = (names ?? '').split(', ').filter((entry) => labels[type].test(entry))
+  entries.sort((a, b) => Number(labels.dns.test(b)) - Number(labels.dns.test(a)))
+  const written = entries[index]?.replace(labels[type], '') ?? ''
+  const value: string = written.startsWith('"') ? JSON.parse(written) : written
+  return (type === 'other_name' ? value.replace(/^\w+:/, '') : value) || undefined
 }
 
 function relativeNames(subject: string | undefined): string[] {

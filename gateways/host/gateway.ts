@@ -68,7 +68,7 @@ export class Gateway implements ConnectionOwner {
   private timer: NodeJS.Timeout | undefined
   private alarms: number
   private stopping: boolean
-  private stopped: boolean
+  private readonly stopped: AbortController = new AbortController()
   private stopAt: number
   private readonly background: BackgroundWork[]
   readonly http: HttpRequests | undefined
@@ -90,6 +90,7 @@ export class Gateway implements ConnectionOwner {
       port: this.loop.port,
       log: this.log,
       settings: this.settings,
+      stopped: this.stopped.signal,
       now: () => time.now(),
       wall: () => time.wall(),
       flushSoon: () => this.loop.planTurn(),
@@ -102,7 +103,6 @@ export class Gateway implements ConnectionOwner {
     this.timer = undefined
     this.alarms = 0
     this.stopping = false
-    this.stopped = false
     this.stopAt = Number.POSITIVE_INFINITY
     this.background = []
     this.http = http === undefined ? undefined : new HttpRequests(http, this, start)
@@ -243,8 +243,8 @@ export class Gateway implements ConnectionOwner {
   }
 
   private checkStopped(): void {
-    if (this.connections.size > 0 || this.stopped) return
-    this.stopped = true
+    if (this.connections.size > 0 || this.stopped.signal.aborted) return
+    this.stopped.abort()
     // This comes after the turn in which the last connection was closed on the shards.
     setImmediate(() => {
       this.loop.end()

@@ -34,7 +34,12 @@ export interface TlsPlan extends KeyPairPlan {
 }
 
 export type TlsVersion = 'TLSv1.2' | 'TLSv1.3'
-export type CertificateLogin = Config['ssl_cert_login_from']
+export type CertificateLogin = 'distinguished_name' | 'common_name' | AlternativeNameChoice
+
+export interface AlternativeNameChoice {
+  readonly type: Config['ssl_cert_login_san_type']
+  readonly index: number
+}
 
 /** The settings of a listener for WebSockets. */
 export interface WebPlan {
@@ -163,6 +168,9 @@ export function planTls(config: Config): TlsPlan {
     minVersion: versions.includes('tlsv1.2') ? 'TLSv1.2' : 'TLSv1.3',
     maxVersion: versions.includes('tlsv1.3') ? 'TLSv1.3' : 'TLSv1.2',
     handshakeMs: config['ssl_handshake_timeout'],
-    loginFrom: config['ssl_cert_login_from'],
+    loginFrom:
+      config.ssl_cert_login_from === 'subject_alternative_name'
+        ? { type: config.ssl_cert_login_san_type, index: config.ssl_cert_login_san_index }
+        : config.ssl_cert_login_from,
   }
 }

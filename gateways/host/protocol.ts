@@ -73,6 +73,8 @@ export interface GatewayHost extends Clock {
   readonly port: GatewayPort
   readonly log: Log
   readonly settings: Readonly<Record<string, unknown>>
+  /** Aborted when the gateway has stopped. */
+  readonly stopped: AbortSignal
   /** Sends what was written to the shards outside of a turn, together with what others write. */
   flushSoon(): void
 }

@@ -1,13 +1,19 @@
 // Who may do what, by the tags of a user and by the vhosts that they have permissions in.
 
 import type { VhostRecord } from '../../shared/topology/records.ts'
+import type { Grant } from '../../shared/topology/rights.ts'
+import { rightsOf } from '../../shared/topology/rights.ts'
 import type { Topology } from '../../shared/topology/topology.ts'
+import type { ExternalLogin } from '../login/identity.ts'
 import { notAuthorised, notFound } from './api-error.ts'
 
 /** A user who has logged in. */
 export interface ApiUser {
   readonly name: string
   readonly tags: readonly string[]
+  readonly external?: ExternalLogin | undefined
+  /** The rights of an external user in the vhosts that the request can be about. */
+  readonly grant?: Grant | undefined
 }
 
 /**
@@ -54,6 +60,7 @@ export function readsVhost(topology: Topology, user: ApiUser, vhost: string): bo
 
 /** Whether the user may declare, publish and read in a vhost, as far as the permissions there go. */
 export function entersVhost(topology: Topology, user: ApiUser, vhost: string): boolean {
+  if (user.grant !== undefined) return rightsOf(user.grant).entersVhost(vhost)
   return topology.users.get(user.name)?.permissions.has(vhost) === true
 }
 

@@ -3,9 +3,11 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { CommandName, CommandOf, CommandReplies } from '../../shared/bus/commands.ts'
 import type { Config } from '../../shared/config/schema.ts'
-import type { Access as ResourceAccess, ResourceKind } from '../../shared/topology/permissions.ts'
-import { checkAccess } from '../../shared/topology/permissions.ts'
+import type { Refusal } from '../../shared/errors.ts'
+import { checkAccess, permissionFor } from '../../shared/topology/permissions.ts'
 import type { VhostRecord } from '../../shared/topology/records.ts'
+import type { Access as ResourceAccess, ResourceKind } from '../../shared/topology/rights.ts'
+import { rightsOf } from '../../shared/topology/rights.ts'
 import type { Topology } from '../../shared/topology/topology.ts'
 import type { HttpHost } from '../host/http-app.ts'
 import type { Access, ApiUser } from './access.ts'
@@ -89,35 +91,59 @@ export class Api {
     work: (session: BusSession, vhost: VhostRecord) => Promise<T>,
   ): Promise<T> {
     const vhost = this.openVhostOf(request)
-    return BusSession.use(this.host, request.user.name, vhost.name, (session) =>
-      work(session, vhost),
-    )
+    return BusSession.use(this.host, request.user, vhost.name, (session) => work(session, vhost))
   }
 
   /** What the user who asks may do with a queue or exchange, so that a page need not offer the rest. */
-  permissionsFor(
+  async permissionsFor(
     request: FastifyRequest,
     kind: ResourceKind,
     { name, vhost }: { readonly name: string; readonly vhost: VhostRecord },
-  ): Readonly<Record<ResourceAccess, boolean>> {
-    const mayDo = (access: ResourceAccess): boolean => {
-      const { users } = this.topology
-      return checkAccess(users, request.user.name, vhost.name, kind, name, access) === undefined
+  ): Promise<Readonly<Record<ResourceAccess, boolean>>> {
+    const mayDo = async (access: ResourceAccess): Promise<boolean> =>
+      (await this.refusalOf(request.user, vhost.name, kind, name, access)) === undefined
+    return {
+      configure: await mayDo('configure'),
+      write: await mayDo('write'),
+      read: await mayDo('read'),
     }
-    return { configure: mayDo('configure'), write: mayDo('write'), read: mayDo('read') }
   }
 
   /** Throws a 401 unless the user who asks has that access to a queue or exchange of the path's vhost. */
-  checkAccess(
+  async checkAccess(
     request: FastifyRequest,
     kind: ResourceKind,
     name: string,
     access: ResourceAccess,
-  ): void {
+  ): Promise<void> {
     const vhost = this.openVhostOf(request)
-    const { users } = this.topology
-    const refusal = checkAccess(users, request.user.name, vhost.name, kind, name, access)
+    const refusal = await this.refusalOf(request.user, vhost.name, kind, name, access)
     if (refusal !== undefined) throw refusedError(refusal)
+  }
+
+  /** Why a user does not have that access to a queue or exchange; undefined if they do. */
+  async refusalOf(
+    { external, grant, name: user }: ApiUser,
+    vhost: string,
+    kind: ResourceKind,
+    name: string,
+    access: ResourceAccess,
+  ): Promise<Refusal | undefined> {
+    const rights = grant && rightsOf(grant)
+    if (rights?.answers !== undefined && external !== undefined) {
+      const asked = [permissionFor(kind, name, access)]
+      rights.answers.add(asked, await external.allows(vhost, asked))
+    }
+    return checkAccess(this.topology.users, { user, rights }, vhost, kind, name, access)
+  }
+
+  /** An external user with their rights in the vhost that the path names, or else in all. */
+  async withGrant(request: FastifyRequest, user: ApiUser): Promise<ApiUser> {
+    const { component, vhost } = paramsOf(request)
+    // A parameter, such as a shovel, can name further vhosts.
+    const vhosts =
+      vhost === undefined || component !== undefined ? [...this.topology.vhosts.keys()] : [vhost]
+    return { ...user, grant: await user.external?.grantFor(vhosts) }
   }
 
   /** The vhost that the path names, if the user may look at what is declared there. */

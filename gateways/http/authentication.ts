@@ -3,7 +3,9 @@
 import type { IncomingMessage } from 'node:http'
 import type { HttpHost } from '../host/http-app.ts'
 import { isLoopback, plainAddress } from '../host/peer-address.ts'
-import type { LoginAnswer } from '../login/logins.ts'
+import { flag } from '../host/setting-lookup.ts'
+import { isJwt } from '../login/credentials.ts'
+import type { LoginAnswer } from '../login/identity.ts'
 import { loginsOf } from '../login/logins.ts'
 import type { ApiUser } from './access.ts'
 import { ApiError, notAuthorised } from './api-error.ts'
@@ -30,6 +32,8 @@ export async function login(
   request: IncomingMessage,
   { password, user }: Credentials,
 ): Promise<ApiUser> {
+  if (user !== '' && flag(host.settings, 'management.disable_basic_auth'))
+    throw notAuthorised('HTTP access denied: basic auth disabled')
   const address = plainAddress(request.socket.remoteAddress ?? '')
   const credentials = {
     mechanism: 'PLAIN',
@@ -43,7 +47,8 @@ export async function login(
     loginsOf(host).login(credentials, resolve)
     host.flushSoon()
   })
-  if (answer.error === undefined) return { name: answer.user, tags: answer.tags }
+  if (answer.error === undefined)
+    return { name: answer.user, tags: answer.tags, external: answer.external }
   const { reason } = answer.error
   host.log.warn(`HTTP login refused: user '${user}'`, {
     code: 'login_refused',
@@ -51,12 +56,17 @@ export async function login(
     reason,
   })
   if (reason === 'notFromHere') throw notAuthorised('User can only log in via localhost')
+  if (reason === 'unavailable')
+    throw new ApiError(503, 'service_unavailable', 'The authentication backend is unavailable')
   throw new ApiError(401, 'not_authorized', 'Not_Authorized')
 }
 
 function readCredentials(tokens: LoginTokens | undefined, header: string): Credentials | undefined {
   const [, scheme = '', value = ''] = /^(Basic|Bearer) +(\S+) *$/i.exec(header) ?? []
-  if (scheme.toLowerCase() === 'bearer') return tokens?.read(value)
+  if (scheme.toLowerCase() === 'bearer') {
+    // A token of an identity provider names its user itself.
+    return isJwt(value) ? { user: '', password: value } : tokens?.read(value)
+  }
   const text = Buffer.from(value, 'base64').toString('utf8')
   const colon = text.indexOf(':')
   return colon < 0 ? undefined : { user: text.slice(0, colon), password: text.slice(colon + 1) }

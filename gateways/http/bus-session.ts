@@ -6,6 +6,7 @@ import type { Refusal } from '../../shared/errors.ts'
 import { registryShard } from '../../shared/placement.ts'
 import { BusConnection, Wait } from '../bus/bus-connection.ts'
 import type { HttpHost } from '../host/http-app.ts'
+import type { ApiUser } from './access.ts'
 import type { ApiError } from './api-error.ts'
 import { refusedError } from './api-error.ts'
 
@@ -27,7 +28,7 @@ export class BusSession {
     this.ended = undefined
     this.isRetrying = false
     this.bus = new BusConnection(
-      { port: host.port, now: () => host.now(), wakeAt: () => undefined },
+      { port: host.port, gateway: host, now: () => host.now(), wakeAt: () => undefined },
       { onForced: (error) => this.end(refusedError(error)) },
     )
   }
@@ -35,7 +36,7 @@ export class BusSession {
   /** Lets `work` have a connection of `user` to `vhost`. Throws an ApiError if that is refused. */
   static async use<T>(
     host: HttpHost,
-    user: string,
+    user: ApiUser,
     vhost: string,
     work: (session: BusSession) => Promise<T>,
   ): Promise<T> {
@@ -93,8 +94,9 @@ export class BusSession {
     })
   }
 
-  private async open(user: string, vhost: string): Promise<void> {
-    this.bus.user = user
+  private async open(user: ApiUser, vhost: string): Promise<void> {
+    this.bus.user = user.name
+    this.bus.external = user.external
     await this.answered<object>((done) => this.bus.open({ vhost, name: 'HTTP API' }, done))
   }
 

@@ -27,6 +27,11 @@ export function addPageRoutes(server: FastifyInstance): void {
     return redirectToFolder(request, reply) ?? page.send(request, reply, 'index.html')
   })
 
+  // An identity provider sends browsers back to the address that RabbitMQ has for it.
+  server.get('/js/oidc-oauth/login-callback.html', (request, reply) =>
+    reply.redirect(`../../${/\?.*/.exec(request.url)?.[0] ?? ''}`),
+  )
+
   server.get('/assets/:file', async (request, reply) => {
     const { file } = request.params as { readonly file: string }
     // A file with another text has another name.

@@ -47,6 +47,8 @@ export async function createServer(api: Api, settings: ServerSettings): Promise<
       api.localToken.operatorOf(request.raw) ??
       (await authenticate(api.host, tokensFor(api.settings), request.raw))
     checkAccess(request.user, access)
+    if (request.user.external !== undefined)
+      request.user = await api.withGrant(request, request.user)
     if (request.method === 'GET') await api.statistics.written.haveCaughtUp()
   })
   // JSON is always in UTF-8, and some clients compare the type as a whole.

@@ -12,4 +12,12 @@ export interface Credentials {
   readonly address: string
   /** The protocol as RabbitMQ names it in its counts of logins, such as `amqp091`. */
   readonly protocol: string
+  /** These two are known at the login of MQTT clients only. */
+  readonly vhost?: string
+  readonly clientId?: string
+}
+
+/** Whether a secret has the form of a signed token. */
+export function isJwt(secret: string): boolean {
+  return /^e[\w-]+\.[\w-]+\.[\w-]*$/.test(secret)
 }

@@ -1,17 +1,25 @@
 // Every login of a gateway thread passes through here, those of all protocols and of the HTTP API.
 
-import type { Answer } from '../../shared/bus/replies.ts'
+import type { Verdict } from '../../shared/bus/control.ts'
+import { readBackendChain } from '../../shared/config/auth-backends.ts'
+import type { Config } from '../../shared/config/schema.ts'
 import { registryShard } from '../../shared/placement.ts'
 import type { GatewayHost } from '../host/protocol.ts'
+import type { BackendChain } from './backend-chain.ts'
 import type { Credentials } from './credentials.ts'
-
-export type LoginAnswer = Answer<'authenticate'>
+import type { LoginAnswer } from './identity.ts'
 
 export class Logins {
   private readonly host: GatewayHost
+  private readonly hasOtherBackends: boolean
+  private chain: Promise<BackendChain> | undefined
 
   constructor(host: GatewayHost) {
+    const pairs = readBackendChain((host.settings as Partial<Config>).auth_backends ?? [])
     this.host = host
+    this.hasOtherBackends = pairs.some(
+      ({ authn, authz }) => authn !== 'internal' || authz !== 'internal',
+    )
   }
 
   /** Checks who a client is. `done` is called in a later turn of the gateway. */
@@ -19,8 +27,49 @@ export class Logins {
     this.check(credentials, done)
   }
 
+  async hashByScrypt(password: string): Promise<string> {
+    return (await this.loadChain()).threads.hashPassword(password)
+  }
+
   private check(credentials: Credentials, done: (answer: LoginAnswer) => void): void {
-    this.host.port.request(registryShard, { op: 'authenticate', ...credentials }, { onReply: done })
+    if (this.hasOtherBackends) return void this.askBackends(credentials, done)
+    this.askRegistry(credentials, (answer) => {
+      if (answer.error?.reason === 'slowHash') void this.askBackends(credentials, done)
+      else done(answer)
+    })
+  }
+
+  /** The registry still has the last word: it counts all logins, and knows who may come from where. */
+  private async askBackends(
+    credentials: Credentials,
+    done: (answer: LoginAnswer) => void,
+  ): Promise<void> {
+    const found = await (await this.loadChain()).login(credentials)
+    const attempt = { ...credentials, password: undefined }
+    if (typeof found === 'string') this.askRegistry({ ...attempt, verdict: found }, done)
+    else {
+      this.askRegistry({ ...attempt, user: found.user, verdict: 'accepted' }, (answer) =>
+        done(answer.error === undefined ? found : answer),
+      )
+    }
+    this.host.flushSoon()
+  }
+
+  private askRegistry(
+    attempt: Credentials & { readonly verdict?: Verdict },
+    onReply: (answer: LoginAnswer) => void,
+  ): void {
+    const { host } = this
+    host.port.request(
+      registryShard,
+      { op: 'authenticate', ...attempt, wall: host.wall() },
+      { onReply },
+    )
+  }
+
+  private loadChain(): Promise<BackendChain> {
+    this.chain ??= import('./backend-chain.ts').then((loaded) => new loaded.BackendChain(this.host))
+    return this.chain
   }
 }
 

@@ -6,6 +6,7 @@ import type { Refusal } from '../errors.ts'
 import type { BasicProperties } from '../message/properties.ts'
 import type { FieldTable } from '../message/value.ts'
 import type { QueueSettings, QueueTypeName } from '../queue-settings.ts'
+import type { NamedPassword, StoredPassword } from '../topology/passwords.ts'
 import type { Answered, Done } from './answered.ts'
 import type { TraceCommand, TraceReplies } from './trace-commands.ts'
 
@@ -46,7 +47,18 @@ export type UserCommand =
       readonly password?: string | undefined
       readonly passwordHash?: string | undefined
       readonly hashingAlgorithm?: string | undefined
+      /** When the password expires. Null: never. Undefined: as before, if the hash is the same. */
+      readonly expiresAt?: number | null | undefined
+      /** Undefined: they stay. */
+      readonly additionalPasswords?: readonly NamedPassword[] | undefined
       readonly tags: readonly string[]
+    }
+  /** Adds or replaces the additional password `name` of a user, or without `password` deletes it. */
+  | {
+      readonly op: 'setAdditionalPassword'
+      readonly user: string
+      readonly name: string
+      readonly password: StoredPassword | undefined
     }
   | { readonly op: 'changePassword'; readonly name: string; readonly password: string }
   | { readonly op: 'setUserTags'; readonly name: string; readonly tags: readonly string[] }
@@ -290,6 +302,7 @@ export interface CommandReplies extends TraceReplies {
   readonly deleteVhost: Done
   readonly addUser: Done
   readonly changePassword: Done
+  readonly setAdditionalPassword: Done
   readonly setUserTags: Done
   readonly deleteUser: Done
   readonly setPermissions: Done

@@ -6,6 +6,7 @@ import { Packr } from 'msgpackr/pack'
 import type { Refusal } from '../errors.ts'
 import type { FieldTable } from '../message/value.ts'
 import type { ClientProtocol } from '../statistics/client-protocols.ts'
+import type { Grant, Permission } from '../topology/rights.ts'
 import type { TopologyChange } from '../topology/topology-change.ts'
 import type { ClientChange } from './client-change.ts'
 import type { OperatorCommand } from './commands.ts'
@@ -14,6 +15,17 @@ import type { StreamOp } from './stream-op.ts'
 
 /** Arguments travel as field tables, with their wire types. */
 export type WireArguments = FieldTable
+
+/** What the backends of a gateway say to a login: `accepted`, or the reason to refuse it. */
+export type Verdict = 'accepted' | 'login' | 'unavailable'
+
+/** What shards have to know of a user who comes from a directory, a web service or a token. */
+export interface ExternalAccess {
+  /** Undefined: the permissions are in the broker's own database. */
+  readonly grant?: Grant | undefined
+  /** When the connection is closed because its token expires, in milliseconds since 1970. */
+  readonly expiresAt?: number | undefined
+}
 
 /** Gateway -> shard. `connection` and `channel` are the gateway's slot numbers. */
 export type ControlOp =
@@ -28,8 +40,20 @@ export type ControlOp =
       /** These two tell operators who has tried. RabbitMQ's name, such as `amqp091`. */
       readonly protocol: string
       readonly address: string
+      /** Milliseconds since 1970, by which passwords expire. */
+      readonly wall: number
+      /** Set if the gateway has checked the password itself. */
+      readonly verdict?: Verdict
     }
+  /** [registry] For a gateway that checks the password itself. */
+  | { readonly op: 'findUser'; readonly user: string }
+  /** Answers the event `permissionsAsked`, to the shard that has sent it. A notice. */
   | {
+      readonly op: 'permissionsAnswered'
+      readonly connection: number
+      readonly allowed: readonly boolean[]
+    }
+  | (ExternalAccess & {
       /** [registry] first, with checks; then as a notice to the other shards. `owner` is unique in the node's life. */
       readonly op: 'openConnection'
       readonly connection: number
@@ -42,14 +66,14 @@ export type ControlOp =
       readonly protocol?: ClientProtocol | undefined
       /** Bytes that may be on their way to this connection's socket, per shard. */
       readonly window: number
-    }
+    })
   /** [all] Reply when its unacknowledged messages are back, its consumers gone and (registry) its exclusive queues deleted. */
   | { readonly op: 'closeConnection'; readonly connection: number }
   /**
    * [all] The user's secret was renewed: consumers that may no longer read are cancelled; the
    * registry's shard refuses a user who may no longer use the vhost.
    */
-  | { readonly op: 'recheckAccess'; readonly connection: number }
+  | (ExternalAccess & { readonly op: 'recheckAccess'; readonly connection: number })
   /** [all] A notice; as a request, [registry] refuses it where the user has too many channels. */
   | {
       readonly op: 'openChannel'
@@ -111,6 +135,8 @@ export type ControlOp =
       readonly queue: string
       /** The gateway has made the name: it may begin with `amq.`. */
       readonly generated?: boolean
+      /** Set by the shard: see QueueDeclare in core/topology/registry-op.ts. */
+      readonly serverName?: string
       readonly passive: boolean
       readonly durable: boolean
       readonly exclusive: boolean
@@ -318,6 +344,13 @@ export type ShardEvent =
   | { readonly event: 'consumerActive'; readonly consumer: number; readonly active: boolean }
   /** The stream that the channel publishes to is gone. */
   | { readonly event: 'publisherEnded'; readonly channel: number }
+  /** The connection waits until its backend has decided on these: see `permissionsAnswered`. */
+  | {
+      readonly event: 'permissionsAsked'
+      readonly connection: number
+      readonly shard: number
+      readonly permissions: readonly Permission[]
+    }
   /** Another connection wants the client id that this one has. */
   | { readonly event: 'clientIdWanted'; readonly connection: number }
   /** A delivery of the channel was not settled in time: the channel is to be closed. */

@@ -2,6 +2,7 @@
 
 import type { Refusal } from '../errors.ts'
 import type { FieldTable } from '../message/value.ts'
+import type { StoredPassword } from '../topology/passwords.ts'
 import type { TopologyChange } from '../topology/topology-change.ts'
 import type { Answered, Done } from './answered.ts'
 import type { CommandName, CommandReplies } from './commands.ts'
@@ -13,6 +14,10 @@ import type { WireStreamEnd } from './stream-op.ts'
  */
 export interface Replies {
   readonly authenticate: { readonly user: string; readonly tags: readonly string[] }
+  readonly findUser: {
+    readonly tags: readonly string[]
+    readonly passwords: readonly StoredPassword[]
+  }
   readonly openConnection: { readonly vhostId: number }
   readonly closeConnection: Done
   readonly recheckAccess: Done

@@ -3,7 +3,7 @@
 import { hidden, hideUrlPasswords } from '../redaction.ts'
 import type { Config } from './schema.ts'
 import { settingTable } from './schema.ts'
-import type { ListenerAddress, RecordValue, Setting } from './setting.ts'
+import type { ListenerAddress, MapValue, RecordValue, Setting } from './setting.ts'
 
 type Line = readonly [key: string, value: unknown, secret?: boolean | undefined]
 
@@ -16,7 +16,7 @@ export function effectiveText(config: Config): string {
   return lines
     .map(([key, value, secret]) => {
       if (value === '') return `# ${key} is not set\n`
-      return `${key} = ${secret === true ? hidden : hideUrlPasswords(String(value))}\n`
+      return `${key} = ${secret === true ? hidden : formatLines(hideUrlPasswords(String(value)))}\n`
     })
     .join('')
 }
@@ -31,6 +31,8 @@ function linesOf(key: string, setting: Setting, value: unknown): readonly Line[]
       return members(key, value as readonly string[], (word, i) => [[`${key}.${i + 1}`, word]])
     case 'flags':
       return members(key, value as readonly string[], (name) => [[`${key}.${name}`, true]])
+    case 'map':
+      return (value as MapValue).map(([name, text]) => [`${key}.${name}`, text])
     case 'records':
       return (value as readonly RecordValue<typeof setting.fields>[]).flatMap((record) =>
         Object.entries(setting.fields).map(([field, { secret }]): Line => {
@@ -51,6 +53,11 @@ function members<T>(
   linesOfMember: (member: T, index: number) => readonly Line[],
 ): readonly Line[] {
   return all.length === 0 ? [[key, 'none']] : all.flatMap(linesOfMember)
+}
+
+/** A value of several lines stands between triple quotes. */
+export function formatLines(value: string): string {
+  return value.includes('\n') ? `'''\n${value}\n'''` : value
 }
 
 function formatAddress(host: string, port: number): string {

@@ -7,6 +7,7 @@ import { clusterSettings } from './cluster-settings.ts'
 import { definitionsSettings } from './definitions-settings.ts'
 import { httpSettings } from './http-settings.ts'
 import { linkSettings } from './link-settings.ts'
+import { loginSettings } from './login-settings.ts'
 import { mqttSettings } from './mqtt-settings.ts'
 import { securitySettings } from './security-settings.ts'
 import type { SettingTable, SettingValue } from './setting.ts'
@@ -494,6 +495,7 @@ export const settings: typeof ownSettings &
   typeof securitySettings &
   typeof vhostSettings &
   typeof clusterSettings &
+  typeof loginSettings &
   typeof definitionsSettings &
   typeof stompSettings &
   typeof mqttSettings &
@@ -504,6 +506,7 @@ export const settings: typeof ownSettings &
   ...securitySettings,
   ...vhostSettings,
   ...clusterSettings,
+  ...loginSettings,
   ...definitionsSettings,
   ...stompSettings,
   ...mqttSettings,

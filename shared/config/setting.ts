@@ -103,6 +103,14 @@ export interface FlagsSetting extends Described {
   readonly default: readonly string[]
 }
 
+/** `key.NAME = text`, for any NAME. */
+export interface MapSetting extends Described {
+  readonly type: 'map'
+  readonly default: readonly []
+}
+
+export type MapValue = readonly (readonly [name: string, text: string])[]
+
 /** One field of a record; `words` are separated by commas or spaces. */
 export interface RecordField {
   readonly type: 'string' | 'words'
@@ -129,7 +137,12 @@ export type ScalarSetting =
   | EnumSetting
 
 /** Settings with members, each on a line of its own. */
-export type MemberSetting = ListenersSetting | ListSetting | FlagsSetting | RecordsSetting
+export type MemberSetting =
+  | ListenersSetting
+  | ListSetting
+  | FlagsSetting
+  | MapSetting
+  | RecordsSetting
 
 export type Setting = ScalarSetting | MemberSetting
 
@@ -164,4 +177,6 @@ export type SettingValue<S> = S extends {
               ? readonly string[]
               : S extends { readonly type: 'records'; readonly fields: infer Fields }
                 ? readonly RecordValue<Fields>[]
-                : never
+                : S extends { readonly type: 'map' }
+                  ? MapValue
+                  : never

@@ -3,6 +3,7 @@
 
 import type { ApplyTo, Limits } from '../bus/commands.ts'
 import type { QueueTypeName } from '../queue-settings.ts'
+import type { UserPasswords } from '../topology/passwords.ts'
 import type { DeclaredBinding, DeclaredExchange, DeclaredQueue } from './declared-topology.ts'
 
 export interface Definitions {
@@ -42,13 +43,10 @@ export const definitionKinds: readonly DefinitionKind[] = Object.keys(
   noDefinitions,
 ) as DefinitionKind[]
 
-export interface DeclaredUser {
+export interface DeclaredUser extends UserPasswords {
   readonly name: string
   /** Only in files that people write: exported ones have `passwordHash`. */
   readonly password?: string | undefined
-  /** Empty: the user cannot log in by password. */
-  readonly passwordHash: string
-  readonly hashingAlgorithm: string
   readonly tags: readonly string[]
   /** Undefined: not said, so they stay as they are. */
   readonly limits: Limits | undefined

@@ -40,11 +40,13 @@ interface Kind<T> {
 const kinds: { readonly [K in DefinitionKind]: Kind<DefinitionOf<K>> } = {
   users: {
     identity: ({ name }) => [name],
-    said: ({ password, passwordHash, hashingAlgorithm, tags, limits }) => ({
+    said: ({ password, passwordHash, hashingAlgorithm, tags, limits, ...user }) => ({
       password,
       ...(password === undefined
         ? { password_hash: passwordHash, hashing_algorithm: hashingAlgorithm }
         : {}),
+      password_expires_at: user.expiresAt,
+      passwords: user.additionalPasswords,
       tags: [...tags].sort(),
       limits,
     }),

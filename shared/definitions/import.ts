@@ -125,9 +125,10 @@ async function runStep(
 }
 
 function* userSteps(user: DeclaredUser): Generator<ImportStep> {
-  const { name, password, passwordHash, hashingAlgorithm, tags, limits } = user
+  const { limits, ...fields } = user
+  const { name } = user
   const label = labelOf('users', user)
-  yield step({ op: 'addUser', name, password, passwordHash, hashingAlgorithm, tags }, label)
+  yield step({ op: 'addUser', ...fields }, label)
   if (limits === undefined) return
   // Those that are named join the others, so all are cleared first.
   yield step({ op: 'setUserLimits', user: name, limits: {} }, label, 0)

@@ -6,6 +6,8 @@ import type { JsonObject } from '../message/json-table.ts'
 import { isJsonObject } from '../message/json-table.ts'
 import type { FieldTable } from '../message/value.ts'
 import type { QueueTypeName } from '../queue-settings.ts'
+import type { NamedPassword } from '../topology/passwords.ts'
+import { sha256Algorithm } from '../topology/passwords.ts'
 import type { DeclaredBinding, DeclaredExchange, DeclaredQueue } from './declared-topology.ts'
 import type {
   DeclaredGlobalParameter,
@@ -18,6 +20,7 @@ import type {
   Definitions,
 } from './definitions.ts'
 import { DefinitionsError, JsonItem } from './json-item.ts'
+import { parseExpiry } from './password-json.ts'
 
 export interface ReadDefinitions {
   readonly definitions: Definitions
@@ -118,6 +121,8 @@ class DefinitionsReader {
       password: password === undefined ? undefined : item.text('password'),
       passwordHash: item.text('password_hash', ''),
       hashingAlgorithm: item.text('hashing_algorithm', this.hashingAlgorithm()),
+      expiresAt: expiryOf(item),
+      additionalPasswords: additionalPasswordsOf(item),
       tags,
       limits: item.get('limits') === undefined ? undefined : item.numbers('limits'),
     }
@@ -130,7 +135,7 @@ class DefinitionsReader {
       .split('.')
       .map(Number)
     const isOld = major < 3 || (major === 3 && minor < 6)
-    return isOld ? 'rabbit_password_hashing_md5' : 'rabbit_password_hashing_sha256'
+    return isOld ? 'rabbit_password_hashing_md5' : sha256Algorithm
   }
 
   /** Their limits are among the parameters; only some versions repeat them in the vhost. */
@@ -305,4 +310,26 @@ function queueType(item: JsonItem, field: string, value: unknown): QueueTypeName
 
 function isTrue(value: unknown): boolean {
   return value === true || value === 'true'
+}
+
+function expiryOf(item: JsonItem): number | undefined {
+  const written = item.get('password_expires_at')
+  if (written === undefined) return undefined
+  return parseExpiry(written) ?? item.wrong('password_expires_at', 'a time of ISO 8601', written)
+}
+
+function additionalPasswordsOf(user: JsonItem): NamedPassword[] | undefined {
+  const list = user.get('additional_passwords')
+  if (list === undefined) return undefined
+  if (!Array.isArray(list) || !list.every(isJsonObject))
+    return user.fail('additional_passwords should be a list of objects')
+  return list.map((fields, i) => {
+    const item = new JsonItem(`${user.label}: additional_passwords[${i}]`, fields)
+    return {
+      name: item.text('name'),
+      passwordHash: item.text('password_hash'),
+      hashingAlgorithm: item.text('hashing_algorithm', sha256Algorithm),
+      expiresAt: expiryOf(item),
+    }
+  })
 }

@@ -4,6 +4,7 @@
 import type { Gradual } from '../gradual.ts'
 import { mapGradually } from '../gradual.ts'
 import type { QueueTypeName } from '../queue-settings.ts'
+import { passwordFieldsOf } from '../topology/passwords.ts'
 import type {
   BindingRecord,
   ExchangeRecord,
@@ -83,8 +84,8 @@ function* declaredIn(
 }
 
 function userDefinition(user: UserRecord): DeclaredUser {
-  const { name, passwordHash, hashingAlgorithm, tags, limits } = user
-  return { name, passwordHash, hashingAlgorithm, tags, limits }
+  const { name, tags, limits } = user
+  return { name, ...passwordFieldsOf(user), tags, limits }
 }
 
 function vhostDefinition(vhost: VhostRecord, defaultType: QueueTypeName): DeclaredVhost {

@@ -6,6 +6,7 @@ import type { JsonObject } from '../message/json-table.ts'
 import { tableToJson } from '../message/json-table.ts'
 import type { DeclaredBinding, DeclaredExchange, DeclaredQueue } from './declared-topology.ts'
 import type { DeclaredPolicy, DeclaredUser, DeclaredVhost, Definitions } from './definitions.ts'
+import { passwordJson } from './password-json.ts'
 
 /** What a file says of the broker that writes it. */
 export interface FileOrigin {
@@ -120,8 +121,13 @@ function parametersText(
 function userJson(user: DeclaredUser): JsonObject {
   return {
     name: user.name,
-    password_hash: user.passwordHash,
-    hashing_algorithm: user.hashingAlgorithm,
+    ...passwordJson(user),
+    ...(user.additionalPasswords && {
+      additional_passwords: user.additionalPasswords.map((each) => ({
+        name: each.name,
+        ...passwordJson(each),
+      })),
+    }),
     tags: user.tags,
     limits: user.limits ?? {},
   }

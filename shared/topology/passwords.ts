@@ -3,6 +3,31 @@
 
 import { Buffer } from 'node:buffer'
 import { createHash, timingSafeEqual } from 'node:crypto'
+import type { Config } from '../config/schema.ts'
+
+/** A password as it is stored. */
+export interface StoredPassword {
+  readonly passwordHash: string
+  readonly hashingAlgorithm: string
+  /** When the password expires, in milliseconds since 1970; undefined: never. */
+  readonly expiresAt?: number | undefined
+}
+
+export interface NamedPassword extends StoredPassword {
+  readonly name: string
+}
+
+/** The main password of a user, and others that are valid beside it. */
+export interface UserPasswords extends StoredPassword {
+  readonly additionalPasswords?: readonly NamedPassword[] | undefined
+}
+
+export type PasswordRules = Pick<Config, `credential_validator.${'min_length' | 'regexp'}`>
+
+export const sha256Algorithm = 'rabbit_password_hashing_sha256'
+/** This one is too slow for a shard, so gateways compute it in a pool of threads. */
+export const scryptAlgorithm = 'warren_password_hashing_scrypt'
+export const scryptHashBytes = 51
 
 const SALT_BYTES = 4
 
@@ -14,7 +39,43 @@ const algorithms: Readonly<Record<string, string>> = {
 }
 
 export function isHashingAlgorithm(name: string): boolean {
-  return Object.hasOwn(algorithms, name)
+  return name === scryptAlgorithm || Object.hasOwn(algorithms, name)
+}
+
+export function isSlowHash({ hashingAlgorithm }: StoredPassword): boolean {
+  return hashingAlgorithm === scryptAlgorithm
+}
+
+export function hasExpired({ expiresAt }: StoredPassword, wall: number): boolean {
+  return expiresAt !== undefined && expiresAt <= wall
+}
+
+/** The fields of a user that are about passwords, without those that are not set. */
+export function passwordFieldsOf(user: UserPasswords): UserPasswords {
+  const { additionalPasswords = [], expiresAt, hashingAlgorithm, passwordHash } = user
+  return {
+    passwordHash,
+    hashingAlgorithm,
+    ...(expiresAt !== undefined && { expiresAt }),
+    ...(additionalPasswords.length > 0 && { additionalPasswords }),
+  }
+}
+
+/** All passwords of a user, expired ones included. */
+export function passwordsOf(user: UserPasswords): StoredPassword[] {
+  const { additionalPasswords = [], ...main } = passwordFieldsOf(user)
+  return [main, ...additionalPasswords].filter(({ passwordHash }) => passwordHash !== '')
+}
+
+/** Why the credential validator refuses a new password; undefined if it does not. */
+export function passwordProblem(password: string, rules: PasswordRules): string | undefined {
+  const { 'credential_validator.min_length': length, 'credential_validator.regexp': pattern } =
+    rules
+  if ([...password].length < length) return `minimum required password length is ${length}`
+  // Such rules need look-ahead, which RE2 lacks. Only operators write them and set passwords.
+  return new RegExp(pattern).test(password)
+    ? undefined
+    : 'the password does not match credential_validator.regexp'
 }
 
 /** Makes the hash that is stored for a password. */
@@ -29,7 +90,7 @@ export function hashPassword(
 
 /** Whether a password belongs to a stored hash. An empty password or hash is never accepted. */
 export function verifyPassword(password: string, hash: string, algorithm: string): boolean {
-  if (password === '' || hash === '' || !isHashingAlgorithm(algorithm)) return false
+  if (password === '' || hash === '' || !Object.hasOwn(algorithms, algorithm)) return false
   const stored = Buffer.from(hash, 'base64')
   const expected = stored.subarray(SALT_BYTES)
   const actual = digest(stored.subarray(0, SALT_BYTES), password, algorithm)

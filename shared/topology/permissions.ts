@@ -11,15 +11,20 @@ import type {
   TopicPermissionRecord,
   UserRecord,
 } from './records.ts'
+import type { Access, Permission, ResourceKind, Rights } from './rights.ts'
 
-export type Access = 'configure' | 'write' | 'read'
-export type ResourceKind = 'exchange' | 'queue'
+/** Whose permissions are checked. Without `rights`, they are in the broker's own database. */
+export interface Principal {
+  readonly user: string
+  readonly rights?: Rights | undefined
+}
+
 export type UserDirectory = ReadonlyMap<string, UserRecord>
 
 // The default exchange has no name. Permissions and error texts call it so.
 const DEFAULT_EXCHANGE_ALIAS = 'amq.default'
 
-const ACCESSES: readonly Access[] = ['configure', 'write', 'read']
+export const ACCESSES: readonly Access[] = ['configure', 'write', 'read']
 
 /**
  * The node itself, when it does what an operator asks for: it may do everything. No user can have this name,
@@ -30,7 +35,7 @@ export const nodeUser = ''
 /** Checks whether a user may configure, write to or read from a queue or exchange. The error is a 403. */
 export function checkAccess(
   users: UserDirectory,
-  user: string,
+  { rights, user }: Principal,
   vhost: string,
   kind: ResourceKind,
   name: string,
@@ -39,7 +44,10 @@ export function checkAccess(
   if (user === nodeUser) return undefined
   const checked = permissionName(kind, name)
   const permission = users.get(user)?.permissions.get(vhost)
-  if (permission?.matchers[access].test(checked) === true) return undefined
+  const isAllowed =
+    rights?.allows(vhost, permissionFor(kind, name, access)) ??
+    permission?.matchers[access].test(checked)
+  if (isAllowed === true) return undefined
   const resource = resourceText(kind, checked, vhost)
   return channelRefusal(
     'access',
@@ -51,14 +59,14 @@ export function checkAccess(
 /** Checks whether a user has any permission for a queue or exchange. A passive declaration needs that. */
 export function checkAnyAccess(
   users: UserDirectory,
-  user: string,
+  who: Principal,
   vhost: string,
   kind: ResourceKind,
   name: string,
 ): Refusal | undefined {
   let refusal: Refusal | undefined
   for (const access of ACCESSES) {
-    const refused = checkAccess(users, user, vhost, kind, name, access)
+    const refused = checkAccess(users, who, vhost, kind, name, access)
     if (refused === undefined) return undefined
     refusal ??= refused
   }
@@ -71,7 +79,7 @@ export function checkAnyAccess(
  */
 export function checkTopicAccess(
   users: UserDirectory,
-  user: string,
+  { rights, user }: Principal,
   vhost: string,
   exchange: string,
   key: string,
@@ -79,9 +87,10 @@ export function checkTopicAccess(
   clientId?: string,
 ): Refusal | undefined {
   const permission = users.get(user)?.topicPermissions.get(vhost)?.get(exchange)
-  if (permission === undefined || matcherFor(permission, access, clientId).test(key)) {
-    return undefined
-  }
+  const isAllowed =
+    rights?.allows(vhost, { kind: 'topic', name: exchange, access, key }) ??
+    (permission === undefined || matcherFor(permission, access, clientId).test(key))
+  if (isAllowed) return undefined
   return channelRefusal(
     'access',
     'ACCESS_REFUSED',
@@ -120,20 +129,22 @@ const clientVariable = '{client_id}'
 /** Whether a user has topic permissions for an exchange. Without any, `checkTopicAccess` allows every key. */
 export function hasTopicPermissions(
   users: UserDirectory,
-  user: string,
+  { rights, user }: Principal,
   vhost: string,
   exchange: string,
 ): boolean {
+  if (rights !== undefined) return !rights.writesEveryTopic(vhost, exchange)
   return users.get(user)?.topicPermissions.get(vhost)?.has(exchange) === true
 }
 
 /** Checks whether a user may connect to a vhost. The error is a 530. */
 export function checkVhostAccess(
   users: UserDirectory,
-  user: string,
+  { rights, user }: Principal,
   vhost: string,
 ): Refusal | undefined {
-  if (user === nodeUser || users.get(user)?.permissions.has(vhost) === true) return undefined
+  const enters = rights?.entersVhost(vhost) ?? users.get(user)?.permissions.has(vhost)
+  if (user === nodeUser || enters === true) return undefined
   const explanation = `access to vhost '${vhost}' refused for user '${user}'`
   return connectionRefusal('vhostAccess', 'NOT_ALLOWED', explanation)
 }
@@ -197,6 +208,11 @@ function expandPattern(pattern: string, user: string, vhost: string): string {
 
 function badPattern(access: Access, pattern: string, problem: string): string {
   return `invalid ${access} pattern '${pattern}': ${problem}`
+}
+
+/** The permission that `checkAccess` looks for. */
+export function permissionFor(kind: ResourceKind, name: string, access: Access): Permission {
+  return { kind, name: permissionName(kind, name), access }
 }
 
 function permissionName(kind: ResourceKind, name: string): string {

@@ -6,6 +6,7 @@ import type { ByteMap } from '../bytes/byte-map.ts'
 import type { FieldTable } from '../message/value.ts'
 import type { DeduplicationSettings, QueueSettings, QueueTypeName } from '../queue-settings.ts'
 import type { NameMatcher } from './name-matcher.ts'
+import type { UserPasswords } from './passwords.ts'
 import type { Policy, PolicySet } from './policies.ts'
 
 /** A virtual host, with everything that is declared in it. */
@@ -152,10 +153,8 @@ export interface BindingTables {
   forExchange(type: string, args: FieldTable): BindingTable
 }
 
-export interface UserRecord {
+export interface UserRecord extends UserPasswords {
   readonly name: string
-  readonly passwordHash: string
-  readonly hashingAlgorithm: string
   readonly tags: readonly string[]
   /** Limits by their names, such as `max-channels`. A negative value means that there is no limit. */
   limits: Limits

@@ -4,6 +4,7 @@
 import type { Limits } from '../bus/commands.ts'
 import type { FieldTable } from '../message/value.ts'
 import type { QueueTypeName } from '../queue-settings.ts'
+import type { NamedPassword } from './passwords.ts'
 import type { Policy } from './policies.ts'
 
 /** `vhost` is the id of the vhost, but its name in changes of permissions. */
@@ -70,6 +71,8 @@ export type TopologyChange =
       readonly name: string
       readonly passwordHash: string
       readonly hashingAlgorithm: string
+      readonly expiresAt?: number | undefined
+      readonly additionalPasswords?: readonly NamedPassword[] | undefined
       readonly tags: readonly string[]
     }
   | { readonly change: 'userDeleted'; readonly name: string }

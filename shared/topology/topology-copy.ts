@@ -2,6 +2,7 @@
 // topology can change before the list is read to its end (see TopologyMirror), so each change is made from
 // what is declared at that moment.
 
+import { passwordFieldsOf } from './passwords.ts'
 import type { PolicySet } from './policies.ts'
 import type { ExchangeRecord, QueueRecord, UserRecord, VhostRecord } from './records.ts'
 import type { Topology } from './topology.ts'
@@ -50,8 +51,8 @@ function* policyChanges(
 }
 
 function* userChanges(user: UserRecord): Generator<TopologyChange> {
-  const { name, passwordHash, hashingAlgorithm, tags } = user
-  yield { change: 'userSet', name, passwordHash, hashingAlgorithm, tags }
+  const { name, tags } = user
+  yield { change: 'userSet', name, ...passwordFieldsOf(user), tags }
   yield { change: 'userLimitsSet', user: name, limits: user.limits }
   for (const [vhost, { configure, write, read }] of user.permissions) {
     yield { change: 'permissionsSet', user: name, vhost, configure, write, read }

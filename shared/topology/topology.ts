@@ -7,6 +7,7 @@ import { canonicalTable } from '../message/field-equality.ts'
 import type { FieldTable } from '../message/value.ts'
 import { EMPTY_TABLE } from '../message/value.ts'
 import { ArgumentCache } from './argument-cache.ts'
+import { passwordFieldsOf } from './passwords.ts'
 import { compilePermissions, compileTopicPermissions } from './permissions.ts'
 import { PolicySet } from './policies.ts'
 import { assignExchangePolicies, assignQueuePolicies } from './policy-assignment.ts'
@@ -388,8 +389,7 @@ export class Topology {
     const old = this.users.get(change.name)
     this.users.set(change.name, {
       name: change.name,
-      passwordHash: change.passwordHash,
-      hashingAlgorithm: change.hashingAlgorithm,
+      ...passwordFieldsOf(change),
       tags: change.tags,
       limits: old?.limits ?? {},
       permissions: old?.permissions ?? new Map(),

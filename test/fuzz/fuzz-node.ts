@@ -89,7 +89,14 @@ export class FuzzNode implements ConnectionOwner {
     // `pass` wakes every connection, so none needs a timer.
     const time = { now: () => this.now, wall: () => epoch + this.now, callAt: () => {} }
     this.loop = new TurnLoop(port, time)
-    this.host = { ...time, port, log: this.log, settings: config, flushSoon: () => {} }
+    this.host = {
+      ...time,
+      port,
+      log: this.log,
+      settings: config,
+      stopped: new AbortController().signal,
+      flushSoon: () => {},
+    }
     this.shard.addGateway(link, bell, 'fuzz')
     this.shard.requests.recover(() => {})
     this.command({ op: 'addUser', name: user, password, tags: [] })

@@ -114,7 +114,12 @@ export class ShardsRig {
     }
     this.host = {
       ...ofThread,
-      gateway: { ...ofThread, settings: options.settings ?? {}, flushSoon: () => undefined },
+      gateway: {
+        ...ofThread,
+        settings: options.settings ?? {},
+        stopped: new AbortController().signal,
+        flushSoon: () => undefined,
+      },
       peer: {
         name: '127.0.0.1:1 -> 127.0.0.1:2',
         address: '127.0.0.1',

@@ -162,7 +162,6 @@ export class SimNode {
         randomBytes: (size) => new Uint8Array(size).map(() => random() & 255),
         permitTransientNonexclusiveQueues: true,
         loopbackUsers: new Set(),
-        anonymousUser: undefined,
         hashingAlgorithm: 'rabbit_password_hashing_sha256',
         queueCountMax: undefined,
         exchangeCountMax: undefined,

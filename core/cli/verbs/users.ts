@@ -13,6 +13,7 @@ const password: Argument = {
   optional: true,
   about: 'without it, the first line of the standard input',
 }
+const expires = { value: 'time', about: 'when the password expires, such as 2030-01-31T12:00Z' }
 const tags = ['administrator', 'monitoring', 'policymaker', 'management']
 
 export const userVerbs: readonly Verb[] = [
@@ -27,7 +28,10 @@ export const userVerbs: readonly Verb[] = [
     name: 'add_user',
     about: 'add a user, who may do nothing yet',
     arguments: [{ name: 'user' }, password],
-    options: { 'pre-hashed-password': { about: 'the password is a hash of hash_password' } },
+    options: {
+      'pre-hashed-password': { about: 'the password is a hash of hash_password' },
+      expires,
+    },
     examples: ['add_user app s3cret', 'set_permissions app ".*" ".*" ".*"'],
     banner: (_, name) => `Adding user "${name}" ...`,
     run: async (call, name = '', given) => {
@@ -37,6 +41,7 @@ export const userVerbs: readonly Verb[] = [
       const hashed = call.has('pre-hashed-password')
       await call.api.put(path`/users/${name}`, {
         [hashed ? 'password_hash' : 'password']: secret,
+        password_expires_at: call.option('expires'),
         tags: '',
       })
       return `Done. Give the user permissions to a virtual host next: see '${call.tool} help set_permissions'.`
@@ -46,22 +51,62 @@ export const userVerbs: readonly Verb[] = [
     name: 'change_password',
     about: 'give a user another password',
     arguments: [userArgument, password],
+    options: { expires },
     banner: (_, name) => `Changing password for user "${name}" ...`,
-    run: async ({ api }, name = '', given) => {
+    run: async (call, name = '', given) => {
+      const { api } = call
       const { tags: its } = await existing(api, name)
       const secret = given ?? (await readPassword())
-      await api.put(path`/users/${name}`, { password: secret, tags: its })
+      await api.put(path`/users/${name}`, {
+        password: secret,
+        password_expires_at: call.option('expires'),
+        tags: its,
+      })
       return undefined
     },
   },
   {
     name: 'clear_password',
-    about: 'leave a user without a password, who then cannot log in with one',
+    about: 'delete the main password of a user',
     arguments: [userArgument],
     banner: (_, name) => `Clearing password for user "${name}" ...`,
     run: async ({ api }, name = '') => {
       const { tags: its } = await existing(api, name)
       await api.put(path`/users/${name}`, { password_hash: '', tags: its })
+      return undefined
+    },
+  },
+  {
+    name: 'add_password',
+    about: 'give a user an additional password, which is valid beside the others',
+    arguments: [userArgument, { name: 'label' }, password],
+    options: { generate: { about: 'make a random one, and print it' }, expires },
+    examples: ['add_password app spring --generate --expires 2030-06-30'],
+    banner: (_, name, label) => `Adding password "${label}" for user "${name}" ...`,
+    run: async (call, name = '', label = '', given) => {
+      await existing(call.api, name)
+      const answer = await call.api.put(path`/users/${name}/passwords/${label}`, {
+        password: given ?? (call.has('generate') ? undefined : await readPassword()),
+        expires_at: call.option('expires'),
+      })
+      return isItem(answer) ? String(answer['password']) : undefined
+    },
+  },
+  listVerb({
+    name: 'list_passwords',
+    about: 'list the additional passwords of a user, and when they expire',
+    arguments: [userArgument],
+    banner: (_, name) => `Listing additional passwords of user "${name}" ...`,
+    path: (_, name = '') => path`/users/${name}/passwords`,
+    columns: { label: 'name', expires: 'expires_at' },
+  }),
+  {
+    name: 'delete_password',
+    about: 'delete an additional password of a user',
+    arguments: [userArgument, { name: 'label' }],
+    banner: (_, name, label) => `Deleting password "${label}" of user "${name}" ...`,
+    run: async ({ api }, name = '', label = '') => {
+      await api.delete(path`/users/${name}/passwords/${label}`)
       return undefined
     },
   },

@@ -5,7 +5,7 @@
 //
 // Nothing is read while any bit of `bus.waits` is set, but for that of channels. `resume` goes on.
 
-import type { Buffer } from 'node:buffer'
+import { Buffer } from 'node:buffer'
 import type { PeerError } from '../../../shared/errors.ts'
 import { ReplyCode } from '../../../shared/errors.ts'
 import type { BusConnection } from '../../bus/bus-connection.ts'
@@ -206,7 +206,7 @@ export class AmqpConnection implements Session, HandshakeOwner, FrameOwner {
     } else if (this.phase === 'handshake') {
       this.handshake.onMethod(method)
     } else if (method.kind === 'connection.update-secret') {
-      this.recheckAccess()
+      this.updateSecret(Buffer.from(method.newSecret).toString())
     } else {
       const { classId, methodId } = methodIds(method.kind)
       this.onStrayMethod(classId, methodId)
@@ -253,10 +253,8 @@ export class AmqpConnection implements Session, HandshakeOwner, FrameOwner {
     }
   }
 
-  // Passwords do not expire here, so like RabbitMQ we accept any new secret. The user's permissions
-  // may have changed, so every shard checks its consumers again.
-  private recheckAccess(): void {
-    this.bus.recheckAccess((error) => {
+  private updateSecret(secret: string): void {
+    this.bus.updateSecret(secret, (error) => {
       if (this.phase !== 'running') return
       if (error === undefined) this.client.send(0, { kind: 'connection.update-secret-ok' })
       else this.refuseSecret(error)

@@ -50,6 +50,9 @@ export function toComposite(error: AmqpError): Composite<'error'> {
 const conditions = {
   login: Condition.unauthorizedAccess,
   notFromHere: Condition.unauthorizedAccess,
+  expired: Condition.unauthorizedAccess,
+  unavailable: Condition.internalError,
+  slowHash: Condition.internalError,
   noVhost: Condition.unauthorizedAccess,
   vhostAccess: Condition.unauthorizedAccess,
   access: Condition.unauthorizedAccess,

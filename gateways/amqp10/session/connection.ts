@@ -172,6 +172,8 @@ export class Amqp10Connection implements Session, HandshakeOwner, FrameOwner, Cl
 
   /** For ClientOwner. */
   onForced(error: Refusal): void {
+    if (error.reason === 'expired')
+      return this.fail(amqpError(Condition.unauthorizedAccess, explanationOf(error)))
     this.fail(amqpError(Condition.internalError, `Connection forced: "${explanationOf(error)}"`))
   }
 

@@ -82,6 +82,9 @@ const ROUTES: readonly {
 const statuses = {
   login: 400,
   notFromHere: 400,
+  expired: 400,
+  unavailable: 400,
+  slowHash: 400,
   noVhost: 400,
   vhostAccess: 400,
   notFound: 400,
@@ -340,7 +343,7 @@ function deleteBinding(session: ManagedSession, { path }: ManagementRequest, don
 function putToken(session: ManagedSession, request: ManagementRequest, done: Done): void {
   const { client } = session
   if (request.body.type !== 'binary') return done(failure(400, 'expected a binary token'))
-  client.bus.recheckAccess((error) => {
+  client.bus.updateSecret(Buffer.from(request.body.value).toString(), (error) => {
     if (error === undefined) done(noContent)
     else client.fail(fromRefusal(error))
   })

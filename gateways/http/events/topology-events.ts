@@ -71,7 +71,7 @@ const renamed: Readonly<Record<string, string>> = {
 }
 
 /** What is nobody's business, or has no meaning outside of the node. */
-const hidden = ['id', 'shard', 'owner', 'passwordHash', 'hashingAlgorithm']
+const hidden = ['id', 'shard', 'owner', 'passwordHash', 'hashingAlgorithm', 'additionalPasswords']
 
 function publicFields(facts: object): Json {
   return Object.fromEntries(

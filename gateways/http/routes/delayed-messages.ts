@@ -16,7 +16,7 @@ export function addDelayedMessageRoutes(server: FastifyInstance, api: Api): void
 
   server.get(path, management, async (request) => {
     const name = exchangeNameOf(api, request)
-    api.checkAccess(request, 'exchange', name.exchange, 'read')
+    await api.checkAccess(request, 'exchange', name.exchange, 'read')
     const { limit } = queryOf(request)
     const { count, items } = await api.command<'listDelayed'>({
       op: 'listDelayed',
@@ -32,7 +32,7 @@ export function addDelayedMessageRoutes(server: FastifyInstance, api: Api): void
     op: 'cancelDelayed' | 'deliverDelayed',
   ): Promise<void> => {
     const name = exchangeNameOf(api, request)
-    api.checkAccess(request, 'exchange', name.exchange, 'write')
+    await api.checkAccess(request, 'exchange', name.exchange, 'write')
     const id = paramsOf(request)['id'] as string
     const { done } = await api.command({ op, ...name, id })
     if (done === 0) throw notFound()

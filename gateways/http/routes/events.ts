@@ -109,6 +109,7 @@ class EventReaders {
     this.timers = [
       setInterval(() => this.write(() => true, ': still here\n\n'), silenceMs),
       setInterval(() => this.lookAtAlarms(), alarmLookMs),
+      setInterval(() => this.endExpired(), alarmLookMs),
     ]
   }
 
@@ -137,6 +138,14 @@ class EventReaders {
     const maySee = (user: ApiUser): boolean =>
       vhost === undefined ? hasAccess(user, 'administrator') : seesVhost(topology, user, vhost)
     this.write(maySee, eventText(name, fields))
+  }
+
+  /** A stream does not outlive the token that it was opened with. */
+  private endExpired(): void {
+    const now = this.api.host.wall()
+    for (const [response, { external }] of this.readers) {
+      if (external?.expiresAt !== undefined && external.expiresAt <= now) response.destroy()
+    }
   }
 
   private alarmsNow(): number {

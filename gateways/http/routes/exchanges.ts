@@ -30,12 +30,12 @@ export function addExchangeRoutes(server: FastifyInstance, api: Api): void {
   server.get('/api/exchanges', management, list)
   server.get('/api/exchanges/:vhost', management, list)
 
-  server.get('/api/exchanges/:vhost/:exchange', management, (request, reply) => {
+  server.get('/api/exchanges/:vhost/:exchange', management, async (request, reply) => {
     const exchange = exchangeOf(api, request)
     return reply.send(
       objectFor(request, {
         ...renderExchange(api, exchange, readSpans(queryOf(request))),
-        permissions: api.permissionsFor(request, 'exchange', exchange),
+        permissions: await api.permissionsFor(request, 'exchange', exchange),
       }),
     )
   })

@@ -14,11 +14,13 @@ import { addExchangeRoutes } from './exchanges.ts'
 import { addLinkRoutes } from './links.ts'
 import { addMessageRoutes } from './messages.ts'
 import { addOverviewRoutes } from './overview.ts'
+import { addPasswordRoutes } from './passwords.ts'
 import { addProblemRoutes } from './problems.ts'
 import { addPublisherRoutes } from './publishers.ts'
 import { addQueueControlRoutes } from './queue-control.ts'
 import { addQueueRoutes } from './queues.ts'
 import { addReferenceRoutes } from './reference.ts'
+import { addSingleSignOnRoutes } from './single-sign-on.ts'
 import { addStreamClientRoutes } from './stream-clients.ts'
 import { addStreamRoutes } from './streams.ts'
 import { addTraceRoutes } from './traces.ts'
@@ -31,6 +33,8 @@ export function addRoutes(server: FastifyInstance, api: Api): void {
   addOverviewRoutes(server, api)
   addVhostRoutes(server, api)
   addUserRoutes(server, api)
+  addPasswordRoutes(server, api)
+  addSingleSignOnRoutes(server, api)
   addQueueRoutes(server, api)
   addExchangeRoutes(server, api)
   addBindingRoutes(server, api)

@@ -1,13 +1,12 @@
 // The node and its cluster: names, configuration, and what operators do with a node as a whole.
 
-import { randomBytes } from 'node:crypto'
 import type { FastifyInstance } from 'fastify'
 import { effectiveText } from '../../../shared/config/effective-text.ts'
-import { hashPassword } from '../../../shared/topology/passwords.ts'
 import type { Api } from '../api.ts'
 import { answerDone, bodyOf, paramsOf } from '../api.ts'
 import { badRequest, notFound } from '../api-error.ts'
 import { requireTexts } from '../body-fields.ts'
+import { hashNewPassword } from '../new-password.ts'
 import { nodeName } from '../node-name.ts'
 
 const management = { config: { access: 'management' } } as const
@@ -28,9 +27,9 @@ export function addNodeRoutes(server: FastifyInstance, api: Api): void {
     reply.type('text/plain; charset=utf-8').send(effectiveText(api.settings)),
   )
 
-  server.get('/api/auth/hash_password/:password', administrator, (request, reply) => {
+  server.get('/api/auth/hash_password/:password', administrator, async (request, reply) => {
     const password = paramsOf(request)['password'] as string
-    return reply.send({ ok: hashPassword(password, 'rabbit_password_hashing_sha256', randomBytes) })
+    return reply.send({ ok: (await hashNewPassword(api, password)).passwordHash })
   })
 
   // The management page is one piece: there is nothing that extends it.

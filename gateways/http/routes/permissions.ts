@@ -2,6 +2,10 @@
 
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { UserRecord } from '../../../shared/topology/records.ts'
+import type { Access, Grant } from '../../../shared/topology/rights.ts'
+import { namePatternOf } from '../../../shared/topology/rights.ts'
+import type { ApiUser } from '../access.ts'
+import { entersVhost } from '../access.ts'
 import type { Api } from '../api.ts'
 import { answerDone, answerPut, bodyOf, paramsOf, wholeListFor } from '../api.ts'
 import { badRequest, notFound } from '../api-error.ts'
@@ -22,6 +26,9 @@ export function addPermissionRoutes(server: FastifyInstance, api: Api): void {
   addListRoutes(server, api, 'permissions', permissionsOf)
 
   server.get('/api/whoami/permissions', { config: { access: 'management' } }, (request, reply) => {
+    const { grant } = request.user
+    if (grant !== undefined)
+      return reply.send(listPermissions(request, grantedTo(api, request.user, grant)))
     const user = api.topology.users.get(request.user.name)
     return reply.send(listPermissions(request, user === undefined ? [] : permissionsOf(user)))
   })
@@ -161,4 +168,19 @@ function userAndVhostOf(
     throw badRequest('vhost_or_user_not_found')
   }
   return { user, vhost }
+}
+
+function grantedTo({ topology }: Api, user: ApiUser, grant: Grant): Permission[] {
+  return [...topology.vhosts.keys()]
+    .filter((vhost) => entersVhost(topology, user, vhost))
+    .map((vhost) => {
+      const of = (access: Access): string => namePatternOf(grant, vhost, access)
+      return {
+        user: user.name,
+        vhost,
+        configure: of('configure'),
+        write: of('write'),
+        read: of('read'),
+      }
+    })
 }

@@ -27,7 +27,7 @@ export function addQueueControlRoutes(server: FastifyInstance, api: Api): void {
   ] as const) {
     server.put(`/api/queues/:vhost/:queue/${action}`, management, async (request, reply) => {
       const name = queueNameOf(api, request)
-      api.checkAccess(request, 'queue', name.queue, 'configure')
+      await api.checkAccess(request, 'queue', name.queue, 'configure')
       await api.command({ op, ...name })
       return answerDone(reply)
     })
@@ -35,7 +35,7 @@ export function addQueueControlRoutes(server: FastifyInstance, api: Api): void {
 
   const peek = async (request: FastifyRequest, options: Query): Promise<Json> => {
     const name = queueNameOf(api, request)
-    api.checkAccess(request, 'queue', name.queue, 'read')
+    await api.checkAccess(request, 'queue', name.queue, 'read')
     const isBase64 = wantsBase64(options['encoding'] ?? 'auto')
     const found = await api.command<'peekQueue'>({
       op: 'peekQueue',
@@ -69,10 +69,10 @@ function addMoveRoutes(server: FastifyInstance, api: Api): void {
     const json = bodyOf(request)
     const { to = 'queue' } = json
     if (to !== 'queue' && to !== 'exchange') throw badRequest("to is 'queue' or 'exchange'")
-    api.checkAccess(request, 'queue', name.queue, 'read')
+    await api.checkAccess(request, 'queue', name.queue, 'read')
     // Messages tell where they go, so the user has to be allowed to publish there whatever they tell.
     const exchanges = to === 'queue' ? [''] : api.openVhostOf(request).exchanges.keys()
-    for (const exchange of exchanges) api.checkAccess(request, 'exchange', exchange, 'write')
+    for (const exchange of exchanges) await api.checkAccess(request, 'exchange', exchange, 'write')
     const keepDeaths = booleanOf(json['keep_deaths'], false)
     return renderProgress(
       await api.command({
@@ -90,8 +90,8 @@ function addMoveRoutes(server: FastifyInstance, api: Api): void {
     const name = queueNameOf(api, request)
     const json = bodyOf(request)
     requireFields(json, ['destination'])
-    api.checkAccess(request, 'queue', name.queue, 'read')
-    api.checkAccess(request, 'exchange', '', 'write')
+    await api.checkAccess(request, 'queue', name.queue, 'read')
+    await api.checkAccess(request, 'exchange', '', 'write')
     return renderProgress(
       await api.command({
         op: 'moveMessages',
@@ -107,7 +107,7 @@ function addMoveRoutes(server: FastifyInstance, api: Api): void {
     const name = queueNameOf(api, request)
     const json = bodyOf(request)
     requireFields(json, ['positions'])
-    api.checkAccess(request, 'queue', name.queue, 'read')
+    await api.checkAccess(request, 'queue', name.queue, 'read')
     const positions = positionsOf(json['positions']) ?? []
     return renderProgress(await api.command({ op: 'deleteMessages', ...name, positions }))
   })
@@ -119,7 +119,7 @@ function addMoveRoutes(server: FastifyInstance, api: Api): void {
     })
     server.delete(path, management, async (request) => {
       const name = queueNameOf(api, request)
-      api.checkAccess(request, 'queue', name.queue, 'read')
+      await api.checkAccess(request, 'queue', name.queue, 'read')
       return renderProgress(await api.command({ op: 'cancelRedrive', ...name }))
     })
   }

@@ -58,9 +58,9 @@ export function addQueueRoutes(server: FastifyInstance, api: Api): void {
       ...(queue.type !== 'stream' && { latency: api.statistics.latencyOfQueue(queue) }),
       consumer_details: consumers,
       permissions: {
-        ...api.permissionsFor(request, 'queue', queue),
+        ...(await api.permissionsFor(request, 'queue', queue)),
         // A message that is published straight to a queue goes through the default exchange.
-        publish: api.permissionsFor(request, 'exchange', { ...queue, name: '' }).write,
+        publish: (await api.permissionsFor(request, 'exchange', { ...queue, name: '' })).write,
       },
     })
   })

@@ -33,14 +33,14 @@ export function addSessionRoutes(server: FastifyInstance, api: Api): void {
   // There is no session to end: who logs out forgets the token.
   server.delete('/api/login', (_request, reply) => answerDone(reply))
 
-  // Everybody can send a form, and the registry's shard hashes the password in it.
+  // Everybody can send a form, and the password in it is hashed.
   const ofForm = { bodyLimit: formBytesMax, config: { takesForm: true } } as const
   server.post('/api/login', ofForm, async (request, reply) => {
     const form = (request.body ?? new URLSearchParams()) as URLSearchParams
     const credentials = { user: form.get('username') ?? '', password: form.get('password') ?? '' }
     const user = await login(api.host, request.raw, credentials)
     checkAccess(user, 'management')
-    const token = issueToken(api, { ...credentials, user: user.name })
+    const token = issueToken(api, credentials)
     return reply.send({ token, user: renderSession(api, user) })
   })
 }
@@ -53,8 +53,8 @@ function issueToken(api: Api, credentials: Credentials): Json {
   return { type: 'basic', value: Buffer.from(`${user}:${password}`).toString('base64') }
 }
 
-function renderSession({ settings }: Api, { name, tags }: ApiUser): Json {
+function renderSession({ settings }: Api, { external, name, tags }: ApiUser): Json {
   const minutes = settings['management.login_session_timeout']
   const timeout = minutes === 0 ? {} : { login_session_timeout: minutes }
-  return { name, tags, is_internal_user: true, ...timeout }
+  return { name, tags, is_internal_user: external === undefined, ...timeout }
 }

@@ -2,6 +2,8 @@
 
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { CommandOf } from '../../../shared/bus/commands.ts'
+import { passwordJson } from '../../../shared/definitions/password-json.ts'
+import { scryptAlgorithm, scryptHashBytes } from '../../../shared/topology/passwords.ts'
 import type { UserRecord } from '../../../shared/topology/records.ts'
 import type { Topology } from '../../../shared/topology/topology.ts'
 import type { Api, Query } from '../api.ts'
@@ -11,6 +13,7 @@ import { requireFields, requireTexts, textOf } from '../body-fields.ts'
 import type { Json } from '../lists/list.ts'
 import { objectFor } from '../lists/object.ts'
 import { inOrderOf } from '../lists/order.ts'
+import { hashNewPassword, readExpiry } from '../new-password.ts'
 import { wordsOf } from '../words.ts'
 
 const tagCountMax = 32
@@ -47,7 +50,7 @@ export function addUserRoutes(server: FastifyInstance, api: Api): void {
     const body = bodyOf(request)
     const before = api.topology.users.get(name)
     checkUnprotected(before)
-    const user = readUser(name, body)
+    const user = await readUser(api, name, body)
     const permissions = before === undefined ? readPermissions(api.topology, name, body) : []
     await api.command(user)
     for (const command of permissions) await api.command(command)
@@ -80,42 +83,40 @@ export function userOf(api: Api, request: FastifyRequest): UserRecord {
   return user
 }
 
-function renderUser({ hashingAlgorithm, limits, name, passwordHash, tags }: UserRecord): Json {
-  return {
-    name,
-    password_hash: passwordHash,
-    hashing_algorithm: hashingAlgorithm,
-    tags,
-    limits,
-  }
+function renderUser(user: UserRecord): Json {
+  const { limits, name, tags } = user
+  return { name, ...passwordJson(user), tags, limits }
 }
 
 function isProtected({ tags }: UserRecord): boolean {
   return tags.includes('protected')
 }
 
-function checkUnprotected(user: UserRecord | undefined): void {
+export function checkUnprotected(user: UserRecord | undefined): void {
   if (user !== undefined && isProtected(user)) {
     throw badRequest('Protected users cannot be modified via the HTTP API')
   }
 }
 
 /** A user without a password, or with a blank one, cannot log in by password. */
-function readUser(name: string, body: Query): CommandOf<'addUser'> {
+async function readUser(api: Api, name: string, body: Query): Promise<CommandOf<'addUser'>> {
   const password = textOf(body['password'], 'password')
   const passwordHash = textOf(body['password_hash'], 'password_hash')
   if (password !== undefined && passwordHash !== undefined) {
     throw badRequest('both_password_and_password_hash_are_provided')
   }
   if (passwordHash !== undefined && !isBase64(passwordHash)) throw badRequest('not_base64')
-  return {
-    op: 'addUser',
-    name,
-    password: password === '' ? undefined : password,
-    passwordHash,
-    hashingAlgorithm: textOf(body['hashing_algorithm'], 'hashing_algorithm'),
-    tags: readTags(body),
-  }
+  const tags = readTags(body)
+  const isScrypt = Buffer.byteLength(passwordHash ?? '', 'base64') === scryptHashBytes
+  const hashingAlgorithm =
+    textOf(body['hashing_algorithm'], 'hashing_algorithm') ??
+    (isScrypt ? scryptAlgorithm : undefined)
+  const hashed = password
+    ? await hashNewPassword(api, password, hashingAlgorithm)
+    : { passwordHash: passwordHash ?? '', hashingAlgorithm }
+  const isNew = !['', api.topology.users.get(name)?.passwordHash].includes(hashed.passwordHash)
+  const expiresAt = readExpiry(api, body, 'password_expires_at', isNew)
+  return { op: 'addUser', name, ...hashed, expiresAt, tags }
 }
 
 /** `administrator` is how clients of very old versions ask for that tag. */

@@ -41,7 +41,7 @@ export function addVhostRoutes(server: FastifyInstance, api: Api): void {
     await api.command({ op: isNew ? 'addVhost' : 'changeVhost', name: vhost, ...readVhost(body) })
     if (traced !== undefined) await api.command({ op: 'traceVhost', name: vhost, traced })
     const user = request.user.name
-    if (isNew && api.topology.users.has(user)) {
+    if (isNew && request.user.grant === undefined && api.topology.users.has(user)) {
       const all = { configure: '.*', write: '.*', read: '.*' }
       await api.command({ op: 'setPermissions', user, vhost, ...all })
     }

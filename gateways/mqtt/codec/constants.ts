@@ -55,6 +55,7 @@ export const Reason = {
   sharedSubscriptionsNotSupported: 0x9e,
   connectionRateExceeded: 0x9f,
   wildcardSubscriptionsNotSupported: 0xa2,
+  maximumConnectTime: 0xa0,
 } as const
 
 /** Property identifiers of MQTT 5 [2.2.2.2]. */

@@ -11,6 +11,9 @@ export function codeOf({ reason }: Refusal): number {
 const codes = {
   login: Code.badUserOrPassword,
   notFromHere: Code.notAuthorized,
+  expired: Code.badUserOrPassword,
+  unavailable: Code.serverUnavailable,
+  slowHash: Code.serverUnavailable,
   noVhost: Code.badUserOrPassword,
   vhostAccess: Code.notAuthorized,
   access: Code.notAuthorized,

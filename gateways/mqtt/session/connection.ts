@@ -242,8 +242,9 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
   }
 
   /** For ConnectionEvents. */
-  onForced({ text }: Refusal): void {
-    if (this.phase === 'open') this.disconnect(Reason.administrativeAction, text)
+  onForced({ reason, text }: Refusal): void {
+    const code = reason === 'expired' ? Reason.maximumConnectTime : Reason.administrativeAction
+    if (this.phase === 'open') this.disconnect(code, text)
     else if (this.phase === 'login') this.onLoginRefused(Reason.administrativeAction, text, false)
   }
 
@@ -379,7 +380,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
   private open(rows: SessionRows, resumed: SessionRecord | undefined): void {
     const { client, thread } = this
     const { deliveries, sessionEnds, view } = thread
-    const { user, vhost } = client.bus
+    const { user, vhost } = ownerOf(client)
     const received = new ReceivedIds(client, view, (done) =>
       this.changeRecord({ received: true }, done),
     )

@@ -5,6 +5,7 @@
 
 import { randomUUID } from 'node:crypto'
 import type { Refusal } from '../../../shared/errors.ts'
+import { nodeUser } from '../../../shared/topology/permissions.ts'
 import type { Version } from '../codec/constants.ts'
 import { Reason, Version as Versions } from '../codec/constants.ts'
 import type { Connect } from '../codec/packets.ts'
@@ -142,8 +143,12 @@ export class Login {
       this.login('EXTERNAL', peer.certificateUser, undefined)
     } else if (asked !== undefined) {
       this.login('PLAIN', asked, secret ?? '')
-    } else if (settings.allowAnonymous && settings.anonymousUser !== 'none') {
-      this.login('ANONYMOUS', settings.anonymousUser, undefined)
+    } else if (
+      settings.allowAnonymous &&
+      settings.anonymousUser !== 'none' &&
+      settings.anonymousPassword !== 'none'
+    ) {
+      this.login('ANONYMOUS', settings.anonymousUser, settings.anonymousPassword)
     } else {
       this.owner.onLoginRefused(Reason.badUserOrPassword, 'no credentials', true)
     }
@@ -155,8 +160,8 @@ export class Login {
     const byCertificate = mechanism === 'EXTERNAL'
     this.context.vhosts.choose(name, localPort, byCertificate, (vhost, user) => {
       if (!owner.wanted) return
-      const protocol = 'mqtt'
-      client.bus.login({ protocol, address, loopback, mechanism, user, password }, ({ error }) => {
+      const origin = { protocol: 'mqtt', address, loopback, vhost, clientId: client.clientId }
+      client.bus.login({ ...origin, mechanism, user, password }, ({ error }) => {
         if (error === undefined) this.open(vhost)
         else this.refuse(error, `user '${user}' may not log in (${error.reason})`)
       })
@@ -167,11 +172,13 @@ export class Login {
     const { client } = this
     const { bus, clientId, host, session } = client
     const protocol = protocolNames[client.version]
+    const takeClientId = (): void => bus.takeClientId(session, () => this.findSession())
     bus.open({ vhost, clientId, name: host.peer.name, protocol }, ({ error }) => {
       if (error !== undefined) this.refuse(error, error.text)
+      else if (bus.external !== undefined) takeClientId()
     })
     // This request follows the first one in the same ring, so both together take one round trip.
-    bus.takeClientId(session, () => this.findSession())
+    if (bus.external === undefined) takeClientId()
   }
 
   private refuse(error: Refusal, text: string): void {
@@ -220,6 +227,9 @@ export class Login {
 
 /** The owner of the session that a connected client has. */
 export function ownerOf({ bus, clientId, session }: Client): SessionOwner {
-  const { user, vhost, vhostId } = bus
+  const { vhost, vhostId } = bus
+  // Without the client there is no token or password to ask a backend with. So the node itself ends
+  // the session later, and publishes the will, for which the client had permission when it connected.
+  const user = bus.external === undefined ? bus.user : nodeUser
   return { clientId, session, user, vhost, vhostId }
 }

@@ -45,6 +45,9 @@ export function badConnect(body: string): Failure {
  */
 export function refusedLogin(error: Refusal, user: string, vhost: string): Failure {
   switch (error.reason) {
+    case 'unavailable':
+      return badConnect('The authentication backend is unavailable')
+    case 'expired':
     case 'login':
       return badConnect(`Access refused for user '${user}'`)
     case 'notFromHere':

@@ -6,6 +6,9 @@ import { Code } from '../codec/commands.ts'
 const codes = {
   login: Code.authenticationFailure,
   notFromHere: Code.loopbackOnly,
+  expired: Code.authenticationFailure,
+  unavailable: Code.authenticationFailure,
+  slowHash: Code.authenticationFailure,
   noVhost: Code.vhostAccessFailure,
   vhostAccess: Code.vhostAccessFailure,
   access: Code.accessRefused,

@@ -64,14 +64,12 @@ describe('authenticate', () => {
     expect(node.refusal(login('CN=other', undefined, external))).toBe(refusedBy('EXTERNAL'))
   })
 
-  test('ANONYMOUS logs in as the configured user, if there is one', () => {
+  test('ANONYMOUS needs the password too, so a changed one closes that door', () => {
     const mechanism = 'ANONYMOUS'
-    expect(newNode().refusal(login('', undefined, { mechanism }))).toBe(refusedBy(mechanism))
-    const node = newNode({ anonymousUser: 'guest' })
-    expect(node.must(login('', undefined, { mechanism }))['user']).toBe('guest')
-    expect(node.refusal(login('', undefined, { mechanism, loopback: false }))).toBe(
-      refusedBy(mechanism),
-    )
+    const node = newNode()
+    expect(node.must(login('guest', 'guest', { mechanism }))['user']).toBe('guest')
+    node.must({ op: 'changePassword', name: 'guest', password: 'other' })
+    expect(node.refusal(login('guest', 'guest', { mechanism }))).toBe(refusedBy(mechanism))
   })
 
   test('guest comes from this machine only, others from anywhere', () => {
@@ -170,25 +168,25 @@ describe('checks', () => {
     const node = newNode()
     addUser(node, 'u', '', '^amq\\.default$', '')
     const users = node.topology.users
-    expect(checkAccess(users, 'u', '/', 'exchange', '', 'write')).toBeUndefined()
-    expect(checkAccess(users, 'u', '/', 'exchange', '', 'read')?.text).toBe(
+    expect(checkAccess(users, { user: 'u' }, '/', 'exchange', '', 'write')).toBeUndefined()
+    expect(checkAccess(users, { user: 'u' }, '/', 'exchange', '', 'read')?.text).toBe(
       "ACCESS_REFUSED - read access to exchange 'amq.default' in vhost '/' refused for user 'u'",
     )
   })
 
   test('an unknown user, or one without permissions, may nothing', () => {
     const users = newNode().topology.users
-    expect(checkAccess(users, 'none', '/', 'queue', 'q', 'read')?.code).toBe(403)
-    expect(checkAccess(users, 'guest', 'v', 'queue', 'q', 'read')?.code).toBe(403)
+    expect(checkAccess(users, { user: 'none' }, '/', 'queue', 'q', 'read')?.code).toBe(403)
+    expect(checkAccess(users, { user: 'guest' }, 'v', 'queue', 'q', 'read')?.code).toBe(403)
   })
 
   test('permissions that change count at once', () => {
     const node = newNode()
     const users = node.topology.users
-    expect(checkAccess(users, 'guest', '/', 'queue', 'q', 'read')).toBeUndefined()
+    expect(checkAccess(users, { user: 'guest' }, '/', 'queue', 'q', 'read')).toBeUndefined()
     node.must({ op: 'clearPermissions', user: 'guest', vhost: '/' })
     expect(node.effects).toEqual([{ effect: 'accessChanged', user: 'guest' }])
-    expect(checkAccess(users, 'guest', '/', 'queue', 'q', 'read')?.code).toBe(403)
+    expect(checkAccess(users, { user: 'guest' }, '/', 'queue', 'q', 'read')?.code).toBe(403)
   })
 
   test('topic permissions: per exchange, with variables that are taken literally', () => {
@@ -196,16 +194,16 @@ describe('checks', () => {
     addUser(node, 'a.b', '.*', '.*', '.*')
     const users = node.topology.users
     const check = (key: string, access: 'write' | 'read') =>
-      checkTopicAccess(users, 'a.b', '/', 't', key, access) === undefined
+      checkTopicAccess(users, { user: 'a.b' }, '/', 't', key, access) === undefined
     expect(check('anything', 'write')).toBe(true)
-    expect(hasTopicPermissions(users, 'a.b', '/', 't')).toBe(false)
+    expect(hasTopicPermissions(users, { user: 'a.b' }, '/', 't')).toBe(false)
     const patterns = { write: '^{username}\\.{vhost}$', read: '^r' }
     node.must({ op: 'setTopicPermissions', user: 'a.b', vhost: '/', exchange: 't', ...patterns })
-    expect(hasTopicPermissions(users, 'a.b', '/', 't')).toBe(true)
+    expect(hasTopicPermissions(users, { user: 'a.b' }, '/', 't')).toBe(true)
     expect(check('a.b./', 'write')).toBe(true)
     expect(check('axb./', 'write')).toBe(false)
     expect(check('r', 'read')).toBe(true)
-    expect(checkTopicAccess(users, 'a.b', '/', 'other', 'x', 'write')).toBeUndefined()
+    expect(checkTopicAccess(users, { user: 'a.b' }, '/', 'other', 'x', 'write')).toBeUndefined()
     node.must({ op: 'clearTopicPermissions', user: 'a.b', vhost: '/', exchange: 't' })
     expect(check('anything', 'write')).toBe(true)
   })

@@ -40,7 +40,6 @@ export function newNode(overrides: Partial<RegistrySettings> = {}): Node {
     permitTransientNonexclusiveQueues: true,
     loopbackUsers: new Set(['guest']),
     replyQueueExists: (name) => name === 'amq.rabbitmq.reply-to.known',
-    anonymousUser: undefined,
     hashingAlgorithm: 'rabbit_password_hashing_sha256',
     queueCountMax: undefined,
     exchangeCountMax: undefined,

@@ -58,6 +58,7 @@ export const access: Chapter = {
           ),
           password_hash: told(text, 'in place of `password`, as another broker tells it'),
           hashing_algorithm: text,
+          password_expires_at: told({}, 'a time of ISO 8601, or null for never'),
           tags: told({}, 'a list, or a text with commas: `administrator`, `monitoring`, ...'),
           permissions: told(
             table,
@@ -67,6 +68,18 @@ export const access: Chapter = {
         ['tags'],
       ),
     ),
+    'GET /users/:user/passwords': {
+      summary: 'Lists the additional passwords of a user',
+      answers: { 200: listOf(fields({ name: text, expires_at: {} })) },
+    },
+    'PUT /users/:user/passwords/:name': sets(
+      'Gives a user an additional password',
+      fields({
+        password: told(text, 'without it, a random one is made, and returned once as `password`'),
+        expires_at: told({}, 'a time of ISO 8601, or null for never'),
+      }),
+    ),
+    'DELETE /users/:user/passwords/:name': does('Deletes an additional password'),
     'DELETE /users/:user': does('Deletes a user'),
     'POST /users/bulk-delete': does('Deletes several users', {
       body: fields({ users: listOf(text) }, ['users']),

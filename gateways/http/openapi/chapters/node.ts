@@ -142,6 +142,25 @@ export const session: Chapter = {
   operations: {
     'GET /whoami': shows('Shows who asks', fields({ name: text, tags: listOf(text) })),
     'GET /version': { summary: 'Shows the version of the API', answers: { 200: text } },
+    'GET /auth': { summary: 'Shows how the management page logs in', answers: { 200: table } },
+    'POST /auth/oauth/authorize': {
+      summary: 'Begins a login by the identity provider, with PKCE',
+      bodyType: 'application/x-www-form-urlencoded',
+      body: allFields({ redirect_uri: text }),
+      answers: { 200: fields({ url: text, state: text, code_verifier: text, logout_url: text }) },
+    },
+    'POST /auth/oauth/token': {
+      summary: 'Redeems an authorization code or a refresh token at the identity provider',
+      bodyType: 'application/x-www-form-urlencoded',
+      body: fields({
+        grant_type: text,
+        code: text,
+        code_verifier: text,
+        redirect_uri: text,
+        refresh_token: text,
+      }),
+      answers: { 200: table },
+    },
     'POST /login': {
       summary: 'Logs in by form, as the management page does',
       bodyType: 'application/x-www-form-urlencoded',

@@ -14,6 +14,16 @@ interface Session {
   readonly user: User
   /** The header `authorization` of all requests. */
   readonly authorization: string
+  /** Set after a login by the identity provider. */
+  readonly provider?: ProviderSession
+}
+
+export interface ProviderSession {
+  readonly logoutUrl?: string | undefined
+  readonly idToken?: string | undefined
+  readonly refreshToken?: string | undefined
+  /** When the token is to be renewed, in milliseconds since 1970. */
+  readonly renewAt?: number | undefined
 }
 
 export type Method = 'GET' | 'POST' | 'PUT' | 'DELETE'
@@ -58,7 +68,11 @@ export async function logIn(username: string, password: string): Promise<void> {
   }
   if (!response.ok) throw await errorOf(response)
   const { token, user } = await response.json()
-  session.value = { user, authorization: `${token.type} ${token.value}` }
+  setSession({ user, authorization: `${token.type} ${token.value}` })
+}
+
+export function setSession(begun: Session): void {
+  session.value = begun
   sessionStorage.setItem(storageKey, JSON.stringify(session.value))
   sessionEnd.value = ''
 }
@@ -72,7 +86,7 @@ export function logOut(why = ''): void {
 
 /**
  * Sends a request and returns the parsed answer. `path` is what follows `/api/`, made by `pathOf`. The body
- * is sent as JSON, but a file as it is. Throws a RequestError.
+ * is sent as JSON, but a file or form as it is. Throws a RequestError.
  */
 export async function request<T = unknown>(
   method: Method,
@@ -93,10 +107,16 @@ export async function requestText(
   signal?: AbortSignal,
   headers: Headers = {},
 ): Promise<string> {
+  const isForm = body instanceof URLSearchParams
   const response = await answerTo(path, {
     method,
-    headers: { ...headers, ...(body === undefined ? {} : { 'content-type': 'application/json' }) },
-    ...(body === undefined ? {} : { body: body instanceof Blob ? body : JSON.stringify(body) }),
+    headers: {
+      ...headers,
+      ...(body === undefined || isForm ? {} : { 'content-type': 'application/json' }),
+    },
+    ...(body === undefined
+      ? {}
+      : { body: isForm || body instanceof Blob ? body : JSON.stringify(body) }),
     ...(signal === undefined ? {} : { signal }),
   })
   return response.text()

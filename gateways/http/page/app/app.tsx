@@ -5,6 +5,7 @@ import type { VNode } from 'preact'
 import { useEffect } from 'preact/hooks'
 import { session } from '../api/client.ts'
 import { forget } from '../api/live.ts'
+import { watchToken } from '../api/single-sign-on.ts'
 import { Notes } from '../parts/notice.tsx'
 import { Frame } from './frame.tsx'
 import { watchIdleness } from './idle-end.ts'
@@ -14,6 +15,7 @@ import { Palette, watchPaletteKeys } from './palette.tsx'
 
 export function App(): VNode {
   useEffect(watchIdleness, [])
+  useEffect(watchToken, [])
   useEffect(watchPaletteKeys, [])
   useSignalEffect(() => {
     if (session.value === undefined) forget()

@@ -2,8 +2,9 @@
 
 import type { ComponentChildren, VNode } from 'preact'
 import { Fragment } from 'preact'
-import { logOut, request, session } from '../api/client.ts'
+import { request, session } from '../api/client.ts'
 import { paused, setPaused, useLive } from '../api/live.ts'
+import { logOutEverywhere } from '../api/single-sign-on.ts'
 import type { Overview } from '../api/types.ts'
 import { Menu } from '../parts/menu.tsx'
 import { Name } from '../parts/name.tsx'
@@ -91,7 +92,7 @@ function UserMenu(): VNode {
   const { name = '', tags = [] } = session.value?.user ?? {}
   const leave = (): void => {
     void request('DELETE', 'login').catch(() => {})
-    logOut()
+    logOutEverywhere()
   }
   return (
     <Menu label={<Name text={name} />}>

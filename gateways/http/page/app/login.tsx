@@ -1,29 +1,53 @@
 // The form by which one logs in. The address stays, so that one comes to where one wanted to go.
 
 import type { VNode } from 'preact'
-import { logIn, sessionEnd } from '../api/client.ts'
+import { useEffect, useState } from 'preact/hooks'
+import { logIn, request, sessionEnd } from '../api/client.ts'
+import { goToProvider } from '../api/single-sign-on.ts'
 import { Form, TextField, textIn } from '../parts/form.tsx'
 import { Logo } from './logo.tsx'
 
+interface LoginMethods {
+  readonly oauth_enabled?: boolean
+  readonly oauth_disable_basic_auth?: boolean
+}
+
 export function Login(): VNode {
+  const [methods, setMethods] = useState<LoginMethods>()
+  useEffect(() => {
+    request<LoginMethods>('GET', 'auth').then(setMethods, () => setMethods({}))
+  }, [])
   return (
     <main class="login">
       <h1>
         <Logo /> Warren
       </h1>
       {sessionEnd.value !== '' && <p class="notice">{sessionEnd.value}</p>}
-      <Form
-        verb="Log in"
-        act={(fields) => logIn(textIn(fields, 'username'), textIn(fields, 'password'))}
-      >
-        <TextField label="User name" name="username" autocomplete="username" isRequired isFocused />
-        <TextField
-          label="Password"
-          name="password"
-          type="password"
-          autocomplete="current-password"
-        />
-      </Form>
+      {methods?.oauth_enabled && (
+        <Form verb="Use single sign-on" act={goToProvider}>
+          <p>Log in with the account of your organization.</p>
+        </Form>
+      )}
+      {methods !== undefined && !methods.oauth_disable_basic_auth && (
+        <Form
+          verb="Log in"
+          act={(fields) => logIn(textIn(fields, 'username'), textIn(fields, 'password'))}
+        >
+          <TextField
+            label="User name"
+            name="username"
+            autocomplete="username"
+            isRequired
+            isFocused
+          />
+          <TextField
+            label="Password"
+            name="password"
+            type="password"
+            autocomplete="current-password"
+          />
+        </Form>
+      )}
     </main>
   )
 }

@@ -360,11 +360,11 @@ export const knownDifferences: readonly KnownDifference[] = [
   },
   {
     group: 'missing',
-    subject: '`/api/auth` and extensions of the management page',
+    subject: 'extensions of the management page',
     rabbitmq: 'there',
-    warren: '404, or an empty list',
-    reason: 'they are about OAuth, and scripts of plugins',
-    requests: /GET \/auth$|GET \/extensions/,
+    warren: 'an empty list',
+    reason: 'they are scripts of plugins',
+    requests: /GET \/extensions/,
   },
   {
     group: 'later',

@@ -20,7 +20,6 @@ class StoredNode {
       permitTransientNonexclusiveQueues: true,
       loopbackUsers: new Set(),
       replyQueueExists: () => false,
-      anonymousUser: undefined,
       hashingAlgorithm: 'rabbit_password_hashing_sha256',
       queueCountMax: undefined,
       exchangeCountMax: undefined,

@@ -1,0 +1,97 @@
+// The permissions that a request may need, so that a backend can be asked before it is carried out.
+// This decides nothing: each request still checks its permissions, and one that is missing here is refused.
+
+import type { AccessQuestion, ControlOp } from '../../shared/bus/control.ts'
+import type { FieldTable } from '../../shared/message/value.ts'
+import { fieldOf, textOf } from '../../shared/message/value.ts'
+import { ACCESSES, permissionFor } from '../../shared/topology/permissions.ts'
+import type { VhostRecord } from '../../shared/topology/records.ts'
+import type { Access, Permission, ResourceKind } from '../../shared/topology/rights.ts'
+import { stripLineBreaks } from '../topology/names.ts'
+
+export function neededPermissions(op: ControlOp, vhost: VhostRecord): Permission[] {
+  switch (op.op) {
+    case 'exchangeDeclare':
+      return toDeclare('exchange', op.exchange, op, 'alternate-exchange')
+    case 'queueDeclare':
+      return toDeclare('queue', op.serverName ?? op.queue, op, 'x-dead-letter-exchange')
+    case 'exchangeDelete':
+      return on('exchange', stripLineBreaks(op.exchange), 'configure')
+    case 'queueDelete':
+      return on('queue', stripLineBreaks(op.queue), 'configure')
+    case 'exchangeBind':
+    case 'exchangeUnbind':
+      return toBind(vhost, op.source, 'exchange', op.destination, op.routingKey)
+    case 'queueBind':
+    case 'queueUnbind':
+      return toBind(vhost, op.exchange, 'queue', op.queue, op.routingKey)
+    case 'consume':
+    case 'get':
+    case 'queuePurge':
+      return on('queue', op.queue, 'read')
+    case 'describeQueue':
+      return on('queue', op.queue, ...ACCESSES)
+    case 'checkTarget':
+      return on('exchange', op.exchange, 'write')
+    case 'checkAccess':
+      return op.questions.flatMap(toAnswer)
+    case 'declarePublisher':
+    case 'publisherSequence':
+      return on('queue', op.stream, 'write')
+    case 'streamSubscribe':
+    case 'streamStoreOffset':
+    case 'streamQueryOffset':
+    case 'streamTracking':
+    case 'streamStats':
+      return on('queue', op.stream, 'read')
+    case 'describeStreams':
+      return op.streams.flatMap((name) => on('queue', name, 'read', 'write'))
+    case 'superStream':
+      return on(
+        'exchange',
+        op.name,
+        ...(op.routingKey === undefined ? ACCESSES : (['write'] as const)),
+      )
+    default:
+      return []
+  }
+}
+
+function on(kind: ResourceKind, name: string, ...accesses: readonly Access[]): Permission[] {
+  return accesses.map((access) => permissionFor(kind, name, access))
+}
+
+/** `argument` names an exchange that messages are passed on to. */
+function toDeclare(
+  kind: ResourceKind,
+  written: string,
+  op: { readonly passive: boolean; readonly arguments: FieldTable },
+  argument: string,
+): Permission[] {
+  const name = stripLineBreaks(written)
+  if (op.passive) return on(kind, name, ...ACCESSES)
+  const next = textOf(fieldOf(op.arguments, argument))
+  if (next === undefined) return on(kind, name, 'configure')
+  return [...on(kind, name, 'configure', 'read'), ...on('exchange', next, 'write')]
+}
+
+function toBind(
+  vhost: VhostRecord,
+  source: string,
+  kind: ResourceKind,
+  destination: string,
+  key: string,
+): Permission[] {
+  const name = stripLineBreaks(source)
+  const ends = [...on(kind, stripLineBreaks(destination), 'write'), ...on('exchange', name, 'read')]
+  // An exchange that is not there yet may be a topic exchange whose declaration is on its way.
+  const { type = 'topic' } = vhost.exchanges.get(name) ?? {}
+  return type === 'topic' ? [...ends, { kind: 'topic', name, access: 'read', key }] : ends
+}
+
+function toAnswer(question: AccessQuestion): Permission[] {
+  if (question.kind === 'every topic') return []
+  if (question.kind !== 'topic') return on(question.kind, question.name, question.access)
+  const { access, exchange, key } = question
+  return [{ kind: 'topic', name: exchange, access, key }]
+}

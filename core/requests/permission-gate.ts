@@ -1,0 +1,76 @@
+// Every request of a gateway passes here. It is held back if its connection's permissions are with a
+// directory or web service that has to be asked first.
+
+import type { ControlOp } from '../../shared/bus/control.ts'
+import { permissionFor } from '../../shared/topology/permissions.ts'
+import type { Permission } from '../../shared/topology/rights.ts'
+import type { FanOutScheduler } from '../dispatch/fan-out-scheduler.ts'
+import { senderOf } from '../dispatch/fan-out-scheduler.ts'
+import type { Queue } from '../queue/queue.ts'
+import type { GatewayEnd, ShardConnection } from '../state/connections.ts'
+import { generatedName, stripLineBreaks } from '../topology/names.ts'
+import { neededPermissions } from './needed-permissions.ts'
+import type { RequestParts } from './request-parts.ts'
+
+export class PermissionGate {
+  private readonly parts: RequestParts
+  private readonly backlogs: FanOutScheduler
+  private readonly randomBytes: (size: number) => Uint8Array
+
+  constructor(
+    parts: RequestParts,
+    backlogs: FanOutScheduler,
+    randomBytes: (size: number) => Uint8Array,
+  ) {
+    this.parts = parts
+    this.backlogs = backlogs
+    this.randomBytes = randomBytes
+  }
+
+  /** Calls `run` when it is the request's turn, and its permissions can be decided. */
+  pass(end: GatewayEnd, request: number, given: ControlOp, run: (op: ControlOp) => void): void {
+    const { backlogs } = this
+    const { backendQuestions, state } = this.parts
+    const connection = senderOf(end, given)
+    if (connection !== undefined && given.op === 'recheckAccess')
+      state.setGrant(connection, given.grant)
+    if (connection?.rights?.answers === undefined)
+      return backlogs.inOrder(end, request, given, () => run(given))
+    // As in RabbitMQ, a new channel sees the permissions as they are now.
+    if (given.op === 'openChannel') backendQuestions.forget(connection)
+    const op = this.withQueueName(given)
+    const needed = (): Permission[] =>
+      op.op === 'recheckAccess' ? this.inUse(connection) : neededPermissions(op, connection.vhost)
+    if (op.op !== 'recheckAccess' && needed().length === 0)
+      return backlogs.inOrder(end, request, op, () => run(op))
+    const attempt = (): boolean => {
+      if (end.lost) return true
+      if (!backendQuestions.areAnswered(connection, needed())) return false
+      run(op)
+      return true
+    }
+    if (connection.backlog !== undefined || !attempt()) backlogs.defer(connection, attempt)
+  }
+
+  /** A backend can be asked about a server-named queue only if the name is known. */
+  private withQueueName(op: ControlOp): ControlOp {
+    if (op.op !== 'queueDeclare' || op.passive || stripLineBreaks(op.queue) !== '') return op
+    return { ...op, serverName: generatedName('amq.gen', this.randomBytes) }
+  }
+
+  /** The permissions on which the connection's consumers and stream publishers depend. */
+  private inUse(connection: ShardConnection): Permission[] {
+    const { state, streamClients } = this.parts
+    const channels = [...connection.channels]
+    const consumed = channels
+      .flatMap(({ consumers }) => [...consumers])
+      .flatMap(({ queue }) => state.topology.queuesById.get((queue as Queue).id)?.name ?? [])
+    const written = channels.flatMap(({ publisher }) => publisher?.stream.name ?? [])
+    return [
+      ...[...consumed, ...streamClients.readBy(connection)].map((name) =>
+        permissionFor('queue', name, 'read'),
+      ),
+      ...written.map((name) => permissionFor('queue', name, 'write')),
+    ]
+  }
+}

@@ -1,0 +1,154 @@
+// Tries the backends of `auth_backends` in order. A node that has only its own users, with fast
+// password hashes, never loads this.
+
+import type { Verdict } from '../../shared/bus/control.ts'
+import type { BackendName, BackendPair } from '../../shared/config/auth-backends.ts'
+import { readBackendChain, readBackendName } from '../../shared/config/auth-backends.ts'
+import type { Config } from '../../shared/config/schema.ts'
+import type { GatewayHost } from '../host/protocol.ts'
+import type { AccessRequest, Account, Backend, Denial, LoginRequest } from './backend.ts'
+import { cacheBackend } from './cache-backend.ts'
+import type { Credentials } from './credentials.ts'
+import type { ExternalLogin, Identity } from './identity.ts'
+import { InternalBackend } from './internal-backend.ts'
+import { LoginThreads } from './login-threads.ts'
+
+export class BackendChain {
+  readonly threads: LoginThreads
+  private readonly host: GatewayHost
+  private readonly config: Config
+  private readonly pairs: readonly BackendPair[]
+  private readonly backends: Partial<Record<BackendName, Backend>> = {}
+
+  constructor(host: GatewayHost) {
+    this.host = host
+    this.config = host.settings as Config
+    this.pairs = readBackendChain(this.config.auth_backends)
+    this.threads = new LoginThreads(this.config)
+    host.stopped.addEventListener('abort', () => this.threads.close())
+  }
+
+  /** Who the client is by the first backend that accepts it, or why none does. */
+  async login(credentials: Credentials): Promise<Identity | Exclude<Verdict, 'accepted'>> {
+    const { address, clientId, mechanism, password, user, vhost } = credentials
+    const request = { user, password, vhost, clientId, isAuthenticated: mechanism === 'EXTERNAL' }
+    const reasons: string[] = []
+    let hasFailed = false
+    let isJudged = false
+    for (const pair of this.pairs) {
+      const names = pair.authn === pair.authz ? pair.authn : `${pair.authn} with ${pair.authz}`
+      try {
+        const account = await this.loginBy(pair, request)
+        if (account.refused === undefined) return this.identityOf(pair, account, credentials)
+        isJudged ||= account.isUnknown !== true
+        reasons.push(`${names}: ${account.refused}`)
+      } catch (error) {
+        hasFailed = true
+        this.onFailure(names, error)
+      }
+    }
+    if (reasons.length > 0) {
+      this.host.log.warn('no backend accepts the login', {
+        user: user.slice(0, 100),
+        peer: address,
+        reasons: reasons.join('; '),
+      })
+    }
+    // A password that one backend has found wrong counts as a wrong one, even if another is down.
+    return hasFailed && !isJudged ? 'unavailable' : 'login'
+  }
+
+  private async loginBy(
+    { authn, authz }: BackendPair,
+    request: LoginRequest,
+  ): Promise<Account | Denial> {
+    const first = await this.accountAt(authn, request)
+    if (first.refused !== undefined || authn === authz) return first
+    const { user } = first
+    const second = await this.accountAt(authz, { ...request, user, isAuthenticated: true })
+    if (second.refused !== undefined) return { refused: second.refused }
+    return { ...first, ...second, user, tags: [...new Set([...first.tags, ...second.tags])] }
+  }
+
+  private async accountAt(name: BackendName, request: LoginRequest): Promise<Account | Denial> {
+    const account = await this.backendOf(name).login(request)
+    if (account.refused !== undefined) return account
+    // The empty name is that of the node itself, which may do everything.
+    if (account.user === '') return { refused: 'the user has no name' }
+    const { expiresAt = Number.POSITIVE_INFINITY } = account
+    // The answer may come from the cache.
+    return expiresAt > this.host.wall() ? account : { refused: 'the token has expired' }
+  }
+
+  private identityOf(
+    { authn, authz }: BackendPair,
+    account: Account,
+    credentials: Credentials,
+  ): Identity {
+    const { address, clientId } = credentials
+    const { expiresAt, permissions, tags, user } = account
+    if (authn === 'internal' && authz === 'internal') return { user, tags }
+    const ask = (about: Pick<AccessRequest, 'vhost' | 'permission'>): Promise<boolean> =>
+      this.allows(authz, account, { ...about, address, clientId })
+    const external: ExternalLogin = {
+      credentials: { ...credentials, password: undefined },
+      expiresAt,
+      allows: (vhost, asked) => inBatches(asked, (permission) => ask({ vhost, permission })),
+      grantFor: async (vhosts) => {
+        if (permissions === 'internal') return undefined
+        if (permissions !== 'backend') return { kind: 'scopes', scopes: permissions }
+        const allowed = await inBatches(vhosts, (vhost) => ask({ vhost }))
+        return { kind: 'backend', vhosts: vhosts.filter((_, i) => allowed[i]) }
+      },
+    }
+    return { user, tags, external }
+  }
+
+  private async allows(
+    name: BackendName,
+    account: Account,
+    request: AccessRequest,
+  ): Promise<boolean> {
+    try {
+      return (await this.backendOf(name).allows?.(account, request)) === true
+    } catch (error) {
+      this.onFailure(name, error)
+      return false
+    }
+  }
+
+  private backendOf(name: BackendName): Backend {
+    this.backends[name] ??= this.createBackend(name)
+    return this.backends[name]
+  }
+
+  private createBackend(name: BackendName): Backend {
+    const { config, host, threads } = this
+    if (name === 'internal') return new InternalBackend(host, threads)
+    if (name !== 'cache') return threads.backend(name)
+    const cached = this.backendOf(readBackendName(config['auth_cache.cached_backend']))
+    return cacheBackend(cached, config, () => host.now())
+  }
+
+  private onFailure(backend: string, error: unknown): void {
+    const reason = error instanceof Error ? error.message : String(error)
+    this.host.log.warn('an authentication backend has failed, which counts as a refusal', {
+      backend,
+      reason,
+    })
+  }
+}
+
+/** One frame can name thousands of topics. They must not take all connections to the backend. */
+const batchSize = 8
+
+async function inBatches<T>(
+  items: readonly T[],
+  ask: (item: T) => Promise<boolean>,
+): Promise<boolean[]> {
+  const answers: boolean[] = []
+  for (let at = 0; at < items.length; at += batchSize) {
+    answers.push(...(await Promise.all(items.slice(at, at + batchSize).map(ask))))
+  }
+  return answers
+}

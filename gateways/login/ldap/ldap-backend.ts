@@ -1,0 +1,150 @@
+// The backend `ldap`: a bind checks the password, and queries decide on tags and permissions.
+
+import type { LdapQuery, TagQueries } from '../../../shared/config/ldap-query.ts'
+import { parseLdapQuery, parseTagQueries } from '../../../shared/config/ldap-query.ts'
+import type { Config } from '../../../shared/config/schema.ts'
+import type { AccessRequest, Account, Backend, Denial, LdapBind, LoginRequest } from '../backend.ts'
+import { DirectoryPool } from './directory-pool.ts'
+import { evaluate } from './evaluation.ts'
+import type { Variables } from './variables.ts'
+import { fillDn, userVariables } from './variables.ts'
+
+type Found = Required<Account>['ldap'] | Denial
+
+const noEntry: Denial = {
+  refused: 'the directory has no entry, or several, for the user',
+  isUnknown: true,
+}
+
+export class LdapBackend implements Backend {
+  private readonly config: Config
+  private readonly pool: DirectoryPool
+  private readonly queries: Readonly<Record<'vhost' | 'queue' | 'exchange' | 'topic', LdapQuery>>
+  private readonly tagQueries: TagQueries
+  /** Who searches DNs, and who runs queries; undefined: the user. */
+  private readonly lookupBind: LdapBind | undefined
+  private readonly otherBind: LdapBind | undefined
+  private readonly searchesDn: boolean
+
+  constructor(config: Config) {
+    const resource = parseLdapQuery(config['auth_ldap.queries.resource_access'])
+    this.config = config
+    this.pool = new DirectoryPool(config)
+    this.queries = {
+      vhost: parseLdapQuery(config['auth_ldap.queries.vhost_access']),
+      queue: resource,
+      exchange: resource,
+      topic: parseLdapQuery(config['auth_ldap.queries.topic_access']),
+    }
+    this.tagQueries = parseTagQueries(config['auth_ldap.queries.tags'])
+    this.lookupBind = bindOf(config, 'auth_ldap.dn_lookup_bind')
+    this.otherBind = bindOf(config, 'auth_ldap.other_bind')
+    this.searchesDn = isSet(config['auth_ldap.dn_lookup_attribute'])
+  }
+
+  async login({
+    isAuthenticated,
+    password = '',
+    user,
+    vhost,
+  }: LoginRequest): Promise<Account | Denial> {
+    if (user === '') return noEntry
+    const ldap = isAuthenticated ? await this.lookUp(user) : await this.authenticate(user, password)
+    if ('refused' in ldap) return ldap
+    const tags: string[] = []
+    const account: Account = { user, tags, permissions: 'backend', ldap }
+    for (const [tag, query] of this.tagQueries) {
+      if (await this.holds(query, account, { vhost })) tags.push(tag)
+    }
+    return account
+  }
+
+  allows(account: Account, { clientId, permission, vhost }: AccessRequest): Promise<boolean> {
+    return this.holds(this.queries[permission?.kind ?? 'vhost'], account, {
+      vhost,
+      client_id: clientId,
+      resource: permission?.kind,
+      name: permission?.name,
+      permission: permission?.access,
+      routing_key: permission?.key,
+    })
+  }
+
+  private async authenticate(user: string, password: string): Promise<Found> {
+    // Many servers take a bind without a password for an anonymous one, and accept it (RFC 4513).
+    if (password === '') return { refused: 'the password is empty' }
+    const searchesFirst = this.searchesDn && this.lookupBind !== undefined
+    const dn = searchesFirst ? await this.searchDn(user, this.lookupBind) : this.bindNameOf(user)
+    if (dn === undefined) return noEntry
+    const bind = { dn, password }
+    if (!(await this.pool.use((directory) => directory.bind(bind)))) {
+      return { refused: 'the directory refuses the name or the password' }
+    }
+    let userDn: string | undefined = dn
+    if (!searchesFirst)
+      userDn = this.searchesDn ? await this.searchDn(user, bind) : this.byDnPattern(user)
+    return userDn === undefined ? noEntry : { userDn, bind: this.otherBind ?? bind }
+  }
+
+  /** Finds a user whom a certificate or another backend has authenticated. */
+  private async lookUp(user: string): Promise<Found> {
+    const bind = this.otherBind
+    if (bind === undefined)
+      throw new Error('a user without an LDAP password needs auth_ldap.other_bind')
+    const userDn = this.searchesDn
+      ? await this.searchDn(user, this.lookupBind ?? bind)
+      : await this.pool.useAs(bind, (directory) => directory.lookUp(this.byDnPattern(user)))
+    return userDn === undefined ? noEntry : { userDn, bind }
+  }
+
+  private async searchDn(user: string, bind: LdapBind): Promise<string | undefined> {
+    const { 'auth_ldap.dn_lookup_attribute': attribute, 'auth_ldap.dn_lookup_base': base } =
+      this.config
+    const value = this.byDnPattern(user)
+    const found = await this.pool.useAs(bind, (directory) =>
+      directory.find(base, 'sub', attribute, value),
+    )
+    if (found === undefined)
+      throw new Error(`auth_ldap.dn_lookup_base '${base}' is missing, or may not be read`)
+    // An empty DN would make the bind an anonymous one.
+    return found.length === 1 && found[0] !== '' ? found[0] : undefined
+  }
+
+  private byDnPattern(user: string): string {
+    const pattern = this.config['auth_ldap.user_dn_pattern']
+    return isSet(pattern) ? fillDn(pattern, userVariables(user)) : user
+  }
+
+  private bindNameOf(user: string): string {
+    const pattern = this.config['auth_ldap.user_bind_pattern']
+    return isSet(pattern) ? fillDn(pattern, userVariables(user)) : this.byDnPattern(user)
+  }
+
+  private async holds(
+    query: LdapQuery,
+    { ldap, user }: Account,
+    variables: Variables,
+  ): Promise<boolean> {
+    if (ldap === undefined) return false
+    const groupBase = this.config['auth_ldap.group_lookup_base']
+    const result = await evaluate(query, {
+      variables: { ...variables, ...userVariables(user), user_dn: ldap.userDn },
+      groupBase: isSet(groupBase) ? groupBase : this.config['auth_ldap.dn_lookup_base'],
+      withDirectory: (work) => this.pool.useAs(ldap.bind, work),
+    })
+    return result === true
+  }
+}
+
+function bindOf(
+  config: Config,
+  key: 'auth_ldap.dn_lookup_bind' | 'auth_ldap.other_bind',
+): LdapBind | undefined {
+  const dn = config[`${key}.user_dn`]
+  if (dn !== '') return { dn, password: config[`${key}.password`] }
+  return config[key] === 'anon' ? { dn: '', password: '' } : undefined
+}
+
+function isSet(setting: string): boolean {
+  return setting !== '' && setting !== 'none'
+}

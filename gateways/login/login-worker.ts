@@ -1,0 +1,47 @@
+// The entry of the threads that do the slow parts of logins. Each export is a task of their pools.
+
+import { getPriority, setPriority } from 'node:os'
+import { workerData } from 'piscina'
+import type { Config } from '../../shared/config/schema.ts'
+import type { AccessRequest, Account, Backend, Denial, LoginRequest } from './backend.ts'
+import { HttpBackend } from './http-backend.ts'
+import { LdapBackend } from './ldap/ldap-backend.ts'
+import { OauthBackend } from './oauth/oauth-backend.ts'
+import { hashByScrypt, verifyByScrypt } from './scrypt.ts'
+
+export type RemoteName = 'http' | 'ldap' | 'oauth2'
+
+const { config, niceness } = workerData as { readonly config: Config; readonly niceness: number }
+
+// Only on Linux each thread has a priority of its own. Elsewhere this would slow the whole broker.
+if (process.platform === 'linux') setPriority(Math.min(19, getPriority() + niceness))
+
+const classes = { http: HttpBackend, ldap: LdapBackend, oauth2: OauthBackend }
+const backends: Partial<Record<RemoteName, Backend>> = {}
+
+function backendOf(name: RemoteName): Backend {
+  backends[name] ??= new classes[name](config)
+  return backends[name]
+}
+
+export function login([name, request]: [RemoteName, LoginRequest]): Promise<Account | Denial> {
+  return backendOf(name).login(request)
+}
+
+export async function allows([name, account, request]: [
+  RemoteName,
+  Account,
+  AccessRequest,
+]): Promise<boolean> {
+  return (await backendOf(name).allows?.(account, request)) === true
+}
+
+export function hash(password: string): string {
+  return hashByScrypt(password)
+}
+
+/** A client that has waited beyond `deadline` is gone, and hashing for it would only delay others. */
+export function verify([password, stored, deadline]: [string, string, number]): boolean {
+  if (Date.now() > deadline) throw new Error('too many passwords wait to be verified')
+  return verifyByScrypt(password, stored)
+}

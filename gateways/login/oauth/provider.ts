@@ -1,0 +1,60 @@
+// The OpenID provider: its discovery document, and requests to the endpoints that this names.
+
+import { isSecureUrl } from '../../../shared/config/auth-backends.ts'
+import type { Config } from '../../../shared/config/schema.ts'
+import { AnswerCache } from '../answer-cache.ts'
+import { clientTls } from '../client-tls.ts'
+import { WebClient, webError } from '../web-client.ts'
+
+export type JsonObject = Readonly<Record<string, unknown>>
+
+const timeoutMs = 5000
+const discoveryTtlMs = 3_600_000
+
+export class Provider {
+  private readonly discoveryUrl: string
+  private readonly client: WebClient
+  private readonly documents: AnswerCache<JsonObject>
+
+  constructor(config: Config) {
+    const path = config['auth_oauth2.discovery_endpoint_path'].replace(/^\//, '')
+    this.discoveryUrl = `${config['auth_oauth2.issuer'].replace(/\/$/, '')}/${path}`
+    this.client = new WebClient(clientTls(config, 'auth_oauth2.https'), timeoutMs)
+    this.documents = new AnswerCache(
+      () => performance.now(),
+      discoveryTtlMs,
+      (found) => 'jwks_uri' in found,
+    )
+  }
+
+  /** A URL of the discovery document. Throws an error if there is none that is secure. */
+  async endpoint(
+    name: 'jwks_uri' | `${'authorization' | 'token' | 'end_session'}_endpoint`,
+  ): Promise<URL> {
+    const discovery = new URL(this.discoveryUrl)
+    const url = String((await this.documents.get('', () => this.request(discovery)))[name])
+    if (!isSecureUrl(url)) throw webError(discovery, `${name} is no https URL`)
+    return new URL(url)
+  }
+
+  /** A GET, or with `form` a POST, that has to be answered by a JSON object. */
+  async request(url: URL, form?: URLSearchParams): Promise<JsonObject> {
+    const { body, status } = await this.client.send(url, form)
+    const answer = parseObject(body)
+    if (status === 200 && answer !== undefined) return answer
+    const code = typeof answer?.['error'] === 'string' ? ` (${answer['error'].slice(0, 100)})` : ''
+    throw webError(
+      url,
+      status === 200 ? 'the answer is no JSON object' : `the status is ${status}${code}`,
+    )
+  }
+}
+
+function parseObject(text: string): JsonObject | undefined {
+  try {
+    const value: unknown = JSON.parse(text)
+    return typeof value === 'object' && value !== null ? (value as JsonObject) : undefined
+  } catch {
+    return undefined
+  }
+}

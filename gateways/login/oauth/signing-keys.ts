@@ -1,0 +1,85 @@
+// The keys that tokens are verified with: from files, and from the provider's key set (JWKS). Unlike
+// the remote key set of `jose`, this keeps its keys while the provider is down, and lets a token with
+// a new key wait for the next download instead of refusing it.
+
+import type { KeyObject } from 'node:crypto'
+import { createPublicKey } from 'node:crypto'
+import { readFileSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { CryptoKey, JSONWebKeySet, JWSHeaderParameters } from 'jose'
+import { createLocalJWKSet, errors } from 'jose'
+import type { Config } from '../../../shared/config/schema.ts'
+import { Provider } from './provider.ts'
+
+type KeySet = (header: JWSHeaderParameters) => Promise<CryptoKey>
+
+/** Anybody can make up key ids, so there is at least this time between two downloads. */
+const cooldownMs = 1000
+/** After this time the keys are downloaded again, so that a withdrawn one stops working. */
+const refreshMs = 300_000
+
+/** The keys cannot be downloaded, so nothing is known about the token. */
+export class KeysUnavailable extends Error {}
+
+export class SigningKeys {
+  private readonly config: Config
+  private readonly provider: Provider
+  private readonly fromFiles: ReadonlyMap<string | undefined, KeyObject>
+  private keySet: KeySet | undefined
+  private downloading: Promise<KeySet> | undefined
+  /** When the last download has ended, with or without success. */
+  private triedAt: number = Number.NEGATIVE_INFINITY
+
+  constructor(config: Config) {
+    this.config = config
+    this.provider = new Provider(config)
+    this.fromFiles = new Map(
+      config['auth_oauth2.signing_keys'].map(([id, file]) => [
+        id,
+        createPublicKey(readFileSync(file)),
+      ]),
+    )
+  }
+
+  async keyFor(given: JWSHeaderParameters): Promise<CryptoKey | KeyObject> {
+    const { 'auth_oauth2.default_key': kid, 'auth_oauth2.issuer': issuer } = this.config
+    const header = kid === '' ? given : { kid, ...given }
+    const fromFile = this.fromFiles.get(header.kid)
+    if (fromFile !== undefined) return fromFile
+    if (issuer === '' && this.config['auth_oauth2.jwks_uri'] === '')
+      throw new errors.JWKSNoMatchingKey()
+    if (this.keySet !== undefined) {
+      if (performance.now() - this.triedAt > refreshMs) await this.refresh().catch(() => undefined)
+      try {
+        return await this.keySet(header)
+      } catch (error) {
+        if (!(error instanceof errors.JWKSNoMatchingKey)) throw error
+      }
+    }
+    return (await this.refresh())(header)
+  }
+
+  private refresh(): Promise<KeySet> {
+    this.downloading ??= this.download().finally(() => {
+      this.triedAt = performance.now()
+      this.downloading = undefined
+    })
+    return this.downloading
+  }
+
+  private async download(): Promise<KeySet> {
+    await sleep(Math.max(0, this.triedAt + cooldownMs - performance.now()))
+    const configured = this.config['auth_oauth2.jwks_uri']
+    try {
+      const url = configured === '' ? await this.provider.endpoint('jwks_uri') : new URL(configured)
+      this.keySet = createLocalJWKSet(
+        (await this.provider.request(url)) as unknown as JSONWebKeySet,
+      )
+      return this.keySet
+    } catch (error) {
+      throw new KeysUnavailable(
+        `the signing keys cannot be downloaded: ${(error as Error).message}`,
+      )
+    }
+  }
+}

@@ -1,0 +1,81 @@
+// HTTP requests to a web service or an identity provider, with keep-alive, a timeout and a limit on
+// the size of answers. `fetch` cannot be given a certificate authority or a limit of connections.
+// Redirects are not followed, since requests carry passwords.
+
+import type { IncomingMessage } from 'node:http'
+import { Agent, request } from 'node:http'
+import { Agent as TlsAgent } from 'node:https'
+import type { ConnectionOptions } from 'node:tls'
+
+export interface WebAnswer {
+  readonly status: number
+  readonly body: string
+}
+
+const answerBytesMax = 1024 * 1024
+const pool = { keepAlive: true, maxSockets: 64, timeout: 60_000 }
+
+export class WebClient {
+  private readonly plain: Agent
+  private readonly secure: Agent
+  private readonly timeoutMs: number
+
+  constructor(tls: ConnectionOptions, timeoutMs: number) {
+    this.plain = new Agent(pool)
+    this.secure = new TlsAgent({ ...tls, ...pool })
+    this.timeoutMs = timeoutMs
+  }
+
+  /** A GET, or with `form` a POST. The message of an error names the URL without its secrets. */
+  async send(url: URL, form?: URLSearchParams): Promise<WebAnswer> {
+    const signal = AbortSignal.timeout(this.timeoutMs)
+    try {
+      const response = await this.open(url, form, signal)
+      const chunks: Buffer[] = []
+      let size = 0
+      for await (const chunk of response) {
+        size += chunk.length
+        if (size > answerBytesMax)
+          throw new Error(`the answer has more than ${answerBytesMax} bytes`)
+        chunks.push(chunk)
+      }
+      return { status: response.statusCode ?? 0, body: Buffer.concat(chunks).toString() }
+    } catch (error) {
+      const { code, message } = error as NodeJS.ErrnoException
+      throw webError(
+        url,
+        signal.aborted ? `no answer within ${this.timeoutMs} ms` : message || String(code),
+      )
+    }
+  }
+
+  private open(
+    url: URL,
+    form: URLSearchParams | undefined,
+    signal: AbortSignal,
+  ): Promise<IncomingMessage> {
+    const agent = url.protocol === 'https:' ? this.secure : this.plain
+    const post = {
+      method: 'POST',
+      headers: { 'content-type': 'application/x-www-form-urlencoded' },
+    }
+    return new Promise((resolve, reject) => {
+      let isAnswered = false
+      const sent = request(url, { agent, signal, ...(form && post) }, (response) => {
+        isAnswered = true
+        resolve(response)
+      })
+      sent.on('error', (error: NodeJS.ErrnoException) => {
+        // The server may have closed an idle connection just when it was used again.
+        const isStale = sent.reusedSocket && !isAnswered && error.code === 'ECONNRESET'
+        if (isStale) resolve(this.open(url, form, signal))
+        else reject(error)
+      })
+      sent.end(form?.toString())
+    })
+  }
+}
+
+export function webError({ origin, pathname }: URL, problem: string): Error {
+  return new Error(`${origin}${pathname}: ${problem}`)
+}

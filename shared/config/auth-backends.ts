@@ -1,0 +1,45 @@
+// Reads the chain of backends from the setting `auth_backends`.
+
+import type { MapValue } from './setting.ts'
+
+const backendNames = ['internal', 'ldap', 'http', 'oauth2', 'cache'] as const
+export type BackendName = (typeof backendNames)[number]
+
+/** One `auth_backends.N`: the backend for authentication, and the one for authorization. */
+export interface BackendPair {
+  readonly authn: BackendName
+  readonly authz: BackendName
+}
+
+/** The pairs in their order. Throws an error that says what is wrong with the setting. */
+export function readBackendChain(setting: MapValue): BackendPair[] {
+  const pairs = new Map<number, Partial<BackendPair>>()
+  for (const [member, written] of setting) {
+    const [, number, role = 'authn'] = /^(\d+)(?:\.(authn|authz))?$/.exec(member) ?? []
+    if (number === undefined) throw new Error(`'${member}' is none of N, N.authn and N.authz`)
+    pairs.set(Number(number), { ...pairs.get(Number(number)), [role]: readBackendName(written) })
+  }
+  if (pairs.size === 0) return [{ authn: 'internal', authz: 'internal' }]
+  return [...pairs]
+    .sort(([one], [other]) => one - other)
+    .map(([number, { authn, authz }]) => {
+      if (authn === undefined) throw new Error(`${number}.authz needs ${number}.authn`)
+      return { authn, authz: authz ?? authn }
+    })
+}
+
+/** Accepts the names of RabbitMQ's modules too, such as `rabbit_auth_backend_ldap`. */
+export function readBackendName(written: string): BackendName {
+  const short = written.replace(/^rabbit_auth_backend_/, '').replace(/^oauth$/, 'oauth2')
+  const name = backendNames.find((each) => each === short)
+  if (name === undefined) throw new Error(`'${written}' is none of ${backendNames.join(', ')}`)
+  return name
+}
+
+/** Whether nobody on the network can change what comes from a URL, as signing keys need it. */
+export function isSecureUrl(url: string): boolean {
+  if (!URL.canParse(url)) return false
+  const { hostname, protocol } = new URL(url)
+  const isLoopback = /^(localhost|127(\.\d+){3}|\[::1\])$/.test(hostname)
+  return protocol === 'https:' || (protocol === 'http:' && isLoopback)
+}

@@ -1,0 +1,135 @@
+// What a user may do whose permissions are not in the broker's own database, but in a token or with a
+// directory or web service.
+
+import { quotePattern } from './name-matcher.ts'
+
+export type Access = 'configure' | 'write' | 'read'
+export type ResourceKind = 'exchange' | 'queue'
+
+/** One thing that a user may do or not, within a vhost. */
+export interface Permission {
+  readonly kind: ResourceKind | 'topic'
+  /** For a topic, this is the name of its exchange. */
+  readonly name: string
+  readonly access: Access
+  /** The routing key or binding key of a topic. */
+  readonly key?: string
+}
+
+/** A pattern as the literal parts between its wildcards: `a*` is `['a', '']`. */
+export type Wildcard = readonly string[]
+
+/** A scope of a token, such as `read:vhost/name/key`. In name and key, `{vhost}` is a variable. */
+export interface Scope {
+  readonly access: Access
+  readonly vhost: Wildcard
+  readonly name: Wildcard
+  readonly key: Wildcard
+}
+
+/** Rights as plain data, in which form gateways send them to the shards. */
+export type Grant =
+  | { readonly kind: 'scopes'; readonly scopes: readonly Scope[] }
+  /** A backend has allowed these vhosts, and has to be asked about each permission. */
+  | { readonly kind: 'backend'; readonly vhosts: readonly string[] }
+
+export interface Rights {
+  entersVhost(vhost: string): boolean
+  allows(vhost: string, permission: Permission): boolean
+  /** Whether it is certain that all keys of a topic exchange may be written. */
+  writesEveryTopic(vhost: string, exchange: string): boolean
+  /** Undefined if no backend has to be asked. */
+  readonly answers?: BackendAnswers
+}
+
+export function rightsOf(grant: Grant): Rights {
+  return grant.kind === 'scopes' ? rightsOfScopes(grant.scopes) : rightsOfBackend(grant.vhosts)
+}
+
+/** A regular expression for the names that a grant may allow. A backend may allow any. */
+export function namePatternOf(grant: Grant, vhost: string, access: Access): string {
+  if (grant.kind === 'backend') return '.*'
+  return grant.scopes
+    .filter((scope) => scope.access === access && matches(scope.vhost, vhost))
+    .map(({ name }) => `^${inVhost(name, vhost).map(quotePattern).join('.*')}$`)
+    .join('|')
+}
+
+/** What a backend has answered about one user in one vhost. What it was not asked is refused. */
+export class BackendAnswers {
+  private readonly allowed: Set<string> = new Set()
+  private readonly refused: Set<string> = new Set()
+
+  get size(): number {
+    return this.allowed.size + this.refused.size
+  }
+
+  allows(permission: Permission): boolean {
+    return this.allowed.has(keyOf(permission))
+  }
+
+  has(permission: Permission): boolean {
+    return this.allows(permission) || this.refused.has(keyOf(permission))
+  }
+
+  add(permissions: readonly Permission[], allowed: readonly boolean[]): void {
+    for (const [i, permission] of permissions.entries()) {
+      const answers = allowed[i] === true ? this.allowed : this.refused
+      answers.add(keyOf(permission))
+    }
+  }
+
+  forgetRefusals(): void {
+    this.refused.clear()
+  }
+}
+
+function keyOf({ access, key = '', kind, name }: Permission): string {
+  return `${access} ${kind} ${name.length} ${name}${key}`
+}
+
+function rightsOfBackend(vhosts: readonly string[]): Rights {
+  const answers = new BackendAnswers()
+  return {
+    answers,
+    entersVhost: (vhost) => vhosts.includes(vhost),
+    allows: (vhost, permission) => vhosts.includes(vhost) && answers.allows(permission),
+    writesEveryTopic: () => false,
+  }
+}
+
+function rightsOfScopes(scopes: readonly Scope[]): Rights {
+  const covering = (vhost: string, access: Access, name: string): Scope[] =>
+    scopes.filter(
+      (scope) =>
+        scope.access === access &&
+        matches(scope.vhost, vhost) &&
+        matches(inVhost(scope.name, vhost), name),
+    )
+  return {
+    entersVhost: (vhost) => scopes.some((scope) => matches(scope.vhost, vhost)),
+    allows: (vhost, { access, key, name }) =>
+      covering(vhost, access, name).some(
+        (scope) => key === undefined || matches(inVhost(scope.key, vhost), key),
+      ),
+    writesEveryTopic: (vhost, exchange) =>
+      covering(vhost, 'write', exchange).some(({ key }) => key.length > 1 && key.join('') === ''),
+  }
+}
+
+function inVhost(pattern: Wildcard, vhost: string): Wildcard {
+  return pattern.map((part) => part.replaceAll('{vhost}', () => vhost))
+}
+
+// Each part is searched once, so no pattern can make this backtrack.
+function matches([first = '', ...others]: Wildcard, text: string): boolean {
+  const last = others.pop()
+  if (last === undefined) return text === first
+  let at = first.length
+  for (const part of others) {
+    const found = text.indexOf(part, at)
+    if (found < 0) return false
+    at = found + part.length
+  }
+  return at + last.length <= text.length && text.startsWith(first) && text.endsWith(last)
+}
