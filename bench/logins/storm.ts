@@ -1,0 +1,66 @@
+/**
+ * The thread of the clients that log in all at once, and of the servers that the broker asks about them.
+ * In real life both are on other machines, so here they get the lowest priority.
+ */
+
+import { once } from 'node:events'
+import { setPriority } from 'node:os'
+import type { MessagePort } from 'node:worker_threads'
+import { parentPort, workerData } from 'node:worker_threads'
+import type { Target } from '../load/connection.ts'
+import { openConnection } from '../load/connection.ts'
+import { startDirectory } from './directory.ts'
+import { startIdentityProvider } from './identity-provider.ts'
+import { httpBackendSettings, startWebService } from './web-service.ts'
+
+interface Setup {
+  readonly settings: readonly string[]
+  readonly logins: readonly Partial<Target>[]
+}
+
+const { backend, count } = workerData as { readonly backend: string; readonly count: number }
+const users = Array.from({ length: count }, (_, i) => `cn=user${i}`)
+const logins = users.map((user) => ({ user, password: 'secret' }))
+
+async function setUp(): Promise<Setup> {
+  const chain = ['auth_backends.1=internal', `auth_backends.2=${backend}`]
+  if (backend === 'ldap') {
+    const { port } = await startDirectory(
+      Object.fromEntries(users.map((dn) => [dn, { userPassword: ['secret'] }])),
+    )
+    return { logins, settings: [...chain, `auth_ldap.servers.1=127.0.0.1:${port}`] }
+  }
+  if (backend === 'http') {
+    return {
+      logins,
+      settings: [...chain, ...httpBackendSettings(await startWebService(() => 'allow'))],
+    }
+  }
+  if (backend === 'oauth2') {
+    const { settings, token } = await startIdentityProvider()
+    return {
+      logins: users.map((sub) => ({
+        user: '',
+        password: token({ sub, scope: 'warren.read:*/*' }),
+      })),
+      settings: [...chain, ...settings],
+    }
+  }
+  return { logins: users.map(() => ({ user: 'app', password: 'secret' })), settings: [] }
+}
+
+const main = parentPort as MessagePort
+const setup = await setUp()
+if (process.platform === 'linux') setPriority(19)
+main.postMessage(setup.settings)
+for (;;) {
+  const [target] = await once(main, 'message')
+  const results = await Promise.allSettled(
+    setup.logins.map((login) => openConnection({ ...target, ...login })),
+  )
+  const opened = results.flatMap((result) => (result.status === 'fulfilled' ? result.value : []))
+  main.postMessage(count - opened.length)
+  await once(main, 'message')
+  await Promise.all(opened.map((connection) => connection.close(10_000)))
+  main.postMessage('closed')
+}
