@@ -192,6 +192,18 @@ debian() {
     { apt-get update --quiet && apt-get install --yes --quiet "$@"; } >"$work/apt.log" 2>&1
 }
 
+# The tests of logins, with OpenLDAP and oidc-provider in place of the stand-ins.
+logins() {
+  if [ ! -x /usr/sbin/slapd ]; then
+    echo "needs OpenLDAP (Debian: apt-get install slapd)"
+    DEBIAN_FRONTEND=noninteractive debian slapd || return 1
+  fi
+  npm install --silent --no-save --prefix "$work/oidc" oidc-provider@9.16.1 >/dev/null || return 1
+  (cd "$root" && WARREN_TEST_SLAPD=/usr/sbin/slapd \
+    WARREN_TEST_OIDC_PROVIDER=$work/oidc/node_modules/oidc-provider/lib/index.js \
+    npx vitest run --config test/vitest.config.ts test/gateways/login test/conformance/logins)
+}
+
 paho_c() {
   mqtt_port
   if ! echo '#include <MQTTClient.h>' | cc -E - >/dev/null 2>&1; then
@@ -288,7 +300,7 @@ if [ ${#clients[@]} = 0 ]; then
   clients+=(proton go_amqp10 java_amqp10)
   clients+=(stream_go stream_java)
   clients+=(paho_py paho_go paho_c mosquitto_tools)
-  clients+=(first_message dashboard)
+  clients+=(first_message dashboard logins)
   clients+=(api_curl rabbitmqadmin pyrabbit2 amqpstorm api_npm rabbit_hole)
   if [ -n "${WARREN_TEST_RABBITMQ:-}" ]; then clients+=(api_compare definitions); fi
 fi

@@ -52,15 +52,20 @@ export class StreamPeer {
     port: number,
     user: string = 'guest',
     heartbeatSeconds: number = 0,
+    password: string = user,
   ): Promise<StreamPeer> {
     const peer = new StreamPeer(connect({ host: '127.0.0.1', port, noDelay: true }))
     await peer.call(Command.peerProperties, u32(0))
     await peer.call(Command.saslHandshake)
-    await peer.call(Command.authenticate, plain(user, user))
+    await peer.call(Command.authenticate, plain(user, password))
     await peer.next(Command.tune)
     // As a response, as the Go client does; the JavaScript client sends it as a request.
     peer.send(Command.tune | 0x8000, u32(1_048_576), u32(heartbeatSeconds))
-    await peer.call(Command.open, text('/'))
+    const { code } = await peer.call(Command.open, text('/'))
+    if (code !== 1) {
+      peer.end()
+      throw new Error(`open is refused with code ${code}`)
+    }
     return peer
   }
 

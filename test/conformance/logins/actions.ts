@@ -1,0 +1,233 @@
+// The permission table: what a client of each protocol can do, and the permissions that it needs.
+
+import { randomUUID } from 'node:crypto'
+import { once } from 'node:events'
+import type { ChannelModel, ConfirmChannel } from 'amqplib'
+import { connect } from 'amqplib'
+import type { IClientOptions, MqttClient } from 'mqtt'
+import mqtt from 'mqtt'
+import type { Connection, EventContext, TargetTerminusOptions } from 'rhea'
+import rhea from 'rhea'
+import type { Broker } from '../../support/broker.ts'
+import { HttpApi } from '../../support/http-api.ts'
+import { StompClient } from '../../support/stomp-client.ts'
+import { Command, StreamPeer, text, u8, u16, u32 } from '../../support/stream-peer.ts'
+
+export const permissions = [
+  'vhost',
+  'configure',
+  'write',
+  'read',
+  'topic-write',
+  'topic-read',
+] as const
+export type Permission = (typeof permissions)[number]
+
+export interface Login {
+  readonly username: string
+  readonly password: string
+}
+
+/** Rejects if the broker refuses it. The queue `q`, the stream `s` and the exchange `x` exist. */
+type Action = (broker: Broker, login: Login) => Promise<unknown>
+
+export async function connectAmqp({ host, port }: Broker, login: Login): Promise<ChannelModel> {
+  const connection = await connect({ hostname: host, port, ...login }, { noDelay: true })
+  return connection.on('error', () => undefined)
+}
+
+export function connectMqtt(broker: Broker, options: IClientOptions): Promise<MqttClient> {
+  return mqtt.connectAsync({
+    host: broker.host,
+    port: broker.portOf('mqtt'),
+    protocolVersion: 5,
+    reconnectPeriod: 0,
+    ...options,
+  })
+}
+
+function amqp091(act: (channel: ConfirmChannel) => unknown): Action {
+  return async (broker, login) => {
+    const connection = await connectAmqp(broker, login)
+    try {
+      const channel = await connection.createConfirmChannel()
+      await new Promise((resolve, reject) => {
+        channel.on('error', reject)
+        Promise.resolve(act(channel))
+          .then(() => channel.waitForConfirms())
+          .then(resolve, reject)
+      })
+    } finally {
+      await connection.close()
+    }
+  }
+}
+
+function amqp10(success: string, act: (connection: Connection) => void): Action {
+  return ({ host, port }, login) => {
+    const container = rhea.create_container()
+    const connection = container.connect({ host, port, reconnect: false, ...login })
+    act(connection)
+    const refuse = (event: string): void => {
+      container.on(event, ({ delivery }: EventContext) =>
+        container.emit('error', delivery?.remote_state?.['error'] ?? new Error(event)),
+      )
+    }
+    for (const event of ['rejected', 'disconnected']) refuse(event)
+    container.on('error', () => undefined)
+    return once(container, success).finally(() => connection.close())
+  }
+}
+
+function mqtt5(act: (client: MqttClient) => Promise<unknown>): Action {
+  return async (broker, login) => {
+    const client = await connectMqtt(broker, login)
+    const disconnected = new Promise((_, reject) =>
+      client.on('disconnect', ({ reasonCode }) => reject(new Error(`DISCONNECT ${reasonCode}`))),
+    )
+    return Promise.race([act(client), disconnected]).finally(() => client.end(true))
+  }
+}
+
+function stomp(command: string, destination: string): Action {
+  return async (broker, { password, username }) => {
+    const client = await StompClient.login(broker.portOf('stomp'), {
+      login: username,
+      passcode: password,
+    })
+    client.send(command, { destination, id: '1', receipt: 'r' })
+    await client.expect('RECEIPT').finally(() => client.socket.destroy())
+  }
+}
+
+function stream(command: number, fields: () => Buffer[]): Action {
+  return async (broker, { password, username }) => {
+    const peer = await StreamPeer.login(broker.portOf('stream'), username, 0, password)
+    const { code } = await peer.call(command, ...fields()).finally(() => peer.end())
+    if (code !== 1) throw new Error(`code ${code}`)
+  }
+}
+
+function http(method: string, path: string, body?: object): Action {
+  return async (broker, { password, username }) => {
+    const bearer = password.startsWith('ey') ? { authorization: `Bearer ${password}` } : {}
+    const answer = await new HttpApi(broker, username, password).send(method, path, body, bearer)
+    if (answer.status >= 300) throw new Error(JSON.stringify(answer.body))
+  }
+}
+
+/** What clients make of a refusal for lack of permission. */
+export const refusal: RegExp =
+  /access .*refused|not authori[sz]ed|access denied|got <ConnectionClose|DISCONNECT 135|code (12|16)$/i
+
+const body = Buffer.from('m')
+const message = { properties: {}, routing_key: 'k', payload: 'm', payload_encoding: 'string' }
+const temporaryQueue = {
+  dynamic: true,
+  expiry_policy: 'link-detach',
+  capabilities: ['temporary-queue'],
+} as TargetTerminusOptions
+const queueOptions = { exclusive: true, deadLetterExchange: 'x' }
+
+export const actions: readonly (readonly [
+  title: string,
+  needs: readonly Permission[],
+  act: Action,
+])[] = [
+  [
+    'AMQP 0-9-1: declare a queue',
+    ['vhost', 'configure', 'read', 'write'],
+    amqp091((it) => it.assertQueue('', queueOptions)),
+  ],
+  [
+    'AMQP 0-9-1: declare an exchange',
+    ['configure', 'read', 'write'],
+    amqp091((it) =>
+      it.assertExchange(randomUUID(), 'direct', { durable: false, alternateExchange: 'x' }),
+    ),
+  ],
+  [
+    'AMQP 0-9-1: declare passively',
+    [],
+    amqp091((it) => Promise.all([it.checkQueue('q'), it.checkExchange('x')])),
+  ],
+  [
+    'AMQP 0-9-1: delete',
+    ['configure'],
+    amqp091((it) => it.deleteQueue('none').then(() => it.deleteExchange('none'))),
+  ],
+  [
+    'AMQP 0-9-1: bind a queue',
+    ['write', 'read', 'topic-read'],
+    amqp091((it) => it.bindQueue('q', 'amq.topic', 'k')),
+  ],
+  [
+    'AMQP 0-9-1: unbind an exchange',
+    ['write', 'read'],
+    amqp091((it) => it.unbindExchange('x', 'amq.direct', 'k')),
+  ],
+  [
+    'AMQP 0-9-1: publish',
+    ['write', 'topic-write'],
+    amqp091((it) => it.publish('amq.topic', 'k', body, { CC: 'l' })),
+  ],
+  ['AMQP 0-9-1: consume', ['read'], amqp091((it) => it.consume('q', () => undefined))],
+  ['AMQP 0-9-1: get', ['read'], amqp091((it) => it.get('q'))],
+  ['AMQP 0-9-1: purge', ['read'], amqp091((it) => it.purgeQueue('q'))],
+  [
+    'AMQP 1.0: send',
+    ['vhost', 'write', 'topic-write'],
+    amqp10('accepted', (it) => it.open_sender('/exchanges/amq.topic/k').send({ body })),
+  ],
+  ['AMQP 1.0: receive', ['read'], amqp10('receiver_open', (it) => it.open_receiver('/queues/q'))],
+  [
+    'AMQP 1.0: declare',
+    ['configure'],
+    amqp10('sendable', (it) => it.open_sender({ target: temporaryQueue })),
+  ],
+  [
+    'MQTT: publish',
+    ['vhost', 'write', 'topic-write'],
+    mqtt5((it) => it.publishAsync('k', 'm', { qos: 1 })),
+  ],
+  [
+    'MQTT: retain',
+    ['topic-write'],
+    mqtt5((it) => it.publishAsync('k', 'm', { qos: 2, retain: true })),
+  ],
+  ['MQTT: subscribe with QoS 0', ['read', 'topic-read'], mqtt5((it) => it.subscribeAsync('quiet'))],
+  [
+    'MQTT: subscribe with QoS 1',
+    ['configure', 'write', 'read', 'topic-read'],
+    mqtt5((it) => it.subscribeAsync('quiet', { qos: 1 })),
+  ],
+  ['STOMP: send', ['vhost', 'write', 'topic-write'], stomp('SEND', '/topic/k')],
+  ['STOMP: subscribe', ['configure', 'read', 'topic-read'], stomp('SUBSCRIBE', '/topic/quiet')],
+  [
+    'stream: create',
+    ['vhost', 'configure'],
+    stream(Command.create, () => [text(randomUUID()), u32(0)]),
+  ],
+  [
+    'stream: publish',
+    ['write'],
+    stream(Command.declarePublisher, () => [u8(1), text(''), text('s')]),
+  ],
+  [
+    'stream: subscribe',
+    ['read'],
+    stream(Command.subscribe, () => [u8(1), text('s'), u16(1), u16(1), u32(0)]),
+  ],
+  ['HTTP: declare', ['vhost', 'configure'], http('PUT', '/queues/%2F/q', { durable: true })],
+  [
+    'HTTP: bind',
+    ['read', 'topic-read'],
+    http('POST', '/bindings/%2F/e/amq.topic/q/q', { routing_key: 'k' }),
+  ],
+  [
+    'HTTP: publish',
+    ['write', 'topic-write'],
+    http('POST', '/exchanges/%2F/amq.topic/publish', message),
+  ],
+  ['HTTP: resume a queue', ['configure'], http('PUT', '/queues/%2F/q/resume')],
+]

@@ -1,0 +1,375 @@
+// One broker with all backends in a chain, as clients of each protocol see it.
+
+import { once } from 'node:events'
+import { AMQPClient } from '@cloudamqp/amqp-client'
+import type { ChannelModel, ConfirmChannel } from 'amqplib'
+import { connect, credentials } from 'amqplib'
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
+import type { IdentityProvider } from '../../../bench/logins/identity-provider.ts'
+import { startIdentityProvider } from '../../../bench/logins/identity-provider.ts'
+import type { Answerer, Fields, WebService } from '../../../bench/logins/web-service.ts'
+import { httpBackendSettings, startWebService } from '../../../bench/logins/web-service.ts'
+import { Amqp10Peer } from '../../support/amqp10-peer.ts'
+import type { Broker } from '../../support/broker.ts'
+import { printed, startWarren } from '../../support/broker.ts'
+import type { Certificates } from '../../support/certificates.ts'
+import { makeCertificates } from '../../support/certificates.ts'
+import type { TestDirectory } from '../../support/directory.ts'
+import { entriesOf, startTestDirectory, withVariables } from '../../support/directory.ts'
+import { HttpApi } from '../../support/http-api.ts'
+import { StompClient } from '../../support/stomp-client.ts'
+import { Command, plain, StreamPeer } from '../../support/stream-peer.ts'
+import { eventually } from '../../support/wait.ts'
+import type { Login } from './actions.ts'
+import { actions, connectAmqp, connectMqtt, permissions, refusal } from './actions.ts'
+
+// Each backend has a user `BACKEND.PERMISSION` who lacks that permission, and one who lacks `nothing`.
+const lacks = [...permissions, 'nothing']
+const accesses = ['configure', 'write', 'read']
+
+let broker: Broker
+let admin: HttpApi
+let directory: TestDirectory
+let service: WebService
+let provider: IdentityProvider
+let certificates: Certificates
+/** Answers in place of the web service. */
+let override: Answerer | undefined
+const opened: ChannelModel[] = []
+
+function answer(path: string, { password, permission, username = '' }: Fields): string {
+  if (path === 'user')
+    return username.startsWith('http.') && password === 'secret' ? 'allow management' : 'deny'
+  const asked = { vhost: 'vhost', resource: permission, topic: `topic-${permission}` }[path]
+  return username === `http.${asked}` ? 'deny' : 'allow'
+}
+
+function tokenLacking(lacking: string, claims: object = {}): string {
+  const vhost = lacking === 'vhost' ? 'other' : '%2F'
+  const scope = accesses
+    .filter((access) => access !== lacking)
+    .map((access) => `warren.${access}:${vhost}/*/${lacking === `topic-${access}` ? 'other' : '*'}`)
+  return provider.token({ sub: 'app', scope: [...scope, 'warren.tag:management'], ...claims })
+}
+
+function loginOf(backend: string, lacking = 'nothing'): Login {
+  return {
+    username: `${backend}.${lacking}`,
+    password: backend === 'oauth2' ? tokenLacking(lacking) : 'secret',
+  }
+}
+
+async function addInternalUser(lacking: string): Promise<void> {
+  const name = `internal.${lacking}`
+  const patterns = (prefix: string): object =>
+    Object.fromEntries(
+      accesses.map((access) => [access, lacking === prefix + access ? '^$' : '.*']),
+    )
+  await admin.put(`/users/${name}`, { password: 'secret', tags: 'management' })
+  if (lacking !== 'vhost') await admin.put(`/permissions/%2F/${name}`, patterns(''))
+  await admin.put(`/topic-permissions/%2F/${name}`, {
+    exchange: 'amq.topic',
+    ...patterns('topic-'),
+  })
+}
+
+async function open(login: Login): Promise<{ connection: ChannelModel; channel: ConfirmChannel }> {
+  const connection = await connectAmqp(broker, login)
+  opened.push(connection)
+  const channel = await connection.createConfirmChannel()
+  return { connection, channel: channel.on('error', () => undefined) }
+}
+
+/** A queue of guest that gets what is published to `amq.topic` with this key, and what has come. */
+async function listenTo(key: string): Promise<string[]> {
+  const { channel } = await open({ username: 'guest', password: 'guest' })
+  const { queue } = await channel.assertQueue('', { exclusive: true })
+  const got: string[] = []
+  await channel.bindQueue(queue, 'amq.topic', key)
+  await channel.consume(queue, (message) => got.push(String(message?.content)), { noAck: true })
+  return got
+}
+
+beforeAll(async () => {
+  const people = lacks.map((lacking) => `ldap.${lacking}`)
+  const groups = permissions.map((name) => [name, people.filter((each) => each !== `ldap.${name}`)])
+  directory = await startTestDirectory(entriesOf(people, Object.fromEntries(groups)))
+  service = await startWebService((...request) => (override ?? answer)(...request))
+  provider = await startIdentityProvider()
+  certificates = makeCertificates('ldap.read')
+  broker = await startWarren({
+    listen: ['amqp/ssl', 'mqtt', 'stomp', 'stream', 'http'],
+    settings: [
+      'shards=2',
+      ...['internal', 'oauth2', 'cache', 'http'].map((name, i) => `auth_backends.${i + 1}=${name}`),
+      'auth_cache.cached_backend=ldap',
+      ...provider.settings,
+      ...httpBackendSettings(service),
+      'auth_http.request_timeout=1m',
+      'auth_ldap.timeout=1m',
+      'handshake_timeout=1m',
+      `auth_ldap.servers.1=127.0.0.1:${directory.port}`,
+      'auth_ldap.dn_lookup_attribute=cn',
+      'auth_ldap.dn_lookup_base=o=test',
+      ...['dn_lookup_bind', 'other_bind'].flatMap((key) => [
+        `auth_ldap.${key}.user_dn=cn=ldap.nothing,o=test`,
+        `auth_ldap.${key}.password=secret`,
+      ]),
+      'auth_ldap.queries.tags=[{management, {constant, true}}]',
+      'auth_ldap.queries.vhost_access={in_group, "cn=vhost,o=test"}',
+      withVariables('auth_ldap.queries.resource_access={in_group, "cn=$permission,o=test"}'),
+      withVariables('auth_ldap.queries.topic_access={in_group, "cn=topic-$permission,o=test"}'),
+      'auth_mechanisms.1=PLAIN',
+      'auth_mechanisms.2=EXTERNAL',
+      'ssl_cert_login_from=common_name',
+      'ssl_options.verify=verify_peer',
+      `ssl_options.cacertfile=${certificates.caFile}`,
+      `ssl_options.certfile=${certificates.serverCertFile}`,
+      `ssl_options.keyfile=${certificates.serverKeyFile}`,
+    ],
+  })
+  admin = new HttpApi(broker)
+  await Promise.all(lacks.map(addInternalUser))
+  await admin.put('/queues/%2F/q', { durable: true })
+  await admin.put('/queues/%2F/s', { durable: true, arguments: { 'x-queue-type': 'stream' } })
+  await admin.put('/exchanges/%2F/x', { type: 'direct' })
+  await admin.post('/bindings/%2F/e/amq.topic/q/q', { routing_key: 'k' })
+})
+
+afterEach(async () => {
+  override = undefined
+  await Promise.allSettled(opened.splice(0).map(async (connection) => connection.close()))
+})
+
+afterAll(async () => {
+  await broker?.stop()
+  for (const server of [directory, service, provider]) server.stop()
+  certificates.remove()
+  expect(await broker.process?.exited).toMatchObject({ code: 0 })
+})
+
+describe.each(['internal', 'oauth2', 'ldap', 'http'])(
+  'permissions of the backend %s',
+  (backend) => {
+    it.concurrent.each(actions)('%s needs %j', async (_, needs, act) => {
+      await act(broker, loginOf(backend))
+      for (const lacking of needs) {
+        const outcome = await act(broker, loginOf(backend, lacking)).then(
+          () => 'allowed',
+          (error) => error.message ?? error.description,
+        )
+        expect(outcome, `without ${lacking}`).toMatch(refusal)
+      }
+    })
+
+    it('a wrong password is refused, and not logged', async () => {
+      const { password, username } = loginOf(backend)
+      await expect(open({ username, password: `${password}Wrong` })).rejects.toThrow('403')
+      await printed(broker, `login refused: user '${username}'`)
+      expect(broker.process?.output()).not.toContain(`${password}Wrong`)
+    })
+  },
+)
+
+it('a certificate names a user whose permissions are in the directory', async () => {
+  const { ca, clientCert: cert, clientKey: key } = certificates
+  const connection = await connect(`amqps://127.0.0.1:${broker.portOf('amqp/ssl')}`, {
+    ca,
+    cert,
+    key,
+    credentials: credentials.external(),
+  })
+  opened.push(connection)
+  const channel = (await connection.createChannel()).on('error', () => undefined)
+  await channel.assertQueue('q')
+  await expect(channel.get('q')).rejects.toThrow("refused for user 'ldap.read'")
+})
+
+describe('a backend that is asked about each permission', () => {
+  it('holds up only the connection that waits for it, whose messages keep their order', async () => {
+    const got = await listenTo('order.*')
+    const [slow, other] = [await open(loginOf('http')), await open(loginOf('ldap'))]
+    const asked: string[] = []
+    let release: ((answer: string) => void) | undefined
+    override = (path, { routing_key: key = path }) => {
+      asked.push(key)
+      return key === 'order.2'
+        ? new Promise((resolve) => {
+            release = resolve
+          })
+        : 'allow'
+    }
+    const sent = Array.from({ length: 1000 }, (_, i) => String(i))
+    for (const [i, body] of sent.entries())
+      slow.channel.publish('amq.topic', `order.${i % 4}`, Buffer.from(body))
+    await eventually('the third message waits', () => release !== undefined && got.length === 2)
+    other.channel.publish('amq.topic', 'order.2', Buffer.from('other'))
+    await eventually('the other client is served', () => got.length === 3)
+    release?.('allow')
+    await slow.channel.waitForConfirms()
+    await eventually('all have come', () => got.length > sent.length)
+    expect(got).toEqual(sent.toSpliced(2, 0, 'other'))
+    expect(asked.sort()).toEqual(['order.0', 'order.1', 'order.2', 'order.3', 'resource'])
+  })
+
+  it('loses no message of a client that leaves at once', async () => {
+    const got = await listenTo('last.*')
+    const client = await connectMqtt(broker, loginOf('http'))
+    for (const word of ['a', 'b', 'c']) client.publish(`last/${word}`, word)
+    await client.endAsync()
+    await eventually('all have come', () => got.join('') === 'abc')
+  })
+
+  it('loses no message of a transaction if its answers are forgotten before the commit', async () => {
+    const got = await listenTo('tx')
+    const client = await new AMQPClient(
+      `amqp://http.nothing:secret@127.0.0.1:${broker.port}`,
+    ).connect()
+    const channel = await client.channel()
+    await channel.txSelect()
+    await channel.basicPublish('amq.topic', 'tx', 'm')
+    await channel.queuePurge('q')
+    await client.channel()
+    await channel.txCommit()
+    await eventually('it has come', () => got.length === 1)
+    await client.close()
+  })
+
+  it('is asked again for a new channel, and after update-secret', async () => {
+    const { channel, connection } = await open(loginOf('http'))
+    const cancelled: string[] = []
+    const { queue: own } = await channel.assertQueue('', { exclusive: true })
+    for (const queue of ['q', own])
+      await channel.consume(queue, (message) => message ?? cancelled.push(queue))
+    override = (_, { name }) => (name === 'q' ? 'deny' : 'allow')
+    const second = (await connection.createChannel()).on('error', () => undefined)
+    await expect(second.get('q')).rejects.toThrow(refusal)
+    await connection.updateSecret(Buffer.from('any'), 'test')
+    await channel.checkQueue(own)
+    expect(cancelled).toEqual(['q'])
+  })
+
+  it('refuses while it fails, and the log says why; other backends go on', async () => {
+    const { channel } = await open(loginOf('http'))
+    override = (_path, _fields, response) => {
+      response.statusCode = 500
+      return 'allow'
+    }
+    await expect(channel.get('q')).rejects.toThrow(refusal)
+    await printed(broker, '/resource: the status is 500')
+    await expect(connectMqtt(broker, loginOf('http'))).rejects.toThrow('Server unavailable')
+    expect((await new HttpApi(broker, 'http.nothing', 'secret').get('/whoami')).status).toBe(503)
+    expect((await new HttpApi(broker, 'guest', 'wrong').get('/whoami')).status).toBe(401)
+    expect((await admin.get('/whoami')).status).toBe(200)
+  })
+
+  it("cannot let in the empty name, which is the node's own", async () => {
+    override = () => 'allow administrator'
+    expect((await new HttpApi(broker, 'anybody', 'x').get('/users')).status).toBe(200)
+    expect((await new HttpApi(broker, '', 'x').get('/users')).status).toBe(401)
+  })
+})
+
+describe('a token', () => {
+  /** Does `begin` with a token that expires soon. A machine that was too slow for it gets more time. */
+  async function withShortToken<T>(begin: (token: string) => Promise<T>, ms = 1000): Promise<T> {
+    const end = Date.now() + ms
+    const late = new Promise<undefined>((resolve) => setTimeout(() => resolve(undefined), ms))
+    const begun = begin(tokenLacking('nothing', { exp: end / 1000 })).catch((error) =>
+      Date.now() < end ? Promise.reject(error) : undefined,
+    )
+    return (await Promise.race([begun, late])) ?? withShortToken(begin, ms * 3)
+  }
+
+  const openRenewable = async (password: string) => ({
+    ...(await open({ username: '', password })),
+    amqp10: await Amqp10Peer.open(broker, { user: '', password }),
+    stream: await StreamPeer.login(broker.portOf('stream'), '', 0, password),
+  })
+
+  it('closes connections of each protocol when it expires, unless it was renewed', async () => {
+    const wills = await listenTo('will')
+    const { amqp10, channel, closed, disconnected, events, renewed, stomp, stream } =
+      await withShortToken(async (password) => {
+        const renewed = await openRenewable(password)
+        const fresh = tokenLacking('nothing')
+        await renewed.connection.updateSecret(Buffer.from(fresh), 'test')
+        await renewed.amqp10.begin()
+        await renewed.amqp10.manage()
+        await renewed.amqp10.request('PUT', '/auth/tokens', {
+          type: 'binary',
+          value: Buffer.from(fresh),
+        })
+        await renewed.stream.call(Command.authenticate, plain('', fresh))
+        const clients = await openRenewable(password)
+        const will = { topic: 'will', payload: 'gone', properties: { willDelayInterval: 1 } }
+        const mqtt = await connectMqtt(broker, {
+          username: 'any',
+          password,
+          will,
+          properties: { sessionExpiryInterval: 60 },
+        })
+        return {
+          ...clients,
+          renewed,
+          closed: once(clients.connection, 'close'),
+          disconnected: new Promise((resolve) => mqtt.on('disconnect', resolve)),
+          stomp: await StompClient.login(broker.portOf('stomp'), { passcode: password }),
+          events: await fetch(`http://127.0.0.1:${broker.portOf('http')}/api/events`, {
+            headers: { authorization: `Bearer ${password}` },
+          }),
+        }
+      })
+    const publishing = eventually('publishing fails', () => {
+      channel.publish('x', '', Buffer.from('m'))
+      return channel.waitForConfirms().then(() => false)
+    })
+    await expect(publishing).rejects.toThrow(/clos/)
+    expect(String(await closed)).toContain('CONNECTION_FORCED - credential expired')
+    expect(JSON.stringify(await amqp10.expect('close'))).toContain('amqp:unauthorized-access')
+    expect(await disconnected).toMatchObject({ reasonCode: 0xa0 })
+    expect(String((await stomp.expect('ERROR')).body)).toContain('credential expired')
+    await eventually('the stream client is closed', () => stream.closed)
+    await expect(events.text()).rejects.toThrow()
+    await eventually('the delayed will is published', () => wills.length > 0)
+
+    await renewed.channel.checkQueue('q')
+    expect((await renewed.amqp10.request('GET', '/queues/q')).status).toBe('200')
+    expect(renewed.stream).toMatchObject({ frames: [], closed: false })
+    for (const peer of [amqp10, stream, renewed.amqp10, renewed.stream]) peer.socket.destroy()
+  })
+
+  it('that is renewed with fewer scopes loses the others at once', async () => {
+    const { channel, connection } = await open(loginOf('oauth2'))
+    const publish = (): Promise<void> => {
+      channel.publish('x', '', Buffer.from('m'))
+      return channel.waitForConfirms()
+    }
+    await publish()
+    await connection.updateSecret(Buffer.from(tokenLacking('write')), 'test')
+    await expect(publish()).rejects.toThrow('channel closed')
+  })
+
+  it.each([{ sub: 'other' }, { aud: 'other' }, { exp: Date.now() / 1000 }])(
+    'is not replaced by an unfit one (%#)',
+    async (claims) => {
+      const { connection } = await open(loginOf('oauth2'))
+      const failed = once(connection, 'error')
+      connection
+        .updateSecret(Buffer.from(tokenLacking('nothing', claims)), 'test')
+        .catch(() => undefined)
+      expect(String(await failed)).toContain('New secret was refused by one of the backends')
+    },
+  )
+
+  it('gives nothing of an internal user who has the same name', async () => {
+    const api = new HttpApi(broker, '', tokenLacking('read', { sub: 'guest' }))
+    expect((await api.get('/whoami')).body).toMatchObject({
+      name: 'guest',
+      tags: ['management'],
+      is_internal_user: false,
+    })
+    expect((await api.get('/whoami/permissions')).body).toMatchObject([{ write: '^.*$', read: '' }])
+    expect((await api.delete('/queues/%2F/q/contents')).body.reason).toMatch(refusal)
+  })
+})

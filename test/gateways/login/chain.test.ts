@@ -1,0 +1,141 @@
+// The backends `http` and `cache`, pairs of backends, and mistakes in their settings.
+
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import type { Answerer, WebService } from '../../../bench/logins/web-service.ts'
+import { httpBackendSettings, startWebService } from '../../../bench/logins/web-service.ts'
+import { parseConfigText } from '../../../core/config/syntax.ts'
+import type { Account, Backend } from '../../../gateways/login/backend.ts'
+import { BackendChain } from '../../../gateways/login/backend-chain.ts'
+import { cacheBackend } from '../../../gateways/login/cache-backend.ts'
+import { HttpBackend } from '../../../gateways/login/http-backend.ts'
+import type { Identity } from '../../../gateways/login/identity.ts'
+import { ShardsRig } from '../gateway-rig.ts'
+import { byPassword, configOf } from './settings.ts'
+
+async function start(answer: Answerer, ...settings: string[]): Promise<[HttpBackend, WebService]> {
+  const service = await startWebService(answer)
+  onTestFinished(service.stop)
+  return [
+    new HttpBackend(
+      configOf(...httpBackendSettings(service), 'auth_http.request_timeout=30s', ...settings),
+    ),
+    service,
+  ]
+}
+
+describe('the backend http', () => {
+  it.each(['get', 'post'])("sends RabbitMQ's fields by %s, over one connection", async (method) => {
+    const asked: string[] = []
+    const [backend, service] = await start((path, fields, { req }) => {
+      asked.push(`${req.method?.toLowerCase()} ${path} ${new URLSearchParams(fields)}`)
+      return ' Allow a b\n'
+    }, `auth_http.http_method=${method}`)
+    const account = (await backend.login(byPassword('u', 'p&q'))) as Account
+    const where = { vhost: 'v', address: '10.0.0.1', clientId: undefined }
+    await backend.allows(account, where)
+    await backend.allows(account, {
+      ...where,
+      permission: { kind: 'topic', name: 'x', access: 'read', key: 'k' },
+    })
+    expect(asked).toEqual([
+      `${method} user username=u&password=p%26q`,
+      `${method} vhost username=u&vhost=v&tags=a+b&ip=10.0.0.1`,
+      `${method} topic username=u&vhost=v&tags=a+b&resource=topic&name=x&permission=read&routing_key=k&variable_map.username=u&variable_map.vhost=v`,
+    ])
+    expect(service.sockets.size).toBe(1)
+  })
+
+  it.each<[string, Answerer, string[]]>([
+    [
+      'no answer within 50 ms',
+      () => new Promise(() => undefined),
+      ['auth_http.request_timeout=50'],
+    ],
+    ["the answer is neither 'allow' nor 'deny'", (_, { password }) => `allowed? ${password}`, []],
+    ['the answer has more than 1048576 bytes', () => 'allow '.repeat(200_000), []],
+    [
+      'the status is 302',
+      (_path, _fields, response) => response.writeHead(302, { location: '/' }) && 'allow',
+      [],
+    ],
+  ])('fails without telling the password: %s', async (problem, answer, settings) => {
+    const [backend, { url }] = await start(answer, ...settings)
+    await expect(backend.login(byPassword('u'))).rejects.toEqual(
+      new Error(`${url}/user: ${problem}`),
+    )
+  })
+})
+
+it.each([
+  [false, 'secret wrong wrong fails fails secret'],
+  [true, 'secret wrong fails fails secret'],
+])('with cache_refusals = %s, the cache passes on: %s', async (refusals, expected) => {
+  const asked: unknown[] = []
+  const login: Backend['login'] = async ({ password, user }) => {
+    asked.push(password)
+    if (password === 'fails') throw new Error('down')
+    return password === 'secret' ? { user, tags: [], permissions: [] } : { refused: 'wrong' }
+  }
+  let now = 0
+  const cache = cacheBackend(
+    { login },
+    configOf(`auth_cache.cache_refusals=${refusals}`),
+    () => now,
+  )
+  const tryWith = (password: string): Promise<unknown> =>
+    cache.login(byPassword('u', password)).catch(String)
+  await Promise.all(['secret', 'secret'].map(tryWith))
+  for (const password of ['secret', 'wrong', 'wrong', 'fails', 'fails']) await tryWith(password)
+  now = 15_000
+  await tryWith('secret')
+  expect(asked.join(' ')).toBe(expected)
+})
+
+it('one backend authenticates and another authorizes, and both must know the user', async () => {
+  const settings = configOf(
+    'auth_backends.1.authn=http',
+    'auth_backends.1.authz=internal',
+    'auth_http.user_path=http://a',
+  )
+  const rig = new ShardsRig({ settings })
+  rig.answers.set('findUser', ({ user }) =>
+    user === 'ann' ? { tags: ['own'], passwords: [] } : { error: {} },
+  )
+  const chain = new BackendChain({ ...rig.host.gateway, flushSoon: () => rig.settle() })
+  const [backend] = await start((_, { password }) =>
+    password === 'secret' ? 'allow theirs' : 'deny',
+  )
+  vi.spyOn(chain.threads, 'backend').mockReturnValue(backend)
+  const login = (user: string, password: string) =>
+    chain.login({ user, password, mechanism: 'PLAIN', loopback: true, address: '', protocol: '' })
+  const { external, tags } = (await login('ann', 'secret')) as Identity
+  expect([tags, await external?.grantFor(['/'])]).toEqual([['theirs', 'own'], undefined])
+  expect([await login('ann', 'wrong'), await login('bob', 'secret')]).toEqual(['login', 'login'])
+})
+
+describe('settings', () => {
+  it.each([
+    [['auth_backends.1=lpad'], "'lpad' is none of internal, ldap"],
+    [['auth_backends.1.authz=internal'], '1.authz needs 1.authn'],
+    [
+      ['auth_backends.1=cache', 'auth_cache.cached_backend=rabbit_auth_backend_ldap'],
+      'auth_ldap.servers: the backend ldap needs it',
+    ],
+    [
+      ['auth_backends.1=ldap', 'auth_ldap.queries.vhost_access={exists, "a"'],
+      'expected a comma or }, but found nothing',
+    ],
+    [['auth_backends.1=http'], 'auth_http.resource_path'],
+    [['auth_backends.1=oauth2', 'auth_oauth2.issuer=http://example.com'], 'must be an https URL'],
+    [['auth_backends.1=oauth2', 'auth_oauth2.signing_keys.a=/no/such'], 'no such file'],
+    [['management.oauth_enabled=true'], 'needs the backend oauth2'],
+  ])('%j stop the start', (settings, problem) => {
+    expect(() => configOf(...settings)).toThrow(problem)
+  })
+
+  it('can have several lines', () => {
+    const { assignments, problems } = parseConfigText("a = '''\n{'or',\n []}\n'''\nb = '''\n", 'f')
+    expect(assignments).toMatchObject([{ key: 'a', value: "{'or',\n []}" }])
+    expect(problems).toEqual(["f:5: b: expected a line with the closing '''"])
+  })
+})

@@ -1,0 +1,184 @@
+import type { Socket } from 'node:net'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import type { Directory } from '../../../bench/logins/directory.ts'
+import { ldapResult, startDirectory } from '../../../bench/logins/directory.ts'
+import type { Account } from '../../../gateways/login/backend.ts'
+import { LdapBackend } from '../../../gateways/login/ldap/ldap-backend.ts'
+import { fillDn, userVariables } from '../../../gateways/login/ldap/variables.ts'
+import { makeCertificates } from '../../support/certificates.ts'
+import type { TestDirectory } from '../../support/directory.ts'
+import { entriesOf, slapd, startTestDirectory, withVariables } from '../../support/directory.ts'
+import { eventually } from '../../support/wait.ts'
+import { byPassword, configOf } from './settings.ts'
+
+const entries = entriesOf(['a.n', 'bob'], {
+  team: ['a.n', 'staff'],
+  staff: ['team'],
+  others: ['bob'],
+})
+const ann = byPassword('a.n')
+const accepted = { ldap: { userDn: 'cn=a.n,o=test' } }
+const byPattern = 'user_dn_pattern=cn=$username,o=test'
+const byAccount = ['dn_lookup_bind.user_dn=cn=bob,o=test', 'dn_lookup_bind.password=secret']
+
+function backendAt(port: number | undefined, ...settings: string[]): LdapBackend {
+  const all = [`servers.1=127.0.0.1:${port}`, 'timeout=30s', 'dn_lookup_base=o=test', ...settings]
+  return new LdapBackend(configOf(...all.map((each) => `auth_ldap.${each}`)))
+}
+
+describe('the backend ldap', () => {
+  let directory: TestDirectory
+  beforeAll(async () => {
+    directory = await startTestDirectory(entries)
+  })
+  afterAll(() => directory.stop())
+
+  it.each([
+    ['a pattern', 'a.n', [byPattern]],
+    ['the whole name', 'cn=a.n,o=test', []],
+    [
+      'a search before the bind',
+      'a.n@example.com',
+      ['dn_lookup_attribute=description', ...byAccount],
+    ],
+    [
+      'a search after the bind',
+      'test\\a.n',
+      [
+        'user_bind_pattern=cn=$ad_user,o=$ad_domain',
+        'user_dn_pattern=$ad_user',
+        'dn_lookup_attribute=cn',
+      ],
+    ],
+  ])(
+    'finds the DN by %s, and is not tricked by names or an empty password',
+    async (_, user, settings) => {
+      const backend = backendAt(directory.port, ...settings)
+      expect(await backend.login(byPassword(user))).toMatchObject(accepted)
+      const tricks = ['', 'a*', 'a.n)(cn=*', 'EXTERNAL'].map((name) => byPassword(name))
+      for (const request of [byPassword(user, 'wrong'), byPassword(user, ''), ...tricks]) {
+        expect(await backend.login(request)).toHaveProperty('refused')
+      }
+    },
+  )
+
+  it('refuses a name that several entries have', async () => {
+    const backend = backendAt(directory.port, 'dn_lookup_attribute=sn', ...byAccount)
+    expect(await backend.login(byPassword('Doe'))).toHaveProperty('refused')
+  })
+
+  it('escapes what clients put into a DN', () => {
+    expect(fillDn(withVariables('cn=$username,o=test'), userVariables('#a,ou=b '))).toBe(
+      'cn=\\23a\\2cou\\3db\\20,o=test',
+    )
+  })
+
+  it.each([
+    ['{exists, "cn=$vhost,o=test"}', true],
+    ['{exists, "cn=none,o=test"}', false],
+    ['{in_group, "cn=team,o=test", "member"}', true],
+    ['{in_group, "cn=staff,o=test"}', false],
+    ['{in_group_nested, "cn=staff,o=test"}', true],
+    ['{in_group_nested, "cn=others,o=test", "member", subtree}', false],
+    [`{'not', {in_group, "cn=others,o=test"}}`, true],
+    [`{'not', {'or', [{in_group, "cn=misspelt,o=test"}]}}`, false],
+    [`{'or', [{in_group, "cn=misspelt,o=test"}, {constant, true}]}`, true],
+    [`{'and', [{constant, true}, {constant, false}]}`, false],
+    [
+      '{for, [{permission, write, {constant, false}}, % comment\n {name, <<"ann-1">>, {constant, true}}]}.',
+      true,
+    ],
+    ['{for, [{resource, exchange, {constant, true}}]}', false],
+    ['{equals, "$username@example.com", {attribute, "$user_dn", "Description"}}', true],
+    ['{equals, {string, "$name"}, "other"}', false],
+    ['{match, {string, "$name"}, {string, "^a.n-\\\\d"}}', true],
+    ['{match, "$name", "^$username-"}', false],
+  ])('%s is %s', async (query, expected) => {
+    const backend = backendAt(directory.port, byPattern, `queries.resource_access=${query}`)
+    const permission = { kind: 'queue', name: 'ann-1', access: 'read' } as const
+    const request = { vhost: 'team', permission, address: '', clientId: undefined }
+    expect(await backend.allows((await backend.login(ann)) as Account, request)).toBe(expected)
+  })
+
+  it.runIf(slapd)('speaks LDAPS and StartTLS, and verifies the certificate', async () => {
+    const certificates = makeCertificates('unused')
+    const { port, stop, tlsPort } = await startTestDirectory(entries, certificates)
+    onTestFinished(stop)
+    onTestFinished(certificates.remove)
+    const trust = `ssl_options.cacertfile=${certificates.caFile}`
+    for (const [at, how] of [
+      [tlsPort, 'use_ssl=true'],
+      [port, 'use_starttls=true'],
+    ] as const) {
+      const backend = backendAt(at, byPattern, how, trust)
+      for (let i = 0; i < 2; i++) expect(await backend.login(ann)).toMatchObject(accepted)
+      await expect(backendAt(at, byPattern, how).login(ann)).rejects.toThrow('certificate')
+    }
+    await expect(backendAt(port, byPattern).login(ann)).rejects.toThrow('confidentiality')
+  })
+})
+
+describe('a directory that', () => {
+  async function start(): Promise<Directory> {
+    const directory = await startDirectory(entries)
+    onTestFinished(directory.stop)
+    return directory
+  }
+
+  it.each<[string, (socket: Socket, id: number) => void]>([
+    ['hangs', () => undefined],
+    ['hangs up', (socket) => socket.resetAndDestroy()],
+    ['sends garbage', (socket) => socket.write('HTTP/1.1 200 OK\r\n\r\n')],
+    ['answers a bind as a search', (socket, id) => socket.write(ldapResult(id, 0x65, 0))],
+    ['is busy', (socket, id) => socket.write(ldapResult(id, 0x61, 51))],
+    ['accepts another request', (socket, id) => socket.write(ldapResult(id + 1, 0x61, 0))],
+    [
+      'answers without a result',
+      (socket, id) => socket.write(Buffer.of(0x30, 5, 2, 1, id, 0x61, 0)),
+    ],
+    ['cuts its answer short', (socket, id) => socket.end(ldapResult(id, 0x61, 0).subarray(0, -1))],
+  ])('%s lets nobody in, and is used again when it has recovered', async (_, fault) => {
+    const directory = await start()
+    const backend = backendAt(directory.port, byPattern, 'timeout=100')
+    directory.fault = fault
+    await expect(backend.login(ann)).rejects.toThrow(`127.0.0.1:${directory.port}`)
+    await eventually('no socket is left', () => directory.sockets.size === 0)
+    directory.fault = undefined
+    expect(
+      await eventually('it answers', () => backend.login(ann).catch(() => undefined)),
+    ).toMatchObject(accepted)
+  })
+
+  it('sends an endless answer is cut off', async () => {
+    const directory = await start()
+    directory.fault = (socket) =>
+      socket.write(Buffer.concat([Buffer.of(0x30, 0x84, 0x70, 0, 0, 0)], 5_000_000))
+    await expect(backendAt(directory.port, byPattern).login(ann)).rejects.toThrow('closed')
+  })
+
+  it('refuses StartTLS gets no password', async () => {
+    const directory = await start()
+    let requests = 0
+    directory.fault = (socket, id) => socket.write(ldapResult(id, 0x78, 2 + requests++))
+    await expect(
+      backendAt(directory.port, byPattern, 'use_starttls=true').login(ann),
+    ).rejects.toThrow()
+    expect(requests).toBe(1)
+  })
+
+  it('goes away is replaced by the next, with no more connections than the pool has', async () => {
+    const [first, second] = [await start(), await start()]
+    const backend = backendAt(
+      first.port,
+      byPattern,
+      `servers.2=127.0.0.1:${second.port}`,
+      'connection_pool_size=3',
+    )
+    const logIn = (): Promise<unknown> =>
+      Promise.all(Array.from({ length: 10 }, () => backend.login(ann)))
+    await logIn()
+    expect([first.sockets.size, second.sockets.size]).toEqual([3, 0])
+    first.stop()
+    expect(await logIn()).toMatchObject(new Array(10).fill(accepted))
+  })
+})

@@ -1,0 +1,143 @@
+import { createHmac } from 'node:crypto'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
+import type { IdentityProvider } from '../../../bench/logins/identity-provider.ts'
+import { newSigningKey, startIdentityProvider } from '../../../bench/logins/identity-provider.ts'
+import { OauthBackend } from '../../../gateways/login/oauth/oauth-backend.ts'
+import { ScopeReader } from '../../../gateways/login/oauth/scopes.ts'
+import { rightsOf } from '../../../shared/topology/rights.ts'
+import { byPassword, configOf } from './settings.ts'
+
+describe('the backend oauth2', () => {
+  const app = { sub: 'app' }
+  let provider: IdentityProvider
+  beforeEach(async () => {
+    provider = await startIdentityProvider()
+  })
+  afterEach(() => {
+    provider.stop()
+    vi.restoreAllMocks()
+  })
+
+  /** Gives the user of a token, or why it is refused. */
+  function verifier(...settings: string[]): (token: string) => Promise<string> {
+    const backend = new OauthBackend(
+      configOf(...provider.settings, ...settings.map((each) => `auth_oauth2.${each}`)),
+    )
+    return async (token) => {
+      const found = await backend.login(byPassword('', token))
+      return found.refused ?? found.user
+    }
+  }
+
+  function skip(ms: number): void {
+    const later = performance.now() + ms
+    vi.spyOn(performance, 'now').mockReturnValue(later)
+  }
+
+  it.each([
+    ['aud', 'other'],
+    ['iss', 'https://other'],
+    ['exp', 1],
+    ['exp', undefined],
+    ['nbf', 9e9],
+    ['sub', ''],
+  ])('refuses %s = %s', async (claim, value) => {
+    expect(await verifier()(provider.token({ ...app, [claim]: value }))).toContain(claim)
+  })
+
+  it('takes the name from the first preferred claim that is there', async () => {
+    const verify = verifier(
+      'preferred_username_claims.1=user_name',
+      'preferred_username_claims.2=email',
+    )
+    expect(await verify(provider.token({ ...app, email: 'a@b' }))).toBe('a@b')
+    expect(await verify(provider.token({ client_id: 'c' }))).toBe('c')
+  })
+
+  it('refuses forged tokens, with keys from the provider and from files', async () => {
+    const { kid, publicKey } = provider.key
+    const pem = publicKey.export({ type: 'spki', format: 'pem' })
+    const folder = mkdtempSync(join(tmpdir(), 'warren-key-'))
+    onTestFinished(() => rmSync(folder, { recursive: true }))
+    writeFileSync(join(folder, 'key'), pem)
+    const genuine = provider.token(app)
+    const withAlgorithm = (alg: string): string =>
+      `${Buffer.from(JSON.stringify({ alg, kid })).toString('base64url')}.${genuine.split('.')[1]}`
+    const forged = [
+      `${withAlgorithm('none')}.`,
+      `${withAlgorithm('HS256')}.${createHmac('sha256', pem).update(withAlgorithm('HS256')).digest('base64url')}`,
+      provider.token(app, { ...newSigningKey(), kid }),
+    ]
+    for (const verify of [verifier(), verifier(`signing_keys.${kid}=${join(folder, 'key')}`)]) {
+      expect(await verify(genuine)).toBe('app')
+      for (const token of forged) expect(await verify(token)).toContain('invalid')
+    }
+    expect(provider.keyDownloads).toBe(1)
+    expect(await verifier('algorithms.1=RS256')(genuine)).toContain('invalid')
+  })
+
+  it('follows a rotation of keys with one download, and drops withdrawn keys', async () => {
+    const verify = verifier()
+    await verify(provider.token(app))
+    provider.key = newSigningKey()
+    const token = provider.token(app)
+    skip(1000)
+    expect(await Promise.all([token, token, token].map(verify))).toEqual(['app', 'app', 'app'])
+    expect(provider.keyDownloads).toBe(2)
+    provider.key = newSigningKey()
+    skip(301_000)
+    expect(await verify(token)).toContain('invalid')
+  })
+
+  it('keeps its keys while the provider is down', async () => {
+    const verify = verifier()
+    await verify(provider.token(app))
+    provider.stop()
+    skip(301_000)
+    expect(await verify(provider.token(app))).toBe('app')
+    await expect(verifier()(provider.token(app))).rejects.toThrow('cannot be downloaded')
+  })
+})
+
+describe('scopes', () => {
+  const reader = new ScopeReader(
+    configOf(
+      'auth_oauth2.resource_server_id=w',
+      'auth_oauth2.additional_scopes_key=realm.roles https://a.b/scopes',
+      'auth_oauth2.scope_aliases.boss=w.tag:a w.tag:b',
+      'auth_oauth2.scope_aliases.1.alias=api://c',
+      'auth_oauth2.scope_aliases.1.scope=w.tag:c',
+    ),
+  )
+
+  it('come from several claims, and through aliases', () => {
+    const claims = {
+      scope: 'api://c tag:no other.tag:no',
+      realm: { roles: ['boss', 'club w.tag:no'] },
+      'https://a.b/scopes': { w: ['tag:d'], other: ['tag:no'] },
+      authorization: { permissions: [{ scopes: ['w.tag:e'] }] },
+    }
+    expect(reader.read(claims).tags.sort().join('')).toBe('abcde')
+  })
+
+  it.each([
+    ['v/a*b*c', 'a-b-c', true],
+    ['v/a*b*c', 'a-c-b', false],
+    ['v/ab*ba', 'aba', false],
+    ['v/a', 'ab', false],
+    ['other/*', 'a', false],
+    ['*/a%2Fb%2A', 'a/b*', true],
+    ['*/a%2A', 'ab', false],
+    ['*/{vhost}-{sub}', 'v-*', true],
+    ['*/{vhost}-{sub}', 'v-bob', false],
+    ['*', 'a', false],
+  ])('read:%s for the queue %s is %s', (scope, name, expected) => {
+    const scopes = reader.read({ sub: '*', scope: `w.read:${scope}` }).permissions
+    expect(
+      rightsOf({ kind: 'scopes', scopes }).allows('v', { kind: 'queue', name, access: 'read' }),
+    ).toBe(expected)
+  })
+})
