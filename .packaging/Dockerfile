@@ -18,6 +18,7 @@ COPY --from=build /image /
 ENV PATH=/usr/bin:/bin XDG_STATE_HOME=/var/lib
 USER 999:999
 VOLUME /var/lib/warren
-EXPOSE 5672 1883 61613 5552 15672 15674 15675 15692
+# The other ports can be published too. With Podman 4, Testcontainers would wait for each one that is listed.
+EXPOSE 5672 15672
 HEALTHCHECK --interval=10s --timeout=10s --start-period=60s CMD ["warren", "ping", "--quiet"]
 ENTRYPOINT ["/bin/entrypoint"]
