@@ -65,6 +65,10 @@ class Folder {
   }
 }
 
+function firstExample(page: string): string {
+  return /```js\n(.*?)```/s.exec(readFileSync(root + page, 'utf8'))?.[1] ?? ''
+}
+
 /** Packs a copy of the sources, because packing replaces dist/. */
 async function pack(): Promise<void> {
   const copy = new Folder()
@@ -108,7 +112,7 @@ test.concurrent.each(majors)('Node.js %s installs it and runs the first example'
   const { broker, ports } = await folder.start('npx warren-broker')
   expect(broker.lines().join()).toContain(`data directory ${folder.path}/warren`)
   expect(broker.lines().join()).not.toMatch(/\(node:\d+\).*Warning/)
-  const [, example = ''] = /```js\n(.*?)```/s.exec(readFileSync(`${root}README.md`, 'utf8')) ?? []
+  const example = firstExample('README.md')
   writeFileSync(join(folder.path, 'hello.mjs'), example.replace('5672', `${ports.get('amqp')}`))
   expect(await folder.run('node hello.mjs')).toBe('Hello, Warren!')
 
@@ -124,6 +128,22 @@ test.concurrent.each(majors)('Node.js %s installs it and runs the first example'
 
   await broker.stop()
   expect(existsSync(join(folder.path, 'warren/clean-stop'))).toBe(true)
+
+  writeFileSync(join(folder.path, 'first.mjs'), firstExample('core/embedded/README.md'))
+  expect(await folder.run('node --test-reporter tap first.mjs')).toMatch(/^# pass [1-9]/m)
+})
+
+test.concurrent('its types resolve for import and for require', async () => {
+  const folder = new Folder()
+  const program = [
+    "import { createBroker } from 'warren-broker'",
+    '// @ts-expect-error: this would pass if the types were lost.',
+    'createBroker().then((broker): number => broker.url)',
+  ].join('\n')
+  for (const file of ['a.mts', 'b.cts']) writeFileSync(join(folder.path, file), program)
+  await folder.run(`mkdir node_modules; tar -xzf '${tarball}'; mv package node_modules/warren-broker
+    '${root}node_modules/.bin/tsc' --noEmit --strict --module nodenext a.mts b.cts \
+      --typeRoots '${root}node_modules/@types' --types node >&2`)
 })
 
 const succeeds = (command: string): boolean => spawnSync('sh', ['-c', command]).status === 0
