@@ -29,8 +29,9 @@ export async function buildIfChanged(output, build) {
   return inputs
 }
 
-/** Writes a file, and creates its folder if necessary. */
+/** Leaves a file alone that has this content already, so that what is built from it stays up to date. */
 export function writeFile(path, content) {
+  if (existsSync(path) && readFileSync(path).equals(Buffer.from(content))) return
   mkdirSync(dirname(path), { recursive: true })
   writeFileSync(path, content)
 }

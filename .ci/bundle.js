@@ -7,12 +7,15 @@ import { Script } from 'node:vm'
 import { rolldown } from 'rolldown'
 import { buildIfChanged, dist, root, writeFile } from './build-cache.js'
 import { writeDeclarations } from './declarations.js'
-import { entries, libraries, publicModules } from './entries.js'
+import { entries, libraries, publicModules, sharedBundles } from './entries.js'
+import { writeSharedEntry } from './shared-bundle.js'
 
 /** Returns the paths of all modules that are in the bundles. */
 export async function bundleAll(forPackage) {
+  for (const [name, members] of Object.entries(sharedBundles)) writeSharedEntry(name, members)
+  const ours = [...entries, ...publicModules, ...Object.keys(sharedBundles)]
   const bundles = [
-    ...[...entries, ...publicModules].map((name) => [name, join(dist, `${name}.js`)]),
+    ...ours.map((name) => [name, join(dist, `${name}.js`)]),
     ...libraries.map((library) => [bundleOfLibrary(library), library]),
   ]
   const modules = await Promise.all(
@@ -30,7 +33,7 @@ async function bundle(name, input, forPackage) {
     input,
     cwd: root,
     platform: 'node',
-    external: [...installed, ...optionalAddons],
+    external: [...installed, ...optionalAddons, ...unusedByFastify],
     logLevel: 'warn',
     checks: { mixedExports: false, pluginTimings: false },
     plugins: [otherBundles(name), moduleUrls, protocolsAtOnce],
@@ -67,6 +70,13 @@ const installed = Object.keys(
 
 /** Libraries use these if they happen to be installed. */
 const optionalAddons = ['bufferutil', 'utf-8-validate', 'supports-color']
+
+/** Fastify loads these only for `inject` and for schemas (see gateways/http/no-schemas.ts). */
+const unusedByFastify = [
+  '@fastify/ajv-compiler',
+  '@fastify/fast-json-stringify-compiler',
+  'light-my-request',
+]
 
 /** `require` for an ES module. It is faster than `import`, which would scan the whole bundle for exports. */
 const requireInModule = "process.getBuiltinModule('node:module').createRequire(import.meta.url)"
@@ -147,10 +157,9 @@ script.runInThisContext()(exports, require, module, __filename, __dirname)
 /** `core/main.js` is not bundled, so that it can tell an old Node.js that it is too old. */
 function pointMainAtBundles() {
   const path = join(dist, 'core/main.js')
-  const compiled = readFileSync(path, 'utf8')
-  const code = compiled.replaceAll(
+  const code = readFileSync(path, 'utf8').replaceAll(
     /\bimport\('(\.[^']+)\.js'\)/g,
     `Promise.resolve(${requireInModule}('$1.cjs'))`,
   )
-  if (code !== compiled) writeFile(path, code)
+  writeFile(path, code)
 }

@@ -11,8 +11,6 @@ export const entries = [
   'core/cluster-node/broker-worker',
   'core/cluster-node/commands',
   'core/replica/replicated-storage',
-  'core/shard/local-shard',
-  'core/shard/worker',
   'core/store/metadata/metadata-worker',
   'core/store/streams/stream-reader-worker',
   'core/store/wal/log-worker',
@@ -24,9 +22,13 @@ export const entries = [
   'gateways/links-worker',
   'gateways/login/backend-chain',
   'gateways/login/login-worker',
-  'gateways/process',
-  'gateways/worker',
 ]
+
+/** Entries that have nearly all their code in common, by the name of the bundle that they share. */
+export const sharedBundles = {
+  'core/shard/shard-bundle': ['core/shard/local-shard', 'core/shard/worker'],
+  'gateways/protocols-bundle': ['gateways/process', 'gateways/worker'],
+}
 
 /** What users import. Beside the bundle NAME.cjs, each gets NAME.mjs and NAME.d.ts for `exports`. */
 export const publicModules = ['core/embedded/index']

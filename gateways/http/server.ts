@@ -12,6 +12,7 @@ import { authenticate } from './authentication.ts'
 import { addDocsRoutes } from './docs-files.ts'
 import { readJsonBody } from './json-body.ts'
 import { tokensFor } from './login-tokens.ts'
+import { noSchemas } from './no-schemas.ts'
 import { ApiPaths } from './other-methods.ts'
 import { addPageRoutes } from './page-files.ts'
 import { addRoutes } from './routes/index.ts'
@@ -31,6 +32,7 @@ const discardedBytesMax = 64 * 1024 * 1024
 
 export async function createServer(api: Api, settings: ServerSettings): Promise<FastifyInstance> {
   const server = fastify({
+    ...noSchemas,
     bodyLimit: settings['management.http.max_body_size'],
     routerOptions: { maxParamLength: paramLengthMax, ignoreTrailingSlash: true },
     forceCloseConnections: true,

@@ -7,6 +7,7 @@ import fastify from 'fastify'
 import type { Config } from '../../../shared/config/schema.ts'
 import type { Api } from '../api.ts'
 import { queryOf } from '../api.ts'
+import { noSchemas } from '../no-schemas.ts'
 import { readNodeStatus } from '../node-status.ts'
 import type { Endpoint } from './report.ts'
 import { Report } from './report.ts'
@@ -18,6 +19,7 @@ export async function createMetricsServer(api: Api): Promise<FastifyInstance> {
   const path = config['prometheus.path'].replace(/\/+$/, '')
   const main = config['prometheus.return_per_object_metrics'] ? 'per-object' : 'aggregated'
   const server = fastify({
+    ...noSchemas,
     routerOptions: { ignoreTrailingSlash: true },
     forceCloseConnections: true,
   })
