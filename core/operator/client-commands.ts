@@ -81,6 +81,8 @@ function tell(consumer: Consumer, queue: Queue, record: QueueRecord): ListedCons
     exclusive,
     prefetch,
     arguments: consumer.arguments,
+    delivered: consumer.delivered,
+    unacked: consumer.unacked,
     status: waits ? 'waiting' : queue.singleActive ? 'single_active' : 'up',
     timeoutMs: timeoutMs ?? record.settings.consumerTimeoutMs,
     user,

@@ -99,6 +99,8 @@ export class Consumer implements DeliveryHolder {
   readonly link: LinkCredit | undefined
   readonly positions: boolean
   slot: number
+  /** Deliveries so far. All but `unacked` of them are settled. */
+  delivered: number
   unacked: number
   ended: boolean
   blocked: number
@@ -126,6 +128,7 @@ export class Consumer implements DeliveryHolder {
     this.link = options.credited === true ? new LinkCredit() : undefined
     this.positions = options.positions === true
     this.slot = 0
+    this.delivered = 0
     this.unacked = 0
     this.ended = false
     this.blocked = this.link === undefined ? 0 : Block.credit

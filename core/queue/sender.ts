@@ -94,6 +94,7 @@ export class Sender {
       }
     }
     window.bytes -= deliveryCost(exchangeAndKeySize, propsSize, bodySize)
+    c.delivered++
     if (c.link?.spend()) this.consumers.block(c, Block.credit)
     if (this.consumers.tap !== undefined) this.consumers.tap.delivered(c.channel, to, index)
     return true
@@ -129,6 +130,7 @@ export class Sender {
     )
     commitDelivery(outlet, size, messages.slab[row] as number, extents)
     if (this.consumers.tap !== undefined) this.consumers.tap.delivered(channel, words, index)
+    c.delivered++
     if (c.link?.spend()) this.consumers.block(c, Block.credit)
     if (c.noAck) return
     c.unacked++

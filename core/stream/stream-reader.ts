@@ -309,6 +309,7 @@ export class StreamReader implements CursorOwner, GroupMember {
     const { lane, lastReference } = channel.outlet
     if (c.noAck) counts.deliveredNoAck++
     else counts.delivered++
+    c.delivered++
     to[index] = (size << 8) | Record.deliver
     to[index + 1] = c.id
     // Streams keep no rows. The 0 only says that the delivery is not settled.

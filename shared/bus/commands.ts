@@ -435,6 +435,9 @@ export interface ListedConsumer {
   readonly exclusive: boolean
   readonly prefetch: number
   readonly arguments: FieldTable
+  /** Deliveries so far, and how many of them are not settled. */
+  readonly delivered: number
+  readonly unacked: number
   /** With a single active consumer, the others wait. */
   readonly status: 'up' | 'single_active' | 'waiting'
   /** How long it may keep a delivery, in milliseconds; undefined: as long as the node allows. */

@@ -9,6 +9,7 @@ import { tableToJson } from '../arguments.ts'
 import type { Json } from '../lists/list.ts'
 import { nodeName } from '../node-name.ts'
 import { connectionDetails } from './connection-json.ts'
+import { withRates } from './rates.ts'
 
 export interface ConsumerFilter {
   readonly vhost?: string | undefined
@@ -50,6 +51,8 @@ function consumerOf(subscription: SubscriptionFacts): ListedConsumer {
     noAck: true,
     exclusive: false,
     prefetch: 0,
+    delivered: subscription.consumed,
+    unacked: 0,
     arguments: Object.entries(properties).map(([key, text]) => [key, textField(text)]),
     status: singleActive ? (active ? 'single_active' : 'waiting') : 'up',
     user,
@@ -79,7 +82,17 @@ export function consumerToJson(api: Api, consumer: ListedConsumer): Json {
     activity_status: status,
     arguments: tableToJson(consumer.arguments),
     consumer_timeout: consumer.timeoutMs ?? api.host.settings['consumer_timeout'],
+    messages_unacknowledged: consumer.unacked,
+    message_stats: statsOf(api, consumer),
   }
+}
+
+/** A delivery is settled when it is acknowledged, rejected or given back, or needs no acknowledgement. */
+function statsOf(api: Api, consumer: ListedConsumer): Json {
+  const { channel, connection, delivered, queue, tag, unacked } = consumer
+  const counts = { deliver: delivered, settle: delivered - unacked }
+  const key = `consumer ${connection} ${channel} ${queue} ${tag}`
+  return withRates(counts, api.rates.of(key, counts, api.host.now()))
 }
 
 async function readPages(read: (from: number) => Promise<ConsumerPage>): Promise<ListedConsumer[]> {

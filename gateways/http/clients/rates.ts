@@ -1,8 +1,10 @@
-// How fast counters grow, from what was read of them before. A rate is that between two readings at least
+// How fast counters grow, from what was read of them before. A rate is that between two readings
 // a few seconds apart; at the first reading it is 0.
 
 /** Readings closer to each other than this, in milliseconds, share a rate. */
 const intervalMs = 5000
+/** The first reading has no rate to share, so the second one may come sooner. */
+const firstIntervalMs = 1000
 
 /** What nobody has read for so long, at least, is forgotten. */
 const keptMs = 60_000
@@ -11,6 +13,8 @@ type Counts = Readonly<Record<string, number>>
 
 interface Reading {
   readonly at: number
+  /** Until when its rates are used. */
+  readonly until: number
   readonly counts: Counts
   /** For each count, how much it has grown in a second. */
   readonly rates: Counts
@@ -35,8 +39,7 @@ export class Rates {
       this.turnedAt = now
     }
     const before = this.recent.get(key) ?? this.older.get(key)
-    const reading =
-      before !== undefined && now - before.at < intervalMs ? before : read(before, counts, now)
+    const reading = before !== undefined && now < before.until ? before : read(before, counts, now)
     this.recent.set(key, reading)
     return reading.rates
   }
@@ -52,7 +55,8 @@ function read(before: Reading | undefined, counts: Counts, now: number): Reading
         ? 0
         : ((count - last) * 1000) / (now - before.at)
   }
-  return { at: now, counts, rates }
+  const until = now + (before === undefined ? firstIntervalMs : intervalMs)
+  return { at: now, until, counts, rates }
 }
 
 /**

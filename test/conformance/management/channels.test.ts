@@ -178,6 +178,30 @@ describeBrokers(
       })
     })
 
+    it('count their deliveries one by one, also on the same channel', async () => {
+      const channel = await use().confirmChannel()
+      const queue = use().name('q')
+      await channel.assertQueue(queue)
+      await channel.prefetch(2)
+      await channel.consume(queue, () => undefined, { consumerTag: 'stuck' })
+      await channel.consume(queue, () => undefined, { consumerTag: 'quick', noAck: true })
+      for (let i = 0; i < 7; i++) channel.sendToQueue(queue, Buffer.from('a'))
+      await channel.waitForConfirms()
+      expect(await consumersOf(queue)).toEqual(
+        expect.arrayContaining(
+          [
+            ['stuck', 2, 0],
+            ['quick', 5, 5],
+          ].map(([tag, deliver, settle]) =>
+            expect.objectContaining({
+              consumer_tag: tag,
+              message_stats: expect.objectContaining({ deliver, settle }),
+            }),
+          ),
+        ),
+      )
+    })
+
     it('tell which of them is the single active one', async () => {
       const channels: Channel[] = [await use().channel(), await use().channel()]
       const queue = use().name('q')

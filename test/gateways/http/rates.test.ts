@@ -4,9 +4,10 @@ import { Rates } from '../../../gateways/http/clients/rates.ts'
 it('rates are those between two readings that are some seconds apart', () => {
   const rates = new Rates(0)
   expect(rates.of('a', { bytes: 1000 }, 0)).toEqual({ bytes: 0 })
-  expect(rates.of('a', { bytes: 9000 }, 1000)).toEqual({ bytes: 0 })
+  expect(rates.of('a', { bytes: 9000 }, 900)).toEqual({ bytes: 0 })
   expect(rates.of('a', { bytes: 11_000 }, 10_000)).toEqual({ bytes: 1000 })
   expect(rates.of('b', { bytes: 500 }, 10_000)).toEqual({ bytes: 0 })
+  expect(rates.of('b', { bytes: 700 }, 11_000)).toEqual({ bytes: 200 })
   expect(rates.of('a', { bytes: 99_000 }, 11_000)).toEqual({ bytes: 1000 })
   expect(rates.of('a', { bytes: 11_000 }, 20_000)).toEqual({ bytes: 0 })
 })

@@ -69,6 +69,8 @@ export const clients: Chapter = {
       activity_status: text,
       arguments: table,
       consumer_timeout: number,
+      messages_unacknowledged: integer,
+      message_stats: table,
     }),
     Session: fields({
       channel_number: integer,

@@ -117,6 +117,8 @@ export interface Consumer {
   readonly prefetch_count: number
   readonly activity_status: 'up' | 'single_active' | 'waiting'
   readonly arguments: Arguments
+  readonly messages_unacknowledged: number
+  readonly message_stats: { readonly deliver_details: Details; readonly settle_details: Details }
 }
 
 export interface Connection {

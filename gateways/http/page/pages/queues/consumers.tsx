@@ -1,9 +1,7 @@
 // Who consumes from a queue.
 
 import type { VNode } from 'preact'
-import { pathOf } from '../../api/client.ts'
-import { useLive } from '../../api/live.ts'
-import type { Consumer, MessageStats, Queue } from '../../api/types.ts'
+import type { Consumer, Queue } from '../../api/types.ts'
 import type { Tone } from '../../parts/badge.tsx'
 import { Badge } from '../../parts/badge.tsx'
 import { ClientLink } from '../../parts/client-link.tsx'
@@ -20,7 +18,7 @@ const statuses: Readonly<Record<Consumer['activity_status'], readonly [Tone, str
   waiting: ['quiet', 'waiting'],
 }
 
-const columns: readonly Column<Consumer>[] = [
+export const consumerColumns: readonly Column<Consumer>[] = [
   {
     field: 'consumer_tag',
     title: 'Consumer tag',
@@ -43,9 +41,27 @@ const columns: readonly Column<Consumer>[] = [
     isNumber: true,
     show: ({ prefetch_count: prefetch }) => (prefetch === 0 ? 'no limit' : count(prefetch)),
   },
-]
-
-const furtherColumns: readonly Column<Consumer>[] = [
+  {
+    field: 'messages_unacknowledged',
+    title: 'Unacked',
+    width: 90,
+    isNumber: true,
+    show: (consumer) => count(consumer.messages_unacknowledged),
+  },
+  {
+    field: 'message_stats.deliver_details.rate',
+    title: 'Deliver',
+    width: 90,
+    isNumber: true,
+    show: (consumer) => rate(consumer.message_stats.deliver_details.rate),
+  },
+  {
+    field: 'message_stats.settle_details.rate',
+    title: 'Ack / reject',
+    width: 90,
+    isNumber: true,
+    show: (consumer) => rate(consumer.message_stats.settle_details.rate),
+  },
   {
     field: 'ack_required',
     title: 'Acks',
@@ -67,50 +83,8 @@ const furtherColumns: readonly Column<Consumer>[] = [
   },
 ]
 
-export const consumerColumns: readonly Column<Consumer>[] = [...columns, ...furtherColumns]
-
-/** What the API tells of a channel; it does not count for single consumers. */
-interface ChannelNumbers {
-  readonly name: string
-  readonly messages_unacknowledged: number
-  readonly message_stats?: MessageStats
-}
-
-const channelFields =
-  'name,messages_unacknowledged,message_stats.deliver_get_details.rate,message_stats.ack_details.rate'
-
-/** Columns with the numbers of each consumer's channel. */
-function channelColumns(channels: readonly ChannelNumbers[]): readonly Column<Consumer>[] {
-  if (channels.length === 0) return []
-  const byName = new Map(channels.map((channel) => [channel.name, channel]))
-  const numberColumn = (
-    title: string,
-    textOf: (channel: ChannelNumbers) => string,
-  ): Column<Consumer> => ({
-    field: title,
-    title,
-    width: 110,
-    isNumber: true,
-    show({ channel_details: { name } }) {
-      const channel = byName.get(name)
-      return channel === undefined ? '' : textOf(channel)
-    },
-  })
-  return [
-    numberColumn('Channel gets', (channel) =>
-      rate(channel.message_stats?.deliver_get_details?.rate),
-    ),
-    numberColumn('Channel acks', (channel) => rate(channel.message_stats?.ack_details?.rate)),
-    numberColumn('Channel holds', (channel) => count(channel.messages_unacknowledged)),
-  ]
-}
-
 export function QueueConsumers({ queue }: { readonly queue: Queue }): VNode {
   const consumers = queue.consumer_details ?? []
-  const hasChannels = consumers.some(({ channel_details: { name } }) => name !== '')
-  const { data: channels = [] } = useLive<readonly ChannelNumbers[]>(
-    hasChannels ? `vhosts/${pathOf(queue.vhost)}/channels?columns=${channelFields}` : undefined,
-  )
   return (
     <Section title="Consumers" beside={count(consumers.length)}>
       {consumers.length === 0 ? (
@@ -119,7 +93,7 @@ export function QueueConsumers({ queue }: { readonly queue: Queue }): VNode {
         <Table
           label="Consumers"
           items={consumers}
-          columns={[...columns, ...channelColumns(channels), ...furtherColumns]}
+          columns={consumerColumns}
           keyOf={(consumer) => `${consumer.channel_details.name} ${consumer.consumer_tag}`}
         />
       )}
