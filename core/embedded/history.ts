@@ -1,11 +1,11 @@
 // The record of what clients have published.
 
-import type { EntryContent } from '../message/entry-content.ts'
+import type { MessageContent } from '../../shared/bus/commands.ts'
 import type { Message, MessageFilter, PublishedMessage } from './api.ts'
 import { checkOptions } from './arguments.ts'
 import { messageOf } from './message.ts'
 
-export interface Publish extends EntryContent {
+export interface Publish extends MessageContent {
   readonly vhost: string
   readonly queues: readonly string[]
   readonly isRouted: boolean

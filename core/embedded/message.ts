@@ -1,11 +1,11 @@
 // Turns a message into plain data that every test runner can compare and print.
 
 import { isUtf8 } from 'node:buffer'
+import type { MessageContent } from '../../shared/bus/commands.ts'
 import { tableToJson } from '../../shared/message/json-table.ts'
-import type { EntryContent } from '../message/entry-content.ts'
 import type { Message } from './api.ts'
 
-export function messageOf({ exchange, routingKey, properties, body }: EntryContent): Message {
+export function messageOf({ exchange, routingKey, properties, body }: MessageContent): Message {
   const { headers = [], ...others } = properties
   const bytes = Buffer.from(body)
   const message = {

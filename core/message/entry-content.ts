@@ -1,15 +1,10 @@
 // Copies a message out of its slabs and decodes it, for those who look at messages.
 
 import type { Arena } from '../../shared/bus/arena.ts'
-import type { PeekedMessage } from '../../shared/bus/commands.ts'
+import type { MessageContent } from '../../shared/bus/commands.ts'
 import { viewOf } from '../../shared/bytes/view.ts'
 import { decodeProperties } from '../../shared/message/properties.ts'
 import { EntrySource } from './entry-source.ts'
-
-export type EntryContent = Pick<
-  PeekedMessage,
-  'exchange' | 'routingKey' | 'properties' | 'body' | 'bodySize'
->
 
 /** The message whose entry words are at `words[e..]`, with at most `bytes` of its body. */
 export function readContent(
@@ -17,7 +12,7 @@ export function readContent(
   words: Int32Array,
   e: number,
   bytes: number = Number.POSITIVE_INFINITY,
-): EntryContent {
+): MessageContent {
   const at = words[e + 1] as number
   const head = (words[e + 2] as number) + (words[e + 3] as number) + (words[e + 4] as number)
   const bodySize = words[e + 5] as number
@@ -29,10 +24,12 @@ export function readContent(
   source.skip(head)
   source.copyTo(viewOf(body), 0, body.length)
   const propsSize = words[e + 4] as number
+  // Decoded headers can point into their bytes, and the slab is used again.
+  const props = Buffer.from(slab.subarray(at + head - propsSize, at + head))
   return {
     exchange: slab.toString('utf8', at + 1, keyAt),
     routingKey: slab.toString('utf8', keyAt + 1, keyAt + 1 + (slab[keyAt] as number)),
-    properties: decodeProperties(slab, at + head - propsSize, propsSize),
+    properties: decodeProperties(props, 0, propsSize),
     body,
     bodySize,
   }

@@ -40,6 +40,7 @@ import {
   redriveQueue,
   redriveStatus,
 } from './queue-commands.ts'
+import { tailQueue } from './queue-tail.ts'
 import type { Redrives } from './redrive.ts'
 import { deleteTrace, joinTraces, listTraces, readTrace, startTrace } from './trace-commands.ts'
 
@@ -103,6 +104,9 @@ const shardCommands: { readonly [K in CommandName]?: ShardCommand<K> } = {
   ),
   peekQueue: onQueue(({ state }, queue, _record, command, done) =>
     peekQueue(state, queue, command, done),
+  ),
+  tailQueue: onQueue(({ state }, queue, _record, command, done) =>
+    done(tailQueue(state, queue, command)),
   ),
   redriveQueue: onQueue(({ redrives }, queue, record, command, done) =>
     done(redriveQueue(redrives, queue, record, command)),

@@ -19,6 +19,11 @@ import type { HoldingQueue } from './queue-messages.ts'
 import { QueueMessages } from './queue-messages.ts'
 import { Sender } from './sender.ts'
 
+/** Hears of each message that comes to a queue. Its entry words are at `words[e..]`. */
+export interface ArrivalTap {
+  arrived(words: Int32Array, e: number): void
+}
+
 export class MessageQueue implements HoldingQueue, GroupedQueue {
   readonly id: number
   readonly durable: boolean
@@ -35,6 +40,8 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
   /** How far the log must be committed before the last accepted message is safe; 0: no need. */
   logPosition: number
   refused: boolean
+  /** Undefined unless an operator watches the queue. */
+  arrivals: ArrivalTap | undefined
   /** A message whose time is over had to be put into the queue, and dies before the turn ends. */
   private hasLate: boolean
   private readonly context: QueueContext
@@ -58,6 +65,7 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
     this.woken = false
     this.logPosition = 0
     this.refused = false
+    this.arrivals = undefined
     this.hasLate = false
     this.context = context
     this.latencies = context.latencies
@@ -127,6 +135,7 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
     // Routes are remembered, and can still lead to a reply queue that was just deleted.
     if (messages.deleted) return row
     counts.published++
+    if (this.arrivals !== undefined) this.arrivals.arrived(words, e)
     if (!counts.isChanged) this.context.counted(this)
     if (this.groups !== undefined) this.context.wake(this)
     if (messages.bounds !== undefined || (flags & messages.watched) !== 0) {

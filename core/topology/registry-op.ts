@@ -115,6 +115,7 @@ export type NodeOp =
 export type QueueCommandName =
   | 'queueStatus'
   | 'peekQueue'
+  | 'tailQueue'
   | 'redriveQueue'
   | 'moveMessages'
   | 'deleteMessages'

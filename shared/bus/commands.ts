@@ -194,6 +194,14 @@ export type QueueCommand =
       readonly from?: number | undefined
     }
   | {
+      /** The latest messages that have come to a queue. They are recorded from the first such command on. */
+      readonly op: 'tailQueue'
+      readonly vhost: string
+      readonly queue: string
+      /** 0, or `next` of the answer before. */
+      readonly from: number
+    }
+  | {
       /** Looks at messages; nothing changes. */
       readonly op: 'peekQueue'
       readonly vhost: string
@@ -354,6 +362,7 @@ export interface CommandReplies extends TraceReplies {
     /** What holds for it now: its arguments and policies together. */
     readonly settings: QueueSettings
   }
+  readonly tailQueue: { readonly items: readonly TailedMessage[]; readonly next: number }
   readonly peekQueue: {
     readonly items: readonly PeekedMessage[]
     /** What to give as `from` to go on; undefined: that was all. */
@@ -449,15 +458,25 @@ export interface ListedConsumer {
   readonly channel?: number | undefined
 }
 
-export interface PeekedMessage {
-  readonly position: number
+export interface MessageContent {
   readonly exchange: string
   readonly routingKey: string
   readonly properties: BasicProperties
-  readonly persistent: boolean
   /** The first bytes of the body, and how many there are in all. */
   readonly body: Uint8Array
   readonly bodySize: number
+}
+
+export interface TailedMessage extends MessageContent {
+  /** Counts all messages since the recording began, also those that were left out. */
+  readonly sequence: number
+  /** Milliseconds since 1970. */
+  readonly arrivedAt: number
+}
+
+export interface PeekedMessage extends MessageContent {
+  readonly position: number
+  readonly persistent: boolean
   readonly deliveryCount: number
   readonly acquiredCount: number
   /** Only of a delivery that is not settled. */

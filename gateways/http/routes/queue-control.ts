@@ -2,7 +2,13 @@
 // them, move messages, and send dead letters back.
 
 import type { FastifyInstance, FastifyRequest } from 'fastify'
-import type { CommandOf, PeekedMessage, RedriveProgress } from '../../../shared/bus/commands.ts'
+import type {
+  CommandOf,
+  MessageContent,
+  PeekedMessage,
+  RedriveProgress,
+  TailedMessage,
+} from '../../../shared/bus/commands.ts'
 import type { Api, Query } from '../api.ts'
 import { answerDone, bodyOf, queryOf } from '../api.ts'
 import { badRequest } from '../api-error.ts'
@@ -54,6 +60,14 @@ export function addQueueControlRoutes(server: FastifyInstance, api: Api): void {
   const path = '/api/queues/:vhost/:queue/peek'
   server.get(path, management, (request) => peek(request, queryOf(request)))
   server.post(path, management, (request) => peek(request, bodyOf(request)))
+
+  server.get('/api/queues/:vhost/:queue/tail', management, async (request) => {
+    const name = queueNameOf(api, request)
+    await api.checkAccess(request, 'queue', name.queue, 'read')
+    const from = countOf(queryOf(request)['from']) ?? 0
+    const { items, next } = await api.command({ op: 'tailQueue', ...name, from })
+    return { items: items.map(renderTailed), next }
+  })
 
   addMoveRoutes(server, api)
 }
@@ -152,14 +166,28 @@ function renderProgress({ left, moved, next, running, skipped }: RedriveProgress
 function renderPeeked(message: PeekedMessage, isBase64: boolean): Json {
   return {
     position: message.position,
-    exchange: message.exchange,
-    routing_key: message.routingKey,
-    properties: propertiesToJson(message.properties),
     persistent: message.persistent,
     delivery_count: message.deliveryCount,
     acquired_count: message.acquiredCount,
     consumer_tag: message.consumerTag,
     held_ms: message.heldMs,
+    ...renderContent(message, isBase64),
+  }
+}
+
+function renderTailed(message: TailedMessage): Json {
+  return {
+    sequence: message.sequence,
+    arrived_at: message.arrivedAt,
+    ...renderContent(message, false),
+  }
+}
+
+function renderContent(message: MessageContent, isBase64: boolean): Json {
+  return {
+    exchange: message.exchange,
+    routing_key: message.routingKey,
+    properties: propertiesToJson(message.properties),
     payload_bytes: message.bodySize,
     ...payloadToJson(Buffer.from(message.body), isBase64),
   }

@@ -31,6 +31,15 @@ const jobOptions: Readonly<Record<string, Schema>> = {
   from: told(integer, 'the position to begin at, as `next` in an earlier answer'),
 }
 
+const content = {
+  exchange: text,
+  routing_key: text,
+  properties: anything,
+  payload_bytes: integer,
+  payload: text,
+  payload_encoding: oneOf('string', 'base64'),
+}
+
 const peekOptions: Readonly<Record<string, Schema>> = {
   count: told(integer, 'how many messages (50)'),
   from: told(integer, 'the position to begin at, as `next` in the answer before'),
@@ -94,16 +103,11 @@ export const queues: Chapter = {
         items: listOf(
           fields({
             position: integer,
-            exchange: text,
-            routing_key: text,
-            properties: anything,
             persistent: flag,
             delivery_count: integer,
             consumer_tag: text,
             held_ms: number,
-            payload_bytes: integer,
-            payload: text,
-            payload_encoding: oneOf('string', 'base64'),
+            ...content,
           }),
         ),
         next: told(integer, 'where the next page begins; missing on the last one'),
@@ -177,6 +181,26 @@ export const queues: Chapter = {
       summary: 'Shows messages without taking them',
       body: fields(peekOptions),
       answers: { 200: named('PeekedMessages') },
+      rights: reads,
+    },
+    'GET /queues/:vhost/:queue/tail': {
+      summary:
+        'Shows the latest messages that have come to a queue, also those that were consumed at once',
+      description:
+        'Messages are recorded from the first request until 30 seconds after the last: 20 a second at most, with 4 KiB of each body. The last 50 are kept.',
+      query: { from: told(integer, '`next` of the answer before') },
+      answers: {
+        200: allFields({
+          items: listOf(
+            fields({
+              sequence: told(integer, 'a gap tells how many messages were left out'),
+              arrived_at: told(number, 'milliseconds since 1970'),
+              ...content,
+            }),
+          ),
+          next: integer,
+        }),
+      },
       rights: reads,
     },
     'PUT /queues/:vhost/:queue/pause': does('Pauses a queue: it takes messages and gives none', {

@@ -220,6 +220,9 @@ export interface ReadMessage {
   readonly payload_bytes: number
   readonly redelivered?: boolean
   readonly position?: number
+  /** Only in a live tail. The time is in milliseconds since 1970. */
+  readonly sequence?: number
+  readonly arrived_at?: number
 }
 
 export interface Vhost {

@@ -6,7 +6,7 @@ import type { Arguments, ReadMessage } from '../api/types.ts'
 import { link } from '../app/router.ts'
 import { ArgumentList } from './arguments.tsx'
 import { Name } from './name.tsx'
-import { bytes } from './numbers.ts'
+import { bytes, clock } from './numbers.ts'
 import { Payload } from './payload.tsx'
 import { Facts } from './section.tsx'
 
@@ -29,7 +29,7 @@ export function MessageList({ choice, messages, vhost }: Props): VNode {
   return (
     <ol class="messages">
       {messages.map((message, index) => (
-        <li key={message.position ?? index}>
+        <li key={message.position ?? message.sequence ?? index}>
           {choice !== undefined && message.position !== undefined && (
             <ChoiceBox choice={choice} position={message.position} />
           )}
@@ -76,7 +76,10 @@ function Message({ message, vhost }: MessageProps): VNode {
             <i>binary</i>
           )}
         </span>
-        <span class="message-size">{bytes(message.payload_bytes)}</span>
+        <span class="message-size">
+          {bytes(message.payload_bytes)}
+          {message.arrived_at !== undefined && ` at ${clock(message.arrived_at)}`}
+        </span>
       </summary>
       {isOpen && <Content message={message} vhost={vhost} />}
     </details>

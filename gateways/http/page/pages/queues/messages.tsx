@@ -14,6 +14,7 @@ import { Section } from '../../parts/section.tsx'
 import type { StartedJobs } from './jobs.tsx'
 import { DeleteButton, JobProgress, MoveButton, RedriveButton, useDeadLetters } from './jobs.tsx'
 import { choiceOf, isFound, MessageTools } from './message-tools.tsx'
+import { LiveTail } from './tail.tsx'
 
 interface Props {
   readonly queue: Queue
@@ -66,6 +67,11 @@ export function QueueMessages({ path, queue }: Props): VNode | null {
             <button type="button" class="button" disabled={isBusy} onClick={() => void look(0)}>
               {shown === undefined ? 'Look at messages' : 'Look again'}
             </button>
+          )}
+          {isReadable && (
+            <DialogButton label="Live tail">
+              {() => <LiveTail path={path} vhost={queue.vhost} />}
+            </DialogButton>
           )}
           {hasMessages && areDead && mayPublish && <RedriveButton {...job} />}
           {hasMessages && mayPublish && <MoveButton {...job} queue={queue} />}
