@@ -6,6 +6,7 @@ import { findExpiringCertificates } from './certificates.ts'
 import { findDeadLetterCircles } from './dead-letter-circles.ts'
 import { findFillingDisk } from './disk-space.ts'
 import { findFullQueues } from './full-queues.ts'
+import { findGrowingQueues } from './growing-queues.ts'
 import { findHeldPublishers } from './held-publishers.ts'
 import { findOpenFiles } from './open-files.ts'
 import { findPausedQueues } from './paused-queues.ts'
@@ -24,6 +25,7 @@ const kinds: readonly ProblemKind[] = [
   findStuckConsumers,
   findFullQueues,
   findUnconsumedQueues,
+  findGrowingQueues,
   findDeadLetterCircles,
   findPausedQueues,
   findUnroutableMessages,

@@ -13,6 +13,7 @@ import { DiskHistory } from './disk-history.ts'
 import type { Growth } from './growing-counters.ts'
 import { GrowingCounters } from './growing-counters.ts'
 import { HeldConnections } from './held-connections.ts'
+import { LengthTrends } from './length-trends.ts'
 import { Worst } from './worst.ts'
 
 export type AlarmName = keyof typeof Alarm
@@ -34,6 +35,7 @@ export class Watch {
   /** Since when each alarm is on. */
   readonly alarms: Map<AlarmName, number>
   /** By shard. */
+  readonly lengths: readonly LengthTrends[]
   private readonly backlogs: readonly Backlogs[]
   private readonly overflows: readonly GrowingCounters[]
   private readonly drops: readonly GrowingCounters[]
@@ -47,6 +49,7 @@ export class Watch {
     this.rounds = new DeadLetterRounds(api)
     this.held = new HeldConnections(api)
     this.alarms = new Map()
+    this.lengths = counters.map(({ queues }) => new LengthTrends(queues))
     this.backlogs = counters.map(({ queues }) => new Backlogs(queues, this.now, api.host.now()))
     this.overflows = counters.map(
       ({ queues }) => new GrowingCounters(queues, [QueueColumn.overflowed], pauseMs),
@@ -77,7 +80,7 @@ export class Watch {
       if ((raised & Alarm[name]) === 0) alarms.delete(name)
       else if (!alarms.has(name)) alarms.set(name, now)
     }
-    for (const each of this.backlogs) each.look(now)
+    for (const each of [...this.backlogs, ...this.lengths]) each.look(now)
     for (const each of [...this.overflows, ...this.drops, ...this.returns]) each.look(now)
     this.rounds.look(now)
     void statfs(this.api.settings.data_dir).then(

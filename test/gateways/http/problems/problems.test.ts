@@ -99,6 +99,20 @@ test('consumers are not stuck whose work always takes as long, or that have all 
   expect(await node.look()).toEqual([])
 })
 
+test('consumers that do not keep up are a problem, but a burst that they work off is none', async () => {
+  const node = nodeWith()
+  node.count('orders', q, { consumers: 1, ready: 1000 })
+  await node.look()
+  node.count('orders', q, { ready: 5000 })
+  const catchUp = (): void => node.count('orders', q, { delivered: 10, ready: -10 })
+  await node.pass(60, catchUp)
+  expect(await node.look()).toEqual([])
+  await node.pass(90, () => node.count('orders', q, { delivered: 10, ready: 100 }))
+  expect(await node.look()).toMatchObject([{ code: 'queue_growing', object: { name: 'orders' } }])
+  await node.pass(60, catchUp)
+  expect(await node.look()).toEqual([])
+})
+
 test('a full queue is a problem while it refuses or drops', async () => {
   const node = nodeWith([
     ['x-max-length', longField(10)],
