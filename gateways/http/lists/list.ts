@@ -4,7 +4,7 @@ import { Readable } from 'node:stream'
 import type { Gradual } from '../../../shared/gradual.ts'
 import { filterGradually, finish, mapGradually, sortGradually } from '../../../shared/gradual.ts'
 import { ApiError } from '../api-error.ts'
-import { inTurns, nextTurn } from '../turns.ts'
+import { inTurns, textInTurns } from '../turns.ts'
 import type { ListQuery, Page } from './list-query.ts'
 
 export type Json = Readonly<Record<string, unknown>>
@@ -49,13 +49,24 @@ async function* textOf<T>(source: ListSource<T>, query: ListQuery): AsyncGenerat
     yield JSON.stringify(wrap(source, query, wanted))
     return
   }
-  for (let from = 0; from < wanted.length; from += itemsPerPiece) {
-    const piece = wanted.slice(from, from + itemsPerPiece)
-    const texts = piece.map((item) => JSON.stringify(pick(source.render(item), query.columns)))
-    yield (from === 0 ? '[' : ',') + texts.join()
-    await nextTurn()
+  yield* textInTurns(piecesOf(wanted, rendererOf(source, query.columns)))
+}
+
+function* piecesOf<T>(items: readonly T[], toJson: (item: T) => Json): Generator<string> {
+  for (let from = 0; from < items.length; from += itemsPerPiece) {
+    const text = JSON.stringify(items.slice(from, from + itemsPerPiece).map(toJson))
+    yield (from === 0 ? '[' : ',') + text.slice(1, -1)
   }
-  yield wanted.length === 0 ? '[]' : ']'
+  yield items.length === 0 ? '[]' : ']'
+}
+
+/** Items are not rendered as a whole if there is a short way to each of the columns. */
+function rendererOf<T>(source: ListSource<T>, columns: ListQuery['columns']): (item: T) => Json {
+  const keys = columns?.map((path) => source.keyOf?.(path.join('.'))) ?? []
+  if (columns === undefined || keys.includes(undefined)) {
+    return (item) => pick(source.render(item), columns)
+  }
+  return (item) => objectOf(columns, (_, index) => keys[index]?.(item))
 }
 
 /** The items whose names are wanted, in the order that is wanted. */
@@ -124,10 +135,16 @@ function cutPage<T>(total: number, { number, size }: Page, wanted: readonly T[])
 
 /** The fields of an object that `columns` name; all of them where it is undefined. */
 export function pick(json: Json, columns: ListQuery['columns']): Json {
-  if (columns === undefined) return json
+  return columns === undefined ? json : objectOf(columns, (path) => valueAt(json, path))
+}
+
+function objectOf(
+  columns: NonNullable<ListQuery['columns']>,
+  read: (path: readonly string[], index: number) => unknown,
+): Json {
   const picked = emptyObject()
-  for (const path of columns) {
-    const value = valueAt(json, path)
+  for (const [index, path] of columns.entries()) {
+    const value = read(path, index)
     if (value === undefined) continue
     let parent = picked
     for (const key of path.slice(0, -1)) {

@@ -4,7 +4,7 @@ import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { FieldTable } from '../../../shared/message/value.ts'
 import type { BindingRecord, RouteTarget, VhostRecord } from '../../../shared/topology/records.ts'
 import type { Api } from '../api.ts'
-import { answerDone, bodyOf, paramsOf, wholeListFor } from '../api.ts'
+import { answerDone, bodyOf, paramsOf, queryOf, wholeListFor } from '../api.ts'
 import { notFound } from '../api-error.ts'
 import { tableFromJson } from '../arguments.ts'
 import {
@@ -15,7 +15,7 @@ import {
   renderBinding,
 } from '../bindings/binding-list.ts'
 import { isNamed, parsePropertiesKey, pathPart, propertiesKey } from '../bindings/properties-key.ts'
-import { shortTextOf } from '../body-fields.ts'
+import { booleanOf, shortTextOf } from '../body-fields.ts'
 import type { BusSession } from '../bus-session.ts'
 import { exchangeNameIn } from './exchanges.ts'
 
@@ -29,15 +29,15 @@ const destinations = [
 type Destination = (typeof destinations)[number]
 
 export function addBindingRoutes(server: FastifyInstance, api: Api): void {
-  const list = async (request: FastifyRequest): Promise<unknown> =>
-    wholeListFor(
-      request,
-      listOfBindings(
-        api.listOfOpen(request, (vhost) =>
-          api.catalog.derive(vhost, () => bindingsIn(api.catalog, vhost)),
-        ),
-      ),
+  const list = async (request: FastifyRequest): Promise<unknown> => {
+    const all = api.listOfOpen(request, (vhost) =>
+      api.catalog.derive(vhost, () => bindingsIn(api.catalog, vhost)),
     )
+    const wanted = booleanOf(queryOf(request)['implicit'], true)
+      ? all
+      : all.filter(({ source }) => source.name !== '')
+    return wholeListFor(request, listOfBindings(wanted))
+  }
   server.get('/api/bindings', management, list)
   server.get('/api/bindings/:vhost', management, list)
   for (const destination of destinations) addRoutesTo(server, api, destination)

@@ -29,6 +29,7 @@ export function addQueueRoutes(server: FastifyInstance, api: Api): void {
       nameOf: ({ name }) => name,
       render: (queue) => renderQueue(api, queue),
       keyOf: (field) => {
+        if (field === 'name') return ({ name }) => name
         const read = queueNumber(field)
         return read && ((queue) => read(api.statistics.queueCounters(queue)))
       },

@@ -22,6 +22,11 @@ const bindingFields = {
   arguments: told(table, 'what a headers exchange compares, for example'),
 }
 
+const implicit = told(
+  flag,
+  '`false` leaves out the binding that every queue has to the default exchange',
+)
+
 export const exchanges: Chapter = {
   name: 'Exchanges and bindings',
   about: 'In paths, the default exchange has the name `amq.default`.',
@@ -120,8 +125,10 @@ export const exchanges: Chapter = {
     'POST /exchanges/:vhost/:exchange/delayed/:id/deliver': does('Delivers a delayed message now', {
       rights: 'permission to write to the exchange',
     }),
-    'GET /bindings': listsAll('Lists bindings', named('Binding')),
-    'GET /bindings/:vhost': listsAll('Lists the bindings of a virtual host', named('Binding')),
+    'GET /bindings': listsAll('Lists bindings', named('Binding'), { query: { implicit } }),
+    'GET /bindings/:vhost': listsAll('Lists the bindings of a virtual host', named('Binding'), {
+      query: { implicit },
+    }),
     ...bindingsTo('q', 'a queue'),
     ...bindingsTo('e', 'another exchange'),
   },
