@@ -179,7 +179,13 @@ async function errorOf(response: Response): Promise<RequestError> {
 
 /** Reasons are sentences, or the parts of one of RabbitMQ's error terms. */
 function textOfReason(reason: unknown): string {
-  const text = [reason].flat().join(': ').replaceAll('_', ' ').trim()
+  const text = [reason]
+    .flat()
+    .map(String)
+    // In a sentence, underscores belong to names.
+    .map((part) => (part.includes(' ') ? part : part.replaceAll('_', ' ')))
+    .join(': ')
+    .trim()
   if (text === '') return ''
   const sentence = `${text.charAt(0).toUpperCase()}${text.slice(1)}`
   return /[.!?]$/.test(sentence) ? sentence : `${sentence}.`

@@ -3,7 +3,7 @@
 
 import type { Signal } from '@preact/signals'
 import { signal } from '@preact/signals'
-import { useEffect, useMemo } from 'preact/hooks'
+import { useLayoutEffect, useMemo } from 'preact/hooks'
 import type { Headers, Method } from './client.ts'
 import { RequestError, request, requestText, session } from './client.ts'
 
@@ -108,7 +108,8 @@ export function isResting(): boolean {
  */
 export function useLive<T>(path: string | undefined, seconds = 5): Live<T> {
   const poller = useMemo(() => (path === undefined ? undefined : pollerOf(path)), [path])
-  useEffect(() => poller?.join(seconds * 1000), [poller, seconds])
+  // A plain effect would wait for the next frame before it asks.
+  useLayoutEffect(() => poller?.join(seconds * 1000), [poller, seconds])
   return (poller?.state.value ?? { data: undefined, error: undefined }) as Live<T>
 }
 

@@ -7,7 +7,7 @@ import { paused, setPaused, useLive } from '../api/live.ts'
 import { logOutEverywhere } from '../api/single-sign-on.ts'
 import type { Overview } from '../api/types.ts'
 import { Menu } from '../parts/menu.tsx'
-import { Name } from '../parts/name.tsx'
+import { Name, visible } from '../parts/name.tsx'
 import { Logo } from './logo.tsx'
 import type { Place } from './pages.ts'
 import { openPlaces } from './pages.ts'
@@ -24,7 +24,8 @@ export function Frame({ children }: { readonly children: ComponentChildren }): V
       </a>
       <Header />
       <Navigation />
-      <main id="content" tabIndex={-1}>
+      {/* By its key, another page begins at the top and has no state of the one before. */}
+      <main key={route.value.parts.join('/')} id="content" tabIndex={-1}>
         {children}
       </main>
     </div>
@@ -81,7 +82,7 @@ function VhostChoice(): VNode | null {
       <option value="">All virtual hosts</option>
       {vhosts.map((name) => (
         <option key={name} value={name} selected={name === chosenVhost.value}>
-          {name}
+          {visible(name)}
         </option>
       ))}
     </select>
@@ -147,7 +148,7 @@ function PlaceLink({ current, place: { part, title } }: PlaceLinkProps): VNode {
   )
 }
 
-/** On phones, the places are a row that is longer than the screen. */
+/** On phones, the sections of a place are a row that is longer than the screen. */
 function showInRow(element: HTMLElement | null): void {
   element?.scrollIntoView({ block: 'nearest', inline: 'center' })
 }

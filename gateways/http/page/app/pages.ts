@@ -1,112 +1,67 @@
-// All pages: their addresses, and the file of each, which is loaded when somebody goes there.
+// All pages, by their addresses.
 
 import { may } from '../api/access.ts'
+import { ChannelPage } from '../pages/channels/channel.tsx'
+import { ChannelsPage } from '../pages/channels/list.tsx'
+import { ConnectionPage } from '../pages/connections/connection.tsx'
+import { ConnectionsPage } from '../pages/connections/list.tsx'
+import { DefinitionsPage } from '../pages/definitions/definitions.tsx'
+import { ExchangePage } from '../pages/exchanges/exchange.tsx'
+import { ExchangesPage } from '../pages/exchanges/list.tsx'
+import { FeaturesPage } from '../pages/features/features.tsx'
+import { LimitsPage } from '../pages/limits/list.tsx'
+import { OverviewPage } from '../pages/overview/overview.tsx'
+import { ParametersPage } from '../pages/parameters/list.tsx'
+import { PoliciesPage } from '../pages/policies/list.tsx'
+import { PolicyPage } from '../pages/policies/policy.tsx'
+import { QueuesPage } from '../pages/queues/list.tsx'
+import { QueuePage } from '../pages/queues/queue.tsx'
+import { TopologyPage } from '../pages/topology/topology.tsx'
+import { TracesPage } from '../pages/traces/list.tsx'
+import { TracePage } from '../pages/traces/trace.tsx'
+import { UsersPage } from '../pages/users/list.tsx'
+import { UserPage } from '../pages/users/user.tsx'
+import { VhostsPage } from '../pages/vhosts/list.tsx'
+import { VhostPage } from '../pages/vhosts/vhost.tsx'
 import type { Page } from './page-props.ts'
 
 interface PageRoute {
   /** `queues/:vhost/:name` */
   readonly address: string
-  load(): Promise<Page>
+  readonly Page: Page
   /** Undefined: everybody. */
   isOpen?(): boolean
 }
 
 export const pages: readonly PageRoute[] = [
-  { address: '', load: async () => (await import('../pages/overview/overview.tsx')).OverviewPage },
-  {
-    address: 'connections',
-    load: async () => (await import('../pages/connections/list.tsx')).ConnectionsPage,
-  },
-  {
-    address: 'connections/:name',
-    load: async () => (await import('../pages/connections/connection.tsx')).ConnectionPage,
-  },
-  {
-    address: 'stream/connections/:vhost/:name',
-    load: async () => (await import('../pages/connections/connection.tsx')).ConnectionPage,
-  },
-  {
-    address: 'channels',
-    load: async () => (await import('../pages/channels/list.tsx')).ChannelsPage,
-  },
-  {
-    address: 'channels/:name',
-    load: async () => (await import('../pages/channels/channel.tsx')).ChannelPage,
-  },
-  {
-    address: 'exchanges',
-    load: async () => (await import('../pages/exchanges/list.tsx')).ExchangesPage,
-  },
-  {
-    address: 'exchanges/:vhost/:name',
-    load: async () => (await import('../pages/exchanges/exchange.tsx')).ExchangePage,
-  },
-  { address: 'queues', load: async () => (await import('../pages/queues/list.tsx')).QueuesPage },
-  {
-    address: 'queues/:vhost/:name',
-    load: async () => (await import('../pages/queues/queue.tsx')).QueuePage,
-  },
-  {
-    address: 'topology',
-    load: async () => (await import('../pages/topology/topology.tsx')).TopologyPage,
-  },
-  {
-    address: 'users',
-    load: async () => (await import('../pages/users/list.tsx')).UsersPage,
-    isOpen: isAdministrator,
-  },
-  {
-    address: 'users/:name',
-    load: async () => (await import('../pages/users/user.tsx')).UserPage,
-    isOpen: isAdministrator,
-  },
-  {
-    address: 'vhosts',
-    load: async () => (await import('../pages/vhosts/list.tsx')).VhostsPage,
-    isOpen: isAdministrator,
-  },
-  {
-    address: 'vhosts/:name',
-    load: async () => (await import('../pages/vhosts/vhost.tsx')).VhostPage,
-    isOpen: isAdministrator,
-  },
-  {
-    address: 'policies',
-    load: async () => (await import('../pages/policies/list.tsx')).PoliciesPage,
-  },
-  {
-    address: 'policies/:vhost/:name',
-    load: async () => (await import('../pages/policies/policy.tsx')).PolicyPage,
-  },
-  {
-    address: 'traces',
-    load: async () => (await import('../pages/traces/list.tsx')).TracesPage,
-    isOpen: isAdministrator,
-  },
-  {
-    address: 'traces/:vhost/:name',
-    load: async () => (await import('../pages/traces/trace.tsx')).TracePage,
-    isOpen: isAdministrator,
-  },
-  {
-    address: 'limits',
-    load: async () => (await import('../pages/limits/list.tsx')).LimitsPage,
-    isOpen: isAdministrator,
-  },
-  {
-    address: 'parameters',
-    load: async () => (await import('../pages/parameters/list.tsx')).ParametersPage,
-    isOpen: () => may('policymaker'),
-  },
-  {
-    address: 'feature-flags',
-    load: async () => (await import('../pages/features/features.tsx')).FeaturesPage,
-  },
-  {
-    address: 'definitions',
-    load: async () => (await import('../pages/definitions/definitions.tsx')).DefinitionsPage,
-    isOpen: isAdministrator,
-  },
+  { address: '', Page: OverviewPage },
+  { address: 'connections', Page: ConnectionsPage },
+  { address: 'connections/:name', Page: ConnectionPage },
+  { address: 'stream/connections/:vhost/:name', Page: ConnectionPage },
+  { address: 'channels', Page: ChannelsPage },
+  { address: 'channels/:name', Page: ChannelPage },
+  { address: 'exchanges', Page: ExchangesPage },
+  { address: 'exchanges/:vhost/:name', Page: ExchangePage },
+  { address: 'queues', Page: QueuesPage },
+  { address: 'queues/:vhost/:name', Page: QueuePage },
+  { address: 'topology', Page: TopologyPage },
+  { address: 'users', Page: UsersPage, isOpen: isAdministrator },
+  { address: 'users/:name', Page: UserPage, isOpen: isAdministrator },
+  { address: 'vhosts', Page: VhostsPage, isOpen: isAdministrator },
+  { address: 'vhosts/:name', Page: VhostPage, isOpen: isAdministrator },
+  { address: 'policies', Page: PoliciesPage },
+  { address: 'policies/:vhost/:name', Page: PolicyPage },
+  { address: 'traces', Page: TracesPage, isOpen: isAdministrator },
+  { address: 'traces/:vhost/:name', Page: TracePage, isOpen: isAdministrator },
+  { address: 'limits', Page: LimitsPage, isOpen: isAdministrator },
+  { address: 'parameters', Page: ParametersPage, isOpen: () => may('policymaker') },
+  { address: 'feature-flags', Page: FeaturesPage },
+  { address: 'definitions', Page: DefinitionsPage, isOpen: isAdministrator },
+  // RabbitMQ has pages of their own for what is a part of these.
+  { address: 'nodes/:name', Page: OverviewPage },
+  { address: 'stream/connections', Page: ConnectionsPage },
+  { address: 'deprecated-features', Page: FeaturesPage },
+  { address: 'cluster-name', Page: ParametersPage, isOpen: isAdministrator },
 ]
 
 function isAdministrator(): boolean {

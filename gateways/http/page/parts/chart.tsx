@@ -29,6 +29,7 @@ export function Chart({ lines, text, times, title }: Props): VNode {
   const place = useRef<HTMLDivElement>(null)
   const plot = useRef<uPlot | undefined>(undefined)
   const [pointed, setPointed] = useState<number | undefined>()
+  const [isZoomed, setZoomed] = useState(false)
   const shape = lines.map(({ colour, label }) => `${label}${colour}`).join()
   const values = [times, ...lines.map((line) => line.values)] as uPlot.AlignedData
   const latest = useRef(values)
@@ -42,32 +43,38 @@ export function Chart({ lines, text, times, title }: Props): VNode {
       (created) => {
         plot.current = created
       },
-      (width) => optionsOf({ lines, text, width, point: setPointed }),
+      (width) => optionsOf({ lines, text, width, point: setPointed, zoom: setZoomed }),
       () => latest.current,
     )
   }, [shape])
 
   useEffect(() => {
-    const { current } = plot
-    if (current === undefined) return
     // While somebody looks at a range, it stays.
-    current.setData(latest.current, !isZoomed(current))
-    if (isZoomed(current)) current.redraw()
-  }, [times, lines])
+    if (!isZoomed) plot.current?.setData(latest.current)
+  }, [times, lines, isZoomed])
 
+  // The pointer is over what is drawn, which is not the latest while a range is held.
+  const [shownTimes = [], ...shown] = pointed === undefined ? values : (plot.current?.data ?? [])
   const at = pointed ?? times.length - 1
   return (
     <figure class="chart">
       <figcaption>
         <h3>{title}</h3>
         <ul>
-          {lines.map(({ colour, label, values: each }) => (
+          {lines.map(({ colour, label }, index) => (
             <li key={label} class={`line-${colour}`}>
-              {label} <b>{each[at] === undefined ? '–' : text(each[at])}</b>
+              {label} <b>{typeof shown[index]?.[at] === 'number' ? text(shown[index][at]) : '–'}</b>
             </li>
           ))}
-          {pointed !== undefined && <li class="time">{clock((times[pointed] ?? 0) * 1000)}</li>}
+          {pointed !== undefined && (
+            <li class="time">{clock((shownTimes[pointed] ?? 0) * 1000)}</li>
+          )}
         </ul>
+        {isZoomed && (
+          <button type="button" class="button small" onClick={() => setZoomed(false)}>
+            Reset zoom
+          </button>
+        )}
       </figcaption>
       <div class="plot" ref={place} aria-hidden="true" />
     </figure>
@@ -75,11 +82,11 @@ export function Chart({ lines, text, times, title }: Props): VNode {
 }
 
 /** Whether a range was chosen by dragging. */
-function isZoomed({ data, scales }: uPlot): boolean {
+function hasRange({ data, scales }: uPlot): boolean {
   const [times] = data
   const { max, min } = scales['x'] ?? {}
   if (min === undefined || max === undefined || min === null || max === null) return false
-  return min > (times[0] ?? min) || max < (times.at(-1) ?? max) - 5
+  return min > (times[0] ?? min) || max < (times.at(-1) ?? max)
 }
 
 /** Draws the chart, and again when the place or the colours become others. Returns what ends it. */
@@ -93,6 +100,8 @@ function keepPlot(
   let isEnded = false
   const draw = async (): Promise<void> => {
     const { default: Plot } = await import('uplot')
+    // Each chart is drawn in a task of its own, so that input is handled in between.
+    await new Promise((resolve) => setTimeout(resolve))
     if (isEnded) return
     plot?.destroy()
     plot = new Plot(optionsFor(element.clientWidth), data(), element)
@@ -116,9 +125,10 @@ function keepPlot(
 interface OptionSource extends Pick<Props, 'lines' | 'text'> {
   readonly width: number
   point(index: number | undefined): void
+  zoom(isZoomed: boolean): void
 }
 
-function optionsOf({ lines, point, text, width }: OptionSource): uPlot.Options {
+function optionsOf({ lines, point, text, width, zoom }: OptionSource): uPlot.Options {
   const style = getComputedStyle(document.documentElement)
   const colour = (name: string): string => style.getPropertyValue(name).trim()
   const axis = {
@@ -152,6 +162,9 @@ function optionsOf({ lines, point, text, width }: OptionSource): uPlot.Options {
         points: { show: false },
       })),
     ],
-    hooks: { setCursor: [({ cursor }) => point(cursor.idx ?? undefined)] },
+    hooks: {
+      setCursor: [({ cursor }) => point(cursor.idx ?? undefined)],
+      setScale: [(plot) => zoom(hasRange(plot))],
+    },
   }
 }

@@ -19,6 +19,9 @@ export interface Column<T> {
   show(item: T): ComponentChildren
 }
 
+/** As in the styles. */
+const phone = matchMedia('(max-width: 760px)')
+
 /** What is chosen here is remembered by the browser. */
 export function useColumns<T>(
   table: string,
@@ -35,11 +38,12 @@ export function useColumns<T>(
     localStorage.setItem(key, JSON.stringify(next))
     setTitles(next)
   }
-  return {
-    // The first one names the row.
-    shown: columns.filter(({ title }, index) => index === 0 || titles.includes(title)),
-    toggle,
-  }
+  // The first one names the row.
+  const shown = columns.filter(({ title }, index) => index === 0 || titles.includes(title))
+  // A phone has room for two more, and numbers tell the most.
+  const rankOf = (column: Column<T>): number => (column === columns[0] || column.isNumber ? 0 : 1)
+  if (phone.matches) shown.sort((one, other) => rankOf(one) - rankOf(other))
+  return { shown, toggle }
 }
 
 function storedTitles(key: string): readonly string[] | undefined {

@@ -3,6 +3,7 @@
 import type { ComponentChildren, VNode } from 'preact'
 import { useEffect, useId, useRef, useState } from 'preact/hooks'
 import { Form, TextField } from './form.tsx'
+import { visible } from './name.tsx'
 
 const fields = 'input:not([type=hidden]), select, textarea'
 
@@ -32,7 +33,7 @@ export function Dialog({ children, onClose, title }: DialogProps): VNode {
     >
       <div class="dialog">
         <header>
-          <h2 id={id}>{title}</h2>
+          <h2 id={id}>{visible(title)}</h2>
           <button type="button" class="button bare" aria-label="Close" onClick={onClose}>
             ✕
           </button>
@@ -84,26 +85,34 @@ interface ConfirmProps {
 }
 
 /** A button for what destroys: asks before it does so. */
-export function ConfirmButton({ act, children, question, typed, verb }: ConfirmProps): VNode {
+export function ConfirmButton(props: ConfirmProps): VNode {
+  return (
+    <DialogButton label={props.verb} title={props.question} tone="bad">
+      {(close) => <ConfirmForm {...props} close={close} />}
+    </DialogButton>
+  )
+}
+
+/** What was typed is forgotten when the dialog closes. */
+function ConfirmForm({
+  act,
+  children,
+  close,
+  typed,
+  verb,
+}: ConfirmProps & { close(): void }): VNode {
   const [text, setText] = useState('')
   return (
-    <DialogButton label={verb} title={question} tone="bad">
-      {(close) => (
-        <Form
-          verb={verb}
-          tone="bad"
-          isDisabled={typed !== undefined && text !== typed}
-          act={async () => {
-            await act()
-            close()
-          }}
-        >
-          <div class="lost">{children}</div>
-          {typed !== undefined && (
-            <TextField label={`Type ${typed} to go on`} name="typed" onText={setText} />
-          )}
-        </Form>
+    <Form
+      verb={verb}
+      tone="bad"
+      isDisabled={typed !== undefined && text !== typed}
+      act={() => act().then(close)}
+    >
+      <div class="lost">{children}</div>
+      {typed !== undefined && (
+        <TextField label={`Type ${typed} to go on`} name="typed" onText={setText} />
       )}
-    </DialogButton>
+    </Form>
   )
 }

@@ -2,6 +2,7 @@
 
 import type { ComponentChildren, VNode } from 'preact'
 import { useId, useState } from 'preact/hooks'
+import { visible } from './name.tsx'
 import { ErrorNotice } from './notice.tsx'
 
 interface FormProps {
@@ -149,7 +150,7 @@ export function SelectField(props: SelectProps): VNode {
         >
           {options.map(([each, text]) => (
             <option key={each} value={each} selected={each === value}>
-              {text}
+              {visible(text)}
             </option>
           ))}
         </select>

@@ -16,6 +16,11 @@ export function Name({ text }: { readonly text: string }): VNode {
   )
 }
 
+/** The same for a sentence that may contain names, and for places that take only text. */
+export function visible(text: string): string {
+  return text.replace(/\p{Cf}/gu, (character) => `[${codeOf(character)}]`)
+}
+
 /** U+202E */
 function codeOf(character: string): string {
   const code = character.codePointAt(0) ?? 0

@@ -3,13 +3,14 @@
 
 import { signal } from '@preact/signals'
 import type { ComponentChildren, VNode } from 'preact'
+import { visible } from './name.tsx'
 
 /** Why something did not work. Shows nothing without an error. */
 export function ErrorNotice({ error }: { readonly error: Error | undefined }): VNode | null {
   if (error === undefined) return null
   return (
     <p class="notice bad" role="alert">
-      {error.message}
+      {visible(error.message)}
     </p>
   )
 }
@@ -23,7 +24,7 @@ interface EmptyProps {
 export function EmptyState({ children, title }: EmptyProps): VNode {
   return (
     <div class="empty">
-      <p class="empty-title">{title}</p>
+      <p class="empty-title">{visible(title)}</p>
       {children}
     </div>
   )
@@ -44,7 +45,7 @@ export function Notes(): VNode {
   return (
     <div class="notes" role="status">
       {notes.value.map((text) => (
-        <p key={text}>{text}</p>
+        <p key={text}>{visible(text)}</p>
       ))}
     </div>
   )

@@ -74,9 +74,5 @@ export function exactDuration(ms: number): string {
 
 /** 17:45:03 */
 export function clock(ms: number, withSeconds = true): string {
-  const options = { hour: '2-digit', minute: '2-digit', hourCycle: 'h23' } as const
-  return new Date(ms).toLocaleTimeString(
-    'en',
-    withSeconds ? { ...options, second: '2-digit' } : options,
-  )
+  return new Date(ms).toTimeString().slice(0, withSeconds ? 8 : 5)
 }

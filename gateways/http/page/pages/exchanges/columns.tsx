@@ -5,7 +5,7 @@ import type { Exchange } from '../../api/types.ts'
 import { link } from '../../app/router.ts'
 import { Badge } from '../../parts/badge.tsx'
 import type { Column } from '../../parts/columns.ts'
-import { Name } from '../../parts/name.tsx'
+import { Name, visible } from '../../parts/name.tsx'
 import { rate } from '../../parts/numbers.ts'
 
 export const exchangeColumns: readonly Column<Exchange>[] = [
@@ -57,7 +57,7 @@ export function ExchangeFeatures({ exchange }: { readonly exchange: Features }):
       {args['alternate-exchange'] !== undefined && (
         <Badge title={`Alternate exchange: ${args['alternate-exchange']}`}>AE</Badge>
       )}
-      {policy && <Badge title={`Policy: ${policy}`}>{policy}</Badge>}
+      {policy && <Badge title={`Policy: ${policy}`}>{visible(policy)}</Badge>}
     </span>
   )
 }

@@ -7,6 +7,7 @@ import { link } from '../../app/router.ts'
 import type { Tone } from '../../parts/badge.tsx'
 import { Badge } from '../../parts/badge.tsx'
 import { useAct } from '../../parts/form.tsx'
+import { visible } from '../../parts/name.tsx'
 import { ErrorNotice, say } from '../../parts/notice.tsx'
 import { count, duration } from '../../parts/numbers.ts'
 import { Section } from '../../parts/section.tsx'
@@ -48,9 +49,9 @@ function ProblemRow({ problem }: { readonly problem: Problem }): VNode {
     <>
       <Badge tone={tone}>{word}</Badge>
       <div>
-        <p class="problem-text">{text}</p>
+        <p class="problem-text">{visible(text)}</p>
         <p class="quiet">
-          {remedy.text} Seen for {duration(Date.now() - since)}.
+          {visible(remedy.text)} Seen for {duration(Date.now() - since)}.
         </p>
       </div>
       <div class="acts">
@@ -89,7 +90,7 @@ function RemedyButton({ problem }: { readonly problem: Problem }): VNode | null 
         disabled={isBusy}
         onClick={() => void run(help)}
       >
-        {text.replace(/\.$/, '')}
+        {visible(text).replace(/\.$/, '')}
       </button>
     </>
   )

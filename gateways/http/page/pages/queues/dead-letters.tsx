@@ -6,7 +6,7 @@ import { useLive } from '../../api/live.ts'
 import type { Binding, Queue } from '../../api/types.ts'
 import { link } from '../../app/router.ts'
 import { Arrow } from '../../parts/arrow.tsx'
-import { Name } from '../../parts/name.tsx'
+import { Name, visible } from '../../parts/name.tsx'
 import { counted, exactDuration } from '../../parts/numbers.ts'
 import { Section } from '../../parts/section.tsx'
 import type { ExchangeFacts } from '../topology/matching.ts'
@@ -99,14 +99,16 @@ function ThroughExchange({ exchange, passed, queue, routingKey }: ExchangeProps)
       </span>
       {taken.length === 0 && (
         <End isBad>
-          No queue is bound {routingKey !== undefined && <>for the key {routingKey}</>}, so dead
-          letters are lost
+          No queue is bound {routingKey !== undefined && <>for the key {visible(routingKey)}</>}, so
+          dead letters are lost
         </End>
       )}
       <span class="ways">
         {taken.slice(0, shownWays).map((binding) => (
           <span class="branch" key={`${binding.destination} ${binding.properties_key}`}>
-            <Arrow>{isKeyed ? `if the key matches ${binding.routing_key}` : routingKey}</Arrow>
+            <Arrow>
+              {visible(isKeyed ? `if the key matches ${binding.routing_key}` : (routingKey ?? ''))}
+            </Arrow>
             {binding.destination_type === 'exchange' ? (
               <span class="stop exchange">
                 <Name text={binding.destination} />

@@ -4,6 +4,7 @@ import type { VNode } from 'preact'
 import type { Queue } from '../../api/types.ts'
 import type { Tone } from '../../parts/badge.tsx'
 import { Badge } from '../../parts/badge.tsx'
+import { visible } from '../../parts/name.tsx'
 
 type Facts = Pick<Queue, 'state' | 'consumers' | 'messages_ready' | 'type'>
 
@@ -70,7 +71,7 @@ export function QueueFeatures({ queue }: { readonly queue: Features }): VNode {
             {abbreviations[name]}
           </Badge>
         ))}
-      {policy ? <Badge title={`Policy: ${policy}`}>{policy}</Badge> : null}
+      {policy ? <Badge title={`Policy: ${policy}`}>{visible(policy)}</Badge> : null}
     </span>
   )
 }

@@ -51,14 +51,14 @@ const columns: readonly Column<Holder>[] = [
   },
   {
     field: 'longest',
-    title: 'The first for',
+    title: 'Longest held',
     width: 160,
     isNumber: true,
     show: ({ longestMs }) => duration(longestMs),
   },
   {
     field: 'oldest',
-    title: 'Which is',
+    title: 'Oldest message',
     width: 300,
     show: ({ oldest }) => (
       <Name text={oldest.payload_encoding === 'string' ? oldest.payload : oldest.routing_key} />

@@ -7,7 +7,7 @@ import { choose, link } from '../../app/router.ts'
 import { UnbindButton } from '../../parts/bindings.tsx'
 import type { Column } from '../../parts/columns.ts'
 import { TextField } from '../../parts/form.tsx'
-import { Name } from '../../parts/name.tsx'
+import { Name, visible } from '../../parts/name.tsx'
 import { counted } from '../../parts/numbers.ts'
 import { Table } from '../../parts/table.tsx'
 import type { Topology } from './vhost-topology.ts'
@@ -68,7 +68,7 @@ export function TrialForm({
           <option value="">Choose one</option>
           {names.map((name) => (
             <option key={name} value={name || defaultExchange} selected={name === exchange}>
-              {name || '(default exchange)'}
+              {visible(name) || '(default exchange)'}
             </option>
           ))}
         </select>

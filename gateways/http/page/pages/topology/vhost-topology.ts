@@ -61,15 +61,14 @@ export function useLists(vhost: string): Lists {
   const path = pathOf(vhost)
   const exchanges = useLive<readonly Exchange[]>(`exchanges/${path}?columns=${exchangeFields}`)
   const queues = useLive<readonly QueueFacts[]>(`queues/${path}?columns=${queueFields}`)
-  const bindings = useLive<readonly Binding[]>(`bindings/${path}`, 15)
+  const bindings = useLive<readonly Binding[]>(`bindings/${path}?implicit=false`, 15)
   // Numbers change all the time, but bindings seldom, and there can be many.
-  const bound = useMemo(() => bindings.data?.filter(({ source }) => source !== ''), [bindings.data])
-  const links = useMemo(() => linksOf(bound ?? []), [bound])
+  const links = useMemo(() => linksOf(bindings.data ?? []), [bindings.data])
   const policies = useLive<readonly Policy[]>(`policies/${path}?columns=name,definition`, 30)
   return {
     exchanges: exchanges.data,
     queues: queues.data,
-    bindings: bound,
+    bindings: bindings.data,
     links,
     policies: policies.data,
     error: exchanges.error ?? queues.error ?? bindings.error ?? policies.error,
