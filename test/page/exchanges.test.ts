@@ -12,7 +12,7 @@ describePage('exchanges on the management page', (use) => {
     await channel.assertQueue(queue)
     const page = await use().open('exchanges')
     await page.getByRole('link', { name: '(default exchange)' }).waitFor()
-    await use().check(page, 'exchanges')
+    await use().photograph(page, 'exchanges')
     await page.getByRole('button', { name: 'Add an exchange' }).click()
     await page.getByLabel('Name', { exact: true }).fill(name)
     await page.getByRole('dialog').getByLabel('Type').selectOption('topic')
@@ -49,7 +49,7 @@ describePage('exchanges on the management page', (use) => {
       return (await channel.checkQueue(queue)).messageCount === 1
     })
     await page.locator('.chart canvas').first().waitFor()
-    await use().check(page, 'exchange')
+    await use().photograph(page, 'exchange')
 
     await from.getByRole('button', { name: 'Remove' }).click()
     await page.getByRole('dialog').getByRole('button', { name: 'Remove' }).click()

@@ -1,4 +1,5 @@
-// Names and payloads that strangers have chosen to do harm, on every page.
+// Names and payloads that strangers have chosen to do harm, on every page. This is also where axe looks
+// at each page; other tests check only the forms and states that are not seen here.
 
 import { expect, it } from 'vitest'
 import { consume } from '../support/clients.ts'
@@ -8,6 +9,36 @@ const script = '<img src=x onerror="alert(1)"><script>alert(1)</script>'
 /** 255 bytes, with marks that turn the direction of what follows. */
 const longName = (stem: string): string =>
   `${stem}${script}\u202Efdp.exe\u200B`.padEnd(255 - 2 * 2, 'W')
+
+/** Every page but that of the queue, each with a name for its pictures. */
+function addressesOf(name: string, client: string): (readonly [string, string])[] {
+  const lists = [
+    'queues',
+    'exchanges',
+    'connections',
+    'channels',
+    'users',
+    'vhosts',
+    'policies',
+    'limits',
+    'parameters',
+    'definitions',
+    'feature-flags',
+    'traces',
+  ]
+  return [
+    ['', 'overview'],
+    ...lists.map((list) => [list, list] as const),
+    [`exchanges/${name}/${name}`, 'exchange'],
+    [`connections/${client}`, 'connection'],
+    [`channels/${client}%20(1)`, 'channel'],
+    [`topology?vhost=${name}&exchange=${name}&key=${name}`, 'topology'],
+    [`users/${name}`, 'user'],
+    [`vhosts/${name}`, 'vhost'],
+    [`policies/${name}/${name}`, 'policy'],
+    [`traces/${name}/${name}`, 'trace'],
+  ]
+}
 
 describePage('hostile names and payloads', (use) => {
   it('are only text, wherever they are shown', async () => {
@@ -23,8 +54,13 @@ describePage('hostile names and payloads', (use) => {
     await api.put(`/permissions/${path}/guest`, all)
     const definition = { 'dead-letter-exchange': name, 'max-length': 100 }
     await api.put(`/policies/${path}/${path}`, { pattern: '.*', definition })
-    await api.put(`/traces/${path}/${path}`, { seconds: 60 })
-    const connection = await clients.connect({ vhost: name })
+    await api.put(`/traces/${path}/${path}`, { seconds: 600 })
+    await api.put(`/vhost-limits/${path}/max-queues`, { value: 10 })
+    await api.put(`/global-parameters/${path}`, { value: script })
+    const connection = await clients.connect(
+      { vhost: name },
+      { clientProperties: { connection_name: name } },
+    )
     const channel = await clients.channel(connection)
     await channel.assertExchange(name, 'topic', { arguments: { [script]: script } })
     await channel.assertQueue(name, { arguments: { [script]: script } })
@@ -40,48 +76,40 @@ describePage('hostile names and payloads', (use) => {
     await channel.prefetch(1)
     const inbox = await consume(channel, name, { consumerTag: name })
     await inbox.bodies(1)
+    // So it is among the problems of the overview.
+    await api.put(`/queues/${path}/${path}/pause`)
 
     const page = await use().open(`queues/${path}/${path}`)
     await page.getByRole('button', { name: 'Look at messages' }).click()
     await page.locator('.message').nth(1).waitFor()
     for (const message of await page.locator('.message summary').all()) await message.click()
     await page.getByText('the first 16 KiB are shown').waitFor()
-    await use().check(page, 'hostile-queue')
+    const check = async (picture: string): Promise<void> => {
+      expect(await page.locator('main img, main script').count(), picture).toBe(0)
+      const reversed = (await page.evaluate<string>('document.body.innerText')).match(/.*\u202E/g)
+      expect.soft(reversed, picture).toBeNull()
+      await use().check(page, `hostile-${picture}`)
+    }
+    await check('queue')
+    await page.getByText('Purge', { exact: true }).click()
+    await page.locator('dialog').waitFor()
+    await check('dialog')
     const { body: connections } = await api.get(`/vhosts/${path}/connections`)
     const client = encodeURIComponent(connections[0].name)
-    for (const address of [
-      '',
-      'queues',
-      'exchanges',
-      `exchanges/${path}/${path}`,
-      'connections',
-      `connections/${client}`,
-      'channels',
-      `channels/${client}%20(1)`,
-      `topology?vhost=${path}&exchange=${path}&key=${path}`,
-      'users',
-      `users/${path}`,
-      'vhosts',
-      `vhosts/${path}`,
-      'policies',
-      `policies/${path}/${path}`,
-      'limits',
-      'parameters',
-      'definitions',
-      'traces',
-      `traces/${path}/${path}`,
-    ]) {
-      await page.evaluate(`location.hash = ${JSON.stringify(`#/${address}`)}`)
-      await page.locator('main h1').waitFor()
-      const seen = page.locator('main .name', { hasText: stem }).first()
-      if (!['', 'limits', 'parameters', 'definitions'].includes(address)) await seen.waitFor()
-      expect(await page.locator('main img, main script').count(), address).toBe(0)
+    for (const [address, picture] of addressesOf(path, client)) {
+      await use().go(page, address)
+      const isNamed = !['definitions', 'feature-flags'].includes(address)
+      await page
+        .locator(isNamed ? `main :text("${stem}"):not(option)` : 'main :is(td, form)')
+        .first()
+        .waitFor()
+      await check(picture)
     }
-    await use().check(page, 'hostile-trace')
     // It would still ask for the trace.
-    await page.close()
+    await use().leave()
     await connection.close()
     await api.delete(`/vhosts/${path}`)
     await api.delete(`/users/${path}`)
-  })
+    await api.delete(`/global-parameters/${path}`)
+  }, 240_000)
 })

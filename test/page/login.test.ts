@@ -32,6 +32,16 @@ describePage('the management page', (use) => {
     use().expectComplaint('401')
   })
 
+  it('is less than 200 KB over the wire, with its charts', async () => {
+    const page = await use().open()
+    await page.locator('.chart canvas').first().waitFor()
+    const size = await page.evaluate<number>(`performance.getEntriesByType('resource')
+      .filter(({ name }) => name.includes('/assets/'))
+      .reduce((sum, file) => sum + file.encodedBodySize, 0)`)
+    expect(size).toBeGreaterThan(20_000)
+    expect(size).toBeLessThan(200_000)
+  })
+
   it('may run nothing but its own scripts, and is kept by browsers', async () => {
     const { origin } = use()
     const start = await fetch(`${origin}/`)

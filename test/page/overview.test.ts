@@ -33,12 +33,11 @@ describePage('the overview on the management page', (use) => {
     const page = await use().open('', name)
     await page.getByRole('heading', { name: 'Longest queues' }).waitFor()
     expect(await page.getByText('Open files').count()).toBe(0)
+    await use().leave()
     await api.delete(`/users/${name}`)
   })
-})
 
-describePage('the command palette', (use) => {
-  it('leads to queues and pages by a few letters', async () => {
+  it('has a command palette that leads to queues and pages by a few letters', async () => {
     const { clients } = use()
     const channel = await clients.channel()
     const name = clients.name('needle')

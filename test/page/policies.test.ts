@@ -39,11 +39,11 @@ describePage('policies on the management page', (use) => {
       'apply-to': 'queues',
       definition: { 'message-ttl': 60_000, overflow: 'reject-publish' },
     })
-    await use().check(page, 'policies')
+    await use().photograph(page, 'policies')
 
     await page.getByRole('link', { name: stem, exact: true }).click()
     await page.getByText('Applies to 1 queue.').waitFor()
-    await use().check(page, 'policy')
+    await use().photograph(page, 'policy')
     await page.getByRole('link', { name: 'Policies' }).click()
 
     const row = page

@@ -87,7 +87,7 @@ describePage('the page of a queue that grows', (use) => {
     await page.getByText('Done: 2 messages moved').waitFor()
     expect(await lengthOf(name)).toBe(3)
 
-    await page.goto(`${use().origin}/#/queues/%2F/${name}`)
+    await use().go(page, `queues/%2F/${name}`)
     await page.getByRole('button', { name: 'Look at messages' }).click()
     await page.getByLabel('Choose the message').nth(1).check()
     await page.getByRole('button', { name: 'Delete 1' }).click()
@@ -95,10 +95,8 @@ describePage('the page of a queue that grows', (use) => {
     await page.getByText('Done: 1 message deleted').waitFor()
     expect(await lengthOf(name)).toBe(2)
   })
-})
 
-describePage('a message on the page of a queue', (use) => {
-  it('shows what is in it, and by which binding it came', async () => {
+  it('shows what is in a message, and by which binding it came', async () => {
     const { clients } = use()
     const name = clients.name('parcels')
     const channel = await clients.channel()

@@ -3,7 +3,7 @@
 // Run `npm run build` first. The last number says for how long charts are watched for growing memory.
 
 import { spawn } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -51,7 +51,9 @@ try {
   await answering()
   await fill()
   browser = await chromium.launch({
-    executablePath: process.env.WARREN_TEST_CHROMIUM ?? '/usr/bin/chromium',
+    executablePath:
+      process.env.WARREN_TEST_CHROMIUM ??
+      ['/usr/bin/chromium-headless-shell', '/usr/bin/chromium'].find((path) => existsSync(path)),
     args: ['--no-sandbox', '--disable-dev-shm-usage', '--disable-gpu'],
   })
   const context = await browser.newContext({ viewport: { width: 1280, height: 800 } })
@@ -63,7 +65,8 @@ try {
       for (const { duration } of list.getEntries()) window.longTasks.push(Math.round(duration))
     }).observe({ entryTypes: ['longtask'] })`,
   )
-  for (const address of ['', 'queues', 'connections', 'topology']) await look(context, address)
+  for (const address of ['', 'queues', 'queues/%2F/queue.1', 'connections', 'channels', 'topology'])
+    await look(context, address)
   if (seconds > 0) await watchMemory(context)
 } finally {
   clearInterval(publishing)
@@ -110,7 +113,7 @@ async function fill() {
     open.push(...(await Promise.all(some)))
   }
   if (open.length === 0) return
-  const channel = await open[0].createChannel()
+  const [channel] = await Promise.all(open.map((connection) => connection.createChannel()))
   publishing = setInterval(() => {
     for (let i = 0; i < Math.min(20, queues); i++)
       channel.publish(source(i), `queue.${i}.a`, Buffer.from('a'))
@@ -120,18 +123,22 @@ async function fill() {
 /** Opens a page, scrolls through its list, and prints what that took. */
 async function look(context, address) {
   const page = await context.newPage()
-  const start = Date.now()
+  // The page takes the time itself: a locator would run scripts of its own there, and count as a long task.
+  await page.addInitScript(`window.content = new Promise((resolve) => {
+    const look = () => document.querySelector('.figure, .topology a, .list tbody a')
+      ? setTimeout(() => resolve(Math.round(performance.now())))
+      : requestAnimationFrame(look)
+    look()
+  })`)
   await page.goto(`${origin}/#/${address}`)
-  const content = { '': '.figure', topology: '[aria-label=Topology] a' }[address] ?? 'tbody tr a'
-  await page.locator(content).first().waitFor()
-  const contentMs = Date.now() - start
+  const contentMs = await page.evaluate('window.content')
+  await pause(1000)
   const paint = await page.evaluate(
     "performance.getEntriesByName('first-contentful-paint')[0].startTime",
   )
-  await pause(1000)
   const opening = await page.evaluate('window.longTasks.splice(0)')
   await page.mouse.move(640, 500)
-  for (let i = 0; i < 150; i++) await page.mouse.wheel(0, 400)
+  for (let i = 0; i < 100; i++) await page.mouse.wheel(0, 400)
   await pause(500)
   const scrolling = await page.evaluate('window.longTasks.splice(0)')
   console.log(
@@ -146,11 +153,37 @@ async function watchMemory(context) {
   const page = await context.newPage()
   const tools = await context.newCDPSession(page)
   await page.goto(`${origin}/#/queues/%2F/queue.1`)
-  await page.locator('.chart canvas').first().waitFor()
-  for (let i = 0; i <= 10; i++) {
-    await tools.send('HeapProfiler.collectGarbage')
-    const { usedSize } = await tools.send('Runtime.getHeapUsage')
-    console.log(`after ${Math.round((seconds * i) / 10)} s: ${(usedSize / 1e6).toFixed(1)} MB`)
+  for (let i = 1; i <= 10; i++) {
     await pause(seconds * 100)
+    const { code, native, objects } = await heapOf(tools)
+    const { jsEventListeners, nodes } = await tools.send('Memory.getDOMCounters')
+    console.log(
+      `after ${Math.round((seconds * i) / 10)} s: objects ${objects} KB, compiled code ${code} KB, ` +
+        `browser's own ${native} KB, ${nodes} DOM nodes, ${jsEventListeners} listeners`,
+    )
   }
+}
+
+/** Compiled code is told apart, since it grows for many minutes while V8 optimises what runs once a second. */
+async function heapOf(tools) {
+  let text = ''
+  const add = ({ chunk }) => {
+    text += chunk
+  }
+  tools.on('HeapProfiler.addHeapSnapshotChunk', add)
+  await tools.send('HeapProfiler.takeHeapSnapshot')
+  tools.off('HeapProfiler.addHeapSnapshotChunk', add)
+  const { nodes, snapshot } = JSON.parse(text)
+  const {
+    node_fields: fields,
+    node_types: [types],
+  } = snapshot.meta
+  const sizes = { code: 0, native: 0, objects: 0 }
+  for (let i = 0; i < nodes.length; i += fields.length) {
+    const type = types[nodes[i]]
+    sizes[type in sizes ? type : 'objects'] += nodes[i + fields.indexOf('self_size')]
+  }
+  return Object.fromEntries(
+    Object.entries(sizes).map(([kind, size]) => [kind, Math.round(size / 1000)]),
+  )
 }

@@ -85,6 +85,6 @@ describePage('the topology on the management page', (use) => {
     const page = await use().open(`topology?filter=${name}`)
     await page.getByRole('button', { name: '294 more queues' }).click()
     await page.getByRole('link', { name: `${name}.299` }).waitFor()
-    await use().check(page, 'topology-many')
+    await use().photograph(page, 'topology-many')
   })
 })

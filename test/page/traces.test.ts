@@ -27,8 +27,8 @@ describePage('traces on the management page', (use) => {
       await steps.getByText(step).waitFor()
     }
     expect(await steps.count()).toBe(1)
-    await use().check(page, 'trace')
-    await page.goto(`${use().origin}/#/traces`)
+    await use().photograph(page, 'trace')
+    await use().go(page, 'traces')
     const row = page.getByRole('row', { name: `${name}-17` })
     await row.getByRole('button', { name: 'Delete' }).click()
     await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click()

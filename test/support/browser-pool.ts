@@ -19,6 +19,8 @@ declare module 'vitest' {
 /** Undefined where there is none: tests that need it are skipped. */
 export const chromiumPath: string | undefined = [
   process.env['WARREN_TEST_CHROMIUM'] ?? '',
+  // The same engine without the browser's own user interface, which costs more than the page.
+  '/usr/bin/chromium-headless-shell',
   '/usr/bin/chromium',
   '/usr/bin/chromium-browser',
   '/usr/bin/google-chrome',

@@ -1,9 +1,9 @@
 // Tests of the management page: a broker, and a browser that is logged in there. Whatever a page does, no
 // test may end with an error in its console or with a request to anybody but the broker.
 
-import { mkdir } from 'node:fs/promises'
-import axe from 'axe-core'
-import type { Browser, BrowserContext, Page } from 'playwright-core'
+import { readFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import type { Browser, Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, describe, expect } from 'vitest'
 import { chromiumPath, connectBrowser } from './browser-pool.ts'
 import type { Clients } from './clients.ts'
@@ -25,8 +25,8 @@ export class PageTest {
   readonly clients: Clients
   readonly api: HttpApi
   private readonly browser: Browser
-  /** One for all tests of a file, so that the browser has the scripts of the page already. */
-  private context: BrowserContext | undefined
+  /** One for all tests of a file: a new tab is a new process, which has to compile all scripts again. */
+  private tab: Page | undefined
   private complaints: string[] = []
 
   constructor(clients: Clients, browser: Browser) {
@@ -54,16 +54,39 @@ export class PageTest {
   }
 
   private async openAs(address: string, script: string): Promise<Page> {
-    this.context ??= await this.browser.newContext({
+    this.tab ??= await this.newTab()
+    await this.leave()
+    await this.tab.evaluate(`localStorage.clear(); sessionStorage.clear(); ${script}`)
+    await this.tab.goto(`${this.origin}/#/${address}`)
+    return this.tab
+  }
+
+  /** Goes to another page without a reload, and waits until the one before is gone. */
+  async go(page: Page, address: string): Promise<void> {
+    await page.evaluate(`new Promise((resolve) => {
+      addEventListener('hashchange', () => setTimeout(resolve), { once: true })
+      location.hash = ${JSON.stringify(`#/${address}`)}
+    })`)
+  }
+
+  /** Ends the requests of the page. Its icon is a document of the same origin that runs no script. */
+  async leave(): Promise<void> {
+    if (this.tab === undefined || this.tab.url().endsWith('.svg')) return
+    const [icon] = /assets\/[\w-]+\.svg/.exec(await (await fetch(this.origin)).text()) ?? []
+    await this.tab.goto(`${this.origin}/${icon}`)
+  }
+
+  private async newTab(): Promise<Page> {
+    const page = await this.browser.newPage({
       viewport: desktop,
       colorScheme: 'light',
       reducedMotion: 'reduce',
     })
-    this.context.setDefaultTimeout(PATIENCE_MS)
-    const page = await this.context.newPage()
-    await page.addInitScript({ content: script })
+    page.setDefaultTimeout(PATIENCE_MS)
     page.on('pageerror', (error) => this.complaints.push(String(error)))
     page.on('console', (message) => {
+      // A full browser looks for an icon of the icon.
+      if (message.location().url.endsWith('/favicon.ico')) return
       if (message.type() === 'error' || message.type() === 'warning') {
         this.complaints.push(`${message.text()} (${message.location().url})`)
       }
@@ -73,7 +96,6 @@ export class PageTest {
         this.complaints.push(`a request to ${request.url()}`)
       }
     })
-    await page.goto(`${this.origin}/#/${address}`)
     return page
   }
 
@@ -86,35 +108,44 @@ export class PageTest {
 
   /**
    * Looks for what hinders people, on a few pages also in dark colours, and at whether the page fits a phone.
-   * Takes pictures called `name` if WARREN_SCREENSHOTS says where to.
+   * It also calls `photograph`.
    */
   async check(page: Page, name: string): Promise<void> {
-    if (pictures !== '') await mkdir(pictures, { recursive: true })
-    const found: string[] = []
-    found.push(...(await findingsOf(page, 'light')))
-    await this.photograph(page, `${name}-light`)
-    if (checkedInDark.includes(name) || pictures !== '') {
+    await this.photograph(page, name)
+    const found = await findingsOf(page, 'light')
+    if (checkedInDark.includes(name)) {
       await page.emulateMedia({ colorScheme: 'dark' })
       found.push(...(await findingsOf(page, 'dark')))
-      await this.photograph(page, `${name}-dark`)
       await page.emulateMedia({ colorScheme: 'light' })
     }
     await resize(page, phone)
-    await this.photograph(page, `${name}-phone`)
-    const width = await page.evaluate<number>('document.documentElement.scrollWidth')
-    if (width > phone.width) found.push(`a phone has to scroll to the side: ${width} pixels`)
-    await resize(page, desktop)
-    expect(found).toEqual([])
+    const beyond =
+      await page.evaluate<number>(`Math.max(...[...document.querySelectorAll('html, main, dialog')]
+      .map((element) => element.scrollWidth - element.clientWidth))`)
+    if (beyond > 0) found.push(`a phone has to scroll to the side by ${beyond} pixels`)
+    await page.setViewportSize(desktop)
+    expect.soft(found, name).toEqual([])
   }
 
-  private async photograph(page: Page, name: string): Promise<void> {
-    if (pictures !== '') await page.screenshot({ path: `${pictures}/${name}.png` })
+  /** Takes pictures called `name`, light, dark and on a phone, if WARREN_SCREENSHOTS says where to. */
+  async photograph(page: Page, name: string): Promise<void> {
+    if (pictures === '') return
+    for (const [look, colorScheme, size] of [
+      ['dark', 'dark', desktop],
+      ['phone', 'light', phone],
+      ['light', 'light', desktop],
+    ] as const) {
+      await page.emulateMedia({ colorScheme })
+      await resize(page, size)
+      await page.screenshot({ path: `${pictures}/${name}-${look}.png` })
+    }
   }
 
   async tidy(): Promise<void> {
-    const { complaints, context } = this
+    const complaints = [...this.complaints]
+    await this.leave()
+    await this.tab?.unrouteAll({ behavior: 'ignoreErrors' })
     this.complaints = []
-    await Promise.all((context?.pages() ?? []).map((page) => page.close()))
     expect(complaints).toEqual([])
   }
 }
@@ -128,19 +159,24 @@ async function resize(page: Page, size: typeof phone): Promise<void> {
 /** Rows of a table are alike, and each takes time: a few are enough. */
 const lookedAt = JSON.stringify({ exclude: ['tbody tr:nth-child(n + 6)'] })
 
+const axeSource = readFileSync(
+  createRequire(import.meta.url).resolve('axe-core/axe.min.js'),
+  'utf8',
+)
+
+/** Axe's findings that are serious or worse. Its whole report would take long to get out of the browser. */
 async function findingsOf(page: Page, colorScheme: 'light' | 'dark'): Promise<string[]> {
-  if (colorScheme === 'light') await page.evaluate(axe.source)
+  if (await page.evaluate('window.axe === undefined')) await page.evaluate(axeSource)
   // Other colours change nothing but the contrast.
   const rules = colorScheme === 'light' ? '' : "runOnly: ['color-contrast'],"
-  const { violations } = await page.evaluate<axe.AxeResults>(
-    `axe.run(${lookedAt}, { ${rules} resultTypes: ['violations'] })`,
-  )
-  return violations
-    .filter(({ impact }) => impact === 'serious' || impact === 'critical')
-    .map(
-      ({ help, nodes }) =>
-        `${colorScheme}: ${help}: ${nodes.map(({ html }) => html.slice(0, 200)).join(' | ')}`,
-    )
+  return page.evaluate(`
+    axe.run(${lookedAt}, {
+      ${rules} resultTypes: ['violations'], selectors: false, preload: false,
+      rules: Object.fromEntries(axe._audit.rules
+        .filter(({ impact }) => impact === 'minor' || impact === 'moderate')
+        .map(({ id }) => [id, { enabled: false }])),
+    }).then(({ violations }) => violations.map(({ help, nodes }) =>
+      '${colorScheme}: ' + help + ': ' + nodes.map(({ html }) => html.slice(0, 200)).join(' | ')))`)
 }
 
 /** Tests with a broker and a browser. Skipped where there is no Chromium. */
