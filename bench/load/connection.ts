@@ -206,6 +206,18 @@ export async function openConnection(target: Target, stamps = false): Promise<Lo
   }
 }
 
+/** Closes connections, up to a hundred at a time. */
+export async function closeAll(
+  connections: readonly LoadConnection[],
+  timeoutMs: number,
+): Promise<void> {
+  const left = connections.values()
+  const work = async (): Promise<void> => {
+    for (const connection of left) await connection.close(timeoutMs)
+  }
+  await Promise.all(Array.from({ length: 100 }, work))
+}
+
 function startOk(target: Target): Buffer {
   const capabilities = {
     publisher_confirms: true,

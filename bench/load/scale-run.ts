@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { LoadConnection } from './connection.ts'
-import { FRAME_MAX, openConnection } from './connection.ts'
+import { closeAll, FRAME_MAX, openConnection } from './connection.ts'
 import { startConsumer } from './consumer.ts'
 import type { LoadOptions } from './options.ts'
 import { buildPublishBlock } from './publish-block.ts'
@@ -23,6 +23,8 @@ type Run = {
   readonly options: LoadOptions
   readonly control: LoadConnection
   readonly topology: Topology
+  /** Those of consumers. They are closed when the measurement is over. */
+  readonly connections: LoadConnection[]
 }
 
 /** Prepares what it needs, and gives what is to be measured. That returns how many things it has done. */
@@ -30,6 +32,7 @@ type Task = (run: Run) => Promise<() => Promise<number>>
 
 /** Connections that are opened at a time, except in a storm. */
 const OPEN_BATCH = 100
+const CLOSE_TIMEOUT_MS = 1000
 /** A broker may answer a purge first and free the memory afterwards, so this time counts too. */
 const AFTER_PURGE_MS = 200
 
@@ -41,10 +44,12 @@ export async function runScale(options: LoadOptions): Promise<LoadResult> {
   await control.openChannel(1)
   const topology = planTopology(options)
   await declareTopology(control, options, topology)
-  const start = await task({ options, control, topology })
+  const connections: LoadConnection[] = []
+  const start = await task({ options, control, topology, connections })
   const before = { usage: usageNow(), rounds: 0 }
   const rounds = await start()
   const result = roundsBetween(options.mode, before, { usage: usageNow(), rounds }, 0)
+  await closeAll(connections, CLOSE_TIMEOUT_MS)
   if (task !== bindQueues) await deleteTopology(control, topology)
   return result
 }
@@ -95,7 +100,10 @@ const stopReading: Task = async (run) => {
   return () => sleep(run.options.seconds * 1000, 0)
 }
 
-async function connectAll({ options, topology }: Run, atOnce: number): Promise<LoadConnection[]> {
+async function connectAll(
+  { connections, options, topology }: Run,
+  atOnce: number,
+): Promise<LoadConnection[]> {
   const { queues } = topology
   const connect = async (index: number): Promise<LoadConnection> => {
     const connection = await openConnection(options)
@@ -113,6 +121,7 @@ async function connectAll({ options, topology }: Run, atOnce: number): Promise<L
     const length = Math.min(atOnce, options.consumers - all.length)
     all.push(...(await Promise.all(Array.from({ length }, (_, i) => connect(all.length + i)))))
   }
+  connections.push(...all)
   return all
 }
 

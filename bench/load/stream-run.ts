@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { stampDelta, stampNow } from './clock.ts'
 import type { LoadConnection } from './connection.ts'
-import { FRAME_MAX, openConnection } from './connection.ts'
+import { closeAll, FRAME_MAX, openConnection } from './connection.ts'
 import { startConsumer } from './consumer.ts'
 import { Histogram } from './histogram.ts'
 import { openIdleConnections } from './idle.ts'
@@ -143,7 +143,7 @@ function failureOf(run: Run): Error | undefined {
 
 async function tearDown(run: Run): Promise<void> {
   const connections = [...run.producers.map((p) => p.connection), ...run.consumers, ...run.idle]
-  await Promise.all(connections.map((connection) => connection.close(CLOSE_TIMEOUT_MS)))
+  await closeAll(connections, CLOSE_TIMEOUT_MS)
   if (run.options.role !== 'publish') await deleteTopology(run.control, run.topology)
   await run.control.close(CLOSE_TIMEOUT_MS)
 }

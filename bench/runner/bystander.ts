@@ -20,7 +20,7 @@ export type BystanderRun = {
   readonly beside: RoundTrips
 }
 
-const WARMUP_MS = 300
+const REST_MS = 300
 const ALONE_MS = 400
 
 export async function runBystander(
@@ -42,12 +42,12 @@ export async function runBystander(
   try {
     await channel.consume(queue, send, { noAck: true })
     send()
-    await sleep(WARMUP_MS + ALONE_MS)
-    const alone = roundTrips(sentAt, now() - ALONE_MS, now())
+    await sleep(REST_MS)
     const result = await load()
     const { endedAt = now(), seconds } = result
-    // A round trip that has not ended counts with the time that it has taken so far.
-    sentAt.push(now())
+    // Before the load, the code of both sides is not compiled yet, which would flatter the ratio.
+    await sleep(REST_MS + ALONE_MS)
+    const alone = roundTrips(sentAt, now() - ALONE_MS, now())
     return { result, alone, beside: roundTrips(sentAt, endedAt - seconds * 1000, endedAt) }
   } finally {
     running = false
