@@ -93,10 +93,10 @@ const ownSettings = {
   },
   'tcp_listen_options.backlog': {
     type: 'integer',
-    default: 128,
+    default: 4096,
     min: 1,
     max: 65535,
-    doc: 'Connections the operating system may queue before they are accepted.',
+    doc: 'Connections the operating system may queue before they are accepted; further clients wait a second or more. RabbitMQ has 128. Linux allows at most `net.core.somaxconn`.',
   },
   'tcp_listen_options.nodelay': {
     type: 'boolean',
