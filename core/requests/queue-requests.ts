@@ -173,8 +173,10 @@ function checkGlobalPrefetch(queue: QueueRecord, channel: ShardChannel): Refusal
 
 function checkExclusiveUse({ record, queue }: OwnQueue, exclusive: boolean): Refusal | undefined {
   const { all } = queue.consumers
-  let taken = exclusive && (all.size > 0 || queue.singleActive)
-  for (const other of all) if (other.exclusive) taken = true
+  // An exclusive consumer is the only one of its queue.
+  const taken = exclusive
+    ? all.size > 0 || queue.singleActive
+    : queue.consumers.oldest()?.exclusive === true
   return taken ? inExclusiveUse(record) : undefined
 }
 
@@ -227,12 +229,10 @@ export function get(
     state.refuse(end, request, streamGetRefusal(found.record))
     return true
   }
-  if (found.queue.consumers.all.size > 0) {
-    for (const consumer of found.queue.consumers.all) {
-      if (!consumer.exclusive) continue
-      state.refuse(end, request, inExclusiveUse(found.record))
-      return true
-    }
+  const taken = checkExclusiveUse(found, false)
+  if (taken !== undefined) {
+    state.refuse(end, request, taken)
+    return true
   }
   if (found.record.type === 'quorum' && found.queue.singleActive) {
     const resource = resourceText('queue', op.queue, channel.connection.vhost.name)
