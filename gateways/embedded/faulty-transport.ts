@@ -3,6 +3,7 @@
 
 import type { CutPoint } from '../../shared/bus/embedded-gateway.ts'
 import type { ProtocolName } from '../../shared/config/services.ts'
+import { readBytesMax } from '../host/read-buffer.ts'
 import type { Transport, TransportEvents, TransportFacts } from '../host/transport.ts'
 import { DroppedConfirms } from './dropped-confirms.ts'
 import type { FramePiece } from './frames.ts'
@@ -39,7 +40,7 @@ export class FaultyTransport implements Transport {
     if (this.isCut) return this.closeSoon()
     this.inner.start({
       onData: (chunk) => this.onData(chunk),
-      readsShort: () => false,
+      nextReadSize: () => readBytesMax,
       onDataEnd: () => this.events?.onDataEnd(),
       onEnd: () => this.events?.onEnd(),
       onError: (error) => this.events?.onError(error),

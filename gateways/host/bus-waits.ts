@@ -24,6 +24,7 @@ export class BusWaits {
     this.timer ??= setInterval(() => loop.retryWaiting(), retryMs)
     loop.wait({
       flush: () => undefined,
+      postpone: () => false,
       onOthersServed: () => undefined,
       proceed: () => {
         if (proceed()) return true

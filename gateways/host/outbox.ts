@@ -24,8 +24,9 @@ export class BlockOutbox implements Outbox {
   bytes: Buffer
   dataView: ByteView
   at: number
+  /** The size of the last batch. */
+  lastFlushBytes: number
   private start: number
-  private lastFlushBytes: number
   private pieces: Uint8Array[]
   private blocks: Buffer[]
   private onSent: (() => void)[]
@@ -58,6 +59,11 @@ export class BlockOutbox implements Outbox {
 
   touch(): void {
     this.onTouch()
+  }
+
+  /** Whether it holds no more memory than one small block. */
+  isSmall(): boolean {
+    return this.pieces.length === 0 && this.bytes.length <= smallBlockBytes
   }
 
   /**

@@ -10,8 +10,8 @@ import { tlsFactsOf } from './tls-facts.ts'
 export interface TransportEvents {
   /** Bytes were read. One read may give several chunks. */
   onData(chunk: Buffer): void
-  /** Whether the next read should bring less than usual, if the transport can choose. */
-  readsShort(): boolean
+  /** How many bytes the next read should bring at most, if the transport can choose. */
+  nextReadSize(): number
   /** The read is over, so the answers to its chunks can be sent. */
   onDataEnd(): void
   /** The peer sends nothing more. */
@@ -78,7 +78,7 @@ export class SocketTransport implements Transport {
     this.socket = socket
     this.reusesBuffer = onRead !== undefined
     if (onRead === undefined) socket.on('data', take)
-    else onRead(take, () => events.readsShort())
+    else onRead(take, () => events.nextReadSize())
     socket.on('end', () => events.onEnd())
     socket.on('error', (error) => events.onError(error))
     socket.on('close', () => events.onClose())

@@ -14,6 +14,8 @@ import type { TimeSource } from './time-source.ts'
 export interface TurnMember {
   /** Sends the outbox to the socket. */
   flush(): void
+  /** Asked instead of `flush` in a turn with very many outboxes. True if it can be flushed later. */
+  postpone(): boolean
   /**
    * Records from the bus were handled, so the connection tries to go on with bytes that wait. False
    * when it does not wait for anything any more.
@@ -25,6 +27,16 @@ export interface TurnMember {
 
 /** After so many turns of a shard on this thread, the sockets are looked at again. */
 const localTurnsMax = 2
+/** A write takes some 20 microseconds. A turn with more outboxes than this postpones those that can wait. */
+export const writesPerTurn = 128
+/** So many postponed outboxes are sent in a round of the event loop while a client is interactive. */
+const writesPerSlice = 4
+/**
+ * Each read from an interactive client buys so many milliseconds of small slices, up to a limit. So a
+ * client that sends now and then costs bulk traffic little.
+ */
+const interactiveMs = 5
+const interactiveMsMax = 100
 
 /** Each thread has one. */
 export class TurnLoop {
@@ -35,7 +47,9 @@ export class TurnLoop {
   private touched: TurnMember[]
   private flushing: TurnMember[]
   private waiting: TurnMember[]
-  private yielding: TurnMember[]
+  private readonly yielding: TurnMember[]
+  private readonly postponed: Set<TurnMember>
+  private interactiveUntil: number
   private rotation: number
   private readonly localShard: LocalShard | undefined
   private isTurnPlanned: boolean
@@ -52,6 +66,8 @@ export class TurnLoop {
     this.flushing = []
     this.waiting = []
     this.yielding = []
+    this.postponed = new Set()
+    this.interactiveUntil = 0
     this.rotation = 0
     this.isTurnPlanned = false
     this.wakePlanned = false
@@ -80,6 +96,20 @@ export class TurnLoop {
    */
   touch(member: TurnMember): void {
     this.touched.push(member)
+  }
+
+  /** A client that waits for each answer has sent something (see ReadPace). */
+  onInteractive(): void {
+    const { now } = this
+    this.interactiveUntil = Math.min(
+      Math.max(this.interactiveUntil, now) + interactiveMs,
+      now + interactiveMsMax,
+    )
+  }
+
+  /** Whether bulk work has to be done in small slices, so that such a client does not wait for it. */
+  hasInteractive(): boolean {
+    return this.now < this.interactiveUntil
   }
 
   /** Calls `member.onOthersServed()` when all other sockets had their turn. */
@@ -131,8 +161,26 @@ export class TurnLoop {
     if (members.length === 0) return
     this.touched = this.flushing
     this.flushing = members
-    for (let i = 0; i < members.length; i++) members[i]?.flush()
+    const areMany = members.length > writesPerTurn
+    for (const member of members) {
+      if (areMany && member.postpone()) {
+        if (this.postponed.size === 0) setImmediate(this.flushPostponed)
+        this.postponed.add(member)
+      } else member.flush()
+    }
     members.length = 0
+  }
+
+  private readonly flushPostponed = (): void => {
+    this.begin()
+    let left = this.hasInteractive() ? writesPerSlice : writesPerTurn
+    for (const member of this.postponed) {
+      this.postponed.delete(member)
+      member.flush()
+      if (--left === 0) break
+    }
+    if (this.postponed.size > 0) setImmediate(this.flushPostponed)
+    this.end()
   }
 
   /** Handles the records that the rings have at the beginning, and no more. */
@@ -182,8 +230,9 @@ export class TurnLoop {
   }
 
   private readonly endYield = (): void => {
-    const members = this.yielding
-    this.yielding = []
+    // Beside an interactive client, only one of them is read in each round of the event loop.
+    const members = this.yielding.splice(0, this.hasInteractive() ? 1 : this.yielding.length)
+    if (this.yielding.length > 0) setImmediate(this.endYield)
     for (const member of members) member.onOthersServed()
   }
 

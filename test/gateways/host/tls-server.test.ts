@@ -64,7 +64,7 @@ async function listen(...set: string[]): Promise<void> {
       onData: (chunk) =>
         transport.write([Buffer.from(`${chunk} ${peer.tls ? 'tls' : 'plain'}`)], ignore),
       onEnd: () => transport.end(),
-      readsShort: () => false,
+      nextReadSize: () => 65536,
       onDataEnd: ignore,
       onError: ignore,
       onClose: ignore,

@@ -1,0 +1,79 @@
+// How much a gateway reads and writes before it looks at other sockets.
+
+import { setImmediate as nextRound } from 'node:timers/promises'
+import { describe, expect, test } from 'vitest'
+import { ReadPace } from '../../../gateways/host/read-pace.ts'
+import { systemTime } from '../../../gateways/host/time-source.ts'
+import { TurnLoop, writesPerTurn } from '../../../gateways/host/turn-loop.ts'
+import { GatewayPort } from '../../../shared/bus/gateway-port.ts'
+import { createGatewayStart } from '../../shared/bus/fake-shard.ts'
+
+describe('reads', () => {
+  function paceAfter(read: number, messages: number, written: number, gapMs = 1): ReadPace {
+    const pace = new ReadPace()
+    for (let i = 0; i < 10; i++) {
+      pace.onWrite(written)
+      pace.onRead(read, messages, gapMs)
+    }
+    return pace
+  }
+
+  test('request and reply are interactive; heartbeats, batches and bulk consumers are not', () => {
+    const paces = [
+      paceAfter(100, 1, 100),
+      paceAfter(8, 0, 8, 30_000),
+      paceAfter(1000, 15, 0),
+      paceAfter(21, 0.5, 70_000),
+    ]
+    expect(paces.map((pace) => pace.isInteractive)).toEqual([true, false, false, false])
+  })
+
+  test.each([
+    [64, [256, 32, 4]],
+    [1000, [256, 256, 32]],
+    [1e6, [256, 256, 64]],
+  ])(
+    'of %i-byte messages alone, beside acks, beside an interactive client: %j KiB',
+    (size, kib) => {
+      const pace = paceAfter(200_000, Math.floor(200_000 / size), 0)
+      const sizes = [pace.next(false, false), pace.next(false, true), pace.next(true, true)]
+      expect(sizes.map((bytes) => bytes / 1024)).toEqual(kib)
+      expect(pace.isFull(sizes[2] ?? 0)).toBe(true)
+    },
+  )
+})
+
+describe('a round of the event loop', () => {
+  const newLoop = (): TurnLoop =>
+    new TurnLoop(new GatewayPort(createGatewayStart(1)), { ...systemTime, now: () => 1000 })
+  const member = (served: number[], id: number, canWait = true) => ({
+    flush: () => served.push(id),
+    onOthersServed: () => served.push(id),
+    postpone: () => canWait,
+    proceed: () => false,
+  })
+
+  test('sends a bounded part of a broadcast, and answers ahead of it', async () => {
+    const loop = newLoop()
+    const served: number[] = []
+    for (let i = 0; i < 3 * writesPerTurn; i++) loop.touch(member(served, i))
+    loop.touch(member(served, -1, false))
+    loop.end()
+    expect(served).toEqual([-1])
+    for (const rounds of [1, 2, 3, 3]) {
+      await nextRound()
+      expect(served).toHaveLength(1 + rounds * writesPerTurn)
+    }
+  })
+
+  test('reads one bulk publisher beside an interactive client, and each in its turn', async () => {
+    const loop = newLoop()
+    const served: number[] = []
+    loop.onInteractive()
+    for (const id of [1, 2]) loop.yieldToOthers(member(served, id))
+    await nextRound()
+    expect(served).toEqual([1])
+    await nextRound()
+    expect(served).toEqual([1, 2])
+  })
+})
