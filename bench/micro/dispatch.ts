@@ -47,7 +47,7 @@ function dispatched(name: string, { queues, consumed, flags }: Load): Micro {
   const prepare = (): void => {
     port.drain()
     if (consumed) port.link(0).credit(connection.slot, queues * PUBLISHES_PER_TURN * COST)
-    else for (const queue of shard.state.queues.values()) queue.purge()
+    else for (const queue of shard.state.queues.loaded.values()) queue.purge()
     port.flush()
     shard.turn(node.now, node.wall)
     shard.sweep()
@@ -71,7 +71,7 @@ function forwarded(): Micro {
   node.settle()
   const [first, second] = [node.shard(0), node.shard(1)]
   const prepare = (): void => {
-    for (const each of second.state.queues.values()) each.purge()
+    for (const each of second.state.queues.loaded.values()) each.purge()
     node.settle()
     for (let i = 0; i < PUBLISHES_PER_TURN; i++) publish(port, channel, EntryFlag.confirm)
     port.flush()

@@ -164,7 +164,7 @@ export class GatewaySubscriptions {
     for (const [id, subscription] of this.byId) {
       if (!which(subscription)) continue
       this.byId.delete(id)
-      this.state.queues.delete(id)
+      this.state.queues.loaded.delete(id)
       subscription.destroy()
       this.state.topology.version++
     }

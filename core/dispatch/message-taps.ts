@@ -85,7 +85,7 @@ export class MessageTaps {
   /** Gives the queues of the vhost their taps, or takes them away. */
   private refresh(vhost: VhostRecord): void {
     for (const record of vhost.queues.values()) {
-      const queue = this.state.queues.get(record.id)
+      const queue = this.state.queues.loaded.get(record.id)
       if (queue !== undefined) queue.consumers.tap = this.tapFor(record)
     }
     // Routes are remembered together with whether their messages are watched.

@@ -83,7 +83,7 @@ export async function waitFor(
 
 /** Drops the ready messages of all queues, and those that exchanges delay. */
 export function purgeAll({ state }: EmbeddedNode): void {
-  for (const queue of state.queues.values()) if (queue instanceof MessageQueue) queue.purge()
+  for (const queue of state.queues.loaded.values()) if (queue instanceof MessageQueue) queue.purge()
   for (const delayed of state.delayed.values()) {
     const positions: number[] = []
     delayed.soonest(delayed.count(), (position) => positions.push(position))

@@ -16,7 +16,7 @@ type Op<K extends LookUp['op']> = Extract<LookUp, { op: K }>
 
 export function lookUp(state: ShardState, end: GatewayEnd, request: number, op: LookUp): void {
   if (op.op === 'queueDemand') {
-    const demands = op.queues.map((id) => demandOf(state.queues.get(id)))
+    const demands = op.queues.map((id) => demandOf(state.queues.loaded.get(id)))
     return state.reply<'queueDemand'>(end, request, { demands })
   }
   const connection = end.connections[op.connection]

@@ -183,7 +183,7 @@ export class RequestHandler {
    * `done`.
    */
   private restoreMessages(done: () => void): void {
-    this.storage.recover()
+    this.storage.recover(this.parts.queues)
     this.state.justRecovered = true
     this.state.unreadIds.read(done)
   }
@@ -362,7 +362,7 @@ export class RequestHandler {
       const { queue } = effect
       state.counters.onNode(NodeColumn.queuesCreated)
       if (queue.shard !== state.shard) return
-      this.parts.queues.create(queue)
+      this.parts.queues.declare(queue)
     } else if (effect.effect === 'exchangeDeclared' || effect.effect === 'exchangeConfigured') {
       this.parts.delayed.configure(effect.exchange)
       this.parts.deduplicating.configure(effect.exchange)
@@ -373,7 +373,7 @@ export class RequestHandler {
     } else if (effect.effect === 'queueConfigured') {
       this.parts.queues.configure(effect.queue)
     } else if (effect.effect === 'queueControlled') {
-      const queue = state.queues.get(effect.queue.id)
+      const queue = state.queues.loaded.get(effect.queue.id)
       if (queue === undefined) return
       queue.consumers.paused = effect.queue.paused
       queue.consumers.tap = this.parts.taps.tapFor(effect.queue)
@@ -394,9 +394,8 @@ export class RequestHandler {
 
   private destroyQueue(record: QueueRecord): void {
     const { state } = this
-    const queue = state.queues.get(record.id)
+    const queue = this.parts.queues.remove(record.id)
     if (queue === undefined) return
-    state.queues.delete(record.id)
     queue.destroy()
     state.counters.close(queue)
     state.latencies.close(record.id)
@@ -426,7 +425,7 @@ export class RequestHandler {
   }
 
   private statsOf(id: number): QueueStats {
-    const queue = this.state.queues.get(id)
+    const queue = this.state.queues.loaded.get(id)
     if (queue === undefined) return { messages: 0, consumers: 0 }
     queue.used()
     return { messages: queue.readyCount(), consumers: queue.consumers.all.size }

@@ -120,7 +120,7 @@ export class Shard {
     const firehose = new Firehose(state, dispatcher, deduplicated)
     const taps = new MessageTaps(state, firehose, options.interceptor)
     const queues = new QueueFactory(state, deadLetters, (queue) => taps.tapFor(queue))
-    const replies = new ReplyQueues(shard, state.queues, queues, random)
+    const replies = new ReplyQueues(shard, state.queues.loaded, queues, random)
     const subscriptions = new GatewaySubscriptions(state, queues)
     this.state = state
     this.dispatcher = dispatcher
@@ -209,7 +209,7 @@ export class Shard {
     state.latencies.sent(state.clock.now)
     if (state.justRecovered) {
       state.justRecovered = false
-      for (const queue of state.queues.values()) queue.used()
+      for (const queue of state.queues.loaded.values()) queue.used()
     }
     dispatcher.starved = false
     this.fanOuts.beginTurn()

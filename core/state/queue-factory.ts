@@ -20,8 +20,9 @@ import type { ShardClock } from '../time/clock.ts'
 import type { TimerWheel } from '../time/timer-wheel.ts'
 import type { ShardChannel } from './connections.ts'
 import type { ShardState } from './shard-state.ts'
+import type { UnloadedQueues } from './storage.ts'
 
-export class QueueFactory implements QueueContext, StreamContext {
+export class QueueFactory implements QueueContext, StreamContext, UnloadedQueues {
   readonly messages: MessageTable
   readonly log: Log
   readonly queueMemoryBudget: number
@@ -32,6 +33,8 @@ export class QueueFactory implements QueueContext, StreamContext {
   readonly wake: (queue: Queue) => void
   readonly counted: (queue: Queue) => void
   private readonly state: ShardState
+  /** The queues that are not loaded (see QueueTable): their rows of counters by their ids. */
+  private readonly unloaded: Map<number, number>
   private readonly tapFor: ((record: QueueRecord) => DeliveryTap | undefined) | undefined
 
   /**
@@ -54,24 +57,57 @@ export class QueueFactory implements QueueContext, StreamContext {
     this.counted = state.counters.onChanged
     this.state = state
     this.tapFor = tapFor
+    this.unloaded = new Map()
+    state.queues.load = (id) => this.load(id)
   }
 
-  /** Makes a declared queue that this shard owns. */
+  /** A queue was declared that this shard owns. */
+  declare(record: QueueRecord): void {
+    this.unloaded.set(record.id, this.state.counters.openRow(record.id))
+    if (mustBeLoaded(record.settings)) this.create(record)
+  }
+
+  /** See UnloadedQueues. */
+  durableIds(): number[] {
+    const { queuesById } = this.state.topology
+    return [...this.unloaded.keys()].filter((id) => queuesById.get(id)?.durable)
+  }
+
+  load(id: number): Queue | undefined {
+    const record = this.unloaded.has(id) ? this.state.topology.queuesById.get(id) : undefined
+    return record === undefined ? undefined : this.create(record)
+  }
+
+  /** A queue was deleted. Returns it if it was loaded. */
+  remove(id: number): Queue | undefined {
+    const { counters, queues } = this.state
+    const row = this.unloaded.get(id)
+    if (row !== undefined) counters.closeRow(row)
+    this.unloaded.delete(id)
+    const queue = queues.loaded.get(id)
+    queues.loaded.delete(id)
+    return queue
+  }
+
+  /** Loads a declared queue. */
   create(record: QueueRecord): Queue {
     const { id, name, durable, settings } = record
     const queue =
       record.type === 'stream'
         ? new StreamQueue(id, name, settings, this)
         : new MessageQueue(id, durable, settings, this)
+    queue.consumers.paused = record.paused
     queue.consumers.tap = this.tapFor?.(record)
-    this.state.queues.set(id, queue)
-    this.state.counters.open(queue)
+    this.state.queues.loaded.set(id, queue)
+    this.state.counters.open(queue, this.unloaded.get(id))
+    this.unloaded.delete(id)
     return queue
   }
 
   /** A policy has changed the settings of a queue. */
   configure({ id, settings }: QueueRecord): void {
-    const queue = this.state.queues.get(id)
+    const { queues } = this.state
+    const queue = mustBeLoaded(settings) ? queues.get(id) : queues.loaded.get(id)
     if (queue === undefined) return
     queue.configure(settings)
     this.state.counters.onConfigured(queue)
@@ -80,7 +116,7 @@ export class QueueFactory implements QueueContext, StreamContext {
   /** Makes the queue of a gateway's own subscription. No client has declared it, and it is never durable. */
   createInternal(id: number, settings: QueueSettings): MessageQueue {
     const queue = new MessageQueue(id, false, settings, this)
-    this.state.queues.set(id, queue)
+    this.state.queues.loaded.set(id, queue)
     return queue
   }
 
@@ -111,4 +147,9 @@ export class QueueFactory implements QueueContext, StreamContext {
   readonly advanced = (stream: StreamQueue): void => {
     if (stream.followers.size > 0) this.state.advancedStreams.add(stream)
   }
+}
+
+/** Whether a queue has files, a timer or ids on disk even while nobody uses it. */
+function mustBeLoaded({ type, expiresMs, deduplication }: QueueSettings): boolean {
+  return type === 'stream' || expiresMs !== undefined || deduplication !== undefined
 }

@@ -109,10 +109,19 @@ export class ShardCounters {
     this.answered = 0
   }
 
-  /** From now on the queue has a row. */
-  open(queue: Queue): void {
+  /** A row of zeros for a queue that is not loaded. It is given to `open` or `closeRow` later. */
+  openRow(id: number): number {
+    return this.queues.open(id)
+  }
+
+  closeRow(row: number): void {
+    this.queues.close(row)
+  }
+
+  /** From now on the counts of the queue are written to its row. */
+  open(queue: Queue, row: number = this.openRow(queue.id)): void {
     const { counts } = queue
-    counts.row = this.queues.open(queue.id)
+    counts.row = row
     counts.kindRow = this.kindRowOf(queue)
     this.onChanged(queue)
   }

@@ -35,6 +35,7 @@ import { LoginAttempts } from './login-attempts.ts'
 import { OpenCounts } from './open-counts.ts'
 import type { PeerLink } from './peer-link.ts'
 import { createRateMemory, PublishRates } from './publish-rates.ts'
+import { QueueTable } from './queue-table.ts'
 import { ShardCounters } from './shard-counters.ts'
 import type { ShardMemory } from './shard-memory.ts'
 
@@ -78,7 +79,7 @@ export class ShardState implements ShardMemory {
   /** Returns the next random number, from 0 to 2^32 - 1. */
   readonly random: () => number
   readonly report: WriteLog
-  readonly queues: Map<number, Queue>
+  readonly queues: QueueTable
   readonly holders: SlotTable<DeliveryHolder>
   /** For each queue that clients read with `basic.get`, the holder of those deliveries. */
   readonly getters: Map<Queue, DeliveryHolder>
@@ -132,7 +133,7 @@ export class ShardState implements ShardMemory {
     this.router = new Router(options.random)
     this.random = options.random
     this.report = options.report ?? (() => {})
-    this.queues = new Map()
+    this.queues = new QueueTable()
     this.holders = new SlotTable()
     this.getters = new Map()
     this.ends = []

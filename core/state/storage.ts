@@ -5,12 +5,19 @@ import type { Log } from '../log/log.ts'
 import { MemoryLog } from '../log/log.ts'
 import type { ShardMemory } from './shard-memory.ts'
 
+/** The queues that the log does not know yet, since they are not loaded (see QueueTable). */
+export interface UnloadedQueues {
+  durableIds(): number[]
+  /** Does nothing if the queue is loaded already. */
+  load(id: number): void
+}
+
 export interface ShardStorage {
   readonly queueMemoryBudget: number
 
   createLog(memory: ShardMemory): Log
   /** Reads the messages of all durable queues back. Called once, before anything is published. */
-  recover(): void
+  recover(unloaded?: UnloadedQueues): void
   /** Waits a short time until everything that was appended is durable. */
   close(): void
 }

@@ -9,7 +9,7 @@ import { RingReader, RingWriter } from '../../shared/bus/ring.ts'
 import type { WriteLog } from '../../shared/log.ts'
 import { levelOf } from '../log/log.ts'
 import type { ShardMemory } from '../state/shard-memory.ts'
-import type { ShardStorage } from '../state/storage.ts'
+import type { ShardStorage, UnloadedQueues } from '../state/storage.ts'
 import type { Disk } from './files/disk.ts'
 import { asideFolder, segmentFolder, walFolder } from './files/layout.ts'
 import { EntryKeeper, keepNothing } from './format/entry-keeper.ts'
@@ -113,20 +113,22 @@ export class ShardStore implements ShardStorage {
     })
   }
 
-  recover(): void {
+  recover(unloaded?: UnloadedQueues): void {
     const { log, memory } = this
     assert(log !== undefined && memory !== undefined, 'the shard has made its log')
     const { disk, folder } = this.parts
     disk.makeFolder(walFolder(folder))
     disk.makeFolder(segmentFolder(folder))
-    const { segments, broken } = this.listSegments(log)
+    const ids = [...log.queues.keys(), ...(unloaded?.durableIds() ?? [])]
+    const { segments, broken } = this.listSegments(ids)
     const keeper = new EntryKeeper(memory.arena, memory.slabs, memory.messages)
-    const replay = new Replay(keeper, log.queues.keys())
+    const replay = new Replay(keeper, ids)
     for (const { runs, expiries } of segments) {
       for (const run of runs) replay.addStored(run)
       for (const [queue, some] of expiries) replay.addExpiries(queue, some)
     }
     const end = new WalRecovery(this.place(asideFolder(folder)), replay).run()
+    for (const key of replay.queues.keys()) unloaded?.load(queueOfKey(key))
     const messages = this.putBack(log, replay)
     this.recoverStreams(log)
     let last = -1
@@ -164,13 +166,13 @@ export class ShardStore implements ShardStorage {
    * Lists all segments. Unfinished ones are removed, and of damaged ones everything is used that
    * can be read.
    */
-  private listSegments(log: WalLog): SegmentListing {
+  private listSegments(ids: readonly number[]): SegmentListing {
     const { disk, folder, salt, onReport } = this.parts
     const { segments, broken } = listSegments(disk, segmentFolder(folder), salt)
     if (broken.length === 0) return { segments, broken }
     // A segment without a valid footer is either unfinished or damaged. The log tells which, so
     // read it first.
-    const replay = new Replay(keepNothing, log.queues.keys())
+    const replay = new Replay(keepNothing, ids)
     const end = new WalRecovery(this.place(undefined), replay).run()
     const all = [...segments]
     for (const segment of broken) {

@@ -140,7 +140,7 @@ export class FuzzNode implements ConnectionOwner {
     const { connections, channels, consumers } = this.loop.port
     const left = {
       messages: messages.count,
-      queues: queues.size,
+      queues: queues.loaded.size,
       connections: [...connections.values()].length,
       channels: [...channels.values()].length,
       consumers: [...consumers.values()].length,

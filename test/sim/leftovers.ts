@@ -10,7 +10,7 @@ export function checkEmpty(node: SimNode, gateways: number): void {
     const has = (count: number, what: string): void =>
       check(count === 0, () => `shard ${index} has ${count} ${what} at the end`)
     has(messages.count, 'messages')
-    has(queues.size, 'queues')
+    has(queues.loaded.size, 'queues')
     has(timers.count, 'timers')
     has([...holders.values()].length, 'holders')
     has(getters.size, 'getters')

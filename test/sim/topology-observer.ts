@@ -121,7 +121,7 @@ export class TopologyObserver {
   checkGone(queue: QueueModel): void {
     if (queue.id < 0) return
     const { shards } = this.node
-    if (shards[queue.shard]?.state.queues.has(queue.id) === true) return
+    if (shards[queue.shard]?.state.queues.loaded.has(queue.id) === true) return
     for (const shard of shards) if (shard.state.topology.queuesById.has(queue.id)) return
     queue.status = 'gone'
     for (const copy of queue.copies) if (copy.state !== 'unacked') copy.state = 'gone'

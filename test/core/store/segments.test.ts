@@ -204,7 +204,7 @@ describe('a backlog', () => {
     publishAll(store, 2, numbers(4000))
     expect(store.queue(1).purge()).toBe(4000)
     store.queue(2).destroy()
-    store.state.queues.delete(2)
+    store.state.queues.loaded.delete(2)
     store.commit()
     store.commit()
     expect(segments(folder)).toEqual([])

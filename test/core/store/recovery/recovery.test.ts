@@ -398,7 +398,7 @@ describe('recovery finds', () => {
     const before = keeping(folder)
     before.publish(1, 'old')
     before.queue(1).destroy()
-    before.state.queues.delete(1)
+    before.state.queues.loaded.delete(1)
     before.declare(1)
     before.publish(1, 'new')
     before.commit()

@@ -1,0 +1,16 @@
+// The queues of a shard, by their ids. A declared queue is loaded when it is first needed: a node may have
+// a hundred thousand that nobody uses, and each would cost memory, and time at every start.
+
+import type { Queue } from '../queue/queue.ts'
+
+export class QueueTable {
+  /** Loads the queue with this id, if the shard has one that is not loaded. QueueFactory sets it. */
+  load: (id: number) => Queue | undefined = () => undefined
+  /** A queue that is not here has neither messages nor consumers. */
+  readonly loaded: Map<number, Queue> = new Map()
+
+  // HOT: once per message from another shard
+  get(id: number): Queue | undefined {
+    return this.loaded.get(id) ?? this.load(id)
+  }
+}
