@@ -6,6 +6,10 @@
 
 import { readBytesMax, readBytesMin } from './read-buffer.ts'
 
+/** More would not stay in the processor's second-level cache while its messages are parsed. */
+const usualReadBytes: number = 256 * 1024
+/** Such messages are only copied, and a round of the event loop costs more than that. */
+const largeMessageBytes: number = 32 * 1024
 /** Some hundred small messages. The thread is busy with them for less than a millisecond. */
 const shortReadBytes: number = 32 * 1024
 /** Messages are small if they have fewer bytes than this on average. */
@@ -24,9 +28,9 @@ const exchangeGapMs = 250
 /** One for each connection. */
 export class ReadPace {
   /** The size of the read that comes next. */
-  private size: number = readBytesMax
+  private size: number = usualReadBytes
   /** The average in the last read. */
-  private messageBytes: number = readBytesMax
+  private messageBytes: number = smallMessageBytes
   private writtenSinceRead = 0
   private smallExchanges = 0
 
@@ -62,9 +66,11 @@ export class ReadPace {
     if (anyInteractive && !this.isInteractive) {
       const bytes = Math.min(sliceBytesMax, this.messageBytes * sliceMessages)
       this.size = Math.max(readBytesMin, 1 << (31 - Math.clz32(bytes)))
+    } else if (this.messageBytes >= largeMessageBytes) {
+      this.size = readBytesMax
     } else {
       const isShort = anyAcknowledging && this.messageBytes < smallMessageBytes
-      this.size = isShort ? shortReadBytes : readBytesMax
+      this.size = isShort ? shortReadBytes : usualReadBytes
     }
     return this.size
   }

@@ -31,7 +31,7 @@ describe('reads', () => {
   test.each([
     [64, [256, 32, 4]],
     [1000, [256, 256, 32]],
-    [1e6, [256, 256, 64]],
+    [1e6, [1024, 1024, 64]],
   ])(
     'of %i-byte messages alone, beside acks, beside an interactive client: %j KiB',
     (size, kib) => {
