@@ -5,6 +5,8 @@ export interface ClusterMember {
   readonly name: string
   readonly role: 'leader' | 'follower' | 'down'
   readonly drained: boolean
+  /** Its listeners take clients. */
+  readonly inService: boolean
   /** Why the node could not take over now. */
   readonly problem: string | undefined
   /** How many blocks of the replication log the node is behind; undefined if that is not known. */

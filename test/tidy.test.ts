@@ -45,7 +45,13 @@ const entries = [
 ]
 
 /** What only the nodes of a cluster load, and the one file by which they do. */
-const clusterFolders = ['core/cluster/', 'core/cluster-node/', 'core/feed/', 'core/replica/']
+const clusterFolders = [
+  'core/cluster/',
+  'core/cluster-node/',
+  'core/failover/',
+  'core/feed/',
+  'core/replica/',
+]
 const clusterEntry = 'core/cluster-node/commands.ts'
 
 /** What protocols may use of the host beside its types. */
@@ -61,6 +67,7 @@ const coreFolders = [
   'cli',
   'embedded',
   'cluster-node',
+  'failover',
   'supervisor',
   'backup',
   'doctor',

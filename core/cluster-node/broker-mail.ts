@@ -9,6 +9,8 @@ import type { ReplicationStart } from '../store/files/thread-storage.ts'
 export interface BrokerStart {
   readonly loaded: LoadedConfig
   readonly replica: string
+  /** See remote-gateways.ts. */
+  readonly token: Uint8Array
   readonly replication: ReplicationStart
 }
 
@@ -16,11 +18,13 @@ export type BrokerMail =
   /** The replica has all that was ever committed, and writes are taken. This is the first mail. */
   | { readonly mail: 'start' }
   | { readonly mail: 'members'; readonly members: readonly ClusterMember[] }
+  | { readonly mail: 'reload' }
   | { readonly mail: 'stop'; readonly reason: string }
 
 export type BrokerReport =
   | ClusterReport
-  | { readonly about: 'ready' }
+  /** `bridgePort` is where it takes the gateways of the nodes. */
+  | { readonly about: 'ready'; readonly bridgePort: number }
   | {
       readonly about: 'log'
       readonly level: LogLevel

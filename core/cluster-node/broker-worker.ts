@@ -13,12 +13,14 @@ import type { DataDirectory } from '../store/files/node-directory.ts'
 import { cleanStop, hasCleanStop, newFacts } from '../store/files/node-directory.ts'
 import { openThreadStorage, replicationKey } from '../store/files/thread-storage.ts'
 import { runNode } from '../supervisor/node.ts'
+import type { Supervisor } from '../supervisor/supervisor.ts'
 import type { BrokerMail, BrokerReport, BrokerStart } from './broker-mail.ts'
 import { factsFile, readClusterFacts } from './cluster-directory.ts'
+import { RemoteGateways } from './remote-gateways.ts'
 
 assert(parentPort !== null, 'the broker of a leader runs in a worker thread')
 const main = parentPort
-const { loaded, replica, replication } = workerData as BrokerStart
+const { loaded, replica, replication, token } = workerData as BrokerStart
 
 setEnvironmentData(replicationKey, replication)
 const { disk } = openThreadStorage()
@@ -29,15 +31,19 @@ async function start(): Promise<void> {
     directory: openDirectory(),
     log: createLog((level, msg, fields) => report({ about: 'log', level, msg, fields })),
     onReport: report,
-    onReady: () => report({ about: 'ready' }),
-    onStarted: (supervisor) => {
-      main.on('message', (mail: BrokerMail) => {
-        if (mail.mail === 'stop') supervisor.stop(mail.reason)
-        else if (mail.mail === 'members') supervisor.tellHttp(mail)
-      })
-    },
+    onReady: (supervisor) => void serve(supervisor),
   })
   if (node === undefined) process.exit(1)
+}
+
+async function serve(supervisor: Supervisor): Promise<void> {
+  const gateways = new RemoteGateways(supervisor, token)
+  main.on('message', (mail: BrokerMail) => {
+    if (mail.mail === 'stop') void gateways.close().then(() => supervisor.stop(mail.reason))
+    else if (mail.mail === 'reload') supervisor.reload()
+    else if (mail.mail === 'members') supervisor.tellHttp(mail)
+  })
+  report({ about: 'ready', bridgePort: await gateways.listen() })
 }
 
 function openDirectory(): DataDirectory {
@@ -60,6 +66,7 @@ function openDirectory(): DataDirectory {
     stoppedCleanly,
     unlocked: undefined,
     markCleanStop: () => placeMark(disk, join(path, cleanStop)),
+    // Backups are asked for through the lock, which the main thread holds.
     serve: () => {},
     release: () => {},
   }

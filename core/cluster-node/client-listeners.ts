@@ -1,4 +1,4 @@
-// The ports on which a cluster node takes clients. Their bytes are forwarded as they are, TLS included.
+// The ports of a cluster node whose clients are forwarded to the leader byte by byte, TLS included.
 
 import { once } from 'node:events'
 import { createServer as createHttpServer } from 'node:http'
@@ -10,6 +10,7 @@ import { listenerHost, serviceListeners } from '../../shared/config/services.ts'
 import type { ListenerAddress } from '../../shared/config/setting.ts'
 import type { Log } from '../../shared/log.ts'
 import { formatAddress } from '../supervisor/supervisor.ts'
+import { localServices } from './node-gateway.ts'
 
 export interface ListenerParts {
   readonly config: Config
@@ -41,7 +42,7 @@ export class ClientListeners {
    * configuration with the ports that the system has chosen.
    */
   async start(): Promise<Config> {
-    await this.open()
+    await this.listen(this.listeners)
     const chosen: Record<string, ListenerAddress[]> = {}
     for (const { row, address, server } of this.listeners) {
       const bound = (server.address() as AddressInfo).address
@@ -52,9 +53,14 @@ export class ClientListeners {
     return { ...this.parts.config, ...chosen }
   }
 
-  async open(): Promise<void> {
+  open(): Promise<void> {
+    const local = localServices.flatMap((service) => serviceListeners[service])
+    return this.listen(this.listeners.filter(({ row }) => !local.includes(row)))
+  }
+
+  private async listen(listeners: readonly Listener[]): Promise<void> {
     const { config } = this.parts
-    for (const listener of this.listeners) {
+    for (const listener of listeners) {
       const { row, address, server } = listener
       if (server.listening) continue
       const host = listenerHost(config, row.key, address) || undefined

@@ -9,11 +9,14 @@ import type { NodeStatus } from '../cluster/membership.ts'
 import { Membership } from '../cluster/membership.ts'
 import type { LoadedConfig } from '../config/load.ts'
 import type { NatsServerParts } from '../feed/nats-server.ts'
+import type { ClientService } from './client-service.ts'
 import type { ClusterDirectory } from './cluster-directory.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
 import { deriveKey } from './cluster-plan.ts'
 import { ConditionTimer } from './condition-timer.ts'
+import { readFrame } from './frames.ts'
 import { Leadership } from './leadership.ts'
+import type { Uplink } from './node-gateway.ts'
 import type { LinkRequest } from './node-links.ts'
 import { NodeLinks } from './node-links.ts'
 import { Pings } from './pings.ts'
@@ -27,9 +30,16 @@ export interface ClusterNodeParts {
   readonly nats: NatsServerParts
   readonly log: Log
   readonly localToken: ProcessFacts['localToken']
-  /** The node takes clients from now on, or with a reason no longer. */
-  readonly onService: (refusal: string | undefined) => void
+  readonly service: ClientService
   readonly onFatal: (text: string) => void
+}
+
+/** The last leader that was seen serving, and the connections that lead to it. */
+interface Route {
+  readonly epoch: number
+  readonly sockets: Set<Socket>
+  /** It has begun to hand over. */
+  isEnding: boolean
 }
 
 const updateMs = 50
@@ -44,8 +54,7 @@ export class ClusterNode {
   private readonly replication: Replication
   private readonly leadership: Leadership
   private readonly leaderless: ConditionTimer = new ConditionTimer()
-  /** The last leader that was seen serving, and the connections that lead to it. */
-  private route: { readonly epoch: number; readonly sockets: Set<Socket> } | undefined
+  private route: Route | undefined
   private paused = true
   private drained = false
   private stopping = false
@@ -64,6 +73,7 @@ export class ClusterNode {
     this.pings = new Pings({ ...parts, links, membership, status, onNews: onChange })
     this.replication = new Replication({
       ...parts,
+      hasMajority: () => membership.hasMajority(performance.now()),
       onLead: (leader) => this.leadership.broker?.start(leader),
       onDeposed: () => this.leadership.stepDown('another node has taken over'),
       onApplied: (id, ops) => this.leadership.onApplied(id, ops),
@@ -89,6 +99,7 @@ export class ClusterNode {
 
   async stop(reason: string): Promise<void> {
     this.stopping = true
+    await this.parts.service.close('shutdown')
     this.leadership.handOver(reason)
     while (this.leadership.broker !== undefined) await delay(5)
     this.update()
@@ -98,6 +109,13 @@ export class ClusterNode {
       Number.POSITIVE_INFINITY,
     )
     this.replication.stop()
+  }
+
+  /** Makes the listeners that run on this node read their certificates again. */
+  reload(): void {
+    this.parts.service.gateway?.post({ mail: 'reloadTls' })
+    const { broker } = this.leadership
+    if (broker?.state === 'serving') broker.post({ mail: 'reload' })
   }
 
   /** Connects a client of this node with the leader. Throws with the reason if there is none. */
@@ -111,15 +129,38 @@ export class ClusterNode {
     for (;;) {
       const leader = await this.awaitLeader(deadline)
       if (leader === clusterNode) return this.serve(request, client)
-      const { route, links, parts } = this
       // The leader may have died a moment ago. Then the client goes to the next one.
-      const link = await links
-        .open(leader, request, parts.plan.timeoutMs)
-        .catch(() => delay(updateMs))
-      if (link === undefined) continue
-      route?.sockets.add(link.once('close', () => route.sockets.delete(link)))
-      return relay(client, link)
+      const link = await this.openToLeader(leader, request).catch(() => delay(updateMs))
+      if (link !== undefined) return relay(client, link)
     }
+  }
+
+  /** Connects the gateway of this node with the shards of the leader. */
+  async openUplink(): Promise<Uplink> {
+    const leader = await this.awaitLeader()
+    const node = this.parts.plan.own.name
+    const broker = leader === node ? this.leadership.broker : undefined
+    const { route } = this
+    const socket = await (broker?.openBridge(node) ??
+      this.openToLeader(leader, { purpose: 'bridge', node }))
+    return {
+      socket,
+      shards: await readFrame<number>(socket),
+      hasLease: () => broker === undefined || this.hasLease(),
+      isServing: () => route?.isEnding === false,
+    }
+  }
+
+  private async openToLeader(leader: string, request: LinkRequest): Promise<Socket> {
+    const { route, links, parts } = this
+    const link = await links.open(leader, request, parts.plan.timeoutMs)
+    route?.sockets.add(link.once('close', () => route.sockets.delete(link)))
+    if (route !== this.route) link.destroy()
+    return link
+  }
+
+  private hasLease(): boolean {
+    return this.membership.hasLease(performance.now())
   }
 
   private async awaitLeader(deadline: number = performance.now() + leaderWaitMs): Promise<string> {
@@ -141,7 +182,9 @@ export class ClusterNode {
       socket.destroySoon()
     } else if (broker?.state !== 'serving') throw new Error('this node does not lead any more')
     else if (request.purpose === 'client') broker.accept(request.protocol, request.origin, socket)
-    else await this.replication.sendSnapshot(socket)
+    else if (request.purpose === 'bridge') {
+      relay(socket, await broker.openBridge(request.node), () => this.hasLease())
+    } else await this.replication.sendSnapshot(socket)
   }
 
   private drain(name: string, drained: boolean): void {
@@ -161,7 +204,10 @@ export class ClusterNode {
       leader: this.membership.leaderAfter(epoch, now)?.name ?? (epoch > 0 ? name : undefined),
       problem: this.problem(now),
       drained: this.drained,
+      inService: this.parts.service.isOpen,
+      timeoutMs: this.parts.plan.timeoutMs,
       position: this.replication.position,
+      isServerCurrent: this.replication.isServerCurrent,
       clusterId: this.replication.clusterId(),
       process: {
         version: warrenVersion,
@@ -174,7 +220,7 @@ export class ClusterNode {
   }
 
   private problem(now: number): string | undefined {
-    if (this.stopping) return 'it is stopping'
+    if (this.stopping && this.leadership.broker === undefined) return 'it is stopping'
     if (!this.membership.hasMajority(now)) return 'it is in a minority'
     if (this.leadership.hasFailedLately(now)) return 'it has just failed as the leader'
     return this.replication.problem()
@@ -198,12 +244,21 @@ export class ClusterNode {
     const now = performance.now()
     const own = this.status(now)
     this.leadership.update(own, now)
-    const news = [own.epoch, own.serving, own.leader, own.problem, own.drained].join()
+    const news = [
+      own.epoch,
+      own.serving,
+      own.leader,
+      own.problem,
+      own.drained,
+      own.inService,
+    ].join()
     if (news !== this.announced) this.pings.sendNow()
     this.announced = news
 
     const leader = this.servingLeader(now)
     if (leader !== undefined && leader.epoch !== this.route?.epoch) this.follow(leader, own)
+    const claimant = this.membership.leaderAfter(own.epoch, now) ?? own
+    if (claimant.epoch === this.route?.epoch) this.route.isEnding = !claimant.serving
     const isCutOff = own.leader === undefined || !this.membership.hasMajority(now)
     if (this.leaderless.observe(isCutOff, now) > this.parts.plan.timeoutMs) this.paused = true
     else if (leader !== undefined && !isCutOff) this.paused = false
@@ -211,8 +266,11 @@ export class ClusterNode {
     const takesClients = !this.paused && !this.drained
     if (takesClients === this.takesClients || this.stopping) return
     this.takesClients = takesClients
-    if (takesClients) this.parts.onService(undefined)
-    else this.parts.onService(this.paused ? this.whyPaused() : 'Node was put into maintenance mode')
+    const { service, log } = this.parts
+    if (takesClients) return void service.open()
+    const reason = this.paused ? this.whyPaused() : 'Node was put into maintenance mode'
+    log.warn(`clients are disconnected and refused: ${reason}`)
+    void service.close(reason)
   }
 
   private follow({ name, epoch, clusterId }: NodeStatus, own: NodeStatus): void {
@@ -222,7 +280,7 @@ export class ClusterNode {
       )
     }
     for (const socket of this.route?.sockets ?? []) socket.destroy()
-    this.route = { epoch, sockets: new Set() }
+    this.route = { epoch, sockets: new Set(), isEnding: false }
     this.parts.log.info(`the leader is ${name}`, { epoch })
   }
 }

@@ -25,6 +25,7 @@ const secretLengthMin = 16
 
 /** Throws an Error that says what is wrong with the settings. */
 export function planCluster(config: Config): ClusterPlan {
+  if (process.platform === 'win32') throw new Error('clusters do not run on Windows')
   const nodes = configuredNodes(config).map((text) => parseNode(text, config['cluster.port']))
   nodes.sort((a, b) => (a.name < b.name ? -1 : 1))
   if (nodes.length !== 3 && nodes.length !== 5) {

@@ -22,7 +22,7 @@ export async function readFrame<T>(socket: Socket): Promise<T> {
   return unpack<T>(await readBytes(socket, size))
 }
 
-function readBytes(socket: Socket, size: number): Promise<Buffer> {
+export function readBytes(socket: Socket, size: number): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const look = (): void => {
       const bytes: Buffer | null = socket.read(size)

@@ -1,6 +1,6 @@
 // The broker that a node runs for one epoch as the leader, as the main thread sees it.
 
-import { randomUUID } from 'node:crypto'
+import { randomBytes, randomUUID } from 'node:crypto'
 import { rm } from 'node:fs/promises'
 import type { Socket } from 'node:net'
 import { connect } from 'node:net'
@@ -18,6 +18,7 @@ import { WriteBuffers } from '../replica/write-buffer.ts'
 import type { BlockId } from '../store/format/feed-record.ts'
 import type { BrokerMail, BrokerReport, BrokerStart } from './broker-mail.ts'
 import type { ClusterDirectory } from './cluster-directory.ts'
+import { writeFrame } from './frames.ts'
 import { relay } from './relay.ts'
 
 export interface BrokerParts {
@@ -41,6 +42,8 @@ export class LeaderBroker {
   /** The ports on loopback where its gateways take forwarded connections, by protocol. */
   private readonly ports: Map<string, number> = new Map()
   private readonly sockets: Set<Socket> = new Set()
+  private readonly token: Buffer = randomBytes(32)
+  private bridgePort = 0
   private leader: Leader | undefined
 
   /** Starts the thread, which loads its code while the node takes the lead. */
@@ -55,7 +58,12 @@ export class LeaderBroker {
     this.channel.onmessage = (event) => this.writes.add((event as { data: SharedArrayBuffer }).data)
     this.worker = new Worker(new URL(`./broker-worker${ending}`, import.meta.url), {
       name: 'broker',
-      workerData: { loaded: parts.loaded, replica, replication } satisfies BrokerStart,
+      workerData: {
+        loaded: parts.loaded,
+        replica,
+        replication,
+        token: this.token,
+      } satisfies BrokerStart,
       env: { ...process.env, [nodeNameVariable]: parts.name },
     })
     this.worker.on('message', (report: BrokerReport) => this.onReport(report))
@@ -96,12 +104,18 @@ export class LeaderBroker {
       this.parts.log.warn(text)
       throw new Error(text)
     }
-    const socket = connect({ host: '127.0.0.1', port, noDelay: true, allowHalfOpen: true })
-    this.sockets.add(socket)
-    socket.once('close', () => this.sockets.delete(socket))
+    const socket = this.connect(port)
     socket.write(JSON.stringify(origin).padEnd(originBytes))
     // A leader that was frozen or cut off must not deliver what its successor delivers too.
     relay(client, socket, this.parts.hasLease)
+  }
+
+  /** Opens a bridge to the shards for the gateway of `node`. A frame with their number comes first. */
+  async openBridge(node: string): Promise<Socket> {
+    const socket = this.connect(this.bridgePort)
+    socket.write(this.token)
+    await writeFrame(socket, node)
+    return socket
   }
 
   /** Stops a broker that is serving in order. `onExit` follows. */
@@ -119,6 +133,12 @@ export class LeaderBroker {
     void this.worker.terminate()
   }
 
+  private connect(port: number): Socket {
+    const socket = connect({ host: '127.0.0.1', port, noDelay: true, allowHalfOpen: true })
+    this.sockets.add(socket)
+    return socket.on('error', () => {}).once('close', () => this.sockets.delete(socket))
+  }
+
   private onReport(report: BrokerReport): void {
     if (this.state === 'ended') return
     if (report.about === 'log')
@@ -126,6 +146,7 @@ export class LeaderBroker {
     else if (report.about === 'listener') this.ports.set(report.protocol, report.port)
     else if (report.about === 'drain') this.parts.onDrain(report.node, report.drained)
     else {
+      this.bridgePort = report.bridgePort
       this.state = 'serving'
       this.parts.onReady()
     }

@@ -74,6 +74,7 @@ export class Leadership {
   handOver(reason: string): void {
     if (this.broker?.state === 'serving') this.broker.stop(reason)
     else if (this.broker?.state !== 'stopping') this.stepDown(reason)
+    this.parts.onChange()
   }
 
   stepDown(reason: string): void {
@@ -125,7 +126,9 @@ export class Leadership {
     const successors = members.filter(
       ({ role, problem, drained }) => role === 'follower' && problem === undefined && !drained,
     )
-    const summary = members.map(({ role, drained, problem }) => [role, drained, problem]).join()
+    const summary = members
+      .map((each) => [each.role, each.drained, each.inService, each.problem])
+      .join()
     const isDue = now - this.maintainedAt >= maintenanceMs
     if (isDue || summary !== this.lastMembers) broker.post({ mail: 'members', members })
     this.lastMembers = summary
@@ -151,11 +154,28 @@ function describeMember(
   const status = [leader, ...others].find((each) => each.name === name)
   if (status === undefined) {
     const problem = 'the leader does not hear it'
-    return { name, role: 'down', drained: false, problem, lag: undefined, process: undefined }
+    return {
+      name,
+      role: 'down',
+      drained: false,
+      inService: false,
+      problem,
+      lag: undefined,
+      process: undefined,
+    }
   }
-  const { drained, position, process } = status
+  const { drained, inService, position, process } = status
   const lag = position.epoch === leader.epoch ? leader.position.number - position.number : undefined
-  const problem =
-    status.problem ?? (lag === undefined || lag > lagMax ? 'it is catching up' : undefined)
-  return { name, role: status === leader ? 'leader' : 'follower', drained, problem, lag, process }
+  let { problem } = status
+  if (lag === undefined || lag > lagMax) problem ??= 'it is catching up'
+  if (!status.isServerCurrent) problem ??= 'its nats-server is not in sync'
+  return {
+    name,
+    role: status === leader ? 'leader' : 'follower',
+    drained,
+    inService,
+    problem,
+    lag,
+    process,
+  }
 }

@@ -2,7 +2,7 @@
 // sides are authenticated without certificates. The first frame says what a connection is for.
 
 import { once } from 'node:events'
-import type { Socket } from 'node:net'
+import type { Server, Socket } from 'node:net'
 import { connect, createServer } from 'node:tls'
 import type { ClientOrigin } from '../../shared/cluster.ts'
 import type { ClusterPlan, NodeAddress } from './cluster-plan.ts'
@@ -14,6 +14,8 @@ export type LinkRequest =
   | { readonly purpose: 'pings' }
   /** The bytes of a client follow, for the leader. */
   | { readonly purpose: 'client'; readonly protocol: string; readonly origin: ClientOrigin }
+  /** The bridge of a node's gateway follows, for the leader. */
+  | { readonly purpose: 'bridge'; readonly node: string }
   /** The other side sends a snapshot of its replica. */
   | { readonly purpose: 'snapshot' }
   | { readonly purpose: 'drain'; readonly drained: boolean }
@@ -27,7 +29,7 @@ interface Hello {
 }
 
 /** Increased whenever nodes of an older version could not understand this one, or could not read its files. */
-const protocolVersion = 1
+const protocolVersion = 2
 
 /** With TLS 1.3, a server could present a certificate in place of the key. This cipher allows only the key. */
 const options = {
@@ -48,11 +50,11 @@ export class NodeLinks {
   constructor(plan: ClusterPlan, key: Buffer) {
     this.plan = plan
     this.key = key
-    this.terms = `protocol ${protocolVersion}, failure timeout ${plan.timeoutMs} ms, nodes ${namesOf(plan)}`
+    this.terms = `protocol ${protocolVersion}, nodes ${namesOf(plan)}`
   }
 
   /** If `serve` fails, the connection is closed. */
-  async listen(serve: (request: LinkRequest, socket: Socket) => Promise<void>): Promise<void> {
+  async listen(serve: (request: LinkRequest, socket: Socket) => Promise<void>): Promise<Server> {
     const accept = async (socket: Socket): Promise<void> => {
       const { from, to, terms, request } = await readFrame<Hello>(socket)
       const { name } = this.plan.own
@@ -73,7 +75,7 @@ export class NodeLinks {
     server.on('tlsClientError', (_, socket) => socket.destroy())
     await once(server.listen(this.plan.own.port, this.plan.bindHost), 'listening')
     // Only accept() can fail from here on, when there are no file descriptors left.
-    server.on('error', () => {})
+    return server.on('error', () => {})
   }
 
   /** Opens a connection to the node `to`. Throws with the reason if that does not work. */

@@ -22,14 +22,25 @@ function copy(from: Socket, to: Socket, maySend: () => boolean): void {
   if (from.destroyed) onClose()
   from.on('error', () => {}).once('close', onClose)
   from.once('end', () => to.end())
-  from.on('data', (chunk: Buffer) => {
-    if (!maySend()) {
-      from.pause().unshift(chunk)
-      setTimeout(() => from.destroyed || from.resume(), retryMs)
-    } else if (!to.write(chunk)) from.pause()
-  })
   to.on('drain', () => from.resume())
-  from.resume()
+  readWhile(from, maySend, (chunk) => {
+    if (!to.write(chunk)) from.pause()
+  })
+}
+
+/** Reads a socket, and pauses whenever `mayRead` returns false. */
+export function readWhile(
+  socket: Socket,
+  mayRead: () => boolean,
+  onChunk: (chunk: Buffer) => void,
+): void {
+  socket.on('data', (chunk: Buffer) => {
+    if (mayRead()) return onChunk(chunk)
+    socket.pause().unshift(chunk)
+    setTimeout(() => socket.destroyed || socket.resume(), retryMs)
+  })
+  // After a frame was read from it, a socket can flow only from the next tick on.
+  process.nextTick(() => socket.resume())
 }
 
 function closeLater(socket: Socket): void {

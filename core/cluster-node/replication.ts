@@ -8,6 +8,7 @@ import type { Leader } from '../cluster/leader.ts'
 import { Member } from '../cluster/member.ts'
 import { JetStreamFeed } from '../feed/jetstream.ts'
 import type { NatsServerParts } from '../feed/nats-server.ts'
+import { signalNatsServer } from '../feed/nats-server.ts'
 import type { ReplicaEvents } from '../replica/replica.ts'
 import { Replica } from '../replica/replica.ts'
 import { receiveSnapshot, sendSnapshot } from '../replica/snapshot.ts'
@@ -16,6 +17,7 @@ import type { BlockId } from '../store/format/feed-record.ts'
 import type { ClusterDirectory } from './cluster-directory.ts'
 import { readClusterFacts } from './cluster-directory.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
+import { ConditionTimer } from './condition-timer.ts'
 import { readFrame, writeFrame } from './frames.ts'
 
 export interface ReplicationParts extends ReplicaEvents {
@@ -24,6 +26,7 @@ export interface ReplicationParts extends ReplicaEvents {
   readonly nats: NatsServerParts
   readonly log: Log
   readonly onLead: (leader: Leader) => void
+  readonly hasMajority: () => boolean
   readonly onDeposed: () => void
   /** Connects to a node that sends its replica. */
   readonly openSnapshot: () => Promise<Socket>
@@ -32,10 +35,14 @@ export interface ReplicationParts extends ReplicaEvents {
 /** Clients cannot write to the feed, so its checksums need no secret to start from. */
 const salt = 0
 const retryMs = 1000
+/** Twice as long as an election in JetStream may take. */
+const serverSilenceMs = 18_000
 
 export class Replication {
   /** Undefined until the feed is open, and while a snapshot is received. */
   member: Member | undefined
+  /** Whether the nats-server of this node has what is committed, and so counts for the majority. */
+  isServerCurrent = false
   private readonly parts: ReplicationParts
   private replica: Replica
   private feed: JetStreamFeed | undefined
@@ -78,6 +85,7 @@ export class Replication {
       onSlowStart: (reason) => log.warn('the replication log cannot be created yet', { reason }),
     })
     this.follow(this.feed)
+    void this.watchServer(this.feed)
   }
 
   /**
@@ -99,6 +107,31 @@ export class Replication {
     this.member?.stop()
     this.member = undefined
     this.replica.close()
+  }
+
+  /** After an error of its disk, a nats-server keeps running but stores nothing until it is started again. */
+  private async watchServer(feed: JetStreamFeed): Promise<void> {
+    const { nats, log, hasMajority } = this.parts
+    const [behind, silent] = [new ConditionTimer(), new ConditionTimer()]
+    for (;;) {
+      const state = await feed.stateOf(nats.name)
+      const now = performance.now()
+      // One bad answer means little: the leader of a stream may just be moving.
+      if (behind.observe(state !== 'current', now) > 0) this.isServerCurrent = false
+      else if (state === 'current') this.isServerCurrent = true
+      if (
+        silent.observe(state === 'silent' && feed.isConnected && hasMajority(), now) >
+        serverSilenceMs
+      ) {
+        log.warn(
+          'nats-server takes no part in replication, so it is ended: check its log, its disk and its port',
+          { address: nats.routeAddress },
+        )
+        signalNatsServer(nats.folder, 'SIGKILL')
+        silent.observe(false, now)
+      }
+      await delay(this.isServerCurrent ? retryMs : retryMs / 4)
+    }
   }
 
   private follow(feed: JetStreamFeed): void {

@@ -5,9 +5,11 @@ import type { LoadedConfig } from '../config/load.ts'
 import type { NatsServerParts } from '../feed/nats-server.ts'
 import { checkNatsServer, NatsServer } from '../feed/nats-server.ts'
 import { createConsoleLog } from '../supervisor/console-log.ts'
-import { logReady, printError, stopWithProcess } from '../supervisor/node.ts'
+import { keepMemoryOutOfCoreDumps, reloadOnSignals, watchFiles } from '../supervisor/hardening.ts'
+import { printError, stopWithProcess } from '../supervisor/node.ts'
 import { unmetRequirements } from '../supervisor/requirements.ts'
 import { ClientListeners } from './client-listeners.ts'
+import { ClientService } from './client-service.ts'
 import { openClusterDirectory, writeLocalToken } from './cluster-directory.ts'
 import { ClusterNode } from './cluster-node.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
@@ -25,6 +27,7 @@ async function start(asked: LoadedConfig): Promise<void> {
   checkNatsServer(asked.config['cluster.nats_server'])
   const log = createConsoleLog(asked.config)
   for (const warning of asked.warnings) log.warn(warning)
+  if (!asked.config.core_dumps) keepMemoryOutOfCoreDumps(log)
   const directory = await openClusterDirectory(asked.config.data_dir, plan)
   log.info(`this is node ${plan.own.name} in a cluster of ${namesOf(plan)}`)
 
@@ -36,18 +39,15 @@ async function start(asked: LoadedConfig): Promise<void> {
   const config = { ...(await listeners.start()), cluster_name: clusterName(asked, plan) }
   const nats = natsParts(config, plan, directory.nats)
   const server = new NatsServer(nats, log)
-  let wasReady = false
-  const setService = async (refusal: string | undefined): Promise<void> => {
-    if (refusal !== undefined) {
-      log.warn(`clients are disconnected and refused: ${refusal}`)
-      return listeners.close()
-    }
-    await listeners.open()
-    if (wasReady) log.info('clients are served again')
-    else logReady(log)
-    wasReady = true
-  }
-  let changes = Promise.resolve()
+  const connect = () => node.openUplink()
+  const service = new ClientService({
+    name: plan.own.name,
+    config,
+    log,
+    listeners,
+    connect,
+    onFatal: fail,
+  })
   const node: ClusterNode = new ClusterNode({
     loaded: { ...asked, config, warnings: [] },
     plan,
@@ -55,20 +55,19 @@ async function start(asked: LoadedConfig): Promise<void> {
     nats,
     log,
     localToken: writeLocalToken(config),
-    onService: (refusal) => {
-      changes = changes.then(() => setService(refusal)).catch(({ message }: Error) => fail(message))
-    },
+    service,
     onFatal: fail,
   })
-  stopWithProcess({
-    stop: async (reason) => {
-      log.info(`the node is stopping: ${reason}`)
-      await node.stop(reason)
-      await server.stop()
-      log.info('the node has stopped')
-      process.exit(0)
-    },
-  })
+  const stop = async (reason: string): Promise<void> => {
+    log.info(`the node is stopping: ${reason}`)
+    await node.stop(reason)
+    await server.stop()
+    log.info('the node has stopped')
+    process.exit(0)
+  }
+  stopWithProcess({ stop })
+  reloadOnSignals({ stop, reload: () => node.reload() })
+  watchFiles(asked, log)
   await server.start()
   await node.start()
 }

@@ -3,7 +3,14 @@
 import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  createWriteStream,
+  mkdirSync,
+  mkdtempSync,
+  realpathSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
@@ -11,7 +18,7 @@ import type { Config } from '../../shared/config/schema.ts'
 import { serviceListeners } from '../../shared/config/services.ts'
 import { checkNatsServer, signalNatsServer, signalProcess } from '../feed/nats-server.ts'
 import { lockDirectory } from '../store/files/directory-lock.ts'
-import { printError } from '../supervisor/node.ts'
+import { printError, stopWithProcess } from '../supervisor/node.ts'
 import { natsFolder } from './cluster-directory.ts'
 
 export interface TrialOptions {
@@ -41,16 +48,21 @@ export async function tryCluster(config: Config, { json, set = [] }: TrialOption
     rmSync(folder, { recursive: true, force: true, maxRetries: 10 })
     process.exit(code)
   }
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => void end(0))
+  stopWithProcess({ stop: () => void end(0) })
+  process.on('SIGHUP', () => void end(0))
   process.stdout.removeAllListeners('error').on('error', () => void end(0))
-  // With --json, nothing but the one line goes to the standard output.
-  const output = json === true ? process.stderr : process.stdout
+  // A script may read no more than the one line, and a full pipe would block the nodes.
+  const log = join(folder, 'nodes.log')
+  const output = json === true ? createWriteStream(log) : process.stdout
   const shared = [
     `cluster.nodes = ${hosts.map(nameOf).join(', ')}`,
     `cluster.secret = ${randomBytes(24).toString('hex')}`,
     ...set.filter((line) => !isListener(line)),
   ]
   try {
+    if (!config['log.console'] || !['info', 'debug'].includes(config['log.console.level'])) {
+      throw new Error('the nodes have to log at the level info, which tells when they are ready')
+    }
     checkNatsServer(config['cluster.nats_server'])
     const nodes = await Promise.all(
       hosts.map(async (host): Promise<TrialNode> => {
@@ -64,7 +76,9 @@ export async function tryCluster(config: Config, { json, set = [] }: TrialOption
         }
       }),
     )
-    process.stdout.write(`${json === true ? JSON.stringify({ nodes }) : instructions(nodes)}\n`)
+    process.stdout.write(
+      `${json === true ? JSON.stringify({ nodes, log }) : instructions(nodes)}\n`,
+    )
     // The trial goes on when all nodes were killed, since they may be started again.
     setInterval(() => {}, 60_000)
   } catch (error) {
@@ -108,17 +122,15 @@ function startNode(
   signal: AbortSignal,
 ): Promise<number | undefined> {
   const child = spawn(program, args, {
-    stdio: ['ignore', 'pipe', 'pipe'],
+    stdio: ['ignore', 'pipe', 'inherit'],
     signal,
     killSignal: 'SIGKILL',
   })
   return new Promise((resolve, reject) => {
-    for (const input of [child.stdout, child.stderr]) {
-      createInterface({ input }).on('line', (line) => {
-        if (!line.includes('listening: ')) output.write(`${name}  ${line}\n`)
-        if (line.includes('ready in ')) resolve(child.pid)
-      })
-    }
+    createInterface({ input: child.stdout }).on('line', (line) => {
+      if (!line.includes('listening: ')) output.write(`${name}  ${line}\n`)
+      if (line.includes('ready in ')) resolve(child.pid)
+    })
     once(child, 'close').then(([code, cause]) => {
       output.write(`${name}  has ended (${cause ?? `exit code ${code}`})\n`)
       const hint = process.platform === 'darwin' ? macHint : ''

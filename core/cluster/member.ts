@@ -17,7 +17,7 @@ const memberSpan = 64
 const beatMs = 250
 
 export interface SyncedLog extends ReplicaLog {
-  /** Syncs what was written. Returns how much of each stream is covered by what is synced. */
+  /** Syncs what was written, now or soon. Returns how much of each stream is covered by what is synced. */
   sync(): readonly number[]
 }
 

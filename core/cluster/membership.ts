@@ -17,7 +17,13 @@ export interface NodeStatus {
   /** Why it cannot lead. */
   readonly problem: string | undefined
   readonly drained: boolean
+  /** Its own listeners take clients. */
+  readonly inService: boolean
+  /** For how long it waits for a silent leader. It differs between nodes while the setting is being changed. */
+  readonly timeoutMs: number
   readonly position: BlockId
+  /** Its nats-server has what is committed. */
+  readonly isServerCurrent: boolean
   /** Undefined as long as it has no data. */
   readonly clusterId: string | undefined
   readonly process: ProcessFacts
@@ -80,7 +86,9 @@ export class Membership {
    */
   hasLease(now: number): boolean {
     let grants = 1
-    for (const { grantedAt } of this.peers.values()) if (now - grantedAt < this.timeoutMs) grants++
+    for (const { grantedAt, status } of this.peers.values()) {
+      if (now - grantedAt < status.timeoutMs) grants++
+    }
     return grants >= this.majority
   }
 

@@ -12,7 +12,7 @@ import { parseRecord } from '../store/format/feed-record.ts'
 const answerMs = 250
 const answerMaxMs = 4000
 const slowStartMs = 15_000
-const createMs = 1000
+const adminMs = 1000
 /** Milliseconds until a server that is away is tried again. */
 const reconnectMs = 50
 
@@ -42,8 +42,26 @@ interface StreamInfo {
   readonly state?: { readonly bytes: number }
   readonly cluster?: {
     readonly leader?: string
-    readonly replicas?: readonly { readonly name: string; readonly current: boolean }[]
+    readonly replicas?: readonly ReplicaInfo[]
   }
+}
+
+interface ReplicaInfo {
+  readonly name: string
+  /** Nanoseconds since the leader has heard from it; 0 if it never has. */
+  readonly active: number
+  readonly lag?: number
+}
+
+/** `silent`: the stream has no leader that hears the server. */
+export type ServerState = 'current' | 'behind' | 'silent'
+
+function stateIn({ cluster }: StreamInfo, server: string): ServerState {
+  if (cluster?.leader === server) return 'current'
+  const { active = 0, lag = 0 } = cluster?.replicas?.find(({ name }) => name === server) ?? {}
+  if (!cluster?.leader || active === 0 || active > 3e9) return 'silent'
+  // Under load, a healthy replica is a few records behind most of the time.
+  return lag < 100 ? 'current' : 'behind'
 }
 
 /** Requests with answers of our own matching: the client's own takes ten times as long for each. */
@@ -65,7 +83,11 @@ class Requests {
         // The subject ends in the time of the request, so an answer that comes too late counts too.
         const { subject } = message
         const tookMs = performance.now() - Number(subject.slice(subject.lastIndexOf('-') + 1))
-        this.timeoutMs = Math.min(answerMaxMs, Math.max(answerMs, 2 * tookMs, 0.9 * this.timeoutMs))
+        if (!Number.isNaN(tookMs))
+          this.timeoutMs = Math.min(
+            answerMaxMs,
+            Math.max(answerMs, 2 * tookMs, 0.9 * this.timeoutMs),
+          )
         this.waiting.get(subject)?.(message)
       },
     })
@@ -75,17 +97,17 @@ class Requests {
   send(
     subject: string,
     body: Uint8Array | string,
-    { expected, ms = this.timeoutMs }: { expected?: number | undefined; ms?: number } = {},
+    { expected, ms }: { expected?: number | undefined; ms?: number } = {},
   ): Promise<Msg | undefined> {
     this.count++
-    const reply = `${this.inbox}.${this.count}-${Math.floor(performance.now())}`
+    const reply = `${this.inbox}.${this.count}-${ms === undefined ? Math.floor(performance.now()) : 'fixed'}`
     return new Promise((resolve) => {
       const end = (answer: Msg | undefined): void => {
         clearTimeout(timer)
         this.waiting.delete(reply)
         resolve(answer?.headers?.code === 503 ? undefined : answer)
       }
-      const timer = setTimeout(() => end(undefined), ms)
+      const timer = setTimeout(() => end(undefined), ms ?? this.timeoutMs)
       this.waiting.set(reply, end)
       try {
         if (expected === undefined) this.connection.publish(subject, body, { reply })
@@ -125,13 +147,16 @@ class JetStream implements FeedStream {
       allow_direct: true,
     }
     const subject = `$JS.API.STREAM.CREATE.${this.name}`
-    const answer = await this.requests.send(subject, JSON.stringify(config), { ms: createMs })
+    const answer = await this.requests.send(subject, JSON.stringify(config), { ms: adminMs })
     if (answer === undefined) return 'the nats-servers have no leader'
     return answer.json<StreamAnswer>().error?.description
   }
 
   async info(): Promise<StreamInfo> {
-    return (await this.requests.send(`$JS.API.STREAM.INFO.${this.name}`, ''))?.json() ?? {}
+    return (
+      (await this.requests.send(`$JS.API.STREAM.INFO.${this.name}`, '', { ms: adminMs }))?.json() ??
+      {}
+    )
   }
 
   async moveLeader(preferred: string): Promise<void> {
@@ -233,10 +258,19 @@ export class JetStreamFeed implements Feed {
     const misplaced = leaders.findIndex(
       (leader, i) => !wanted.includes(leader ?? '') || leaders.indexOf(leader) < i,
     )
-    const target = infos[misplaced]?.cluster?.replicas?.find(({ name }) => name === free)
-    if (target?.current === true && !leaders.includes(undefined))
-      await this.streams[misplaced]?.moveLeader(target.name)
+    const info = infos[misplaced]
+    if (free && info && stateIn(info, free) === 'current' && leaders.every(Boolean)) {
+      await this.streams[misplaced]?.moveLeader(free)
+    }
     return infos.reduce((sum, { state }) => sum + (state?.bytes ?? 0), 0)
+  }
+
+  /** How well a server takes part in the worse of the two streams. */
+  async stateOf(server: string): Promise<ServerState> {
+    const states = await Promise.all(
+      this.streams.map(async (stream) => stateIn(await stream.info(), server)),
+    )
+    return (['silent', 'behind'] as const).find((state) => states.includes(state)) ?? 'current'
   }
 
   private async watchConnection(): Promise<void> {

@@ -25,6 +25,8 @@ export function streamReadOptions(
 ): ReadOptions | Refusal {
   const { name, vhost } = record
   const resource = resourceText('queue', name, vhost.name)
+  // It would begin at the offset of its arguments again, and skip or repeat messages.
+  if (op.resumed === true) return preconditionFailed(`the position in stream ${resource} is lost`)
   const credited = op.credited === true
   if (!credited && op.noAck) {
     const text = `automatic acknowledgement not supported by stream ${resource}`

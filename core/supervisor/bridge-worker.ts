@@ -2,24 +2,17 @@
 // copies records between the process and the shards. It also passes on what the supervisor and the
 // gateway tell each other, so to the supervisor this thread is the gateway.
 
-import type { ChildProcess } from 'node:child_process'
-import { spawn } from 'node:child_process'
-import { Socket } from 'node:net'
-import { extname } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { parentPort, workerData } from 'node:worker_threads'
 import { assert } from '../../shared/assert.ts'
 import { Bridge } from '../../shared/bus/bridge.ts'
 import { encodeBridgeStart } from '../../shared/bus/bridge-wire.ts'
 import type { GatewayMail, GatewayStart, ThreadReport } from '../../shared/bus/mail.ts'
+import { spawnGateway } from './gateway-process.ts'
 
 assert(parentPort !== null, 'a bridge runs as a worker thread')
 const main = parentPort
 const start = workerData as GatewayStart
-const child = startChild()
-const socket = child.stdio[3]
-assert(socket instanceof Socket, 'the fourth descriptor is a socket pair')
-
+const { child, socket } = spawnGateway(process.env)
 let stopped = false
 const bridge = Bridge.forCore(socket, start, (meta) => {
   if (meta.meta !== 'report') return
@@ -44,15 +37,6 @@ socket.write(
   }),
 )
 bridge.start()
-
-function startChild(): ChildProcess {
-  const entry = new URL(`../../gateways/process${extname(import.meta.url)}`, import.meta.url)
-  // 'pipe' makes a pair of Unix sockets. They have no path that others could open, and they are closed
-  // when either process ends.
-  return spawn(process.execPath, [fileURLToPath(entry)], {
-    stdio: ['ignore', 'inherit', 'inherit', 'pipe'],
-  })
-}
 
 function post(report: ThreadReport): void {
   main.postMessage(report)

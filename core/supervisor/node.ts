@@ -39,9 +39,8 @@ export interface RunningNode {
 export interface LeaderHost {
   readonly directory: DataDirectory
   readonly log: Log
-  readonly onStarted: (supervisor: Supervisor) => void
   readonly onReport: (report: ClusterReport) => void
-  readonly onReady: () => void
+  readonly onReady: (supervisor: Supervisor) => void
 }
 
 /**
@@ -71,7 +70,7 @@ export async function runNode(
   const config = { ...asked, data_dir: directory.path, shards: directory.facts.shards }
   const watermarkBytes = highWatermarkBytes(config, availableBytes())
   const ending = extname(import.meta.url)
-  const supervisor = new Supervisor({
+  const supervisor: Supervisor = new Supervisor({
     config,
     log,
     watermarkBytes,
@@ -97,7 +96,7 @@ export async function runNode(
       definitions = undefined
       return importConfiguredDefinitions(toImport, skipIfUnchanged, send, log)
     },
-    onReady: leader?.onReady ?? (() => logReady(log)),
+    onReady: () => (leader === undefined ? logReady(log) : leader.onReady(supervisor)),
     onClusterReport: leader?.onReport,
     onCleanStop: () => directory.markCleanStop(),
     exit: (code, text) => {
@@ -110,8 +109,7 @@ export async function runNode(
   reloadOnSignals(supervisor)
   supervisor.start()
   serveBackups(directory, supervisor, log)
-  watchFiles(loaded, log)
-  leader?.onStarted(supervisor)
+  if (leader === undefined) watchFiles(loaded, log)
   return { admin: (command) => supervisor.admin(command) }
 }
 

@@ -131,7 +131,7 @@ export class Supervisor {
   private readonly shards: ShardSlot[]
   private readonly logs: LogSlot[]
   private readonly readers: Thread[]
-  private shardStarts: readonly ShardStart[]
+  shardStarts: readonly ShardStart[]
   private metadata: MetadataSlot | undefined
   private readonly gateways: GatewaySlot[]
   /** Shard 0, if it shares the thread of a gateway. */
@@ -516,6 +516,10 @@ export class Supervisor {
     // A cluster node has opened its ports long before it leads, and has logged them then.
     if (this.options.onClusterReport === undefined) this.options.log.info(line)
     this.tellHttp({ mail: 'listening', protocol, address, port })
+  }
+
+  tellShard(index: number, mail: ShardMail): void {
+    this.postShard(this.shards[index] as ShardSlot, mail)
   }
 
   tellHttp(mail: GatewayMail): void {

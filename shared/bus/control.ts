@@ -179,6 +179,8 @@ export type ControlOp =
       readonly credited?: boolean
       /** Deliveries say where in the queue their message is: the same place as long as it is there. */
       readonly positions?: boolean
+      /** In a cluster: the consumer has begun under an earlier leader. */
+      readonly resumed?: boolean
       readonly arguments: WireArguments
     }
   /** [owner] Reply after the last delivery. */

@@ -50,7 +50,7 @@ export const clusterSettings = {
     default: 1500,
     min: 500,
     max: 60000,
-    doc: 'A node that is silent for this long counts as down. It must be the same on all nodes.',
+    doc: 'A node that is silent for this long counts as down.',
   },
   'cluster.feed_max': {
     type: 'bytes',

@@ -170,11 +170,8 @@ function checkQuorum({ host }: Api, { raw }: FastifyRequest): Finding {
 }
 
 function checkService({ host }: Api, { raw }: FastifyRequest): Finding {
-  const member = askedMember(host, raw)
-  // A follower stays in service when the leader stops.
-  const stops =
-    member?.role !== 'follower' && Atomics.load(host.port.nodeWords, NodeWord.shutdown) !== 0
-  if (!stops && member?.drained !== true) return fine
+  const isRunning = Atomics.load(host.port.nodeWords, NodeWord.shutdown) === 0
+  if (askedMember(host, raw)?.inService ?? isRunning) return fine
   return { wrong: 'this rabbit node is not currently available to serve' }
 }
 

@@ -1,0 +1,72 @@
+// Starts and stops all that serves the clients of a node, as the node joins the majority, pauses or is drained.
+
+import { logReady } from '../supervisor/node.ts'
+import type { ClientListeners } from './client-listeners.ts'
+import type { GatewayParts } from './node-gateway.ts'
+import { NodeGateway } from './node-gateway.ts'
+
+export interface ServiceParts extends Omit<GatewayParts, 'onServing'> {
+  readonly listeners: ClientListeners
+}
+
+const restartMs = 500
+
+export class ClientService {
+  gateway: NodeGateway | undefined
+  /** Whether all listeners take clients. */
+  isOpen = false
+  private readonly parts: ServiceParts
+  private wasOpen = false
+  /** Changes happen one after the other, since they use the same ports. */
+  private changes: Promise<void> = Promise.resolve()
+
+  constructor(parts: ServiceParts) {
+    this.parts = parts
+  }
+
+  open(): Promise<void> {
+    return this.change(async () => {
+      await this.parts.listeners.open()
+      this.startGateway()
+    })
+  }
+
+  close(reason: string): Promise<void> {
+    return this.change(async () => {
+      const { gateway } = this
+      this.gateway = undefined
+      this.isOpen = false
+      this.parts.listeners.close()
+      await gateway?.stop(reason)
+    })
+  }
+
+  private change(work: () => Promise<void>): Promise<void> {
+    this.changes = this.changes
+      .then(work)
+      .catch(({ message }: Error) => this.parts.onFatal(message))
+    return this.changes
+  }
+
+  private startGateway(): void {
+    const { log } = this.parts
+    const isCurrent = (): boolean => this.gateway === gateway
+    const onServing = (): void => {
+      if (!isCurrent()) return
+      if (this.wasOpen) log.info('clients are served again')
+      else logReady(log)
+      this.wasOpen = true
+      this.isOpen = true
+    }
+    const gateway = new NodeGateway({ ...this.parts, onServing })
+    this.gateway = gateway
+    void gateway.ended.then(() => {
+      if (!isCurrent()) return
+      this.isOpen = false
+      log.error(`the gateway has crashed, starting it again in ${restartMs} ms`, {
+        code: 'gateway_crashed',
+      })
+      setTimeout(() => isCurrent() && this.startGateway(), restartMs)
+    })
+  }
+}

@@ -1,0 +1,108 @@
+// The leader's ends of the bridges to the gateways of all nodes (node-gateway.ts). They arrive on a port on
+// loopback, and a token keeps other users of the machine away from the bus.
+
+import { timingSafeEqual } from 'node:crypto'
+import { once } from 'node:events'
+import type { AddressInfo, Server, Socket } from 'node:net'
+import { createServer } from 'node:net'
+import { setTimeout as delay } from 'node:timers/promises'
+import { Arena } from '../../shared/bus/arena.ts'
+import { Bridge } from '../../shared/bus/bridge.ts'
+import { createDoorbell } from '../../shared/bus/doorbell.ts'
+import { createLink } from '../../shared/bus/link.ts'
+import type { GatewayStart, ShardStart } from '../../shared/bus/mail.ts'
+import type { Supervisor } from '../supervisor/supervisor.ts'
+import { readBytes, readFrame, writeFrame } from './frames.ts'
+
+/** How long a leader that hands over waits for the gateways to have all their answers. */
+const handOverMs = 2000
+/** The supervisor wakes only its own gateways when an alarm changes. */
+const alarmLookMs = 100
+
+export class RemoteGateways {
+  private readonly supervisor: Supervisor
+  private readonly token: Uint8Array
+  private readonly server: Server
+  /** What ends the bridge of each node. */
+  private readonly bridges: Map<string, () => void> = new Map()
+  /** Far above the numbers that the supervisor gives to its own links. */
+  private lastLink = 1_000_000
+
+  constructor(supervisor: Supervisor, token: Uint8Array) {
+    this.supervisor = supervisor
+    this.token = token
+    this.server = createServer({ noDelay: true, allowHalfOpen: true }, (socket) => {
+      socket.on('error', () => {})
+      this.accept(socket).catch(() => socket.destroy())
+    })
+  }
+
+  /** Returns the port. */
+  async listen(): Promise<number> {
+    await once(this.server.listen(0, '127.0.0.1'), 'listening')
+    return (this.server.address() as AddressInfo).port
+  }
+
+  async close(): Promise<void> {
+    this.server.close()
+    const deadline = performance.now() + handOverMs
+    while (this.bridges.size > 0 && performance.now() < deadline) await delay(2)
+    for (const end of this.bridges.values()) end()
+  }
+
+  private async accept(socket: Socket): Promise<void> {
+    const { token, supervisor, bridges } = this
+    if (!timingSafeEqual(await readBytes(socket, token.length), token))
+      throw new Error('wrong token')
+    const node = await readFrame<string>(socket)
+    // The node has given up its earlier bridge, whose consumers must be gone before they come again.
+    bridges.get(node)?.()
+    // Its failure shows as the end of the socket.
+    writeFrame(socket, supervisor.shardStarts.length).catch(() => {})
+    const start = this.attach(node)
+    const bridge = Bridge.forCore(socket, start, () => {})
+    const timer = setInterval(() => bridge.turn(), alarmLookMs)
+    const end = (): void => {
+      if (bridges.get(node) !== end) return
+      bridges.delete(node)
+      clearInterval(timer)
+      bridge.close()
+      socket.removeAllListeners('data').destroySoon()
+      for (const [shard, { id }] of start.links.entries()) {
+        supervisor.tellShard(shard, { mail: 'gatewayLost', link: id })
+      }
+    }
+    bridges.set(node, end)
+    socket.on('data', (chunk: Buffer) => bridge.onBytes(chunk))
+    // The shards get a moment for the last acknowledgements in their rings.
+    socket.once('end', () => setTimeout(end, 10)).once('close', end)
+    bridge.start()
+  }
+
+  /** Tells the shards of a new gateway. */
+  private attach(name: string): GatewayStart {
+    const { supervisor } = this
+    const {
+      arena,
+      nodeWords,
+      bells: shardBells,
+      settings,
+    } = supervisor.shardStarts[0] as ShardStart
+    const bell = createDoorbell()
+    const links = shardBells.map(() => createLink(++this.lastLink, new Arena(arena).slabCount))
+    for (const [shard, link] of links.entries()) {
+      supervisor.tellShard(shard, { mail: 'gateway', link, bell, name })
+    }
+    return {
+      gateway: this.lastLink,
+      name,
+      protocols: [],
+      arena,
+      nodeWords,
+      bell,
+      shardBells,
+      links,
+      settings,
+    }
+  }
+}

@@ -1,0 +1,70 @@
+// Stands between the gateway of this node and the shards of whichever node leads. To the gateway, a takeover
+// is only a pause.
+
+import type { ThreadReport } from '../../shared/bus/mail.ts'
+import { Record } from '../../shared/bus/wire.ts'
+import { connectionRefusal } from '../../shared/errors.ts'
+import { registryShard } from '../../shared/placement.ts'
+import { ItemReader, ItemWriter } from './bridge-items.ts'
+import { ShardJournal } from './shard-journal.ts'
+
+export class SessionJournal {
+  readonly toLeader: ItemWriter = new ItemWriter()
+  readonly toGateway: ItemWriter = new ItemWriter()
+  /** Must get nothing while there is no leader, or while `isRestoring`. */
+  readonly fromGateway: ItemReader
+  isRestoring = false
+  private readonly shards: readonly ShardJournal[]
+
+  constructor(shardCount: number, onReport: (report: ThreadReport) => void) {
+    const { toLeader, toGateway } = this
+    const parts = { toLeader, toGateway, close: this.close.bind(this) }
+    const shards = Array.from({ length: shardCount }, (_, shard) => new ShardJournal(shard, parts))
+    this.shards = shards
+    this.fromGateway = new ItemReader({
+      onRecord: (shard, type, record) => shards[shard]?.onGatewayRecord(type, record),
+      onControl: (shard, _, request, payload) => shards[shard]?.onGatewayRequest(request, payload),
+      onMeta: (meta) => meta.meta === 'report' && onReport(meta.report),
+    })
+  }
+
+  isSettled(): boolean {
+    return this.shards.every((shard) => shard.isSettled())
+  }
+
+  /** Begins to restore all sessions on a leader that knows none. Returns the reader for what it sends. */
+  attach(): ItemReader {
+    const { shards, toGateway } = this
+    toGateway.meta({ meta: 'alarms', alarms: 0 })
+    this.isRestoring = true
+    for (const shard of shards) shard.closeIncomplete()
+    for (const shard of shards) shard.restoreConnections()
+    this.restoreChannels()
+    return new ItemReader({
+      onRecord: (shard, type, record) => shards[shard]?.onShardRecord(type, record),
+      onControl: (shard, type, request, payload) => {
+        if (type === Record.control) shards[shard]?.onShardEvent(payload)
+        else shards[shard]?.onShardReply(request, payload)
+        this.restoreChannels()
+      },
+      onMeta: (meta) => toGateway.meta(meta),
+    })
+  }
+
+  private restoreChannels(): void {
+    if (!this.isRestoring || this.shards.some((shard) => shard.isRestoring)) return
+    this.isRestoring = false
+    for (const shard of this.shards) shard.restoreChannels()
+  }
+
+  /** The gateway ignores all later answers for the connection, and closes it on the shards. */
+  private close(connection: number, reason: string): void {
+    for (const { open } of this.shards) open.removeConnection(connection)
+    const error = connectionRefusal(
+      'ended',
+      'CONNECTION_FORCED',
+      `the cluster has a new leader: ${reason}`,
+    )
+    this.shards[registryShard]?.tellGateway({ event: 'connectionClosed', connection, error })
+  }
+}

@@ -1,0 +1,22 @@
+// Starts a gateway as a process of its own (gateways/process.ts).
+
+import type { ChildProcess } from 'node:child_process'
+import { spawn } from 'node:child_process'
+import { Socket } from 'node:net'
+import { extname } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { assert } from '../../shared/assert.ts'
+
+/** `socket` carries its bridge. */
+export function spawnGateway(env: NodeJS.ProcessEnv): { child: ChildProcess; socket: Socket } {
+  const entry = new URL(`../../gateways/process${extname(import.meta.url)}`, import.meta.url)
+  // 'pipe' makes a pair of Unix sockets. They have no path that others could open, and they are closed
+  // when either process ends.
+  const child = spawn(process.execPath, [fileURLToPath(entry)], {
+    env,
+    stdio: ['ignore', 'inherit', 'inherit', 'pipe'],
+  })
+  const socket = child.stdio[3]
+  assert(socket instanceof Socket, 'the fourth descriptor is a socket pair')
+  return { child, socket }
+}

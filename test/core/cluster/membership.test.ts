@@ -1,0 +1,55 @@
+import { expect, test } from 'vitest'
+import type { NodeStatus } from '../../../core/cluster/membership.ts'
+import { Membership } from '../../../core/cluster/membership.ts'
+
+function status(name: string, changes: Partial<NodeStatus> = {}): NodeStatus {
+  const position = { epoch: 65, number: 10 }
+  return {
+    name,
+    epoch: 0,
+    drained: false,
+    timeoutMs: 1500,
+    position,
+    clusterId: 'one',
+    ...changes,
+  } as NodeStatus
+}
+
+/** Node b of three, which has heard these at the time 0. */
+function hearing(...others: NodeStatus[]): Membership {
+  const membership = new Membership('b', 3, 1500)
+  for (const other of others) membership.hear(other, 0)
+  return membership
+}
+
+test('a node takes over only if a majority hears no leader', () => {
+  expect(hearing().shouldLead(status('b'), 0)).toBe(false)
+  expect(hearing(status('c', { leader: 'a' })).shouldLead(status('b'), 0)).toBe(false)
+  expect(hearing(status('c')).shouldLead(status('b'), 1500)).toBe(false)
+  expect(hearing(status('c')).shouldLead(status('b'), 0)).toBe(true)
+})
+
+test.each([
+  ['is further', { position: { epoch: 65, number: 9 } }],
+  ['is not drained', { drained: true }],
+])('a node that %s gets the first turn', (_, changes) => {
+  const membership = hearing(status('c'))
+  expect([0, 1000].map((now) => membership.shouldLead(status('b', changes), now))).toEqual([
+    false,
+    true,
+  ])
+})
+
+test('an empty node does not lead beside one that has data', () => {
+  const membership = hearing(status('c', { problem: 'it waits' }))
+  expect(membership.shouldLead(status('b', { clusterId: undefined }), 1000)).toBe(false)
+})
+
+test('a lease counts from when the ping was sent, and ends when the other node follows another', () => {
+  const membership = hearing(status('c', { leader: 'b' }))
+  expect(membership.hasLease(0)).toBe(false)
+  membership.hear(status('c', { leader: 'b' }), 1400, 100)
+  expect([1599, 1600].map((now) => membership.hasLease(now))).toEqual([true, false])
+  membership.hear(status('c', { leader: 'a' }), 1450)
+  expect(membership.hasLease(1450)).toBe(false)
+})

@@ -1,0 +1,117 @@
+// The journal between a scripted gateway and scripted leaders. Real clients meet it in test/cluster/.
+
+import { expect, test } from 'vitest'
+import { ItemReader, ItemWriter, recordOf, wordOf } from '../../../core/failover/bridge-items.ts'
+import { SessionJournal } from '../../../core/failover/session-journal.ts'
+import { pack, unpack } from '../../../shared/bus/control.ts'
+import { EntryFlag, Record } from '../../../shared/bus/wire.ts'
+
+interface Item {
+  readonly request?: number
+  readonly said?: object
+  readonly record?: Buffer
+}
+
+/** Sends in small pieces, so that every item is cut somewhere. */
+function send(to: ItemReader, type: number, { request = 0, said, record }: Item): void {
+  const writer = new ItemWriter()
+  if (record === undefined) writer.control(0, type, request, pack(said))
+  else writer.record(0, record)
+  const bytes = writer.take() as Buffer
+  for (let at = 0; at < bytes.length; at += 7) to.push(bytes.subarray(at, at + 7))
+}
+
+function itemsOf(writer: ItemWriter): Item[] {
+  const items: Item[] = []
+  new ItemReader({
+    onRecord: (_shard, _type, record) => items.push({ record }),
+    onControl: (_shard, _type, request, payload) => items.push({ request, said: unpack(payload) }),
+    onMeta: () => {},
+  }).push(writer.take() ?? Buffer.alloc(0))
+  return items
+}
+
+function withEntry(type: number, fields: number[], body: string): Item {
+  return {
+    record: Buffer.concat([
+      recordOf(type, [...fields, 0, 0, 2, 0, 0, body.length, 0]),
+      Buffer.from(`\0\0${body}`),
+    ]),
+  }
+}
+
+/** A journal that knows connection 1 with channel 1. */
+function rig() {
+  const journal = new SessionJournal(1, () => {})
+  let reader = journal.attach()
+  const gateway = (item: Item): void => send(journal.fromGateway, Record.control, item)
+  const leader = (item: Item): void =>
+    send(reader, item.request ? Record.reply : Record.control, item)
+  gateway({ request: 1, said: { op: 'openConnection', connection: 1 } })
+  leader({ request: 1, said: {} })
+  gateway({ said: { op: 'openChannel', connection: 1, channel: 1 } })
+  /** Returns what the new leader gets after it has given this answer about the connection. */
+  const takeOver = (answer: object = {}): Item[] => {
+    journal.toLeader.take()
+    journal.toGateway.take()
+    reader = journal.attach()
+    for (const item of itemsOf(journal.toLeader)) leader({ ...item, said: answer })
+    return itemsOf(journal.toLeader)
+  }
+  return { journal, gateway, leader, takeOver }
+}
+
+test('a new leader gets the unconfirmed publishes, and then the unanswered requests', () => {
+  const { journal, gateway, leader, takeOver } = rig()
+  const publishes = ['one', 'two', 'three'].map((body) =>
+    withEntry(Record.publish, [1, EntryFlag.confirm], body),
+  )
+  const request = {
+    request: 2,
+    said: { op: 'queueBind', connection: 1, queue: 'q'.repeat(40_000) },
+  }
+  for (const item of [...publishes, request]) gateway(item)
+  leader({ record: recordOf(Record.confirm, [1, 1, 0]) })
+  expect(takeOver().slice(1)).toEqual([...publishes.slice(1), request])
+  // What is the first message to the new leader is the second one of the channel.
+  leader(withEntry(Record.returned, [1, 312, 0], 'two'))
+  expect(wordOf(itemsOf(journal.toGateway)[0]?.record as Buffer, 3)).toBe(1)
+})
+
+test('ids of deliveries go on over two takeovers, and old ones fall below those of the leader', () => {
+  const { journal, gateway, leader, takeOver } = rig()
+  const ids = (writer: ItemWriter) =>
+    itemsOf(writer).flatMap(({ record }) => (record ? wordOf(record, 2) : []))
+  for (const id of [1, 2, 3]) {
+    if (id > 1) takeOver()
+    gateway({ request: 2, said: { op: 'get', channel: 1 } })
+    leader(withEntry(Record.got, [2, 1, 0], 'x'))
+    expect(ids(journal.toGateway)).toEqual([id])
+  }
+  for (const id of [1, 2, 3]) gateway({ record: recordOf(Record.settle, [1, id, 0, 0]) })
+  expect(ids(journal.toLeader)).toEqual([-1, 0, 1])
+})
+
+test('a connection that the old leader has paused is read again', () => {
+  const { journal, leader, takeOver } = rig()
+  leader({ said: { event: 'connectionPaused', connection: 1, isPaused: true } })
+  takeOver()
+  expect(itemsOf(journal.toGateway)).toMatchObject([{ said: { connection: 1, isPaused: false } }])
+})
+
+test.each([
+  ['an open transaction', withEntry(Record.publish, [1, EntryFlag.transactional], 'x'), {}],
+  ['a global prefetch', { said: { op: 'globalPrefetch', channel: 1, limit: 5 } }, {}],
+  [
+    'a user who is refused now',
+    withEntry(Record.publish, [1, EntryFlag.confirm], 'x'),
+    { error: { text: 'no' } },
+  ],
+])('a connection with %s is closed', (_, item, answer) => {
+  const { journal, gateway, takeOver } = rig()
+  gateway(item)
+  expect(takeOver(answer)).toEqual([])
+  expect(itemsOf(journal.toGateway)).toMatchObject([
+    { said: { event: 'connectionClosed', connection: 1, error: { code: 320 } } },
+  ])
+})
