@@ -2,6 +2,7 @@
 // folder is created. So a run of ops without a rename can be applied again after a crash, with the same result.
 
 import { existsSync } from 'node:fs'
+import { open } from 'node:fs/promises'
 import { dirname, join, sep } from 'node:path'
 import type { Disk } from '../store/files/disk.ts'
 import type { FileOp } from './file-op.ts'
@@ -13,8 +14,9 @@ export class FileTree {
   private readonly disk: Disk
   private readonly folder: string
   private readonly openFiles: Map<string, number> = new Map()
-  private readonly unsyncedFiles: Set<string> = new Set()
-  private readonly unsyncedFolders: Set<string> = new Set()
+  /** The files and folders that are not synced, each with the number of the op that changed it last. */
+  private readonly unsynced: Map<string, number> = new Map()
+  private applied = 0
 
   constructor(disk: Disk, folder: string) {
     this.disk = disk
@@ -25,6 +27,7 @@ export class FileTree {
   /** Throws if the disk refuses. The op may then be applied again. */
   apply({ kind, path: relative, position, data }: Required<FileOp>): void {
     const { disk } = this
+    this.applied++
     const path = this.resolve(relative)
     if (kind === FileOpKind.write) disk.write(this.toChange(path), data, data.length, position)
     else if (kind === FileOpKind.zeros) this.writeZeros(this.toChange(path), position, data)
@@ -42,10 +45,17 @@ export class FileTree {
 
   /** Makes all that was applied durable. */
   sync(): void {
-    for (const path of this.unsyncedFiles) this.disk.sync(this.descriptor(path))
-    this.unsyncedFiles.clear()
-    for (const path of this.unsyncedFolders) if (existsSync(path)) this.disk.syncFolder(path)
-    this.unsyncedFolders.clear()
+    // `syncFolder` syncs whatever is at a path.
+    for (const path of this.unsynced.keys()) if (existsSync(path)) this.disk.syncFolder(path)
+    this.unsynced.clear()
+  }
+
+  /** As `sync`, while further ops are applied. */
+  async syncInBackground(syncPath: SyncPath = syncIfThere): Promise<void> {
+    for (const [path, changed] of [...this.unsynced]) {
+      await syncPath(path)
+      if (this.unsynced.get(path) === changed) this.unsynced.delete(path)
+    }
   }
 
   close(): void {
@@ -68,7 +78,7 @@ export class FileTree {
 
   private toChange(path: string): number {
     const fd = this.descriptor(path)
-    this.unsyncedFiles.add(path)
+    this.unsynced.set(path, this.applied)
     return fd
   }
 
@@ -79,7 +89,7 @@ export class FileTree {
     this.disk.makeFolder(dirname(path))
     const fd = this.disk.open(path, true)
     this.openFiles.set(path, fd)
-    this.unsyncedFolders.add(dirname(path))
+    this.unsynced.set(dirname(path), this.applied)
     return fd
   }
 
@@ -90,9 +100,19 @@ export class FileTree {
       this.openFiles.delete(file)
       this.disk.close(fd)
     }
-    for (const file of this.unsyncedFiles) if (isWithin(path, file)) this.unsyncedFiles.delete(file)
-    this.unsyncedFolders.add(dirname(path))
+    this.unsynced.set(dirname(path), this.applied)
     return path
+  }
+}
+
+export type SyncPath = (path: string) => Promise<void>
+
+export async function syncIfThere(path: string): Promise<void> {
+  try {
+    const file = await open(path, 'r')
+    await file.sync().finally(() => file.close())
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
   }
 }
 

@@ -12,7 +12,8 @@ import { DataDirectoryError } from '../store/files/node-directory.ts'
 import type { BlockId, FeedBlock } from '../store/format/feed-record.ts'
 import { feedStart } from '../store/format/feed-record.ts'
 import { decodeOp, FileOpKind, splitOps } from './file-op.ts'
-import { FileTree } from './file-tree.ts'
+import type { SyncPath } from './file-tree.ts'
+import { FileTree, syncIfThere } from './file-tree.ts'
 
 export interface ReplicaPosition {
   /** The last block that is applied completely, and how much of the streams it covers. */
@@ -41,6 +42,7 @@ export class Replica implements SyncedLog {
   private readonly events: ReplicaEvents
   private readonly tree: FileTree
   private synced: ReplicaPosition
+  private isSyncing = false
 
   constructor(disk: Disk, folder: string, events: ReplicaEvents) {
     this.disk = disk
@@ -50,7 +52,7 @@ export class Replica implements SyncedLog {
     this.synced = this.position
     if (this.position.id.epoch === 0 && this.position.ops === 0) disk.removeFolder(folder)
     this.tree = new FileTree(disk, replicaFiles(folder))
-    writeCheckpoint(disk, folder, this.position)
+    this.checkpoint()
     disk.syncFolder(folder)
   }
 
@@ -76,22 +78,38 @@ export class Replica implements SyncedLog {
     this.events.onApplied(id, ops.length)
   }
 
+  /** Begins a checkpoint, and returns what the last one covers. Commits and pings do not wait for the disk. */
   sync(): readonly number[] {
-    if (this.synced === this.position) return this.synced.seen
+    if (this.synced !== this.position && !this.isSyncing) {
+      this.checkpointInBackground().catch((error) => this.events.onBroken(error))
+    }
+    return this.synced.seen
+  }
+
+  close(): void {
+    this.checkpoint()
+    this.tree.close()
+  }
+
+  async checkpointInBackground(syncPath: SyncPath = syncIfThere): Promise<void> {
+    const { position, synced, folder } = this
+    this.isSyncing = true
+    await this.tree.syncInBackground(syncPath)
+    // A rename may have made a later checkpoint meanwhile.
+    if (this.synced === synced) await syncPath(writeCheckpoint(this.disk, folder, position))
+    if (this.synced === synced) this.synced = position
+    this.isSyncing = false
+  }
+
+  private checkpoint(): void {
     try {
       this.tree.sync()
-      writeCheckpoint(this.disk, this.folder, this.position)
+      this.disk.syncFolder(writeCheckpoint(this.disk, this.folder, this.position))
     } catch (error) {
       this.events.onBroken(error)
       throw error
     }
     this.synced = this.position
-    return this.synced.seen
-  }
-
-  close(): void {
-    this.sync()
-    this.tree.close()
   }
 
   private apply(words: Int32Array): void {
@@ -99,10 +117,10 @@ export class Replica implements SyncedLog {
     // An op that is applied again across a rename would change the wrong file. So there is a checkpoint on
     // either side of it.
     const isRename = op.kind === FileOpKind.rename
-    if (isRename) this.sync()
+    if (isRename) this.checkpoint()
     this.tree.apply(op)
     this.position = { ...this.position, ops: this.position.ops + 1 }
-    if (isRename) this.sync()
+    if (isRename) this.checkpoint()
   }
 }
 
@@ -110,8 +128,10 @@ export function replicaFiles(folder: string): string {
   return join(folder, 'files')
 }
 
-export function writeCheckpoint(disk: Disk, folder: string, position: ReplicaPosition): void {
-  const fd = disk.open(join(folder, 'checkpoint'), true)
+/** Returns the path of the file, which has still to be synced. */
+export function writeCheckpoint(disk: Disk, folder: string, position: ReplicaPosition): string {
+  const path = join(folder, 'checkpoint')
+  const fd = disk.open(path, true)
   try {
     disk.write(
       fd,
@@ -119,7 +139,7 @@ export function writeCheckpoint(disk: Disk, folder: string, position: ReplicaPos
       checkpointBytes,
       0,
     )
-    disk.sync(fd)
+    return path
   } finally {
     disk.close(fd)
   }

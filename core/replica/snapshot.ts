@@ -9,15 +9,12 @@ import { dirname, join } from 'node:path'
 import type { Disk } from '../store/files/disk.ts'
 import type { FileOp } from './file-op.ts'
 import { dataBytesMax, decodeOp, encodeOp, FileOpKind, wordsOfOp, writeOps } from './file-op.ts'
-import { FileTree } from './file-tree.ts'
+import { FileTree, syncIfThere } from './file-tree.ts'
 import type { ReplicaPosition } from './replica.ts'
 import { replicaFiles, writeCheckpoint } from './replica.ts'
 
 /** The words of a file op, or as the last part the position of the snapshot. */
 export type SnapshotPart = Uint8Array | ReplicaPosition
-
-/** The copy is synced after so many ops (16 MB at most), so that no sync blocks the node for long. */
-const opsPerSync = 64
 
 /** `folder` is that of a replica which is at `position` now. The links are made in `scratch`. */
 export async function sendSnapshot(
@@ -62,13 +59,12 @@ export async function receiveSnapshot(
   const tree = new FileTree(disk, replicaFiles(copy))
   try {
     let part = await receive()
-    for (let count = 1; part instanceof Uint8Array; count++) {
+    while (part instanceof Uint8Array) {
       tree.apply(decodeOp(new Int32Array(new Uint8Array(part).buffer)))
-      if (count % opsPerSync === 0) tree.sync()
       part = await receive()
     }
-    tree.sync()
-    writeCheckpoint(disk, copy, part)
+    await tree.syncInBackground()
+    await syncIfThere(writeCheckpoint(disk, copy, part))
     disk.syncFolder(copy)
     disk.rename(folder, join(work, 'old'))
     disk.rename(copy, folder)

@@ -1,0 +1,200 @@
+// Random changes of files go to a plain folder and through a replica. Whatever happens to the replica on the way,
+// both must end up the same.
+
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { crc32 } from 'node:zlib'
+import { afterAll, expect, test } from 'vitest'
+import type { FileOp } from '../../../core/replica/file-op.ts'
+import { encodeOp, FileOpKind, wordsOfOp } from '../../../core/replica/file-op.ts'
+import { Replica, replicaFiles } from '../../../core/replica/replica.ts'
+import { replicatedDisk } from '../../../core/replica/replicated-disk.ts'
+import { RowFile } from '../../../core/replica/row-file.ts'
+import type { SnapshotPart } from '../../../core/replica/snapshot.ts'
+import { receiveSnapshot, sendSnapshot } from '../../../core/replica/snapshot.ts'
+import type { Disk } from '../../../core/store/files/disk.ts'
+import { nodeDisk } from '../../../core/store/files/disk.ts'
+import type { FeedBlock } from '../../../core/store/format/feed-record.ts'
+import { buildBlock } from '../../../core/store/format/feed-record.ts'
+import { applyBatches, RowBatch } from '../../../core/store/metadata/row-batch.ts'
+import { Random } from '../../sim/random.ts'
+
+const root = mkdtempSync(join(tmpdir(), 'warren-replica-'))
+afterAll(() => rmSync(root, { recursive: true }))
+const newFolder = (): string => mkdtempSync(join(root, 'folder-'))
+const fastDisk: Disk = {
+  ...nodeDisk,
+  sync: () => {},
+  syncFolder: () => {},
+  makeFolder: (path) => void mkdirSync(path, { recursive: true }),
+}
+const events = { onApplied: () => {}, onBroken: () => {} }
+const seeds = [1, 2, 3, 4, 5, 6]
+
+function blockOf(number: number, ops: readonly FileOp[]): FeedBlock {
+  const groups = ops.map((op) => {
+    const words = new Int32Array(wordsOfOp(op))
+    encodeOp(op, words)
+    return words
+  })
+  return buildBlock(0, { id: { epoch: 1, number }, seen: [number, 0], after: undefined }, groups)
+}
+
+function changeFiles(disk: Disk, folder: string, random: Random): void {
+  const anyPath = (): string => join(folder, 'sub', String(random.between(1, 4)))
+  for (let step = 0; step < 80; step++) {
+    disk.makeFolder(join(folder, 'sub'))
+    const path = anyPath()
+    const what = random.weighted({
+      write: 12,
+      zeros: 4,
+      truncate: 2,
+      rename: 4,
+      remove: 2,
+      clear: 0.3,
+    })
+    if (what === 'clear') disk.removeFolder(join(folder, 'sub'))
+    else if (what === 'remove') disk.remove(path)
+    else if (what === 'rename' && existsSync(path)) disk.rename(path, anyPath())
+    else {
+      const fd = disk.open(path, true)
+      const bytes = Buffer.alloc(
+        random.chance(0.03) ? 300_000 : random.between(1, 99),
+        what === 'zeros' ? 0 : step,
+      )
+      if (what === 'truncate') disk.truncate(fd, random.between(0, 200))
+      else disk.write(fd, bytes, bytes.length, random.between(0, 300))
+      disk.close(fd)
+    }
+  }
+}
+
+function contentOf(folder: string): string[] {
+  const names = readdirSync(folder, { recursive: true, encoding: 'utf8' }).sort()
+  return names.map((name) =>
+    statSync(join(folder, name)).isFile()
+      ? `${name} ${crc32(readFileSync(join(folder, name)))}`
+      : name,
+  )
+}
+
+/** The blocks that a leader makes of the changes, three ops in each, and what a plain folder then holds. */
+function history(seed: number): { blocks: FeedBlock[]; expected: string[] } {
+  const [plain, folder] = [newFolder(), newFolder()]
+  changeFiles(fastDisk, plain, new Random(seed))
+  const leader = new Replica(fastDisk, folder, events)
+  const ops: FileOp[] = []
+  const add = (op: FileOp): void => leader.write(blockOf(ops.push(op), [op]))
+  changeFiles(
+    replicatedDisk(replicaFiles(folder), { add, commit: () => {} }),
+    replicaFiles(folder),
+    new Random(seed),
+  )
+  leader.close()
+  const blocks: FeedBlock[] = []
+  while (ops.length > 0) blocks.push(blockOf(blocks.length + 1, ops.splice(0, 3)))
+  return { blocks, expected: contentOf(plain) }
+}
+
+test.each(seeds)('a replica is exact after crashes and refused writes (seed %i)', async (seed) => {
+  const { blocks, expected } = history(seed)
+  const [random, folder] = [new Random(seed), newFolder()]
+  const write: Disk['write'] = (...given) => {
+    if (random.chance(0.1)) throw new Error('no space left')
+    nodeDisk.write(...given)
+  }
+  let replica: Replica | undefined
+  while (replica?.id.number !== blocks.length) {
+    try {
+      replica ??= new Replica({ ...fastDisk, write }, folder, events)
+      replica.write(blocks[replica.id.number] as FeedBlock)
+      if (random.chance(0.1)) await replica.checkpointInBackground(async () => {})
+    } catch (error) {
+      expect(String(error)).toContain('no space left')
+      if (random.chance(0.6)) replica = undefined
+    }
+  }
+  expect(contentOf(replicaFiles(folder))).toEqual(expected)
+})
+
+test.each(seeds)(
+  'a snapshot of changing files becomes exact by the feed (seed %i)',
+  async (seed) => {
+    const { blocks, expected } = history(seed)
+    const [from, to] = [newFolder(), newFolder()]
+    const source = new Replica(fastDisk, from, events)
+    const goOn = (count: number): void => {
+      for (const block of blocks.slice(source.id.number).slice(0, count)) source.write(block)
+    }
+    goOn(blocks.length - 6)
+    const parts: SnapshotPart[] = []
+    await sendSnapshot(from, source.position, root, async (part) => {
+      parts.push(part)
+      goOn(1)
+    })
+    await receiveSnapshot(fastDisk, to, root, async () => parts.shift() as SnapshotPart)
+    const copy = new Replica(fastDisk, to, events)
+    expect(copy.id.number).toBe(blocks.length - 6)
+    for (const block of blocks.slice(-6)) copy.write(block)
+    expect(contentOf(replicaFiles(to))).toEqual(expected)
+  },
+)
+
+test('a checkpoint covers only what was synced before it, and never replaces a later one', async () => {
+  const folder = newFolder()
+  const replica = new Replica(fastDisk, folder, events)
+  const write = { kind: FileOpKind.write, path: 'a/b', data: Buffer.from('x') }
+  /** Returns what is synced, and the block in the checkpoint at that moment. */
+  const checkpointDuring = async (op: FileOp): Promise<string[]> => {
+    const synced: string[] = []
+    await replica.checkpointInBackground(async (path) => {
+      if (synced.length === 0) replica.write(blockOf(replica.id.number + 1, [op]))
+      synced.push(`${path.slice(folder.length)} ${stored().id.number}`)
+    })
+    return synced
+  }
+  const stored = () => JSON.parse(readFileSync(join(folder, 'checkpoint'), 'utf8'))
+  replica.write(blockOf(1, [write]))
+  expect(await checkpointDuring(write)).toEqual(['/files/a 0', '/files/a/b 0', '/checkpoint 1'])
+  expect(await checkpointDuring({ ...write, kind: FileOpKind.rename })).toEqual(['/files/a/b 2'])
+  expect(stored()).toMatchObject({ id: { number: 2 }, ops: 1 })
+})
+
+test('an op outside of the replica is refused', () => {
+  const replica = new Replica(fastDisk, newFolder(), events)
+  expect(() => replica.write(blockOf(1, [{ kind: FileOpKind.create, path: '../x' }]))).toThrow(
+    /outside/,
+  )
+})
+
+test('a file of rows is compacted, drops a torn batch, and notices damage', () => {
+  const path = join(newFolder(), 'rows')
+  const put = (file: RowFile, key: string, fill: number): void => {
+    const batch = new RowBatch()
+    batch.put(Buffer.from(key), Buffer.alloc(100_000, fill))
+    file.append([batch.take()])
+  }
+  const rows = () =>
+    [...applyBatches([], new RowFile(fastDisk, path).read())].map(
+      ({ key, value }) => `${key} ${value[0]}`,
+    )
+  const file = new RowFile(fastDisk, path)
+  put(file, 'first', 1)
+  for (let fill = 1; fill <= 30; fill++) put(file, 'often', fill)
+  expect(statSync(path).size).toBeLessThan(1_500_000)
+  const fd = nodeDisk.open(path, false)
+  nodeDisk.truncate(fd, nodeDisk.size(fd) - 5)
+  put(new RowFile(fastDisk, path), 'later', 2)
+  expect(rows()).toEqual(['first 1', 'later 2', 'often 29'])
+  nodeDisk.write(fd, Buffer.of(0x7f), 1, 3)
+  expect(rows).toThrow(/damaged/)
+})
