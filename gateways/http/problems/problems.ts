@@ -3,6 +3,7 @@
 import type { Api } from '../api.ts'
 import { findAlarms } from './alarms.ts'
 import { findExpiringCertificates } from './certificates.ts'
+import { findUnfitNodes } from './cluster-nodes.ts'
 import { findDeadLetterCircles } from './dead-letter-circles.ts'
 import { findFillingDisk } from './disk-space.ts'
 import { findFullQueues } from './full-queues.ts'
@@ -19,6 +20,7 @@ import { Watch } from './watch.ts'
 /** Of several with the same severity, the first kind comes first. */
 const kinds: readonly ProblemKind[] = [
   findAlarms,
+  findUnfitNodes,
   findFillingDisk,
   findExpiringCertificates,
   findOpenFiles,

@@ -1,5 +1,6 @@
 // Puts together what Prometheus gets for one request.
 
+import type { IncomingMessage } from 'node:http'
 import type { Config } from '../../../shared/config/schema.ts'
 import { mapGradually } from '../../../shared/gradual.ts'
 import { clientProtocols } from '../../../shared/statistics/client-protocols.ts'
@@ -11,6 +12,7 @@ import type { VhostRecord } from '../../../shared/topology/records.ts'
 import { warrenVersion } from '../../../shared/version.ts'
 import type { Api } from '../api.ts'
 import { channelName } from '../clients/connection-json.ts'
+import { askedMember } from '../cluster.ts'
 import { clusterNameOf } from '../cluster-name.ts'
 import { readMemoryParts } from '../node-memory.ts'
 import type { NodeStatus } from '../node-status.ts'
@@ -21,6 +23,7 @@ import type { ClientMetric } from './client-metrics.ts'
 import { channelFamilies, connectionFamilies, memoryMetrics } from './client-metrics.ts'
 import type { MetricHead } from './exposition.ts'
 import { Exposition, seriesOf } from './exposition.ts'
+import { memberMetrics } from './member-metrics.ts'
 import type { CounterMetric, Families, QueueMetric } from './metrics.ts'
 import {
   bodySizeMetric,
@@ -292,8 +295,20 @@ export class Report {
     }
   }
 
+  /** The nodes of a cluster; nothing on a single node. */
+  writeMembers(): void {
+    const { members } = this.api.host
+    for (const metric of members.length === 0 ? [] : memberMetrics) {
+      this.begin(metric, '')
+      for (const member of members) {
+        const value = metric.read(member)
+        if (value !== undefined) this.text.sample(seriesOf({ node: member.name }), Number(value))
+      }
+    }
+  }
+
   /** Who answers. Dashboards join this with the other metrics. */
-  writeIdentity(): void {
+  writeIdentity(request: IncomingMessage): void {
     const config = this.api.host.settings as Config
     this.writeInfo('build_info', 'Versions', {
       rabbitmq_version: config['product.version'],
@@ -302,7 +317,7 @@ export class Report {
       nodejs_version: process.versions.node,
     })
     this.writeInfo('identity_info', 'Names of the node and its cluster', {
-      rabbitmq_node: config.cluster_name,
+      rabbitmq_node: askedMember(this.api.host, request)?.name ?? config.cluster_name,
       rabbitmq_cluster: clusterNameOf(this.api),
       rabbitmq_endpoint: this.endpoint,
     })

@@ -7,6 +7,7 @@ import fastify from 'fastify'
 import type { Config } from '../../../shared/config/schema.ts'
 import type { Api } from '../api.ts'
 import { queryOf } from '../api.ts'
+import { askedMember } from '../cluster.ts'
 import { noSchemas } from '../no-schemas.ts'
 import { readNodeStatus } from '../node-status.ts'
 import type { Endpoint } from './report.ts'
@@ -57,6 +58,12 @@ async function answer(
 
 async function reportFor(api: Api, endpoint: Endpoint, request: FastifyRequest): Promise<Buffer> {
   const report = new Report(api, endpoint)
+  report.writeMembers()
+  // The leader has all queues. If each node reported them, sums over the nodes would count them several times.
+  if (askedMember(api.host, request.raw)?.role === 'follower') {
+    report.writeIdentity(request.raw)
+    return report.finish()
+  }
   const status = await readNodeStatus(api.host)
   const vhosts = [...api.topology.vhosts.values()]
   if (endpoint === 'detailed') {
@@ -81,7 +88,7 @@ async function reportFor(api: Api, endpoint: Endpoint, request: FastifyRequest):
       await report.writeClients(vhosts, undefined)
     }
   }
-  report.writeIdentity()
+  report.writeIdentity(request.raw)
   return report.finish()
 }
 

@@ -1,0 +1,21 @@
+// The metrics about the nodes of a cluster. core/cluster/README.md lists them for operators.
+
+import type { ClusterMember } from '../../../shared/cluster.ts'
+
+interface MemberMetric {
+  readonly name: string
+  readonly type: 'gauge'
+  readonly help: string
+  readonly read: (member: ClusterMember) => number | boolean | undefined
+}
+
+function gauge(name: string, help: string, read: MemberMetric['read']): MemberMetric {
+  return { name: `warren_cluster_node_${name}`, type: 'gauge', help, read }
+}
+
+export const memberMetrics: readonly MemberMetric[] = [
+  gauge('up', 'Whether the leader hears the node', ({ role }) => role !== 'down'),
+  gauge('leader', 'Whether the node is the leader', ({ role }) => role === 'leader'),
+  gauge('in_sync', 'Whether the node could take over', ({ problem }) => problem === undefined),
+  gauge('lag_blocks', 'Blocks of the replication log that the node lacks', ({ lag }) => lag),
+]
