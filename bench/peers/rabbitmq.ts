@@ -16,7 +16,15 @@
 
 import type { ChildProcess } from 'node:child_process'
 import { spawn } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { delimiter, join } from 'node:path'
 import type { Broker } from './broker.ts'
 import { freePort, launchBroker } from './broker.ts'
@@ -41,13 +49,25 @@ export function findRabbitmq(env: NodeJS.ProcessEnv): RabbitmqInstallation | und
   return server === undefined ? undefined : { root: '/', server }
 }
 
+/** One node of a cluster, whose nodes share a name server. */
+export type RabbitmqMember = {
+  readonly name: string
+  readonly names: readonly string[]
+  readonly epmdPort: number
+}
+
 /** Starts it on free ports with an empty data folder; with `http`, also its HTTP API. */
 export async function startRabbitmq(
   installation: RabbitmqInstallation,
   http = false,
+  member?: RabbitmqMember,
 ): Promise<Broker> {
   const { root, server } = installation
-  const [port, epmdPort, distPort] = [await freePort(), await freePort(), await freePort()]
+  const [port, epmdPort, distPort] = [
+    await freePort(),
+    member?.epmdPort ?? (await freePort()),
+    await freePort(),
+  ]
   mkdirSync(join(root, 'tmp'), { recursive: true })
   const folder = mkdtempSync(join(root, 'tmp', 'warren-bench-rabbitmq-'))
   const inside = root === '/' ? folder : folder.slice(root.replace(/\/$/, '').length)
@@ -78,6 +98,7 @@ export async function startRabbitmq(
   ]
   writeFileSync(join(folder, 'rabbitmq.conf'), `${settings.join('\n')}\n`)
   const env = environment(inside, port, epmdPort, distPort)
+  if (member !== undefined) joinCluster(member, folder, env)
   const names = startNames(root, epmdPort, env)
   const endNames = (): boolean => names.kill()
   process.once('exit', endNames)
@@ -99,6 +120,21 @@ export async function startRabbitmq(
     },
   })
 }
+
+function joinCluster(
+  { name, names }: RabbitmqMember,
+  folder: string,
+  env: NodeJS.ProcessEnv,
+): void {
+  const lines = names.map(
+    (each, i) => `cluster_formation.classic_config.nodes.${i + 1} = ${each}\n`,
+  )
+  appendFileSync(join(folder, 'rabbitmq.conf'), lines.join(''))
+  writeFileSync(join(folder, 'home', '.erlang.cookie'), clusterCookie, { mode: 0o400 })
+  env['RABBITMQ_NODENAME'] = name
+}
+
+const clusterCookie = crypto.randomUUID()
 
 /** epmd as our child: RabbitMQ would leave one running, and on all interfaces. */
 function startNames(root: string, port: number, env: NodeJS.ProcessEnv): ChildProcess {

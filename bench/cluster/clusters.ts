@@ -1,0 +1,92 @@
+/** Three nodes of Warren or of RabbitMQ on this machine. */
+
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { fileURLToPath } from 'node:url'
+import { natsFolder } from '../../core/cluster-node/cluster-directory.ts'
+import { signalNatsServer } from '../../core/feed/nats-server.ts'
+import { serviceListeners } from '../../shared/config/services.ts'
+import type { Broker } from '../peers/broker.ts'
+import { freePort, launchBroker } from '../peers/broker.ts'
+import type { RabbitmqInstallation } from '../peers/rabbitmq.ts'
+import { startRabbitmq } from '../peers/rabbitmq.ts'
+
+export type Cluster = {
+  readonly nodes: readonly Broker[]
+  /** Waits until all is well. A queue that is declared on the first of these nodes is led by it. */
+  leaderFirst(): Promise<readonly Broker[]>
+  /** Signals all processes of a node, as if it happened to its machine. */
+  signalMachine(node: Broker, signal: NodeJS.Signals): void
+}
+
+const hosts = ['127.0.0.1', '127.0.0.2', '127.0.0.3']
+
+export async function startWarrenCluster(): Promise<Cluster> {
+  const folders = hosts.map(() => mkdtempSync(join(tmpdir(), 'warren-bench-cluster-')))
+  const names = hosts.map((host) => `bench@${host}`)
+  const unused = Object.values(serviceListeners)
+    .flat()
+    .filter(({ protocol }) => protocol !== 'amqp' && protocol !== 'http')
+  const nodes = await Promise.all(
+    folders.map(async (folder, index) => {
+      const [port, managementPort] = [await freePort(), await freePort()]
+      const settings = [
+        `cluster.nodes=${names}`,
+        `cluster.node=${names[index]}`,
+        `cluster.secret=${folders[0]}`,
+        'cluster.port=25772',
+        `cluster.nats_server=${process.env['NATS_SERVER'] ?? 'nats-server'}`,
+        `listeners.tcp.local=127.0.0.1:${port}`,
+        `management.tcp.local=127.0.0.1:${managementPort}`,
+        ...unused.map(({ key }) => `${key}=none`),
+      ]
+      const main = fileURLToPath(new URL('../../core/main.js', import.meta.url))
+      process.once('exit', () => signalNatsServer(natsFolder(folder), 'SIGKILL'))
+      return launchBroker({
+        label: 'Warren',
+        command: process.execPath,
+        args: [main, 'start', '--data-dir', folder, ...settings.flatMap((each) => ['--set', each])],
+        env: process.env,
+        port,
+        ports: { managementPort },
+        readyTimeoutMs: 60_000,
+        cleanUp: () => rmSync(folder, { recursive: true, force: true }),
+      })
+    }),
+  )
+  return {
+    nodes,
+    leaderFirst: async () =>
+      (await healthyNames(nodes[0] as Broker)).map((name) => nodes[names.indexOf(name)] as Broker),
+    signalMachine: (node, signal) => {
+      process.kill(-(node.pid?.() as number), signal)
+      signalNatsServer(natsFolder(folders[nodes.indexOf(node)] as string), signal)
+    },
+  }
+}
+
+async function healthyNames({ target }: Broker): Promise<string[]> {
+  const headers = { authorization: `Basic ${btoa('guest:guest')}` }
+  for (; ; await sleep(200)) {
+    const nodes = await fetch(`http://127.0.0.1:${target.managementPort}/api/nodes`, { headers })
+      .then((answer) => answer.json())
+      .catch(() => undefined)
+    if (Array.isArray(nodes) && nodes.every((node) => !node.cluster_problem))
+      return nodes.map(({ name }) => name)
+  }
+}
+
+export async function startRabbitmqCluster(installation: RabbitmqInstallation): Promise<Cluster> {
+  const epmdPort = await freePort()
+  const names = hosts.map((_, index) => `warren-bench-${index}@localhost`)
+  const nodes = await Promise.all(
+    names.map((name) => startRabbitmq(installation, false, { name, names, epmdPort })),
+  )
+  return {
+    nodes,
+    leaderFirst: async () => nodes,
+    signalMachine: (node, signal) => void process.kill(node.pid?.() as number, signal),
+  }
+}

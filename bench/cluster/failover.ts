@@ -1,0 +1,57 @@
+/** For how long a publisher on another node gets no confirm when something happens to its queue's leader. */
+
+import { setTimeout as sleep } from 'node:timers/promises'
+import { connect } from 'amqplib'
+import { signalProcess } from '../../core/feed/nats-server.ts'
+import type { Broker } from '../peers/broker.ts'
+import type { Cluster } from './clusters.ts'
+
+export type Fault = {
+  readonly signal: NodeJS.Signals
+  readonly machine?: true
+  readonly backlog?: number
+}
+
+/** Returns the longest wait for a confirm in milliseconds. The publisher keeps its connection. */
+export async function measureFailover(
+  cluster: Cluster,
+  { signal, machine, backlog = 0 }: Fault,
+): Promise<number> {
+  const [leader, other] = (await cluster.leaderFirst()) as [Broker, Broker]
+  const queue = `failover-${Date.now()}`
+  const declarer = await connect({ hostname: '127.0.0.1', port: leader.target.port })
+  await (await declarer.createChannel()).assertQueue(queue, {
+    arguments: { 'x-queue-type': 'quorum' },
+  })
+  await declarer.close()
+  const connection = await connect(
+    { hostname: '127.0.0.1', port: other.target.port },
+    { noDelay: true },
+  )
+  const channel = await connection.createConfirmChannel()
+  const publish = async (count: number): Promise<number> => {
+    const sentAt = performance.now()
+    for (let i = 0; i < count; i++) channel.sendToQueue(queue, body, { persistent: true })
+    await channel.waitForConfirms()
+    return performance.now() - sentAt
+  }
+  for (let sent = 0; sent < backlog; sent += 5000) await publish(5000)
+  // A cluster that has just recovered moves some leaders.
+  for (const until = performance.now() + 3000; performance.now() < until; await sleep(10))
+    await publish(1)
+
+  const pid = leader.pid?.() as number
+  if (machine) cluster.signalMachine(leader, signal)
+  else process.kill(pid, signal)
+  let longest = 0
+  for (let i = 0; i < 50 || (signal === 'SIGTERM' && signalProcess(pid, 0)); i++, await sleep(10)) {
+    longest = Math.max(longest, await publish(1))
+  }
+  if (signal === 'SIGSTOP') cluster.signalMachine(leader, 'SIGCONT')
+  else await leader.restart()
+  await channel.deleteQueue(queue)
+  await connection.close()
+  return longest
+}
+
+const body = Buffer.alloc(16, 'x')

@@ -1,0 +1,74 @@
+/**
+ * Three nodes of Warren beside three of RabbitMQ, if it is found (see peers/rabbitmq.ts):
+ *
+ *   node dist/bench/cluster/main.js [--only PATTERN] [--rounds 3] [--seconds 3] [--alone]
+ */
+
+import { parseArgs } from 'node:util'
+import type { LoadOptions } from '../load/options.ts'
+import type { LoadResult } from '../load/result.ts'
+import { findRabbitmq } from '../peers/rabbitmq.ts'
+import { runLoad } from '../runner/run-load.ts'
+import { median, medianRatio } from '../runner/statistics.ts'
+import type { Cluster } from './clusters.ts'
+import { startRabbitmqCluster, startWarrenCluster } from './clusters.ts'
+import { measureFailover } from './failover.ts'
+
+const { values } = parseArgs({
+  options: {
+    only: { type: 'string', default: '' },
+    rounds: { type: 'string', default: '3' },
+    seconds: { type: 'string', default: '3' },
+    alone: { type: 'boolean', default: false },
+  },
+})
+
+/** The clients are on the node that leads their queue. */
+async function load(cluster: Cluster, options: Partial<LoadOptions>): Promise<LoadResult> {
+  const [leader] = await cluster.leaderFirst()
+  const shape = { queueType: 'quorum', persistent: true, confirm: 1000, ack: '100', prefetch: 1000 }
+  return runLoad({
+    ...leader?.target,
+    ...shape,
+    warmup: 1,
+    seconds: Number(values.seconds),
+    ...options,
+  })
+}
+
+const rows: Readonly<Record<string, (cluster: Cluster) => Promise<number>>> = {
+  'throughput, 16 B, msg/s': async (cluster) => (await load(cluster, { size: 16 })).deliveredPerS,
+  'throughput, 1 KiB, msg/s': async (cluster) =>
+    (await load(cluster, { size: 1024 })).deliveredPerS,
+  'single confirm, p50, µs': async (cluster) =>
+    (await load(cluster, { size: 1024, confirm: 1 })).confirmUs?.p50 ?? Number.NaN,
+  'failover, process killed, ms': (cluster) => measureFailover(cluster, { signal: 'SIGKILL' }),
+  'failover, machine frozen, ms': (cluster) =>
+    measureFailover(cluster, { signal: 'SIGSTOP', machine: true }),
+  'failover, orderly stop, ms': (cluster) => measureFailover(cluster, { signal: 'SIGTERM' }),
+  'process killed with a million messages, ms': (cluster) =>
+    measureFailover(cluster, { signal: 'SIGKILL', backlog: 1_000_000 }),
+}
+
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1))
+const rabbitmq = values.alone ? undefined : findRabbitmq(process.env)
+const clusters = await Promise.all([
+  startWarrenCluster(),
+  ...(rabbitmq ? [startRabbitmqCluster(rabbitmq)] : []),
+])
+console.log(`| | ${clusters.map(({ nodes }) => nodes[0]?.label).join(' | ')} | ratio |`)
+for (const [name, measure] of Object.entries(rows)) {
+  if (!new RegExp(values.only).test(name)) continue
+  const results = clusters.map((): number[] => [])
+  for (let round = 0; round < Number(values.rounds); round++) {
+    for (const [index, cluster] of clusters.entries()) results[index]?.push(await measure(cluster))
+  }
+  const [ours = [], theirs] = results
+  const cells = results.map(
+    (all) => `${Math.round(median(all))} (${all.map(Math.round).join(', ')})`,
+  )
+  console.log(
+    `| ${name} | ${cells.join(' | ')} | ${theirs ? medianRatio(ours, theirs).toFixed(2) : ''} |`,
+  )
+}
+await Promise.all(clusters.flatMap(({ nodes }) => nodes.map((node) => node.stop())))
