@@ -6,18 +6,17 @@ import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { natsFolder } from '../../core/cluster-node/cluster-directory.ts'
 import { checkNatsServer, signalNatsServer } from '../../core/feed/nats-server.ts'
 import { accepts, freePort } from '../support/broker.ts'
 import { amqpOnly } from '../support/listeners.ts'
+import { main as builtMain } from '../support/run-warren.ts'
 import { eventually, pause } from '../support/wait.ts'
 
 /** An election in JetStream takes up to 9 s, there may be several in a row, and the machine may be busy. */
 export const CLUSTER_PATIENCE_MS = 120_000
 
 export const natsServer: string = process.env['NATS_SERVER'] ?? 'nats-server'
-const builtMain: string = fileURLToPath(new URL('../../dist/core/main.js', import.meta.url))
 
 export function hasNatsServer(): boolean {
   try {

@@ -78,17 +78,18 @@ export const publishers: Readonly<Record<string, OpenPublisher>> = {
             .on('error', () => {})
             .on('close', () => life.abort()),
       }
-      stompit
-        .connect(options, (error, client) => {
-          if (error) return reject(error)
-          const headers = { destination: `/topic/${routingKey}`, persistent: 'true' }
-          resolve((body, onReceipt) =>
-            client
-              .send({ ...headers }, { onReceipt })
-              .on('error', () => {})
-              .end(body),
-          )
-        })
-        .on('error', () => life.abort())
+      stompit.connect(options, (error, client) => {
+        if (error) return reject(error)
+        client.on('error', () => life.abort())
+        // The library's own handler throws where nobody can catch it.
+        client.setCommandHandler('ERROR', () => life.abort())
+        const headers = { destination: `/topic/${routingKey}`, persistent: 'true' }
+        resolve((body, onReceipt) =>
+          client
+            .send({ ...headers }, { onReceipt })
+            .on('error', () => {})
+            .end(body),
+        )
+      })
     }),
 }

@@ -6,20 +6,31 @@ import { fileURLToPath } from 'node:url'
 
 const dist = join(dirname(fileURLToPath(new URL('../../dist/core/main.js', import.meta.url))), '..')
 
+interface Build {
+  readonly main: string
+  readonly remove: () => void
+}
+
 /** Copies what was built and makes its log confirm what it has written, and sync then. */
-export function brokenBuild(): { readonly main: string; readonly remove: () => void } {
+export function brokenBuild(): Build {
+  return changedBuild(
+    'core/store/wal/log-worker',
+    /this\.wal\?\.sync\(\);(\s+this\.parts\.streams\.sync\(\))/,
+    'this.ring.release(); this.parts.durable.advance(this.ring.releasedPosition());' +
+      'this.parts.shardBell.ring(); this.wal?.sync();$1',
+  )
+}
+
+/** Copies what was built, with a change in one bundle. */
+export function changedBuild(bundle: string, pattern: RegExp, replacement: string): Build {
   // Beside the right one, so that it finds the same packages.
   const folder = mkdtempSync(join(dist, 'broken-'))
   for (const part of ['core', 'gateways', 'libraries', 'shared']) {
     cpSync(join(dist, part), join(folder, part), { recursive: true })
   }
-  const file = join(folder, 'core/store/wal/log-worker.code.cjs')
+  const file = join(folder, `${bundle}.code.cjs`)
   const right = readFileSync(file, 'utf8')
-  const wrong = right.replace(
-    /this\.wal\?\.sync\(\);(\s+this\.parts\.streams\.sync\(\))/,
-    'this.ring.release(); this.parts.durable.advance(this.ring.releasedPosition());' +
-      'this.parts.shardBell.ring(); this.wal?.sync();$1',
-  )
+  const wrong = right.replace(pattern, replacement)
   if (wrong === right) throw new Error(`${file} is not as this test knows it`)
   writeFileSync(file, wrong)
   return {

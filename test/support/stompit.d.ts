@@ -13,7 +13,7 @@ declare module 'stompit' {
     commit(): void
   }
 
-  interface Client extends Transaction {
+  interface Client extends Transaction, NodeJS.EventEmitter {
     subscribe(
       headers: Readonly<Record<string, string>>,
       onMessage: (error: Error | null, message: Message) => void,
@@ -22,10 +22,8 @@ declare module 'stompit' {
     begin(): Transaction
     disconnect(done: (error: Error | null) => void): void
     destroy(): void
+    setCommandHandler(command: string, handler: () => void): void
   }
 
-  function connect(
-    options: object,
-    done: (error: Error | null, client: Client) => void,
-  ): NodeJS.EventEmitter
+  function connect(options: object, done: (error: Error | null, client: Client) => void): void
 }

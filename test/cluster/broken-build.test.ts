@@ -1,0 +1,35 @@
+// The ledger has to notice a build that confirms messages before a majority has them.
+
+import { expect, onTestFinished, test } from 'vitest'
+import { changedBuild } from '../crash/broken-build.ts'
+import { TestCluster } from './cluster.ts'
+import { Load } from './load.ts'
+
+test.skipIf(!process.env['CLUSTER_LONG'])(
+  'a build that confirms too early is caught',
+  { timeout: 0 },
+  async () => {
+    // A sync of the log returns while its writes are only in the memory of the leader.
+    const broken = changedBuild(
+      'core/replica/replicated-storage',
+      /sync: \(\) => buffer\.commit\(\)/,
+      'sync: (fd) => pathOf(fd).endsWith(".wal") || buffer.commit()',
+    )
+    const cluster = new TestCluster()
+    const load = new Load(cluster, 50)
+    onTestFinished(() =>
+      load
+        .stop()
+        .then(() => cluster.remove())
+        .then(broken.remove),
+    )
+    // With two shards, the stream's syncs do not commit the writes for all queues.
+    await cluster.plan({ main: broken.main, settings: ['shards=2'] })
+    await cluster.start()
+    const [leader, follower] = await cluster.healthy()
+    await load.start([follower])
+    await leader.end('SIGKILL')
+    leader.start()
+    expect(await load.check()).toContainEqual(expect.stringContaining('was confirmed and is lost'))
+  },
+)

@@ -1,0 +1,218 @@
+// One real cluster, through which real clients go while its leader dies. The long forms are beside this file.
+
+import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
+import { get } from 'node:https'
+import { connect as connectSocket } from 'node:net'
+import type { ConsumeMessage } from 'amqplib'
+import mqtt from 'mqtt'
+import rhea from 'rhea'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { accepts } from '../support/broker.ts'
+import { makeCertificates } from '../support/certificates.ts'
+import { announcedPorts } from '../support/listeners.ts'
+import { runWarren } from '../support/run-warren.ts'
+import type { TestNode } from './cluster.ts'
+import { CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
+import { Load } from './load.ts'
+import { connectAmqp } from './publishers.ts'
+
+const timeout = 2 * CLUSTER_PATIENCE_MS
+const quorum = { arguments: { 'x-queue-type': 'quorum' } }
+const guest = { username: 'guest', password: 'guest' }
+
+async function open({ url }: TestNode) {
+  const life = new AbortController()
+  onTestFinished(() => life.abort())
+  const connection = await connectAmqp(url, life)
+  const closed = new Promise<string>((resolve) =>
+    connection.on('close', (error) => resolve(String(error))),
+  )
+  return { channel: await connection.createConfirmChannel(), closed }
+}
+
+async function openMqtt(
+  { host, ports }: TestNode,
+  clientId: string,
+): Promise<{ client: mqtt.MqttClient; got: string[] }> {
+  const client = mqtt.connect({
+    host,
+    port: ports.mqtt,
+    ...guest,
+    clientId,
+    clean: false,
+    reconnectPeriod: 0,
+  })
+  const got: string[] = []
+  onTestFinished(() => void client.end(true))
+  client.on('error', () => {}).on('message', (topic) => got.push(topic))
+  await new Promise((resolve) => client.once('connect', resolve))
+  return { client, got }
+}
+
+describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () => {
+  let cluster: TestCluster
+  let certificates: ReturnType<typeof makeCertificates>
+  beforeAll(async () => {
+    cluster = new TestCluster()
+    certificates = makeCertificates('guest')
+    const settings = [
+      // A busy machine must not cause a takeover. The death of a process is noticed at once all the same.
+      'cluster.failure_timeout=5s',
+      'management.ssl.local=127.0.0.1:0',
+      `ssl_options.certfile=${certificates.serverCertFile}`,
+      `ssl_options.keyfile=${certificates.serverKeyFile}`,
+    ]
+    await cluster.plan({ settings })
+    await cluster.start()
+  }, timeout)
+  afterAll(async () => {
+    await cluster.remove()
+    certificates.remove()
+  })
+
+  test('shows its nodes, and counts no queue twice in its metrics', async () => {
+    const nodes = await cluster.healthy()
+    const [leader, follower] = nodes
+    await (await open(follower)).channel.assertQueue('shown', quorum)
+    const names = cluster.nodes.map(({ name }) => name)
+    expect(await (await nodes[2].api('/queues/%2F/shown')).json()).toMatchObject({
+      leader: leader.name,
+      members: names,
+      online: names,
+    })
+    const { out } = await runWarren(['cluster', 'status', '--port', String(follower.ports.http)])
+    expect(out).toContain(`${leader.name}\tleader`)
+    for (const node of [leader, follower]) {
+      const metrics = await (await fetch(`http://127.0.0.1:${node.ports.metrics}/metrics`)).text()
+      expect(metrics).toContain(`warren_cluster_node_leader{node="${leader.name}"} 1`)
+      expect(metrics.includes('rabbitmq_queue_messages')).toBe(node === leader)
+    }
+  })
+
+  test('has one connection for an MQTT client id, and knows its true address', async () => {
+    const [leader, one, other] = await cluster.healthy()
+    const { client } = await openMqtt(one, 'only')
+    await openMqtt(other, 'only')
+    await cluster.until('the first is closed', () => !client.connected)
+    const connections = await (await leader.api('/connections')).json()
+    expect(connections).toContainEqual(expect.objectContaining({ port: other.ports.mqtt }))
+  })
+
+  test('forwards TLS, and ignores garbage on the port for nodes', async () => {
+    const [, follower] = await cluster.healthy()
+    await once(
+      connectSocket(follower.ports.cluster, follower.host).end('GET / HTTP/1.0\r\n\r\n').resume(),
+      'close',
+    ).catch(() => {})
+    const port = announcedPorts(follower.output).get('https')
+    const path = '/api/health/checks/node-is-quorum-critical'
+    const options = { host: '127.0.0.1', port, path, auth: 'guest:guest', servername: 'localhost' }
+    const [response] = await once(
+      get({ ...options, ca: readFileSync(certificates.caFile) }),
+      'response',
+    )
+    // A request whose node is not known would get the answer of a single node.
+    expect(String(await once(response, 'data'))).toBe('{"status":"ok"}')
+  })
+
+  test('loses nothing when its leader is killed, and the clients of other nodes go on', async () => {
+    const [leader, follower, third] = await cluster.healthy()
+    const load = new Load(cluster, 200)
+    onTestFinished(() => load.stop())
+    await load.start([leader, follower])
+
+    const { channel } = await open(follower)
+    const deliveries: ConsumeMessage[] = []
+    for (const queue of ['held', 'credited']) {
+      await channel.assertQueue(queue, quorum)
+      channel.sendToQueue(queue, Buffer.from('before'))
+    }
+    await channel.waitForConfirms()
+    await channel.consume('held', (message) => message && deliveries.push(message))
+    const amqp10 = rhea
+      .create_container()
+      .connect({ host: third.host, port: third.ports.amqp, ...guest, reconnect: false })
+    amqp10.on('error', () => {}).on('disconnected', () => {})
+    const receiver = amqp10.open_receiver({
+      source: '/queues/credited',
+      credit_window: 0,
+      autoaccept: false,
+    })
+    const received: string[] = []
+    receiver.on('message', ({ message }) => received.push(String(message.body.content)))
+    receiver.add_credit(2)
+    await cluster.until('both have a message', () => deliveries.length + received.length === 2)
+
+    const [exclusive, reader] = [await open(third), await open(third)]
+    await exclusive.channel.assertQueue('', { exclusive: true })
+    await reader.channel.prefetch(1)
+    await reader.channel.consume('log', () => {})
+    const device = await openMqtt(leader, 'device')
+    await device.client.publishAsync('retained', 'x', { qos: 1, retain: true })
+    await device.client.subscribeAsync('missed', { qos: 1 })
+
+    await leader.end('SIGKILL')
+    for (const queue of ['held', 'credited']) channel.sendToQueue(queue, Buffer.from('after'))
+    channel.publish('amq.topic', 'missed', Buffer.from('x'), { persistent: true })
+    await channel.waitForConfirms()
+    await cluster.until('deliveries go on', () => deliveries.length === 3 && received.length === 2)
+    expect(deliveries.map(({ content, fields }) => `${content} ${fields.redelivered}`)).toEqual([
+      'before false',
+      'before true',
+      'after false',
+    ])
+    // The credit that was left has sufficed for the redelivery alone.
+    expect((await channel.checkQueue('credited')).messageCount).toBe(1)
+    // The acknowledgement for the old leader settles nothing, and the other one its own message.
+    for (const index of [0, 2]) channel.ack(deliveries[index] as ConsumeMessage)
+    await channel.close()
+    const left = await (await open(third)).channel.get('held')
+    expect(left && [String(left.content), left.fields.messageCount]).toEqual(['before', 0])
+    expect(await exclusive.closed).toMatch(/320.*new leader: exclusive/)
+    expect(await reader.closed).toMatch(/320.*position in stream/)
+
+    const { client, got } = await openMqtt(third, 'device')
+    await client.subscribeAsync('retained')
+    await cluster.until(
+      'the session goes on',
+      () => got.includes('missed') && got.includes('retained'),
+    )
+    expect((await follower.api('/health/checks/node-is-quorum-critical')).status).toBe(503)
+    await load.flows([follower])
+    await load.stop()
+    await follower.api('/connections/username/guest', 'DELETE')
+    leader.start()
+    expect(await load.check()).toEqual([])
+  })
+
+  test('moves the lead away from a drained node, whose health check fails until it is revived', async () => {
+    const [leader, ...others] = await cluster.healthy()
+    const [{ closed }, { channel }] = [await open(leader), await open(others[0])]
+    const ready = async (node: TestNode) =>
+      (await node.api('/health/checks/ready-to-serve-clients')).status
+    await leader.api(`/nodes/${leader.name}/drain`, 'PUT')
+    expect(await closed).toMatch(/320.*maintenance mode/)
+    await cluster.healthy(others)
+    await channel.assertQueue('drained', quorum)
+    expect([await ready(leader), await ready(others[0])]).toEqual([503, 200])
+    await leader.api(`/nodes/${leader.name}/drain`, 'DELETE')
+    await cluster.until('it is ready', async () => (await ready(leader)) === 200)
+  })
+
+  test('confirms nothing in a minority, closes its clients and says why', async () => {
+    const [leader, ...others] = await cluster.healthy()
+    const { channel, closed } = await open(leader)
+    await channel.assertQueue('minority', quorum)
+    await Promise.all(others.map((node) => node.killMachine()))
+    channel.sendToQueue('minority', Buffer.from('x'))
+    await expect(channel.waitForConfirms()).rejects.toThrow()
+    expect(await closed).toMatch(/320.*minority/)
+    expect(await accepts(leader.ports.amqp)).toBe(false)
+    const answer = await leader.api('/health/checks/ready-to-serve-clients')
+    expect([answer.status, await answer.text()]).toEqual([
+      503,
+      expect.stringContaining(others[0].name),
+    ])
+  })
+})
