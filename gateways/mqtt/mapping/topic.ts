@@ -2,33 +2,16 @@
 
 import { createHash } from 'node:crypto'
 import { utf8Size } from '../../../shared/bytes/utf8.ts'
+import { isFilter } from '../../../shared/message/mqtt-topic.ts'
 import { placeQueue } from '../../../shared/placement.ts'
 
 /** The longest name of a queue, in bytes. */
 const queueNameMax = 255
-/** The longest topic filter, in bytes [MQTT 1.5.4]. */
-const filterBytesMax = 65535
 
 /** The parts of a shared subscription. */
 export interface SharedFilter {
   readonly group: string
   readonly filter: string
-}
-
-/** Whether a topic filter is well-formed [MQTT-4.7.1-1 to 4.7.1-3, MQTT-4.7.3-1]. */
-export function isFilter(filter: string): boolean {
-  if (filter === '' || utf8Size(filter) > filterBytesMax) return false
-  if (!filter.includes('#') && !filter.includes('+')) return true
-  const levels = filter.split('/')
-  return levels.every((level, i) => {
-    if (level === '#') return i === levels.length - 1
-    return level === '+' || !/[#+]/.test(level)
-  })
-}
-
-/** Whether a topic name is well-formed: not empty, no wildcards. */
-export function isTopic(topic: string): boolean {
-  return topic !== '' && !/[#+\0]/.test(topic)
 }
 
 /**

@@ -4,6 +4,7 @@
 
 import type { AccessQuestion } from '../../../shared/bus/control.ts'
 import type { Refusal } from '../../../shared/errors.ts'
+import { isFilter } from '../../../shared/message/mqtt-topic.ts'
 import { topicToRoutingKey } from '../../../shared/message/native-part.ts'
 import { registryShard } from '../../../shared/placement.ts'
 import { Reason } from '../codec/constants.ts'
@@ -11,7 +12,6 @@ import type { SubscribePacket, UnsubscribePacket } from '../codec/packets.ts'
 import { codeOf } from '../mapping/refusal-code.ts'
 import {
   directQueue,
-  isFilter,
   isOwnTopic,
   sessionQueue,
   sharedParts,

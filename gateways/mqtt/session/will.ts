@@ -2,8 +2,8 @@
 // goodbye.
 
 import { Buffer } from 'node:buffer'
+import { isTopic } from '../../../shared/message/mqtt-topic.ts'
 import type { Connect } from '../codec/packets.ts'
-import { isTopic } from '../mapping/topic.ts'
 
 export interface Will {
   readonly topic: string
