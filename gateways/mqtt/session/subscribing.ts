@@ -76,7 +76,14 @@ export class Subscribing {
     const { client } = this
     const id = packet.properties?.subscriptionIdentifier ?? 0
     const asked = packet.subscriptions.map(({ topic, qos, nl, rap, rh }) =>
-      readRequested(topic, qos, nl === true, rap === true || bridge, rh ?? 0, id),
+      readRequested(
+        topic,
+        qos,
+        nl === true || (bridge && sharedParts(topic) === undefined),
+        rap === true || bridge,
+        rh ?? 0,
+        id,
+      ),
     )
     const answered = client.bus.awaiting((reasons: readonly number[], added: readonly Added[]) => {
       this.unprepare()
