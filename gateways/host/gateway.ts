@@ -173,8 +173,8 @@ export class Gateway implements ConnectionOwner {
     }
   }
 
-  private startBackground(protocol: Protocol): void {
-    const { log, loop, settings } = this
+  startBackground(protocol: Protocol, settings: GatewayHost['settings'] = this.settings): void {
+    const { log, loop } = this
     const clock = { now: () => loop.now, wall: () => loop.time.wall() }
     const work = protocol.startBackground?.(loop.port, log, settings, clock)
     if (work === undefined || this.stopping) return

@@ -2,9 +2,14 @@
 
 import type { LinkHost } from '../host/link-host.ts'
 import { FederationPlanner } from './federation/planner.ts'
+import { bridgePlanner } from './mqtt-bridge/planner.ts'
 import { Links, singleNode } from './runtime/links.ts'
 import { shovelPlanner } from './shovel/planner.ts'
 
 export function startLinks(host: LinkHost): Links {
-  return new Links(host, [shovelPlanner(host), new FederationPlanner(host)], singleNode)
+  return new Links(
+    host,
+    [shovelPlanner(host), new FederationPlanner(host), bridgePlanner(host)],
+    singleNode,
+  )
 }

@@ -1,7 +1,9 @@
 // The runtime parameters that define links.
 
 import { isJsonObject } from '../message/json-table.ts'
+import { readHttpSource } from './http-source.ts'
 import { DefinitionError } from './keys.ts'
+import { readBridge } from './mqtt-bridge.ts'
 import { readShovel } from './shovel.ts'
 import { checkUpstreamSet, readUpstream } from './upstream.ts'
 import type { LinkUri } from './uri.ts'
@@ -20,6 +22,8 @@ const checks: Readonly<Record<string, Check>> = {
   },
   'federation-upstream': (value, vhost) => localVhosts(readUpstream(value).uris, vhost),
   'federation-upstream-set': (value, vhost) => localVhosts(checkUpstreamSet(value), vhost),
+  'mqtt-bridge': inOwnVhost(readBridge),
+  'http-source': inOwnVhost(readHttpSource),
 }
 
 export interface CheckedParameter {
@@ -44,18 +48,25 @@ export function checkLinkParameter(
   }
 }
 
-/** The value of a parameter without the passwords in its URIs, and without keys that end in `secret`. */
+/** The value of a parameter without the passwords in its URIs, keys that end in `secret`, and a webhook's headers. */
 export function withoutSecrets(value: unknown, key = ''): unknown {
   if (typeof value === 'string') return key.endsWith('uri') ? withoutPasswords(value) : value
   if (Array.isArray(value)) return value.map((each) => withoutSecrets(each, key))
   if (!isJsonObject(value)) return value
   return Object.fromEntries(
     Object.entries(value)
-      .filter(([name]) => !name.endsWith('secret'))
+      .filter(([name]) => !name.endsWith('secret') && name !== 'dest-headers')
       .map(([name, each]) => [name, withoutSecrets(each, name)]),
   )
 }
 
 function localVhosts(uris: readonly LinkUri[], defaultVhost: string): string[] {
   return uris.filter(({ host }) => host === '').map(({ vhost }) => vhost ?? defaultVhost)
+}
+
+function inOwnVhost(read: (value: unknown) => unknown): Check {
+  return (value, vhost) => {
+    read(value)
+    return [vhost]
+  }
 }

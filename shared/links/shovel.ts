@@ -17,6 +17,8 @@ import {
 } from './keys.ts'
 import type { LinkUri } from './uri.ts'
 import { readUris } from './uri.ts'
+import type { WebhookEnd } from './webhook.ts'
+import { readWebhook } from './webhook.ts'
 
 export interface ShovelDefinition {
   readonly source: ShovelSource
@@ -34,7 +36,7 @@ export interface ShovelDefinition {
 }
 
 export type ShovelSource = QueueSource | AddressEnd
-export type ShovelDestination = QueueEnd | AddressDestination
+export type ShovelDestination = QueueEnd | AddressDestination | WebhookEnd
 
 /** An end at a broker that has queues and exchanges. It names one of them, or none. */
 export interface QueueEnd {
@@ -91,11 +93,13 @@ export function readShovel(json: unknown): ShovelDefinition {
     keys.ignore(old)
     return keys.any(`${prefix}-${old}`) === undefined ? old : `${prefix}-${old}`
   }
+  const [source, destination] = [readSource(keys), readDestination(keys)]
   const shovel: ShovelDefinition = {
-    source: readSource(keys),
-    destination: readDestination(keys),
+    source,
+    destination,
     ackMode: readAckMode(keys),
-    prefetch: keys.integer(spelling('src', 'prefetch-count'), 0, prefetchMax) ?? defaultPrefetch,
+    prefetch:
+      keys.integer(spelling('src', 'prefetch-count'), 0, prefetchMax) ?? prefetchFor(destination),
     reconnectDelayMs: readReconnectDelay(keys),
     deleteAfter: readDeleteAfter(keys, spelling('src', 'delete-after')),
     maxRate: keys.integer('max-rate', 1),
@@ -109,10 +113,21 @@ export function readShovel(json: unknown): ShovelDefinition {
   return shovel
 }
 
+/** A webhook is slow, so messages stay in their queue until the next requests need them. */
+function prefetchFor(destination: ShovelDestination): number {
+  if (destination.protocol !== 'http') return defaultPrefetch
+  return Math.min(4 * destination.concurrency * (destination.batchSize ?? 1), prefetchMax)
+}
+
 function checkCombination({ ackMode, deleteAfter, destination, source }: ShovelDefinition): void {
   if (ackMode === 'no-ack' && typeof deleteAfter === 'number') {
     throw new DefinitionError(
       'ack-mode no-ack cannot be combined with a number in src-delete-after',
+    )
+  }
+  if (destination.protocol === 'http' && ackMode !== 'on-confirm') {
+    throw new DefinitionError(
+      'ack-mode must be on-confirm for a webhook; dest-max-attempts limits its retries',
     )
   }
   if (source.protocol !== 'amqp10') return
@@ -137,7 +152,9 @@ function readSource(keys: Keys): ShovelSource {
 }
 
 function readDestination(keys: Keys): ShovelDestination {
-  const protocol = keys.oneOf('dest-protocol', ['amqp091', 'amqp10', 'local']) ?? 'amqp091'
+  const usual = /^https?:/.test(keys.texts('dest-uri').join()) ? 'http' : 'amqp091'
+  const protocol = keys.oneOf('dest-protocol', ['amqp091', 'amqp10', 'local', 'http']) ?? usual
+  if (protocol === 'http') return readWebhook(keys)
   if (protocol !== 'amqp10') return readQueueEnd(keys, 'dest', protocol)
   const properties = keys.table('dest-properties')
   const fields = new Keys(tableToJson(properties))

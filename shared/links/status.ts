@@ -5,7 +5,7 @@ import type { JsonObject } from '../message/json-table.ts'
 /** The name of that gateway. A node starts it when its first link is defined. */
 export const linksGateway = 'links'
 
-export type LinkKind = 'shovel' | 'federation'
+export type LinkKind = 'shovel' | 'federation' | 'mqtt-bridge'
 
 /** Asks for the status of all links of a kind, as a list of LinkStatus. */
 export interface LinkQuestion {
@@ -25,12 +25,14 @@ export interface LinkStatus {
   readonly state: 'starting' | 'running' | 'failed' | 'finished'
   /** When it got into this state, in milliseconds since 1970. */
   readonly since: number
-  /** Why it has failed. */
+  /** Why it has failed, or why its destination does not take messages while it runs. */
   readonly reason: string | undefined
   /** `flow`: messages wait for the destination. `blocked`: that has an alarm, or refuses them. */
   readonly flow: 'running' | 'flow' | 'blocked'
   /** Messages that the destination has taken since the link was started on this node. */
   readonly forwarded: number
+  /** Messages that it has rejected for good, so that their source has dead-lettered or dropped them. */
+  readonly rejected: number
   /** Messages that were received and are not sent yet, and those that wait for their confirm. */
   readonly pending: number
   readonly unconfirmed: number

@@ -33,7 +33,7 @@ export function readUris(keys: Keys, key: string, schemes: Schemes = amqpSchemes
   return keys.texts(key).map((text) => parseUri(text, key, schemes))
 }
 
-function parseUri(text: string, key: string, schemes: Schemes): LinkUri {
+export function parseUri(text: string, key: string, schemes: Schemes): LinkUri {
   const [, scheme = '', user, password, host = '', port, path = '', query] =
     uriPattern.exec(text) ?? []
   if (!Object.hasOwn(schemes, scheme) || Number(port) > 65_535 || (host === '' && port)) {

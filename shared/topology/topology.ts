@@ -82,7 +82,7 @@ export class Topology {
   readonly globalParameters: Map<string, unknown> = new Map()
   /** The highest id that a vhost, exchange or queue ever had. */
   lastId = 0
-  /** Whether a vhost ever had a runtime parameter. All of those define links. */
+  /** Whether a vhost ever had a parameter that defines a link. All do but HTTP sources, which the API serves. */
   hadLinks = false
   readonly #tables: BindingTables
   readonly #arguments = new ArgumentCache()
@@ -168,7 +168,7 @@ export class Topology {
       const ofComponent = parameters.get(component) ?? new Map<string, unknown>()
       setOrDelete(ofComponent, name, value)
       parameters.set(component, ofComponent)
-      this.hadLinks = true
+      this.hadLinks ||= component !== 'http-source'
     }
     return nothingToDo
   }

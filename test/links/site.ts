@@ -63,7 +63,10 @@ export class Site {
   }
 
   /** Waits until the status of the vhost's shovels, or federation links, is like this. */
-  async status(kind: 'shovels' | 'federation-links', ...like: object[]): Promise<Json[]> {
+  async status(
+    kind: 'shovels' | 'federation-links' | 'mqtt-bridges',
+    ...like: object[]
+  ): Promise<Json[]> {
     let list: Json[] = []
     const read = async (): Promise<Json[]> => {
       list = (await this.api.get(`/${kind}/${this.vhost}`)).body

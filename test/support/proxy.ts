@@ -11,7 +11,7 @@ export interface Proxy {
   stop(): Promise<void>
 }
 
-export async function startProxy(broker: Broker): Promise<Proxy> {
+export async function startProxy(broker: Pick<Broker, 'host' | 'port'>): Promise<Proxy> {
   const sockets = new Set<Socket>()
   const keep = (socket: Socket): void => {
     sockets.add(socket)

@@ -1,4 +1,4 @@
-// The status of shovels and federation links, and their restart. They are defined by runtime parameters.
+// The status of shovels, federation links and MQTT bridges, and their restart. They are defined by runtime parameters.
 
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { LinkKind, LinkStatus } from '../../../shared/links/status.ts'
@@ -11,6 +11,7 @@ import type { Json } from '../lists/list.ts'
 import { objectFor } from '../lists/object.ts'
 import { inOrderOf } from '../lists/order.ts'
 import { nodeName } from '../node-name.ts'
+import { addHttpSourceRoutes } from './http-sources.ts'
 
 const management = { config: { access: 'management' } } as const
 const policymaker = { config: { access: 'policymaker' } } as const
@@ -18,6 +19,8 @@ const policymaker = { config: { access: 'policymaker' } } as const
 export function addLinkRoutes(server: FastifyInstance, api: Api): void {
   addShovelRoutes(server, api)
   addFederationRoutes(server, api)
+  addBridgeRoutes(server, api)
+  addHttpSourceRoutes(server, api)
 }
 
 function addShovelRoutes(server: FastifyInstance, api: Api): void {
@@ -28,13 +31,8 @@ function addShovelRoutes(server: FastifyInstance, api: Api): void {
   }
 
   const one = '/api/shovels/vhost/:vhost/:name'
-  const shovelOf = async (request: FastifyRequest): Promise<LinkStatus> => {
-    const shovels = await visibleLinks(api, request, 'shovel')
-    // A static shovel has no vhost, so any will do, but a dynamic one of the same name comes first.
-    const found = shovels.findLast(({ fields }) => fields['name'] === paramsOf(request)['name'])
-    if (found === undefined) throw notFound()
-    return found
-  }
+  const shovelOf = (request: FastifyRequest): Promise<LinkStatus> =>
+    namedLink(api, request, 'shovel')
 
   server.get(one, management, async (request) =>
     objectFor(request, renderShovel(await shovelOf(request))),
@@ -75,6 +73,34 @@ function addFederationRoutes(server: FastifyInstance, api: Api): void {
   })
 }
 
+function addBridgeRoutes(server: FastifyInstance, api: Api): void {
+  for (const path of ['/api/mqtt-bridges', '/api/mqtt-bridges/:vhost']) {
+    server.get(path, management, async (request) =>
+      listOfLinks(request, await visibleLinks(api, request, 'mqtt-bridge'), renderShovel),
+    )
+  }
+
+  server.delete(
+    '/api/mqtt-bridges/vhost/:vhost/:name/restart',
+    policymaker,
+    async (request, reply) => {
+      await askLinks(api.host, {
+        links: 'mqtt-bridge',
+        restart: (await namedLink(api, request, 'mqtt-bridge')).id,
+      })
+      return answerDone(reply)
+    },
+  )
+}
+
+async function namedLink(api: Api, request: FastifyRequest, kind: LinkKind): Promise<LinkStatus> {
+  const links = await visibleLinks(api, request, kind)
+  // A static shovel has no vhost, so any will do, but a dynamic one of the same name comes first.
+  const found = links.findLast(({ fields }) => fields['name'] === paramsOf(request)['name'])
+  if (found === undefined) throw notFound()
+  return found
+}
+
 /** Links are shown to those who monitor them or define them; static ones to administrators alone. */
 export async function visibleLinks(
   api: Api,
@@ -112,6 +138,7 @@ function renderLink(link: LinkStatus): Json {
     ...fields,
     blocked_status: link.state === 'running' ? flow : undefined,
     forwarded,
+    rejected: link.rejected,
     pending,
     remaining_unacked: unconfirmed,
   }

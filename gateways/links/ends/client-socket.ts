@@ -12,6 +12,8 @@ import { connectTimeoutMs, dial, explainSocketError } from './dial.ts'
 export interface ClientProtocol {
   /** For error messages. */
   readonly name: string
+  /** What may help if the other side closes the connection during the handshake. */
+  readonly handshakeHint?: string | undefined
   readonly heartbeatFrame: Uint8Array
   /** Reads all of the chunk. If it throws, the link fails. */
   onBytes(chunk: Buffer): void
@@ -157,6 +159,9 @@ export class ClientSocket implements Session {
   onClosed(error: Error | undefined): void {
     const reason = error === undefined ? 'the connection was closed' : explainSocketError(error)
     const isOpen = this.handshakeUntil === Number.POSITIVE_INFINITY
-    this.end(isOpen ? reason : `the ${this.protocol.name} handshake has failed: ${reason}`)
+    const { handshakeHint: hint, name } = this.protocol
+    this.end(
+      isOpen ? reason : `the ${name} handshake has failed: ${reason}${hint ? `; ${hint}` : ''}`,
+    )
   }
 }

@@ -8,21 +8,32 @@ import { Forwarder } from './forwarder.ts'
 /** `stopped`: the link will run again, here or elsewhere. `removed`: it is no longer defined. */
 export type Ending = 'failed' | 'finished' | 'stopped' | 'removed'
 
+/** What moves the messages of a link in one direction. */
+export type Traffic = Pick<
+  Forwarder,
+  'forwarded' | 'rejected' | 'pending' | 'unconfirmed' | 'flow' | 'drain' | 'stop'
+>
+
 type CleanUp = () => unknown
 
 /** How long confirms, and then each step of the clean-up, are waited for. */
 const closeTimeoutMs = 2000
+/** A warning can come with every message, but is logged only so often. */
+const warningIntervalMs = 60_000
 
 export class Attempt {
   readonly host: LinkHost
   /** The title of the link. Other brokers show it as the name of the connection. */
   readonly title: string
-  readonly forwarders: Forwarder[] = []
+  readonly forwarders: Traffic[] = []
   readonly ended: Promise<void>
   /** Undefined while it goes on. */
   ending: Ending | undefined
   /** Why it has failed. */
   reason = ''
+  /** Why the destination does not take messages, although the attempt goes on. */
+  warning: string | undefined
+  private warnedAt: number = Number.NEGATIVE_INFINITY
   private readonly cleanUps: CleanUp[] = []
   private onEnded: () => void = () => undefined
 
@@ -32,6 +43,22 @@ export class Attempt {
     this.ended = new Promise((resolve) => {
       this.onEnded = resolve
     })
+  }
+
+  /** Does a piece of work beside the runs of a link, and closes what it has opened. A failure is logged. */
+  static async once(
+    host: LinkHost,
+    title: string,
+    work: (attempt: Attempt) => Promise<void>,
+  ): Promise<void> {
+    const attempt = new Attempt(host, title)
+    work(attempt).then(
+      () => attempt.finish(),
+      (error: unknown) => attempt.fail(error),
+    )
+    await attempt.ended
+    if (attempt.ending === 'failed') attempt.warn(attempt.reason)
+    await attempt.close()
   }
 
   /** Begins to move messages. A link may do so for several pairs of ends. */
@@ -60,6 +87,15 @@ export class Attempt {
     if (this.ending === undefined) this.reason = messageOf(error)
     this.end('failed')
     for (const forwarder of this.forwarders) forwarder.stop()
+  }
+
+  /** Sets `warning`, which the status shows. */
+  warn(text: string): void {
+    const now = this.host.now()
+    this.warning = text
+    if (now - this.warnedAt < warningIntervalMs) return
+    this.warnedAt = now
+    this.host.log.warn(`${this.title}: ${text}`)
   }
 
   /** The link has moved all that it was meant to. */

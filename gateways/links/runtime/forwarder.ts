@@ -42,6 +42,7 @@ const burstMs = 50
 
 export class Forwarder implements MessageSink, DestinationEvents {
   forwarded = 0
+  rejected = 0
   private readonly owner: ForwarderOwner
   private readonly source: Source
   private readonly destination: Destination
@@ -230,6 +231,7 @@ export class Forwarder implements MessageSink, DestinationEvents {
   private onTaken(count: number, settlement: Settlement): void {
     if (this.probe !== undefined) this.probesLeft--
     if (settlement === 'accepted') this.forwarded += count
+    else this.rejected += count
     this.retryMs = 0
     this.quota.left -= count
     // Otherwise the last acknowledgement would bring further messages, only to be requeued.

@@ -4,8 +4,8 @@ import { isDeepStrictEqual } from 'node:util'
 import type { LinkKind, LinkStatus } from '../../../shared/links/status.ts'
 import type { JsonObject } from '../../../shared/message/json-table.ts'
 import type { LinkHost } from '../../host/link-host.ts'
+import type { Traffic } from './attempt.ts'
 import { Attempt, messageOf } from './attempt.ts'
-import type { Forwarder } from './forwarder.ts'
 
 /** A link that is defined. Plans are made anew after each change of definitions, so they do no work. */
 export interface LinkPlan {
@@ -30,6 +30,8 @@ export interface LinkTask {
   describe(): JsonObject
   /** An attempt has finished, and its ends are closed. */
   onFinished?(): void
+  /** The link is no longer defined, and its ends are closed: deletes what brokers keep for it. */
+  discard?(attempt: Attempt): Promise<void>
 }
 
 /** The delay doubles three times, but backoff does not make it longer than a minute. */
@@ -49,8 +51,9 @@ export class Link {
   private since: number
   private reason: string | undefined
   private failures = 0
-  /** What earlier attempts have forwarded. */
+  /** What earlier attempts have forwarded and rejected. */
   private forwarded = 0
+  private rejected = 0
   private isStopped = false
   private endDelay: (() => void) | undefined
 
@@ -80,11 +83,15 @@ export class Link {
   }
 
   /** Resolves when its ends are closed. */
-  stop(ending: 'stopped' | 'removed'): Promise<void> {
+  async stop(ending: 'stopped' | 'removed'): Promise<void> {
     this.isStopped = true
     this.attempt?.end(ending)
     this.endDelay?.()
-    return this.done
+    await this.done
+    const { host, plan, task } = this
+    if (ending === 'removed' && task?.discard !== undefined) {
+      await Attempt.once(host, `deleted ${plan.title}`, task.discard.bind(task))
+    }
   }
 
   restart(): void {
@@ -104,9 +111,10 @@ export class Link {
       title: plan.title,
       state,
       since,
-      reason,
+      reason: reason ?? this.attempt?.warning,
       flow: flows?.find((flow) => flow !== 'running') ?? 'running',
       forwarded: this.forwarded + this.sum((each) => each.forwarded),
+      rejected: this.rejected + this.sum((each) => each.rejected),
       pending: this.sum((each) => each.pending()),
       unconfirmed: this.sum((each) => each.unconfirmed()),
       fields: { ...plan.identity, ...this.task?.describe() },
@@ -142,6 +150,7 @@ export class Link {
     if (attempt.ending === 'failed') this.onFailure(attempt.reason)
     await attempt.close()
     this.forwarded += this.sum((each) => each.forwarded)
+    this.rejected += this.sum((each) => each.rejected)
     this.attempt = undefined
   }
 
@@ -174,7 +183,7 @@ export class Link {
     this.reason = undefined
   }
 
-  private sum(countOf: (forwarder: Forwarder) => number): number {
+  private sum(countOf: (forwarder: Traffic) => number): number {
     return this.attempt?.forwarders.reduce((sum, each) => sum + countOf(each), 0) ?? 0
   }
 }

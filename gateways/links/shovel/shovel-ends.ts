@@ -9,11 +9,13 @@ import type {
 } from '../../../shared/links/shovel.ts'
 import type { LinkUri } from '../../../shared/links/uri.ts'
 import type { FieldTable } from '../../../shared/message/value.ts'
+import { fieldOf, longField, textOf } from '../../../shared/message/value.ts'
 import { openAmqp10Destination } from '../ends/amqp10/destination.ts'
 import { openAmqp10Source } from '../ends/amqp10/source.ts'
 import type { BrokerClient, Declared } from '../ends/broker-client.ts'
 import { declareIfMissing, durableQueue } from '../ends/broker-client.ts'
 import { connectBroker } from '../ends/connect.ts'
+import { openWebhook } from '../ends/http/destination.ts'
 import type { Attempt } from '../runtime/attempt.ts'
 import type { Destination, Source } from '../runtime/ends.ts'
 import { sectionEdits } from './section-edits.ts'
@@ -26,7 +28,7 @@ export interface OpenedSource {
 
 export async function openSource(
   attempt: Attempt,
-  { ackMode, prefetch, source: end }: ShovelDefinition,
+  { ackMode, destination, prefetch, source: end }: ShovelDefinition,
   uri: LinkUri,
   name: string,
 ): Promise<OpenedSource> {
@@ -40,7 +42,16 @@ export async function openSource(
       ? await subscribeToExchange(client, end)
       : await prepareQueue(attempt, client, end, end.queue)
   const tag = end.consumerTag ?? `shovel-${name.slice(0, 80)}`
-  const options = { queue, tag, prefetch, ackMode, arguments: end.consumerArguments }
+  // A webhook holds its messages while it retries, which can take longer than any consumer timeout.
+  const patience: FieldTable =
+    destination.protocol === 'http' && uri.host === '' ? [['x-consumer-timeout', longField(0)]] : []
+  const options = {
+    queue,
+    tag,
+    prefetch,
+    ackMode,
+    arguments: [...end.consumerArguments, ...patience],
+  }
   return { source: await client.openSource(options), messages }
 }
 
@@ -52,6 +63,8 @@ export async function openDestination(
   origin: FieldTable,
 ): Promise<Destination> {
   const { ackMode, destination: end } = definition
+  if (end.protocol === 'http')
+    return openWebhook(attempt, end, textOf(fieldOf(origin, 'shovel-name')) ?? '')
   if (end.protocol === 'amqp10') {
     const edit = sectionEdits(definition, end, origin, attempt.host)
     return openAmqp10Destination(attempt, uri, { address: end.address, ackMode, edit })
@@ -68,6 +81,7 @@ export function describeEnd(
   uri: LinkUri,
 ): Readonly<Record<string, string | undefined>> {
   const where = { [`${side}-uri`]: uri.shown }
+  if (end.protocol === 'http') return where
   if (end.protocol === 'amqp10') return { ...where, [`${side}-address`]: end.address }
   return {
     ...where,

@@ -64,7 +64,8 @@ export function generatePacket(packet: ServerPacket, version: Version): Buffer {
   return generate(packet, { protocolVersion: version })
 }
 
-function parseOne(decoder: PacketDecoder, version: Version | undefined): Packet {
+/** Parses the packet that the decoder stands at, without the checks for what a client may send. */
+export function parseOne(decoder: PacketDecoder, version: Version | undefined): Packet {
   const { bytes, packetAt, packetEnd } = decoder
   const parsing = parser(version === undefined ? {} : { protocolVersion: version })
   let packet: Packet | undefined

@@ -8,6 +8,9 @@ import { placeQueue } from '../../../shared/placement.ts'
 /** The longest name of a queue, in bytes. */
 const queueNameMax = 255
 
+/** The client ids of this node's own bridges begin with it, and no other may. */
+export const bridgeClientPrefix = '$bridge/'
+
 /** The parts of a shared subscription. */
 export interface SharedFilter {
   readonly group: string

@@ -11,7 +11,7 @@ import { Reason, Version as Versions } from '../codec/constants.ts'
 import type { Connect } from '../codec/packets.ts'
 import { publisherHash } from '../mapping/native-form.ts'
 import { codeOf } from '../mapping/refusal-code.ts'
-import { sessionName, sessionQueue } from '../mapping/topic.ts'
+import { bridgeClientPrefix, sessionName, sessionQueue } from '../mapping/topic.ts'
 import type { Client } from './client.ts'
 import type { KeyValueClient } from './key-value-client.ts'
 import { deleteSessionQueues } from './queue-requests.ts'
@@ -89,7 +89,8 @@ export class Login {
     }
     client.clientId = packet.clientId === '' ? `auto-${randomUUID()}` : packet.clientId
     client.session = sessionName(client.clientId)
-    if (!this.isOfCertificate()) {
+    const { bridgeVhost } = client.host.peer
+    if (bridgeVhost === undefined && !this.isOfCertificate()) {
       return owner.onLoginRefused(
         Reason.notAuthorized,
         'the client id is not the certificate’s',
@@ -105,7 +106,12 @@ export class Login {
     )
     client.wantsProblems = properties?.requestProblemInformation !== false
     client.expirySeconds = this.expiry(version)
-    this.authenticate()
+    if (bridgeVhost !== undefined) {
+      client.bus.user = nodeUser
+      this.open(bridgeVhost)
+    } else if (client.clientId.startsWith(bridgeClientPrefix)) {
+      owner.onLoginRefused(Reason.clientIdNotValid, 'the client id is reserved for bridges', false)
+    } else this.authenticate()
   }
 
   /**

@@ -13,6 +13,10 @@ const common = {
     '`flow`: messages wait for the destination; `blocked`: that has an alarm or refuses them',
   ),
   forwarded: told(integer, 'messages that the destination has taken'),
+  rejected: told(
+    integer,
+    'messages that the destination will never take; their source has dead-lettered or dropped them',
+  ),
   pending: told(integer, 'messages that were received and are not sent yet'),
   remaining_unacked: told(integer, 'messages that wait for their confirm'),
 }
@@ -30,15 +34,24 @@ const link = named('FederationLink')
 export const links: Chapter = {
   name: 'Shovels and federation',
   about:
-    'Links that move messages between brokers. They are defined by the runtime parameters `shovel`, `federation-upstream` and `federation-upstream-set`. URIs are shown without credentials.',
+    'Links that move messages between brokers. They are defined by the runtime parameters `shovel`, `mqtt-bridge`, `http-source`, `federation-upstream` and `federation-upstream-set`. URIs are shown without credentials.',
   schemas: {
     Shovel: fields({
       name: text,
       type: oneOf('dynamic', 'static'),
       state: oneOf('starting', 'running', 'terminated'),
-      reason: told(text, 'why it has terminated'),
+      reason: told(text, 'why it has terminated, or why the last request of a webhook has failed'),
       ...Object.fromEntries(ends),
       remaining: told(anything, 'messages until it deletes itself, or `unlimited`'),
+      ...common,
+    }),
+    MqttBridge: fields({
+      name: text,
+      type: oneOf('dynamic'),
+      uri: text,
+      client_id: text,
+      state: oneOf('starting', 'running', 'terminated'),
+      reason: told(text, 'why it has terminated, or why a message was rejected'),
       ...common,
     }),
     FederationLink: fields({
@@ -76,5 +89,23 @@ export const links: Chapter = {
       readers,
     ),
     'DELETE /federation-links/vhost/:vhost/:id/:node/restart': does('Restarts a federation link'),
+    'GET /mqtt-bridges': listsAll('Lists MQTT bridges', named('MqttBridge'), readers),
+    'GET /mqtt-bridges/:vhost': listsAll(
+      'Lists the MQTT bridges of a virtual host',
+      named('MqttBridge'),
+      readers,
+    ),
+    'DELETE /mqtt-bridges/vhost/:vhost/:name/restart': does('Restarts an MQTT bridge'),
+    'POST /http-sources/:vhost/:name': does('Publishes the body of a signed request', {
+      description:
+        'In place of a login, the request has the headers `webhook-id`, `webhook-timestamp` and `webhook-signature` of Standard Webhooks, or those of GitHub.',
+      body: anything,
+      bodyType: '*/*',
+      refusals: {
+        401: 'The signature is missing, wrong or too old.',
+        413: 'The body is larger than the source allows.',
+        503: 'The message was not confirmed. Send it again later.',
+      },
+    }),
   },
 }
