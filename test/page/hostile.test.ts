@@ -21,6 +21,9 @@ function addressesOf(name: string, client: string): (readonly [string, string])[
     'vhosts',
     'policies',
     'limits',
+    'shovels',
+    'federation',
+    'mqtt-bridges',
     'parameters',
     'definitions',
     'feature-flags',
@@ -57,6 +60,14 @@ describePage('hostile names and payloads', (use) => {
     await api.put(`/traces/${path}/${path}`, { seconds: 600 })
     await api.put(`/vhost-limits/${path}/max-queues`, { value: 10 })
     await api.put(`/global-parameters/${path}`, { value: script })
+    // The shovel fails, with the name in its reason.
+    const links = {
+      shovel: { 'src-uri': 'amqp://', 'src-exchange': name, 'dest-uri': 'amqp://' },
+      'federation-upstream': { uri: `amqp:///${path}` },
+      'mqtt-bridge': { uri: 'mqtt://127.0.0.1:1', topics: `"${script.replaceAll('"', '')}" in` },
+    }
+    for (const [component, value] of Object.entries(links))
+      await api.put(`/parameters/${component}/${path}/${path}`, { value })
     const connection = await clients.connect(
       { vhost: name },
       { clientProperties: { connection_name: name } },

@@ -10,7 +10,7 @@ import { Menu } from '../parts/menu.tsx'
 import { Name, visible } from '../parts/name.tsx'
 import { Logo } from './logo.tsx'
 import type { Place } from './pages.ts'
-import { openPlaces } from './pages.ts'
+import { openPlaces, placeOf } from './pages.ts'
 import { PaletteButton } from './palette.tsx'
 import { link, route } from './router.ts'
 import { chooseVhost, chosenVhost, useVhosts } from './vhosts.ts'
@@ -106,7 +106,7 @@ function UserMenu(): VNode {
 }
 
 function Navigation(): VNode {
-  const [current = ''] = route.value.parts
+  const current = placeOf(route.value.parts)
   return (
     <nav class="places" aria-label="Pages">
       {openPlaces().map((place) => {
@@ -126,6 +126,9 @@ function Navigation(): VNode {
           </Fragment>
         )
       })}
+      <a href="docs/" target="_blank" rel="noopener">
+        Docs
+      </a>
     </nav>
   )
 }

@@ -10,6 +10,9 @@ import { ExchangePage } from '../pages/exchanges/exchange.tsx'
 import { ExchangesPage } from '../pages/exchanges/list.tsx'
 import { FeaturesPage } from '../pages/features/features.tsx'
 import { LimitsPage } from '../pages/limits/list.tsx'
+import { FederationPage } from '../pages/links/federation.tsx'
+import { MqttBridgesPage } from '../pages/links/mqtt-bridges.tsx'
+import { ShovelsPage } from '../pages/links/shovels.tsx'
 import { OverviewPage } from '../pages/overview/overview.tsx'
 import { ParametersPage } from '../pages/parameters/list.tsx'
 import { PoliciesPage } from '../pages/policies/list.tsx'
@@ -57,12 +60,23 @@ export const pages: readonly PageRoute[] = [
   { address: 'parameters', Page: ParametersPage, isOpen: () => may('policymaker') },
   { address: 'feature-flags', Page: FeaturesPage },
   { address: 'definitions', Page: DefinitionsPage, isOpen: isAdministrator },
+  { address: 'shovels', Page: ShovelsPage, isOpen: seesLinks },
+  { address: 'federation', Page: FederationPage, isOpen: seesLinks },
+  { address: 'mqtt-bridges', Page: MqttBridgesPage, isOpen: seesLinks },
   // RabbitMQ has pages of their own for what is a part of these.
+  { address: 'dynamic-shovels', Page: ShovelsPage, isOpen: seesLinks },
+  { address: 'dynamic-shovels/:vhost/:name', Page: ShovelsPage, isOpen: seesLinks },
+  { address: 'federation-upstreams', Page: FederationPage, isOpen: seesLinks },
+  { address: 'federation-upstreams/:vhost/:name', Page: FederationPage, isOpen: seesLinks },
   { address: 'nodes/:name', Page: OverviewPage },
   { address: 'stream/connections', Page: ConnectionsPage },
   { address: 'deprecated-features', Page: FeaturesPage },
   { address: 'cluster-name', Page: ParametersPage, isOpen: isAdministrator },
 ]
+
+function seesLinks(): boolean {
+  return may('monitoring') || may('policymaker')
+}
 
 function isAdministrator(): boolean {
   return may('administrator')
@@ -92,6 +106,9 @@ export const places: readonly Place[] = [
       { title: 'Virtual Hosts', part: 'vhosts' },
       { title: 'Policies', part: 'policies' },
       { title: 'Limits', part: 'limits' },
+      { title: 'Shovels', part: 'shovels' },
+      { title: 'Federation', part: 'federation' },
+      { title: 'MQTT Bridges', part: 'mqtt-bridges' },
       { title: 'Parameters', part: 'parameters' },
       { title: 'Feature Flags', part: 'feature-flags' },
       { title: 'Definitions', part: 'definitions' },
@@ -111,6 +128,12 @@ export function openPlaces(): readonly Place[] {
 
 function isOpen({ part }: Place): boolean {
   return findPage(part === '' ? [] : [part]) !== undefined
+}
+
+/** The part of the place that an address belongs to: that of its page's first address. */
+export function placeOf(parts: readonly string[]): string | undefined {
+  const shown = findPage(parts)?.page.Page
+  return pages.find((page) => page.Page === shown)?.address.split('/')[0]
 }
 
 /** The page at an address, and the names in it. */

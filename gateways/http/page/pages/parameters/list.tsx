@@ -10,7 +10,7 @@ import { PageHeader, Section } from '../../parts/section.tsx'
 import { Table } from '../../parts/table.tsx'
 import { ParameterForm } from './parameter-form.tsx'
 import type { Parameter } from './types.ts'
-import { parameterPath } from './types.ts'
+import { parameterPath, shownValue } from './types.ts'
 
 const shared: readonly Column<Parameter>[] = [
   { field: 'name', title: 'Name', width: 180, show: ({ name }) => <Name text={name} /> },
@@ -20,7 +20,7 @@ const shared: readonly Column<Parameter>[] = [
     width: 300,
     show: ({ value }) => (
       <span class="pattern">
-        <Name text={JSON.stringify(value)} />
+        <Name text={shownValue(value)} />
       </span>
     ),
   },
@@ -100,7 +100,13 @@ function ParameterList({ columns, isGlobal = false, path, title, verb }: ListPro
 /** These have pages of their own. */
 const elsewhere = ['operator_policy', 'vhost-limits']
 
-function ParameterActs({ parameter }: { readonly parameter: Parameter }): VNode | null {
+export function ParameterActs({
+  lost = 'Its value will be lost.',
+  parameter,
+}: {
+  readonly parameter: Parameter
+  readonly lost?: string
+}): VNode | null {
   const { component, name } = parameter
   if (component !== undefined && elsewhere.includes(component)) return null
   return (
@@ -110,10 +116,10 @@ function ParameterActs({ parameter }: { readonly parameter: Parameter }): VNode 
       </DialogButton>
       <ConfirmButton
         verb="Delete"
-        question={`Delete the parameter ${name}?`}
+        question={`Delete ${component ?? 'the parameter'} ${name}?`}
         act={() => change('DELETE', parameterPath(parameter))}
       >
-        <p>Its value will be lost.</p>
+        <p>{lost}</p>
       </ConfirmButton>
     </span>
   )

@@ -8,7 +8,13 @@ import type { Parameter } from './types.ts'
 import { parameterPath } from './types.ts'
 
 /** Those that the broker knows, but for policies and limits, which have pages of their own. */
-const components = ['shovel', 'federation-upstream', 'federation-upstream-set']
+const components = [
+  'shovel',
+  'federation-upstream',
+  'federation-upstream-set',
+  'mqtt-bridge',
+  'http-source',
+]
 
 interface Props {
   /** The one to change; undefined: a new one. */
@@ -36,7 +42,6 @@ export function ParameterForm({ isGlobal = false, onDone, parameter }: Props): V
             label="Component"
             name="component"
             options={components.map((name) => [name, name])}
-            hint="The broker keeps these parameters, but runs no shovels and no federation yet."
           />
         </>
       )}

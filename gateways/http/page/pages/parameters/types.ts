@@ -15,3 +15,19 @@ export function parameterPath({ component, name, vhost }: Omit<Parameter, 'value
     ? `global-parameters/${pathOf(name)}`
     : `parameters/${pathOf(component, vhost, name)}`
 }
+
+/** A value as JSON, without what others should not read on the screen. The form that changes it has all. */
+export function shownValue(value: unknown): string {
+  return JSON.stringify(value, (key, each) => {
+    if (key.endsWith('secret') || key === 'dest-headers') return '…'
+    return key.endsWith('uri') ? [each].flat().map(String).map(shownUri).join(' ') : each
+  })
+}
+
+/** Credentials and query are left out, and so is the path of a webhook, which often has a token. */
+function shownUri(uri: string): string {
+  return uri
+    .replace(/\/\/[^/?]*@/, '//')
+    .replace(/\?.*/s, '')
+    .replace(/^(https?:\/\/[^/]*).*/s, '$1')
+}

@@ -73,6 +73,19 @@ export const settings: readonly Setting[] = [
     false,
   ),
   ...group(
+    'Federation',
+    [
+      [
+        'federation-upstream-set',
+        'text',
+        all,
+        'Gets messages from this set of upstreams, or from all.',
+      ],
+      ['federation-upstream', 'text', all, 'Gets messages from this upstream.'],
+    ],
+    false,
+  ),
+  ...group(
     'Duplicates',
     [
       ['message-deduplication', 'yes', all, 'Messages with a deduplication header pass once.'],
