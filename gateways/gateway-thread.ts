@@ -5,7 +5,7 @@ import { parentPort, workerData } from 'node:worker_threads'
 import { assert } from '../shared/assert.ts'
 import type { LocalShard } from '../shared/bus/local-shard.ts'
 import type { GatewayMail, GatewayStart, ThreadReport } from '../shared/bus/mail.ts'
-import type { Service } from './host/gateway.ts'
+import type { Service, StartLinks } from './host/gateway.ts'
 import { Gateway } from './host/gateway.ts'
 import type { HttpService } from './host/http-requests.ts'
 
@@ -13,8 +13,7 @@ import type { HttpService } from './host/http-requests.ts'
 export interface Served {
   readonly services?: readonly Service[]
   readonly http?: HttpService
-  /** Starts links. They are stopped before their gateway, since they need it to close in order. */
-  readonly links?: (gateway: Gateway) => { stop(): Promise<void> }
+  readonly links?: StartLinks
 }
 
 export function runGatewayThread(
@@ -30,12 +29,8 @@ export function runGatewayThread(
     if (report.report === 'stopped') main.close()
   }
   const { http, links, services = [] } = plan(start)
-  const gateway = new Gateway(start, services, post, { http, localShard })
-  const running = links?.(gateway)
-  main.on('message', (mail: GatewayMail) => {
-    if (running === undefined || mail.mail !== 'shutdown') gateway.onMail(mail)
-    else void running.stop().then(() => gateway.onMail(mail))
-  })
+  const gateway = new Gateway(start, services, post, { http, links, localShard })
+  main.on('message', (mail: GatewayMail) => gateway.onMail(mail))
   // While the shards start there is time to load the code that the first client needs.
   if (start.name.startsWith('amqp')) for (const service of services) void service.load()
 }

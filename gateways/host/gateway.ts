@@ -43,7 +43,11 @@ const tickMs = 500
 /** How long clients may take to answer a shutdown, in milliseconds. The whole node has 5 s. */
 const shutdownMs = 3000
 
+/** Starts shovels and federation. They are stopped first, since they need their gateway to close in order. */
+export type StartLinks = (gateway: Gateway) => { stop(): Promise<void> }
+
 export interface GatewayOptions {
+  readonly links?: StartLinks | undefined
   readonly http?: HttpService | undefined
   /** The shard that works on the same thread. */
   readonly localShard?: LocalShard | undefined
@@ -72,12 +76,13 @@ export class Gateway implements ConnectionOwner {
   private stopAt: number
   private readonly background: BackgroundWork[]
   readonly http: HttpRequests | undefined
+  private readonly links: ReturnType<StartLinks> | undefined
 
   constructor(
     start: GatewayStart,
     services: readonly Service[],
     report: (report: ThreadReport) => void,
-    { http, localShard, time = systemTime, files = logFiles }: GatewayOptions = {},
+    { http, links, localShard, time = systemTime, files = logFiles }: GatewayOptions = {},
   ) {
     this.loop = new TurnLoop(new GatewayPort(start), time, localShard)
     this.files = files
@@ -107,6 +112,8 @@ export class Gateway implements ConnectionOwner {
     this.background = []
     this.http = http === undefined ? undefined : new HttpRequests(http, this, start)
     answerQuestions(this.loop.port)
+    // A question about links may wait in a ring already.
+    this.links = links?.(this)
     this.loop.start()
     report({ report: 'ready' })
   }
@@ -118,7 +125,8 @@ export class Gateway implements ConnectionOwner {
     else if (mail.mail === 'nodeReady') this.http?.prepare()
     else if (mail.mail === 'reloadTls') for (const listener of this.listeners) listener.reloadTls()
     else if (mail.mail === 'members') this.http?.onMembers(mail.members)
-    else this.shutdown(mail.reason)
+    else if (this.links === undefined) this.shutdown(mail.reason)
+    else void this.links.stop().then(() => this.shutdown(mail.reason))
   }
 
   onGone(connection: Connection): void {
