@@ -116,16 +116,18 @@ async function follow(
 }
 
 /** Publishes numbered messages in a confirm window. */
-class Filler {
+export class Filler {
   readonly connection: LoadConnection
   readonly #options: LoadOptions
-  readonly #queue: string
+  readonly #routingKey: string
+  readonly #exchange: string
   readonly #window: ConfirmWindow
 
-  constructor(connection: LoadConnection, options: LoadOptions, queue: string) {
+  constructor(connection: LoadConnection, options: LoadOptions, routingKey: string, exchange = '') {
     this.connection = connection
     this.#options = options
-    this.#queue = queue
+    this.#routingKey = routingKey
+    this.#exchange = exchange
     this.#window = new ConfirmWindow(options.confirm > 0 ? options.confirm : 1000)
   }
 
@@ -143,8 +145,8 @@ class Filler {
       MethodId.confirmSelectOk,
     )
     const { bytes, messageSize, bodyAt } = buildPublishBlock({
-      exchange: '',
-      routingKeys: [this.#queue],
+      exchange: this.#exchange,
+      routingKeys: [this.#routingKey],
       bodySize: size,
       persistent,
       frameMax: FRAME_MAX,
@@ -178,7 +180,7 @@ class Filler {
 }
 
 /** Consumes all messages; each must be the next one. */
-async function consumeAll(
+export async function consumeAll(
   connection: LoadConnection,
   { messages, ack, prefetch, role }: LoadOptions,
   queue: string,

@@ -15,6 +15,7 @@ import { runExpiry } from './expiry-run.ts'
 import { runHttpImport } from './http-import.ts'
 import { runHttp } from './http-run.ts'
 import { runLibrary } from './library-run.ts'
+import { runLink } from './link-run.ts'
 import { runLog, runReplay } from './log-run.ts'
 import { runRetained } from './mqtt-retained-run.ts'
 import { runMqtt } from './mqtt-run.ts'
@@ -53,6 +54,7 @@ function run(options: LoadOptions): Promise<LoadResult> {
   if (options.mode === 'mqtt-retained') return runRetained(options)
   if (options.mode === 'http') return runHttp(options)
   if (options.mode === 'http-import') return runHttpImport(options)
+  if (options.mode.startsWith('link-')) return runLink(options)
   if (options.mode.startsWith('library-')) return runLibrary(options)
   if (options.mode.startsWith('scale-')) return runScale(options)
   if (options.mode !== 'stream') return runChurn(options)

@@ -32,6 +32,8 @@ import { freePort, launchBroker } from './broker.ts'
 /** Booting the Erlang machine and a fresh database takes 5 to 10 s on two cores. */
 const READY_TIMEOUT_MS = 90_000
 
+const linkPlugins = ['rabbitmq_shovel_management', 'rabbitmq_federation_management']
+
 /** Where RabbitMQ is, or undefined: `root` is '/' when it is installed on the machine itself. */
 export type RabbitmqInstallation = { readonly root: string; readonly server: string }
 
@@ -56,7 +58,7 @@ export type RabbitmqMember = {
   readonly epmdPort: number
 }
 
-/** Starts it on free ports with an empty data folder; with `http`, also its HTTP API. */
+/** Starts it on free ports with an empty data folder; with `http`, also its HTTP API, shovels and federation. */
 export async function startRabbitmq(
   installation: RabbitmqInstallation,
   http = false,
@@ -78,7 +80,7 @@ export async function startRabbitmq(
     ? { managementPort: await freePort(), prometheusPort: await freePort() }
     : undefined
   const plugins = ['rabbitmq_stomp', 'rabbitmq_web_stomp', 'rabbitmq_stream']
-  if (http) plugins.push('rabbitmq_management', 'rabbitmq_prometheus')
+  if (http) plugins.push('rabbitmq_management', 'rabbitmq_prometheus', ...linkPlugins)
   writeFileSync(join(folder, 'enabled_plugins'), `[${plugins.join(',')}].\n`)
   const settings = [
     'log.console = true',

@@ -11,6 +11,7 @@ import { manyQueuesHttpScenarios } from './http-many-queues.ts'
 import { idleConnectionScenarios } from './idle-connections.ts'
 import { latencyScenarios } from './latency.ts'
 import { libraryScenarios } from './library.ts'
+import { linkScenarios } from './links.ts'
 import { manyQueuesScenarios } from './many-queues.ts'
 import { mqttScenarios } from './mqtt.ts'
 import { persistentScenarios } from './persistent.ts'
@@ -45,6 +46,7 @@ export const allScenarios: readonly Scenario[] = [
   ...amqp10Scenarios,
   ...streamScenarios,
   ...mqttScenarios,
+  ...linkScenarios,
   ...httpScenarios,
   ...manyQueuesHttpScenarios,
 ]
