@@ -8,6 +8,7 @@ import { contextVerbs } from './verbs/contexts.ts'
 import { definitionVerbs } from './verbs/definitions.ts'
 import { exchangeVerbs } from './verbs/exchanges.ts'
 import { healthVerbs } from './verbs/health.ts'
+import { linkVerbs } from './verbs/links.ts'
 import { messageVerbs } from './verbs/messages.ts'
 import { clusterVerbs, longStatus } from './verbs/node.ts'
 import { absentVerbs } from './verbs/not-here.ts'
@@ -43,6 +44,7 @@ const forOperators: readonly VerbGroup[] = [
   { title: 'Virtual hosts', verbs: vhostVerbs },
   { title: 'Policies', verbs: policyVerbs },
   { title: 'Runtime parameters', verbs: parameterVerbs },
+  { title: 'Shovels and federation', verbs: linkVerbs },
   { title: 'Definitions', verbs: definitionVerbs },
   { title: 'Checks', verbs: healthVerbs },
   { title: 'Cluster', verbs: [...memberVerbs, ...clusterVerbs] },

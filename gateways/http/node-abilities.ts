@@ -18,12 +18,16 @@ const protocolPlugins: Readonly<Record<string, string>> = {
   stream: 'rabbitmq_stream',
 }
 
-/** The plugins that RabbitMQ needs for types of exchanges that every node has here. */
-const exchangePlugins: readonly string[] = [
+/** The plugins that RabbitMQ needs for what every node has here. */
+const builtInPlugins: readonly string[] = [
   'rabbitmq_consistent_hash_exchange',
   'rabbitmq_delayed_message_exchange',
+  'rabbitmq_federation',
+  'rabbitmq_federation_management',
   'rabbitmq_message_deduplication',
   'rabbitmq_random_exchange',
+  'rabbitmq_shovel',
+  'rabbitmq_shovel_management',
 ]
 
 export function enabledPlugins(listening: readonly ListeningAddress[]): readonly string[] {
@@ -31,7 +35,7 @@ export function enabledPlugins(listening: readonly ListeningAddress[]): readonly
     const plugin = protocolPlugins[protocol.replace(/^https/, 'http').replace(/\/ssl$/, '')]
     return plugin === undefined ? [] : [plugin]
   })
-  return [...new Set([...served, ...exchangePlugins])].sort()
+  return [...new Set([...served, ...builtInPlugins])].sort()
 }
 
 export const applications: readonly Json[] = [

@@ -7,14 +7,15 @@ export const linksGateway = 'links'
 
 export type LinkKind = 'shovel' | 'federation' | 'mqtt-bridge'
 
-/** Asks for the status of all links of a kind, as a list of LinkStatus. */
+/** Asks for the status of all links of a kind, as a list of LinkStatus. It is null while the gateway starts. */
 export interface LinkQuestion {
-  readonly links: LinkKind
+  readonly links: LinkKind | 'all'
   /** The id of a link that is to be restarted. */
   readonly restart?: string | undefined
 }
 
 export interface LinkStatus {
+  readonly kind: LinkKind
   /** The same on every node, and after a restart. */
   readonly id: string
   /** Undefined for a link of the configuration. */

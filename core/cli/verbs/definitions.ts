@@ -17,13 +17,18 @@ export const definitionVerbs: readonly Verb[] = [
     name: 'export_definitions',
     about: 'write all that is declared to a file: users, virtual hosts, queues, policies and so on',
     arguments: [{ name: 'file', about: '- for the standard output' }],
-    options: format,
+    options: {
+      ...format,
+      'no-secrets': { about: 'leave out users, their permissions, and the passwords of links' },
+    },
     examples: ['export_definitions backup.json', 'export_definitions - | jq .queues'],
     banner: (_, file) =>
       file === '-' ? '' : `Exporting definitions in JSON to a file at "${file}" ...`,
     run: async (call, file = '') => {
       checkFormat(call)
-      const definitions = await call.api.get('/definitions')
+      const definitions = await call.api.get(
+        `/definitions${call.has('no-secrets') ? '?secrets=false' : ''}`,
+      )
       if (file === '-') return JSON.stringify(definitions)
       const text = `${JSON.stringify(definitions, undefined, 2)}\n`
       // Nobody else may read the file, as it contains password hashes.

@@ -25,8 +25,9 @@ export const parameterVerbs: readonly Verb[] = [
     about: 'set a runtime parameter',
     arguments: [component, name, value],
     examples: [`set_parameter federation-upstream north '{"uri": "amqp://north.example"}'`],
-    banner: ({ vhost }, of, given, text) =>
-      `Setting runtime parameter "${given}" for component "${of}" to "${text}" in vhost "${vhost}" ...`,
+    // The value is not printed, since it may have passwords.
+    banner: ({ vhost }, of, given) =>
+      `Setting runtime parameter "${given}" for component "${of}" in vhost "${vhost}" ...`,
     run: async ({ api, vhost }, of = '', given = '', text = '') => {
       const body = { vhost, component: of, name: given, value: parseJson(text, 'the value') }
       await api.put(path`/parameters/${of}/${vhost}/${given}`, body)

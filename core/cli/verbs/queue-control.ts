@@ -5,6 +5,7 @@ import { path } from '../client/api.ts'
 import { usageError } from '../errors.ts'
 import { pause } from '../pause.ts'
 import type { Argument, Call, Options, Result, Verb } from '../verb.ts'
+import { awaitShovel } from './links.ts'
 import { itemsOf, numberAt } from './overview.ts'
 
 const queue: Argument = { name: 'queue', choices: 'queues' }
@@ -59,10 +60,22 @@ export const queueControlVerbs: readonly Verb[] = [
     name: 'move_messages',
     about: 'move waiting messages to another queue',
     arguments: [queue, { ...queue, name: 'destination' }],
-    options: jobOptions,
-    examples: ['move_messages orders orders.old --count 1000'],
+    options: {
+      ...jobOptions,
+      to: {
+        value: 'uri',
+        about: 'the broker of the destination, or amqp:///vhost for another virtual host',
+      },
+    },
+    examples: [
+      'move_messages orders orders.old --count 1000',
+      'move_messages orders orders --to amqp://user:secret@north --rate 500',
+    ],
     run: (call, name = '', destination = '') =>
-      runJob(call, path`/queues/${call.vhost}/${name}/move`, { destination }),
+      runJob(call, path`/queues/${call.vhost}/${name}/move`, {
+        destination,
+        destination_uri: call.option('to'),
+      }),
   },
   {
     name: 'delete_messages',
@@ -86,6 +99,10 @@ async function runJob(call: Call, at: string, body: object, done = 'moved'): Pro
     return value === undefined ? undefined : countOf(value)
   })
   let job = (await call.api.post(at, { ...body, count, rate })) as Item
+  if (typeof job['shovel'] === 'string') {
+    await awaitShovel(call, job['shovel'])
+    job = { running: false, moved: job['messages'] }
+  }
   const isShown = process.stderr.isTTY && !call.quiet
   while (job['running'] === true) {
     if (isShown)

@@ -23,7 +23,7 @@ export interface Problem {
 
 /** What has the problem. Without a vhost, it concerns everybody. */
 export interface ProblemObject {
-  readonly type: 'node' | 'queue' | 'exchange' | 'connection'
+  readonly type: 'node' | 'queue' | 'exchange' | 'connection' | 'link'
   readonly vhost?: string
   readonly name: string
 }

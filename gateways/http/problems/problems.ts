@@ -6,6 +6,7 @@ import { findExpiringCertificates } from './certificates.ts'
 import { findUnfitNodes } from './cluster-nodes.ts'
 import { findDeadLetterCircles } from './dead-letter-circles.ts'
 import { findFillingDisk } from './disk-space.ts'
+import { findFailedLinks } from './failed-links.ts'
 import { findFullQueues } from './full-queues.ts'
 import { findGrowingQueues } from './growing-queues.ts'
 import { findHeldPublishers } from './held-publishers.ts'
@@ -24,6 +25,7 @@ const kinds: readonly ProblemKind[] = [
   findFillingDisk,
   findExpiringCertificates,
   findOpenFiles,
+  findFailedLinks,
   findStuckConsumers,
   findFullQueues,
   findUnconsumedQueues,

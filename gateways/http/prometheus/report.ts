@@ -14,6 +14,7 @@ import type { Api } from '../api.ts'
 import { channelName } from '../clients/connection-json.ts'
 import { askedMember } from '../cluster.ts'
 import { clusterNameOf } from '../cluster-name.ts'
+import { askLinks } from '../link-status.ts'
 import { readMemoryParts } from '../node-memory.ts'
 import type { NodeStatus } from '../node-status.ts'
 import { problemsOf, severities } from '../problems/problems.ts'
@@ -23,6 +24,7 @@ import type { ClientMetric } from './client-metrics.ts'
 import { channelFamilies, connectionFamilies, memoryMetrics } from './client-metrics.ts'
 import type { MetricHead } from './exposition.ts'
 import { Exposition, seriesOf } from './exposition.ts'
+import { countByState, linkMetrics } from './link-metrics.ts'
 import { memberMetrics } from './member-metrics.ts'
 import type { CounterMetric, Families, QueueMetric } from './metrics.ts'
 import {
@@ -194,6 +196,15 @@ export class Report {
       if (value === undefined) continue
       this.begin(metric)
       this.text.sample(noLabels, value)
+    }
+  }
+
+  async writeLinks(): Promise<void> {
+    const links = await askLinks(this.api.host, { links: 'all' })
+    for (const metric of linkMetrics) {
+      const counts = countByState(links.filter(metric.counts))
+      if (counts.size > 0) this.begin(metric)
+      for (const [status, count] of counts) this.text.sample(seriesOf({ status }), count)
     }
   }
 

@@ -82,6 +82,7 @@ async function reportFor(api: Api, endpoint: Endpoint, request: FastifyRequest):
     report.writeTraffic()
     report.writeLatencies()
     await report.writeProblems()
+    await report.writeLinks()
     if (endpoint === 'aggregated') report.writeSums()
     else {
       await report.writeObjects(vhosts, undefined)

@@ -5,12 +5,15 @@ import { Readable } from 'node:stream'
 import { setTimeout } from 'node:timers/promises'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import type { Config } from '../../../shared/config/schema.ts'
+import type { Definitions } from '../../../shared/definitions/definitions.ts'
 import type { FileOrigin } from '../../../shared/definitions/writer.ts'
 import { writeNodeDefinitions, writeVhostDefinitions } from '../../../shared/definitions/writer.ts'
+import { withoutSecrets } from '../../../shared/links/parameters.ts'
 import type { VhostRecord } from '../../../shared/topology/records.ts'
 import type { Api } from '../api.ts'
 import { answerDone, paramsOf, queryOf } from '../api.ts'
 import { ApiError, badRequest, notFound } from '../api-error.ts'
+import { booleanOf } from '../body-fields.ts'
 import { declaredOn } from '../definitions/declared.ts'
 import { FileReader } from '../definitions/file-reader.ts'
 import type { Import } from '../definitions/imports.ts'
@@ -45,17 +48,19 @@ export function addDefinitionRoutes(server: FastifyInstance, api: Api): void {
 
   const exportTo = async (request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> => {
     const vhost = vhostOf(api, request, badRequest('vhost_not_found'))
-    const { columns, download } = queryOf(request)
+    const { columns, download, secrets } = queryOf(request)
     if (download !== undefined) {
       if (!fileName.test(String(download))) throw badRequest('download is not a file name')
       reply.header('content-disposition', `attachment; filename=${download}`)
     }
-    const part = `${vhost?.id ?? 'node'}-${encodeURIComponent(String(columns))}`
+    const hasSecrets = booleanOf(secrets, true)
+    const part = `${vhost?.id ?? 'node'}-${encodeURIComponent(String(columns))}-${hasSecrets}`
     const tag = `"${startId}-${api.topology.version}-${part}"`
     reply.header('etag', tag)
     if (request.headers['if-none-match'] === tag) return reply.code(304).send()
     const fields = columns === undefined ? undefined : new Set(String(columns).split(','))
-    const definitions = await inTurns(declaredOn(api, vhost))
+    const declared = await inTurns(declaredOn(api, vhost))
+    const definitions = hasSecrets ? declared : redacted(declared)
     const [only] = vhost === undefined ? [] : definitions.vhosts
     const text =
       only === undefined
@@ -137,6 +142,15 @@ function vhostOf(api: Api, request: FastifyRequest, missing: ApiError): VhostRec
   const vhost = api.topology.vhosts.get(name)
   if (vhost === undefined) throw missing
   return vhost
+}
+
+/** Users are left out as a whole, since an import of users without passwords would lock them out. */
+function redacted(definitions: Definitions): Definitions {
+  const parameters = definitions.parameters.map((each) => ({
+    ...each,
+    value: withoutSecrets(each.value),
+  }))
+  return { ...definitions, users: [], permissions: [], topicPermissions: [], parameters }
 }
 
 function originOf({ host, topology }: Api): FileOrigin {

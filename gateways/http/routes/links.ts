@@ -6,7 +6,7 @@ import { checkAccess, hasAccess } from '../access.ts'
 import type { Api } from '../api.ts'
 import { answerDone, paramsOf, wholeListFor } from '../api.ts'
 import { notFound } from '../api-error.ts'
-import { askLinks } from '../link-status.ts'
+import { askLinks, stateName } from '../link-status.ts'
 import type { Json } from '../lists/list.ts'
 import { objectFor } from '../lists/object.ts'
 import { inOrderOf } from '../lists/order.ts'
@@ -149,7 +149,7 @@ function renderShovel(link: LinkStatus): Json {
   return {
     ...renderLink(link),
     type: vhost === undefined ? 'static' : 'dynamic',
-    state: state === 'failed' || state === 'finished' ? 'terminated' : state,
+    state: stateName(link),
     reason: state === 'finished' ? 'it has moved all that src-delete-after asks for' : reason,
   }
 }
@@ -159,7 +159,7 @@ function renderFederationLink(link: LinkStatus): Json {
   return {
     ...renderLink(link),
     id,
-    status: state === 'failed' ? 'error' : state,
+    status: stateName(link),
     local_connection: state === 'running' ? title : undefined,
     error: reason,
   }

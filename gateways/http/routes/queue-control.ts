@@ -9,6 +9,7 @@ import type {
   RedriveProgress,
   TailedMessage,
 } from '../../../shared/bus/commands.ts'
+import { checkAccess } from '../access.ts'
 import type { Api, Query } from '../api.ts'
 import { answerDone, bodyOf, queryOf } from '../api.ts'
 import { badRequest } from '../api-error.ts'
@@ -16,6 +17,7 @@ import { booleanOf, integerOf, requireFields } from '../body-fields.ts'
 import type { Json } from '../lists/list.ts'
 import { payloadToJson, wantsBase64 } from '../messages/payload-json.ts'
 import { propertiesToJson } from '../messages/properties-json.ts'
+import { setParameter } from './parameters.ts'
 import { queueOf } from './queues.ts'
 
 const management = { config: { access: 'management' } } as const
@@ -100,10 +102,12 @@ function addMoveRoutes(server: FastifyInstance, api: Api): void {
     )
   })
 
-  server.post(move, management, async (request) => {
+  server.post(move, management, async (request, reply) => {
     const name = queueNameOf(api, request)
     const json = bodyOf(request)
     requireFields(json, ['destination'])
+    if (json['destination_uri'] !== undefined)
+      return reply.code(202).send(await moveByShovel(api, request, name))
     await api.checkAccess(request, 'queue', name.queue, 'read')
     await api.checkAccess(request, 'exchange', '', 'write')
     return renderProgress(
@@ -137,6 +141,39 @@ function addMoveRoutes(server: FastifyInstance, api: Api): void {
       return renderProgress(await api.command({ op: 'cancelRedrive', ...name }))
     })
   }
+}
+
+/** A job moves messages only within its vhost. To any other place they go by a shovel that deletes itself. */
+async function moveByShovel(
+  api: Api,
+  request: FastifyRequest,
+  { queue, vhost }: QueueName,
+): Promise<Json> {
+  checkAccess(request.user, 'policymaker')
+  await api.checkAccess(request, 'queue', queue, 'read')
+  const json = bodyOf(request)
+  const { count, from, rate } = jobOptionsOf(json)
+  if (from !== undefined || json['positions'] !== undefined) {
+    throw badRequest(
+      'with destination_uri the oldest messages are moved, so from and positions cannot be given',
+    )
+  }
+  const ready = await api.inVhost(request, (session) =>
+    session.ask<'describeQueue'>({ op: 'describeQueue', queue }, session.bus.shardOf(queue)),
+  )
+  const messages = Math.min(ready.messages, count ?? ready.messages)
+  const name = `Move from ${queue}`
+  const value = {
+    'src-uri': `amqp:///${encodeURIComponent(vhost)}`,
+    'src-queue': queue,
+    'src-predeclared': true,
+    'src-delete-after': count === undefined ? 'queue-length' : messages,
+    'dest-uri': json['destination_uri'],
+    'dest-queue': String(json['destination']),
+    ...(rate === undefined ? {} : { 'max-rate': rate }),
+  }
+  await setParameter(api, request, { vhost, component: 'shovel', name, value })
+  return { shovel: name, messages }
 }
 
 function queueNameOf(api: Api, request: FastifyRequest): QueueName {

@@ -106,6 +106,7 @@ export class Link {
     const { id, plan, reason, since, state } = this
     const flows = this.attempt?.forwarders.map((each) => each.flow())
     return {
+      kind: plan.kind,
       id,
       vhost: plan.vhost,
       title: plan.title,

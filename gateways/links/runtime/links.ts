@@ -135,10 +135,13 @@ export class Links {
     this.closing.set(key, closed)
   }
 
-  private answer({ links: kind, restart }: LinkQuestion): LinkStatus[] {
+  private answer({ links: kind, restart }: LinkQuestion): LinkStatus[] | null {
+    if (!this.mirror.isWhole) return null
     // Whoever has just changed a definition should see its effect.
     if (this.timer !== undefined) this.reconcile()
-    const links = [...this.running.values()].filter(({ plan }) => plan.kind === kind)
+    const links = [...this.running.values()].filter(
+      ({ plan }) => kind === 'all' || plan.kind === kind,
+    )
     links.find(({ id }) => id === restart)?.restart()
     return links.map((link) => link.status())
   }

@@ -1,5 +1,6 @@
 // Opens the ends of a shovel, each by its protocol.
 
+import { ReplyCode } from '../../../shared/errors.ts'
 import { shovelDefaultVhost } from '../../../shared/links/parameters.ts'
 import type {
   QueueEnd,
@@ -13,7 +14,7 @@ import { fieldOf, longField, textOf } from '../../../shared/message/value.ts'
 import { openAmqp10Destination } from '../ends/amqp10/destination.ts'
 import { openAmqp10Source } from '../ends/amqp10/source.ts'
 import type { BrokerClient, Declared } from '../ends/broker-client.ts'
-import { declareIfMissing, durableQueue } from '../ends/broker-client.ts'
+import { declareIfMissing, durableQueue, unlessRefused } from '../ends/broker-client.ts'
 import { connectBroker } from '../ends/connect.ts'
 import { openWebhook } from '../ends/http/destination.ts'
 import type { Attempt } from '../runtime/attempt.ts'
@@ -71,6 +72,7 @@ export async function openDestination(
   }
   const client = await connectBroker(attempt, uri, shovelDefaultVhost)
   if (end.queue !== undefined) await prepareQueue(attempt, client, end, end.queue)
+  else if (end.exchange) await checkExchange(client, end.exchange)
   return client.openDestination({ ackMode, queue: end.queue })
 }
 
@@ -101,6 +103,20 @@ function prepareQueue(
   return (end.isPredeclared ?? host.settings['shovel.topology.predeclared'])
     ? client.declare({ ...queue, passive: true })
     : declareIfMissing(client, queue)
+}
+
+/** Otherwise each attempt would take messages and give them back, which counts towards a delivery limit. */
+async function checkExchange(client: BrokerClient, exchange: string): Promise<void> {
+  const ignored = {
+    type: 'direct',
+    durable: true,
+    autoDelete: false,
+    internal: false,
+    arguments: [],
+  }
+  const check = client.declare({ op: 'exchangeDeclare', exchange, passive: true, ...ignored })
+  // Some brokers want more permissions for this than for publishing.
+  await unlessRefused(ReplyCode.ACCESS_REFUSED, check)
 }
 
 /** The queue is exclusive, so it goes with the connection. */

@@ -25,7 +25,7 @@ export class Shovel implements LinkTask {
   private quota: { left: number } | undefined
 
   constructor(host: LinkHost, vhost: string | undefined, name: string, given: ShovelDefinition) {
-    const { ackMode, deleteAfter, maxRate, prefetch } = given
+    const { deleteAfter, maxRate, prefetch } = given
     this.host = host
     this.vhost = vhost
     this.name = name
@@ -33,13 +33,14 @@ export class Shovel implements LinkTask {
     this.sourceUris = new UriRotation(given.source.uris)
     this.destinationUris = new UriRotation(given.destination.uris)
     this.quota = typeof deleteAfter === 'number' ? { left: deleteAfter } : undefined
-    // A shovel with a limit takes no more from its source than it will forward soon.
+    // A shovel with a limit takes no more from its source than it will forward soon, and it needs
+    // confirms to know that its last message has arrived.
     const isLimited = deleteAfter !== 'never' || maxRate !== undefined
     const most = prefetch || prefetchMax
     this.definition = isLimited
       ? {
           ...given,
-          ackMode: ackMode === 'no-ack' ? 'on-publish' : ackMode,
+          ackMode: 'on-confirm',
           prefetch: Math.min(most, maxRate ?? most, this.quota?.left || most),
         }
       : given

@@ -237,12 +237,22 @@ export const queues: Chapter = {
       body: fields(
         {
           ...jobOptions,
-          destination: told(text, 'a queue of the same virtual host'),
+          destination: told(text, 'a queue of the same virtual host, or at `destination_uri`'),
+          destination_uri: told(
+            text,
+            'another broker, or `amqp:///vhost`; a shovel moves the messages there, which needs the tag policymaker',
+          ),
           positions,
         },
         ['destination'],
       ),
-      answers: { 200: named('MoveProgress') },
+      answers: {
+        200: named('MoveProgress'),
+        202: fields({
+          shovel: told(text, 'the name of the shovel; it deletes itself when it has finished'),
+          messages: integer,
+        }),
+      },
       rights: `${reads} and to write to the default exchange`,
     },
     'GET /queues/:vhost/:queue/move': progress('Shows how far the last job of a queue has come'),

@@ -170,6 +170,10 @@ function definitionsAt(path: string, what: string): Record<string, Operation> {
       query: {
         columns: told(text, 'only these parts, as `users,queues`'),
         download: told(text, 'the name under which a browser saves the file'),
+        secrets: told(
+          flag,
+          '`false` leaves out users, their permissions, and the passwords of links',
+        ),
       },
       answers: { 200: table, 304: undefined },
     },

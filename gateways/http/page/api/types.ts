@@ -257,7 +257,7 @@ export interface Problem {
   /** A whole sentence. */
   readonly text: string
   readonly object: {
-    readonly type: 'node' | 'queue' | 'exchange' | 'connection'
+    readonly type: 'node' | 'queue' | 'exchange' | 'connection' | 'link'
     readonly vhost?: string
     readonly name: string
   }

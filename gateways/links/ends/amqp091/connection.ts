@@ -29,6 +29,8 @@ export interface ChannelUser {
   onFrame(kind: FrameKind, decoder: FrameDecoder): void
   /** The broker has sent basic.cancel or basic.return. */
   onQueueGone(): void
+  /** The channel is about to be closed in order. */
+  beforeClose?(): Promise<void>
 }
 
 interface Request {
@@ -182,6 +184,7 @@ export class Amqp091Connection implements ClientProtocol {
     this.socket.onRoom = undefined
     // RabbitMQ may drop the last acknowledgements of a channel that is closed with its connection.
     if (this.channels.has(messageChannel)) {
+      await this.user?.beforeClose?.()
       await this.call(messageChannel, { kind: 'channel.close', ...goodbye })
     }
     await this.call(0, { kind: 'connection.close', ...goodbye })

@@ -34,11 +34,18 @@ export class Amqp091Source implements Source, ChannelUser {
     const { ackMode, arguments: table, queue, tag: consumerTag } = this.options
     const flags = { noLocal: false, noAck: ackMode === 'no-ack', exclusive: false, noWait: false }
     this.sink = sink
-    this.call({ kind: 'basic.consume', queue, consumerTag, ...flags, arguments: table })
+    void this.call({ kind: 'basic.consume', queue, consumerTag, ...flags, arguments: table })
   }
 
   stop(): void {
-    this.call({ kind: 'basic.cancel', consumerTag: this.options.tag, noWait: false })
+    void this.cancel()
+  }
+
+  /** Closing would requeue messages too, but as failed deliveries, which count towards a delivery limit. */
+  async beforeClose(): Promise<void> {
+    await this.cancel()
+    const unsettled = this.receivedTag - this.settledTag
+    if (unsettled > 0 && this.options.ackMode !== 'no-ack') this.settle(unsettled, 'refused')
   }
 
   settle(count: number, settlement: Settlement): void {
@@ -121,8 +128,14 @@ export class Amqp091Source implements Source, ChannelUser {
     this.message.body.clear()
   }
 
-  private call(method: Method): void {
+  private cancel(): Promise<unknown> {
+    return this.call({ kind: 'basic.cancel', consumerTag: this.options.tag, noWait: false })
+  }
+
+  private call(method: Method): Promise<unknown> {
     const { connection } = this
-    connection.call(messageChannel, method).catch((error) => connection.socket.attempt.fail(error))
+    return connection
+      .call(messageChannel, method)
+      .catch((error) => connection.socket.attempt.fail(error))
   }
 }

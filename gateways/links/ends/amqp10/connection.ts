@@ -153,7 +153,9 @@ export class Amqp10Connection implements ClientProtocol {
     const about = { connection_name: attempt.title, product: 'Warren', version: warrenVersion }
     this.sendHeader(FrameType.amqp)
     this.send('open', {
-      containerId: `${attempt.host.settings.cluster_name}: ${role} of ${attempt.title}`,
+      containerId:
+        uri.query.get('container_id') ??
+        `${attempt.host.settings.cluster_name}: ${role} of ${attempt.title}`,
       hostname: uri.query.get('hostname') ?? (uri.vhost ? `vhost:${uri.vhost}` : uri.host),
       maxFrameSize: frameMaxWanted,
       idleTimeOut: heartbeatOf(uri) * 1000 || undefined,

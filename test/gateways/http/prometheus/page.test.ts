@@ -7,6 +7,7 @@ import {
   memoryMetrics,
 } from '../../../../gateways/http/prometheus/client-metrics.ts'
 import type { MetricHead } from '../../../../gateways/http/prometheus/exposition.ts'
+import { linkMetrics } from '../../../../gateways/http/prometheus/link-metrics.ts'
 import type { Families } from '../../../../gateways/http/prometheus/metrics.ts'
 import {
   bodySizeMetric,
@@ -85,6 +86,8 @@ test('the page of metrics is up to date', async () => {
     table(queueTypeMetrics),
     '\n## Dead messages, with the labels `queue_type` and `dead_letter_strategy`\n',
     table(deathMetrics),
+    '\n## Shovels and federation, with the label `status`\n',
+    table(linkMetrics),
     '\n## The node\n',
     tables(nodeFamilies),
     tables(churnFamilies),

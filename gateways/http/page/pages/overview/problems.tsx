@@ -68,7 +68,7 @@ function ProblemRow({ problem }: { readonly problem: Problem }): VNode {
 
 /** Undefined for the node, which this page is about. */
 function addressOf({ name, type, vhost }: Problem['object']): string | undefined {
-  if (type === 'node') return undefined
+  if (type === 'node' || type === 'link') return undefined
   return link(`${type}s`, ...(vhost === undefined || type === 'connection' ? [] : [vhost]), name)
 }
 
