@@ -1,27 +1,335 @@
 // Shovels and federation between two Warrens.
 
-import { afterAll, beforeAll, describe } from 'vitest'
+import { once } from 'node:events'
+import { dirname } from 'node:path'
+import rhea from 'rhea'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { addAccount } from '../support/api-accounts.ts'
 import type { Broker } from '../support/broker.ts'
-import { startWarren } from '../support/broker.ts'
+import { freePort, printed, startWarren } from '../support/broker.ts'
+import type { Certificates } from '../support/certificates.ts'
+import { makeCertificates } from '../support/certificates.ts'
+import { consume, send } from '../support/clients.ts'
+import { startProxy } from '../support/proxy.ts'
+import { runWarren } from '../support/run-warren.ts'
+import { eventually } from '../support/wait.ts'
 import type { Pair } from './any-broker.ts'
-import { federationOfAnyBroker, ringsOfAnyBroker, shovelsOfAnyBroker } from './any-broker.ts'
+import {
+  federate,
+  federationOfAnyBroker,
+  ringsOfAnyBroker,
+  shovelsOfAnyBroker,
+  sitesOf,
+} from './any-broker.ts'
+import type { Site } from './site.ts'
+import { numbered } from './site.ts'
 
 let brokers: [Broker, Broker]
+let certificates: Certificates
 const pair: Pair = () => brokers
 
 beforeAll(async () => {
+  certificates = makeCertificates('guest')
+  const near = [
+    'cluster_name=near',
+    'shards=2',
+    'shovel.static.fixed.src_uri=amqp://guest:guest@',
+    'shovel.static.fixed.src_queue=from',
+    'shovel.static.fixed.dest_uri=amqp://',
+    'shovel.static.fixed.definition={"dest-protocol": "local", "dest-queue": "to"}',
+  ]
+  const far = [
+    'cluster_name=far',
+    'shards=1',
+    `ssl_options.cacertfile=${certificates.caFile}`,
+    `ssl_options.certfile=${certificates.serverCertFile}`,
+    `ssl_options.keyfile=${certificates.serverKeyFile}`,
+    'ssl_options.verify=verify_peer',
+    'ssl_cert_login_from=common_name',
+    'auth_mechanisms.1=PLAIN',
+    'auth_mechanisms.2=EXTERNAL',
+  ]
   brokers = await Promise.all([
-    startWarren({ listen: ['http'], settings: ['cluster_name=near', 'shards=2'] }),
-    startWarren({ listen: ['http'], settings: ['cluster_name=far', 'shards=1'] }),
+    startWarren({ listen: ['http', 'http/prometheus'], settings: near }),
+    startWarren({ listen: ['http', 'amqp/ssl'], settings: far }),
   ])
 })
-afterAll(() => Promise.all(brokers.map((broker) => broker.stop())))
+
+afterAll(async () => {
+  await Promise.all(brokers.map((broker) => broker.stop()))
+  certificates.remove()
+})
+
+/** Defines the shovel `s` from the queue `from` of `near`. */
+function shovel(near: Site, keys: object): Promise<void> {
+  return near.set('shovel', 's', {
+    ...near.end('src', 'here', 'from'),
+    'reconnect-delay': 0.05,
+    ...keys,
+  })
+}
+
+async function cli({ vhost }: Site, ...args: string[]): Promise<string> {
+  const login = [
+    '--port',
+    String(brokers[0].portOf('http')),
+    '--user',
+    'guest',
+    '--password',
+    'guest',
+  ]
+  const { err, out } = await runWarren([...args, '--host', '127.0.0.1', ...login, '--vhost', vhost])
+  return out + err
+}
 
 describe('shovels', () => {
   shovelsOfAnyBroker(pair)
+
+  it('can stand in the configuration', async () => {
+    const [{ api, clients }] = await sitesOf(pair)
+    onTestFinished(() => clients.tidy())
+    await printed(brokers[0], "static shovel 'fixed' is running")
+    const channel = await clients.channel()
+    send(channel, 'from', 'm')
+    expect(await (await consume(channel, 'to')).bodies(1)).toEqual(['m'])
+    expect((await api.get('/shovels')).body).toMatchObject([{ name: 'fixed', type: 'static' }])
+  })
+
+  it('say why they have failed, and never show a password', async () => {
+    const [near, far] = await sitesOf(pair)
+    const at = (port: number, scheme = 'amqp'): string => `${scheme}://app:s3cret@127.0.0.1:${port}`
+    const by10 = far.end('dest', 'amqp10', 'missing')
+    for (const [keys, reason] of [
+      [{ 'dest-uri': at(brokers[1].port) }, 'ACCESS_REFUSED'],
+      [{ ...by10, 'dest-uri': at(brokers[1].port) }, 'the login was refused'],
+      [{ 'dest-uri': far.uri, 'dest-exchange': 'missing' }, "no exchange 'missing'"],
+      [by10, 'amqp:not-found'],
+      [{ 'dest-uri': `${far.uri}x` }, 'NOT_ALLOWED'],
+      [
+        { ...far.end('dest', 'amqp091', 'missing'), 'dest-predeclared': true },
+        "no queue 'missing'",
+      ],
+      [{ 'dest-uri': at(brokers[1].portOf('http')) }, 'not valid AMQP 0-9-1'],
+      [{ 'dest-uri': at(brokers[1].portOf('amqp/ssl'), 'amqps') }, 'certificate is not trusted'],
+      [{ 'dest-uri': `${at(1, 'amqps')}?cacertfile=/dev/zero&password=s3cret` }, 'no PEM file'],
+      [{ 'dest-uri': at(await freePort()) }, 'nothing listens on that port'],
+    ] as const) {
+      await shovel(near, { ...keys, 'reconnect-delay': 0 })
+      const status = await near.status('shovels', {
+        state: 'terminated',
+        reason: expect.stringContaining(reason),
+      })
+      expect(JSON.stringify(status)).not.toContain('s3cret')
+    }
+    expect(await cli(near, 'shovel_status')).toMatch(/terminated.*nothing listens/)
+    const exported = await cli(near, 'export_definitions', '-', '--no-secrets')
+    expect(exported).toContain('amqp://app@127.0.0.1')
+    expect(exported + brokers[0].process?.output()).not.toMatch(/s3cret|password_hash/)
+    const plan = await near.api.post('/definitions?plan=true', exported)
+    expect(JSON.stringify(plan.body)).toMatch(/^(?!.*s3cret).*dest-uri/)
+    expect(await near.api.text('/problems')).toContain('link_down')
+    const metrics = await fetch(`http://127.0.0.1:${brokers[0].portOf('http/prometheus')}/metrics`)
+    expect(await metrics.text()).toContain('rabbitmq_shovel_dynamic{status="terminated"} 1')
+  })
+
+  it('can be restarted and deleted', async () => {
+    const [near] = await sitesOf(pair)
+    await shovel(near, {
+      ...near.end('dest', 'here', 'to'),
+      'src-predeclared': true,
+      'reconnect-delay': 0,
+    })
+    await near.status('shovels', { state: 'terminated' })
+    await near.fill('from', ['m'])
+    await cli(near, 'restart_shovel', 's')
+    await near.status('shovels', { state: 'running', forwarded: 1 })
+    const path = `/shovels/vhost/${near.vhost}/s`
+    expect((await near.api.delete(path)).status).toBe(204)
+    expect((await near.api.get(path)).status).toBe(404)
+  })
+
+  it('log in by a client certificate, at the first URI that works', async () => {
+    const [near, far] = await sitesOf(pair)
+    const client = `${dirname(certificates.caFile)}/client`
+    const query = `cacertfile=${certificates.caFile}&certfile=${client}.pem&keyfile=${client}.key&auth_mechanism=external`
+    const ports = [1, 1, brokers[1].portOf('amqp/ssl'), 1]
+    const uris = ports.map((port) => `amqps://nobody@127.0.0.1:${port}/${far.vhost}?${query}`)
+    await Promise.all([near.fill('from', ['m']), far.fill('to')])
+    await shovel(near, { 'dest-uri': uris, 'dest-queue': 'to' })
+    expect(await far.texts('to', 1)).toEqual(['m'])
+  })
+
+  it('notice a connection that has gone silent', async () => {
+    const [near, far] = await sitesOf(pair)
+    const proxy = await startProxy(brokers[1])
+    onTestFinished(() => proxy.stop())
+    const uri = `amqp://127.0.0.1:${proxy.port}/${far.vhost}?heartbeat=1`
+    await shovel(near, { 'dest-uri': uri, 'dest-queue': 'to' })
+    await near.status('shovels', { state: 'running' })
+    proxy.silence()
+    await near.fill('from', ['m'])
+    expect(await far.texts('to', 1)).toEqual(['m'])
+    await printed(brokers[0], 'missed heartbeats')
+  })
+
+  it.each(['here', 'amqp091', 'amqp10'] as const)(
+    'lose nothing when their queue (%s) is full or deleted',
+    async (protocol) => {
+      const [near, far] = await sitesOf(pair)
+      const to = protocol === 'here' ? near : far
+      await to.channel.assertQueue('to', {
+        maxLength: 3,
+        arguments: { 'x-overflow': 'reject-publish' },
+      })
+      await near.fill('from', numbered(10))
+      await shovel(near, to.end('dest', protocol, 'to'))
+      await near.status('shovels', { blocked_status: 'blocked', forwarded: 3 })
+      await to.channel.deleteQueue('to')
+      if (protocol === 'amqp10') await to.fill('to')
+      await near.status('shovels', { blocked_status: 'running', forwarded: 10 })
+      expect((await to.texts('to', 7)).sort()).toEqual(numbered(10).slice(3))
+    },
+  )
+
+  it.each(['here', 'amqp091'] as const)(
+    'leave a message that they cannot publish in its quorum queue (%s)',
+    async (protocol) => {
+      const [near, far] = await sitesOf(pair)
+      const from = protocol === 'here' ? near : far
+      const { name } = await addAccount(near.clients, '', near.vhost)
+      await from.channel.assertQueue('from', {
+        arguments: { 'x-queue-type': 'quorum', 'x-delivery-limit': 0 },
+      })
+      await from.publish('', 'from', ['m'], { userId: 'guest' })
+      const to = { 'dest-uri': `amqp://${name}@/${near.vhost}`, 'dest-queue': 'to' }
+      await shovel(near, { ...from.end('src', protocol, 'from'), ...to, 'reconnect-delay': 0 })
+      await near.status('shovels', { reason: expect.stringContaining('user_id') })
+      expect(await from.texts('from', 1)).toEqual(['m'])
+    },
+  )
+
+  it('keep the sections of AMQP 1.0, and add to them', async () => {
+    const [near, far] = await sitesOf(pair)
+    await Promise.all([far.fill('from'), far.fill('to')])
+    await near.set('shovel', 's', {
+      ...far.end('src', 'amqp10', 'from'),
+      ...far.end('dest', 'amqp10', 'to'),
+      'dest-properties': { subject: 'new' },
+      'dest-application-properties': { b: 3 },
+      'dest-message-annotations': { 'x-note': 'n' },
+      'dest-add-forward-headers': true,
+      'dest-add-timestamp-header': true,
+    })
+    const { host, port } = brokers[1]
+    const login = { username: 'guest', password: 'guest', hostname: `vhost:${far.vhost}` }
+    const connection = rhea.create_container().connect({ host, port, reconnect: false, ...login })
+    const sent = { body: { list: [1, 'two'] }, message_id: 7, group_id: 'g' }
+    connection.open_sender('/queues/from').send({ ...sent, application_properties: { a: 1, b: 2 } })
+    const [{ message }] = await once(connection.open_receiver('/queues/to'), 'message')
+    connection.close()
+    await once(connection, 'connection_close')
+    expect(message).toMatchObject({
+      ...sent,
+      subject: 'new',
+      creation_time: expect.any(Date),
+      application_properties: { a: 1, b: 3, 'shovelled-by': 'near' },
+      message_annotations: { 'x-note': 'n' },
+    })
+  })
+
+  it('move some messages to another broker on command', async () => {
+    const [near, far] = await sitesOf(pair)
+    await near.fill('from', numbered(10))
+    const options = ['--to', far.uri, '--count', '6', '--rate', '100']
+    expect(await cli(near, 'move_messages', 'from', 'to', ...options)).toBe('6 messages moved\n')
+    expect(await far.texts('to', 6)).toEqual(numbered(6))
+    expect(await near.length('from')).toBe(4)
+  })
+
+  it('give nobody a way into the vhosts of others', async () => {
+    const [near] = await sitesOf(pair)
+    const { api } = await addAccount(near.clients, 'policymaker', near.vhost)
+    const own = near.end('dest', 'here', 'to')
+    for (const [component, value] of [
+      ['shovel', { ...own, 'src-uri': 'amqp://', 'src-queue': 'q' }],
+      ['shovel', { ...own, 'src-uri': 'amqp://host', 'src-protocol': 'local', 'src-queue': 'q' }],
+      ['federation-upstream', { uri: ['amqp://host', 'amqp://guest@/%2F'] }],
+      ['federation-upstream-set', [{ upstream: 'u', uri: 'amqp:///%2F' }]],
+    ]) {
+      const { body } = await api.put(`/parameters/${component}/${near.vhost}/x`, { value })
+      expect(body.reason).toContain('may not connect to vhost "/"')
+    }
+    expect((await api.get('/shovels')).body).toEqual([])
+    expect((await api.delete(`/shovels/vhost/${near.vhost}/fixed/restart`)).status).toBe(404)
+    const plain = await addAccount(near.clients, 'management', near.vhost)
+    await near.fill('q')
+    const move = { destination: 'q', destination_uri: 'amqp://host' }
+    expect((await plain.api.post(`/queues/${near.vhost}/q/move`, move)).status).toBe(401)
+    expect((await plain.api.get('/shovels')).status).toBe(401)
+  })
 })
 
 describe('federation', () => {
   federationOfAnyBroker(pair)
   ringsOfAnyBroker(pair)
+
+  it('has a link for each upstream of a set or pattern', async () => {
+    const [near, far] = await sitesOf(pair)
+    await federate(near, far)
+    await near.set('federation-upstream', 'lost', { uri: 'amqp:///none' })
+    await near.status('federation-links', { status: 'running' }, { status: 'error' })
+    const down = await cli(near, 'federation_status', '--only-down', '--json')
+    expect(JSON.parse(down)).toMatchObject([
+      { upstream: 'lost', error: expect.stringContaining('none') },
+    ])
+    await near.setPolicy('^federated', { 'federation-upstream-pattern': '^h' })
+    await near.status('federation-links', { upstream: 'hub' })
+    const member = { upstream: 'hub', exchange: 'amq.topic', 'trust-user-id': true }
+    await near.set('federation-upstream-set', 'some', [member, { upstream: 'unknown' }])
+    await near.channel.bindQueue('q', 'federated.x', 'copy')
+    await near.setPolicy('^federated', { 'federation-upstream-set': 'some' })
+    await near.status('federation-links', { upstream_exchange: 'amq.topic', status: 'running' })
+    await far.publish('amq.topic', 'key', ['m'], { userId: 'guest', CC: 'copy' })
+    expect(await near.take('q', 1)).toMatchObject([{ properties: { userId: 'guest' } }])
+    await near.channel.deleteExchange('federated.x')
+    await near.status('federation-links')
+  })
+
+  it('keeps what waits at the upstream when its definition changes', async () => {
+    const [near, far] = await sitesOf(pair)
+    await federate(near, far)
+    await near.channel.bindQueue('q', 'federated.x', '#')
+    await far.bindingKeys('federated.x', ['#'])
+    await near.set('federation-upstream', 'hub', { uri: 'amqp:///none' })
+    await near.status('federation-links', { status: 'error' })
+    await far.publish('federated.x', 'key', ['m'])
+    await near.set('federation-upstream', 'hub', { uri: far.uri, expires: 3_600_000 })
+    expect(await near.texts('q', 1)).toEqual(['m'])
+  })
+
+  it('lets two queues federate from each other', async () => {
+    const [near, far] = await sitesOf(pair)
+    for (const [site, other] of [
+      [near, far],
+      [far, near],
+    ] as const) {
+      await site.fill('jobs')
+      await site.set('federation-upstream', 'other', { uri: other.uri })
+      await site.setPolicy('^jobs$', { 'federation-upstream': 'other' })
+    }
+    await far.fill('jobs', ['m'])
+    const first = await consume(near.channel, 'jobs')
+    await first.bodies(1)
+    await near.channel.cancel(first.consumerTag)
+    await eventually(
+      'the link stops',
+      async () => !(await far.channel.checkQueue('jobs')).consumerCount,
+    )
+    near.channel.nackAll()
+    const [message] = await far.take('jobs', 1)
+    expect(message?.properties.headers?.['x-received-from']).toMatchObject([
+      { uri: near.shownUri, redelivered: true, 'visit-count': 1 },
+      { uri: far.shownUri, redelivered: false, 'visit-count': 1 },
+    ])
+  })
 })

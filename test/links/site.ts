@@ -9,6 +9,9 @@ import type { ApiAnswer } from '../support/http-api.ts'
 import { HttpApi } from '../support/http-api.ts'
 import { eventually } from '../support/wait.ts'
 
+/** Whether the tests run by `npm run test:links`, and not as a part of `npm test`. */
+export const isLongForm: boolean = process.env['npm_lifecycle_event'] === 'test:links'
+
 type Json = ApiAnswer['body']
 
 export class Site {
@@ -47,7 +50,7 @@ export class Site {
     }
     return {
       [`${side}-protocol`]: protocol,
-      [`${side}-uri`]: `${this.uri}?hostname=vhost:${this.vhost}&sasl=plain`,
+      [`${side}-uri`]: this.uri.replace(/[^/]*$/, '?hostname=vhost:$&'),
       [`${side}-address`]: `/queues/${queue}`,
     }
   }

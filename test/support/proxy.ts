@@ -8,6 +8,8 @@ export interface Proxy {
   readonly port: number
   /** Resets every connection; new ones are accepted at once. */
   cut(): void
+  /** The connections that are open carry nothing more, and neither side is told. */
+  silence(): void
   stop(): Promise<void>
 }
 
@@ -18,8 +20,8 @@ export async function startProxy(broker: Pick<Broker, 'host' | 'port'>): Promise
     socket.on('error', () => {})
     socket.on('close', () => sockets.delete(socket))
   }
-  const server = createServer((inner) => {
-    const outer = connect({ port: broker.port, host: broker.host })
+  const server = createServer({ noDelay: true }, (inner) => {
+    const outer = connect({ port: broker.port, host: broker.host, noDelay: true })
     keep(inner)
     keep(outer)
     inner.pipe(outer)
@@ -34,11 +36,14 @@ export async function startProxy(broker: Pick<Broker, 'host' | 'port'>): Promise
   const cut = (): void => {
     for (const socket of sockets) socket.destroy()
   }
+  const silence = (): void => {
+    for (const socket of sockets) socket.unpipe().removeAllListeners('close')
+  }
   const stop = async (): Promise<void> => {
     cut()
     await new Promise((resolve) => {
       server.close(resolve)
     })
   }
-  return { port, cut, stop }
+  return { port, cut, silence, stop }
 }

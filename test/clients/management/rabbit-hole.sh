@@ -31,7 +31,6 @@ put permissions/rabbit%2Fhole/guest '{"configure": ".*", "write": ".*", "read": 
 put cluster-name '{"name": "rabbitmq@localhost"}'
 put global-parameters/cluster_tags '{"value": []}'
 
-# Left out: what needs plugins for federation and shovels, and histories of queues, which RabbitMQ itself
-# has too late for these tests.
-without='federation|hovel|GET /queues(/\{vhost\})? with arguments'
+# Left out: histories of queues, which RabbitMQ itself has too late for these tests.
+without='GET /queues(/\{vhost\})? with arguments'
 GOMEGA_DEFAULT_EVENTUALLY_TIMEOUT=15s go test -count=1 . -ginkgo.skip="$without" "${@:4}"
