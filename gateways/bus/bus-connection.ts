@@ -54,6 +54,8 @@ export interface BusHost {
   now(): number
   /** Calls `BusConnection.resume` at that time, even if nothing comes from the bus. */
   wakeAt(at: number): void
+  /** See `SessionHost`. */
+  setSuspended?(isSuspended: boolean): void
   /** Undefined if there is no socket, and so nothing for operators to see. */
   readonly peer?: Pick<Peer, 'name'>
   describe?(): SocketFacts
@@ -164,7 +166,7 @@ export class BusConnection implements ConnectionListener, Describable {
   login(credentials: Credentials, done: (answer: LoginAnswer) => void): void {
     const { gateway } = this.host
     assert(gateway !== undefined, 'a connection that logs in knows its gateway')
-    const answered = this.awaiting((answer: LoginAnswer) => {
+    const answered = this.awaitingBackend((answer: LoginAnswer) => {
       if (answer.error === undefined) {
         this.user = answer.user
         this.external = answer.external
@@ -187,10 +189,9 @@ export class BusConnection implements ConnectionListener, Describable {
   private withAccess(vhost: string, next: (access: ExternalAccess) => void): void {
     const { external } = this
     if (external === undefined) return next({})
-    const known = this.awaiting(next)
+    const known = this.awaitingBackend(next)
     void external.grantFor([vhost]).then((grant) => {
-      known({ grant, expiresAt: external.expiresAt })
-      this.host.gateway?.flushSoon()
+      this.host.gateway?.paceLogin(() => known({ grant, expiresAt: external.expiresAt }))
     })
   }
 
@@ -323,6 +324,17 @@ export class BusConnection implements ConnectionListener, Describable {
       if (this.closed) return
       this.endWait()
       done(...answer)
+    }
+  }
+
+  /** As `awaiting`. A connection that is not open yet waits for nothing else, so it is suspended. */
+  private awaitingBackend<A>(done: (answer: A) => void): (answer: A) => void {
+    const answered = this.awaiting(done)
+    if (this.slot !== 0) return answered
+    this.host.setSuspended?.(true)
+    return (answer) => {
+      this.host.setSuspended?.(false)
+      answered(answer)
     }
   }
 

@@ -15,6 +15,7 @@ import { BlockPool } from './block-pool.ts'
 import { answerQuestions } from './client-lists.ts'
 import type { ConnectionOwner } from './connection.ts'
 import { Connection } from './connection.ts'
+import { HandshakeQueue } from './handshake-queue.ts'
 import type { HttpService } from './http-requests.ts'
 import { HttpRequests } from './http-requests.ts'
 import { createLimitedLog } from './limited-log.ts'
@@ -60,6 +61,7 @@ export interface GatewayOptions {
 export class Gateway implements ConnectionOwner {
   readonly loop: TurnLoop
   readonly host: GatewayHost
+  readonly handshakes: HandshakeQueue = new HandshakeQueue()
   readonly pool: BlockPool
   readonly files: LogFiles
   readonly log: Log
@@ -99,6 +101,12 @@ export class Gateway implements ConnectionOwner {
       now: () => time.now(),
       wall: () => time.wall(),
       flushSoon: () => this.loop.planTurn(),
+      paceLogin: (step) =>
+        this.handshakes.add(() => {
+          this.loop.begin()
+          step()
+          this.loop.end()
+        }),
     }
     this.services = services
     this.report = report

@@ -79,6 +79,8 @@ export interface GatewayHost extends Clock {
   readonly stopped: AbortSignal
   /** Sends what was written to the shards outside of a turn, together with what others write. */
   flushSoon(): void
+  /** Runs a step of a login in a turn of its own, paced so that thousands hold up no messages. */
+  paceLogin(step: () => void): void
 }
 
 /** What a session can ask of its host. No method here calls the session before it returns. */
@@ -100,6 +102,11 @@ export interface SessionHost extends Clock {
    * nothing has come from the bus.
    */
   wakeAt(at: number): void
+  /**
+   * The session waits for its login, which can take seconds, so `resume` is not called in each turn.
+   * It has to end this while it is still `blocked`. Hosts in tests may not offer it.
+   */
+  setSuspended?(isSuspended: boolean): void
   /** Closes the socket once the outbox is sent. Input is ignored from now on. */
   end(): void
   /** Closes the socket at once. */

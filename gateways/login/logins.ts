@@ -46,13 +46,14 @@ export class Logins {
   ): Promise<void> {
     const found = await (await this.loadChain()).login(credentials)
     const attempt = { ...credentials, password: undefined }
-    if (typeof found === 'string') this.askRegistry({ ...attempt, verdict: found }, done)
-    else {
-      this.askRegistry({ ...attempt, user: found.user, verdict: 'accepted' }, (answer) =>
-        done(answer.error === undefined ? found : answer),
-      )
-    }
-    this.host.flushSoon()
+    this.host.paceLogin(() => {
+      if (typeof found === 'string') this.askRegistry({ ...attempt, verdict: found }, done)
+      else {
+        this.askRegistry({ ...attempt, user: found.user, verdict: 'accepted' }, (answer) =>
+          done(answer.error === undefined ? found : answer),
+        )
+      }
+    })
   }
 
   private askRegistry(

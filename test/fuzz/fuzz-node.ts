@@ -44,6 +44,7 @@ const epoch = 1_700_000_000_000
 const roundsMax = 5000
 
 export class FuzzNode implements ConnectionOwner {
+  readonly handshakes: ConnectionOwner['handshakes'] = { admits: () => true }
   readonly loop: TurnLoop
   readonly pool: BlockPool = new BlockPool()
   /** What sessions have logged as warnings and errors since the last `reset`. */
@@ -95,6 +96,7 @@ export class FuzzNode implements ConnectionOwner {
       log: this.log,
       settings: config,
       stopped: new AbortController().signal,
+      paceLogin: (step: () => void) => step(),
       flushSoon: () => {},
     }
     this.shard.addGateway(link, bell, 'fuzz')

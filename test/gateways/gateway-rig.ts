@@ -118,6 +118,7 @@ export class ShardsRig {
         ...ofThread,
         settings: options.settings ?? {},
         stopped: new AbortController().signal,
+        paceLogin: (step: () => void) => step(),
         flushSoon: () => undefined,
       },
       peer: {

@@ -63,6 +63,7 @@ function clientsOf(node: SimNode, { port }: SimGateway, count: number): Socket[]
         log,
         settings: {},
         stopped: new AbortController().signal,
+        paceLogin: (step: () => void) => step(),
         flushSoon: () => {},
       },
       peer: { ...peer, loopback: true, tls: false, certificateUser: undefined },
