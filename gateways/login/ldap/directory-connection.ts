@@ -7,6 +7,7 @@ import { connect as connectTls } from 'node:tls'
 import type { Entry, SearchOptions } from 'ldapts'
 import { BerReader, Client, EqualityFilter, ProtocolOperation, ResultCodeError } from 'ldapts'
 import type { LdapBind } from '../backend.ts'
+import { makeReaderStrict } from './strict-reader.ts'
 
 export interface DirectoryServer {
   readonly host: string
@@ -25,6 +26,8 @@ const noAttributes = ['1.1']
 const answerBytesMax = 4 * 1024 * 1024
 /** The result code of a bind lies within so many bytes. */
 const headBytes = 32
+
+makeReaderStrict()
 
 export class DirectoryConnection {
   private readonly server: DirectoryServer

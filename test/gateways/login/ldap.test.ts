@@ -130,6 +130,10 @@ describe('a directory that', () => {
     ['hangs up', (socket) => socket.resetAndDestroy()],
     ['sends garbage', (socket) => socket.write('HTTP/1.1 200 OK\r\n\r\n')],
     ['answers a bind as a search', (socket, id) => socket.write(ldapResult(id, 0x65, 0))],
+    [
+      'lies about a length',
+      (socket, id) => socket.write(Buffer.of(0x30, 9, 2, 1, id, 0x64, 4, 4, 0, 0x30, 99)),
+    ],
     ['is busy', (socket, id) => socket.write(ldapResult(id, 0x61, 51))],
     ['accepts another request', (socket, id) => socket.write(ldapResult(id + 1, 0x61, 0))],
     [
