@@ -6,6 +6,7 @@ export interface UserEntry {
   /** Empty: the user cannot log in by password. */
   readonly password_hash: string
   readonly hashing_algorithm: string
+  readonly password_expires_at?: string
 }
 
 export interface Patterns {

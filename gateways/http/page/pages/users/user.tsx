@@ -14,6 +14,7 @@ import { PageHeader } from '../../parts/section.tsx'
 import { LimitsSection } from '../limits/limits.tsx'
 import { PasswordField, TagFields, tagsIn } from './fields.tsx'
 import { TagList } from './list.tsx'
+import { UserPasswords } from './passwords.tsx'
 import { UserPermissions } from './permissions.tsx'
 import { UserTopicPermissions } from './topic-permissions.tsx'
 import type { UserEntry } from './types.ts'
@@ -53,6 +54,7 @@ export function UserPage({ names }: PageProps): VNode {
         )}
       </PageHeader>
       <ErrorNotice error={error} />
+      <UserPasswords user={user} />
       <UserPermissions user={name} />
       <UserTopicPermissions user={name} />
       <LimitsSection kind="user" name={name} />
