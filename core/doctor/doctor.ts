@@ -1,6 +1,7 @@
 // `warren doctor`: names what is unsafe in an installation, and what to do about it.
 
 import type { LoadedConfig } from '../config/load.ts'
+import { checkBackends } from './backends.ts'
 import { checkCertificates, checkPermissions } from './files.ts'
 import type { Finding } from './finding.ts'
 import { advice, unsafe } from './finding.ts'
@@ -11,6 +12,7 @@ import { checkLogins, hasGuestPassword } from './logins.ts'
 export async function examine(loaded: LoadedConfig): Promise<Finding[]> {
   const { config } = loaded
   const findings = [
+    ...checkBackends(config),
     ...checkLogins(config, await hasGuestPassword(config)),
     ...checkListeners(config),
     ...checkCertificates(config, Date.now()),

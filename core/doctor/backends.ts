@@ -1,0 +1,36 @@
+// Checks whether somebody on the network can read or forge what authentication backends are told.
+
+import { isSecureUrl } from '../../shared/config/auth-backends.ts'
+import type { Config } from '../../shared/config/schema.ts'
+import type { Finding } from './finding.ts'
+import { unsafe } from './finding.ts'
+
+export function* checkBackends(config: Config): Generator<Finding> {
+  const hasTls = config['auth_ldap.use_ssl'] || config['auth_ldap.use_starttls']
+  if (!hasTls && config['auth_ldap.servers'].some((server) => !isSecureUrl(`http://${server}`))) {
+    yield unsafe(
+      'backend_without_tls',
+      'Passwords are sent to the directory without TLS.',
+      'Set auth_ldap.use_starttls = true.',
+    )
+  }
+  if (config['auth_http.user_path'] !== '' && !isSecureUrl(config['auth_http.user_path'])) {
+    yield unsafe(
+      'backend_without_tls',
+      'Passwords are sent to the web service without TLS.',
+      'Use https in the paths of auth_http.',
+    )
+  }
+  for (const prefix of [
+    'auth_ldap.ssl_options',
+    'auth_http.ssl_options',
+    'auth_oauth2.https',
+  ] as const) {
+    if (config[`${prefix}.verify`] === 'verify_peer') continue
+    yield unsafe(
+      'backend_not_verified',
+      `With ${prefix}.verify = verify_none, anybody on the network can pose as that server.`,
+      `Remove it, and name the server's authority in ${prefix}.cacertfile.`,
+    )
+  }
+}
