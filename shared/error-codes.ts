@@ -7,6 +7,7 @@ export const errorCodes = [
   'connection_error',
   'handshake_timeout',
   'heartbeat_timeout',
+  'login_backend_failed',
   'login_refused',
   // Resources
   'disk_alarm',

@@ -9,6 +9,7 @@ import {
 } from '../../shared/config/auth-backends.ts'
 import { parseLdapQuery, parseTagQueries } from '../../shared/config/ldap-query.ts'
 import type { Config, ConfigKey } from '../../shared/config/schema.ts'
+import { passwordProblem } from '../../shared/topology/passwords.ts'
 
 /** Runs `test` on the value of a setting. An error that it throws is a problem of that setting. */
 type Check = <K extends ConfigKey, T>(key: K, test: (value: Config[K]) => T) => T | undefined
@@ -44,11 +45,26 @@ export function findLoginProblems(
     check('management.oauth_enabled', () =>
       demand(used.has('oauth2'), 'it needs the backend oauth2'),
     )
-    for (const key of ['auth_oauth2.issuer', 'management.oauth_client_id'] as const) {
-      check(key, neededBy('management.oauth_enabled'))
-    }
+    check('management.oauth_client_id', neededBy('management.oauth_enabled'))
+    check('management.oauth_provider_url', (url) =>
+      demand(
+        isSecureUrl(url || config['auth_oauth2.issuer']),
+        'it, or auth_oauth2.issuer, must be an https URL',
+      ),
+    )
   }
-  check('credential_validator.regexp', (pattern) => new RegExp(pattern))
+  if (check('credential_validator.regexp', (pattern) => new RegExp(pattern)))
+    checkPasswords(check, config)
+}
+
+function checkPasswords(check: Check, config: Config): void {
+  const validate = (password: string): void => {
+    const problem = password === '' ? undefined : passwordProblem(password, config)
+    if (problem !== undefined) throw new Error(problem)
+  }
+  // Most nodes have long replaced or deleted the default user. `warren doctor` reports the others.
+  if (config.default_pass !== 'guest') check('default_pass', validate)
+  for (const { password } of config.default_users) check('default_users', () => validate(password))
 }
 
 function checkHttp(check: Check, authorizes: boolean): void {
@@ -67,6 +83,12 @@ function checkHttp(check: Check, authorizes: boolean): void {
 
 function checkLdap(check: Check, config: Config): void {
   check('auth_ldap.servers', neededBy('the backend ldap'))
+  check('auth_ldap.servers', (servers) =>
+    demand(
+      servers.every((server) => /^[\w.:[\]-]+$/.test(server)),
+      'each must be HOST or HOST:PORT',
+    ),
+  )
   for (const kind of ['vhost', 'resource', 'topic'] as const) {
     check(`auth_ldap.queries.${kind}_access`, parseLdapQuery)
   }

@@ -67,6 +67,7 @@ function* initialOps(config: Config): Generator<RegistryCommand> {
   for (const name of vhosts) yield { op: 'addVhost', name }
   yield {
     op: 'addUser',
+    isValidated: true,
     name: config.default_user,
     password: config.default_pass,
     tags: config.default_user_tags,
@@ -109,6 +110,7 @@ function addDefaultUser(user: DefaultUser): RegistryCommand {
   const { password, tags } = user
   return {
     op: 'addUser',
+    isValidated: true,
     name: nameOf(user),
     password: password === '' ? undefined : password,
     tags,

@@ -95,7 +95,9 @@ export function addUser(context: RegistryContext, op: CommandOf<'addUser'>): Dec
     return refused(preconditionFailed(`unknown hashing algorithm '${algorithm}'`))
   }
   const problem =
-    op.password === undefined ? undefined : plainPasswordProblem(context, op.password, algorithm)
+    op.password === undefined || op.isValidated
+      ? undefined
+      : plainPasswordProblem(context, op.password, algorithm)
   if (problem !== undefined) return refused(preconditionFailed(`user '${op.name}': ${problem}`))
   const passwordHash =
     op.password === undefined

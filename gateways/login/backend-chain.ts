@@ -49,6 +49,7 @@ export class BackendChain {
     }
     if (reasons.length > 0) {
       this.host.log.warn('no backend accepts the login', {
+        code: 'login_refused',
         user: user.slice(0, 100),
         peer: address,
         reasons: reasons.join('; '),
@@ -131,8 +132,10 @@ export class BackendChain {
   }
 
   private onFailure(backend: string, error: unknown): void {
+    if (this.host.stopped.aborted) return
     const reason = error instanceof Error ? error.message : String(error)
-    this.host.log.warn('an authentication backend has failed, which counts as a refusal', {
+    this.host.log.error('an authentication backend has failed, which counts as a refusal', {
+      code: 'login_backend_failed',
       backend,
       reason,
     })

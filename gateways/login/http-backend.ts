@@ -72,6 +72,8 @@ export class HttpBackend implements Backend {
       if (value !== undefined) parameters.set(name, value)
     }
     const { body, status } = await this.client.send(url, form)
+    // As failures, these would not count as wrong passwords.
+    if (status === 401 || status === 403) return undefined
     if (status !== 200 && status !== 201) throw webError(url, `the status is ${status}`)
     const [verdict, ...words] = body.trim().toLowerCase().split(/\s+/)
     if (verdict === 'allow') return words

@@ -47,6 +47,8 @@ export type UserCommand =
       readonly password?: string | undefined
       readonly passwordHash?: string | undefined
       readonly hashingAlgorithm?: string | undefined
+      /** The password is from the configuration, which was validated when it was read. */
+      readonly isValidated?: true
       /** When the password expires. Null: never. Undefined: as before, if the hash is the same. */
       readonly expiresAt?: number | null | undefined
       /** Undefined: they stay. */

@@ -191,6 +191,12 @@ export const loginSettings = {
     default: '[]',
     doc: 'Tags with their queries, such as `[{management, {constant, true}}]`.',
   },
+  'auth_ldap.log': {
+    type: 'enum',
+    values: ['false', 'true', 'network', 'network_unsafe'],
+    default: 'false',
+    doc: 'Needed by RabbitMQ alone: Warren always logs why a login was refused.',
+  },
   'auth_ldap.use_ssl': {
     type: 'boolean',
     default: false,
@@ -313,7 +319,12 @@ export const loginSettings = {
   'management.oauth_enabled': {
     type: 'boolean',
     default: false,
-    doc: 'The management page offers a login by the provider of `auth_oauth2.issuer`.',
+    doc: 'The management page offers a login by an OpenID provider.',
+  },
+  'management.oauth_provider_url': {
+    type: 'string',
+    default: '',
+    doc: 'URL of that provider; unset: `auth_oauth2.issuer`.',
   },
   'management.oauth_client_id': {
     type: 'string',

@@ -145,7 +145,8 @@ export const userVerbs: readonly Verb[] = [
         authorization: `Basic ${basic}`,
       })
       if (isKnown(answer)) return 'Success'
-      throw new CliError(`failed to authenticate user "${name}"`, exitCodes.data)
+      const why = answer.status === 503 ? ': an authentication backend has failed, see the log' : ''
+      throw new CliError(`failed to authenticate user "${name}"${why}`, exitCodes.data)
     },
   },
   {

@@ -16,9 +16,9 @@ export class Provider {
   private readonly client: WebClient
   private readonly documents: AnswerCache<JsonObject>
 
-  constructor(config: Config) {
+  constructor(config: Config, issuer: string = config['auth_oauth2.issuer']) {
     const path = config['auth_oauth2.discovery_endpoint_path'].replace(/^\//, '')
-    this.discoveryUrl = `${config['auth_oauth2.issuer'].replace(/\/$/, '')}/${path}`
+    this.discoveryUrl = `${issuer.replace(/\/$/, '')}/${path}`
     this.client = new WebClient(clientTls(config, 'auth_oauth2.https'), timeoutMs)
     this.documents = new AnswerCache(
       () => performance.now(),

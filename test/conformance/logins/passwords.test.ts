@@ -16,7 +16,7 @@ beforeAll(async () => {
     'password_hashing_module=warren_password_hashing_scrypt',
     'password_max_age=30',
     'credential_validator.min_length=5',
-    'credential_validator.regexp=^(?=.*[a-z])',
+    'credential_validator.regexp=^(?=.*[a-z])(?!guest)',
     'handshake_timeout=1m',
   ]
   broker = await startWarren({ listen: ['http'], settings })

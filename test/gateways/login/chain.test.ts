@@ -4,6 +4,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { Answerer, WebService } from '../../../bench/logins/web-service.ts'
 import { httpBackendSettings, startWebService } from '../../../bench/logins/web-service.ts'
 import { parseConfigText } from '../../../core/config/syntax.ts'
+import { checkBackends } from '../../../core/doctor/backends.ts'
 import type { Account, Backend } from '../../../gateways/login/backend.ts'
 import { BackendChain } from '../../../gateways/login/backend-chain.ts'
 import { cacheBackend } from '../../../gateways/login/cache-backend.ts'
@@ -128,9 +129,22 @@ describe('settings', () => {
     [['auth_backends.1=http'], 'auth_http.resource_path'],
     [['auth_backends.1=oauth2', 'auth_oauth2.issuer=http://example.com'], 'must be an https URL'],
     [['auth_backends.1=oauth2', 'auth_oauth2.signing_keys.a=/no/such'], 'no such file'],
+    [['credential_validator.min_length=9', 'default_pass=short'], 'default_pass: minimum required'],
     [['management.oauth_enabled=true'], 'needs the backend oauth2'],
   ])('%j stop the start', (settings, problem) => {
     expect(() => configOf(...settings)).toThrow(problem)
+  })
+
+  it.each([
+    [['auth_ldap.servers.1=ldap.example.com'], ['backend_without_tls']],
+    [['auth_ldap.servers.1=ldap.example.com', 'auth_ldap.use_ssl=true'], []],
+    [
+      ['auth_http.user_path=http://a', 'auth_ldap.servers.1=localhost:1389'],
+      ['backend_without_tls'],
+    ],
+    [['auth_oauth2.https.peer_verification=verify_none'], ['backend_not_verified']],
+  ])('%j make the doctor report %j', (settings, codes) => {
+    expect([...checkBackends(configOf(...settings))].map(({ code }) => code)).toEqual(codes)
   })
 
   it('can have several lines', () => {
