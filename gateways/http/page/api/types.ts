@@ -273,7 +273,11 @@ export interface Problem {
   }
 }
 
+/** In a cluster the leader comes first, and the others have no figures. */
 export interface NodeStatus {
+  readonly name: string
+  readonly cluster_role?: string
+  readonly being_drained: boolean
   readonly uptime: number
   readonly mem_used: number
   readonly mem_limit: number

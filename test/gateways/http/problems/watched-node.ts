@@ -123,6 +123,7 @@ export class WatchedNode {
     const host = {
       counters: [this.counters],
       listening: [],
+      members: [],
       log: {
         error: (msg: string, fields: object) => {
           throw new Error(`${msg} ${JSON.stringify(fields)}`)

@@ -39,6 +39,7 @@ export function NodeSection({ overview }: { readonly overview: Overview }): VNod
             node &&
               `${bytes(node.disk_free)}; below ${bytes(node.disk_free_limit)}, publishers are blocked`,
           ],
+          ['Cluster', node?.cluster_role && data?.map(roleText).join(', ')],
           ['Runs for', node && duration(node.uptime)],
           [
             'Version',
@@ -49,4 +50,8 @@ export function NodeSection({ overview }: { readonly overview: Overview }): VNod
       />
     </Section>
   )
+}
+
+function roleText({ name, cluster_role: role, being_drained: isDrained }: NodeStatus): string {
+  return `${name} (${role}${isDrained ? ', drained' : ''})`
 }
