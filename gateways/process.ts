@@ -23,6 +23,8 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGUSR1']) process.on(sign
 const socket = new Socket({ fd: bridgeDescriptor, readable: true, writable: true })
 socket.on('error', () => {})
 socket.on('close', () => process.exit(0))
+let heartbeatTimer: NodeJS.Timeout | undefined
+
 void run()
 
 async function run(): Promise<void> {
@@ -33,6 +35,7 @@ async function run(): Promise<void> {
   let gateway: Gateway | undefined
   const onMeta = (meta: BridgeMeta): void => {
     if (meta.meta === 'alarms') setAlarms(local, meta)
+    else if (meta.meta === 'heartbeat') expectHeartbeat(meta.ms)
     else if (meta.meta === 'mail') {
       if (gateway === undefined) mailbox.push(meta.mail)
       else gateway.onMail(meta.mail)
@@ -81,6 +84,12 @@ function readStart(): Promise<{ readonly start: BridgeStart; readonly rest: Buff
     }
     socket.on('data', onData)
   })
+}
+
+/** If the node hangs, as on a stalled disk, its clients have to be disconnected in order to try another node. */
+function expectHeartbeat(ms: number): void {
+  clearTimeout(heartbeatTimer)
+  heartbeatTimer = setTimeout(() => socket.isPaused() || process.exit(1), ms)
 }
 
 function setAlarms(local: GatewayStart, meta: Extract<BridgeMeta, { meta: 'alarms' }>): void {

@@ -63,7 +63,7 @@ export class ClientService {
     void gateway.ended.then(() => {
       if (!isCurrent()) return
       this.isOpen = false
-      log.error(`the gateway has crashed, starting it again in ${restartMs} ms`, {
+      log.error(`the gateway has ended, starting it again in ${restartMs} ms`, {
         code: 'gateway_crashed',
       })
       setTimeout(() => isCurrent() && this.startGateway(), restartMs)

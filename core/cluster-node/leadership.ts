@@ -109,7 +109,10 @@ export class Leadership {
     this.broker = broker
     this.lastMembers = ''
     parts.onChange()
-    if (!(await member.lead()) && this.broker === broker) this.stepDown('another node was first')
+    const leads = await member.lead()
+    const isWanted = this.broker === broker
+    if (leads && !isWanted) member.resign()
+    else if (!leads && isWanted) this.stepDown('another node was first')
   }
 
   private onExit(code: number): void {

@@ -39,6 +39,9 @@ export interface GatewayParts {
 }
 
 const lookMs = 50
+const queuedBytesMax = 512 * 1024
+/** The gateway ends when the main thread was silent for so many times `cluster.failure_timeout`. */
+const silentTimeouts = 4
 /** The gateway gives its clients 3 s to answer that it closes their connections. */
 const stopMs = 3600
 
@@ -63,9 +66,15 @@ export class NodeGateway {
       this.flush()
     })
     const timer = setInterval(() => this.flush(), lookMs)
+    const ms = silentTimeouts * parts.config['cluster.failure_timeout']
+    const heartbeats = setInterval(
+      () => this.journal?.toGateway.meta({ meta: 'heartbeat', ms }),
+      ms / 10,
+    )
     this.ended = once(child, 'exit').finally(() => {
       this.stopping = true
       clearInterval(timer)
+      clearInterval(heartbeats)
       socket.destroy()
       this.uplink?.socket.destroySoon()
     })
@@ -162,5 +171,3 @@ export class NodeGateway {
     else if (report.report === 'failed') onFatal(report.text)
   }
 }
-
-const queuedBytesMax = 512 * 1024

@@ -34,6 +34,8 @@ export interface BridgeStart {
 export type BridgeMeta =
   /** Core -> gateway: `NodeWord.alarms` has changed. */
   | { readonly meta: 'alarms'; readonly alarms: number }
+  /** Core -> gateway, in a cluster: the process is to end unless this comes again within `ms`. */
+  | { readonly meta: 'heartbeat'; readonly ms: number }
   /** Core -> gateway: mail of the main thread. */
   | { readonly meta: 'mail'; readonly mail: GatewayMail }
   /** Gateway -> core: a report to the main thread. */
