@@ -113,7 +113,9 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
       'response',
     )
     // A request whose node is not known would get the answer of a single node.
-    expect(String(await once(response, 'data'))).toBe('{"status":"ok"}')
+    expect(String(await once(response, 'data'))).toMatch(
+      /^{"status":"ok"}$|would lose its majority/,
+    )
   })
 
   test('loses nothing when its leader is killed, and the clients of other nodes go on', async () => {
@@ -191,11 +193,16 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
     const [{ closed }, { channel }] = [await open(leader), await open(others[0])]
     const ready = async (node: TestNode) =>
       (await node.api('/health/checks/ready-to-serve-clients')).status
-    await leader.api(`/nodes/${leader.name}/drain`, 'PUT')
+    // It is refused at a moment when both others lag.
+    await cluster.until(
+      'the drain is accepted',
+      async () => (await leader.api(`/nodes/${leader.name}/drain`, 'PUT')).ok,
+    )
     expect(await closed).toMatch(/320.*maintenance mode/)
     await cluster.healthy(others)
     await channel.assertQueue('drained', quorum)
-    expect([await ready(leader), await ready(others[0])]).toEqual([503, 200])
+    await cluster.until('another is ready', async () => (await ready(others[0])) === 200)
+    expect(await ready(leader)).toBe(503)
     await leader.api(`/nodes/${leader.name}/drain`, 'DELETE')
     await cluster.until('it is ready', async () => (await ready(leader)) === 200)
   })

@@ -93,9 +93,10 @@ export class TestNode {
     }
   }
 
-  /** Signals the broker with its child processes, but not its nats-server. */
-  signal(signal: NodeJS.Signals): void {
-    if (this.isRunning) process.kill(-(this.child?.pid as number), signal)
+  /** Signals the broker with its gateway, or `alone`, but not its nats-server. */
+  signal(signal: NodeJS.Signals, alone?: 'alone'): void {
+    if (alone) this.child?.kill(signal)
+    else if (this.isRunning) process.kill(-(this.child?.pid as number), signal)
   }
 
   signalNats(signal: NodeJS.Signals | 0): boolean {

@@ -6,7 +6,7 @@ import type { TestNode } from './cluster.ts'
 import { TestCluster } from './cluster.ts'
 import { machineFaults, processFaults } from './faults.ts'
 import { Load } from './load.ts'
-import { createMachines, mountDisk, unmountDisk } from './machines.ts'
+import { createDisk, createMachines, unmountDisk } from './machines.ts'
 
 const { CLUSTER_FAULTS, CLUSTER_MACHINES, CLUSTER_ONLY, SIM_SEED } = process.env
 const count = Number(CLUSTER_FAULTS ?? 0)
@@ -31,7 +31,7 @@ test.skipIf(count === 0)('nothing that was confirmed is lost', { timeout: 0 }, a
     machines,
     settings: ['shards=2', 'loopback_users=none', 'cluster.feed_max=8MiB'],
   })
-  if (machines) for (const node of cluster.nodes) mountDisk(node)
+  if (machines) for (const node of cluster.nodes) createDisk(node)
   await cluster.start()
   for (let done = 0; done < count; ) {
     await load.start()

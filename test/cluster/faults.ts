@@ -7,7 +7,7 @@ import { accepts } from '../support/broker.ts'
 import { pause } from '../support/wait.ts'
 import type { TestCluster, TestNode } from './cluster.ts'
 import type { Load } from './load.ts'
-import { dropPackets, heal, setDiskFull } from './machines.ts'
+import { cutPower, dropPackets, heal, setDiskFull, setDiskStalled } from './machines.ts'
 
 interface Scene {
   readonly cluster: TestCluster
@@ -49,6 +49,15 @@ export const processFaults: Readonly<Record<string, Fault>> = {
     await load.flows(others)
     victim.signal('SIGCONT')
   },
+  hang: async ({ cluster, load, victim, others }) => {
+    victim.signal('SIGSTOP', 'alone')
+    await load.flows(others)
+    await cluster.until(
+      'its gateway ends',
+      async () => !(await accepts(victim.ports.amqp, victim.host)),
+    )
+    victim.signal('SIGCONT')
+  },
   freezeMachine: async ({ load, victim, others }) => {
     victim.signal('SIGSTOP')
     victim.signalNats('SIGSTOP')
@@ -85,6 +94,19 @@ export const machineFaults: Readonly<Record<string, Fault>> = {
     await pause(4000)
     await load.flows([middle])
     heal(cluster.nodes)
+  },
+  powerLoss: async ({ load, victim, others }) => {
+    await cutPower([victim])
+    await load.flows(others)
+    victim.start()
+  },
+  powerLossOfAll: async ({ cluster }) => {
+    await cutPower(cluster.nodes)
+    for (const node of cluster.nodes) node.start()
+  },
+  stalledDisk: async ({ load, victim, others }) => {
+    setDiskStalled(victim, true)
+    await load.flows(others).finally(() => setDiskStalled(victim, false))
   },
   fullDisk: async ({ load, victim, others }) => {
     setDiskFull(victim, true)

@@ -1,9 +1,10 @@
-// Three network namespaces on a bridge, with a small file system each. It needs root, `ip` and `nft`, and has to
+// Three network namespaces on a bridge, with a small file system each. It needs root, `ip`, `nft` and Python, and has to
 // run in namespaces of its own (`unshare --net --mount`), with which all of it goes away.
 
 import { execFileSync, spawnSync } from 'node:child_process'
-import { mkdirSync, statfsSync } from 'node:fs'
+import { mkdirSync, rmSync } from 'node:fs'
 import { networkInterfaces } from 'node:os'
+import { eventually } from '../support/wait.ts'
 import type { Machine, TestNode } from './cluster.ts'
 
 function run(line: string): void {
@@ -40,22 +41,43 @@ export function heal(nodes: readonly TestNode[]): void {
   for (const { host } of nodes) nft(host, 'flush chain ip faults input')
 }
 
-export function mountDisk({ dataDir }: TestNode): void {
-  mkdirSync(dataDir)
-  run(`mount -t tmpfs -o size=2g none ${dataDir}`)
+const imageOf = ({ host }: TestNode): string => `/run/netns/${host}.ext4`
+
+export function createDisk(node: TestNode): void {
+  mkdirSync(node.dataDir)
+  run(`mkfs.ext4 -q -m 0 ${imageOf(node)} 2g`)
+  run(`mount -o loop ${imageOf(node)} ${node.dataDir}`)
 }
 
 export function unmountDisk({ dataDir }: TestNode): void {
   run(`umount --lazy ${dataDir}`)
 }
 
-/** Shrinks the file system to what it holds, or gives it its size back. */
-export function setDiskFull(node: TestNode, isFull: boolean): void {
-  const { blocks, bfree, bsize } = statfsSync(node.dataDir)
-  const size = isFull ? (blocks - bfree + 2) * bsize : '2g'
-  // It fails if the node has written more meanwhile.
-  const { status } = spawnSync('mount', ['-o', `remount,size=${size}`, node.dataDir])
-  if (status !== 0) setDiskFull(node, isFull)
+/** EXT4_IOC_SHUTDOWN without a flush of the journal, and only ever on a loop device. */
+const shutDown = `import fcntl, os, struct, sys
+folder = os.open(sys.argv[1], os.O_RDONLY)
+assert os.path.ismount(sys.argv[1]) and os.major(os.fstat(folder).st_dev) == 7
+fcntl.ioctl(folder, 0x8004587D, struct.pack("I", 2))`
+
+/** Kills the processes of these machines, and takes from their disks all that was not synced. */
+export async function cutPower(nodes: readonly TestNode[]): Promise<void> {
+  await Promise.all(nodes.map((node) => node.killMachine()))
+  for (const { dataDir } of nodes) execFileSync('python3', ['-c', shutDown, dataDir])
+  for (const node of nodes) {
+    await eventually('the disk is unused', () => spawnSync('umount', [node.dataDir]).status === 0)
+    run(`mount -o loop ${imageOf(node)} ${node.dataDir}`)
+  }
+}
+
+export function setDiskFull({ dataDir }: TestNode, isFull: boolean): void {
+  // It fails when it has taken all that is free.
+  if (isFull) spawnSync('fallocate', ['--length', '2g', `${dataDir}/filler`])
+  else rmSync(`${dataDir}/filler`)
+}
+
+/** All writes hang meanwhile. */
+export function setDiskStalled({ dataDir }: TestNode, isStalled: boolean): void {
+  run(`fsfreeze --${isStalled ? 'freeze' : 'unfreeze'} ${dataDir}`)
 }
 
 function nft(host: string, command: string): void {
