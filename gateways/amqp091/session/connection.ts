@@ -277,7 +277,7 @@ export class AmqpConnection implements Session, HandshakeOwner, FrameOwner {
     log.info(`closing AMQP connection ${peer.name}`, {
       vhost: this.bus.vhost,
       user: this.bus.user,
-      code: method.replyCode,
+      reply_code: method.replyCode,
       text: method.replyText,
     })
     this.enter('leaving')

@@ -324,7 +324,11 @@ describe('a stream that has vanished', () => {
       for (const name of readdirSync(dirname(path))) nodeDisk.remove(join(dirname(path), name))
     } else nodeDisk.removeFolder(path)
     const text = 'error: the messages of a stream are gone: it starts empty'
-    const where = JSON.stringify({ stream: gone, path: streamFolder(folder, gone) })
+    const where = JSON.stringify({
+      code: 'data_missing',
+      stream: gone,
+      path: streamFolder(folder, gone),
+    })
     expect(recover(folder)).toEqual([`${text} ${where}`])
     expect(readdirSync(streamMarksFolder(folder))).toEqual([`${kept}`])
     expect(recover(folder)).toEqual([])
