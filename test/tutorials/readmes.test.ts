@@ -16,7 +16,10 @@ const pages = [
   'core/guide/FIRST-MESSAGE.md',
   'core',
   'gateways',
-].flatMap((path) => (path.endsWith('.md') ? [path] : filesBelow(path, 'README.md')))
+]
+  .flatMap((path) => (path.endsWith('.md') ? [path] : filesBelow(path, 'README.md')))
+  // Its example needs the installed package, so test/package/install.check.ts runs it.
+  .filter((path) => path !== 'core/embedded/README.md')
 
 /** Usual port -> protocol, as the broker announces its listeners. */
 const protocols = {
