@@ -13,9 +13,12 @@ import type { ShardState } from '../state/shard-state.ts'
 export const wideRouteMin = 32
 /** The budget of a turn, in messages times queues: about a millisecond of work. */
 export const copiesPerTurn: number = 8 * 1024
+/** Larger turns put more messages into each write to a socket. They are for times without other clients. */
+const copiesPerQuietTurn: number = 96 * 1024
+const quietAfterMs = 100
 /** A connection is not read while its backlog is longer than this. */
 export const backlogMax = 256
-/** Other clients count as active for so many milliseconds after their last record. */
+/** Other clients count as active for so many milliseconds after their last publish or request. */
 const activeMs = 2
 /** Backlogs wait for other clients no longer than this at a time. */
 const restMsMax = 50
@@ -32,9 +35,9 @@ export class FanOutScheduler {
   private turnAt = 0
   /** After a turn that has used up its budget, other clients get as much time, if they are active. */
   private restUntil = 0
-  private othersActiveUntil = 0
-  /** How many records have gone to backlogs in this turn. */
-  private deferred = 0
+  private othersSeenAt = 0
+  /** How many records of this turn tell of no other client: fan-outs, settlements and the like. */
+  private discounted = 0
 
   constructor(state: ShardState) {
     this.state = state
@@ -48,8 +51,8 @@ export class FanOutScheduler {
     const { now } = this.state.clock
     if (this.budget <= 0) this.restUntil = now + Math.min(restMsMax, now - this.turnAt)
     this.turnAt = now
-    this.budget = copiesPerTurn
-    this.deferred = 0
+    this.budget = now - this.othersSeenAt > quietAfterMs ? copiesPerQuietTurn : copiesPerTurn
+    this.discounted = 0
   }
 
   /** Whether a message to many queues may be dispatched as it comes out of the ring. */
@@ -60,11 +63,17 @@ export class FanOutScheduler {
   /** A message has gone to so many queues. */
   charge(copies: number): void {
     this.budget -= copies
+    this.discount()
+  }
+
+  /** A record was read that does not show another client at work. */
+  discount(): void {
+    this.discounted++
   }
 
   /** Adds to the backlog of a connection. `work` returns false if it has to be tried again. */
   defer(connection: ShardConnection, work: () => boolean): void {
-    this.deferred++
+    this.discount()
     const isSuspended = this.suspended.has(connection)
     if (!isSuspended) this.connections.add(connection)
     connection.backlog ??= []
@@ -98,9 +107,8 @@ export class FanOutScheduler {
 
   /** Works on the backlogs, after so many `records` were read in this turn. True if anything was done. */
   turn(records: number): boolean {
-    if (this.isEmpty) return false
-    if (records > this.deferred) this.othersActiveUntil = this.turnAt + activeMs
-    if (this.deadline() !== Number.POSITIVE_INFINITY) return false
+    if (records > this.discounted) this.othersSeenAt = this.turnAt
+    if (this.isEmpty || this.deadline() !== Number.POSITIVE_INFINITY) return false
     const before = this.budget
     for (const connection of [...this.connections]) {
       if (this.budget > 0) this.serve(connection)
@@ -110,7 +118,7 @@ export class FanOutScheduler {
 
   /** When backlogs go on that wait for other clients; `Infinity`: none does. */
   deadline(): number {
-    const until = Math.min(this.restUntil, this.othersActiveUntil)
+    const until = Math.min(this.restUntil, this.othersSeenAt + activeMs)
     return !this.isEmpty && until > this.turnAt ? until : Number.POSITIVE_INFINITY
   }
 

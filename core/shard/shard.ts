@@ -306,17 +306,8 @@ export class Shard {
       let done = true
       if (type === Record.publish) done = this.publisher.publish(end, i)
       else if (type === Record.streamPublish) done = this.parts.streamClients.publish(end, i)
-      else if (type === Record.settle) settle(state, end, i)
-      else if (type === Record.credit) credit(end, i)
-      else if (type === Record.seal) state.reclaimer.seal(words[i + 1] as number)
-      else if (type === Record.linkCredit) linkCredit(end, i)
-      else if (type === Record.grant) grant(state, end, i)
-      else if (type === Record.arrived) {
-        end.arrival = timeOf(words[i + 1] as number, state.clock.now)
-        state.messages.arrival = end.arrival
-      } else if (type === Record.confirmTimes) {
-        state.latencies.confirmed((words[i + 1] as number) / 1000, words[i + 2] as number)
-      } else done = this.onControl(end, i)
+      else if (type === Record.control) done = this.onControl(end, i)
+      else this.onBookkeeping(end, type, i)
       if (!done) {
         end.in.unread(i)
         break
@@ -330,6 +321,25 @@ export class Shard {
     if (end.in.release()) end.bell.ring()
     state.messages.arrival = state.clock.now
     return count
+  }
+
+  // HOT: once per acknowledgement
+  /** Handles a record that follows from earlier messages, which may be those of a fan-out. */
+  private onBookkeeping(end: GatewayEnd, type: number, i: number): void {
+    const { state } = this
+    const { words } = end.in
+    this.fanOuts.discount()
+    if (type === Record.settle) settle(state, end, i)
+    else if (type === Record.credit) credit(end, i)
+    else if (type === Record.linkCredit) linkCredit(end, i)
+    else if (type === Record.grant) grant(state, end, i)
+    else if (type === Record.seal) state.reclaimer.seal(words[i + 1] as number)
+    else if (type === Record.arrived) {
+      end.arrival = timeOf(words[i + 1] as number, state.clock.now)
+      state.messages.arrival = end.arrival
+    } else if (type === Record.confirmTimes) {
+      state.latencies.confirmed((words[i + 1] as number) / 1000, words[i + 2] as number)
+    }
   }
 
   private onControl(end: GatewayEnd, i: number): boolean {

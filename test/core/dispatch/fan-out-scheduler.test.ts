@@ -58,6 +58,13 @@ test('a turn does a bounded part of a burst, and serves the client behind it', (
   expect([wide.confirmed, pauses]).toEqual([burst, [true, false]])
 })
 
+test('turns are larger when no other client has been at work for a while', () => {
+  const { node, wide, turn } = afterBurst(1)
+  node.now += 1000
+  turn()
+  expect(wide.confirmed).toBe(burst)
+})
+
 test('a second publisher to many queues does not wait for all of the first', () => {
   const { wide, other, turn } = afterBurst(1)
   other.publish('amq.fanout', '', Buffer.from('x'))
