@@ -7,6 +7,15 @@ await import(registerTypeScript)
 const { sourcePosition } = await import(new URL('typescript-hooks.js', registerTypeScript).href)
 const importedByNode = /^(?!.*node_modules).*(?<!\.test)\.ts$/
 
+/** All cores are busy during a run, so V8's background threads only take time from other tests. */
+const lessBackgroundWork = [
+  '--single-threaded-gc',
+  '--min-semi-space-size=32',
+  '--max-semi-space-size=32',
+  // Functions are optimized later. Newer versions of Node.js do not have this option.
+  ...(process.version.startsWith('v20.') ? ['--interrupt-budget=1000000'] : []),
+]
+
 const measured = ['test/bench/micro/**/*.test.ts']
 const simulated = ['test/{core/store,shared,sim}/**/*.test.ts']
 
@@ -36,11 +45,20 @@ const config: ViteUserConfig = {
           globalSetup: ['test/support/broker-pool.ts', 'test/support/browser-pool.ts'],
           // A process for each file costs 0.3 s of CPU, and no file changes anything of the process.
           isolate: false,
+          execArgv: lessBackgroundWork,
         },
       },
       // These allocate large buffers, which causes many full garbage collections. In processes that have not
       // loaded any client library, each collection has a small heap to go through.
-      { extends: true, test: { name: 'simulated', include: simulated, isolate: false } },
+      {
+        extends: true,
+        test: {
+          name: 'simulated',
+          include: simulated,
+          isolate: false,
+          execArgv: lessBackgroundWork,
+        },
+      },
       // What code allocates depends on what the process has run before.
       { extends: true, test: { name: 'measured', include: measured } },
     ],
