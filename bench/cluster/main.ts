@@ -50,6 +50,8 @@ const rows: Readonly<Record<string, (cluster: Cluster) => Promise<number>>> = {
     measureFailover(cluster, { signal: 'SIGKILL', backlog: 1_000_000 }),
 }
 
+// Each node has handlers that end it with this process.
+process.setMaxListeners(30)
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1))
 const rabbitmq = values.alone ? undefined : findRabbitmq(process.env)
 const clusters = await Promise.all([
