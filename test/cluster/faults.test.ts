@@ -52,7 +52,9 @@ test.skipIf(count === 0)('nothing that was confirmed is lost', { timeout: 0 }, a
       await load.flows(nodes)
     } while (done % faultsPerCheck !== 0 && done < count)
     expect((await load.check()).slice(0, 20), cluster.logs().slice(-100).join('\n')).toEqual([])
-    expect(cluster.logs().filter((line) => /is damaged|is missing|crashed/.test(line))).toEqual([])
+    // The gateway of a frozen node ends on purpose. One that crashes leaves a stack trace.
+    const alarming = /is damaged|is missing| crashed|^ +at /
+    expect(cluster.logs().filter((line) => alarming.test(line))).toEqual([])
     console.log(`checked: ${load.confirmed} confirmed, none lost, ${load.duplicates} twice`)
   }
 })
