@@ -269,6 +269,7 @@ describeBrokers(
         204,
       )
       const [message] = await site.take('q', 1)
+      expect(message?.properties.contentType).toBe('application/json')
       expect(message?.properties.headers).toEqual({
         'x-deduplication-header': '1',
         'x-github-event': 'push',

@@ -164,7 +164,10 @@ async function watchMemory(context) {
   }
 }
 
-/** Compiled code is told apart, since it grows for many minutes while V8 optimises what runs once a second. */
+/**
+ * Compiled code is told apart, since it grows for many minutes while V8 optimises what runs once a second. The
+ * browser's own memory includes the log of requests that it keeps for this script.
+ */
 async function heapOf(tools) {
   let text = ''
   const add = ({ chunk }) => {

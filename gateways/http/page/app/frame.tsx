@@ -153,5 +153,6 @@ function PlaceLink({ current, place: { part, title } }: PlaceLinkProps): VNode {
 
 /** On phones, the sections of a place are a row that is longer than the screen. */
 function showInRow(element: HTMLElement | null): void {
-  element?.scrollIntoView({ block: 'nearest', inline: 'center' })
+  // To scroll at once would force a layout in the middle of rendering.
+  requestAnimationFrame(() => element?.scrollIntoView({ block: 'nearest', inline: 'center' }))
 }

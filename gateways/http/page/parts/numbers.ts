@@ -1,18 +1,26 @@
 // How the page writes numbers, sizes and times.
 
-const whole = new Intl.NumberFormat('en')
-const short = new Intl.NumberFormat('en', { maximumSignificantDigits: 3 })
 const units = ['', ' k', ' M', ' G', ' T']
 const byteUnits = [' B', ' KiB', ' MiB', ' GiB', ' TiB']
 
+/** With commas between thousands. Setting up an Intl.NumberFormat would delay the first paint. */
+function grouped(value: number): string {
+  return String(Math.round(value * 1000) / 1000).replace(/\B(?=(?:\d{3})+(?!\d))/g, ',')
+}
+
+/** With three significant digits at most. */
+function short(value: number): string {
+  return grouped(Number(value.toPrecision(3)))
+}
+
 /** 12,345 */
 export function count(value: number | undefined): string {
-  return value === undefined ? '' : whole.format(value)
+  return value === undefined ? '' : grouped(value)
 }
 
 /** 1 message, 12,345 messages */
 export function counted(value: number, noun: string): string {
-  return `${whole.format(value)} ${noun}${value === 1 ? '' : 's'}`
+  return `${grouped(value)} ${noun}${value === 1 ? '' : 's'}`
 }
 
 /** 1.2 k */
@@ -44,7 +52,7 @@ function scaled(value: number, step: number, names: readonly string[]): string {
     rest /= step
     index++
   }
-  return `${short.format(rest)}${names[index]}`
+  return `${short(rest)}${names[index]}`
 }
 
 const spans = [
@@ -63,13 +71,13 @@ export function duration(ms: number): string {
 /** 1.5 ms, 2.3 s; what takes longer is told as by `duration`. */
 export function seconds(value: number): string {
   if (value >= 60) return duration(value * 1000)
-  return value >= 1 ? `${short.format(value)} s` : `${short.format(value * 1000)} ms`
+  return value >= 1 ? `${short(value)} s` : `${short(value * 1000)} ms`
 }
 
 /** 90 seconds, 30 minutes, 1,500 ms: in the largest unit that leaves nothing over. */
 export function exactDuration(ms: number): string {
   const span = spans.find((each) => ms >= each.ms && ms % each.ms === 0)
-  return span === undefined ? `${whole.format(ms)} ms` : counted(ms / span.ms, span.name)
+  return span === undefined ? `${grouped(ms)} ms` : counted(ms / span.ms, span.name)
 }
 
 /** 17:45:03 */

@@ -10,6 +10,7 @@ import { ErrorNotice } from '../../parts/notice.tsx'
 import { count, rate } from '../../parts/numbers.ts'
 import { chosenRange } from '../../parts/range-choice.tsx'
 import { Figure, PageHeader } from '../../parts/section.tsx'
+import { ClusterSection } from './cluster.tsx'
 import { LongestQueues } from './longest.tsx'
 import { NodeSection } from './node.tsx'
 import { Problems } from './problems.tsx'
@@ -46,6 +47,7 @@ export function OverviewPage(): VNode | null {
         <LongestQueues />
         <NodeSection overview={data} />
       </div>
+      <ClusterSection />
     </>
   )
 }
