@@ -162,6 +162,11 @@ describeBrokers(
         'dest-retry-delay': 60,
       })
       await site.status('shovels', { reason: expect.stringContaining('no answer within 100 ms') })
+      await eventually('it is a problem', async () =>
+        JSON.stringify((await site.api.get('/problems')).body).includes(
+          `'hook' in vhost '${site.vhost}'`,
+        ),
+      )
       await site.api.delete(`/parameters/shovel/${site.vhost}/hook`)
       expect(await site.texts('q', 1)).toEqual(['a'])
     })

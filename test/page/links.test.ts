@@ -25,7 +25,7 @@ async function restartAndDelete(page: Page, empty: string): Promise<void> {
 }
 
 describePage('links on the management page', (use) => {
-  it('are shovels, which are added, restarted and deleted', async () => {
+  it('are shovels, which are added, restarted and deleted, and move messages to other brokers', async () => {
     const site = await Site.on(use().clients.broker)
     await site.fill('orders', ['a', 'b'])
     await site.fill('archive')
@@ -44,6 +44,17 @@ describePage('links on the management page', (use) => {
     expect(await site.texts('archive', 2)).toEqual(['a', 'b'])
     await use().photograph(page, 'shovels')
     await restartAndDelete(page, 'No shovel runs.')
+
+    await site.fill('orders', ['c', 'd'])
+    await use().go(page, `queues/${site.vhost}/orders`)
+    await fillIn(page, 'Move all', site.vhost, {
+      'To queue': 'archive',
+      'At another broker': site.uri,
+      'How many': '1',
+    })
+    await page.locator('dialog [type=submit]').click()
+    await page.getByText('and then deletes itself').waitFor()
+    expect(await site.texts('archive', 1)).toEqual(['c'])
   })
 
   it('are those of federation, by an upstream and a policy', async () => {
@@ -72,6 +83,8 @@ describePage('links on the management page', (use) => {
     await page.locator('dialog [type=submit]').click()
     await page.locator(status).getByText('nothing listens on that port').waitFor()
     await use().photograph(page, 'mqtt-bridges')
+    await use().go(page, '')
+    await page.locator('.problems li', { hasText: site.vhost }).getByText('Look at it').click()
     await restartAndDelete(page, 'No bridge runs.')
   })
 })

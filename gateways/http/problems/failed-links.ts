@@ -8,15 +8,18 @@ import { worst } from './worst.ts'
 export async function findFailedLinks({ api }: Watch): Promise<Problem[]> {
   if (!api.topology.hadLinks && api.settings['shovel.static'].length === 0) return []
   const failed = (await askLinks(api.host, { links: 'all' })).filter(
-    ({ state }) => state === 'failed',
+    // A webhook goes on running while it retries.
+    ({ flow, reason, state }) => state === 'failed' || (flow === 'blocked' && reason !== undefined),
   )
   // The reason is left out, since it names hosts and users, and problems are shown to everybody.
-  return worst(failed, ({ since }) => -since).map(({ since, title, vhost }) => ({
+  return worst(failed, ({ since }) => -since).map(({ kind, since, title, vhost }) => ({
     code: 'link_down',
     severity: 'warning',
     text: `The ${title} has failed, and moves no messages.`,
-    object: { type: 'link', name: title, ...(vhost === undefined ? {} : { vhost }) },
+    object: { type: 'link', kind, name: title, ...(vhost === undefined ? {} : { vhost }) },
     since,
-    remedy: { text: 'Its status says why: see warren shovel_status or warren federation_status.' },
+    remedy: {
+      text: `Its status says why: see ${kind === 'mqtt-bridge' ? '/api/mqtt-bridges' : `warren ${kind}_status`}.`,
+    },
   }))
 }

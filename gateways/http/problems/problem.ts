@@ -24,6 +24,8 @@ export interface Problem {
 /** What has the problem. Without a vhost, it concerns everybody. */
 export interface ProblemObject {
   readonly type: 'node' | 'queue' | 'exchange' | 'connection' | 'link'
+  /** Only of a link: `shovel`, `federation` or `mqtt-bridge`. */
+  readonly kind?: string
   readonly vhost?: string
   readonly name: string
 }

@@ -32,7 +32,7 @@ export class Attempt {
   /** Why it has failed. */
   reason = ''
   /** Why the destination does not take messages, although the attempt goes on. */
-  warning: string | undefined
+  warning: { readonly text: string; readonly since: number } | undefined
   private warnedAt: number = Number.NEGATIVE_INFINITY
   private readonly cleanUps: CleanUp[] = []
   private onEnded: () => void = () => undefined
@@ -92,7 +92,7 @@ export class Attempt {
   /** Sets `warning`, which the status shows. */
   warn(text: string): void {
     const now = this.host.now()
-    this.warning = text
+    this.warning = { text, since: this.warning?.since ?? this.host.wall() }
     if (now - this.warnedAt < warningIntervalMs) return
     this.warnedAt = now
     this.host.log.warn(`${this.title}: ${text}`)

@@ -104,6 +104,7 @@ export class Link {
 
   status(): LinkStatus {
     const { id, plan, reason, since, state } = this
+    const warning = state === 'running' ? this.attempt?.warning : undefined
     const flows = this.attempt?.forwarders.map((each) => each.flow())
     return {
       kind: plan.kind,
@@ -111,8 +112,8 @@ export class Link {
       vhost: plan.vhost,
       title: plan.title,
       state,
-      since,
-      reason: reason ?? this.attempt?.warning,
+      since: warning?.since ?? since,
+      reason: reason ?? warning?.text,
       flow: flows?.find((flow) => flow !== 'running') ?? 'running',
       forwarded: this.forwarded + this.sum((each) => each.forwarded),
       rejected: this.rejected + this.sum((each) => each.rejected),

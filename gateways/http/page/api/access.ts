@@ -9,3 +9,8 @@ export function may(access: Access): boolean {
   const tags = session.value?.user.tags ?? []
   return tags.includes('administrator') || tags.includes(access)
 }
+
+/** Shovels, federation and bridges are shown to those who monitor them or define them. */
+export function seesLinks(): boolean {
+  return may('monitoring') || may('policymaker')
+}

@@ -258,6 +258,8 @@ export interface Problem {
   readonly text: string
   readonly object: {
     readonly type: 'node' | 'queue' | 'exchange' | 'connection' | 'link'
+    /** Only of a link: `shovel`, `federation` or `mqtt-bridge`. */
+    readonly kind?: string
     readonly vhost?: string
     readonly name: string
   }

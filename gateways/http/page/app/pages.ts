@@ -1,6 +1,6 @@
 // All pages, by their addresses.
 
-import { may } from '../api/access.ts'
+import { may, seesLinks } from '../api/access.ts'
 import { ChannelPage } from '../pages/channels/channel.tsx'
 import { ChannelsPage } from '../pages/channels/list.tsx'
 import { ConnectionPage } from '../pages/connections/connection.tsx'
@@ -73,10 +73,6 @@ export const pages: readonly PageRoute[] = [
   { address: 'deprecated-features', Page: FeaturesPage },
   { address: 'cluster-name', Page: ParametersPage, isOpen: isAdministrator },
 ]
-
-function seesLinks(): boolean {
-  return may('monitoring') || may('policymaker')
-}
 
 function isAdministrator(): boolean {
   return may('administrator')

@@ -1,6 +1,7 @@
 // What is wrong now: the first thing that one sees. Each problem has its reason, a link, and what helps.
 
 import type { VNode } from 'preact'
+import { seesLinks } from '../../api/access.ts'
 import { change, useLive } from '../../api/live.ts'
 import type { Problem } from '../../api/types.ts'
 import { link } from '../../app/router.ts'
@@ -67,8 +68,10 @@ function ProblemRow({ problem }: { readonly problem: Problem }): VNode {
 }
 
 /** Undefined for the node, which this page is about. */
-function addressOf({ name, type, vhost }: Problem['object']): string | undefined {
-  if (type === 'node' || type === 'link') return undefined
+function addressOf({ kind, name, type, vhost }: Problem['object']): string | undefined {
+  if (type === 'node') return undefined
+  if (type === 'link')
+    return seesLinks() ? link(kind === 'federation' ? kind : `${kind}s`) : undefined
   return link(`${type}s`, ...(vhost === undefined || type === 'connection' ? [] : [vhost]), name)
 }
 

@@ -3,12 +3,14 @@
 
 import type { VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
+import { may } from '../../api/access.ts'
 import { pathOf, request } from '../../api/client.ts'
 import { change, useLive } from '../../api/live.ts'
 import type { Arguments, Queue, ReadMessage } from '../../api/types.ts'
+import { go, link } from '../../app/router.ts'
 import { ConfirmButton, DialogButton } from '../../parts/dialog.tsx'
 import { Form, SelectField, TextField, textIn, useAct } from '../../parts/form.tsx'
-import { ErrorNotice } from '../../parts/notice.tsx'
+import { ErrorNotice, say } from '../../parts/notice.tsx'
 import { counted } from '../../parts/numbers.ts'
 
 interface Progress {
@@ -113,14 +115,39 @@ export function MoveButton({ chosen, onStart, path, queue }: MoveProps): VNode {
         <Form
           verb="Move"
           act={async (fields) => {
-            const destination = textIn(fields, 'destination')
-            const positions = chosen.length === 0 ? {} : { positions: chosen }
-            await change('POST', `${path}/move`, { destination, ...positions, ...rateIn(fields) })
-            onStart('moved')
+            const [count, uri] = [textIn(fields, 'count'), textIn(fields, 'uri')]
+            const { shovel } = await change<{ readonly shovel?: string }>('POST', `${path}/move`, {
+              destination: textIn(fields, 'destination'),
+              ...(chosen.length > 0 && { positions: chosen }),
+              ...(count !== '' && { count: Number(count) }),
+              ...(uri !== '' && { destination_uri: uri }),
+              ...rateIn(fields),
+            })
+            if (shovel === undefined) onStart('moved')
+            else {
+              say(`The shovel “${shovel}” moves the messages, and then deletes itself.`)
+              go(link('shovels'))
+            }
             close()
           }}
         >
           <DestinationField queue={queue} />
+          {chosen.length === 0 && may('policymaker') && (
+            <TextField
+              label="At another broker"
+              name="uri"
+              hint="amqp://user:password@host/vhost, or empty for this virtual host."
+            />
+          )}
+          {chosen.length === 0 && (
+            <TextField
+              label="How many"
+              name="count"
+              type="number"
+              min={1}
+              hint="The oldest ones. Empty: all."
+            />
+          )}
           <RateField />
         </Form>
       )}
