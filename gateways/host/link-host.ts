@@ -69,6 +69,7 @@ function peerOf(socket: Partial<Socket>): Peer {
     localAddress,
     localPort,
     loopback: false,
+    isLink: true,
     tls: 'encrypted' in socket,
     certificateUser: undefined,
   }

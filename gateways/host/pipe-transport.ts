@@ -1,6 +1,5 @@
 // A connection between two sessions of one thread, without a socket.
 
-import { socketQueueBytes } from './connection.ts'
 import type { Transport, TransportEvents, TransportFacts } from './transport.ts'
 
 export function createPipe(): readonly [Transport, Transport] {
@@ -33,12 +32,8 @@ class PipeTransport implements Transport {
     if (this.unread.push({ chunk, onWritten }) === 1) setImmediate(this.transfer)
   }
 
-  /**
-   * It tells enough to hold back deliveries, but never so much that the connection stops reading. With large
-   * messages in both directions, each end would otherwise wait for the other.
-   */
   queued(): number {
-    return Math.min(this.bytesWritten - this.other.bytesReceived, socketQueueBytes + 1)
+    return this.bytesWritten - this.other.bytesReceived
   }
 
   destroyed(): boolean {

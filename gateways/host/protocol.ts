@@ -22,6 +22,8 @@ export interface Peer {
   readonly certificateNames?: CertificateNames
   /** The request that opened the WebSocket. Undefined for TCP and TLS. */
   readonly web?: WebFacts
+  /** Whether a link of this node has opened the connection. */
+  readonly isLink?: boolean
   /** Only for an MQTT bridge of this node: the vhost that it enters without a login. */
   readonly bridgeVhost?: string
 }
