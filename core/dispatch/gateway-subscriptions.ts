@@ -78,6 +78,12 @@ export class GatewaySubscription {
     this.bindings.delete(key)
   }
 
+  keysAt(exchange: number): string[] {
+    return [...this.bindings.values()]
+      .filter(({ source }) => source.id === exchange)
+      .map(({ routingKey }) => routingKey)
+  }
+
   destroy(): void {
     for (const binding of this.bindings.values()) binding.source.table.remove(binding)
     this.bindings.clear()
@@ -93,6 +99,8 @@ export class GatewaySubscriptions {
   private readonly queues: QueueFactory
   private readonly byId: Map<number, GatewaySubscription>
   private last: number
+  /** Goes up whenever the filters of a subscription change. */
+  private version = 0
 
   constructor(state: ShardState, queues: QueueFactory) {
     this.state = state
@@ -139,9 +147,21 @@ export class GatewaySubscriptions {
     if (subscription !== undefined) {
       if (op.op === 'bindSubscription') subscription.bind(op.exchange, op.filter)
       else subscription.unbind(op.exchange, op.filter)
+      this.version++
       this.state.topology.version++
     }
     this.state.reply(end, request, {})
+  }
+
+  listKeys(
+    end: GatewayEnd,
+    request: RequestId<'subscriptionKeys'>,
+    op: Op<'subscriptionKeys'>,
+  ): void {
+    const { version } = this
+    const subscriptions = version === op.version ? [] : [...this.byId.values()]
+    const keys = subscriptions.flatMap((subscription) => subscription.keysAt(op.exchange))
+    this.state.reply(end, request, { version, keys })
   }
 
   /** Removes the subscriptions of a gateway that has stopped. */
@@ -166,6 +186,7 @@ export class GatewaySubscriptions {
       this.byId.delete(id)
       this.state.queues.loaded.delete(id)
       subscription.destroy()
+      this.version++
       this.state.topology.version++
     }
   }

@@ -232,6 +232,8 @@ export class RequestHandler {
       case 'bindSubscription':
       case 'unbindSubscription':
         return this.parts.subscriptions.bind(end, request, op)
+      case 'subscriptionKeys':
+        return this.parts.subscriptions.listKeys(end, request, op)
       case 'keyValueWrite':
       case 'keyValueGet':
       case 'keyValueScan':

@@ -229,6 +229,8 @@ export type ControlOp =
       readonly exchange: string
       readonly filter: string
     }
+  /** [any shard] The binding keys of all subscriptions to the exchange with this id. */
+  | { readonly op: 'subscriptionKeys'; readonly exchange: number; readonly version: number }
   | KeyValueOp
   | StreamOp
   /** [any shard] Whether the connection may publish to `exchange`, and `queue`, if given, is there. */

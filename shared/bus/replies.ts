@@ -58,6 +58,8 @@ export interface Replies {
   readonly transfer: { readonly moved: boolean }
   readonly bindSubscription: Done
   readonly unbindSubscription: Done
+  /** The keys are left out if the version is that of the request. Version 0 has none. */
+  readonly subscriptionKeys: { readonly version: number; readonly keys: readonly string[] }
   /** Comes when the rows are on disk. */
   readonly keyValueWrite: Done
   /** Comes when it is on disk that the row is gone. Null: there was none, or somebody else has got it. */

@@ -2,6 +2,7 @@
 
 import { once } from 'node:events'
 import { dirname } from 'node:path'
+import { connectAsync } from 'mqtt'
 import rhea from 'rhea'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { addAccount } from '../support/api-accounts.ts'
@@ -50,7 +51,7 @@ beforeAll(async () => {
     'auth_mechanisms.2=EXTERNAL',
   ]
   brokers = await Promise.all([
-    startWarren({ listen: ['http', 'http/prometheus'], settings: near }),
+    startWarren({ listen: ['http', 'http/prometheus', 'mqtt'], settings: near }),
     startWarren({ listen: ['http', 'amqp/ssl'], settings: far }),
   ])
 })
@@ -293,6 +294,21 @@ describe('federation', () => {
     expect(await near.take('q', 1)).toMatchObject([{ properties: { userId: 'guest' } }])
     await near.channel.deleteExchange('federated.x')
     await near.status('federation-links')
+  })
+
+  it('binds MQTT subscriptions of QoS 0 at the upstream', async () => {
+    const [near, far] = await sitesOf(pair)
+    await near.set('federation-upstream', 'hub', { uri: far.uri })
+    await near.setPolicy('^amq.topic$', { 'federation-upstream': 'hub' })
+    const login = { username: `${near.vhost}:guest`, password: 'guest', reconnectPeriod: 0 }
+    const client = await connectAsync(`mqtt://127.0.0.1:${brokers[0].portOf('mqtt')}`, login)
+    const topic = new Promise((resolve) => client.once('message', resolve))
+    await client.subscribeAsync('a/+')
+    await far.bindingKeys('amq.topic', ['a.*'])
+    await far.publish('amq.topic', 'a.b', ['m'])
+    expect(await topic).toBe('a/b')
+    await client.endAsync()
+    await far.bindingKeys('amq.topic', [])
   })
 
   it('keeps what waits at the upstream when its definition changes', async () => {

@@ -101,6 +101,8 @@ export function channelName({
 export function connectionDetails(name: string): Json {
   const peer = name.slice(0, name.indexOf(' '))
   const colon = peer.lastIndexOf(':')
+  // A shovel or federation link of this node has no socket.
+  if (colon < 0) return { name, peer_host: '', peer_port: 0 }
   return { name, peer_host: peer.slice(0, colon), peer_port: Number(peer.slice(colon + 1)) }
 }
 

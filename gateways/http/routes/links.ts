@@ -94,10 +94,11 @@ function addBridgeRoutes(server: FastifyInstance, api: Api): void {
 }
 
 async function namedLink(api: Api, request: FastifyRequest, kind: LinkKind): Promise<LinkStatus> {
+  const { name, vhost } = paramsOf(request)
   const links = await visibleLinks(api, request, kind)
   // A static shovel has no vhost, so any will do, but a dynamic one of the same name comes first.
-  const found = links.findLast(({ fields }) => fields['name'] === paramsOf(request)['name'])
-  if (found === undefined) throw notFound()
+  const found = links.findLast(({ fields }) => fields['name'] === name)
+  if (found === undefined) throw notFound(`no ${kind} '${name}' in vhost '${vhost}'`)
   return found
 }
 

@@ -10,6 +10,7 @@ import type { LinkTask } from '../runtime/link.ts'
 import { removeUserId, routeTo } from '../runtime/transforms.ts'
 import type { BindingWatch } from './binding-watch.ts'
 import { addExchangeHop } from './received-from.ts'
+import { watchSubscriptions } from './subscription-watch.ts'
 import { UpstreamResources } from './upstream-resources.ts'
 
 /** Nothing tells a consumer that an exchange was deleted, so the link checks that this often. */
@@ -30,6 +31,10 @@ export function exchangeLink(
     const check = coalesced(attempt, () => resources.check())
     const timer = setInterval(check, checkIntervalMs)
     bindings.add(exchange, update)
+    watchSubscriptions(attempt, exchange, (keys) => {
+      resources.subscriptions = keys.map((routingKey) => ({ routingKey, arguments: [] }))
+      update()
+    })
     update()
     attempt.defer(async () => {
       clearInterval(timer)

@@ -46,6 +46,8 @@ export interface FederatedExchange {
 
 export class UpstreamResources {
   client: BrokerClient
+  /** What is bound to the exchange here beside its declared bindings. */
+  subscriptions: readonly Binding[] = []
   /** The names of the upstream exchange and of the queue. */
   readonly source: string
   readonly queue: string
@@ -83,7 +85,7 @@ export class UpstreamResources {
   async updateBindings(): Promise<void> {
     const before = this.bound
     const wanted = new Map<string, Binding>()
-    for (const binding of this.link.exchange.outbound.values()) {
+    for (const binding of [...this.link.exchange.outbound.values(), ...this.subscriptions]) {
       const identity = identityOf(binding)
       const copy = before.get(identity) ?? this.copyOf(binding)
       if (copy !== undefined) wanted.set(identity, copy)
