@@ -198,7 +198,10 @@ export class IncomingLink {
     const { payloadAt, payloadSize, bytes } = decoder
     const size = partial.size + payloadSize
     if (size > client.settings.messageSizeMax) return this.tooLarge(size)
-    if (client.partialBytes + payloadSize > partialBytesMax) {
+    if (
+      client.partialBytes + payloadSize >
+      Math.max(partialBytesMax, client.settings.messageSizeMax)
+    ) {
       return amqpError(
         Condition.resourceLimitExceeded,
         'too much of unfinished messages on this connection',
