@@ -6,6 +6,7 @@ import type { JsonObject } from '../../../shared/message/json-table.ts'
 import type { LinkHost } from '../../host/link-host.ts'
 import type { Traffic } from './attempt.ts'
 import { Attempt, messageOf } from './attempt.ts'
+import { StartGate } from './start-gate.ts'
 
 /** A link that is defined. Plans are made anew after each change of definitions, so they do no work. */
 export interface LinkPlan {
@@ -39,6 +40,9 @@ const backoffFactorMax = 8
 const backoffMsMax = 60_000
 /** A failure after this time of running counts as the first one again. */
 const healthyMs = 10_000
+
+/** For all links of the thread. */
+const gate = new StartGate()
 
 export class Link {
   readonly id: string
@@ -147,7 +151,10 @@ export class Link {
       this.enter('running')
       this.host.log.info(`${this.plan.title} is running`)
     }
-    task.open(attempt).then(onOpen, (error: unknown) => attempt.fail(error))
+    const open = async (): Promise<void> => {
+      if (attempt.ending === undefined) await task.open(attempt)
+    }
+    gate.pass(open).then(onOpen, (error: unknown) => attempt.fail(error))
     await attempt.ended
     if (attempt.ending === 'failed') this.onFailure(attempt.reason)
     await attempt.close()
