@@ -157,13 +157,13 @@ function readDestination(keys: Keys): ShovelDestination {
   if (protocol === 'http') return readWebhook(keys)
   if (protocol !== 'amqp10') return readQueueEnd(keys, 'dest', protocol)
   const properties = keys.table('dest-properties')
+  // As in RabbitMQ, unknown properties are ignored.
   const fields = new Keys(tableToJson(properties))
   for (const name of amqp10PropertyNames) {
     if (name.endsWith('_time')) fields.integer(name, 0)
     else if (name === 'group_sequence') fields.integer(name, 0, 0xffff_ffff)
     else fields.text(name)
   }
-  fields.finish()
   return {
     ...readAddressEnd(keys, 'dest'),
     properties,

@@ -388,5 +388,5 @@ function checkContinuation(decoder: FrameDecoder, first: PartialDelivery): AmqpE
   return undefined
 }
 
-/** How many bytes of unfinished messages one connection may have on all its links together. */
+/** How many bytes of unfinished messages one connection may have on all its links, unless one message may have more. */
 const partialBytesMax: number = 64 * 1024 * 1024

@@ -22,6 +22,8 @@ cd "$folder/tests"
 sed -i "s/127\.0\.0\.1:15672/127.0.0.1:$http/; s/localhost:5672/127.0.0.1:$amqp/
   s/\([Lt](\|listener\/\)5672/\1$amqp/; s/Listener(5672)/Listener($amqp)/; s/To(5672)/To($amqp)/" \
   rabbithole_test.go health_checks_test.go
+# The broker runs the links that these tests define, and they should stay on this machine.
+sed -i -E 's#amqp://128\.0\.0#amqp://127.0.1#; s#amqp://(example\.com|server-name)#amqp://127.0.2.1#' rabbithole_test.go
 
 # What its tests expect to be there.
 put users/policymaker '{"password": "policymaker", "tags": "policymaker"}'
