@@ -10,6 +10,8 @@ import { integerOf } from '../../shared/message/value.ts'
 
 const headerName = 'x-delay'
 const headerKey = new TextEncoder().encode(headerName)
+/** Nearly 9000 years: the time when it is due still has to be a valid date. */
+const delayMsMax = 2 ** 48
 const scan = new PropertyScan()
 
 /**
@@ -23,7 +25,8 @@ export function delayOf(bytes: Uint8Array, at: number, size: number): number {
   const valueAt = findField(bytes, scan.headersAt, headerKey)
   if (valueAt < 0) return 0
   const end = scan.headersAt + scan.headersSize
-  return numberIn(readValue(new Reader(bytes, valueAt, end, ReplyCode.FRAME_ERROR)))
+  const delayMs = numberIn(readValue(new Reader(bytes, valueAt, end, ReplyCode.FRAME_ERROR)))
+  return Math.min(delayMs, delayMsMax)
 }
 
 /**

@@ -1,12 +1,13 @@
 // Checks the arguments of queues and consumers. Two tables say which queue types know an argument and which
 // values it can have. Arguments that no queue type knows are accepted and kept, as in RabbitMQ.
 
+import { fitsShortstr } from '../../shared/bytes/utf8.ts'
 import type { Refusal } from '../../shared/errors.ts'
 import { resourceText } from '../../shared/errors.ts'
 import { expiryMsMax } from '../../shared/message/expiration.ts'
 import { sameFieldValue } from '../../shared/message/field-equality.ts'
 import type { FieldTable, FieldType, FieldValue } from '../../shared/message/value.ts'
-import { fieldOf, fieldTypeName, integerOf } from '../../shared/message/value.ts'
+import { fieldOf, fieldTypeName, integerOf, textOf } from '../../shared/message/value.ts'
 import type { QueueTypeName } from '../../shared/queue-settings.ts'
 import { preconditionFailed } from './refusals.ts'
 
@@ -301,6 +302,7 @@ function checkText(value: FieldValue): string | undefined {
 function checkDeadLetterKey(value: FieldValue, args: FieldTable): string | undefined {
   const wrong = checkText(value)
   if (wrong !== undefined) return wrong
+  if (!fitsShortstr(textOf(value) ?? '')) return 'routing_key_too_long'
   const exchange = fieldOf(args, 'x-dead-letter-exchange')
   return exchange === undefined ? 'routing_key_but_no_dlx_defined' : undefined
 }

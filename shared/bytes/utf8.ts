@@ -87,3 +87,8 @@ function secondMax(lead: number): number {
   if (lead === 0xf4) return 0x8f
   return 0xbf
 }
+
+/** Whether a text has at most 255 bytes, as names and routing keys must. */
+export function fitsShortstr(text: string): boolean {
+  return Buffer.byteLength(text) <= 255
+}

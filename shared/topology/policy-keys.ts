@@ -2,6 +2,7 @@
 // policies can set it too, and which value holds if both do. All of this, with the error texts, is as in
 // RabbitMQ 4.0.5. Values are JSON.
 
+import { fitsShortstr } from '../bytes/utf8.ts'
 import type { QueueTypeName } from '../queue-settings.ts'
 import { erlangTerm } from './erlang-term.ts'
 
@@ -31,7 +32,10 @@ const keys: Readonly<Record<string, PolicyKey>> = {
   'consumer-disconnected-timeout': key(isCount, 'a valid consumer disconnected timeout'),
   'consumer-timeout': key(isCount, 'a valid consumer timeout', 'least'),
   'dead-letter-exchange': key(isText, 'a valid dead letter exchange name'),
-  'dead-letter-routing-key': key(isText, 'a valid dead letter routing key'),
+  'dead-letter-routing-key': key(
+    (value) => typeof value === 'string' && fitsShortstr(value),
+    'a valid dead letter routing key',
+  ),
   'dead-letter-strategy': key(
     oneOf(['at-most-once', 'at-least-once']),
     'a valid dead letter strategy',

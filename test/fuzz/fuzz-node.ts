@@ -5,13 +5,13 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { MessageChannel } from 'node:worker_threads'
+import { MemoryMetadata } from '../../core/embedded/storage/memory-metadata.ts'
 import { registrySettings } from '../../core/registry/provision.ts'
 import { Shard } from '../../core/shard/shard.ts'
 import type { Disk } from '../../core/store/files/disk.ts'
 import { nodeDisk } from '../../core/store/files/disk.ts'
 import { asideFolder, segmentFolder, walFolder } from '../../core/store/files/layout.ts'
 import { DurableMark } from '../../core/store/format/durable-mark.ts'
-import { NoMetadata } from '../../core/store/metadata/metadata-store.ts'
 import { ShardStore } from '../../core/store/shard-store.ts'
 import { StreamReaders } from '../../core/store/streams/stream-readers.ts'
 import { StreamWriters } from '../../core/store/streams/stream-writers.ts'
@@ -197,7 +197,7 @@ export class FuzzNode implements ConnectionOwner {
       arena,
       rates,
       storage,
-      metadata: new NoMetadata(),
+      metadata: new MemoryMetadata(),
       registry: registrySettings(this.settings, randomBytes),
       random: () => random.next(),
     })
