@@ -59,6 +59,8 @@ export interface BusHost {
   /** Undefined if there is no socket, and so nothing for operators to see. */
   readonly peer?: Pick<Peer, 'name'>
   describe?(): SocketFacts
+  /** Lifts the limits that the host has for strangers. */
+  onLoggedIn?(): void
 }
 
 /** Events that a connection has not asked for. */
@@ -218,6 +220,7 @@ export class BusConnection implements ConnectionListener, Describable {
     this.vhost = vhost
     this.clientId = clientId
     this.opening = true
+    this.host.onLoggedIn?.()
     const opened = this.awaiting((answer: Answer<'openConnection'>) => {
       if (answer.error === undefined) {
         this.vhostId = answer.vhostId

@@ -99,6 +99,8 @@ export interface SessionHost extends Clock {
   readonly receivedAt: number
   /** What operators are told of the socket. Hosts in tests may tell nothing. */
   describe?(): SocketFacts
+  /** Lifts the limits for clients that have not logged in. `BusConnection.open` calls it. */
+  onLoggedIn?(): void
   /**
    * Calls `resume` at that time (on the clock of `now`) if the session is `blocked`, even if
    * nothing has come from the bus.

@@ -41,6 +41,8 @@ export interface Transport {
   destroy(): void
   /** Called about twice a second while the connection is open. */
   onTick(now: number): void
+  /** The client has logged in, so it may send large messages. */
+  onLoggedIn?(): void
   describe(): TransportFacts
 }
 

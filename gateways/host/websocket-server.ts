@@ -18,6 +18,7 @@ export function serveWebSockets(server: Server, plan: WebPlan, onWebSocket: OnWe
     noServer: true,
     maxPayload: plan.payloadBytesMax,
     perMessageDeflate: false,
+    autoPong: false,
     clientTracking: false,
     // The text is checked by the protocols when they decode it.
     skipUTF8Validation: true,
@@ -25,6 +26,7 @@ export function serveWebSockets(server: Server, plan: WebPlan, onWebSocket: OnWe
   })
   server.on('request', (request: IncomingMessage, response: ServerResponse) => {
     const known = isPath(request, plan)
+    response.setHeader('connection', 'close')
     response.writeHead(known ? 426 : 404, known ? { upgrade: 'websocket' } : {})
     response.end(known ? 'This is a WebSocket endpoint.\n' : 'Not found.\n')
   })
@@ -34,6 +36,8 @@ export function serveWebSockets(server: Server, plan: WebPlan, onWebSocket: OnWe
     const refusal = refuse(request, plan)
     if (refusal !== undefined) {
       socket.end(`HTTP/1.1 ${refusal}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`)
+      // No timeout watches this socket any more, and the client may never close its side.
+      socket.destroySoon()
       return
     }
     sockets.handleUpgrade(request, socket, head, (web) => {

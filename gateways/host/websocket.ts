@@ -26,6 +26,15 @@ export interface WebSocketOptions {
 const smallMessages = Buffer.allocUnsafeSlow(256 * 1024)
 const smallMessageBytes = 4096
 
+/**
+ * A session sees a message only when it is whole, so its own limits come too late. A client that has
+ * sent this much is not read any further until it has logged in, or the time for that is over.
+ */
+const bytesBeforeLogin = 128 * 1024
+
+/** Pings of a client that does not read its pongs are not answered beyond this. */
+const unsentPongsMax = 16
+
 /** An open WebSocket. `socket` is the TCP or TLS socket below it. */
 export class WebSocketTransport implements Transport {
   readonly reusesBuffer: boolean
@@ -47,6 +56,10 @@ export class WebSocketTransport implements Transport {
   private smallMessagesSize: number
   /** The peer has broken the protocol and was told so. It gets a moment to read that. */
   private broken: boolean
+  private isLoggedIn = false
+  /** Whether the connection wants no input at the moment. */
+  private isPaused = false
+  private unsentPongs = 0
   private events: TransportEvents | undefined
 
   constructor(web: WebSocket, socket: Socket, options: WebSocketOptions) {
@@ -88,6 +101,12 @@ export class WebSocketTransport implements Transport {
       this.reading = false
       this.passSmallMessages(events)
       events.onDataEnd()
+      if (this.awaitsLogin()) web.pause()
+    })
+    web.on('ping', (payload) => {
+      if (this.unsentPongs === unsentPongsMax) return
+      this.unsentPongs++
+      web.pong(payload, false, () => this.unsentPongs--)
     })
     web.on('error', (error) => {
       this.broken = true
@@ -124,11 +143,18 @@ export class WebSocketTransport implements Transport {
   }
 
   pause(): void {
+    this.isPaused = true
     this.web.pause()
   }
 
   resume(): void {
-    this.web.resume()
+    this.isPaused = false
+    if (!this.awaitsLogin()) this.web.resume()
+  }
+
+  onLoggedIn(): void {
+    this.isLoggedIn = true
+    if (!this.isPaused) this.web.resume()
   }
 
   end(): void {
@@ -160,6 +186,10 @@ export class WebSocketTransport implements Transport {
 
   describe(): TransportFacts {
     return transportFactsOf(this.socket)
+  }
+
+  private awaitsLogin(): boolean {
+    return !this.isLoggedIn && this.socket.bytesRead > bytesBeforeLogin
   }
 
   // HOT: once per message

@@ -23,6 +23,8 @@ export const Flag = {
   pipelined: 32,
   /** The bytes arrive in pieces of seven. */
   split: 64,
+  /** The bytes arrive in one chunk with those of the next step, if that is of the same client. */
+  joined: 128,
 } as const
 
 export interface Step {

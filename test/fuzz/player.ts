@@ -38,6 +38,7 @@ export class Player {
   private readonly clients = new Map<number, Connection>()
   /** Clients whose sockets the broker has closed. */
   private readonly ended = new Set<number>()
+  private readonly unsent: Buffer[] = []
   private received: string[] = []
 
   private constructor(protocols: readonly Protocol[]) {
@@ -54,8 +55,9 @@ export class Player {
     this.clients.clear()
     this.ended.clear()
     this.received = dialects.map(() => '')
-    for (const step of decodeSteps(input)) {
-      this.take(step)
+    const steps = [...decodeSteps(input)]
+    for (const [index, step] of steps.entries()) {
+      this.take(step, steps[index + 1])
       if ((step.control & Flag.pipelined) === 0) this.node.settle()
       for (const client of this.ended) this.disconnect(client)
     }
@@ -68,7 +70,7 @@ export class Player {
     this.node.close()
   }
 
-  private take({ control, bytes }: Step): void {
+  private take({ control, bytes }: Step, next: Step | undefined): void {
     const client = control & 7
     if (client === clock) return this.node.pass(2 ** ((bytes[0] ?? 0) % 22))
     if (client === hangUp) return this.disconnect((bytes[0] ?? 0) & 7)
@@ -76,8 +78,12 @@ export class Player {
     const connection =
       this.clients.get(client) ?? this.connect(client, control & Flag.noLogin ? [] : login)
     const frame = control & Flag.raw ? bytes : repair(bytes, this.received[client] ?? '')
-    const size = control & Flag.split ? 7 : frame.length
-    for (let at = 0; at < frame.length; at += size) send(connection, frame.subarray(at, at + size))
+    const isJoined =
+      (control & Flag.joined) !== 0 && next !== undefined && (next.control & 7) === client
+    const chunk = Buffer.concat([...this.unsent.splice(0), frame])
+    if (isJoined) return void this.unsent.push(chunk)
+    const size = control & Flag.split ? 7 : chunk.length
+    for (let at = 0; at < chunk.length; at += size) send(connection, chunk.subarray(at, at + size))
   }
 
   private connect(client: number, login: readonly Buffer[]): Connection {

@@ -39,7 +39,7 @@ else
   [ -d "$jazzer" ] || npm install --prefix "$jazzer" --ignore-scripts --no-audit @jazzer.js/core@4.0.0
   node -e 'require("./target.js").writeSeeds("corpus")'
   time "$jazzer/node_modules/.bin/jazzer" target.js corpus --timeout 300000 --disableBugDetectors '.*' \
-    --includes target.js --customHooks "$root/test/fuzz/cheap-hooks.cjs" -- \
+    --includes target.js -- \
     -max_total_time="${1:-3600}" -max_len=4096 -rss_limit_mb=4096 -report_slow_units=300 \
     -artifact_prefix=findings/ -print_final_stats=1
 fi

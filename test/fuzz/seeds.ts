@@ -14,6 +14,8 @@ import { byteVariants } from './variants.ts'
 export const dialects: readonly Dialect[] = [amqp091, amqp10, mqtt(4), mqtt(5), stomp, stream]
 
 const declare = steps(Client.amqp091, declarations)
+/** The same, but no client is connected afterwards. */
+const prepared = [...declare, ...steps(hangUp, [Buffer.of(Client.amqp091)])]
 const wait = steps(clock, [Buffer.of(11)])
 
 export function seeds(): Map<string, Buffer> {
@@ -24,6 +26,8 @@ export function seeds(): Map<string, Buffer> {
     const enter = steps(client | Flag.noLogin, login)
     all.set(`${name}-login`, encodeSteps([...enter, ...wait, ...leave, ...enter]))
     for (const [topic, frames] of Object.entries(conversations)) {
+      const joined = steps(client | Flag.joined | Flag.noLogin, [...login, ...frames])
+      all.set(`${name}-${topic}-with-login`, encodeSteps([...prepared, ...joined, ...wait]))
       const hurried = steps(client | Flag.pipelined | Flag.split, frames)
       all.set(`${name}-${topic}`, encodeSteps([...declare, ...steps(client, frames), ...wait]))
       all.set(`${name}-${topic}-pipelined`, encodeSteps([...declare, ...hurried, ...wait]))
@@ -38,7 +42,7 @@ export function seeds(): Map<string, Buffer> {
 }
 
 /** Every variant of every frame, each within a conversation that is otherwise valid. */
-export function* variedSeeds(): Generator<Buffer> {
+export function* variedSeeds(kind: 'fields' | 'bytes'): Generator<Buffer> {
   const consumers = dialects.flatMap(({ consume }, client) => steps(client, consume))
   for (const [client, { login, consume, publish, conversations, variants }] of dialects.entries()) {
     const seen = new Set<string>()
@@ -51,7 +55,7 @@ export function* variedSeeds(): Generator<Buffer> {
       for (const [index, frame] of frames.entries()) {
         if (seen.has(frame.toString('hex'))) continue
         seen.add(frame.toString('hex'))
-        for (const variant of [...variants(frame), ...byteVariants(frame)]) {
+        for (const variant of kind === 'fields' ? variants(frame) : byteVariants(frame)) {
           yield encodeSteps([
             ...before,
             ...steps(control, frames.with(index, variant)),
@@ -61,7 +65,6 @@ export function* variedSeeds(): Generator<Buffer> {
         }
       }
     }
-    const prepared = [...declare, ...steps(hangUp, [Buffer.of(Client.amqp091)])]
     yield* vary(prepared, client | Flag.noLogin, login, steps(client, [...consume, ...publish]))
     yield* vary(declare, client, consume, steps(client, publish))
     yield* vary([...declare, ...consumers], client, publish, [])

@@ -23,12 +23,14 @@ export async function fuzz(input: Buffer): Promise<void> {
 
 /** Plays all variants of the seeds. This needs no Jazzer.js. */
 export async function sweep(): Promise<void> {
-  let count = 0
-  for (const input of variedSeeds()) {
-    await fuzz(input)
-    if (++count % 10_000 === 0) console.log(`${count} inputs so far`)
+  for (const kind of ['fields', 'bytes'] as const) {
+    let count = 0
+    for (const input of variedSeeds(kind)) {
+      await fuzz(input)
+      if (++count % 5000 === 0) console.log(`${kind}: ${count} inputs so far`)
+    }
+    console.log(`${kind}: ${count} inputs in all`)
   }
-  console.log(`${count} inputs in all`)
 }
 
 export function writeSeeds(folder: string): void {

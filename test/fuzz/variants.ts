@@ -42,6 +42,7 @@ const texts = [
   'a'.repeat(255),
   '.#'.repeat(127),
   '~'.repeat(32_000),
+  '/.'.repeat(16_000),
   'a'.repeat(65_535),
 ]
 const numbers = [0, -1, 255, 65_535, 2 ** 31 - 1, 2 ** 32 - 1]

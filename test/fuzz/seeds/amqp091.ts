@@ -95,7 +95,7 @@ export const amqp091: Dialect = {
       mechanism: 'PLAIN',
       response: `\0${user}\0${password}`,
     }),
-    encodeMethod(0, 'connection.tune-ok', { channelMax: 9, frameMax: 131_072, heartbeat: 60 }),
+    encodeMethod(0, 'connection.tune-ok', { channelMax: 2047, frameMax: 131_072, heartbeat: 60 }),
     encodeMethod(0, 'connection.open', { virtualHost: '/' }),
     method('channel.open'),
   ],

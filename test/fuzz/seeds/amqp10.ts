@@ -74,7 +74,7 @@ export const fullMessage: Buffer = Buffer.concat([
   section(0x78, symbolMap({ 'x-f': NULL })),
 ])
 
-function sender(address: string | undefined, more: Attach = {}): Buffer {
+export function sender(address: string | undefined, more: Attach = {}): Buffer {
   const target = composite('target', address === undefined ? {} : { address: utf8(address) })
   const source = composite('source', {})
   return frame('attach', {
@@ -96,7 +96,7 @@ function receiver(handle: number, fields: CompositeFields<'source'>, more: Attac
   ]
 }
 
-function transfer(
+export function transfer(
   deliveryId: number,
   bytes: Uint8Array,
   more: Partial<CompositeFields<'transfer'>> = {},

@@ -28,12 +28,16 @@ const subscribe = (properties: Readonly<Record<string, string>>): Buffer =>
     u16(5),
     pairs(properties),
   )
-const publisher = request(Key.declarePublisher, u8(1), text('p'), text('s'))
+export const publisher: Buffer = request(Key.declarePublisher, u8(1), text('p'), text('s'))
 const entry = sized(join(Buffer.of(0, 0x53, 0x75, 0xa0, 1, 0x61)))
 const publish = (id: number, bytes: Buffer): Buffer =>
   command(Key.publish, u8(1), u32(1), u64(id), bytes)
-const batch = (codec: number, packed: Buffer): Buffer =>
-  publish(2 + codec, join(u8(0x80 | (codec << 4)), u16(1), u32(entry.length), sized(packed)))
+export const batch = (
+  id: number,
+  codec: number,
+  packed: Buffer,
+  size: number = entry.length,
+): Buffer => publish(id, join(u8(0x80 | (codec << 4)), u16(1), u32(size), sized(packed)))
 
 export const stream: Dialect = {
   service: 'stream',
@@ -50,11 +54,11 @@ export const stream: Dialect = {
   publish: [
     publisher,
     publish(1, sized(fullMessage)),
-    batch(0, entry),
-    batch(1, gzipSync(entry)),
+    batch(2, 0, entry),
+    batch(3, 1, gzipSync(entry)),
     // Snappy and LZ4 frames, each with one block of literals.
-    batch(2, join(Buffer.from('ff060000734e6150705900100000000000000a24', 'hex'), entry)),
-    batch(3, join(Buffer.from('04224d186040820b000000a0', 'hex'), entry, u32(0))),
+    batch(4, 2, join(Buffer.from('ff060000734e6150705900100000000000000a24', 'hex'), entry)),
+    batch(5, 3, join(Buffer.from('04224d186040820b000000a0', 'hex'), entry, u32(0))),
   ],
   conversations: {
     filters: [

@@ -119,6 +119,23 @@ describe('a WebSocket', () => {
     expect(other.sessions).toHaveLength(1)
   })
 
+  test('takes a large message only after the login', async () => {
+    const { socket } = await client(
+      `ws://127.0.0.1:${await open({ web: { ...web, payloadBytesMax: 2e6 } })}/ws`,
+    )
+    const { host, received } = await session()
+    const bytesRead = (): number => host.describe?.().bytesReceived ?? 0
+    socket.send(Buffer.alloc(1e6))
+    await eventually('reading has begun', () => bytesRead() > 128 * 1024)
+    // Another client's round trips give the first one time to be read.
+    const witness = await client(socket.url)
+    witness.socket.send('x')
+    await eventually('the echo', () => witness.text() === 'x')
+    expect(bytesRead()).toBeLessThan(400_000)
+    host.onLoggedIn?.()
+    await eventually('the message', () => received.length > 0)
+  })
+
   test('is one message per flush, of whatever pieces', async () => {
     const port = await open()
     const { messages } = await client(`ws://127.0.0.1:${port}/ws`)
