@@ -1,5 +1,6 @@
 // Decides exchange.declare and exchange.delete.
 
+import { fitsShortstr } from '../../shared/bytes/utf8.ts'
 import { channelRefusal, resourceText } from '../../shared/errors.ts'
 import { fieldOf, fieldTypeName, textOf } from '../../shared/message/value.ts'
 import { checkAccess, checkAnyAccess } from '../../shared/topology/permissions.ts'
@@ -104,6 +105,8 @@ function createExchange(
 ): Decision {
   const reserved = reservedName('exchange', name)
   if (reserved !== undefined) return refused(reserved)
+  if (!fitsShortstr(name))
+    return refused(preconditionFailed('exchange name is longer than 255 bytes'))
   const alternate = checkAlternate(context, vhost, name, op, actor)
   if (alternate !== undefined) return alternate
   const wrong = exchangeTypeOf(op.type)?.checkArguments(op.arguments)

@@ -3,6 +3,7 @@
 // Expressions such as `.*` and `^prefix-.*`, which most people use, are compared without it.
 
 import { RE2JS } from 're2js'
+import { patternCost } from './pattern-cost.ts'
 
 // For how many names each pattern remembers the result. Then it forgets them all. One result takes about
 // 100 bytes, so a pattern takes at most 100 KB.
@@ -21,13 +22,20 @@ export interface NameMatcher {
  * is at the beginning. There it is compiled as a pattern of its own, and the name is matched against both.
  */
 export function compilePattern(pattern: string): NameMatcher | { readonly problem: string } {
+  if (pattern.length > lengthMax) return { problem: `it has more than ${lengthMax} characters` }
+  if (patternCost(pattern) > lengthMax)
+    return { problem: 'it is too complex: use fewer repetitions and Unicode ranges' }
+  return compileChecked(pattern)
+}
+
+function compileChecked(pattern: string): NameMatcher | { readonly problem: string } {
   const simple = simplePattern(pattern)
   if (simple !== undefined) return simple
   const ahead = /^\^\(\?([!=])/.exec(pattern)
   const end = ahead === null ? -1 : closingParenthesis(pattern, 1)
   if (end > 0) {
     const looked = compileRegex(`^(?:${pattern.slice(4, end)})`)
-    const rest = compilePattern(`^${pattern.slice(end + 1)}`)
+    const rest = compileChecked(`^${pattern.slice(end + 1)}`)
     if ('problem' in looked) return looked
     if ('problem' in rest) return rest
     const wanted = ahead?.[1] === '='
@@ -37,7 +45,6 @@ export function compilePattern(pattern: string): NameMatcher | { readonly proble
 }
 
 function compileRegex(pattern: string): NameMatcher | { readonly problem: string } {
-  if (pattern.length > lengthMax) return { problem: `it has more than ${lengthMax} characters` }
   try {
     return new RegexMatcher(RE2JS.compile(pattern))
   } catch (cause) {
