@@ -33,6 +33,12 @@ export function parseRange(text: string): AddressRange | undefined {
   return bits <= bytes.length * 8 ? { bytes, bits } : undefined
 }
 
+/** Reads ranges that are separated by commas or spaces. Undefined if any of them is malformed. */
+export function parseRanges(text: string): AddressRange[] | undefined {
+  const ranges = text.split(/[\s,]+/).map(parseRange)
+  return ranges.every((range) => range !== undefined) ? ranges : undefined
+}
+
 export function isInRanges(address: string, ranges: readonly AddressRange[]): boolean {
   const own = addressBytes(address)
   return ranges.some(

@@ -10,6 +10,7 @@ export const errorCodes = [
   'login_backend_failed',
   'login_refused',
   // Resources
+  'audit_log_failed',
   'disk_alarm',
   'disk_write_failed',
   'memory_alarm',

@@ -80,6 +80,8 @@ export type Reason =
 /** What a shard answers when it does not do what it was asked. */
 export interface Refusal extends PeerError {
   readonly reason: Reason
+  /** For a login that is throttled: when its password would be checked again. */
+  readonly retryAfterMs?: number
 }
 
 /** A refusal that closes the channel in AMQP 0-9-1; `explanation` is what follows `NAME - `. */

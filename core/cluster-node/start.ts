@@ -5,7 +5,7 @@ import type { LoadedConfig } from '../config/load.ts'
 import type { NatsServerParts } from '../feed/nats-server.ts'
 import { checkNatsServer, NatsServer } from '../feed/nats-server.ts'
 import { createConsoleLog } from '../supervisor/console-log.ts'
-import { keepMemoryOutOfCoreDumps, reloadOnSignals, watchFiles } from '../supervisor/hardening.ts'
+import { hardenProcess } from '../supervisor/hardening.ts'
 import { printError, stopWithProcess } from '../supervisor/node.ts'
 import { unmetRequirements } from '../supervisor/requirements.ts'
 import { ClientListeners } from './client-listeners.ts'
@@ -27,7 +27,6 @@ async function start(asked: LoadedConfig): Promise<void> {
   checkNatsServer(asked.config['cluster.nats_server'])
   const log = createConsoleLog(asked.config)
   for (const warning of asked.warnings) log.warn(warning)
-  if (!asked.config.core_dumps) keepMemoryOutOfCoreDumps(log)
   const directory = await openClusterDirectory(asked.config.data_dir, plan)
   log.info(`this is node ${plan.own.name} in a cluster of ${namesOf(plan)}`)
 
@@ -66,8 +65,7 @@ async function start(asked: LoadedConfig): Promise<void> {
     process.exit(0)
   }
   stopWithProcess({ stop })
-  reloadOnSignals({ stop, reload: () => node.reload() })
-  watchFiles(asked, log)
+  hardenProcess(asked, log, () => node.reload())
   await server.start()
   await node.start()
 }

@@ -1,5 +1,6 @@
 // Finds security settings that would have no effect. They stop the start, since the operator relies on them.
 
+import { parseRanges } from '../../shared/addresses.ts'
 import type { Config, ConfigKey } from '../../shared/config/schema.ts'
 import { tlsListenerKeys } from '../../shared/config/services.ts'
 
@@ -15,6 +16,12 @@ export function checkSecuritySettings(
     if (certfile === '' || keyfile === '')
       wrong('ssl_options.sni_hosts', `${id} needs certfile and keyfile`)
   }
+  const checkRanges = (key: ConfigKey, text: string): void => {
+    if (parseRanges(text) === undefined)
+      wrong(key, `expected addresses or ranges such as 10.0.0.0/8, not '${text}'`)
+  }
+  for (const [, text] of config.allowed_addresses) checkRanges('allowed_addresses', text)
+  for (const text of config['login_throttle.exempt']) checkRanges('login_throttle.exempt', text)
   const tlsPorts = tlsListenerKeys.flatMap((key) => config[key].map(({ port }) => String(port)))
   for (const port of config['ssl_options.allow_plain_ports']) {
     if (!tlsPorts.includes(port))

@@ -46,6 +46,9 @@ function* checkProcess({ config, lines }: LoadedConfig): Generator<Finding> {
       `Put it into a file, and set ${key}_file.`,
     )
   }
+  if (config['log.audit.file'] === '') {
+    yield advice('no_audit_log', 'Nothing records who changes what.', 'Set log.audit.file.')
+  }
   if (config.core_dumps) {
     yield advice(
       'core_dumps',

@@ -49,6 +49,13 @@ export function* checkLogins(config: Config, hasGuestPassword: boolean): Generat
           remedy,
         )
   }
+  if (isExposed && !config['login_throttle.enabled']) {
+    yield advice(
+      'no_throttle',
+      'Passwords can be guessed at full speed.',
+      'Remove login_throttle.enabled = false.',
+    )
+  }
   const hasMqtt = countListeners(config, 'mqtt') > 0 && config['mqtt.allow_anonymous']
   const ways = [
     [

@@ -78,6 +78,7 @@ export class EmbeddedNode implements EmbeddedHost {
       deliveryTimeoutMs: config.consumer_timeout,
       counters: parts.counters,
       rates: parts.rates,
+      loginRules: config,
       report: (level, msg, fields) => log[level](msg, fields as ErrorFields),
       interceptor: this.interceptor,
     })

@@ -138,6 +138,17 @@ const shardCommands: { readonly [K in CommandName]?: ShardCommand<K> } = {
       return {}
     },
   ),
+  throttledLogins: onShard(
+    () => registryShard,
+    ({ clock, loginGuard }) => ({ items: loginGuard?.throttle.list(clock.now) ?? [] }),
+  ),
+  clearThrottledLogins: onShard(
+    () => registryShard,
+    ({ loginGuard }) => {
+      loginGuard?.throttle.clear()
+      return {}
+    },
+  ),
   listConsumers: onShard(({ shard }) => shard, listConsumers),
   listDelayed: onExchange(listDelayed, (one, other) => ({
     count: one.count + other.count,

@@ -291,6 +291,7 @@ export class Declarations {
       else asked.refuse()
     } else {
       this.persist(decision.changes)
+      if (decision.changes.length > 0) actor?.onChange?.()
       this.enter(decision.changes, () => done(decision.reply), asked)
     }
   }

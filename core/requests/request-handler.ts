@@ -44,6 +44,7 @@ import {
 } from './connection-requests.ts'
 import { GatewayQuestions } from './gateway-questions.ts'
 import { KeyValueRequests } from './key-value-requests.ts'
+import { logIn } from './login-requests.ts'
 import type { LookUpName } from './look-ups.ts'
 import { lookUp } from './look-ups.ts'
 import { consume, get, purge, removeConsumer, transferTo } from './queue-requests.ts'
@@ -189,10 +190,11 @@ export class RequestHandler {
   }
 
   onGateway(end: GatewayEnd, request: number, op: ControlOp): void {
+    this.state.audit?.onRequest(end, request, op)
     if (isStreamOp(op)) return this.parts.streamClients.run(end, request, op)
     switch (op.op) {
       case 'authenticate':
-        return this.onAuthenticate(end, request, op)
+        return logIn(this.state, this.declarations, op, this.answerTo(end, request))
       case 'openConnection':
         return this.onOpenConnection(end, request, op)
       case 'closeConnection':
@@ -439,18 +441,6 @@ export class RequestHandler {
     return false
   }
 
-  private onAuthenticate(
-    end: GatewayEnd,
-    request: RequestId<'authenticate'>,
-    op: Op<'authenticate'>,
-  ): void {
-    this.declarations?.run(op, undefined, (answer) => {
-      if (answer.error?.reason !== 'slowHash')
-        this.state.loginAttempts.count(op, answer.error === undefined)
-      this.state.reply(end, request, answer)
-    })
-  }
-
   private onOpenConnection(
     end: GatewayEnd,
     request: RequestId<'openConnection'>,
@@ -642,6 +632,7 @@ export class RequestHandler {
       vhost: connection.vhost.name,
       owner: connection.owner,
       clientId: connection.clientId,
+      onChange: () => state.audit?.onChange(end, request),
     }
     if (op.op === 'queueDeclare') state.counters.onNode(NodeColumn.queuesDeclared)
     this.declarations.run(op, actor, this.answerTo(end, request))

@@ -121,6 +121,10 @@ export class ShardRunner {
       deliveryTimeoutMs: this.config.consumer_timeout,
       rates: start.rates,
       counters: start.counters,
+      loginRules: this.config,
+      audit: this.config['log.audit.file']
+        ? (entry) => this.report({ report: 'audit', entry })
+        : undefined,
       report: (level, msg, fields) => this.report({ report: 'log', level, msg, fields }),
     })
     for (let peer = 0; peer < start.shards; peer++) {

@@ -3,6 +3,7 @@
 // time it is: the thread of the shard in worker.ts, or a test.
 
 import { assert } from '../../shared/assert.ts'
+import type { Audit } from '../../shared/audit.ts'
 import type { ArenaMemory } from '../../shared/bus/arena.ts'
 import type { ControlOp } from '../../shared/bus/control.ts'
 import { unpack } from '../../shared/bus/control.ts'
@@ -10,6 +11,7 @@ import type { LinkMemory } from '../../shared/bus/link.ts'
 import type { ShardCounters } from '../../shared/bus/mail.ts'
 import { confirmAtWords, confirmWords, Record } from '../../shared/bus/wire.ts'
 import { timeOf } from '../../shared/clock.ts'
+import type { Config } from '../../shared/config/schema.ts'
 import type { WriteLog } from '../../shared/log.ts'
 import { ProtocolColumn } from '../../shared/statistics/columns.ts'
 import { Arrivals } from '../dispatch/arrivals.ts'
@@ -68,6 +70,10 @@ export interface ShardOptions {
   readonly deliveryTimeoutMs?: number
   /** Without it, nothing is written to the node's log. */
   readonly report?: WriteLog
+  /** The settings for throttling and address ranges. Without them, there are none. */
+  readonly loginRules?: Config
+  /** Writes to the audit log, if the node has one. */
+  readonly audit?: Audit | undefined
   readonly interceptor?: MessageInterceptor
 }
 

@@ -1,6 +1,7 @@
 // The data of a shard: its messages, its queues, what is declared, and its links to gateways and other
 // shards. The parts of a shard that do the work all share this object; `Shard` builds them.
 
+import type { Audit } from '../../shared/audit.ts'
 import type { Arena } from '../../shared/bus/arena.ts'
 import type { RequestId, ShardEvent } from '../../shared/bus/control.ts'
 import { pack } from '../../shared/bus/control.ts'
@@ -10,6 +11,7 @@ import type { SlabReclaimer } from '../../shared/bus/slab-reclaimer.ts'
 import type { SlabWriter } from '../../shared/bus/slab-writer.ts'
 import { SlotTable } from '../../shared/bus/slot-table.ts'
 import { Record } from '../../shared/bus/wire.ts'
+import type { Config } from '../../shared/config/schema.ts'
 import type { Refusal } from '../../shared/errors.ts'
 import type { WriteLog } from '../../shared/log.ts'
 import type { ClientProtocol } from '../../shared/statistics/client-protocols.ts'
@@ -32,10 +34,12 @@ import { TimerWheel } from '../time/timer-wheel.ts'
 import { ClientWatch } from './client-watch.ts'
 import type { GatewayEnd, ShardChannel, ShardConnection } from './connections.ts'
 import { LoginAttempts } from './login-attempts.ts'
+import { LoginGuard } from './login-guard.ts'
 import { OpenCounts } from './open-counts.ts'
 import type { PeerLink } from './peer-link.ts'
 import { createRateMemory, PublishRates } from './publish-rates.ts'
 import { QueueTable } from './queue-table.ts'
+import { RequestAudit } from './request-audit.ts'
 import { ShardCounters } from './shard-counters.ts'
 import type { ShardMemory } from './shard-memory.ts'
 
@@ -51,6 +55,8 @@ export interface ShardStateOptions {
   readonly random: () => number
   /** Without it, nothing is written to the node's log. */
   readonly report?: WriteLog | undefined
+  readonly loginRules?: Config | undefined
+  readonly audit?: Audit | undefined
   /** The memory of createRateMemory. Without it, publish rates hold for this shard alone. */
   readonly rates?: SharedArrayBuffer | undefined
   /** Without it, nobody reads what the shard counts. */
@@ -106,6 +112,8 @@ export class ShardState implements ShardMemory {
   readonly openCounts: OpenCounts
   /** All of the node's are on the registry's shard. */
   readonly loginAttempts: LoginAttempts
+  readonly loginGuard: LoginGuard | undefined
+  readonly audit: RequestAudit | undefined
   readonly rates: PublishRates
   readonly counters: ShardCounters
   readonly clients: ClientWatch
@@ -147,6 +155,9 @@ export class ShardState implements ShardMemory {
     this.unreadIds = new UnreadIds()
     this.openCounts = new OpenCounts()
     this.loginAttempts = new LoginAttempts()
+    this.loginGuard =
+      options.loginRules && new LoginGuard(options.loginRules, this.report, options.audit)
+    this.audit = options.audit && new RequestAudit(options.audit)
     this.rates = new PublishRates(options.rates ?? createRateMemory())
     this.counters = new ShardCounters(options.counters)
     this.clients = new ClientWatch(this.event)
@@ -189,6 +200,7 @@ export class ShardState implements ShardMemory {
   }
 
   readonly event = (end: GatewayEnd, event: ShardEvent): void => {
+    this.audit?.onEvent(end, event)
     if (!end.lost) end.lane.control(Record.control, 0, pack(event))
   }
 
@@ -198,6 +210,7 @@ export class ShardState implements ShardMemory {
     request: RequestId<K>,
     answer: Answer<NoInfer<K>>,
   ): void {
+    this.audit?.onReply(end, request, answer)
     if (request !== 0 && !end.lost) end.lane.control(Record.reply, request, pack(answer))
   }
 

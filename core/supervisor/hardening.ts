@@ -8,11 +8,18 @@ import { checkCertificates, checkPermissions } from '../doctor/files.ts'
 
 const dayMs = 86_400_000
 
+/** Has to be called on the main thread. */
+export function hardenProcess(loaded: LoadedConfig, log: Log, reload: () => void): void {
+  if (!loaded.config.core_dumps) keepMemoryOutOfCoreDumps(log)
+  reloadOnSignals(reload)
+  watchFiles(loaded, log)
+}
+
 /**
  * Makes Linux leave all memory out of core dumps, also of child processes. Unlike `ulimit -c`, this
  * holds where dumps are piped to a program.
  */
-export function keepMemoryOutOfCoreDumps(log: Log): void {
+function keepMemoryOutOfCoreDumps(log: Log): void {
   if (process.platform !== 'linux') return
   try {
     writeFileSync('/proc/self/coredump_filter', '0')
@@ -24,7 +31,7 @@ export function keepMemoryOutOfCoreDumps(log: Log): void {
 }
 
 /** Warns of open files and of certificates that expire, now and then once a day. */
-export function watchFiles(loaded: LoadedConfig, log: Log): void {
+function watchFiles(loaded: LoadedConfig, log: Log): void {
   const check = (): void => {
     const findings = [...checkPermissions(loaded), ...checkCertificates(loaded.config, Date.now())]
     for (const { text, remedy } of findings) log.warn(`${text} ${remedy}`)
@@ -34,13 +41,13 @@ export function watchFiles(loaded: LoadedConfig, log: Log): void {
 }
 
 /** SIGHUP asks for a reload, unless it says that the terminal of the broker was closed. */
-export function reloadOnSignals(node: { reload(): void; stop(reason: string): void }): void {
+function reloadOnSignals(reload: () => void): void {
   const terminals = [0, 1, 2].filter(isatty)
   process.on('SIGHUP', () => {
-    if (terminals.every(isatty)) node.reload()
-    else node.stop('the terminal was closed')
+    if (terminals.every(isatty)) reload()
+    else process.emit('SIGTERM', 'SIGHUP')
   })
   // Scripts that rotate logs often send this one. Without a listener, Node.js would open its debugger
   // to every user of the machine.
-  process.on('SIGUSR1', () => node.reload())
+  process.on('SIGUSR1', reload)
 }

@@ -14,10 +14,11 @@ import type { BackupLeases } from '../backup/lease.ts'
 import type { LoadedConfig } from '../config/load.ts'
 import type { DataDirectory } from '../store/files/node-directory.ts'
 import { DataDirectoryError, openDataDirectory } from '../store/files/node-directory.ts'
+import { AuditLog } from './audit-log.ts'
 import { createConsoleLog } from './console-log.ts'
 import type { ConfiguredDefinitions } from './definitions-files.ts'
 import { diskLimitBytes } from './disk-watch.ts'
-import { keepMemoryOutOfCoreDumps, reloadOnSignals, watchFiles } from './hardening.ts'
+import { hardenProcess } from './hardening.ts'
 import { arenaBytes, availableBytes, highWatermarkBytes, reserveArena } from './memory-plan.ts'
 import { unmetRequirements } from './requirements.ts'
 import { Supervisor } from './supervisor.ts'
@@ -60,7 +61,8 @@ export async function runNode(
   }
   const log = leader?.log ?? createConsoleLog(asked)
   for (const warning of warnings) log.warn(warning)
-  if (!asked.core_dumps) keepMemoryOutOfCoreDumps(log)
+  const auditLog = openAuditLog(asked, log)
+  if (auditLog === 'unusable') return undefined
   const read = await readDefinitions(asked)
   if (read === 'unusable') return undefined
   let definitions = read
@@ -73,6 +75,7 @@ export async function runNode(
   const supervisor: Supervisor = new Supervisor({
     config,
     log,
+    auditLog,
     watermarkBytes,
     disk: { salt: directory.facts.salt, stoppedCleanly: directory.stoppedCleanly },
     diskLimitBytes: diskLimitBytes(config, totalmem()),
@@ -106,10 +109,9 @@ export async function runNode(
     },
   })
   if (leader === undefined) stopWithProcess(supervisor)
-  reloadOnSignals(supervisor)
   supervisor.start()
   serveBackups(directory, supervisor, log)
-  if (leader === undefined) watchFiles(loaded, log)
+  if (leader === undefined) hardenProcess(loaded, log, () => supervisor.reload())
   return { admin: (command) => supervisor.admin(command) }
 }
 
@@ -122,6 +124,20 @@ function serveBackups({ facts, serve }: DataDirectory, supervisor: Supervisor, l
     )
     void leases.then((loaded) => loaded.serve(socket))
   })
+}
+
+/** The audit log, if there is to be one; 'unusable' after the reason was printed. */
+function openAuditLog(config: Config, log: Log): AuditLog | undefined | 'unusable' {
+  if (config['log.audit.file'] === '') return undefined
+  try {
+    const auditLog = new AuditLog(config['log.audit.file'], log)
+    process.once('exit', () => auditLog.summarize())
+    return auditLog
+  } catch (error) {
+    printError(`log.audit.file cannot be opened: ${(error as Error).message}`)
+    process.exitCode = 1
+    return 'unusable'
+  }
 }
 
 /** Those that are to be imported, if any; 'unusable' after the reason was printed. */

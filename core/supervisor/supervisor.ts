@@ -28,6 +28,7 @@ import type { ErrorFields, Log } from '../../shared/log.ts'
 import { freeBytes } from '../store/files/free-space.ts'
 import { shardFolder } from '../store/files/layout.ts'
 import type { MetadataStart } from '../store/metadata/metadata-mail.ts'
+import type { AuditLog } from './audit-log.ts'
 import { Backoff } from './backoff.ts'
 import type { DiskSample } from './disk-watch.ts'
 import { DiskWatch } from './disk-watch.ts'
@@ -54,6 +55,7 @@ const alarmSampleMs = 250
 export interface SupervisorOptions {
   readonly config: Config
   readonly log: Log
+  readonly auditLog?: AuditLog | undefined
   readonly arena: ArenaMemory
   readonly watermarkBytes: number
   readonly disk: DiskFacts
@@ -262,8 +264,9 @@ export class Supervisor {
     return true
   }
 
-  /** Makes all listeners read their certificate files again. */
+  /** Makes all listeners read their certificate files again, and opens the audit log again. */
   reload(): void {
+    this.options.auditLog?.reopen()
     for (const slot of this.gateways) this.postGateway(slot, { mail: 'reloadTls' })
   }
 
@@ -527,6 +530,7 @@ export class Supervisor {
   }
 
   private onCommonReport(report: ThreadReport): void {
+    if (report.report === 'audit') this.options.auditLog?.write(report.entry)
     if (report.report !== 'log') return
     this.options.log[report.level](report.msg, { ...report.fields } as ErrorFields)
   }

@@ -1,7 +1,7 @@
 // Decides whether users may log in, open connections to a vhost, and open channels.
 
 import type { Replies } from '../../shared/bus/replies.ts'
-import type { Reason } from '../../shared/errors.ts'
+import type { Reason, Refusal } from '../../shared/errors.ts'
 import { connectionRefusal } from '../../shared/errors.ts'
 import {
   hasExpired,
@@ -27,14 +27,12 @@ export function authenticate(
   const verdict = op.verdict ?? verdictOn(user, op)
   const local = op.loopback || !context.settings.loopbackUsers.has(op.user)
   if (verdict === 'accepted' && local) return answered({ user: op.user, tags: user?.tags ?? [] })
-  return refused(
-    connectionRefusal(
-      verdict === 'accepted' ? 'notFromHere' : verdict,
-      'ACCESS_REFUSED',
-      `Login was refused using authentication mechanism ${op.mechanism}. ` +
-        'For details see the broker logfile.',
-    ),
-  )
+  return refused(loginRefused(verdict === 'accepted' ? 'notFromHere' : verdict, op.mechanism))
+}
+
+export function loginRefused(reason: Reason, mechanism: string): Refusal {
+  const text = `Login was refused using authentication mechanism ${mechanism}. For details see the broker logfile.`
+  return connectionRefusal(reason, 'ACCESS_REFUSED', text)
 }
 
 /** Decides whether a user may open a connection to a vhost. */

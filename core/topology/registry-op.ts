@@ -15,6 +15,8 @@ export interface Actor extends Principal {
   readonly owner: string
   /** The client id of MQTT; undefined for other protocols. */
   readonly clientId?: string | undefined
+  /** Called before the answer if the request changes anything. */
+  readonly onChange?: () => void
 }
 
 export interface ExchangeDeclare {
@@ -132,6 +134,8 @@ export type ClientCommandName =
   | 'listConsumers'
   | 'loginAttempts'
   | 'forgetLoginAttempts'
+  | 'throttledLogins'
+  | 'clearThrottledLogins'
 
 /** Commands on the traces of messages, of which every shard has a part. */
 export type TraceCommandName = 'startTrace' | 'listTraces' | 'readTrace' | 'deleteTrace'

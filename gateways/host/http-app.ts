@@ -1,6 +1,7 @@
 // The contract between a service that answers HTTP requests and the gateway that it runs in.
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { Audit } from '../../shared/audit.ts'
 import type { ListeningAddress, NodeFacts, ShardCounters } from '../../shared/bus/mail.ts'
 import type { ClusterMember } from '../../shared/cluster.ts'
 import type { GatewayHost } from './protocol.ts'
@@ -20,6 +21,7 @@ export interface HttpHost extends GatewayHost {
   catchUp(): void
   /** Makes all listeners of the node read their certificate files again. Throws if those are unusable. */
   reloadTls(): void
+  readonly audit: Audit
   /**
    * Calls `proceed` whenever something has come from the shards, and about twice a second, until it
    * returns false.

@@ -107,6 +107,7 @@ export class HttpRequests {
         loop.end()
       },
       whenMoved: (proceed) => this.waits.whenMoved(proceed),
+      audit: (entry) => this.owner.report({ report: 'audit', entry }),
       reloadTls: () => {
         readTlsFiles(planTls(host.settings as Config))
         this.owner.report({ report: 'reloadAsked' })

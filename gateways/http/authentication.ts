@@ -49,7 +49,16 @@ export async function login(
   })
   if (answer.error === undefined)
     return { name: answer.user, tags: answer.tags, external: answer.external }
-  const { reason } = answer.error
+  const { reason, retryAfterMs } = answer.error
+  if (retryAfterMs !== undefined) {
+    const headers = { 'retry-after': String(Math.ceil(retryAfterMs / 1000)) }
+    throw new ApiError(
+      429,
+      'too_many_requests',
+      'Too many wrong passwords. Try again later',
+      headers,
+    )
+  }
   host.log.warn(`HTTP login refused: user '${user}'`, {
     code: 'login_refused',
     peer: address,

@@ -6,8 +6,10 @@ import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest } from
 import fastify from 'fastify'
 import type { Config } from '../../shared/config/schema.ts'
 import { checkAccess } from './access.ts'
+import { limitAnonymousRequests } from './anonymous-requests.ts'
 import type { Api } from './api.ts'
 import { ApiError } from './api-error.ts'
+import { auditRequests } from './audit.ts'
 import { authenticate } from './authentication.ts'
 import { addDocsRoutes } from './docs-files.ts'
 import { readJsonBody } from './json-body.ts'
@@ -39,6 +41,8 @@ export async function createServer(api: Api, settings: ServerSettings): Promise<
   })
   server.decorateRequest('user')
   readEveryBodyAsJson(server)
+  limitAnonymousRequests(server, api.settings['management.tcp.request_timeout'])
+  auditRequests(server, api)
   server.addHook('onRequest', async (request, reply) => {
     api.host.catchUp()
     addHeaders(request, reply, settings)

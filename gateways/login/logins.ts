@@ -9,6 +9,9 @@ import type { BackendChain } from './backend-chain.ts'
 import type { Credentials } from './credentials.ts'
 import type { LoginAnswer } from './identity.ts'
 
+/** A client that tries again as soon as it is refused is slowed down by this. */
+const throttledAnswerMs = 1000
+
 export class Logins {
   private readonly host: GatewayHost
   private readonly hasOtherBackends: boolean
@@ -24,7 +27,18 @@ export class Logins {
 
   /** Checks who a client is. `done` is called in a later turn of the gateway. */
   login(credentials: Credentials, done: (answer: LoginAnswer) => void): void {
-    this.check(credentials, done)
+    this.check(credentials, (answer) => {
+      if (answer.error?.retryAfterMs === undefined) return done(answer)
+      this.host.log.warn('login is throttled after too many wrong passwords', {
+        code: 'login_refused',
+        user: credentials.user,
+        address: credentials.address,
+      })
+      setTimeout(() => {
+        done(answer)
+        this.host.flushSoon()
+      }, throttledAnswerMs).unref()
+    })
   }
 
   async hashByScrypt(password: string): Promise<string> {
@@ -32,8 +46,9 @@ export class Logins {
   }
 
   private check(credentials: Credentials, done: (answer: LoginAnswer) => void): void {
-    if (this.hasOtherBackends) return void this.askBackends(credentials, done)
-    this.askRegistry(credentials, (answer) => {
+    // The registry comes first in any case, so that a throttled login reaches no backend.
+    const verdict = this.hasOtherBackends ? ({ verdict: 'slowHash' } as const) : {}
+    this.askRegistry({ ...credentials, ...verdict }, (answer) => {
       if (answer.error?.reason === 'slowHash') void this.askBackends(credentials, done)
       else done(answer)
     })
@@ -45,7 +60,7 @@ export class Logins {
     done: (answer: LoginAnswer) => void,
   ): Promise<void> {
     const found = await (await this.loadChain()).login(credentials)
-    const attempt = { ...credentials, password: undefined }
+    const attempt = { ...credentials, claimedUser: credentials.user }
     this.host.paceLogin(() => {
       if (typeof found === 'string') this.askRegistry({ ...attempt, verdict: found }, done)
       else {

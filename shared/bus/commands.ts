@@ -303,6 +303,8 @@ export type ClientCommand =
       readonly bySource: boolean
     }
   | { readonly op: 'forgetLoginAttempts' }
+  | { readonly op: 'throttledLogins' }
+  | { readonly op: 'clearThrottledLogins' }
 
 /** What each command is answered when it is not refused. */
 export interface CommandReplies extends TraceReplies {
@@ -389,6 +391,8 @@ export interface CommandReplies extends TraceReplies {
   readonly listConsumers: ConsumerPage
   readonly loginAttempts: { readonly items: readonly LoginCounts[] }
   readonly forgetLoginAttempts: Done
+  readonly throttledLogins: { readonly items: readonly ThrottledLogins[] }
+  readonly clearThrottledLogins: Done
   /** In the order in which they have registered. */
   readonly queueConsumers: ConsumerPage
 }
@@ -427,6 +431,16 @@ export interface ListedPolicy {
 export interface ConsumerPage {
   readonly items: readonly ListedConsumer[]
   readonly next?: number | undefined
+}
+
+/** An address, a user, or a pair of both, with too many wrong passwords. */
+export interface ThrottledLogins {
+  readonly address?: string
+  readonly user?: string
+  readonly failures: number
+  /** Logins that were refused without a check. */
+  readonly refused: number
+  readonly waitMs: number
 }
 
 export interface LoginCounts {

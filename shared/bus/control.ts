@@ -16,8 +16,8 @@ import type { StreamOp } from './stream-op.ts'
 /** Arguments travel as field tables, with their wire types. */
 export type WireArguments = FieldTable
 
-/** What the backends of a gateway say to a login: `accepted`, or the reason to refuse it. */
-export type Verdict = 'accepted' | 'login' | 'unavailable'
+/** What the backends of a gateway say to a login: `accepted`, or the reason to refuse it. `slowHash`: they were not asked yet. */
+export type Verdict = 'accepted' | 'login' | 'unavailable' | 'slowHash'
 
 /** What shards have to know of a user who comes from a directory, a web service or a token. */
 export interface ExternalAccess {
@@ -44,6 +44,8 @@ export type ControlOp =
       readonly wall: number
       /** Set if the gateway has checked the password itself. */
       readonly verdict?: Verdict
+      /** The name that the client gave, if `user` is the one that a backend has found. */
+      readonly claimedUser?: string
     }
   /** [registry] For a gateway that checks the password itself. */
   | { readonly op: 'findUser'; readonly user: string }

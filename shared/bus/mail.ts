@@ -3,6 +3,7 @@
 // by its event loop. A shard has none: its doorbell says that there is mail.
 
 import type { MessagePort } from 'node:worker_threads'
+import type { AuditEntry } from '../audit.ts'
 import type { ClusterMember, ClusterReport } from '../cluster.ts'
 import type { CounterMemory } from '../statistics/counter-table.ts'
 import type { ArenaMemory } from './arena.ts'
@@ -206,6 +207,7 @@ export type ThreadReport =
   /** An operator has asked by the HTTP API for what SIGHUP does. */
   | { readonly report: 'reloadAsked' }
   | ({ readonly report: 'cluster' } & ClusterReport)
+  | { readonly report: 'audit'; readonly entry: AuditEntry }
   | { readonly report: 'failed'; readonly text: string }
   /** A shard's answer to the mail `finish`. */
   | { readonly report: 'finished' }

@@ -81,6 +81,10 @@ export const NodeColumn = {
   written: 9,
   /** Goes up when a reader wants the latest counters. */
   asked: 10,
+  loginsSucceeded: 11,
+  loginsFailed: 12,
+  /** They count as failed too. */
+  loginsThrottled: 13,
 } as const
 
 /** Whole cache lines. */

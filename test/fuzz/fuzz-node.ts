@@ -197,6 +197,8 @@ export class FuzzNode implements ConnectionOwner {
       arena,
       rates,
       storage,
+      loginRules: this.settings,
+      audit: (entry) => JSON.stringify(entry),
       metadata: new MemoryMetadata(),
       registry: registrySettings(this.settings, randomBytes),
       random: () => random.next(),

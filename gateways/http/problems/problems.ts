@@ -14,6 +14,7 @@ import { findOpenFiles } from './open-files.ts'
 import { findPausedQueues } from './paused-queues.ts'
 import type { Problem, ProblemKind, Severity } from './problem.ts'
 import { findStuckConsumers } from './stuck-consumers.ts'
+import { findThrottledLogins } from './throttled-logins.ts'
 import { findUnconsumedQueues } from './unconsumed-queues.ts'
 import { findUnroutableMessages } from './unroutable-messages.ts'
 import { Watch } from './watch.ts'
@@ -26,6 +27,7 @@ const kinds: readonly ProblemKind[] = [
   findExpiringCertificates,
   findOpenFiles,
   findFailedLinks,
+  findThrottledLogins,
   findStuckConsumers,
   findFullQueues,
   findUnconsumedQueues,

@@ -254,6 +254,15 @@ export const deathMetrics: readonly CounterMetric[] = [
 
 /** What the node has done since its start. */
 export const churnFamilies: Families<CounterMetric> = {
+  auth_attempt_metrics: [
+    sum('auth_attempts_succeeded_total', 'Logins that succeeded', ofNode.loginsSucceeded),
+    sum('auth_attempts_failed_total', 'Logins that were refused', ofNode.loginsFailed),
+    sum(
+      'auth_attempts_throttled_total',
+      'Logins that were refused after too many wrong passwords',
+      ofNode.loginsThrottled,
+    ),
+  ],
   connection_churn_metrics: [
     sum('connections_opened_total', 'Connections opened', ofNode.connectionsOpened),
     sum('connections_closed_total', 'Connections closed', ofNode.connectionsClosed),

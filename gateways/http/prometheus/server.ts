@@ -5,6 +5,7 @@ import { constants, gzip } from 'node:zlib'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import fastify from 'fastify'
 import type { Config } from '../../../shared/config/schema.ts'
+import { limitAnonymousRequests } from '../anonymous-requests.ts'
 import type { Api } from '../api.ts'
 import { queryOf } from '../api.ts'
 import { askedMember } from '../cluster.ts'
@@ -24,6 +25,7 @@ export async function createMetricsServer(api: Api): Promise<FastifyInstance> {
     routerOptions: { ignoreTrailingSlash: true },
     forceCloseConnections: true,
   })
+  limitAnonymousRequests(server, config['management.tcp.request_timeout'])
   server.addHook('onRequest', async () => {
     api.host.catchUp()
     await api.catalog.loaded

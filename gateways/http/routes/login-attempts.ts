@@ -2,6 +2,7 @@
 
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { LoginCounts } from '../../../shared/bus/commands.ts'
+import { NodeColumn } from '../../../shared/statistics/columns.ts'
 import type { Api } from '../api.ts'
 import { answerDone, paramsOf } from '../api.ts'
 import { notFound } from '../api-error.ts'
@@ -9,6 +10,26 @@ import type { Json } from '../lists/list.ts'
 import { nodeName } from '../node-name.ts'
 
 export function addLoginAttemptRoutes(server: FastifyInstance, api: Api): void {
+  server.get('/api/auth/throttled', { config: { access: 'monitoring' } }, async () => {
+    const { items } = await api.command({ op: 'throttledLogins' })
+    return {
+      refused: api.statistics.node.value(NodeColumn.loginsThrottled),
+      items: items.map(({ waitMs, ...item }) => ({
+        ...item,
+        retry_after: Math.ceil(waitMs / 1000),
+      })),
+    }
+  })
+
+  server.delete(
+    '/api/auth/throttled',
+    { config: { access: 'administrator' } },
+    async (_, reply) => {
+      await api.command({ op: 'clearThrottledLogins' })
+      return answerDone(reply)
+    },
+  )
+
   for (const path of ['/api/auth/attempts/:node', '/api/auth/attempts/:node/source']) {
     const bySource = path.endsWith('/source')
 

@@ -39,6 +39,7 @@ export function addSessionRoutes(server: FastifyInstance, api: Api): void {
     const form = (request.body ?? new URLSearchParams()) as URLSearchParams
     const credentials = { user: form.get('username') ?? '', password: form.get('password') ?? '' }
     const user = await login(api.host, request.raw, credentials)
+    request.user = user
     checkAccess(user, 'management')
     const token = issueToken(api, credentials)
     return reply.send({ token, user: renderSession(api, user) })

@@ -17,6 +17,7 @@ const file = join(dir, 'warren.conf')
 const safe = [
   writeSelfSigned([], { dir, days: '40', client: 'app' }),
   'listeners.tcp.default = 127.0.0.1:5672',
+  'log.audit.file = audit.log',
   'default_pass = a-long-password',
   'max_connections_per_address = 1000',
   `data_dir = ${dir}/data`,
@@ -51,6 +52,7 @@ test.each([
   ],
   ['certificate_unreadable', ['ssl_options.certfile=/no/such/file']],
   ['secret_in_arguments', ['default_pass=other']],
+  ['no_throttle', ['login_throttle.enabled=false']],
   ['core_dumps', ['core_dumps=true']],
 ])('%s is found for %j', async (code, set) => {
   expect(await codes({}, set)).toEqual([code])

@@ -186,6 +186,24 @@ export const session: Chapter = {
         'The file can be read by the user of the broker and by root. Who sends `Authorization: LocalToken TOKEN` from this machine may do everything. Through a proxy, and for other machines, neither exists.',
       answers: { 200: allFields({ file: text }), 404: named('Error') },
     },
+    'GET /auth/throttled': {
+      summary: 'Lists up to 100 addresses and users that have had too many wrong passwords lately',
+      answers: {
+        200: allFields({
+          refused: told(integer, 'all throttled logins since the start'),
+          items: listOf(
+            fields({
+              address: text,
+              user: text,
+              failures: integer,
+              refused: integer,
+              retry_after: told(integer, 'seconds'),
+            }),
+          ),
+        }),
+      },
+    },
+    'DELETE /auth/throttled': does('Lets all who are throttled try again'),
     ...attemptsAt('/auth/attempts/:node', 'by protocol'),
     ...attemptsAt('/auth/attempts/:node/source', 'by address and user'),
   },

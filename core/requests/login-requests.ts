@@ -1,0 +1,31 @@
+// Answers the logins of all gateways. Only the registry's shard gets them.
+
+import type { ControlOp } from '../../shared/bus/control.ts'
+import type { Answer } from '../../shared/bus/replies.ts'
+import { NodeColumn } from '../../shared/statistics/columns.ts'
+import type { Declarations } from '../registry/declarations.ts'
+import type { ShardState } from '../state/shard-state.ts'
+
+export function logIn(
+  { clock, counters, loginAttempts, loginGuard }: ShardState,
+  declarations: Declarations | undefined,
+  op: Extract<ControlOp, { op: 'authenticate' }>,
+  done: (answer: Answer<'authenticate'>) => void,
+): void {
+  const finish = (answer: Answer<'authenticate'>): void => {
+    const hasSucceeded = answer.error === undefined
+    loginAttempts.count(op, hasSucceeded)
+    counters.onNode(hasSucceeded ? NodeColumn.loginsSucceeded : NodeColumn.loginsFailed)
+    done(answer)
+  }
+  const throttled = loginGuard?.refusalOf(op, clock.now)
+  if (throttled !== undefined) {
+    counters.onNode(NodeColumn.loginsThrottled)
+    return finish(throttled)
+  }
+  declarations?.run(op, undefined, (answer) => {
+    // The gateway has to check the password, and then asks again.
+    if (answer.error?.reason === 'slowHash') done(answer)
+    else finish(loginGuard?.conclude(op, answer, clock.now) ?? answer)
+  })
+}

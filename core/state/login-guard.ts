@@ -1,0 +1,111 @@
+// Has the last word on every login of the node, whichever protocol and backend it has come by: throttles
+// guesses, holds users to their address ranges, and tells the audit log.
+
+import type { AddressRange } from '../../shared/addresses.ts'
+import { isInRanges, parseRanges, sourceOf } from '../../shared/addresses.ts'
+import type { Audit } from '../../shared/audit.ts'
+import type { ControlOp } from '../../shared/bus/control.ts'
+import type { Answer } from '../../shared/bus/replies.ts'
+import type { Config } from '../../shared/config/schema.ts'
+import type { WriteLog } from '../../shared/log.ts'
+import { TokenBucket } from '../../shared/token-bucket.ts'
+import { loginRefused } from '../topology/logins.ts'
+import { boundedName } from './login-attempts.ts'
+import { LoginThrottle } from './login-throttle.ts'
+
+type Login = Extract<ControlOp, { op: 'authenticate' }>
+type LoginAnswer = Answer<'authenticate'>
+
+export class LoginGuard {
+  readonly throttle: LoginThrottle
+  private readonly isThrottling: boolean
+  private readonly exempt: readonly AddressRange[]
+  private readonly rangesByUser: ReadonlyMap<string, readonly AddressRange[]>
+  private readonly report: WriteLog
+  private readonly audit: Audit | undefined
+  private readonly warnings = new TokenBucket(100, 1000)
+
+  constructor(config: Config, report: WriteLog, audit: Audit | undefined) {
+    this.throttle = new LoginThrottle(config)
+    this.isThrottling = config['login_throttle.enabled']
+    this.exempt = config['login_throttle.exempt'].flatMap((text) => parseRanges(text) ?? [])
+    this.rangesByUser = new Map(
+      config.allowed_addresses.map(([user, text]) => [foldedName(user), parseRanges(text) ?? []]),
+    )
+    this.report = report
+    this.audit = audit
+  }
+
+  /** The refusal of a login that is throttled, whether its password is right or wrong. */
+  refusalOf(login: Login, now: number): LoginAnswer | undefined {
+    if (!this.isGuessable(login)) return undefined
+    const retryAfterMs = this.throttle.check(sourceOf(login.address), claimedName(login), now)
+    if (retryAfterMs === 0) return undefined
+    return { error: { ...loginRefused('login', login.mechanism), retryAfterMs } }
+  }
+
+  /** Takes what the check of the credentials has found, and returns the answer for the client. */
+  conclude(login: Login, checked: LoginAnswer, now: number): LoginAnswer {
+    const { address, mechanism, protocol } = login
+    const user = boundedName(login.user)
+    const ranges = this.rangesByUser.get(foldedName(login.user))
+    const isOutside = ranges !== undefined && !isInRanges(address, ranges)
+    // Who is outside does not learn whether the password was right.
+    const answer = isOutside ? { error: loginRefused('login', mechanism) } : checked
+    if (isOutside) this.warn('login from outside of allowed_addresses', { user, address }, now)
+    const reason = isOutside ? 'address' : answer.error?.reason
+    // Every HTTP request is a login. The API itself tells of those that matter.
+    if (reason !== undefined || protocol !== 'http') {
+      const outcome = reason === undefined ? 'ok' : 'refused'
+      this.audit?.({
+        event: 'login',
+        outcome,
+        user,
+        address,
+        protocol,
+        details: { mechanism },
+        reason,
+      })
+    }
+    if (!this.isGuessable(login)) return answer
+    if (reason === undefined) this.throttle.onSuccess(sourceOf(address), claimedName(login))
+    else if (answer.error?.reason === 'login') this.countFailure(login, now)
+    return answer
+  }
+
+  private countFailure(login: Login, now: number): void {
+    const { password = '', protocol } = login
+    const reached = this.throttle.onFailure(
+      sourceOf(login.address),
+      claimedName(login),
+      password,
+      now,
+    )
+    for (const { address, user } of reached) {
+      this.warn('too many wrong passwords, so logins are throttled', { user, address }, now)
+      this.audit?.({ event: 'throttle', outcome: 'refused', user, address, protocol })
+    }
+  }
+
+  /** Certificates and signed tokens cannot be guessed, and clients with expired tokens are no attack. */
+  private isGuessable({ address, mechanism, password = '' }: Login): boolean {
+    const isSigned = mechanism === 'EXTERNAL' || /^eyJ[\w-]+\.[\w-]+\.[\w-]{40}/.test(password)
+    return this.isThrottling && !isSigned && !isInRanges(address, this.exempt)
+  }
+
+  private warn(text: string, fields: object, now: number): void {
+    if (this.warnings.take(now)) this.report('warn', text, { code: 'login_refused', ...fields })
+  }
+}
+
+function claimedName({ claimedUser, user }: Login): string {
+  return foldedName(claimedUser ?? user)
+}
+
+/** Directories take `Ada ` for `ada`, so another spelling must not get around a limit or a range. */
+function foldedName(name: string): string {
+  const plain = name
+    .normalize('NFKC')
+    .replaceAll(/\p{Default_Ignorable_Code_Point}|(?!\s)\p{Cc}/gu, '')
+  return boundedName(plain.replaceAll(/\s+/g, ' ').trim().toLowerCase())
+}

@@ -1,0 +1,120 @@
+// Limits how many passwords can be guessed: by one address for one user, by one address, and for one user.
+// Two rules keep it from locking out real clients. A wrong password that is repeated counts once, since
+// that is a client with an old configuration. And where a user has logged in before, only the guesses for
+// that user from that address count.
+
+import { createHmac, randomBytes } from 'node:crypto'
+import type { ThrottledLogins } from '../../shared/bus/commands.ts'
+import type { Config } from '../../shared/config/schema.ts'
+import { TokenBucket } from '../../shared/token-bucket.ts'
+import { RecentMap } from './recent-map.ts'
+
+/** Who tries many names from many addresses must not fill the memory. */
+const entriesMax = 30_000
+const passwordsRemembered = 3
+
+export type ThrottleScope = Pick<ThrottledLogins, 'address' | 'user'>
+
+interface Counter {
+  readonly scope: ThrottleScope
+  readonly bucket: TokenBucket
+  /** Short keyed digests of the latest wrong passwords. */
+  passwords: readonly number[]
+  failures: number
+  refused: number
+  /** Its limit was reached at this time. That is reported once in a period. */
+  reportedAt: number
+}
+
+export class LoginThrottle {
+  private readonly config: Config
+  private readonly counters = new RecentMap<Counter>(entriesMax)
+  /** The pairs of address and user that have logged in. Failures cannot push them out. */
+  private readonly familiar = new RecentMap<true>(entriesMax)
+  private digestKey: Uint8Array | undefined
+
+  constructor(config: Config) {
+    this.config = config
+  }
+
+  /** How long this login has to wait; 0 if its password may be checked. A refusal is counted. */
+  check(address: string, user: string, now: number): number {
+    if (this.counters.size === 0) return 0
+    const pair = { address, user }
+    let waitMs = 0
+    for (const scope of this.familiar.has(keyOf(pair)) ? [pair] : [pair, { address }, { user }]) {
+      const counter = this.counters.get(keyOf(scope))
+      if (counter === undefined || counter.bucket.waitMs(now) === 0) continue
+      counter.refused++
+      waitMs = Math.max(waitMs, counter.bucket.waitMs(now))
+    }
+    return waitMs
+  }
+
+  onSuccess(address: string, user: string): void {
+    this.familiar.put(keyOf({ address, user }), true)
+  }
+
+  /** Counts a wrong password, and returns what is newly throttled. */
+  onFailure(address: string, user: string, password: string, now: number): ThrottleScope[] {
+    const { config } = this
+    const pair = this.counterOf({ address, user }, config['login_throttle.per_address_and_user'])
+    this.digestKey ??= randomBytes(16)
+    const digest = createHmac('sha256', this.digestKey).update(password).digest().readUIntBE(0, 3)
+    if (pair.passwords.includes(digest)) return []
+    pair.passwords = [digest, ...pair.passwords].slice(0, passwordsRemembered)
+    const counters = [
+      pair,
+      this.counterOf({ address }, config['login_throttle.per_address']),
+      this.counterOf({ user }, config['login_throttle.per_user']),
+    ]
+    const reached: ThrottleScope[] = []
+    for (const counter of counters) {
+      counter.failures++
+      counter.bucket.take(now)
+      if (counter.bucket.waitMs(now) === 0 || this.isRecent(counter, now)) continue
+      counter.reportedAt = now
+      reached.push(counter.scope)
+    }
+    return reached
+  }
+
+  /** Those that are at their limit, or were within the last period. The 100 with most refusals. */
+  list(now: number): ThrottledLogins[] {
+    return [...this.counters.values()]
+      .filter((counter) => counter.bucket.waitMs(now) > 0 || this.isRecent(counter, now))
+      .sort((a, b) => b.refused - a.refused)
+      .slice(0, 100)
+      .map(({ scope, bucket, failures, refused }) => ({
+        ...scope,
+        failures,
+        refused,
+        waitMs: bucket.waitMs(now),
+      }))
+  }
+
+  clear(): void {
+    this.counters.clear()
+  }
+
+  private isRecent({ reportedAt }: Counter, now: number): boolean {
+    return now - reportedAt < this.config['login_throttle.period']
+  }
+
+  private counterOf(scope: ThrottleScope, limit: number): Counter {
+    const counter = this.counters.get(keyOf(scope)) ?? {
+      scope,
+      bucket: new TokenBucket(limit, this.config['login_throttle.period'] / limit),
+      passwords: [],
+      failures: 0,
+      refused: 0,
+      reportedAt: Number.NEGATIVE_INFINITY,
+    }
+    this.counters.put(keyOf(scope), counter)
+    return counter
+  }
+}
+
+function keyOf({ address = '', user }: ThrottleScope): string {
+  return user === undefined ? address : `${address} ${user}`
+}

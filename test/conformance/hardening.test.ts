@@ -1,0 +1,201 @@
+// A broker as an auditor wants it: throttling, address ranges, the audit log, reloads, and no secrets in logs.
+
+import { once } from 'node:events'
+import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { connect as connectSocket } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { connect } from 'amqplib'
+import { connectAsync } from 'mqtt'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { writeSelfSigned } from '../../core/cli/self-signed.ts'
+import { loadConfig } from '../../core/config/load.ts'
+import { hasGuestPassword } from '../../core/doctor/logins.ts'
+import { Amqp10Peer } from '../support/amqp10-peer.ts'
+import type { Broker } from '../support/broker.ts'
+import { externalBroker, printed, startWarren } from '../support/broker.ts'
+import { HttpApi } from '../support/http-api.ts'
+import { runWarren } from '../support/run-warren.ts'
+import { StreamPeer } from '../support/stream-peer.ts'
+import { eventually } from '../support/wait.ts'
+
+describe.skipIf(externalBroker() !== undefined)('a hardened broker', () => {
+  let dir: string
+  let broker: Broker
+  let admin: HttpApi
+
+  beforeAll(async () => {
+    dir = mkdtempSync(join(tmpdir(), 'warren-hardening-'))
+    writeSelfSigned([], { dir, days: '29' })
+    writeFileSync(join(dir, 'password'), 's3cret\n')
+    broker = await startWarren({
+      listen: ['amqp/ssl', 'http', 'mqtt', 'stomp', 'stream'],
+      settings: [
+        'shards=2',
+        `default_pass_file=${dir}/password`,
+        `ssl_options.certfile=${dir}/server.pem`,
+        `ssl_options.keyfile=${dir}/server.key`,
+        `log.audit.file=${dir}/audit.log`,
+        'management.tcp.request_timeout=2s',
+        'login_throttle.exempt=none',
+        'login_throttle.period=1h',
+        'login_throttle.per_address_and_user=3',
+        'allowed_addresses.far=192.0.2.0/24',
+        'allowed_addresses.ada=127.0.0.0/8',
+        ...['ada', 'far', 'app'].flatMap((user) => [
+          `default_users.${user}.password=${user}`,
+          `default_users.${user}.tags=management`,
+        ]),
+        'default_users.app.write=^mine$',
+        'default_users.app.read=^mine$',
+      ],
+    })
+    admin = new HttpApi(broker, 'guest', 's3cret')
+  })
+
+  afterAll(async () => {
+    await broker.stop()
+    rmSync(dir, { recursive: true })
+  })
+
+  const auditText = (): string => readFileSync(join(dir, 'audit.log'), 'utf8')
+  const entries = (): Record<string, unknown>[] =>
+    auditText()
+      .split('\n')
+      .slice(0, -1)
+      .map((line) => JSON.parse(line))
+  const audited = (entry: object) =>
+    expect
+      .poll(entries, { timeout: 30_000 })
+      .toContainEqual(expect.objectContaining({ address: '127.0.0.1', ...entry }))
+  const amqp = (username: string, password = username) =>
+    connect({ hostname: broker.host, port: broker.port, username, password })
+  const mqtt = (username: string, password = username) =>
+    connectAsync({
+      host: broker.host,
+      port: broker.portOf('mqtt'),
+      username,
+      password,
+      reconnectPeriod: 0,
+    })
+
+  async function stomp(user: string): Promise<void> {
+    const socket = connectSocket(broker.portOf('stomp'), broker.host)
+    socket.end(`CONNECT\nlogin:${user}\npasscode:${user}\n\n\0`)
+    expect(String(await once(socket, 'data'))).toMatch(/^CONNECTED/)
+  }
+
+  /** In how many of the five protocols and the HTTP API the user gets in with the right password. */
+  async function waysIn(user: string): Promise<number> {
+    const attempts = await Promise.allSettled([
+      amqp(user).then((connection) => connection.close()),
+      Amqp10Peer.open(broker, { user, password: user }).then((peer) => peer.destroy()),
+      mqtt(user).then((client) => client.endAsync()),
+      stomp(user),
+      StreamPeer.login(broker.portOf('stream'), user).then((peer) => peer.end()),
+      new HttpApi(broker, user).get('/whoami').then(({ status }) => expect(status).toBe(200)),
+    ])
+    return attempts.filter(({ status }) => status === 'fulfilled').length
+  }
+
+  it('counts wrong passwords across protocols, throttles all of them, and shows it', async () => {
+    await expect(amqp('ada', 's3cret-1')).rejects.toThrow()
+    await expect(mqtt('ada', 's3cret-2')).rejects.toThrow()
+    expect((await new HttpApi(broker, 'ada', 's3cret-3').get('/whoami')).status).toBe(401)
+    const [ways, answer] = await Promise.all([
+      waysIn('ada'),
+      new HttpApi(broker, 'ada').get('/whoami'),
+    ])
+    expect([ways, answer.status]).toEqual([0, 429])
+    expect(Number(answer.headers.get('retry-after'))).toBeGreaterThan(600)
+    await audited({ event: 'throttle', user: 'ada' })
+    const { out } = await runWarren(['list_throttled_logins', '--port', `${broker.portOf('http')}`])
+    expect(out).toMatch(/127\.0\.0\.1\s+ada\s+3\s+7/)
+    expect(JSON.stringify((await admin.get('/problems')).body)).toContain('logins_throttled')
+    await admin.delete('/auth/throttled')
+    expect(await waysIn('ada')).toBe(6)
+    await audited({ event: 'login', outcome: 'ok', user: 'ada', protocol: 'mqtt' })
+  })
+
+  it('refuses a user from outside of its ranges in all protocols', async () => {
+    expect(await waysIn('far')).toBe(0)
+    await audited({ event: 'login', outcome: 'refused', user: 'far', reason: 'address' })
+  })
+
+  it('audits what clients change and are refused, but not declarations that change nothing', async () => {
+    const connection = await amqp('app')
+    const open = async () => (await connection.createConfirmChannel()).on('error', () => {})
+    const channel = await open()
+    for (const queue of ['mine', 'mine', 'other']) await channel.assertQueue(queue)
+    await channel.purgeQueue('mine')
+    await expect(channel.get('other')).rejects.toThrow('403')
+    ;(await open()).publish('amq.topic', 'k', Buffer.from('s3cret'))
+    const subscriber = await mqtt('app')
+    subscriber.on('error', () => {}).subscribe('t', () => {})
+    const by = { user: 'app', vhost: '/', protocol: 'amqp091' }
+    await audited({ ...by, outcome: 'ok', action: 'queuePurge', details: { queue: 'mine' } })
+    await audited({ ...by, outcome: 'refused', action: 'get' })
+    await audited({ ...by, outcome: 'refused', action: 'publish' })
+    await audited({ ...by, outcome: 'refused', protocol: expect.stringMatching(/^mqtt/) })
+    await audited({ ...by, action: 'queueDeclare', details: { queue: 'other' } })
+    expect(entries().filter(({ action }) => action === 'queueDeclare')).toHaveLength(2)
+    await Promise.all([connection.close(), subscriber.endAsync(true)])
+  })
+
+  it('audits the HTTP API, and writes no secret and no forged line anywhere', async () => {
+    await admin.put('/users/bob', { password: 's3cret', tags: 'administrator' })
+    await admin.post('/definitions', { users: [{ name: 'eve', password: 's3cret', tags: '' }] })
+    await admin.logIn('x\nFORGED', 's3cret')
+    await new HttpApi(broker, 'app').get('/auth/hash_password/s3cret')
+    await audited({
+      user: 'guest',
+      outcome: 'ok',
+      details: { user: 'bob', tags: 'administrator', status: 201 },
+    })
+    await audited({ user: 'app', outcome: 'refused', protocol: 'http' })
+    await printed(broker, 'FORGED')
+    const all = auditText() + broker.process?.output() + (await admin.text('/config/effective'))
+    expect(all).not.toMatch(/s3cret|^FORGED/m)
+  })
+
+  it('reloads certificates and reopens the audit log on SIGHUP', async () => {
+    await printed(broker, 'server.pem expires on')
+    writeSelfSigned([], { dir, days: '99', force: true })
+    renameSync(join(dir, 'audit.log'), join(dir, 'audit.log.1'))
+    broker.process?.kill('SIGHUP')
+    await printed(broker, 'TLS certificate files read again')
+    const ca = readFileSync(join(dir, 'ca.pem'))
+    await (await connect(`amqps://app:app@localhost:${broker.portOf('amqp/ssl')}`, { ca })).close()
+    await audited({ event: 'login', user: 'app' })
+  })
+
+  it('reloads certificates by the API, or says why not', async () => {
+    const reloads = (): number => broker.process?.output().split('files read again').length ?? 0
+    const before = reloads()
+    expect((await admin.post('/tls/reload')).status).toBe(204)
+    await eventually('the AMQP listener has reloaded', () => reloads() > before)
+    writeFileSync(join(dir, 'server.key'), '')
+    expect((await admin.post('/tls/reload')).body.reason).toContain('server.key has no private key')
+  })
+
+  it('neither collects nor waits for the body of a stranger', async () => {
+    const socket = connectSocket(broker.portOf('http'), broker.host).on('error', () => {})
+    socket.write(
+      'POST /missing HTTP/1.1\r\nHost: a\r\nContent-Type: a/b\r\nContent-Length: 9000000\r\n\r\n',
+    )
+    expect(String(await once(socket, 'data'))).toContain('404')
+    await eventually('it is closed while it still sends', () => !socket.write('a'))
+  })
+
+  it.runIf(existsSync('/proc/self/coredump_filter'))('keeps its memory out of core dumps', () => {
+    expect(readFileSync(`/proc/${broker.process?.pid}/coredump_filter`, 'utf8')).toBe('00000000\n')
+  })
+
+  it('is asked by the doctor whether the password is still guest', async () => {
+    const set = [`management.tcp.port=${broker.portOf('http')}`, 'default_user=first']
+    for (const password of ['guest', 'changed']) {
+      await admin.put('/users/first', { password, tags: '' })
+      expect(await hasGuestPassword(loadConfig({ env: {}, set }).config)).toBe(password === 'guest')
+    }
+  })
+})

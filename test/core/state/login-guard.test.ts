@@ -1,0 +1,91 @@
+import { expect, test } from 'vitest'
+import { loadConfig } from '../../../core/config/load.ts'
+import { LoginGuard } from '../../../core/state/login-guard.ts'
+import { loginRefused } from '../../../core/topology/logins.ts'
+
+class Node {
+  now = 0
+  readonly guard: LoginGuard
+  private guesses = 0
+
+  constructor(...set: string[]) {
+    this.guard = new LoginGuard(loadConfig({ env: {}, set }).config, () => {}, undefined)
+  }
+
+  /** The password `right` is right, and one that begins with `down` finds the directory down. */
+  login(address: string, user: string, password = 'right', mechanism = 'PLAIN'): string {
+    const op = {
+      op: 'authenticate',
+      address,
+      user,
+      password,
+      mechanism,
+      protocol: 'mqtt',
+      loopback: false,
+      wall: 0,
+    } as const
+    if (this.guard.refusalOf(op, this.now) !== undefined) return 'throttled'
+    const error = loginRefused(password.startsWith('down') ? 'unavailable' : 'login', mechanism)
+    const checked = password === 'right' ? { user, tags: [] } : { error }
+    return this.guard.conclude(op, checked, this.now).error?.reason ?? 'ok'
+  }
+
+  /** How many of 300 guesses are checked. */
+  guess(who: (index: number) => readonly [address: string, user: string]): number {
+    const answers = Array.from({ length: 300 }, (_, i) =>
+      this.login(...who(i), `${this.guesses++}`),
+    )
+    return answers.filter((answer) => answer === 'login').length
+  }
+}
+
+test('an address has ten guesses for a user, then one every six seconds, however it spells the name', () => {
+  const node = new Node()
+  expect(node.guess((i) => [`2001:db8::${i}`, `Ada${' '.repeat(i)}`])).toBe(10)
+  expect(node.login('2001:db8::1', 'ada')).toBe('throttled')
+  expect([node.login('2001:db8::1', 'bob'), node.login('10.0.0.2', 'ada')]).toEqual(['ok', 'ok'])
+  expect(node.guard.throttle.list(0)).toEqual([
+    { address: '2001:db8:0:0::/64', user: 'ada', failures: 10, refused: 291, waitMs: 6000 },
+  ])
+  node.now += 6000
+  expect(node.login('2001:db8::1', 'ada')).toBe('ok')
+  expect(node.guess(() => ['2001:db8::1', 'ada'])).toBe(1)
+})
+
+test('guesses for many users or from many addresses lock nobody out where they have logged in', () => {
+  const node = new Node()
+  node.login('10.0.0.1', 'ada')
+  expect(node.guess((i) => ['10.0.0.1', `user${i}`])).toBe(100)
+  expect(node.guess((i) => [`10.1.0.${i % 250}`, 'ada'])).toBe(100)
+  expect(node.login('10.0.0.1', 'ada')).toBe('ok')
+  expect(node.login('10.0.0.2', 'ada')).toBe('throttled')
+  expect(node.login('10.0.0.2', 'ada', 'right', 'EXTERNAL')).toBe('ok')
+  expect(node.login('10.0.0.2', 'ada', `eyJhbGc.e30.${'s'.repeat(43)}`)).toBe('login')
+})
+
+test('an old password that is repeated, and a directory that is down, throttle nobody', () => {
+  const node = new Node()
+  for (let i = 0; i < 300; i++) node.login('10.0.0.1', 'ada', i % 2 === 0 ? 'old' : `down${i}`)
+  expect(node.login('10.0.0.1', 'ada')).toBe('ok')
+})
+
+test('throttling can be off, or off for some addresses', () => {
+  expect(new Node().guess(() => ['127.0.0.1', 'ada'])).toBe(300)
+  expect(new Node('login_throttle.exempt.1=10.0.0.0/8').guess(() => ['10.0.0.1', 'ada'])).toBe(300)
+  expect(new Node('login_throttle.enabled=false').guess(() => ['10.0.0.1', 'ada'])).toBe(300)
+})
+
+test('a user with address ranges is refused elsewhere, as for a wrong password', () => {
+  const node = new Node('allowed_addresses.ada=10.0.0.0/8, fd00::/8')
+  const from = ['10.9.9.9', 'fd12::1', '11.0.0.1', '127.0.0.1', '']
+  expect(from.map((address) => node.login(address, 'ADA'))).toEqual([
+    'ok',
+    'ok',
+    'login',
+    'login',
+    'login',
+  ])
+  expect(node.login('11.0.0.1', 'ada', 'right', 'EXTERNAL')).toBe('login')
+  expect(node.login('11.0.0.1', 'bob')).toBe('ok')
+  expect(() => new Node('allowed_addresses.ada=10.0.0.0/88')).toThrow('10.0.0.0/88')
+})
