@@ -1,0 +1,131 @@
+// Attacks that need no account: sockets that never finish, frames that never end, and broken TLS.
+
+import assert from 'node:assert'
+import { once } from 'node:events'
+import { Duplex } from 'node:stream'
+import { connect } from 'node:tls'
+import { amqp091 } from '../fuzz/seeds/amqp091.ts'
+import { encodeMethod, PROTOCOL_HEADER } from '../support/amqp-wire.ts'
+import { SASL_HEADER } from '../support/amqp10-peer.ts'
+import { eventually, pause } from '../support/wait.ts'
+import { httpRequest, paced, upgradeRequest } from './requests.ts'
+import type { Attack, ListenerName, Target } from './target.ts'
+import { listeners } from './target.ts'
+
+type Opening = readonly [listener: ListenerName, ...parts: (string | Buffer)[]]
+
+const hex = (digits: string): Buffer => Buffer.from(digits.replaceAll(' ', ''), 'hex')
+
+/** Opens sockets, and waits until the broker has closed them. With `drips`, each sends a byte every 3 s. */
+async function outwait(
+  target: Target,
+  count: number,
+  openings: readonly Opening[],
+  drips = false,
+): Promise<string> {
+  const before = target.openFiles()
+  const sockets = await paced(count, count / 4, (index) => {
+    const [listener, ...parts] = openings[index % openings.length] as Opening
+    const socket = target.dial(listener)
+    for (const part of parts) socket.write(part)
+    return socket
+  })
+  const most = target.openFiles() - before
+  const start = performance.now()
+  const seconds = (): number => Math.round((performance.now() - start) / 1000)
+  for (let left = most; left > 5; left = target.openFiles() - before) {
+    assert(seconds() < 40, `${left} sockets are still open after 40 s`)
+    await (drips ? paced(count, count / 3, (index) => sockets[index]?.write('a')) : pause(1000))
+  }
+  return `${count} sockets, ${Math.max(0, most)} open at once, all closed after ${seconds()} s`
+}
+
+export const halfOpenSockets: Attack = (target) =>
+  outwait(target, 10_000, [
+    ...listeners.map((listener): Opening => [listener]),
+    ['amqp', 'no protocol'],
+    ['http', httpRequest('GET /api/overview')],
+    ['http/web-stomp', upgradeRequest()],
+    ['http/web-stomp', upgradeRequest('/refused')],
+  ])
+
+const unfinished: readonly Opening[] = [
+  ['amqp', PROTOCOL_HEADER, hex('01 0000 00000fff')],
+  ['amqp', SASL_HEADER, hex('000001ff 0201 0000')],
+  ['amqp/ssl', hex('16 0301 0fff')],
+  ['mqtt', hex('10 ff0f')],
+  ['stomp', 'CONNECT\nlogin:'],
+  ['stream', hex('00000fff')],
+  ['http', 'GET / HTTP/1.1\r\nX: '],
+  ['http', httpRequest('POST /api/login', 'Content-Type: text/plain', 'Content-Length: 9999')],
+  ['http', httpRequest('PUT /api/users/a', 'Content-Length: 9999')],
+  ['http/web-mqtt', upgradeRequest(), hex('82 fe 0fff 00000000')],
+]
+
+export const slowSockets: Attack = (target) => outwait(target, 10_000, unfinished, true)
+
+/** Each announces 9 MB or more before any login, and sends 8 MB. */
+export const hugeFrames: Attack = (target) => {
+  const post = httpRequest(
+    'POST /missing',
+    'Content-Type: application/json',
+    'Content-Length: 9000000',
+  )
+  const heads: readonly Opening[] = [
+    ['amqp', PROTOCOL_HEADER, hex('01 0000 00ffffff')],
+    ['amqp', SASL_HEADER, hex('00ffffff 0201 0000')],
+    ['mqtt', hex('10 ffffff07')],
+    ['stomp', 'CONNECT\ncontent-length:9000000\n\n'],
+    ['stream', hex('00ffffff')],
+    ['http', 'GET / HTTP/1.1\r\nX: '],
+    ['http', post],
+    ['http/prometheus', post],
+    ['http/web-mqtt', upgradeRequest(), hex('82 ff 0000000000ffffff 00000000')],
+    ['http/web-stomp', upgradeRequest(), hex('82 ff 0000000000ffffff 00000000')],
+  ]
+  const filler = Buffer.alloc(8_000_000, 'a')
+  return outwait(
+    target,
+    500,
+    heads.map((head): Opening => [...head, filler]),
+  )
+}
+
+/** Records a session that declares a queue, and sends it again: whole, cut at every byte, and damaged. */
+export const brokenTls: Attack = async (target) => {
+  const queue = '/queues/%2F/replayed'
+  let count = 0
+  for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
+    const sent: Buffer[] = []
+    const raw = target.dial('amqp/ssl')
+    const socket = new Duplex({
+      read: () => {},
+      write: (chunk: Buffer, _encoding, done) => {
+        sent.push(chunk)
+        raw.write(chunk, done)
+      },
+    })
+    raw.on('data', (chunk) => socket.push(chunk))
+    const secure = connect({ socket, maxVersion, rejectUnauthorized: false }).resume()
+    await once(secure, 'secureConnect')
+    secure.write(
+      Buffer.concat([...amqp091.login, encodeMethod(1, 'queue.declare', { queue: 'replayed' })]),
+    )
+    await eventually(
+      'the queue is declared',
+      async () => (await target.api.delete(queue)).status === 204,
+    )
+    raw.destroy()
+    const session = Buffer.concat(sent)
+    await target.exchange('amqp/ssl', session)
+    await paced(session.length, 200, (at) =>
+      Promise.all([
+        target.exchange('amqp/ssl', session.subarray(0, at)),
+        target.exchange('https', session.with(at, 0xff)),
+      ]),
+    )
+    count += 1 + 2 * session.length
+    assert.equal((await target.api.get(queue)).status, 404, 'a replay has declared the queue')
+  }
+  return `${count} replayed, truncated or damaged sessions at 400 a second; none had an effect`
+}

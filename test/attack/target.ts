@@ -1,0 +1,119 @@
+// The broker that is attacked. It is always one that this script starts on loopback.
+
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import type { Socket } from 'node:net'
+import { connect } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { writeSelfSigned } from '../../core/cli/self-signed.ts'
+import { password, user } from '../fuzz/input.ts'
+import type { Broker } from '../support/broker.ts'
+import { startWarren } from '../support/broker.ts'
+import { HttpApi } from '../support/http-api.ts'
+
+/** Attacks, and says what it has done. Throws if the broker has allowed something that it should not. */
+export type Attack = (target: Target) => Promise<string>
+
+export const listeners = [
+  'amqp',
+  'amqp/ssl',
+  'mqtt',
+  'stomp',
+  'stream',
+  'http',
+  'https',
+  'http/web-stomp',
+  'http/web-mqtt',
+  'http/prometheus',
+] as const
+export type ListenerName = (typeof listeners)[number]
+
+export class Target {
+  readonly broker: Broker
+  /** As the user that attackers with an account have. */
+  readonly api: HttpApi
+  readonly folder: string
+  private readonly sockets = new Set<Socket>()
+  private dialed = 0
+
+  private constructor(broker: Broker, folder: string) {
+    this.broker = broker
+    this.folder = folder
+    this.api = new HttpApi(broker, user, password)
+  }
+
+  /** Limits and timeouts have their defaults, unless `settings` change them. */
+  static async start(settings: readonly string[]): Promise<Target> {
+    const folder = mkdtempSync(join(tmpdir(), 'warren-attack-'))
+    writeSelfSigned([], { dir: folder, days: '365' })
+    const broker = await startWarren({
+      dataDir: join(folder, 'data'),
+      listen: listeners.slice(1),
+      settings: [
+        `ssl_options.certfile=${folder}/server.pem`,
+        `ssl_options.keyfile=${folder}/server.key`,
+        `log.audit.file=${folder}/audit.log`,
+        `default_users.${user}.password=${password}`,
+        `default_users.${user}.tags=policymaker`,
+        'tcp_listen_options.backlog=4096',
+        ...settings,
+      ],
+    })
+    const target = new Target(broker, folder)
+    await target.api.get('/overview')
+    return target
+  }
+
+  /** A socket from one of 20 loopback addresses. It stays open when the broker closes its side. */
+  dial(listener: ListenerName): Socket {
+    const localAddress = `127.0.1.${1 + (this.dialed++ % 20)}`
+    const port = this.broker.portOf(listener)
+    const socket = connect({
+      host: '127.0.0.1',
+      port,
+      localAddress,
+      allowHalfOpen: true,
+      noDelay: true,
+    })
+    this.sockets.add(socket)
+    return socket
+      .on('error', () => {})
+      .on('close', () => this.sockets.delete(socket))
+      .resume()
+  }
+
+  /** Sends everything, closes its side, and returns all that the broker has answered. */
+  exchange(listener: ListenerName, ...parts: readonly (string | Uint8Array)[]): Promise<string> {
+    const socket = this.dial(listener).setEncoding('latin1')
+    let answer = ''
+    socket.on('data', (text) => {
+      answer += text
+    })
+    for (const part of parts) socket.write(part)
+    // The HTTP server drops the requests of a client that has closed its side.
+    if (listener === 'http') socket.once('end', () => socket.destroy())
+    else socket.end()
+    return new Promise((resolve) => socket.once('close', () => resolve(answer)))
+  }
+
+  openFiles(): number {
+    return readdirSync(`/proc/${this.broker.process?.pid}/fd`).length
+  }
+
+  /** The most memory that the broker has had so far. */
+  peakMegabytes(): number {
+    const status = readFileSync(`/proc/${this.broker.process?.pid}/status`, 'latin1')
+    return Math.round(Number(/VmHWM:\s*(\d+)/.exec(status)?.[1]) / 1024)
+  }
+
+  /** The log and the audit log. */
+  logs(): string {
+    return this.broker.process?.output() + readFileSync(join(this.folder, 'audit.log'), 'utf8')
+  }
+
+  async stop(): Promise<void> {
+    for (const socket of this.sockets) socket.destroy()
+    await this.broker.stop()
+    rmSync(this.folder, { recursive: true })
+  }
+}
