@@ -4,13 +4,15 @@ import type { FastifyInstance, FastifyRequest } from 'fastify'
 
 /** Has to be called before other hooks are added. `timeoutMs` is the time that the body may take. */
 export function limitAnonymousRequests(server: FastifyInstance, timeoutMs: number): void {
-  server.addHook('onRequest', async (request) => {
+  server.addHook('onRequest', async (request, reply) => {
     const { raw } = request
     const { headers } = raw
     if (headers['content-length'] === undefined && headers['transfer-encoding'] === undefined)
       return
     const timer = setTimeout(() => {
-      if (!raw.complete && !request.user) raw.socket.destroy()
+      if (raw.complete || request.user) return
+      if (!reply.raw.headersSent) raw.socket.write('HTTP/1.1 408 Request Timeout\r\n\r\n')
+      raw.socket.destroy()
     }, timeoutMs).unref()
     raw.once('close', () => clearTimeout(timer))
     if (needsBody(request)) return
