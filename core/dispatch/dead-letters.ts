@@ -145,6 +145,11 @@ export class DeadLetters implements DeathSink, TimerOwner {
       return this.giveUp(death, open)
     }
     this.build(death, name, settings.deadLetterRoutingKey)
+    const { exchangeAndKeySize, extraSize, propsSize } = this.entry
+    if (exchangeAndKeySize + extraSize + propsSize > this.state.arena.slabBytes) {
+      this.reportOnce(death, 'the headers of a dead letter have grown too large')
+      return this.giveUp(death, open)
+    }
     const to = this.resolve(death, exchange, open)
     if (to.local.length === 0 && to.remote.length === 0) return this.giveUp(death, open)
     return this.send(death, open, to)

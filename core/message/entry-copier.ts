@@ -89,6 +89,7 @@ export class EntryCopier {
   private open(prefix: number, body: number): boolean {
     const { words } = this
     this.taken.length = 0
+    if (prefix > this.arena.slabBytes) return false
     // Without this check, a large body would be copied in part and in vain, again and again, until
     // there is enough memory.
     const slabsLeft = this.arena.slabCount - this.arena.used()

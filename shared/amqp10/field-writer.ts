@@ -1,13 +1,22 @@
 // AMQP 1.0 values to values of 0-9-1 header tables, bytes to bytes. The types are those of RabbitMQ's
 // conversion; what 0-9-1 has no type for (decimals) is left out.
 
+import { slabBytes } from '../bus/arena.ts'
+import { DecodeError } from '../bytes/decode-error.ts'
 import type { Scratch } from '../bytes/scratch.ts'
 import { FieldTag } from '../message/field-table.ts'
 import { Code, constructorOf, skipValue } from './constructors.ts'
+import { FaultCode } from './fault.ts'
 import { ElementCursor } from './sections.ts'
 
 /** Values inside each other that are followed; deeper ones are left out. */
 const depthMax = 16
+
+/** Throws a DecodeError if no slab could hold what was written. A few bytes can stand for many values. */
+export function checkHeadSize(out: Scratch): void {
+  if (out.at > slabBytes)
+    throw new DecodeError(FaultCode.invalidField, 'the properties of the message are too large')
+}
 
 // HOT: once per application property; nothing is allocated for plain values
 /**
@@ -24,6 +33,7 @@ export function writeField(
   const code = view.getUint8(at)
   const found = constructorOf(code)
   if (found === undefined) return false
+  checkHeadSize(out)
   out.reserve(16)
   const to = out.view
   switch (found.type) {
@@ -209,20 +219,19 @@ function writeElements(
   const codeAt = at + (wide ? 9 : 3)
   if (codeAt >= end) return
   const code = view.getUint8(codeAt)
-  let from = codeAt + 1
-  for (let i = 0; i < count && from <= end && i < elementsMax; i++) {
-    const element = new Uint8Array(end - from + 1)
-    element[0] = code
-    element.set(bytes.subarray(from, end), 1)
-    const inner = new DataView(element.buffer)
-    let size = 0
+  const copy = new Uint8Array(bytes.subarray(codeAt, end))
+  const inner = new DataView(copy.buffer)
+  for (let i = 0, from = 0; i < count && i < elementsMax; i++) {
+    // The last byte of the element before is not needed any more.
+    copy[from] = code
+    let next: number
     try {
-      size = skipValue(inner, 0, element.length) - 1
+      next = skipValue(inner, from, copy.length) - 1
     } catch {
       return
     }
-    writeField(out, element, inner, 0, depth + 1)
-    from += size
+    writeField(out, copy, inner, from, depth + 1)
+    from = next
   }
 }
 

@@ -12,11 +12,13 @@ import { EntryFlag } from '../bus/wire.ts'
 import { copyBytes } from '../bytes/copy.ts'
 import { DecodeError } from '../bytes/decode-error.ts'
 import { Scratch } from '../bytes/scratch.ts'
+import { fitsShortstr } from '../bytes/utf8.ts'
 import type { ByteView } from '../bytes/view.ts'
 import { viewOf } from '../bytes/view.ts'
 import { FieldTag, findField } from '../message/field-table.ts'
 import { PropertyScan } from '../message/properties.ts'
 import { EntryToSections, writeDataHead } from './entry-to-sections.ts'
+import { checkHeadSize } from './field-writer.ts'
 import { BodyLayout } from './native-form.ts'
 import { renewOldForm } from './old-form.ts'
 import { SectionsToEntry } from './sections-to-entry.ts'
@@ -174,7 +176,7 @@ export class StoredFormReader {
     this.body = noBytes
     this.bodyAt = 0
     this.bodySize = 0
-    this.queue = Buffer.from(queue)
+    this.queue = Buffer.from(fitsShortstr(queue) ? queue : '')
     this.converter = new SectionsToEntry()
     this.head = new Scratch(1024)
     this.offsetAt = 0
@@ -185,7 +187,7 @@ export class StoredFormReader {
   // HOT: once per message read from a stream for a consumer of another protocol
   /**
    * Turns to the message at `bytes[at, at + size)`. What is no message of AMQP 1.0 is given as a body
-   * as it is: stream clients may publish any bytes.
+   * as it is: stream clients may publish any bytes. So is one whose properties no slab can hold.
    */
   prepare(bytes: Buffer, at: number, size: number): void {
     const { lastSize } = this
@@ -232,6 +234,7 @@ export class StoredFormReader {
       this.finish(renewed ?? bytes)
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error
+      this.lastSize = -1
       converter.convertStored(emptyMessage, 0, emptyMessage.length)
       this.finish(emptyMessage)
       this.body = bytes
@@ -259,6 +262,7 @@ export class StoredFormReader {
     this.extraSize = extra.at
     this.offsetAt = head.at + table.offsetAt
     head.copy(props.bytes, 0, props.at)
+    checkHeadSize(head)
     this.propsSize = props.at
     this.bytes = head.bytes
     converter.findBody(message)

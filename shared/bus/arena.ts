@@ -37,6 +37,11 @@ export function createArena(bytes: number, slabSize: number = slabBytes): ArenaM
 /** One thread's view of the arena. */
 export class Arena {
   readonly slabCount: number
+  /**
+   * The most that keys and properties of a published message may take. They have to lie in one slab, and
+   * the rest of that is for headers that the broker adds.
+   */
+  readonly headBytesMax: number
   readonly slabBytes: number
   private readonly data: SharedArrayBuffer
   // For each slab: 0 if it is free, else the number of the link that writes to it. Behind them, one
@@ -47,6 +52,7 @@ export class Arena {
 
   constructor(memory: ArenaMemory) {
     this.slabBytes = memory.slabBytes
+    this.headBytesMax = memory.slabBytes / 2
     this.data = memory.data
     this.owners = new Int32Array(memory.owners)
     this.slabCount = this.owners.length - 2

@@ -13,7 +13,7 @@ import { byteVariants } from './variants.ts'
 /** By the numbers of `Client`. */
 export const dialects: readonly Dialect[] = [amqp091, amqp10, mqtt(4), mqtt(5), stomp, stream]
 
-const declare = steps(Client.amqp091, declarations)
+export const declare: readonly Step[] = steps(Client.amqp091, declarations)
 /** The same, but no client is connected afterwards. */
 const prepared = [...declare, ...steps(hangUp, [Buffer.of(Client.amqp091)])]
 const wait = steps(clock, [Buffer.of(11)])
@@ -47,7 +47,7 @@ export function* variedSeeds(kind: 'fields' | 'bytes'): Generator<Buffer> {
   for (const [client, { login, consume, publish, conversations, variants }] of dialects.entries()) {
     const seen = new Set<string>()
     const vary = function* (
-      before: Step[],
+      before: readonly Step[],
       control: number,
       frames: readonly Buffer[],
       after: Step[],
@@ -72,6 +72,6 @@ export function* variedSeeds(kind: 'fields' | 'bytes'): Generator<Buffer> {
   }
 }
 
-function steps(control: number, frames: readonly Buffer[]): Step[] {
+export function steps(control: number, frames: readonly Buffer[]): Step[] {
   return frames.map((bytes) => ({ control, bytes }))
 }

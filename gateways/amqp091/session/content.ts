@@ -174,7 +174,7 @@ export class ContentAssembly {
       this.channel.bus.link ??
       this.chooseLink(this.names, this.namesAt, this.exchangeSize, this.keySize)
     const prefix = this.exchangeAndKeySize + extraSize + propsSize
-    if (prefix > this.client.arena.slabBytes) return propertiesTooLarge(propsSize)
+    if (prefix > this.client.arena.headBytesMax) return propertiesTooLarge(propsSize)
     if (!link.slabs.takeSome(prefix, bodySize)) return this.waitForMemory()
     this.link = link
     this.open(link, prefix, bodySize)

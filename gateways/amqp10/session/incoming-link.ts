@@ -259,6 +259,9 @@ export class IncomingLink {
       return unreadable(error)
     }
     const { owner } = this
+    if (incoming.props.at + incoming.extra.at > owner.client.bus.port.arena.headBytesMax) {
+      return amqpError(Condition.messageSizeExceeded, 'the properties of the message are too large')
+    }
     if (incoming.userIdAt >= 0 && !owner.client.bus.impersonator) {
       const error = this.checkUserId(bytes)
       if (error !== undefined) return error

@@ -27,8 +27,7 @@ export async function publishMessage(
     throw refusedPublish(channelError('PRECONDITION_FAILED', text))
   }
   const head = encodeHead(message, user)
-  const { slabBytes } = session.bus.port.arena
-  if (head.bytes.length > slabBytes) {
+  if (head.bytes.length > session.bus.port.arena.headBytesMax) {
     throw badRequest(`properties of ${head.propsSize} bytes are too large`)
   }
   let timer: NodeJS.Timeout | undefined

@@ -81,3 +81,5 @@ export const varintBytesMax = 4
 export const remainingLengthMax = 268_435_455
 /** Packet ids are 1 to this. */
 export const packetIdMax = 65535
+/** A packet has room for millions, and converting those would stall all other clients. */
+export const userPropertiesMax = 4096

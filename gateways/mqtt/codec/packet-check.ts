@@ -3,7 +3,7 @@
 // another packet, and bytes after the end.
 
 import type { Buffer } from 'node:buffer'
-import { PacketType, Reason, Version, varintBytesMax } from './constants.ts'
+import { PacketType, Reason, userPropertiesMax, Version, varintBytesMax } from './constants.ts'
 import { fault, malformed, protocolError } from './fault.ts'
 import { checkText } from './property-scan.ts'
 
@@ -183,11 +183,13 @@ class CheckingReader {
     this.end = this.at
     this.at = at
     const seen = new Set<number>()
+    let pairs = 0
     while (this.left() > 0) {
       const id = this.varint()
       const kind = grammar.get(id)
       if (kind === undefined) malformed(`property 0x${id.toString(16)} is not of this packet`)
       if (kind !== 'pair' && seen.has(id)) protocolError(`property 0x${id.toString(16)} twice`)
+      if (kind === 'pair' && ++pairs > userPropertiesMax) protocolError('too many user properties')
       seen.add(id)
       const value = this.property(kind)
       if (value === 0 && neverZero.has(id)) protocolError(`property 0x${id.toString(16)} is 0`)

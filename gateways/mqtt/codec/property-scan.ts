@@ -1,7 +1,7 @@
 // Checks the properties of a PUBLISH in one pass, and notes where those lie that the broker needs.
 
 import { isUtf8 } from '../../../shared/bytes/utf8.ts'
-import { PropertyId } from './constants.ts'
+import { PropertyId, userPropertiesMax } from './constants.ts'
 import { malformed, protocolError } from './fault.ts'
 
 /**
@@ -121,7 +121,7 @@ export class PropertyScan {
       case PropertyId.userProperty:
         this.text('name of a user property')
         this.text('value of a user property')
-        this.userPropertyCount++
+        if (++this.userPropertyCount > userPropertiesMax) protocolError('too many user properties')
         return true
       case PropertyId.subscriptionId:
         return protocolError('a client may not send a subscription identifier')

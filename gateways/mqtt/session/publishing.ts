@@ -133,7 +133,7 @@ export class Publishing {
     const { port } = channel.connection
     const { arena } = port
     const link = onlyShard < 0 ? source.ingress() : port.link(onlyShard)
-    if (prefix > arena.slabBytes) fault(Reason.packetTooLarge, 'properties are too large')
+    if (prefix > arena.headBytesMax) fault(Reason.packetTooLarge, 'properties are too large')
     const place = placeMessage(arena, link.slabs, prefix, payloadBytes, payloadAt, payloadSize)
     if (place === undefined) return false
     this.writePrefix(arena.slab(place.slab), place.at, publish, flags, basic)

@@ -49,7 +49,7 @@ export class Publisher implements ChannelEvents {
     const failure = writeProperties(head, frame, client.bus, replyTo)
     if (failure !== undefined) return failure
     const propsSize = head.at - this.exchangeAndKeySize
-    if (head.at > client.bus.port.arena.slabBytes) {
+    if (head.at > client.bus.port.arena.headBytesMax) {
       return processingError(`headers of ${propsSize} bytes are too large`)
     }
     scan.scan(head.bytes, this.exchangeAndKeySize, propsSize)

@@ -112,7 +112,8 @@ export class LocalDestination implements Destination {
       channel.announce(flags, slabs.slab, slabs.at, route.size, extraSize, props.size, body.size)
       return true
     }
-    if (headSize > arena.slabBytes) throw new Error(`a message has ${headSize} bytes of properties`)
+    if (headSize > arena.headBytesMax)
+      throw new Error(`a message has ${headSize} bytes of properties`)
     const place = placeMessage(arena, slabs, headSize, body.view.bytes, body.at, body.size)
     if (place === undefined) return false
     writeHead(message, arena.slabView(place.slab), place.at)
