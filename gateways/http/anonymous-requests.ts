@@ -23,5 +23,5 @@ export function limitAnonymousRequests(server: FastifyInstance, timeoutMs: numbe
 
 /** Endpoints with `access` read their body only after the login. */
 function needsBody({ routeOptions: { config } }: FastifyRequest): boolean {
-  return config.takesForm === true || config.access !== undefined
+  return config.takesForm === true || config.readsOwnBody === true || config.access !== undefined
 }

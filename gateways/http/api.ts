@@ -30,6 +30,8 @@ declare module 'fastify' {
     readonly access?: Access
     /** Whether its bodies are forms, and not JSON. */
     readonly takesForm?: boolean
+    /** Whether it takes a body without a login, and limits its size itself. */
+    readonly readsOwnBody?: boolean
     /** Whether it only refuses methods that its path does not have. */
     readonly isRefusal?: boolean
   }

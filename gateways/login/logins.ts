@@ -34,6 +34,8 @@ export class Logins {
         user: credentials.user,
         address: credentials.address,
       })
+      // One HTTP connection can have thousands of requests open, which would all be kept in memory.
+      if (credentials.protocol === 'http') return done(answer)
       setTimeout(() => {
         done(answer)
         this.host.flushSoon()

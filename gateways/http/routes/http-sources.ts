@@ -22,7 +22,8 @@ export function addHttpSourceRoutes(server: FastifyInstance, api: Api): void {
     // The body is read only when the source and its limit are known.
     scope.removeAllContentTypeParsers()
     scope.addContentTypeParser('*', (_request, _body, done) => done(null))
-    scope.post('/api/http-sources/:vhost/:name', async (request, reply) => {
+    const config = { readsOwnBody: true }
+    scope.post('/api/http-sources/:vhost/:name', { config }, async (request, reply) => {
       const { name = '', vhost = '' } = paramsOf(request)
       await api.catalog.loaded
       const value = api.topology.vhosts.get(vhost)?.parameters.get('http-source')?.get(name)
