@@ -1,6 +1,6 @@
 // What the process of a node does for its own security.
 
-import { writeFileSync } from 'node:fs'
+import { closeSync, writeFileSync } from 'node:fs'
 import { isatty } from 'node:tty'
 import type { Log } from '../../shared/log.ts'
 import type { LoadedConfig } from '../config/load.ts'
@@ -44,8 +44,12 @@ function watchFiles(loaded: LoadedConfig, log: Log): void {
 function reloadOnSignals(reload: () => void): void {
   const terminals = [0, 1, 2].filter(isatty)
   process.on('SIGHUP', () => {
-    if (terminals.every(isatty)) reload()
-    else process.emit('SIGTERM', 'SIGHUP')
+    if (terminals.every(isatty)) return reload()
+    // Node.js aborts at its exit if it cannot reset a terminal that is still open.
+    process.once('exit', () => {
+      for (const fd of terminals.splice(0)) closeSync(fd)
+    })
+    process.emit('SIGTERM', 'SIGHUP')
   })
   // Scripts that rotate logs often send this one. Without a listener, Node.js would open its debugger
   // to every user of the machine.
