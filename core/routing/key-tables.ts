@@ -2,6 +2,7 @@
 // routing key.
 
 import { ByteMap } from '../../shared/bytes/byte-map.ts'
+import { isTooDeep, topicLevelsMax } from '../../shared/message/mqtt-topic.ts'
 import { topicFilterArgument, topicToRoutingKey } from '../../shared/message/native-part.ts'
 import type { FieldTable } from '../../shared/message/value.ts'
 import { fieldOf, textOf } from '../../shared/message/value.ts'
@@ -42,6 +43,8 @@ export const topicExchange: ExchangeType = {
     if (filter !== undefined && topicToRoutingKey(filter) !== draft.routingKey) {
       return `Topic filter '${filter}' does not become the binding key '${draft.routingKey}'`
     }
+    if (isTooDeep(draft.routingKey))
+      return `Topic binding key has more than ${topicLevelsMax} words`
     const count = countHashWords(draft.routingKey)
     if (count <= HASH_WORDS_MAX) return undefined
     return (

@@ -7,6 +7,7 @@ const filterBytesMax = 65535
 
 /** Whether a topic filter is well-formed [MQTT-4.7.1-1 to 4.7.1-3, MQTT-4.7.3-1]. */
 export function isFilter(filter: string): boolean {
+  if (isTooDeep(filter)) return false
   if (filter === '' || utf8Size(filter) > filterBytesMax) return false
   if (!filter.includes('#') && !filter.includes('+')) return true
   const levels = filter.split('/')
@@ -19,4 +20,12 @@ export function isFilter(filter: string): boolean {
 /** Whether a topic name is well-formed: not empty, no wildcards. */
 export function isTopic(topic: string): boolean {
   return topic !== '' && !/[#+\0]/.test(topic)
+}
+
+/** The trees of filters and binding keys are walked by recursion, so their depth needs a limit. */
+export const topicLevelsMax = 1024
+
+/** Whether a filter or a binding key has too many levels, with either separator. */
+export function isTooDeep(key: string): boolean {
+  return key.length >= topicLevelsMax && key.split(/[./]/).length > topicLevelsMax
 }

@@ -2,8 +2,10 @@
 // goodbye.
 
 import { Buffer } from 'node:buffer'
+import { DecodeError } from '../../../shared/bytes/decode-error.ts'
 import { isTopic } from '../../../shared/message/mqtt-topic.ts'
 import type { Connect } from '../codec/packets.ts'
+import { PropertyScan } from '../codec/property-scan.ts'
 
 export interface Will {
   readonly topic: string
@@ -18,17 +20,18 @@ export interface Will {
 const delayId = 0x18
 const delayBytes = 5
 
-/** Reads the will of a CONNECT. 'malformed' if its topic is not a valid topic name. */
+/** Reads the will of a CONNECT. 'malformed' if it would not be a valid PUBLISH. */
 export function willOf({ packet, willProperties }: Connect): Will | 'malformed' | undefined {
   const { will } = packet
   if (will === undefined) return undefined
-  if (!isTopic(will.topic)) return 'malformed'
+  const properties = withoutDelay(willProperties ?? noProperties)
+  if (!isTopic(will.topic) || !canBePublished(properties)) return 'malformed'
   return {
     topic: will.topic,
     payload: Buffer.from(will.payload),
     qos: will.qos ?? 0,
     retain: will.retain === true,
-    properties: withoutDelay(willProperties ?? noProperties),
+    properties,
     delaySeconds: will.properties?.willDelayInterval ?? 0,
   }
 }
@@ -64,6 +67,16 @@ function withoutDelay(properties: Buffer): Buffer {
     at = behindProperty(properties, at)
   }
   return properties
+}
+
+function canBePublished(properties: Buffer): boolean {
+  try {
+    new PropertyScan().scan(properties, 0, properties.length)
+    return true
+  } catch (error) {
+    if (error instanceof DecodeError) return false
+    throw error
+  }
 }
 
 function behindProperty(properties: Buffer, at: number): number {

@@ -48,8 +48,9 @@ export class FrameWriter {
     return this
   }
 
+  /** A text is cut to what its length field allows. One of a client grows if it was not valid UTF-8. */
   string(text: string): this {
-    const bytes = Buffer.from(text)
+    const bytes = Buffer.from(text).subarray(0, 0x7fff)
     this.writer.u16(bytes.length)
     this.writer.raw(bytes)
     return this
