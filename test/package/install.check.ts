@@ -58,7 +58,7 @@ class Folder {
     const broker = runProgram('sh', ['-c', script], this.env)
     brokers.push(broker)
     const log = (): string => broker.lines().join('\n')
-    await eventually('ready', () => log().includes('Server startup complete')).catch(() =>
+    await eventually('ready', () => log().includes('Server startup complete'), 120_000).catch(() =>
       expect.fail(`${command} has not started:\n${log()}`),
     )
     return { broker, ports: announcedPorts(log()) }
