@@ -114,7 +114,7 @@ async function startNode(
 
 /** Clients hear of a shutdown first, since most libraries throw when their socket just ends. */
 async function stopNode(node: EmbeddedNode): Promise<void> {
-  node.gateways.shutdown()
+  await node.gateways.shutdown()
   await idle(node)
   node.stop()
   // The gateways have their last turn in the next round. After that, nothing uses the arena.

@@ -120,6 +120,8 @@ export class EmbeddedNode implements EmbeddedHost {
       this.shard.sweep()
       if (this.gateways.turn()) isBusy = true
     }
+    const hasLinks = this.shard.requests.declarations?.topology.hadLinks === true
+    if (hasLinks || this.parts.config['shovel.static'].length > 0) this.gateways.startLinks()
     return isBusy
   }
 

@@ -1,5 +1,5 @@
-// The gateways of one node of the broker for tests: one for all protocols, and one for HTTP that starts with
-// the first request. A reset replaces them.
+// The gateways of one node of the broker for tests: one for all protocols, and one each for HTTP and links, which
+// start when they are needed. A reset replaces them.
 //
 // Heartbeats and handshakes keep to the real clock, because clients do: an hour on the test's clock must not
 // look like an hour of silence.
@@ -9,13 +9,17 @@ import { Doorbell } from '../../shared/bus/doorbell.ts'
 import type { CutPoint, EmbeddedGateways, EmbeddedHost } from '../../shared/bus/embedded-gateway.ts'
 import type { ListeningAddress, ThreadReport } from '../../shared/bus/mail.ts'
 import type { ProtocolName } from '../../shared/config/services.ts'
+import { linksGateway } from '../../shared/links/status.ts'
 import type { ErrorFields, Log } from '../../shared/log.ts'
 import type { GatewayOptions, Service } from '../host/gateway.ts'
 import { Gateway } from '../host/gateway.ts'
 import type { HttpService } from '../host/http-requests.ts'
+import { createLinkHost } from '../host/link-host.ts'
 import type { BackgroundWork, Peer, Protocol } from '../host/protocol.ts'
 import { systemTime } from '../host/time-source.ts'
 import type { Transport } from '../host/transport.ts'
+import type { Links } from '../links/runtime/links.ts'
+import { mqtt } from '../mqtt/index.ts'
 import type { TransportOwner } from './faulty-transport.ts'
 import { FaultyTransport } from './faulty-transport.ts'
 import { isFrameName } from './frames.ts'
@@ -37,6 +41,7 @@ export class NodeGateways implements EmbeddedGateways, TransportOwner {
   private readonly all: Gateway[] = []
   private readonly main: Gateway
   private http: Gateway | undefined
+  private links: Promise<Links> | undefined
   private readonly transports = new Map<FaultyTransport, Peer>()
   private readonly responses = new Set<ServerResponse>()
   private readonly background = new Map<Protocol, BackgroundWork>()
@@ -115,8 +120,13 @@ export class NodeGateways implements EmbeddedGateways, TransportOwner {
     }
   }
 
-  shutdown(): void {
+  startLinks(): void {
+    if (!this.isStopping) this.links ??= this.loadLinks()
+  }
+
+  async shutdown(): Promise<void> {
     this.isStopping = true
+    await (await this.links)?.stop()
     for (const response of this.responses) response.destroy()
     for (const gateway of this.all) gateway.onMail({ mail: 'shutdown', reason: 'shutdown' })
   }
@@ -132,6 +142,12 @@ export class NodeGateways implements EmbeddedGateways, TransportOwner {
     const gateway = new Gateway(start, [], onReport, options)
     this.all.push(gateway)
     return gateway
+  }
+
+  private async loadLinks(): Promise<Links> {
+    const { startLinks } = await import('../links/index.ts')
+    const time = { ...systemTime, shardNow: () => this.host.clock.now() }
+    return startLinks(createLinkHost(this.start(linksGateway, { time }), mqtt))
   }
 
   private startHttp(): Gateway {

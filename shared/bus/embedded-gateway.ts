@@ -62,6 +62,8 @@ export interface EmbeddedGateways {
   cutAll(): void
   /** Keeps one confirm from a client of AMQP 0-9-1. */
   dropConfirm(connection: string, channel: number, tag: number): void
-  /** Tells all clients that the broker stops. */
-  shutdown(): void
+  /** Starts the gateway for shovels and federation, unless it runs. */
+  startLinks(): void
+  /** Stops the links, and tells all clients that the broker stops. */
+  shutdown(): Promise<void>
 }

@@ -159,6 +159,23 @@ describe('a broker for tests', () => {
     await expect(other.reset()).rejects.toThrow('the broker is closed')
   })
 
+  it('runs shovels, and ends them when it closes', async () => {
+    const { send } = await amqpClient(broker.url, 'q')
+    const value = {
+      'src-uri': broker.url,
+      'src-queue': 'q',
+      'dest-uri': 'amqp://',
+      'dest-queue': 'copy',
+    }
+    const other = await createBroker({
+      definitions: { parameters: [{ vhost: '/', component: 'shovel', name: 's', value }] },
+    })
+    send('q', 'a')
+    await other.queue('copy').waitFor((queue) => queue.messages === 1, { timeout: '1m' })
+    await other.close()
+    await broker.waitFor((queue) => queue.messages + queue.consumers === 0, { timeout: '1m' })
+  })
+
   it('says why it cannot start', async () => {
     await expect(createBroker({ settings: { hartbeat: 1 } })).rejects.toThrow(
       "did you mean 'heartbeat'",
