@@ -47,7 +47,8 @@ async function bundle(name, input, forPackage) {
     intro: `${name.includes('/embedded/') ? realTimers : ''}const urlInDist = (path) => require('node:url').pathToFileURL(require('node:path').join(__dirname, '${pathFrom(dirname(name), '.')}', path)).href`,
   })
   const [{ code, moduleIds, exports }] = output
-  if (forPackage) writeFile(join(dist, `${name}.cjs`), code)
+  // The loader of the code cache would take the broker for tests out of Jest's sandbox.
+  if (forPackage || name.includes('/embedded/')) writeFile(join(dist, `${name}.cjs`), code)
   else writeWithCodeCache(name, code)
   if (publicModules.includes(name)) {
     writeFile(

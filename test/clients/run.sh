@@ -231,6 +231,11 @@ mosquitto_tools() {
   done
 }
 
+# The broker for tests, in the test frameworks that its pages name.
+in_jest_and_vitest() { "$here/frameworks/run.sh" javascript "$work/frameworks"; }
+in_pytest() { "$here/frameworks/run.sh" python "$work/frameworks"; }
+in_junit() { "$here/frameworks/run.sh" java "$work/frameworks"; }
+
 pika() { python_ready && "$work/python/bin/python" "$here/python/pika_client.py"; }
 aio_pika() { python_ready && "$work/python/bin/python" "$here/python/aio_pika_client.py"; }
 
@@ -301,6 +306,7 @@ if [ ${#clients[@]} = 0 ]; then
   clients+=(stream_go stream_java)
   clients+=(paho_py paho_go paho_c mosquitto_tools)
   clients+=(first_message dashboard logins)
+  clients+=(in_jest_and_vitest in_pytest in_junit)
   clients+=(api_curl rabbitmqadmin pyrabbit2 amqpstorm api_npm rabbit_hole)
   if [ -n "${WARREN_TEST_RABBITMQ:-}" ]; then clients+=(api_compare definitions); fi
 fi
