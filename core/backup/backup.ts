@@ -1,17 +1,27 @@
 // `warren backup`: copies a data directory as it is at one moment, whether or not a broker runs on it.
 
-import { existsSync, statSync } from 'node:fs'
+import { statSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { warrenVersion } from '../../shared/version.ts'
 import { connectToOwner, lockDirectory } from '../store/files/directory-lock.ts'
 import { readFacts } from '../store/files/node-directory.ts'
 import { TargetFolder } from './files.ts'
+import type { AskNode } from './lease.ts'
 import { leaseClient } from './lease.ts'
-import type { Manifest } from './manifest.ts'
+import type { ListedFile, Manifest } from './manifest.ts'
 import { dataFolder, manifestName } from './manifest.ts'
+import type { SnapshotFile } from './snapshot.ts'
 import { Snapshot } from './snapshot.ts'
 
+/** The leader of a cluster (see core/cluster-node/backup.ts). */
+export interface ClusterSource {
+  readonly files: string
+  readonly locked: string
+  forSingleNode(file: SnapshotFile, room: string): Promise<SnapshotFile>
+}
+
 export interface BackupOptions {
+  readonly cluster?: ClusterSource | undefined
   /** What has to stay free if the backup goes to the broker's disk, so that it raises no alarm. */
   readonly diskLimitBytes: number
   /** Called before the files are copied. `pausedMs` is undefined if no broker runs. */
@@ -23,21 +33,9 @@ export async function backUp(
   to: string,
   options: BackupOptions,
 ): Promise<Manifest> {
-  if (!existsSync(dataDir) || readFacts(dataDir) === undefined) {
-    throw new Error(
-      `${dataDir} is not a data directory: name the broker's with --data-dir or --config`,
-    )
-  }
   const target = new TargetFolder(to, 'each backup needs a folder of its own')
-  const lock = await lockDirectory(dataDir)
-  if (lock.kind === 'unsupported') {
-    throw new Error(
-      `the file system of ${dataDir} has no sockets (${lock.reason}), so the broker cannot be reached: stop it and copy the directory`,
-    )
-  }
-  const socket = lock.kind === 'busy' ? connectToOwner(dataDir) : undefined
-  const ask = socket && leaseClient(socket)
-  const snapshot = new Snapshot(dataDir)
+  const { ask, folder, release } = await openSource(dataDir, options.cluster)
+  const snapshot = new Snapshot(folder)
   try {
     const { logEnds, time } = (await ask?.('pause')) ?? { logEnds: [], time: Date.now() }
     snapshot.take(logEnds)
@@ -46,11 +44,11 @@ export async function backUp(
       snapshot.files,
       statSync(to).dev === statSync(dataDir).dev ? options.diskLimitBytes : 0,
     )
-    const files = snapshot.files.map(({ path, pieces, size }) => ({
-      path,
-      size,
-      sha256: target.write(`${dataFolder}/${path}`, pieces),
-    }))
+    const files: ListedFile[] = []
+    for (const file of snapshot.files) {
+      const { path, pieces, size } = (await options.cluster?.forSingleNode(file, to)) ?? file
+      files.push({ path, size, sha256: target.write(`${dataFolder}/${path}`, pieces) })
+    }
     await ask?.('end')
     const manifest = {
       time: new Date(time).toISOString(),
@@ -62,13 +60,40 @@ export async function backUp(
     target.write(manifestName, [Buffer.from(`${JSON.stringify(manifest, null, 2)}\n`)])
     return manifest
   } catch (error) {
-    // First, since the broker may still be paused, and removing files needs descriptors.
-    socket?.destroy()
-    snapshot.close()
     target.discard()
     throw error
   } finally {
+    release()
     snapshot.close()
-    if (lock.kind === 'locked') lock.release()
   }
+}
+
+interface Source {
+  readonly folder: string
+  /** Undefined if no broker runs. The directory is then locked, so that none starts. */
+  readonly ask?: AskNode
+  readonly release: () => void
+}
+
+async function openSource(dataDir: string, cluster: ClusterSource | undefined): Promise<Source> {
+  if (cluster !== undefined) return running(cluster.files, cluster.locked)
+  if (
+    statSync(dataDir, { throwIfNoEntry: false }) === undefined ||
+    readFacts(dataDir) === undefined
+  ) {
+    throw new Error(
+      `${dataDir} is not a data directory: name the broker's with --data-dir or --config`,
+    )
+  }
+  const lock = await lockDirectory(dataDir)
+  if (lock.kind === 'busy') return running(dataDir, dataDir)
+  if (lock.kind === 'locked') return { folder: dataDir, release: lock.release }
+  throw new Error(
+    `the file system of ${dataDir} has no sockets (${lock.reason}), so the broker cannot be reached: stop it and copy the directory`,
+  )
+}
+
+function running(folder: string, locked: string): Source {
+  const socket = connectToOwner(locked)
+  return { folder, ask: leaseClient(socket), release: () => socket.destroy() }
 }

@@ -106,7 +106,7 @@ export function leaseClient(socket: Socket): AskNode {
 
 const unanswered = {
   pause:
-    'the data directory is in use by a process that does not answer: another warren command, or a broker whose disk hangs',
+    'the broker does not answer: it has stopped, its disk hangs, or another warren command uses the data directory',
   resume: `the broker has stopped, or opening its files took more than ${pauseMsMax / 1000} s`,
   end: 'the broker has stopped while its files were copied',
 }

@@ -18,7 +18,7 @@ export interface SnapshotFile {
 }
 
 /** What a start reads at the top of a data directory, and what it does not need further down. */
-const included = /^(node\.json|clean-stop|metadata|keyed|shard-\d+(-begun)?)$/
+const included = /^(node\.json|clean-stop|(metadata|keyed)(\.rows)?|shard-\d+(-begun)?)$/
 const excluded = /^(lock\.mdb|damaged|spare-.*)$/
 
 export class Snapshot {

@@ -1,11 +1,14 @@
 // What `warren backup` and `warren restore` print.
 
+import { existsSync } from 'node:fs'
 import { totalmem } from 'node:os'
 import { resolve } from 'node:path'
+import { isClustered } from '../../shared/config/cluster-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import { backUp } from '../backup/backup.ts'
 import type { Manifest } from '../backup/manifest.ts'
 import { restore, verifyBackup } from '../backup/restore.ts'
+import { clusterFile } from '../store/files/layout.ts'
 import { diskLimitBytes } from '../supervisor/disk-watch.ts'
 import { sizeText } from './verbs/overview.ts'
 
@@ -13,6 +16,9 @@ export function runBackup(dir: string, config: Config): Promise<void> {
   const [dataDir, to] = [resolve(config.data_dir), resolve(dir)]
   return report('no backup was made', async () => {
     const manifest = await backUp(dataDir, to, {
+      cluster: existsSync(clusterFile(dataDir))
+        ? (await import('../cluster-node/commands.ts')).backupSource(dataDir)
+        : undefined,
       diskLimitBytes: diskLimitBytes(config, totalmem()),
       onSnapshot: ({ files }, pausedMs) => {
         const broker =
@@ -30,6 +36,10 @@ export function runBackup(dir: string, config: Config): Promise<void> {
 export function runRestore(dir: string, config: Config): Promise<void> {
   const dataDir = resolve(config.data_dir)
   return report('nothing was restored', async () => {
+    if (isClustered(config))
+      throw new Error(
+        'a backup is restored as a single node, so leave out the settings of the cluster',
+      )
     const manifest = await restore(resolve(dir), dataDir)
     print(
       `restored ${amountOf(manifest.files)} from ${manifest.host} to ${dataDir}; the broker can be started`,

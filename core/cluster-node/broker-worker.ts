@@ -3,12 +3,14 @@
 // with it.
 
 import { randomUUID } from 'node:crypto'
+import type { Socket } from 'node:net'
 import { join } from 'node:path'
 import { parentPort, setEnvironmentData, workerData } from 'node:worker_threads'
 import { assert } from '../../shared/assert.ts'
 import { createLog } from '../../shared/log.ts'
 import { replaceFile } from '../replica/replicated-disk.ts'
-import { placeMark } from '../store/files/disk.ts'
+import { lockDirectory } from '../store/files/directory-lock.ts'
+import { nodeDisk, placeMark } from '../store/files/disk.ts'
 import type { DataDirectory } from '../store/files/node-directory.ts'
 import { cleanStop, hasCleanStop, newFacts } from '../store/files/node-directory.ts'
 import { openThreadStorage, replicationKey } from '../store/files/thread-storage.ts'
@@ -66,10 +68,16 @@ function openDirectory(): DataDirectory {
     stoppedCleanly,
     unlocked: undefined,
     markCleanStop: () => placeMark(disk, join(path, cleanStop)),
-    // Backups are asked for through the lock, which the main thread holds.
-    serve: () => {},
+    serve: (onClient) => void serveBackups(onClient),
     release: () => {},
   }
+}
+
+/** The main thread has the lock of the data directory, so backups reach this one by that of its scratch folder. */
+async function serveBackups(onClient: (socket: Socket) => void): Promise<void> {
+  nodeDisk.makeFolder(replication.scratch)
+  const lock = await lockDirectory(replication.scratch)
+  if (lock.kind === 'locked') lock.serve(onClient)
 }
 
 function report(what: BrokerReport): void {

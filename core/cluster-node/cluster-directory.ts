@@ -16,7 +16,7 @@ import { replicaFiles } from '../replica/replica.ts'
 import { replaceFile } from '../replica/replicated-disk.ts'
 import { lockDirectory } from '../store/files/directory-lock.ts'
 import { makeFolder, nodeDisk } from '../store/files/disk.ts'
-import { clusterFile } from '../store/files/layout.ts'
+import { clusterFile, replicaFolder, scratchFolder } from '../store/files/layout.ts'
 import type { NodeFacts } from '../store/files/node-directory.ts'
 import { busyText } from '../store/files/node-directory.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
@@ -49,10 +49,10 @@ export async function openClusterDirectory(
     )
   }
   checkNames(path, plan)
-  const scratch = join(path, 'scratch')
+  const scratch = scratchFolder(path)
   nodeDisk.removeFolder(scratch)
   nodeDisk.makeFolder(scratch)
-  return { replica: join(path, 'replica'), nats: natsFolder(path), scratch }
+  return { replica: replicaFolder(path), nats: natsFolder(path), scratch }
 }
 
 export function writeLocalToken(config: Config): ProcessFacts['localToken'] {

@@ -1,7 +1,9 @@
 // What the command line loads for a cluster.
 
 import type { Config } from '../../shared/config/schema.ts'
+import type { ClusterSource } from '../backup/backup.ts'
 import { printError } from '../supervisor/node.ts'
+import { forSingleNode, leaderFolders } from './backup.ts'
 import { planCluster } from './cluster-plan.ts'
 import { runClusterNode } from './start.ts'
 import { tryCluster } from './try-cluster.ts'
@@ -21,4 +23,9 @@ function checkSettings(config: Config): boolean {
     printError((error as Error).message)
     return false
   }
+}
+
+/** For `warren backup`. Throws unless this node leads. */
+export function backupSource(dataDir: string): ClusterSource {
+  return { ...leaderFolders(dataDir), forSingleNode }
 }

@@ -8,7 +8,7 @@ import type { ConsumeMessage } from 'amqplib'
 import mqtt from 'mqtt'
 import rhea from 'rhea'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { accepts } from '../support/broker.ts'
+import { accepts, startWarren } from '../support/broker.ts'
 import { makeCertificates } from '../support/certificates.ts'
 import { announcedPorts } from '../support/listeners.ts'
 import { runWarren } from '../support/run-warren.ts'
@@ -115,6 +115,27 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
     // A request whose node is not known would get the answer of a single node.
     expect(String(await once(response, 'data'))).toMatch(
       /^{"status":"ok"}$|would lose its majority/,
+    )
+  })
+
+  test('is backed up through its leader, and restored as a single node', async () => {
+    const [leader, follower] = await cluster.healthy()
+    const { channel } = await open(follower)
+    await channel.assertQueue('backed-up', quorum)
+    channel.sendToQueue('backed-up', Buffer.from('kept'))
+    await channel.waitForConfirms()
+    const { client } = await openMqtt(follower, 'backed-up')
+    await client.publishAsync('backed-up', 'kept', { qos: 1, retain: true })
+    const [backup, dataDir] = [`${cluster.folder}/backup`, `${cluster.folder}/restored`]
+    expect((await runWarren(['backup', backup, '-d', follower.dataDir])).err).toContain(
+      'run the backup on the leader',
+    )
+    expect((await runWarren(['backup', backup, '-d', leader.dataDir])).err).toBe('')
+    await runWarren(['restore', backup, '-d', dataDir])
+    await (await startWarren({ dataDir })).stop()
+    const { out } = await runWarren(['check-data', dataDir])
+    expect(out).toMatch(
+      /'backed-up' in vhost '\/': 1 messages.* 1 in 'mqtt.retained'.*everything can be read/s,
     )
   })
 

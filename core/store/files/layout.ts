@@ -8,6 +8,16 @@ export function clusterFile(dataDir: string): string {
   return join(dataDir, 'cluster.json')
 }
 
+/** A cluster node's copy of the broker's files. */
+export function replicaFolder(dataDir: string): string {
+  return join(dataDir, 'replica')
+}
+
+/** A cluster node's temporary files. */
+export function scratchFolder(dataDir: string): string {
+  return join(dataDir, 'scratch')
+}
+
 /** All that is declared. */
 export function metadataFolder(dataDir: string): string {
   return join(dataDir, 'metadata')
