@@ -83,6 +83,8 @@ export class EmbeddedNode implements EmbeddedHost {
       interceptor: this.interceptor,
     })
     this.state = this.shard.state
+    // Work that is done in slices, such as the expiry of many messages, sets a timer for the next slice.
+    if (clock.isManual) this.state.timers.overdueTicks = 0
     const { requests } = this.shard
     assert(requests.declarations !== undefined, 'the only shard has the registry')
     this.shard.setTime(clock.now(), clock.wall())

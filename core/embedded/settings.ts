@@ -34,6 +34,8 @@ export function usualListeners(settings: object): Record<string, string> {
 export function configOf({ settings = {} }: BrokerOptions): Config {
   const set = [
     ...unsetListeners(settings).map((key) => `${key}.local=127.0.0.1:0`),
+    // An advance by a day would publish the `$SYS` topics thousands of times.
+    'mqtt.sys_interval=0',
     'stream.advertised_host=127.0.0.1',
     ...Object.entries(settings).map(([key, value]) => `${key}=${value}`),
     'shards=1',

@@ -35,6 +35,8 @@ const firstCapacity = 64
 export class TimerWheel {
   /** How many timers are set. */
   count: number
+  /** Ticks until a timer fires whose time has come already. 0 is for a clock that may stand still. */
+  overdueTicks: 0 | 1 = 1
   /** All ticks up to this one have fired, except for timers that `advance` had no budget for. */
   private current: number
   private readonly heads: Int32Array
@@ -73,7 +75,7 @@ export class TimerWheel {
     if (this.free < 0) this.grow()
     const entry = this.free
     this.free = this.next[entry] as number
-    this.ticks[entry] = Math.min(Math.max(Math.ceil(at), this.current + 1), tickMax)
+    this.ticks[entry] = Math.min(Math.max(Math.ceil(at), this.current + this.overdueTicks), tickMax)
     this.keys[entry] = key
     this.owners[entry] = owner
     this.count++

@@ -21,6 +21,15 @@ describe('the clock of a test', () => {
     ])
   })
 
+  it('lets more messages expire at once than the shard handles in a turn', async () => {
+    const { channel, send } = await amqpClient(broker.url)
+    await channel.assertQueue('q', { messageTtl: 1000 })
+    for (let i = 0; i < 1100; i++) send('q', 'a')
+    await channel.waitForConfirms()
+    await broker.clock.advance('1s')
+    expect(broker.queue('q').status().messages).toBe(0)
+  })
+
   it('releases delayed messages in order, each at its own time', async () => {
     const { channel } = await amqpClient(broker.url, 'q')
     await channel.assertExchange('later', 'x-delayed-message', {
