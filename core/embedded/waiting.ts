@@ -10,8 +10,12 @@ const quietRounds = 8
  * write back for 40 ms.
  */
 const quietMs = 50
-/** Clients that never fall silent are not waited for any longer. */
+/**
+ * Clients that never fall silent are waited for until both of these have passed. Time alone would also pass at
+ * a breakpoint or on a stalled machine.
+ */
 const idleMsMax = 2000
+const idleRoundsMax = 1000
 
 /** Waits until neither the node nor its clients have anything more to say. */
 export async function idle(node: EmbeddedNode): Promise<void> {
@@ -19,7 +23,8 @@ export async function idle(node: EmbeddedNode): Promise<void> {
   let { traffic } = gateways
   let quietSince = monotonicNow()
   const giveUpAt = quietSince + idleMsMax
-  for (let rounds = 0; !node.isStopped && monotonicNow() < giveUpAt; rounds++) {
+  for (let rounds = 0, total = 0; !node.isStopped; rounds++, total++) {
+    if (total > idleRoundsMax && monotonicNow() > giveUpAt) return
     await (rounds > quietRounds ? pause() : nextRound())
     if (node.run() || gateways.traffic !== traffic) {
       traffic = gateways.traffic
