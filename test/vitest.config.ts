@@ -7,6 +7,10 @@ await import(registerTypeScript)
 const { sourcePosition } = await import(new URL('typescript-hooks.js', registerTypeScript).href)
 const importedByNode = /^(?!.*node_modules).*(?<!\.test)\.ts$/
 
+// With this variable, each of the hundreds of processes that tests start would first parse all root
+// certificates, which takes longer than the start of Node.js itself. Tests bring their own certificates.
+delete process.env['NODE_EXTRA_CA_CERTS']
+
 /** All cores are busy during a run, so V8's background threads only take time from other tests. */
 const lessBackgroundWork = [
   '--single-threaded-gc',
