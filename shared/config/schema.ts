@@ -373,7 +373,7 @@ const ownSettings = {
   'product.name_amqp10': {
     type: 'string',
     default: 'RabbitMQ',
-    doc: 'Product announced to clients of AMQP 1.0: RabbitMQ’s client libraries talk to no other.',
+    doc: 'Product announced to clients of AMQP 1.0: the client libraries of RabbitMQ talk to no other.',
   },
   'product.version': {
     type: 'string',
