@@ -7,7 +7,7 @@ import { Script } from 'node:vm'
 import { rolldown } from 'rolldown'
 import { buildIfChanged, dist, root, writeFile } from './build-cache.js'
 import { writeDeclarations } from './declarations.js'
-import { entries, libraries, publicModules, sharedBundles } from './entries.js'
+import { entries, libraries, publicModules, sharedBundles, splitEntries } from './entries.js'
 import { writeSharedEntry } from './shared-bundle.js'
 
 /** Returns the paths of all modules that are in the bundles. */
@@ -29,6 +29,7 @@ export async function bundleAll(forPackage) {
 }
 
 async function bundle(name, input, forPackage) {
+  const isSplit = splitEntries.includes(name)
   const build = await rolldown({
     input,
     cwd: root,
@@ -36,17 +37,21 @@ async function bundle(name, input, forPackage) {
     external: [...installed, ...optionalAddons, ...unusedByFastify],
     logLevel: 'warn',
     checks: { mixedExports: false, pluginTimings: false },
-    plugins: [otherBundles(name), moduleUrls, protocolsAtOnce],
+    plugins: [otherBundles(name), moduleUrls, !isSplit && protocolsAtOnce],
   })
   const { output } = await build.generate({
     format: 'cjs',
-    codeSplitting: false,
+    // All that is needed at once goes into one file, since the number of files in the package is limited.
+    codeSplitting: isSplit && { groups: [{ name: 'initial', tags: ['$initial'] }] },
+    entryFileNames: `${basename(name)}.cjs`,
+    chunkFileNames: 'chunk-[name].cjs',
     // Code that `Script` runs cannot import, but it has `require`.
     dynamicImportInCjs: false,
     comments: false,
     intro: `${name.includes('/embedded/') ? realTimers : ''}const urlInDist = (path) => require('node:url').pathToFileURL(require('node:path').join(__dirname, '${pathFrom(dirname(name), '.')}', path)).href`,
   })
-  const [{ code, moduleIds, exports }] = output
+  const [{ code, exports }, ...chunks] = output
+  for (const chunk of chunks) writeFile(join(dist, dirname(name), chunk.fileName), chunk.code)
   // The loader of the code cache would take the broker for tests out of Jest's sandbox.
   if (forPackage || name.includes('/embedded/')) writeFile(join(dist, `${name}.cjs`), code)
   else writeWithCodeCache(name, code)
@@ -56,7 +61,7 @@ async function bundle(name, input, forPackage) {
       `export const { ${exports.join(', ')} } = ${requireInModule}('./${basename(name)}.cjs')\n`,
     )
   }
-  return moduleIds.filter((id) => isAbsolute(id))
+  return output.flatMap(({ moduleIds }) => moduleIds).filter((id) => isAbsolute(id))
 }
 
 /** The broker for tests shares its thread with tests, which may replace the global timers by fake ones. */

@@ -24,6 +24,12 @@ export const entries = [
   'gateways/login/login-worker',
 ]
 
+/**
+ * Entries in which each `import()` loads a file of its own. The broker for tests has no code cache, and
+ * parsing the protocols that a test does not use would take a third of its start.
+ */
+export const splitEntries = ['gateways/embedded/index']
+
 /** Entries that have nearly all their code in common, by the name of the bundle that they share. */
 export const sharedBundles = {
   'core/shard/shard-bundle': ['core/shard/local-shard', 'core/shard/worker'],

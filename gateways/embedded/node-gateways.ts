@@ -19,7 +19,6 @@ import type { BackgroundWork, Peer, Protocol } from '../host/protocol.ts'
 import { systemTime } from '../host/time-source.ts'
 import type { Transport } from '../host/transport.ts'
 import type { Links } from '../links/runtime/links.ts'
-import { mqtt } from '../mqtt/index.ts'
 import type { TransportOwner } from './faulty-transport.ts'
 import { FaultyTransport } from './faulty-transport.ts'
 import { isFrameName } from './frames.ts'
@@ -146,6 +145,7 @@ export class NodeGateways implements EmbeddedGateways, TransportOwner {
 
   private async loadLinks(): Promise<Links> {
     const { startLinks } = await import('../links/index.ts')
+    const { mqtt } = await import('../mqtt/index.ts')
     const time = { ...systemTime, shardNow: () => this.host.clock.now() }
     return startLinks(createLinkHost(this.start(linksGateway, { time }), mqtt))
   }
