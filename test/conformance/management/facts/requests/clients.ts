@@ -8,7 +8,10 @@ import { linesOf } from '../request.ts'
 async function connectClients(port: number, api: Api): Promise<ConnectedClients> {
   const connection = await connect(
     { hostname: '127.0.0.1', port, username: 'guest', password: 'guest', heartbeat: 60 },
-    { clientProperties: { connection_name: 'cart', product: 'shop' } },
+    // The platform is that of the recording; amqplib would name the version of Node.js that runs the test.
+    {
+      clientProperties: { connection_name: 'cart', product: 'shop', platform: 'Node.JS v20.20.2' },
+    },
   )
   // The requests end it.
   connection.on('error', () => {})
