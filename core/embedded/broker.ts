@@ -10,7 +10,7 @@ import type { Broker, BrokerOptions } from './api.ts'
 import { checkChoice, checkCount, checkOptions, durationMs } from './arguments.ts'
 import { TestClock } from './clock.ts'
 import { BrokerFaults } from './faults.ts'
-import { createMemory } from './memory.ts'
+import { acquireMemory, releaseMemory } from './memory.ts'
 import type { NodeParts } from './node.ts'
 import { EmbeddedNode } from './node.ts'
 import { listQueues, purgeAll, queueView, waitFor } from './queues.ts'
@@ -24,7 +24,7 @@ export async function startBroker(options: BrokerOptions): Promise<Broker> {
   const config = configOf(options)
   const definitions = options.definitions && readDefinitions(options.definitions).definitions
   const log = createLog((level, message, fields) => options.onLog?.({ level, message, ...fields }))
-  const memory = createMemory()
+  const memory = acquireMemory()
   const url = new URL(`../../gateways/embedded/index${extname(import.meta.url)}`, import.meta.url)
     .href
   const gateways: EmbeddedGatewayModule = await import(url)
@@ -40,10 +40,11 @@ export async function startBroker(options: BrokerOptions): Promise<Broker> {
 
 /** The methods need no `this`, so a test can write `afterAll(broker.close)`. */
 function brokerOf(
-  { config, listeners }: NodeParts,
+  parts: NodeParts,
   first: EmbeddedNode,
   start: () => Promise<EmbeddedNode>,
 ): Broker {
+  const { config, listeners } = parts
   let node = first
   let closed: Promise<void> | undefined
   const current = (): EmbeddedNode => {
@@ -61,6 +62,7 @@ function brokerOf(
       await stopNode(node)
       // Sockets give their handles back at the end of a round.
       await nextRound()
+      releaseMemory(parts)
     })
     return closed
   }

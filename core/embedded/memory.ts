@@ -1,5 +1,5 @@
-// The shared memory that a node leaves to the one after a reset. The garbage collector does not count such
-// memory, so it would let hundreds of megabytes pile up if each node had its own.
+// The shared memory that a node leaves to the next one, after a reset or a close. The garbage collector does not
+// count such memory. If each node had its own, it would pile up until the process could no longer spawn others.
 
 import type { ArenaMemory } from '../../shared/bus/arena.ts'
 import { createArena } from '../../shared/bus/arena.ts'
@@ -20,7 +20,17 @@ const arenaBytes = 512 * 1024 * 1024
 /** Queues, and exchanges, that have statistics in the HTTP API. */
 const countedMax = 1024
 
-export function createMemory(): NodeMemory {
+const unused: NodeMemory[] = []
+
+export function acquireMemory(): NodeMemory {
+  return unused.pop() ?? createMemory()
+}
+
+export function releaseMemory({ arena, counters, rates }: NodeMemory): void {
+  unused.push({ arena, counters, rates })
+}
+
+function createMemory(): NodeMemory {
   return {
     arena: createArena(arenaBytes),
     counters: createShardCounters(countedMax),

@@ -186,3 +186,16 @@ describe('a broker for tests', () => {
     await expect(createBroker({ definitions })).rejects.toThrow('nonsense')
   })
 })
+
+it('brokers that follow each other reserve their memory once', async () => {
+  await (await createBroker()).close()
+  const before = process.memoryUsage().arrayBuffers
+  const closed = []
+  for (let i = 0; i < 8; i++) {
+    const next = await createBroker()
+    await next.close()
+    // So the garbage collector cannot hide what each has reserved.
+    closed.push(next)
+  }
+  expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(closed.length * 32 * 2 ** 20)
+})
