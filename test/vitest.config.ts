@@ -49,7 +49,8 @@ const config: ViteUserConfig = {
           globalSetup: ['test/support/broker-pool.ts', 'test/support/browser-pool.ts'],
           // A process for each file costs 0.3 s of CPU, and no file changes anything of the process.
           isolate: false,
-          execArgv: lessBackgroundWork,
+          execArgv: [...lessBackgroundWork, '--expose-gc'],
+          setupFiles: ['test/support/collect-arenas.js'],
         },
       },
       // These allocate large buffers, which causes many full garbage collections. In processes that have not
