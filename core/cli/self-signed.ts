@@ -23,7 +23,7 @@ export function writeSelfSigned(hosts: readonly string[], options: SelfSignedOpt
     throw new Error(`--days is a number from 1 to 9999, not '${days}'`)
   const names =
     hosts.length > 0 ? hosts.map(asciiName) : ['localhost', '127.0.0.1', '::1', hostname()]
-  const authority = new Authority(Number(days))
+  const authority = Authority.forDevelopment(Number(days))
   const files = new Map([['ca.pem', authority.certificate]])
   const server = authority.forServer(names)
   files.set('server.pem', server.certificate).set('server.key', server.key)

@@ -51,7 +51,7 @@ export function namesOf({ nodes }: ClusterPlan): string {
 }
 
 /** Derives a key from the secret. The key for one purpose tells nothing about that for another. */
-export function deriveKey(config: Config, purpose: string): Buffer {
+export function deriveKey(config: Pick<Config, 'cluster.secret'>, purpose: string): Buffer {
   return scryptSync(config['cluster.secret'], `warren ${purpose}`, 32, { N: 2048 })
 }
 

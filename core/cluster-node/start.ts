@@ -2,6 +2,7 @@
 
 import type { Config } from '../../shared/config/schema.ts'
 import type { LoadedConfig } from '../config/load.ts'
+import { Authority } from '../config/x509.ts'
 import type { NatsServerParts } from '../feed/nats-server.ts'
 import { checkNatsServer, NatsServer } from '../feed/nats-server.ts'
 import { createConsoleLog } from '../supervisor/console-log.ts'
@@ -81,6 +82,7 @@ function natsParts(
   { nodes, own, bindHost }: ClusterPlan,
   folder: string,
 ): NatsServerParts {
+  const authority = Authority.forCluster(deriveKey(config, 'routes'))
   return {
     binary: config['cluster.nats_server'],
     folder,
@@ -88,6 +90,8 @@ function natsParts(
     host: own.host.startsWith('127.') ? own.host : '127.0.0.1',
     port: own.port + 1,
     routeAddress: `${bindHost ?? '0.0.0.0'}:${own.port + 2}`,
+    ownRoute: `${own.host}:${own.port + 2}`,
+    tls: { authority: authority.certificate, ...authority.forPeer(own.host) },
     routes: nodes.map(({ host, port }) => `${host}:${port + 2}`),
     user: 'warren',
     password: deriveKey(config, 'nats').toString('hex'),

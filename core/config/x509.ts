@@ -2,7 +2,16 @@
 // has nothing that puts a certificate together, so its few fields are encoded here (DER).
 
 import type { KeyObject } from 'node:crypto'
-import { createHash, generateKeyPairSync, randomBytes, sign, X509Certificate } from 'node:crypto'
+import {
+  createECDH,
+  createHash,
+  createPrivateKey,
+  createPublicKey,
+  generateKeyPairSync,
+  randomBytes,
+  sign,
+  X509Certificate,
+} from 'node:crypto'
 import { addressBytes } from '../../shared/addresses.ts'
 
 /** Both in PEM format. */
@@ -45,15 +54,33 @@ const oids = {
 
 const hourMs = 3_600_000
 
+interface KeyPair {
+  readonly publicKey: KeyObject
+  readonly privateKey: KeyObject
+}
+
 export class Authority {
   readonly certificate: string
-  private readonly name = `Warren development CA ${randomBytes(4).toString('hex')}`
-  private readonly keys = newKeys()
-  private readonly days: number
+  private readonly name: string
+  private readonly keys: KeyPair
+  private readonly validity: Buffer
 
-  /** It and its certificates are valid for `days`. */
-  constructor(days: number) {
-    this.days = days
+  /** A new authority. It and its certificates are valid for `days`. */
+  static forDevelopment(days: number): Authority {
+    const name = `Warren development CA ${randomBytes(4).toString('hex')}`
+    // It is valid a little earlier, for clients whose clocks are behind.
+    return new Authority(name, newKeys(), Date.now() - hourMs, Date.now() + days * 24 * hourMs)
+  }
+
+  /** The same authority for all who have the 32 bytes of `seed`. It is valid whatever their clocks say. */
+  static forCluster(seed: Buffer): Authority {
+    return new Authority('Warren cluster CA', keysFrom(seed), 0, Date.UTC(9999, 11, 31, 23, 59, 59))
+  }
+
+  private constructor(name: string, keys: KeyPair, validFrom: number, validTo: number) {
+    this.name = name
+    this.keys = keys
+    this.validity = sequence(time(validFrom), time(validTo))
     const yes = der(Tag.boolean, Buffer.of(0xff))
     const signsCertificates = der(Tag.bitString, Buffer.of(2, 0b100))
     this.certificate = this.sign(this.name, this.keys.publicKey, [
@@ -63,20 +90,25 @@ export class Authority {
   }
 
   forServer(hosts: readonly string[]): Issued {
-    const names = hosts.map((host) => {
-      const address = addressBytes(host)
-      return address ? der(Tag.ipAddress, address) : der(Tag.dnsName, Buffer.from(host))
-    })
-    return this.issue('Warren', 'serverAuth', extension('subjectAltName', sequence(...names)))
+    return this.issue('Warren', ['serverAuth'], alternativeNames(hosts))
+  }
+
+  /** For a node that both accepts and opens connections. */
+  forPeer(host: string): Issued {
+    return this.issue('Warren', ['serverAuth', 'clientAuth'], alternativeNames([host]))
   }
 
   forClient(commonName: string): Issued {
-    return this.issue(commonName, 'clientAuth')
+    return this.issue(commonName, ['clientAuth'])
   }
 
-  private issue(name: string, usage: keyof typeof oids, ...extensions: Buffer[]): Issued {
+  private issue(
+    name: string,
+    usages: readonly (keyof typeof oids)[],
+    ...extensions: Buffer[]
+  ): Issued {
     const { privateKey, publicKey } = newKeys()
-    const all = [extension('extKeyUsage', sequence(oid(usage))), ...extensions]
+    const all = [extension('extKeyUsage', sequence(...usages.map(oid))), ...extensions]
     return {
       certificate: this.sign(name, publicKey, all),
       key: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
@@ -97,8 +129,7 @@ export class Authority {
       der(Tag.integer, Buffer.of(1), randomBytes(15)),
       algorithm,
       nameOf(this.name),
-      // It is valid a little earlier, for clients whose clocks are behind.
-      sequence(time(Date.now() - hourMs), time(Date.now() + this.days * 24 * hourMs)),
+      this.validity,
       nameOf(subject),
       bytesOf(key),
       der(Tag.extensions, sequence(...keyIds, ...extensions)),
@@ -108,7 +139,27 @@ export class Authority {
   }
 }
 
-function newKeys(): { readonly publicKey: KeyObject; readonly privateKey: KeyObject } {
+function alternativeNames(hosts: readonly string[]): Buffer {
+  const names = hosts.map((host) => {
+    const address = addressBytes(host)
+    return address ? der(Tag.ipAddress, address) : der(Tag.dnsName, Buffer.from(host))
+  })
+  return extension('subjectAltName', sequence(...names))
+}
+
+function keysFrom(seed: Buffer): KeyPair {
+  // Without its highest bit, the number is below the order of the curve.
+  const secret = Buffer.of(seed.readUInt8() & 0x7f, ...seed.subarray(1))
+  const curve = createECDH('prime256v1')
+  curve.setPrivateKey(secret)
+  const point = curve.getPublicKey()
+  const [x, y] = [point.toString('base64url', 1, 33), point.toString('base64url', 33)]
+  const key = { kty: 'EC', crv: 'P-256', x, y, d: secret.toString('base64url') }
+  const privateKey = createPrivateKey({ format: 'jwk', key })
+  return { privateKey, publicKey: createPublicKey(privateKey) }
+}
+
+function newKeys(): KeyPair {
   return generateKeyPairSync('ec', { namedCurve: 'P-256' })
 }
 

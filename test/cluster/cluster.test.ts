@@ -4,16 +4,20 @@ import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { get } from 'node:https'
 import { connect as connectSocket } from 'node:net'
+import { connect as connectTls } from 'node:tls'
 import type { ConsumeMessage } from 'amqplib'
 import mqtt from 'mqtt'
 import rhea from 'rhea'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { deriveKey } from '../../core/cluster-node/cluster-plan.ts'
+import type { Issued } from '../../core/config/x509.ts'
+import { Authority } from '../../core/config/x509.ts'
 import { accepts, startWarren } from '../support/broker.ts'
 import { makeCertificates } from '../support/certificates.ts'
 import { announcedPorts } from '../support/listeners.ts'
 import { runWarren } from '../support/run-warren.ts'
 import type { TestNode } from './cluster.ts'
-import { CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
+import { CLUSTER_PATIENCE_MS, hasNatsServer, secret, TestCluster } from './cluster.ts'
 import { Load } from './load.ts'
 import { connectAmqp } from './publishers.ts'
 
@@ -116,6 +120,26 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
     expect(String(await once(response, 'data'))).toMatch(
       /^{"status":"ok"}$|would lose its majority/,
     )
+  })
+
+  test('replicates over TLS, and only with those who know the secret', async () => {
+    const [{ host, ports }] = await cluster.healthy()
+    const authorityOf = (text: string) =>
+      Authority.forCluster(deriveKey({ 'cluster.secret': text }, 'routes'))
+    const greeting = async (peer?: Issued): Promise<string> => {
+      const ca = authorityOf(secret).certificate
+      const socket = connectTls({
+        host,
+        port: ports.cluster + 2,
+        ca,
+        cert: peer?.certificate,
+        key: peer?.key,
+      })
+      return String(await once(socket, 'data').finally(() => socket.destroy()))
+    }
+    expect(await greeting(authorityOf(secret).forPeer(host))).toMatch(/^INFO /)
+    await expect(greeting(authorityOf('another').forPeer(host))).rejects.toThrow(/alert|ECONNRESET/)
+    await expect(greeting()).rejects.toThrow(/alert|ECONNRESET/)
   })
 
   test('is backed up through its leader, and restored as a single node', async () => {

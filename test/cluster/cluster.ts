@@ -16,6 +16,7 @@ import { eventually, pause } from '../support/wait.ts'
 /** An election in JetStream takes up to 9 s, there may be several in a row, and the machine may be busy. */
 export const CLUSTER_PATIENCE_MS = 120_000
 
+export const secret = 'only for this test cluster'
 export const natsServer: string = process.env['NATS_SERVER'] ?? 'nats-server'
 
 export function hasNatsServer(): boolean {
@@ -143,7 +144,7 @@ export class TestCluster {
       const all = [
         `cluster.nodes=${this.nodes.map(({ name, ports }) => `${name}:${ports.cluster}`)}`,
         `cluster.node=${node.name}`,
-        'cluster.secret=only for this test cluster',
+        `cluster.secret=${secret}`,
         `cluster.nats_server=${natsServer}`,
         ...Object.entries(listenerKeys).map(
           ([name, key]) => `${key}.local=${node.host}:${node.ports[name as 'amqp']}`,
