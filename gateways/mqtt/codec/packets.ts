@@ -12,12 +12,15 @@ import type {
   IUnsubscribePacket,
   Packet,
 } from 'mqtt-packet'
-import { generate, parser } from 'mqtt-packet'
+import { generate, parser, writeToStream } from 'mqtt-packet'
 import type { Version } from './constants.ts'
 import { PacketType } from './constants.ts'
 import type { PacketDecoder } from './decoder.ts'
 import { malformed } from './fault.ts'
 import { checkConnect, checkPacket } from './packet-check.ts'
+
+// Otherwise the first packet of a thread makes the library allocate a buffer for each of 65,536 numbers.
+writeToStream.cacheNumbers = false
 
 export type ConnectPacket = IConnectPacket & { readonly bridgeMode?: boolean }
 export type SubscribePacket = ISubscribePacket
