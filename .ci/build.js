@@ -17,8 +17,5 @@ if (forPackage) rmSync(dist, { recursive: true, force: true })
 const tsc = join(root, 'node_modules/typescript/bin/tsc')
 execFileSync(process.execPath, [tsc, '-p', '.tsconfig.build.json'], { cwd: root, stdio: 'inherit' })
 
-const inputs = await Promise.all([bundleAll(forPackage), buildPage(), buildDocs()])
+const inputs = await Promise.all([bundleAll(), buildPage(), buildDocs()])
 writeFile(join(dist, 'LICENCES'), licences(inputs.flat()).join('\n'))
-
-// The bundles of a package have no code cache, so the next build must not keep them.
-if (forPackage) rmSync(join(dist, 'inputs'), { recursive: true })

@@ -3,15 +3,23 @@
 
 import { readFileSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join, relative, sep } from 'node:path'
-import { Script } from 'node:vm'
 import { rolldown } from 'rolldown'
 import { buildIfChanged, dist, root, writeFile } from './build-cache.js'
+import { copyLoader, loadExpression, writeBundle } from './code-cache.js'
 import { writeDeclarations } from './declarations.js'
-import { entries, libraries, publicModules, sharedBundles, splitEntries } from './entries.js'
+import {
+  earlyThreads,
+  entries,
+  libraries,
+  publicModules,
+  sharedBundles,
+  splitEntries,
+} from './entries.js'
 import { writeSharedEntry } from './shared-bundle.js'
 
 /** Returns the paths of all modules that are in the bundles. */
-export async function bundleAll(forPackage) {
+export async function bundleAll() {
+  copyLoader()
   for (const [name, members] of Object.entries(sharedBundles)) writeSharedEntry(name, members)
   const ours = [...entries, ...publicModules, ...Object.keys(sharedBundles)]
   const bundles = [
@@ -19,16 +27,14 @@ export async function bundleAll(forPackage) {
     ...libraries.map((library) => [bundleOfLibrary(library), library]),
   ]
   const modules = await Promise.all(
-    bundles.map(([name, input]) =>
-      buildIfChanged(`${name}.cjs`, () => bundle(name, input, forPackage)),
-    ),
+    bundles.map(([name, input]) => buildIfChanged(`${name}.cjs`, () => bundle(name, input))),
   )
   for (const name of publicModules) writeDeclarations(name)
   pointMainAtBundles()
   return modules.flat()
 }
 
-async function bundle(name, input, forPackage) {
+async function bundle(name, input) {
   const isSplit = splitEntries.includes(name)
   const build = await rolldown({
     input,
@@ -37,12 +43,11 @@ async function bundle(name, input, forPackage) {
     external: [...installed, ...optionalAddons, ...unusedByFastify],
     logLevel: 'warn',
     checks: { mixedExports: false, pluginTimings: false },
-    plugins: [otherBundles(name), moduleUrls, !isSplit && protocolsAtOnce],
+    plugins: [builtInStreams, otherBundles(name), moduleUrls, !isSplit && protocolsAtOnce],
   })
   const { output } = await build.generate({
     format: 'cjs',
-    // All that is needed at once goes into one file, since the number of files in the package is limited.
-    codeSplitting: isSplit && { groups: [{ name: 'initial', tags: ['$initial'] }] },
+    codeSplitting: isSplit && { groups: chunkGroups },
     entryFileNames: `${basename(name)}.cjs`,
     chunkFileNames: 'chunk-[name].cjs',
     // Code that `Script` runs cannot import, but it has `require`.
@@ -51,10 +56,12 @@ async function bundle(name, input, forPackage) {
     intro: `${name.includes('/embedded/') ? realTimers : ''}const urlInDist = (path) => require('node:url').pathToFileURL(require('node:path').join(__dirname, '${pathFrom(dirname(name), '.')}', path)).href`,
   })
   const [{ code, exports }, ...chunks] = output
-  for (const chunk of chunks) writeFile(join(dist, dirname(name), chunk.fileName), chunk.code)
-  // The loader of the code cache would take the broker for tests out of Jest's sandbox.
-  if (forPackage || name.includes('/embedded/')) writeFile(join(dist, `${name}.cjs`), code)
-  else writeWithCodeCache(name, code)
+  for (const chunk of chunks) writeBundle(join(dirname(name), chunk.fileName), chunk.code)
+  if (earlyThreads.includes(name)) {
+    writeBundle(`${name}.code.cjs`, code)
+    const loaded = loadExpression(dirname(name), `${name}.code.cjs`)
+    writeFile(join(dist, `${name}.cjs`), `module.exports = ${loaded}\n`)
+  } else writeBundle(`${name}.cjs`, code)
   if (publicModules.includes(name)) {
     writeFile(
       join(dist, `${name}.mjs`),
@@ -62,6 +69,22 @@ async function bundle(name, input, forPackage) {
     )
   }
   return output.flatMap(({ moduleIds }) => moduleIds).filter((id) => isAbsolute(id))
+}
+
+/** The number of files in the package is limited. What nearly every test needs is one, and what protocols share another. */
+const chunkGroups = [
+  { name: 'initial', tags: ['$initial'] },
+  { name: 'amqp091', test: /gateways.amqp091.index/ },
+  { name: 'common', minShareCount: 2 },
+]
+
+/** The package `readable-stream` is a copy of the streams of Node.js, for browsers. */
+const builtInStreams = {
+  name: 'built-in-streams',
+  resolveId: {
+    filter: { id: /^readable-stream$/ },
+    handler: () => ({ id: 'node:stream', external: true }),
+  },
 }
 
 /** The broker for tests shares its thread with tests, which may replace the global timers by fake ones. */
@@ -141,31 +164,12 @@ const protocolsAtOnce = {
   },
 }
 
-/** Writes the code, V8's cache of it, and a loader. Only the version of V8 that builds can use the cache. */
-function writeWithCodeCache(name, code) {
-  const path = join(dist, `${name}.code.cjs`)
-  const source = `(function (exports, require, module, __filename, __dirname) {${code}\n})`
-  writeFile(path, source)
-  writeFile(`${path}.cache`, new Script(source, { filename: path }).createCachedData())
-  writeFile(
-    join(dist, `${name}.cjs`),
-    `const { existsSync, readFileSync } = require('node:fs')
-const { Script } = require('node:vm')
-const filename = __dirname + '/${basename(path)}'
-const isCached = process.versions.v8 === '${process.versions.v8}' && existsSync(filename + '.cache')
-const cachedData = isCached ? readFileSync(filename + '.cache') : undefined
-const script = new Script(readFileSync(filename, 'utf8'), { filename, cachedData })
-script.runInThisContext()(exports, require, module, __filename, __dirname)
-`,
-  )
-}
-
 /** `core/main.js` is not bundled, so that it can tell an old Node.js that it is too old. */
 function pointMainAtBundles() {
   const path = join(dist, 'core/main.js')
   const code = readFileSync(path, 'utf8').replaceAll(
-    /\bimport\('(\.[^']+)\.js'\)/g,
-    `Promise.resolve(${requireInModule}('$1.cjs'))`,
+    /\bimport\('\.([^']+)\.js'\)/g,
+    `Promise.resolve(${loadExpression('core', 'core$1.cjs', requireInModule)})`,
   )
   writeFile(path, code)
 }

@@ -25,6 +25,18 @@ export const entries = [
 ]
 
 /**
+ * Threads that the start of a node waits for. Node.js loads the first file of a thread without our code cache, so
+ * that file only loads a second one, NAME.code.cjs.
+ */
+export const earlyThreads = [
+  'core/store/metadata/metadata-worker',
+  'core/store/wal/log-worker',
+  'core/cluster-node/broker-worker',
+  'gateways/http-worker',
+  'gateways/links-worker',
+]
+
+/**
  * Entries in which each `import()` loads a file of its own. The broker for tests has no code cache, and
  * parsing the protocols that a test does not use would take a third of its start.
  */
@@ -43,4 +55,4 @@ export const publicModules = ['core/embedded/index']
  * Packages that get a bundle of their own in dist/libraries/, because they are loaded by `import()`, or because
  * they are large and many bundles use them. Other `devDependencies` become part of the bundles that import them.
  */
-export const libraries = ['re2js', 'yaml']
+export const libraries = ['mqtt-packet', 'msgpackr/pack', 're2js', 'yaml']

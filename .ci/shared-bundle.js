@@ -2,8 +2,9 @@
 // Each entry keeps its file, which loads the bundle and calls the function that stands for the entry.
 
 import { readFileSync } from 'node:fs'
-import { basename, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { dist, writeFile } from './build-cache.js'
+import { loadExpression } from './code-cache.js'
 
 /** Writes the module `name`, which is then bundled like any entry. All `members` lie in the same folder. */
 export function writeSharedEntry(name, members) {
@@ -11,7 +12,7 @@ export function writeSharedEntry(name, members) {
     const start = `start${index}`
     writeFile(
       join(dist, `${member}.cjs`),
-      `module.exports = require('./${basename(name)}.cjs').${start}()\n`,
+      `module.exports = ${loadExpression(dirname(name), `${name}.cjs`)}.${start}()\n`,
     )
     const code = readFileSync(join(dist, `${member}.js`), 'utf8')
     if (/^export /m.test(code)) {

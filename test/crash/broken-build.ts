@@ -14,7 +14,7 @@ interface Build {
 /** Copies what was built and makes its log confirm what it has written, and sync then. */
 export function brokenBuild(): Build {
   return changedBuild(
-    'core/store/wal/log-worker',
+    'core/store/wal/log-worker.code',
     /this\.wal\?\.sync\(\);(\s+this\.parts\.streams\.sync\(\))/,
     'this.ring.release(); this.parts.durable.advance(this.ring.releasedPosition());' +
       'this.parts.shardBell.ring(); this.wal?.sync();$1',
@@ -25,10 +25,10 @@ export function brokenBuild(): Build {
 export function changedBuild(bundle: string, pattern: RegExp, replacement: string): Build {
   // Beside the right one, so that it finds the same packages.
   const folder = mkdtempSync(join(dist, 'broken-'))
-  for (const part of ['core', 'gateways', 'libraries', 'shared']) {
+  for (const part of ['code-cache', 'core', 'gateways', 'libraries', 'shared']) {
     cpSync(join(dist, part), join(folder, part), { recursive: true })
   }
-  const file = join(folder, `${bundle}.code.cjs`)
+  const file = join(folder, `${bundle}.cjs`)
   const right = readFileSync(file, 'utf8')
   const wrong = right.replace(pattern, replacement)
   if (wrong === right) throw new Error(`${file} is not as this test knows it`)
