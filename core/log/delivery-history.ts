@@ -52,6 +52,11 @@ export function returnedOnce(word: number, failed: boolean): number {
   return next
 }
 
+/** The word of a message whose last delivery was counted as failed, and has not failed after all. */
+export function withoutFailure(word: number): number {
+  return failedOf(word) > 0 ? word - 1 : word
+}
+
 /** The word of a message that is being dead-lettered for `reason`. */
 export function dying(word: number, reason: DeathReason): number {
   return (word & countBits) | (deathReasons.indexOf(reason) << reasonShift)

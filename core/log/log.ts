@@ -127,6 +127,15 @@ export interface Log {
    */
   logHistory(log: QueueLog, position: number, word: number): void
   /**
+   * Whether quorum queues call `logDelivery`, so that after a crash it is known which messages were
+   * delivered, and how often. The leader of a cluster does that.
+   */
+  readonly tracksDeliveries: boolean
+  /** As `logHistory`, for a delivery that must not leave before this is committed. */
+  logDelivery(log: QueueLog, position: number, word: number): void
+  /** As `barrier`, for the deliveries that were logged so far. */
+  deliveryBarrier(): number
+  /**
    * Logs headers that a consumer has added to a message, as an encoded table, which is kept until
    * the message is settled.
    */
@@ -176,6 +185,7 @@ export interface Log {
 
 /** The log of a node without storage. It counts positions and keeps nothing. */
 export class MemoryLog implements Log {
+  readonly tracksDeliveries: boolean = false
   committedUpTo: number
   private appended: number
 
@@ -245,6 +255,12 @@ export class MemoryLog implements Log {
 
   logHistory(_log: QueueLog, _position: number, _word: number): void {
     this.appended++
+  }
+
+  logDelivery(): void {}
+
+  deliveryBarrier(): number {
+    return 0
   }
 
   annotate(_log: QueueLog, _position: number, _table: Uint8Array): void {

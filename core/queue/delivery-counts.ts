@@ -13,6 +13,7 @@ import {
   failedOf,
   reasonOf,
   returnedOnce,
+  withoutFailure,
 } from '../log/delivery-history.ts'
 import type { QueueLog } from '../log/log.ts'
 import type { AnnotationContext } from './annotations.ts'
@@ -51,7 +52,20 @@ export class DeliveryCounts {
 
   /** The history of the message (see DeliveryHistory) after one more delivery that came back. */
   returned(position: number, failed: boolean): number {
-    return returnedOnce(this.history.get(position), failed)
+    const word = this.history.get(position)
+    if (!this.context.log.tracksDeliveries) return returnedOnce(word, failed)
+    return failed ? word : withoutFailure(word)
+  }
+
+  // HOT: once per delivery
+  /** Where the log tracks deliveries, one counts as failed in advance, since a crash would make it so. */
+  delivering(position: number): void {
+    const { log } = this.context
+    if (!log.tracksDeliveries) return
+    const word = returnedOnce(this.history.get(position), true)
+    this.history.set(position, word)
+    const queue = this.logOf(position)
+    if (queue !== undefined) log.logDelivery(queue, position, word)
   }
 
   /**

@@ -280,7 +280,7 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
   /** Sends a message that has a row. `Sender.canServe` has to be asked first. */
   private sendRow(c: Consumer, row: number, position: number, returned: boolean): void {
     const { counts } = this
-    this.sender.sendRow(c, row, position, this.messages.flagsOf(position, returned))
+    this.sender.sendRow(c, row, position, this.messages.beginDelivery(position, returned))
     if (returned) counts.redelivered++
     else if (--this.latencies.deliveries.left === 0) this.timeDelivery(row)
     if (c.noAck) {
@@ -324,7 +324,7 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
     ready.take()
     const position = ready.takenPosition
     messages.bounds?.taken(first, position)
-    const flags = messages.flagsOf(position, ready.takenReturned)
+    const flags = messages.beginDelivery(position, ready.takenReturned)
     const id = noAck ? 0 : channel.unacked.push(first, position, getter.slot)
     this.sender.sendGot(channel, request, first, id, flags, ready.size())
     this.readyCountChanged()

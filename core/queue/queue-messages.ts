@@ -184,9 +184,11 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
     this.ensureBounds()
   }
 
-  /** The flags of a delivery, which say whether and how often the message was delivered before. */
-  flagsOf(position: number, returned: boolean): number {
-    const counted = this.counts === undefined ? 0 : this.counts.flagsOf(position)
+  /** Notes a delivery. Returns its flags, which say whether and how often the message was delivered before. */
+  beginDelivery(position: number, returned: boolean): number {
+    if (this.counts === undefined) return returned ? EntryFlag.redelivered : 0
+    const counted = this.counts.flagsOf(position)
+    this.counts.delivering(position)
     return returned ? counted | EntryFlag.redelivered : counted
   }
 

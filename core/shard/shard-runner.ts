@@ -50,8 +50,10 @@ export class ShardRunner {
     this.running = true
     this.port = port
     this.config = config
+    const { disk, tables } = openThreadStorage()
     this.storage = new ShardStore({
-      disk: openThreadStorage().disk,
+      disk,
+      tracksDeliveries: tables !== undefined,
       folder: shardFolder(config.data_dir, start.shard),
       ...start.log,
       generationBytes,

@@ -47,6 +47,7 @@ import { ShardState } from '../state/shard-state.ts'
 import type { ShardStorage } from '../state/storage.ts'
 import type { MetadataStore } from '../store/metadata/metadata-store.ts'
 import type { RegistrySettings } from '../topology/decision.ts'
+import { DeliveryGate } from './delivery-gate.ts'
 
 export interface ShardOptions {
   readonly shard: number
@@ -104,6 +105,7 @@ export class Shard {
   private readonly compactor: Compactor
   /** Channels whose confirms wait for the log. */
   private waitingForLog: ShardChannel[]
+  private readonly deliveryGate: DeliveryGate | undefined
   private lastCommitted: number
   /** Before this time the counters are not written again. */
   private countersDue: number
@@ -164,6 +166,7 @@ export class Shard {
     this.compactor = new Compactor(state.arena, messages, reclaimer, slabs)
     this.waitingForLog = []
     this.lastCommitted = 0
+    this.deliveryGate = state.log.tracksDeliveries ? new DeliveryGate(state.log) : undefined
     this.countersDue = 0
     this.slabsWait = false
     this.finishing = false
@@ -421,7 +424,7 @@ export class Shard {
   private awaitsLog(): boolean {
     const { state } = this
     if (this.waitingForLog.length > 0 || this.slabsWait || this.requests.awaitsLog) return true
-    if (this.deduplicated.awaitsLog) return true
+    if (this.deduplicated.awaitsLog || this.deliveryGate?.isClosed === true) return true
     for (const peer of state.peers) {
       if (peer !== undefined && peer.arrivals.outstanding() > 0) return true
     }
@@ -435,6 +438,7 @@ export class Shard {
   private flush(any: boolean = true): void {
     const { state } = this
     if (any) state.counters.onTold()
+    this.deliveryGate?.update()
     state.log.flush()
     if (state.log.committedUpTo !== this.lastCommitted) {
       this.lastCommitted = state.log.committedUpTo
@@ -453,7 +457,10 @@ export class Shard {
       peer.lane.flush()
     }
     state.clients.flush()
-    for (const end of state.ends) end.lane.flush()
+    for (const { lane } of state.ends) {
+      if (this.deliveryGate === undefined) lane.flush()
+      else this.deliveryGate.flush(lane)
+    }
   }
 
   private confirmChannels(): void {
@@ -475,7 +482,8 @@ export class Shard {
   private confirm(channel: ShardChannel): boolean {
     const { confirms, connection } = channel
     const { state } = this
-    const { committedUpTo } = state.log
+    // The gate holds a confirm as long as it has to wait. Written later, it would wait behind later deliveries too.
+    const committedUpTo = Math.max(state.log.committedUpTo, this.deliveryGate?.position ?? 0)
     const ahead = channel.outlet.holdsConfirms && channel.commitRequest === 0
     while (confirms.advance(committedUpTo, ahead)) {
       const count = confirms.runCount

@@ -17,6 +17,7 @@ import { queueOfKey } from './format/wal-queue.ts'
 import type { RecoveryPlace, WalEnd } from './recovery/recovery.ts'
 import { WalRecovery } from './recovery/recovery.ts'
 import { Replay } from './recovery/replay.ts'
+import type { ReplayQueue } from './recovery/replay-queue.ts'
 import { isUnfinished, missingSegments } from './recovery/segment-state.ts'
 import type { SegmentListing, StoredSegment } from './segments/segment-reader.ts'
 import { listSegments, salvageSegment } from './segments/segment-reader.ts'
@@ -39,6 +40,8 @@ export interface ShardStoreParts {
   readonly salt: number
   /** The last process shut down in order. */
   readonly stoppedCleanly: boolean
+  /** See Log. */
+  readonly tracksDeliveries?: boolean
   readonly queueMemoryBudget: number
   /** While the node uses more bytes of slabs than this, waiting messages are kept on disk only. */
   readonly memoryBudget: number
@@ -75,6 +78,7 @@ export class ShardStore implements ShardStorage {
     this.log = new WalLog({
       generationBytes: this.parts.generationBytes,
       salt: this.parts.salt,
+      tracksDeliveries: this.parts.tracksDeliveries === true,
       memoryBudget: this.parts.memoryBudget,
       ring: new RingWriter(ring),
       requests: new RingWriter(requests),
@@ -141,7 +145,7 @@ export class ShardStore implements ShardStorage {
       }
     }
     // The next generation that is retired must not get the number of an existing segment.
-    log.start({ ...end, generation: Math.max(end.generation, last + 2) })
+    log.start({ ...end, generation: Math.max(end.generation, last + 2) }, replay.isTracked)
     for (const name of missingSegments({ segments, broken }, replay)) {
       this.parts.onReport('error', 'a segment is missing: its messages are lost', {
         code: 'data_missing',
@@ -249,17 +253,26 @@ export class ShardStore implements ShardStorage {
       })
       alive.skipTo(replayed.next)
       walQueue.alive = alive
-      // As in RabbitMQ's classic queues (head of rabbit_variable_queue.erl, 4.0): which messages
-      // were delivered is known only after an orderly shutdown. After any other, all messages count
-      // as delivered before.
-      const { next, deliveredTo } = replayed
-      queue.restoreEnd(next, this.parts.stoppedCleanly ? Math.min(next, deliveredTo) : next)
+      walQueue.trackedFrom = this.deliveredTo(
+        replayed,
+        replay.isTracked && queue.history !== undefined,
+      )
+      queue.restoreEnd(replayed.next, walQueue.trackedFrom)
       messages += stored + replayed.count
     }
     for (const [key, { base, owner }] of log.queues) {
       if (!replay.queues.has(key)) owner.restoreEnd(base, base)
     }
     return messages
+  }
+
+  /** The position below which messages count as delivered before, whatever their history says. */
+  private deliveredTo({ base, next, deliveredTo }: ReplayQueue, isTracked: boolean): number {
+    if (isTracked && deliveredTo === Number.POSITIVE_INFINITY) return base
+    // As in RabbitMQ's classic queues (head of rabbit_variable_queue.erl, 4.0): which messages
+    // were delivered is known only after an orderly shutdown. After any other, all messages count
+    // as delivered before.
+    return isTracked || this.parts.stoppedCleanly ? Math.min(next, deliveredTo) : next
   }
 
   close(): void {

@@ -95,6 +95,11 @@ export class Lane {
     return nothingWaits
   }
 
+  /** As `flush`, for the records up to a value that the ring's `total` had. */
+  flushUpTo(total: number): void {
+    if (this.ring.publishUpTo(total)) this.bell.ring()
+  }
+
   // HOT: once per chunk from a socket
   /**
    * Publishes what was written. Waking a thread costs a system call, so a reader that sleeps is
@@ -120,7 +125,7 @@ export class Lane {
    * Writes what waits for room; true when nothing is left. On false the reader has been asked to ring
    * when there is room, which also serves those whose records are refused because of this list.
    */
-  private writeWaiting(): boolean {
+  writeWaiting(): boolean {
     let done = 0
     for (const part of this.waiting) {
       if (!('bytes' in part ? this.write(part) : this.writeShort(part))) break

@@ -98,6 +98,15 @@ export class RingWriter {
     return true
   }
 
+  /** As `publish`, for the records up to a value that `total` had. */
+  publishUpTo(total: number): boolean {
+    const position = (this.position - (this.total - total)) | 0
+    if (position === this.published) return false
+    this.published = position
+    Atomics.store(this.control, head, position)
+    return true
+  }
+
   /** The ring is full: the reader is to ring the writer's doorbell when it has released something. */
   awaitRoom(): void {
     Atomics.store(this.control, waiting, 1)

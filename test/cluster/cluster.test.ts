@@ -171,7 +171,7 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
 
     const { channel } = await open(follower)
     const deliveries: ConsumeMessage[] = []
-    for (const queue of ['held', 'credited']) {
+    for (const queue of ['held', 'credited', 'untouched']) {
       await channel.assertQueue(queue, quorum)
       channel.sendToQueue(queue, Buffer.from('before'))
     }
@@ -209,6 +209,8 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
       'before true',
       'after false',
     ])
+    expect(deliveries[1]?.properties.headers).toMatchObject({ 'x-delivery-count': 1 })
+    expect(await channel.get('untouched')).toMatchObject({ fields: { redelivered: false } })
     // The credit that was left has sufficed for the redelivery alone.
     expect((await channel.checkQueue('credited')).messageCount).toBe(1)
     // The acknowledgement for the old leader settles nothing, and the other one its own message.

@@ -11,6 +11,7 @@ export const LogRecord = {
   delivered: 9,
   mark: 10,
   annotate: 12,
+  tracking: 13,
   /** [1] flags [2] queue [3..4] position [5..11] entry, extents (see shared/bus/wire.ts) */
   enqueue: 16,
   /**

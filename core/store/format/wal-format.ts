@@ -41,6 +41,8 @@
 //   segment dropped  generation, number: this segment is not needed any more
 //   delivered     queue, position: no message at or above it had been delivered when the node
 //                 stopped
+//   tracking      1 if quorum queues log a mark ahead of each delivery, else 0. With 1, their
+//                 `delivered` says from where on that holds, and without one it holds for all
 //   run           queue, first position, position behind the last, messages, offset of the block
 //                 where they begin, bytes of all bodies: what a segment holds of a queue
 //   expiries      queue, a position, a time, then pairs of words: a message at the position plus
@@ -96,6 +98,7 @@ export const Op = {
   mark: 10,
   expiries: 11,
   annotate: 12,
+  tracking: 13,
   feed: 40,
 } as const
 
@@ -117,6 +120,7 @@ export const settleBitsPositions = 1024
 export const settleBitsWords: number = 4 + settleBitsPositions / 32
 export const queueDeletedWords = 2
 export const segmentWords = 3
+export const trackingWords = 2
 export const deliveredWords = 4
 export const runWords = 11
 /** Words of a run op in segments of older versions, which did not count bytes. */

@@ -59,6 +59,8 @@ export class WalQueue implements QueueLog {
   /** Parts of a large message that were read and wait for its enqueue op. */
   parts: Buffer[]
   deleted: boolean
+  /** Messages below this position may have been delivered at a time when the log did not track that. */
+  trackedFrom: number
 
   constructor(queue: number, owner: BacklogOwner, level: number) {
     this.queue = queue
@@ -72,5 +74,6 @@ export class WalQueue implements QueueLog {
     this.loadedTo = 0
     this.parts = []
     this.deleted = false
+    this.trackedFrom = this.base
   }
 }

@@ -23,6 +23,8 @@ import type { Run } from '../segments/segment-writer.ts'
 import { ReplayQueue } from './replay-queue.ts'
 
 export class Replay {
+  /** Whoever wrote the log last has tracked deliveries (see Log.tracksDeliveries). */
+  isTracked: boolean
   /** The durable queues that have had messages, with an entry for each priority level, by `levelKey`. */
   readonly queues: Map<number, ReplayQueue>
   /**
@@ -55,6 +57,7 @@ export class Replay {
     this.segments = new Set()
     this.pending = []
     this.hasLevels = false
+    this.isTracked = false
   }
 
   /** Applies the ops in `words[from, to)`; `bytes` are the same memory. */
@@ -72,6 +75,7 @@ export class Replay {
       else if (type === Op.segment) this.segments.add(segmentAt(words, w))
       else if (type === Op.segmentDropped) this.segments.delete(segmentAt(words, w))
       else if (type === Op.delivered) this.noteDelivered(words, w)
+      else if (type === Op.tracking) this.isTracked = words[w + 1] === 1
       w += head >>> 8
     }
   }

@@ -37,6 +37,7 @@ import {
   settleWords,
   targetsMax,
   timedTargetWords,
+  trackingWords,
   walFileBytes,
 } from '../format/wal-format.ts'
 import { levelKey, WalQueue } from '../format/wal-queue.ts'
@@ -59,6 +60,7 @@ export interface WalLogParts {
   readonly reclaimer: SlabReclaimer
   readonly generationBytes: number
   readonly salt: number
+  readonly tracksDeliveries: boolean
   /** While the node uses more bytes of slabs than this, waiting messages are kept on disk only. */
   readonly memoryBudget: number
   /** Called when `count` messages of a queue could not be read back from disk. */
@@ -89,6 +91,7 @@ const referenceId = 0
 
 export class WalLog implements Log, StreamAppender {
   committedUpTo: number
+  readonly tracksDeliveries: boolean
   readonly queues: Map<number, WalQueue>
   readonly segments: Segments
   /**
@@ -146,6 +149,8 @@ export class WalLog implements Log, StreamAppender {
   private openSettle: number
   private settleQueue: number
   private openEnd: number
+  /** The log position at which all logged deliveries are committed; -1 if it is not known yet. */
+  private deliveriesAt: number
 
   constructor(parts: WalLogParts) {
     const { ring, bell, messages, reclaimer, arena } = parts
@@ -192,17 +197,20 @@ export class WalLog implements Log, StreamAppender {
     this.openSettle = -1
     this.settleQueue = 0
     this.openEnd = 0
+    this.tracksDeliveries = parts.tracksDeliveries
+    this.deliveriesAt = 0
   }
 
   /**
    * Recovery is done, so the log thread may begin to write. A checkpoint follows, after which the
    * files that recovery has read can be retired.
    */
-  start(at: LogStart): void {
+  start(at: LogStart, wasTracked: boolean): void {
     this.generation = at.generation
     const { file, sequence, first, generation } = at
     const open = [LogRecord.open, file, lowWord(sequence), highWord(sequence), generation]
     this.put([...open, lowWord(first), highWord(first)], openWords)
+    if (wasTracked && !this.tracksDeliveries) this.put([LogRecord.tracking, 0], trackingWords)
     this.checkpoint = this.checkpointOf(generation - 1)
   }
 
@@ -212,10 +220,18 @@ export class WalLog implements Log, StreamAppender {
    */
   stop(): void {
     for (const { queue, alive, base, owner } of this.queues.values()) {
-      if (alive.count === 0) continue
-      const position = Math.max(base, owner.undeliveredFrom())
-      this.put([LogRecord.delivered, queue, lowWord(position), highWord(position)], deliveredWords)
+      if (alive.count === 0 || this.tracks(owner)) continue
+      this.sayDelivered(queue, Math.max(base, owner.undeliveredFrom()))
     }
+  }
+
+  /** Whether each delivery of this queue is logged. */
+  tracks(owner: BacklogOwner): boolean {
+    return this.tracksDeliveries && owner.history !== undefined
+  }
+
+  private sayDelivered(queue: number, position: number): void {
+    this.put([LogRecord.delivered, queue, lowWord(position), highWord(position)], deliveredWords)
   }
 
   openQueue(queue: number, owner: BacklogOwner, level: number): WalQueue {
@@ -364,6 +380,20 @@ export class WalLog implements Log, StreamAppender {
     if (!(log as WalQueue).alive.has(position)) return
     this.generationSize += markWords * 4
     this.put([LogRecord.mark, log.queue, lowWord(position), highWord(position), word], markWords)
+  }
+
+  logDelivery(log: QueueLog, position: number, word: number): void {
+    this.logHistory(log, position, word)
+    this.deliveriesAt = -1
+  }
+
+  deliveryBarrier(): number {
+    if (this.deliveriesAt < 0 && this.drained()) {
+      // The log thread lets marks wait for a message, but not this record.
+      this.put([LogRecord.tracking, 1], trackingWords)
+      this.deliveriesAt = this.barrier()
+    }
+    return this.deliveriesAt
   }
 
   annotate(log: QueueLog, position: number, table: Uint8Array): void {
@@ -552,6 +582,12 @@ export class WalLog implements Log, StreamAppender {
   }
 
   private checkpointOf(generation: number): Checkpoint {
+    if (this.tracksDeliveries) {
+      for (const { queue, owner, trackedFrom } of this.queues.values()) {
+        if (this.tracks(owner)) this.sayDelivered(queue, trackedFrom)
+      }
+      this.put([LogRecord.tracking, 1], trackingWords)
+    }
     return new Checkpoint(this.queues, this.segments.needed(), generation)
   }
 

@@ -129,3 +129,51 @@ describe('what consumers have put into messages', () => {
     }
   })
 })
+
+describe('a log that tracks deliveries', () => {
+  const open = (folder: string, tracksDeliveries = true) =>
+    new StoreBench(folder, [1], {
+      settings: { type: 'quorum' },
+      generationBytes: 5000,
+      tracksDeliveries,
+    })
+  const flags = (store: StoreBench, count: number) =>
+    Array.from({ length: count }, () => `${store.get(1)} ${store.redelivered}`)
+
+  test.each([0, 5])(
+    'knows which messages were out, and how often, %i generations later',
+    (rounds) => {
+      const store = open(newFolder())
+      for (const body of ['released', 'failed', 'out', 'waiting']) store.publish(1, body)
+      flags(store, 3)
+      store.settle(Outcome.requeue)
+      store.settle(Outcome.requeueFailed)
+      store.commit()
+      for (let i = 0; i < rounds; i++, store.commit()) store.publish(1, 'x'.repeat(6000))
+      // A leader that delivers nothing changes no count.
+      open(store.folder).commit()
+      const after = open(store.folder)
+      expect([0, 1, 2, 3].map((position) => countsOf(after, position).join())).toEqual([
+        '0,1',
+        '1,1',
+        '1,1',
+        '0,0',
+      ])
+      expect(flags(after, 4)).toEqual(['released true', 'failed true', 'out true', 'waiting false'])
+    },
+  )
+
+  test('takes all for delivered that a node without tracking has had', () => {
+    const folder = newFolder()
+    for (const [body, tracks] of [
+      ['a', true],
+      ['b', false],
+      ['c', true],
+    ] as const) {
+      const store = open(folder, tracks)
+      store.publish(1, body)
+      store.commit()
+    }
+    expect(flags(open(folder), 3)).toEqual(['a true', 'b true', 'c false'])
+  })
+})

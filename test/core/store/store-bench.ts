@@ -54,6 +54,7 @@ export interface StoreOptions {
   readonly settleWaitMs?: number
   readonly retireWaitMs?: number
   readonly stoppedCleanly?: boolean
+  readonly tracksDeliveries?: boolean
   /** Of all queues. */
   readonly settings?: Partial<QueueSettings>
   /** Wall clock at the start; the monotonic clock begins at 1000. */
@@ -121,6 +122,7 @@ export class StoreBench {
       retireWaitMs = 0,
       retires = true,
       stoppedCleanly = false,
+      tracksDeliveries = false,
       settings = {},
       wall = 1_700_000_000_000,
       prepare,
@@ -147,6 +149,7 @@ export class StoreBench {
       generationBytes,
       salt,
       stoppedCleanly,
+      tracksDeliveries,
       bell,
       durable,
       shardBell,
