@@ -3,7 +3,7 @@
 import type { ChildProcess } from 'node:child_process'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { natsFolder } from '../../core/cluster-node/cluster-directory.ts'
@@ -65,6 +65,7 @@ export class TestNode {
   readonly ports: Ports
   readonly dataDir: string
   command: readonly string[] = []
+  env: Readonly<Record<string, string>> = {}
   /** All that its processes have printed. */
   output = ''
   private child: ChildProcess | undefined
@@ -86,11 +87,24 @@ export class TestNode {
 
   start(): void {
     const [program = '', ...args] = this.command
-    this.child = spawn(program, args, { env: { ...process.env, ...amqpOnly }, detached: true })
+    this.child = spawn(program, args, {
+      env: { ...process.env, ...amqpOnly, ...this.env },
+      detached: true,
+    })
     for (const stream of [this.child.stdout, this.child.stderr]) {
       stream?.on('data', (chunk) => {
         this.output += chunk
       })
+    }
+  }
+
+  /** Sets the wall clock of the broker off by `ms`. It has to be called once before the start. */
+  shiftClock(ms: number): void {
+    const file = `${this.dataDir}.clock`
+    writeFileSync(file, String(ms))
+    this.env = {
+      CLOCK_SHIFT_FILE: file,
+      NODE_OPTIONS: `--require "${import.meta.dirname}/shifted-clock.cjs"`,
     }
   }
 
@@ -186,12 +200,15 @@ export class TestCluster {
 
   /** As `eventually`, with the logs of the nodes in its error. */
   async until<T>(what: string, condition: () => T | Promise<T>): Promise<NonNullable<T>> {
-    const slowly = async () => (await condition()) || (await pause(100).then(() => undefined))
-    try {
-      return await eventually(what, slowly, CLUSTER_PATIENCE_MS)
-    } catch (error) {
-      throw new Error(`${String(error)}\n${this.logs().slice(-60).join('\n')}`)
+    for (let waitedMs = 0; waitedMs < CLUSTER_PATIENCE_MS; ) {
+      const since = performance.now()
+      const result = await condition()
+      if (result) return result
+      await pause(100)
+      // A longer step means that this process was suspended.
+      waitedMs += Math.min(performance.now() - since, 10_000)
     }
+    throw new Error(`not in time: ${what}\n${this.logs().slice(-60).join('\n')}`)
   }
 
   /** The lines of all nodes, by their time. */

@@ -1,5 +1,6 @@
 // The long form: random faults under load, with a check of the ledger after every few (see test/cluster/README.md).
 
+import { cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
 import { Random } from '../sim/random.ts'
 import type { TestNode } from './cluster.ts'
@@ -8,9 +9,19 @@ import { machineFaults, processFaults } from './faults.ts'
 import { Load } from './load.ts'
 import { createDisk, createMachines, unmountDisk } from './machines.ts'
 
-const { CLUSTER_FAULTS, CLUSTER_MACHINES, CLUSTER_ONLY, SIM_SEED } = process.env
+const { CLUSTER_FAULTS, CLUSTER_LOGS, CLUSTER_MACHINES, CLUSTER_ONLY, SIM_SEED } = process.env
 const count = Number(CLUSTER_FAULTS ?? 0)
-const faultsPerCheck = 5
+const faultsPerCheck = 10
+
+function saveLogs(cluster: TestCluster): void {
+  if (CLUSTER_LOGS === undefined) return
+  mkdirSync(CLUSTER_LOGS, { recursive: true })
+  writeFileSync(`${CLUSTER_LOGS}/nodes.log`, cluster.logs().join('\n'))
+  for (const { name, dataDir } of cluster.nodes) {
+    const file = `${dataDir}/nats/nats-server.log`
+    if (existsSync(file)) cpSync(file, `${CLUSTER_LOGS}/nats-${name}.log`)
+  }
+}
 
 test.skipIf(count === 0)('nothing that was confirmed is lost', { timeout: 0 }, async () => {
   const random = new Random(Number(SIM_SEED ?? 1))
@@ -19,9 +30,10 @@ test.skipIf(count === 0)('nothing that was confirmed is lost', { timeout: 0 }, a
   const names = CLUSTER_ONLY?.split(',') ?? Object.keys(faults)
   expect(Object.keys(faults)).toEqual(expect.arrayContaining(names))
   const cluster = new TestCluster()
-  const load = new Load(cluster, 100)
+  const load = new Load(cluster, 300)
   onTestFinished(async () => {
     await load.stop()
+    saveLogs(cluster)
     if (machines)
       for (const node of cluster.nodes) await node.killMachine().then(() => unmountDisk(node))
     await cluster.remove()
@@ -32,11 +44,13 @@ test.skipIf(count === 0)('nothing that was confirmed is lost', { timeout: 0 }, a
     settings: ['shards=2', 'loopback_users=none', 'cluster.feed_max=8MiB'],
   })
   if (machines) for (const node of cluster.nodes) createDisk(node)
+  for (const node of cluster.nodes) node.shiftClock(0)
   await cluster.start()
   for (let done = 0; done < count; ) {
     await load.start()
     do {
       const nodes = await cluster.healthy()
+      saveLogs(cluster)
       const index = random.chance(0.7) ? 0 : random.between(1, 2)
       const name = random.pick(names) as string
       const role = index === 0 ? 'leader' : 'follower'

@@ -7,7 +7,15 @@ import { accepts } from '../support/broker.ts'
 import { pause } from '../support/wait.ts'
 import type { TestCluster, TestNode } from './cluster.ts'
 import type { Load } from './load.ts'
-import { cutPower, dropPackets, heal, setDiskFull, setDiskStalled } from './machines.ts'
+import {
+  cutPower,
+  delayPackets,
+  dropPackets,
+  heal,
+  losePackets,
+  setDiskFull,
+  setDiskStalled,
+} from './machines.ts'
 
 interface Scene {
   readonly cluster: TestCluster
@@ -71,6 +79,15 @@ export const processFaults: Readonly<Record<string, Fault>> = {
     await load.flows(others)
     victim.start()
   },
+  clockJump: async ({ cluster, load, victim, others }) => {
+    const [witness] = others as [TestNode]
+    const from = witness.output.length
+    victim.shiftClock(Math.random() < 0.5 ? 3_600_000 : -3_600_000)
+    await cluster.until('the jump is noticed', () => witness.output.includes('clock differs', from))
+    await load.flows(cluster.nodes)
+    victim.shiftClock(0)
+    await pause(500)
+  },
   replaceDisk: async ({ load, victim, others }) => {
     await victim.killMachine()
     const { dataDir } = victim
@@ -94,6 +111,24 @@ export const machineFaults: Readonly<Record<string, Fault>> = {
     await pause(4000)
     await load.flows([middle])
     heal(cluster.nodes)
+  },
+  delay: async ({ load, victim, others }) => {
+    const line = delayPackets(victim, 20 + Math.round(Math.random() * 300))
+    await pause(2000)
+    await load.flows(others).finally(() => expect(line.kill()).toBe(true))
+  },
+  packetLoss: async ({ cluster, load, victim, others }) => {
+    losePackets(victim, 10)
+    await pause(2000)
+    await load.flows(others)
+    heal(cluster.nodes)
+  },
+  slowDisk: async ({ victim }) => {
+    for (let i = 0; i < 6; i++, await pause(50)) {
+      setDiskStalled(victim, true)
+      await pause(Math.random() * 800)
+      setDiskStalled(victim, false)
+    }
   },
   powerLoss: async ({ load, victim, others }) => {
     await cutPower([victim])

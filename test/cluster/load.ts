@@ -1,17 +1,22 @@
 // Clients on every node that publish, consume and declare while faults happen, and connect again when they have
 // to. Afterwards all queues are read, and compared with the ledger of what was confirmed.
 
+import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
-import type { ConfirmChannel } from 'amqplib'
+import type { Channel, ConfirmChannel } from 'amqplib'
 import { bodyOf, Ledger } from '../crash/ledger.ts'
 import { pause } from '../support/wait.ts'
 import type { TestCluster, TestNode } from './cluster.ts'
+import type { Operation } from './linearizability.ts'
+import { isLinearizable } from './linearizability.ts'
 import type { OpenPublisher } from './publishers.ts'
 import { connectAmqp, publishers, routingKey } from './publishers.ts'
 
 /** Each message goes to all of these. Only `work` is consumed while faults happen. */
 const queueTypes = { kept: 'quorum', work: 'quorum', classic: 'classic', log: 'stream' } as const
 const queues = Object.keys(queueTypes)
+/** The search for an order takes long if a history is much longer. */
+const operationsPerExchange = 30
 const unconfirmedMax = 20
 const idOf = (body: Buffer): string => body.toString('latin1', 0, 80).split(':', 2).join(':')
 
@@ -31,6 +36,10 @@ export class Load {
   private streamOffset = 0
   private readonly declared: Set<string> = new Set()
   private readonly deleted: Set<string> = new Set()
+  /** For each exchange that the clients of all nodes contend for, what they have asked and were told. */
+  private readonly histories: Operation[][] = [[]]
+  /** Each delivery from the queue `retried`, as its body and its delivery count. */
+  private readonly attempts: Set<string> = new Set()
 
   constructor(cluster: TestCluster, pauseMs: number) {
     this.cluster = cluster
@@ -44,6 +53,11 @@ export class Load {
         await channel.assertQueue(queue, { arguments: { 'x-queue-type': type, ...limit } })
         await channel.bindQueue(queue, 'amq.topic', routingKey)
       }
+      const retried = { arguments: { 'x-queue-type': 'quorum', 'x-delivery-limit': 100 } }
+      const { messageCount } = await channel.assertQueue('retried', retried)
+      for (let i = messageCount; i < 500; i++)
+        channel.sendToQueue('retried', Buffer.from(`${this.names++}`))
+      await channel.waitForConfirms()
     })
     this.isRunning = true
     this.clients = entrances.flatMap((node) => [
@@ -52,6 +66,8 @@ export class Load {
       ),
       this.keep((life) => this.consume(node, life)),
       this.keep((life) => this.declare(node, life)),
+      this.keep((life) => this.contend(node, life)),
+      this.keep((life) => this.retry(node, life)),
     ])
     await this.flows(entrances)
   }
@@ -104,6 +120,9 @@ export class Load {
     )
     return [
       ...this.ledger.problems,
+      ...this.histories
+        .filter((history) => !isLinearizable(history))
+        .map((history) => `not linearizable: ${JSON.stringify(history)}`),
       ...[...this.declared]
         .filter((name) => !exchanges.has(name))
         .map((name) => `${name} was declared and is lost`),
@@ -202,19 +221,20 @@ export class Load {
   ): Promise<void> {
     const send = await open(node, life)
     const name = `${protocol}-${this.names++}`
+    const targets = protocol === 'stream' ? ['log'] : queues
     let unconfirmed = 0
     for (let place = 0; !life.signal.aborted; place++, await pause(this.pauseMs)) {
       if (unconfirmed >= unconfirmedMax) continue
       const sentAt = performance.now()
       const id = `${name}:${place}`
       unconfirmed++
-      for (const queue of queues) this.ledger.sent(queue, id)
+      for (const queue of targets) this.ledger.sent(queue, id)
       // Some are larger than a block of the feed.
       send(bodyOf(name, place, Math.random() < 0.01 ? 400_000 : 500), () => {
         unconfirmed--
         this.confirmed++
         this.progress.set(`${protocol} on ${node.name}`, sentAt)
-        for (const queue of queues) this.ledger.confirmed(queue, id)
+        for (const queue of targets) this.ledger.confirmed(queue, id)
       })
     }
   }
@@ -236,6 +256,44 @@ export class Load {
     await once(life.signal, 'abort')
   }
 
+  /** No message may come twice with the same delivery count, and only one with a count is `redelivered`. */
+  private async retry(node: TestNode, life: AbortController): Promise<void> {
+    const channel = await (await connectAmqp(node.url, life)).createChannel()
+    channel.on('close', () => life.abort())
+    await channel.prefetch(1)
+    await channel.consume('retried', async (message) => {
+      if (message === null) return
+      const count = message.properties.headers?.['x-delivery-count'] ?? 0
+      const attempt = `retried: ${message.content} with the count ${count}`
+      if (this.attempts.has(attempt)) this.ledger.problems.push(`${attempt} came twice`)
+      if (message.fields.redelivered !== count > 0)
+        this.ledger.problems.push(`${attempt} has the wrong flag`)
+      this.attempts.add(attempt)
+      await pause(this.pauseMs)
+      if (!life.signal.aborted) channel.reject(message, count < 3)
+    })
+    await once(life.signal, 'abort')
+  }
+
+  private async contend(node: TestNode, life: AbortController): Promise<void> {
+    const { histories, pauseMs } = this
+    const connection = await connectAmqp(node.url, life)
+    while (!life.signal.aborted) {
+      const channel = (await connection.createChannel()).on('error', () => {})
+      for (let ok = true; ok; ) {
+        // All clients ask at the same moment.
+        await pause(pauseMs - (performance.now() % pauseMs))
+        if (histories.at(-1)?.length === operationsPerExchange) histories.push([])
+        const name = `contended-${histories.length}`
+        const request = (['direct', 'fanout', 'absent'] as const)[randomInt(4)] ?? 'check'
+        const operation: Operation = { request, start: performance.now() }
+        histories.at(-1)?.push(operation)
+        ok = await ask(channel, name, request)
+        operation.answer = { ok, at: performance.now() }
+      }
+    }
+  }
+
   private async declare(node: TestNode, life: AbortController): Promise<void> {
     const channel = await (await connectAmqp(node.url, life)).createChannel()
     while (!life.signal.aborted) {
@@ -246,5 +304,22 @@ export class Load {
       this.progress.set(`declarer on ${node.name}`, since)
       await pause(4 * this.pauseMs)
     }
+  }
+}
+
+/** False if the broker refuses. Throws if there is no answer. */
+async function ask(
+  channel: Channel,
+  exchange: string,
+  request: Operation['request'],
+): Promise<boolean> {
+  try {
+    if (request === 'check') await channel.checkExchange(exchange)
+    else if (request === 'absent') await channel.deleteExchange(exchange)
+    else await channel.assertExchange(exchange, request)
+    return true
+  } catch (error) {
+    if ([404, 406].includes((error as { code: number }).code)) return false
+    throw error
   }
 }

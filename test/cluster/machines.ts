@@ -1,7 +1,8 @@
 // Three network namespaces on a bridge, with a small file system each. It needs root, `ip`, `nft` and Python, and has to
 // run in namespaces of its own (`unshare --net --mount`), with which all of it goes away.
 
-import { execFileSync, spawnSync } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
+import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { mkdirSync, rmSync } from 'node:fs'
 import { networkInterfaces } from 'node:os'
 import { eventually } from '../support/wait.ts'
@@ -39,6 +40,32 @@ export function dropPackets(from: TestNode, to: TestNode): void {
 
 export function heal(nodes: readonly TestNode[]): void {
   for (const { host } of nodes) nft(host, 'flush chain ip faults input')
+}
+
+/** Not every kernel has netem, so this reads packets from a tun device, and sends them on when they are due. */
+const delayLine = `import collections, fcntl, os, select, socket, struct, sys, time
+tun = os.open("/dev/net/tun", os.O_RDWR)
+fcntl.ioctl(tun, 0x400454CA, struct.pack("16sH22x", b"delay", 0x1001))
+out = socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_RAW)
+out.setsockopt(socket.SOL_SOCKET, socket.SO_BINDTODEVICE, b"eth0")
+assert os.system("ip link set delay up && ip route add 10.18.0.0/29 dev delay") == 0
+line = collections.deque()
+while True:
+    if select.select([tun], [], [], 0.005)[0]:
+        line.append((time.monotonic() + int(sys.argv[1]) / 1000, os.read(tun, 2000)))
+    while line and line[0][0] <= time.monotonic():
+        packet = line.popleft()[1]
+        if packet[0] >> 4 == 4: out.sendto(packet, (socket.inet_ntoa(packet[16:20]), 0))`
+
+/** Delays what a node sends to the others, until the process that is returned is killed. */
+export function delayPackets({ host }: TestNode, ms: number): ChildProcess {
+  return spawn('nsenter', [`--net=/run/netns/${host}`, 'python3', '-c', delayLine, String(ms)], {
+    stdio: 'inherit',
+  })
+}
+
+export function losePackets({ host }: TestNode, percent: number): void {
+  nft(host, `add rule ip faults input iif eth0 numgen random mod 100 < ${percent} drop`)
 }
 
 const imageOf = ({ host }: TestNode): string => `/run/netns/${host}.ext4`

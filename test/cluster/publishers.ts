@@ -1,12 +1,14 @@
-// One real client for each protocol that publishes to `amq.topic`, and reports what the broker has confirmed.
+// One client for each protocol that publishes to `amq.topic` or to a stream, and reports what the broker has confirmed.
 
 import { once } from 'node:events'
 import { connect as connectSocket } from 'node:net'
+import { addAbortSignal } from 'node:stream'
 import type { ChannelModel } from 'amqplib'
 import { connect } from 'amqplib'
 import mqtt from 'mqtt'
 import rhea from 'rhea'
 import stompit from 'stompit'
+import { Command, oneMessage, StreamPeer, text, u8 } from '../support/stream-peer.ts'
 import type { TestNode } from './cluster.ts'
 
 export const routingKey = 'load'
@@ -67,6 +69,20 @@ export const publishers: Readonly<Record<string, OpenPublisher>> = {
     return (body, onConfirm) => {
       client.publish(routingKey, body, { qos: 1 }, (error) => (error ? life.abort() : onConfirm()))
     }
+  },
+  stream: async ({ host, ports }, life) => {
+    const peer = await StreamPeer.login(ports.stream, 'guest', 0, 'guest', host)
+    addAbortSignal(life.signal, peer.socket).on('close', () => life.abort())
+    await peer.call(Command.declarePublisher, u8(1), text(''), text('log'))
+    const waiting: (() => void)[] = []
+    peer.socket.on('data', () => {
+      for (const { key, body } of peer.frames.splice(0)) {
+        if (key !== Command.confirm) return life.abort()
+        for (let at = 9; at < body.length; at += 8) waiting[body.readUInt32BE(at)]?.()
+      }
+    })
+    return (body, onConfirm) =>
+      peer.send(Command.publish, oneMessage(1, waiting.push(onConfirm) - 1, String(body)))
   },
   stomp: ({ host, ports }, life) =>
     new Promise((resolve, reject) => {

@@ -53,8 +53,9 @@ export class StreamPeer {
     user: string = 'guest',
     heartbeatSeconds: number = 0,
     password: string = user,
+    host: string = '127.0.0.1',
   ): Promise<StreamPeer> {
-    const peer = new StreamPeer(connect({ host: '127.0.0.1', port, noDelay: true }))
+    const peer = new StreamPeer(connect({ host, port, noDelay: true }))
     await peer.call(Command.peerProperties, u32(0))
     await peer.call(Command.saslHandshake)
     await peer.call(Command.authenticate, plain(user, password))
@@ -118,7 +119,7 @@ export function plain(user: string, password: string): Buffer {
 
 /** A publish frame's fields: one message of AMQP 1.0 by publisher `id`. */
 export function oneMessage(id: number, publishingId: number, body: string): Buffer {
-  const data = Buffer.concat([Buffer.from([0, 0x53, 0x75, 0xa0, body.length]), Buffer.from(body)])
+  const data = Buffer.concat([Buffer.of(0, 0x53, 0x75, 0xb0), u32(body.length), Buffer.from(body)])
   return Buffer.concat([u8(id), u32(1), u32(0), u32(publishingId), u32(data.length), data])
 }
 
