@@ -59,8 +59,7 @@ async function bundle(name, input) {
   for (const chunk of chunks) writeBundle(join(dirname(name), chunk.fileName), chunk.code)
   if (earlyThreads.includes(name)) {
     writeBundle(`${name}.code.cjs`, code)
-    const loaded = loadExpression(dirname(name), `${name}.code.cjs`)
-    writeFile(join(dist, `${name}.cjs`), `module.exports = ${loaded}\n`)
+    writeFile(join(dist, `${name}.cjs`), `${loadExpression(dirname(name), `${name}.code.cjs`)}\n`)
   } else writeBundle(`${name}.cjs`, code)
   if (publicModules.includes(name)) {
     writeFile(

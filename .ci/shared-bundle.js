@@ -12,7 +12,7 @@ export function writeSharedEntry(name, members) {
     const start = `start${index}`
     writeFile(
       join(dist, `${member}.cjs`),
-      `module.exports = ${loadExpression(dirname(name), `${name}.cjs`)}.${start}()\n`,
+      `Object.assign(exports, ${loadExpression(dirname(name), `${name}.cjs`)}.${start}())\n`,
     )
     const code = readFileSync(join(dist, `${member}.js`), 'utf8')
     if (/^export /m.test(code)) {
