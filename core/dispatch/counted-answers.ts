@@ -40,6 +40,16 @@ export class CountedAnswers implements Receipt {
     return 0
   }
 
+  /** Returns a receipt for each part of the destinations. This one reports when all of those have. */
+  split(parts: readonly Destinations[]): CountedAnswers[] {
+    const onPart = ({ logPosition, refused }: CountedAnswers): void => {
+      this.logPosition = Math.max(this.logPosition, logPosition)
+      this.answered(0, refused)
+    }
+    this.waits = parts.length
+    return parts.map((part) => new CountedAnswers(onPart, part, this.reached))
+  }
+
   answered(_sequence: number, refused: boolean): void {
     this.waits--
     if (refused) this.refused = true

@@ -24,10 +24,10 @@ import type { TimerOwner } from '../time/timer-wheel.ts'
 import { CountedAnswers } from './counted-answers.ts'
 import { DeathCycles } from './death-cycles.ts'
 import type { DeduplicatedMessages } from './deduplicated-messages.ts'
-import { without } from './destinations.ts'
-import type { Dispatcher } from './dispatch.ts'
+import { needsParts, without } from './destinations.ts'
 import { DecodedFacts } from './message-facts.ts'
 import type { Death, OpenDeath, Redirect } from './open-death.ts'
+import type { SplittingDispatcher } from './splitting-dispatcher.ts'
 
 /** The most dead letters that are sent in one turn of the shard. */
 const deathsPerTurn = 512
@@ -47,7 +47,7 @@ export class DeadLetters implements DeathSink, TimerOwner {
    */
   starved: boolean
   private readonly state: ShardState
-  private readonly dispatcher: Dispatcher
+  private readonly dispatcher: SplittingDispatcher
   private readonly deduplicated: DeduplicatedMessages
   private readonly cycles: DeathCycles
   private readonly entry: DeathEntry
@@ -65,7 +65,11 @@ export class DeadLetters implements DeathSink, TimerOwner {
   private retriedVersion: number
   private readonly reported: Set<string>
 
-  constructor(state: ShardState, dispatcher: Dispatcher, deduplicated: DeduplicatedMessages) {
+  constructor(
+    state: ShardState,
+    dispatcher: SplittingDispatcher,
+    deduplicated: DeduplicatedMessages,
+  ) {
     this.starved = false
     this.state = state
     this.dispatcher = dispatcher
@@ -218,17 +222,17 @@ export class DeadLetters implements DeathSink, TimerOwner {
     const flags = this.flagsOf(death)
     // The message may need one extent more than before, since its head may have grown into another
     // slab.
-    if (!dispatcher.hasRoom(to, words, 0, flags, 1)) return false
+    if (!dispatcher.hasRoom(to, words, flags, 1)) return false
     this.starved = !copier.copyUnder(words, 0, this.entry)
     if (this.starved) return false
     const receipt = this.receiptFor(death, open, to)
-    dispatcher.send(to, copier.words, 0, flags, -1, receipt)
+    dispatcher.send(to, copier.words, flags, -1, receipt)
     if (receipt === undefined) this.end(death)
     copier.close()
     return true
   }
 
-  /** Undefined if no answer has to be awaited, since all targets are on this shard. */
+  /** Undefined if no answer has to be awaited, since all targets take the message at once. */
   private receiptFor(
     death: Death,
     open: OpenDeath | undefined,
@@ -238,7 +242,7 @@ export class DeadLetters implements DeathSink, TimerOwner {
       const onAll = ({ refused }: CountedAnswers): void => this.onAnswered(open, refused)
       return new CountedAnswers(onAll, to, open.reached)
     }
-    if (to.remote.length === 0 && to.late.length === 0) return undefined
+    if (to.remote.length === 0 && to.late.length === 0 && !needsParts(to)) return undefined
     return new CountedAnswers(() => this.end(death))
   }
 

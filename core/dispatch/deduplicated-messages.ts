@@ -18,15 +18,15 @@ import type { DeduplicatedMessage, MessageEvents, Origin } from './deduplicated-
 import { DeduplicatedRoute } from './deduplicated-message.ts'
 import type { DeduplicatingExchanges } from './deduplicating-exchanges.ts'
 import { destinationsOf, without } from './destinations.ts'
-import type { Dispatcher } from './dispatch.ts'
 import { DecodedFacts } from './message-facts.ts'
+import type { SplittingDispatcher } from './splitting-dispatcher.ts'
 
 /** The most messages that are dispatched in one turn of the shard. */
 const messagesPerTurn = 512
 
 export class DeduplicatedMessages implements MessageEvents {
   private readonly state: ShardState
-  private readonly dispatcher: Dispatcher
+  private readonly dispatcher: SplittingDispatcher
   private readonly exchanges: DeduplicatingExchanges
   /**
    * The messages from index `head` on are waiting. They are dispatched in the order in which they
@@ -52,7 +52,11 @@ export class DeduplicatedMessages implements MessageEvents {
   private readonly facts: DecodedFacts
   private readonly words: Int32Array
 
-  constructor(state: ShardState, dispatcher: Dispatcher, exchanges: DeduplicatingExchanges) {
+  constructor(
+    state: ShardState,
+    dispatcher: SplittingDispatcher,
+    exchanges: DeduplicatingExchanges,
+  ) {
     this.state = state
     this.dispatcher = dispatcher
     this.exchanges = exchanges
@@ -130,14 +134,14 @@ export class DeduplicatedMessages implements MessageEvents {
     const { row, flags, origin } = message
     const all = destinationsOf(this.state, this.route)
     const to = origin.isOut === undefined ? all : without(all, origin.isOut)
-    if (!dispatcher.hasRoom(to, words, 0, flags, 0)) return false
+    if (!dispatcher.hasRoom(to, words, flags, 0)) return false
     message.isSent = true
     const onAll = ({ refused, logPosition }: CountedAnswers): void => {
       message.refused = refused || (isNowhere(to) && message.mustArrive())
       message.logPosition = logPosition
       this.unsynced.push(message)
     }
-    dispatcher.send(to, words, 0, flags, row, new CountedAnswers(onAll, to, origin.reached))
+    dispatcher.send(to, words, flags, row, new CountedAnswers(onAll, to, origin.reached))
     this.state.messages.release(row)
     return true
   }

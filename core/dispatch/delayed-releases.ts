@@ -13,15 +13,15 @@ import { newRoute } from '../routing/router.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import { CountedAnswers } from './counted-answers.ts'
 import type { DeduplicatedMessages } from './deduplicated-messages.ts'
-import type { Dispatcher } from './dispatch.ts'
 import { DecodedFacts } from './message-facts.ts'
+import type { SplittingDispatcher } from './splitting-dispatcher.ts'
 
 /** The most delayed messages that are published in one turn of the shard. */
 const releasesPerTurn = 512
 
 export class DelayedReleases {
   private readonly state: ShardState
-  private readonly dispatcher: Dispatcher
+  private readonly dispatcher: SplittingDispatcher
   private readonly deduplicated: DeduplicatedMessages
   private readonly copier: EntryCopier
   /** Exchanges that delay messages, or still have delayed ones, by id. */
@@ -32,7 +32,11 @@ export class DelayedReleases {
   private readonly facts: DecodedFacts
   private readonly words: Int32Array
 
-  constructor(state: ShardState, dispatcher: Dispatcher, deduplicated: DeduplicatedMessages) {
+  constructor(
+    state: ShardState,
+    dispatcher: SplittingDispatcher,
+    deduplicated: DeduplicatedMessages,
+  ) {
     this.state = state
     this.dispatcher = dispatcher
     this.deduplicated = deduplicated
@@ -132,11 +136,11 @@ export class DelayedReleases {
     this.facts.look(bytes, extraAt + extraSize, words[4] as number)
     state.router.routeReleased(exchange, bytes, at, extraAt, extraSize, this.facts, this.route)
     const to = this.deduplicated.destinationsOf(this.route, { exchange, isReleased: true })
-    if (!this.dispatcher.hasRoom(to, words, 0, flags, 0)) return false
+    if (!this.dispatcher.hasRoom(to, words, flags, 0)) return false
     const position = messages.due()
     messages.take()
     const receipt = new CountedAnswers(() => messages.end(row, position))
-    this.dispatcher.send(to, words, 0, flags, -1, receipt)
+    this.dispatcher.send(to, words, flags, -1, receipt)
     return true
   }
 

@@ -83,6 +83,24 @@ export function without(to: Destinations, isOut: (id: number) => boolean): Desti
   return left
 }
 
+/** The ring to the log takes a message for some 21,000 queues, and one to a shard for 32,000. */
+export const queuesPerPart: number = 16_000
+
+export function needsParts({ local, remote }: Destinations): boolean {
+  return local.length > queuesPerPart || remote.some(({ queues }) => queues.length > queuesPerPart)
+}
+
+/** Divides `to` into parts that each fit into the rings. */
+export function partsOf(to: Destinations): Destinations[] {
+  const ids = [...to.local.map(({ id }) => id), ...to.remote.flatMap(({ queues }) => queues)]
+  const parts: Destinations[] = []
+  for (let from = 0; from < ids.length; from += queuesPerPart) {
+    const some = new Set(ids.slice(from, from + queuesPerPart))
+    parts.push(without(to, (id) => !some.has(id)))
+  }
+  return parts
+}
+
 /** The durable targets on this shard. */
 export function durableHere(to: Destinations): Destinations {
   const here = withKindsOf(to)

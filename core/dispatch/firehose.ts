@@ -23,8 +23,8 @@ import { newDestinations } from '../state/destinations.ts'
 import { RouteCache } from '../state/route-cache.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import type { DeduplicatedMessages } from './deduplicated-messages.ts'
-import type { Dispatcher } from './dispatch.ts'
 import { DecodedFacts } from './message-facts.ts'
+import type { SplittingDispatcher } from './splitting-dispatcher.ts'
 
 /** The most copies that wait to be sent. */
 const waitingMax = 50_000
@@ -38,7 +38,7 @@ interface Copy {
 
 export class Firehose {
   private readonly state: ShardState
-  private readonly dispatcher: Dispatcher
+  private readonly dispatcher: SplittingDispatcher
   private readonly deduplicated: DeduplicatedMessages
   private readonly copier: EntryCopier
   private readonly entry: TraceEntry
@@ -50,7 +50,11 @@ export class Firehose {
   private dropped: number
   private reportedAt: number
 
-  constructor(state: ShardState, dispatcher: Dispatcher, deduplicated: DeduplicatedMessages) {
+  constructor(
+    state: ShardState,
+    dispatcher: SplittingDispatcher,
+    deduplicated: DeduplicatedMessages,
+  ) {
     this.state = state
     this.dispatcher = dispatcher
     this.deduplicated = deduplicated
@@ -113,8 +117,8 @@ export class Firehose {
     let sent = 0
     for (const { row, to } of waiting) {
       state.messages.writeEntry(row, words, 0)
-      if (!dispatcher.hasRoom(to, words, 0, EntryFlag.headers, 0)) break
-      dispatcher.send(to, words, 0, EntryFlag.headers, row, undefined)
+      if (!dispatcher.hasRoom(to, words, EntryFlag.headers, 0)) break
+      dispatcher.send(to, words, EntryFlag.headers, row, undefined)
       state.messages.release(row)
       sent++
     }

@@ -37,7 +37,7 @@ import type { ShardState } from '../state/shard-state.ts'
 import { internalExchange, noExchange } from '../topology/refusals.ts'
 import type { BackendQuestions } from './backend-questions.ts'
 import type { DeduplicatedMessages } from './deduplicated-messages.ts'
-import { addQueue, durableHere } from './destinations.ts'
+import { addQueue, durableHere, queuesPerPart } from './destinations.ts'
 import type { Dispatcher } from './dispatch.ts'
 import type { FanOutScheduler } from './fan-out-scheduler.ts'
 import { wideRouteMin } from './fan-out-scheduler.ts'
@@ -45,7 +45,7 @@ import type { GatewaySubscriptions } from './gateway-subscriptions.ts'
 import { DecodedFacts } from './message-facts.ts'
 import type { MessageTaps } from './message-taps.ts'
 import { chargePublish, ratesOf } from './publish-pauses.ts'
-import { queuesPerPart, SplitPublish } from './split-publish.ts'
+import { SplitPublish } from './split-publish.ts'
 
 /** Finds the queue that a direct reply-to name stands for, and its shard. */
 type ReplyQueueFinder = (key: string) => { readonly shard: number; readonly id: number } | undefined

@@ -4,16 +4,13 @@
 import type { Receipt } from '../queue/receipt.ts'
 import type { Destinations } from '../state/destinations.ts'
 import type { PublishRoute } from '../state/route-cache.ts'
-import { without } from './destinations.ts'
+import { partsOf } from './destinations.ts'
 import type { Dispatcher } from './dispatch.ts'
-
-/** The ring to the log takes a message for some 21,000 queues, and one to a shard for 32,000. */
-export const queuesPerPart: number = 16_000
 
 export class SplitPublish implements Receipt {
   readonly route: PublishRoute
   /** The parts that do not have the message yet. */
-  private readonly parts: Destinations[] = []
+  private readonly parts: Destinations[]
   /** What has become of the message in the parts so far; see `Receipt.placed`. */
   private answers = 0
   private position = 0
@@ -22,11 +19,7 @@ export class SplitPublish implements Receipt {
 
   constructor(route: PublishRoute, to: Destinations) {
     this.route = route
-    const ids = [...to.local.map(({ id }) => id), ...to.remote.flatMap(({ queues }) => queues)]
-    for (let from = 0; from < ids.length; from += queuesPerPart) {
-      const some = new Set(ids.slice(from, from + queuesPerPart))
-      this.parts.push(without(to, (id) => !some.has(id)))
-    }
+    this.parts = partsOf(to)
   }
 
   /**

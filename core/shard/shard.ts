@@ -27,6 +27,7 @@ import { GatewaySubscriptions } from '../dispatch/gateway-subscriptions.ts'
 import type { MessageInterceptor } from '../dispatch/message-taps.ts'
 import { MessageTaps } from '../dispatch/message-taps.ts'
 import { Publisher } from '../dispatch/publisher.ts'
+import { SplittingDispatcher } from '../dispatch/splitting-dispatcher.ts'
 import { Compactor } from '../message/compactor.ts'
 import { Redrives } from '../operator/redrive.ts'
 import { Block } from '../queue/consumer.ts'
@@ -94,6 +95,7 @@ export class Shard {
   readonly state: ShardState
   readonly requests: RequestHandler
   private readonly dispatcher: Dispatcher
+  private readonly splitting: SplittingDispatcher
   private readonly deduplicated: DeduplicatedMessages
   private readonly deadLetters: DeadLetters
   private readonly firehose: Firehose
@@ -122,16 +124,18 @@ export class Shard {
     const log = storage.createLog(memory)
     const state = new ShardState({ ...options, memory, log, queueMemoryBudget })
     const dispatcher = new Dispatcher(state)
+    const splitting = new SplittingDispatcher(state, dispatcher)
     const deduplicating = new DeduplicatingExchanges(state)
-    const deduplicated = new DeduplicatedMessages(state, dispatcher, deduplicating)
-    const deadLetters = new DeadLetters(state, dispatcher, deduplicated)
-    const firehose = new Firehose(state, dispatcher, deduplicated)
+    const deduplicated = new DeduplicatedMessages(state, splitting, deduplicating)
+    const deadLetters = new DeadLetters(state, splitting, deduplicated)
+    const firehose = new Firehose(state, splitting, deduplicated)
     const taps = new MessageTaps(state, firehose, options.interceptor)
     const queues = new QueueFactory(state, deadLetters, (queue) => taps.tapFor(queue))
     const replies = new ReplyQueues(shard, state.queues.loaded, queues, random)
     const subscriptions = new GatewaySubscriptions(state, queues)
     this.state = state
     this.dispatcher = dispatcher
+    this.splitting = splitting
     this.deduplicated = deduplicated
     this.deadLetters = deadLetters
     this.firehose = firehose
@@ -140,7 +144,7 @@ export class Shard {
       state,
       backendQuestions: new BackendQuestions(state, this.fanOuts),
       queues,
-      delayed: new DelayedReleases(state, dispatcher, deduplicated),
+      delayed: new DelayedReleases(state, splitting, deduplicated),
       deduplicating,
       redrives: new Redrives(state, deadLetters),
       timeouts: new DeliveryTimeouts(state, deliveryTimeoutMs),
@@ -239,6 +243,7 @@ export class Shard {
       if (this.parts.delayed.turn()) any = true
     }
     if (deduplicated.turn()) any = true
+    if (this.splitting.turn()) any = true
     if (this.serve()) any = true
     this.flush(any)
     this.writeCounters(now, any)
@@ -283,6 +288,7 @@ export class Shard {
     return (
       this.finishing &&
       this.fanOuts.isEmpty &&
+      this.splitting.isIdle &&
       !this.state.peers.some((peer) => peer?.awaitsAnswers)
     )
   }

@@ -1,6 +1,7 @@
 // Messages on their way over exchanges that deduplicate, on whatever shards those are.
 
 import { expect, test } from 'vitest'
+import { queuesPerPart } from '../../../core/dispatch/destinations.ts'
 import type { OpOf } from '../../../shared/bus/control.ts'
 import { EntryFlag } from '../../../shared/bus/wire.ts'
 import { encodeProperties } from '../../../shared/message/properties.ts'
@@ -18,9 +19,9 @@ class Client {
   private readonly connection: SimConnection
   private last = 0
 
-  constructor(shards: number) {
+  constructor(shards: number, ringWords = 4096) {
     this.shards = shards
-    this.node = new SimNode({ shards })
+    this.node = new SimNode({ shards, ringWords })
     this.connection = new SimConnection(this.node.startGateway().port, 'connection')
     this.node.settle()
     this.channel = new SimChannel(this.connection)
@@ -163,4 +164,24 @@ test.each([1, 2])('a dead letter goes round no circle behind an exchange (%i sha
   client.node.pass(10)
   expect(client.count(queue)).toBe(0)
   expect(client.node.messageCount()).toBe(0)
+})
+
+test('dead letters and deduplicated messages reach more queues than a ring can name at once', () => {
+  const client = new Client(2, 32 * 1024)
+  const queues = Array.from({ length: queuesPerPart + 500 }, () => client.queue(1))
+  for (const queue of queues) client.bindQueue('amq.fanout', queue)
+  const dying = client.queue(0, [
+    ['x-max-length', { type: 'I', value: 0 }],
+    ['x-dead-letter-exchange', { type: 'S', value: 'amq.fanout' }],
+  ])
+  client.bindQueue('amq.direct', dying)
+  const deduplicating = client.exchange(0)
+  client.bindExchange(deduplicating, 'amq.fanout')
+  for (const exchange of ['amq.direct', deduplicating]) {
+    for (const id of ['a', 'b']) client.publish(exchange, id, id)
+    client.node.settle()
+  }
+  expect(client.channel.confirmed).toBe(4)
+  expect([...new Set(queues.map((queue) => client.count(queue)))]).toEqual([4])
+  expect(client.node.shard(0).state.messages.count).toBe(0)
 })

@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest'
+import { queuesPerPart } from '../../../core/dispatch/destinations.ts'
 import type { Dispatcher } from '../../../core/dispatch/dispatch.ts'
-import { queuesPerPart, SplitPublish } from '../../../core/dispatch/split-publish.ts'
+import { SplitPublish } from '../../../core/dispatch/split-publish.ts'
 import { newDestinations } from '../../../core/state/destinations.ts'
 import type { PublishRoute } from '../../../core/state/route-cache.ts'
 

@@ -1,0 +1,71 @@
+// Dispatches what a shard sends by itself: dead letters, delayed and deduplicated messages, and copies
+// for tracing. A message to more queues than a ring can name at once is kept, and goes to one part of them
+// after the other. Later messages wait for it, which keeps their order.
+
+import { entryWords, extentsMax, extentWords } from '../../shared/bus/wire.ts'
+import type { Destinations } from '../state/destinations.ts'
+import type { ShardState } from '../state/shard-state.ts'
+import type { CountedAnswers } from './counted-answers.ts'
+import { needsParts, partsOf } from './destinations.ts'
+import type { Dispatcher } from './dispatch.ts'
+
+interface SplitMessage {
+  readonly row: number
+  readonly flags: number
+  /** The parts that do not have the message yet, and a receipt for each if the sender has one. */
+  readonly parts: Destinations[]
+  readonly receipts: CountedAnswers[]
+}
+
+export class SplittingDispatcher {
+  private readonly state: ShardState
+  private readonly dispatcher: Dispatcher
+  private readonly words: Int32Array = new Int32Array(entryWords + extentsMax * extentWords)
+  private split: SplitMessage | undefined = undefined
+
+  constructor(state: ShardState, dispatcher: Dispatcher) {
+    this.state = state
+    this.dispatcher = dispatcher
+  }
+
+  get isIdle(): boolean {
+    return this.split === undefined
+  }
+
+  /** As `Dispatcher.hasRoom`, for the message at the beginning of `words`. */
+  hasRoom(to: Destinations, words: Int32Array, flags: number, moreExtents: number): boolean {
+    if (this.split !== undefined) return false
+    return needsParts(to) || this.dispatcher.hasRoom(to, words, 0, flags, moreExtents)
+  }
+
+  /** As `Dispatcher.send`. If `to` needs parts, only the receipt tells when they have the message. */
+  send(
+    to: Destinations,
+    words: Int32Array,
+    flags: number,
+    row: number,
+    receipt: CountedAnswers | undefined,
+  ): void {
+    if (!needsParts(to)) return this.dispatcher.send(to, words, 0, flags, row, receipt)
+    const parts = partsOf(to)
+    const receipts = receipt?.split(parts) ?? []
+    this.split = { row: this.state.messages.add(words, 0, flags), flags, parts, receipts }
+  }
+
+  /** Sends a kept message to its next part, if there is room. Returns whether it did. */
+  turn(): boolean {
+    const { dispatcher, split, words } = this
+    if (split === undefined) return false
+    const { flags, parts, receipts, row } = split
+    const to = parts[0] as Destinations
+    this.state.messages.writeEntry(row, words, 0)
+    if (!dispatcher.hasRoom(to, words, 0, flags, 0)) return false
+    dispatcher.send(to, words, 0, flags, row, receipts.shift())
+    parts.shift()
+    if (parts.length === 0) {
+      this.split = undefined
+      this.state.messages.release(row)
+    }
+    return true
+  }
+}
