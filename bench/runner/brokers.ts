@@ -2,6 +2,7 @@
 
 import type { Broker } from '../peers/broker.ts'
 import { attachBroker, guestOn } from '../peers/broker.ts'
+import { startLavinmq } from '../peers/lavinmq.ts'
 import { findRabbitmq, startRabbitmq } from '../peers/rabbitmq.ts'
 import { mainOfBuild, startWarren } from '../peers/warren.ts'
 import type { RunnerOptions } from './options.ts'
@@ -34,6 +35,9 @@ export async function startBrokers(
     brokers.push(await startWarren(otherBuild, [], mainOfBuild(peer.folder), http))
   } else if (peer.kind === 'attach') {
     brokers.push(await attachBroker('peer', guestOn(peer.host, peer.port)))
+  } else if (peer.kind === 'lavinmq') {
+    progress.note('starting LavinMQ')
+    brokers.push(await startLavinmq())
   } else if (peer.kind === 'auto') {
     const installation = findRabbitmq(process.env)
     if (installation === undefined) {

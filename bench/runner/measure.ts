@@ -13,7 +13,7 @@ import type {
 } from '../scenarios/scenario.ts'
 import { otherBuild, startBrokers } from './brokers.ts'
 import { runBystander } from './bystander.ts'
-import type { RunnerOptions } from './options.ts'
+import type { PeerChoice, RunnerOptions } from './options.ts'
 import type { Progress } from './progress.ts'
 import { runLoad } from './run-load.ts'
 import { median, medianRatio, spread } from './statistics.ts'
@@ -245,9 +245,7 @@ class Session {
     if (first === undefined) return []
     const brokerUs = subjects.map(({ broker }) => median(this.#brokerUs.get(broker.label) ?? []))
     const rows = this.#scenario.metrics.map((described, index): Row => {
-      // The targets are about other products, not about an older build.
-      const { target: _, ...plain } = described
-      const metric = this.#comparesBuilds() ? plain : described
+      const metric = withTargetFor(this.#options.peer, described)
       const firsts = this.#values.get(first)?.get(metric.id) ?? []
       const seconds = second === undefined ? [] : (this.#values.get(second)?.get(metric.id) ?? [])
       const value = median(firsts)
@@ -282,6 +280,14 @@ async function maxOf(subject: Subject, options: RunnerOptions): Promise<number> 
     subject.max = result.deliveredPerS
   }
   return subject.max
+}
+
+function withTargetFor({ kind }: PeerChoice, metric: Metric): Metric {
+  const { target, lavinmqTarget, ...plain } = metric
+  // The targets are about other products, not about an older build.
+  if (kind === 'build') return plain
+  if (kind !== 'lavinmq' || target?.of === 'value') return metric
+  return lavinmqTarget === undefined ? plain : { ...plain, target: lavinmqTarget }
 }
 
 function targetMet(metric: Metric, value: number, ratio: number | undefined): boolean | undefined {

@@ -25,7 +25,7 @@ export type Address = { readonly host: string; readonly port: number }
 
 /** `auto` takes RabbitMQ where it is installed, and nothing otherwise. */
 export type PeerChoice =
-  | { readonly kind: 'auto' | 'none' }
+  | { readonly kind: 'auto' | 'none' | 'lavinmq' }
   | ({ readonly kind: 'attach' } & Address)
   | { readonly kind: 'self'; readonly args: readonly string[] }
   | { readonly kind: 'build'; readonly folder: string }
@@ -38,6 +38,7 @@ export const runnerHelp = `npm run bench -- [options]
   --rounds N         times each broker runs each scenario, in turns (3)
   --seconds S        measured time of a run (4), after --warmup S (1)
   --peer HOST:PORT   a running AMQP broker with guest/guest as the peer
+  --peer lavinmq     starts LavinMQ as the peer, from the PATH or WARREN_BENCH_LAVINMQ
   --peer none        Warren alone
   --against-self ARGS  a second Warren with these arguments as the peer, e.g. "--set shards=3"
   --against-build DIR  the Warren that was built in another checkout as the peer, in every protocol
@@ -103,7 +104,7 @@ function peerOf(
   if (build !== undefined) return { kind: 'build', folder: build }
   if (self !== undefined) return { kind: 'self', args: words(self) }
   if (peer === undefined) return { kind: quick ? 'none' : 'auto' }
-  if (peer === 'none' || peer === 'auto') return { kind: peer }
+  if (peer === 'none' || peer === 'auto' || peer === 'lavinmq') return { kind: peer }
   return { kind: 'attach', ...addressOf('peer', peer) }
 }
 

@@ -18,6 +18,7 @@ export const fairnessScenarios: readonly Scenario[] = [
         title: 'consumer with acks beside a publisher at full speed',
         unit: 'msg/s',
         better: 'more',
+        lavinmqTarget: { of: 'ratio', atLeast: 3 },
       },
       { id: 'published', title: 'that publisher', unit: 'msg/s', better: 'more' },
       {

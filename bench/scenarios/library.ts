@@ -6,24 +6,38 @@
 import type { LoadOptions } from '../load/options.ts'
 import type { Metric, Scenario, Target } from './scenario.ts'
 
+type Targets = Pick<Metric, 'target' | 'lavinmqTarget'>
+
+const noSlower: Target = { of: 'ratio', atMost: 1 }
+
 export const libraryScenarios: readonly Scenario[] = [
-  waiting('library-reply', 'amqplib, request until reply', { mode: 'library-reply' }),
+  waiting(
+    'library-reply',
+    'amqplib, request until reply',
+    { mode: 'library-reply' },
+    { lavinmqTarget: noSlower },
+  ),
   waiting(
     'library-confirm',
     'amqplib, publish until confirm',
     { mode: 'library-confirm' },
-    { of: 'ratio', atMost: 0.5 },
+    { target: { of: 'ratio', atMost: 0.5 } },
   ),
   waiting(
     'library-confirm-persistent',
     'amqplib, publish until confirm, persistent',
     { mode: 'library-confirm', persistent: true },
-    { of: 'ratio', atMost: 1 },
+    { target: noSlower, lavinmqTarget: noSlower },
   ),
-  waiting('library-pace', 'amqplib, publish until delivery at 1000 a second', {
-    mode: 'library-pace',
-    rate: 1000,
-  }),
+  waiting(
+    'library-pace',
+    'amqplib, publish until delivery at 1000 a second',
+    {
+      mode: 'library-pace',
+      rate: 1000,
+    },
+    { lavinmqTarget: noSlower },
+  ),
   ...[1, 10, 100].map((prefetch) =>
     counting(
       `library-prefetch-${prefetch}`,
@@ -33,24 +47,30 @@ export const libraryScenarios: readonly Scenario[] = [
         prefetch,
         messages: 100_000 + 4000 * prefetch,
       },
+      { lavinmqTarget: { of: 'ratio', atLeast: prefetch < 100 ? 1.2 : 1.5 } },
     ),
   ),
   counting(
     'library-declare',
     'amqplib, durable queues declared one by one',
     { mode: 'library-declare', concurrency: 1 },
-    { of: 'ratio', atLeast: 4 },
+    { target: { of: 'ratio', atLeast: 4 } },
   ),
   counting(
     'library-declare-20',
     'amqplib, durable queues declared over 20 channels',
     { mode: 'library-declare', concurrency: 20 },
-    { of: 'ratio', atLeast: 4 },
+    { target: { of: 'ratio', atLeast: 4 } },
   ),
-  counting('library-bind-20', 'amqplib, durable queues bound over 20 channels', {
-    mode: 'library-bind',
-    concurrency: 20,
-  }),
+  counting(
+    'library-bind-20',
+    'amqplib, durable queues bound over 20 channels',
+    {
+      mode: 'library-bind',
+      concurrency: 20,
+    },
+    { lavinmqTarget: { of: 'ratio', atLeast: 2 } },
+  ),
 ]
 
 /** Each round waits for the one before. */
@@ -58,13 +78,16 @@ function waiting(
   name: string,
   what: string,
   options: Partial<LoadOptions>,
-  target?: Target,
+  targets: Targets,
 ): Scenario {
   const metric = { unit: 'us', better: 'less' } as const
   const p50 = { id: 'p50', title: `${what}, p50`, ...metric }
   return {
     name,
-    metrics: [withTarget(p50, target), { id: 'p99', title: `${what}, p99`, ...metric }],
+    metrics: [
+      { ...p50, ...targets },
+      { id: 'p99', title: `${what}, p99`, ...metric },
+    ],
     run: async (context) => {
       const { latencyUs } = await context.load(options)
       if (latencyUs === undefined) throw new Error('no round was finished')
@@ -77,16 +100,12 @@ function counting(
   name: string,
   title: string,
   options: Partial<LoadOptions>,
-  target?: Target,
+  targets: Targets,
 ): Scenario {
   const metric: Metric = { id: 'rate', title, unit: 'rounds/s', better: 'more' }
   return {
     name,
-    metrics: [withTarget(metric, target)],
+    metrics: [{ ...metric, ...targets }],
     run: async (context) => ({ rate: (await context.load(options)).roundsPerS }),
   }
-}
-
-function withTarget(metric: Metric, target: Target | undefined): Metric {
-  return target === undefined ? metric : { ...metric, target }
 }

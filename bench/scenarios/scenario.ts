@@ -13,6 +13,8 @@ export type Metric = {
   /** Which way is good, so that a reader (and the chart) need not guess. */
   readonly better: 'more' | 'less'
   readonly target?: Target
+  /** A ratio in `target` is that to RabbitMQ. This one takes its place when LavinMQ is the peer. */
+  readonly lavinmqTarget?: Target
 }
 
 export type Unit = 'KB' | 'MB' | 'msg/s' | 'rounds/s' | 'req/s' | 'us' | 's' | 'x'
