@@ -22,6 +22,7 @@ export class MetadataPort implements MetadataStore {
   private readonly port: MessagePort
   private readonly onPart: (changes: Uint8Array) => void
   private readonly onLoaded: (loaded: LoadedMetadata) => void
+  private readonly unsent: Uint8Array[] = []
   private lastPosition: number
   /** How many refusals of the metadata thread were noted by `acceptRefusal`. */
   private refusals: number
@@ -50,16 +51,26 @@ export class MetadataPort implements MetadataStore {
   }
 
   write(rows: Uint8Array<ArrayBuffer>): number {
-    this.lastPosition++
-    const { lastPosition: position, refusals } = this
-    const write: MetadataWrite = { position, refusals, rows }
-    this.port.postMessage(write, [rows.buffer])
-    return position
+    this.unsent.push(rows)
+    return ++this.lastPosition
+  }
+
+  /**
+   * Called at the end of a turn. Its batches go to the metadata thread together, or the first of them would
+   * have a sync to itself while the others wait.
+   */
+  flush(): void {
+    const { lastPosition: position, refusals, unsent } = this
+    if (unsent.length === 0) return
+    const write: MetadataWrite = { position, refusals, rows: new Uint8Array(Buffer.concat(unsent)) }
+    this.port.postMessage(write, [write.rows.buffer])
+    unsent.length = 0
   }
 
   acceptRefusal(): void {
     this.refused = false
     this.refusals++
+    this.unsent.length = 0
   }
 
   writeKeyed(rows: Uint8Array<ArrayBuffer>): number {

@@ -83,11 +83,13 @@ export class ShardRunner {
   turn(): boolean {
     if (this.bell.takeMail() && !this.readMail()) {
       this.running = false
+      this.metadata?.flush()
       this.storage.close()
       this.report({ report: 'stopped' })
       return false
     }
     const busy = this.shard.turn(monotonicNow(), Date.now())
+    this.metadata?.flush()
     this.slabsWait = this.shard.sweep()
     if (this.shard.isFinished && !this.hasFinished) {
       this.hasFinished = true

@@ -12,7 +12,7 @@ export interface MetadataStart {
   readonly nodeWords: SharedArrayBuffer
 }
 
-/** Shard 0 -> metadata thread: rows to write (see RowBatch). Positions go up by one. */
+/** Shard 0 -> metadata thread: rows to write (see RowBatch). `position` is that of their last batch. */
 export interface MetadataWrite {
   readonly position: number
   /**

@@ -283,8 +283,8 @@ function vhostOf(topology: Topology, id: number): VhostRecord {
 
 function put(batch: RowBatch, rowKey: Uint8Array, row: MetadataRow): void {
   const body = pack(row)
-  const value = new Uint8Array(4 + body.length)
-  new DataView(value.buffer).setUint32(0, crc32(body, crc32(rowKey)))
+  const value = Buffer.allocUnsafe(4 + body.length)
+  value.writeUInt32BE(crc32(body, crc32(rowKey)))
   value.set(body, 4)
   batch.put(rowKey, value)
 }
@@ -305,16 +305,17 @@ function argumentsHash(table: FieldTable): string {
 }
 
 function key(kind: Kind, ...parts: readonly (number | string)[]): Uint8Array {
-  const pieces: Buffer[] = [Buffer.of(kind)]
+  let size = 1
+  for (const part of parts) size += typeof part === 'number' ? 4 : 2 + Buffer.byteLength(part)
+  const whole = Buffer.allocUnsafe(size)
+  let at = whole.writeUInt8(kind)
   for (const part of parts) {
-    const text = typeof part === 'string' ? Buffer.from(part) : undefined
-    const head = Buffer.alloc(text === undefined ? 4 : 2)
-    if (typeof part === 'number') head.writeUInt32BE(part)
-    else head.writeUInt16BE(Math.min(text?.length ?? 0, 0xffff))
-    pieces.push(head)
-    if (text !== undefined) pieces.push(text)
+    if (typeof part === 'number') at = whole.writeUInt32BE(part, at)
+    else {
+      const length = whole.write(part, at + 2)
+      at = whole.writeUInt16BE(Math.min(length, 0xffff), at) + length
+    }
   }
-  const whole = Buffer.concat(pieces)
   if (whole.length <= keySizeMax) return whole
   return Buffer.concat([Buffer.of(kind), createHash('sha256').update(whole).digest()])
 }
