@@ -58,6 +58,7 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
   const workers = cores > 4 ? '1' : '0'
   const resolution = new Resolution({
     shards: String(Math.max(1, cores - 1)),
+    ...(cores === 1 ? { 'gateways.busy_poll_us': '0' } : {}),
     shard_thread: cores > 2 ? 'own' : 'shared',
     'gateways.mqtt.workers': workers,
     'gateways.stomp.workers': workers,

@@ -39,6 +39,8 @@ export function configOf({ settings = {} }: BrokerOptions): Config {
     'stream.advertised_host=127.0.0.1',
     ...Object.entries(settings).map(([key, value]) => `${key}=${value}`),
     'shards=1',
+    // Clients run on the same thread, and the clock may stand still.
+    'gateways.busy_poll_us=0',
   ]
   try {
     // Nothing is written to the data directory. The HTTP API only shows how much room it has.

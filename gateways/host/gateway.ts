@@ -12,6 +12,7 @@ import type { LogFiles } from '../../shared/stream/log-cursor.ts'
 import type { Listener } from './acceptor.ts'
 import { openHttpListeners, openListeners } from './acceptor.ts'
 import { BlockPool } from './block-pool.ts'
+import { BusyPoll } from './busy-poll.ts'
 import { answerQuestions } from './client-lists.ts'
 import type { ConnectionOwner } from './connection.ts'
 import { Connection } from './connection.ts'
@@ -63,6 +64,7 @@ export class Gateway implements ConnectionOwner {
   readonly host: GatewayHost
   readonly handshakes: HandshakeQueue = new HandshakeQueue()
   readonly pool: BlockPool
+  readonly busyPoll: BusyPoll
   readonly files: LogFiles
   readonly log: Log
   readonly settings: Readonly<Record<string, unknown>>
@@ -93,6 +95,7 @@ export class Gateway implements ConnectionOwner {
       report({ report: 'log', level, msg, ...(fields === undefined ? {} : { fields }) }),
     )
     this.settings = start.settings as Readonly<Record<string, unknown>>
+    this.busyPoll = new BusyPoll(time, Number(this.settings['gateways.busy_poll_us'] ?? 0) / 1000)
     this.host = {
       port: this.loop.port,
       log: this.log,

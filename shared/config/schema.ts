@@ -414,6 +414,14 @@ const ownSettings = {
     derived: 'shared on up to 2 cores',
     doc: 'Whether the first shard works on the thread that serves AMQP. On few cores that answers sooner and takes less processor time and memory. With a thread of its own, a fault in the code of a protocol costs connections, not the node.',
   },
+  'gateways.busy_poll_us': {
+    type: 'integer',
+    default: 200,
+    min: 0,
+    max: 1000,
+    derived: '0 on one core',
+    doc: 'While clients send their next request within so many microseconds of an answer, a gateway polls for it instead of sleeping. That shortens their round trips and costs processor time. 0 turns it off.',
+  },
   'gateways.amqp.workers': {
     type: 'integer',
     default: 1,

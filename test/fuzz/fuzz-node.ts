@@ -21,6 +21,7 @@ import { WalFiles } from '../../core/store/wal/wal-files.ts'
 import { shardStarts } from '../../core/supervisor/shard-starts.ts'
 import type { RegistryOp } from '../../core/topology/registry-op.ts'
 import { BlockPool } from '../../gateways/host/block-pool.ts'
+import { BusyPoll } from '../../gateways/host/busy-poll.ts'
 import type { Connection, ConnectionOwner } from '../../gateways/host/connection.ts'
 import type { GatewayHost } from '../../gateways/host/protocol.ts'
 import { logFiles } from '../../gateways/host/stream-files.ts'
@@ -44,6 +45,7 @@ const epoch = 1_700_000_000_000
 const roundsMax = 5000
 
 export class FuzzNode implements ConnectionOwner {
+  readonly busyPoll: BusyPoll = new BusyPoll(performance, 0)
   readonly handshakes: ConnectionOwner['handshakes'] = { admits: () => true }
   readonly loop: TurnLoop
   readonly pool: BlockPool = new BlockPool()
