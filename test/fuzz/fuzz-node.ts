@@ -1,6 +1,7 @@
 // A node in one thread for the fuzzer: the real sessions, bus, shard, log and stream reader. Only sockets
 // and the clock are replaced, and files are not synced. So a crash anywhere is an exception of the caller.
 
+import { lingerMs } from '../../gateways/host/connection.ts'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -51,7 +52,10 @@ export class FuzzNode implements ConnectionOwner {
   readonly pool: BlockPool = new BlockPool()
   /** What sessions have logged as warnings and errors since the last `reset`. */
   readonly complaints: string[] = []
+  /** The exceptions that have cost a connection. */
+  readonly faults: string[] = []
   readonly log: Log = createLog((level, msg, fields) => {
+    if (fields?.['code'] === 'internal_error') this.faults.push(String(fields['reason']))
     if (level === 'warn' || level === 'error')
       this.complaints.push(`${msg} ${JSON.stringify(fields)}`)
   })
@@ -60,6 +64,7 @@ export class FuzzNode implements ConnectionOwner {
   readonly host: GatewayHost
   readonly connections: Set<Connection> = new Set()
   private now = 1000
+  private readonly timers = new Set<{ readonly at: number; call(): void }>()
   private readonly root = mkdtempSync(join(tmpdir(), 'warren-fuzz-'))
   private readonly folder = join(this.root, 'shard')
   private readonly openFiles = new Set<number>()
@@ -89,8 +94,8 @@ export class FuzzNode implements ConnectionOwner {
       protocols: [],
       settings: config,
     })
-    // `pass` wakes every connection, so none needs a timer.
-    const time = { now: () => this.now, wall: () => epoch + this.now, callAt: () => {} }
+    const callAt = (at: number, call: () => void): void => void this.timers.add({ at, call })
+    const time = { now: () => this.now, wall: () => epoch + this.now, callAt }
     this.loop = new TurnLoop(port, time)
     this.host = {
       ...time,
@@ -127,6 +132,7 @@ export class FuzzNode implements ConnectionOwner {
 
   pass(ms: number): void {
     this.now += ms
+    for (const timer of [...this.timers]) if (timer.at <= this.now && this.timers.delete(timer)) timer.call()
     this.loop.begin()
     for (const connection of this.connections) connection.onTick(this.now, 500)
     this.loop.end()
@@ -138,7 +144,7 @@ export class FuzzNode implements ConnectionOwner {
     for (const connection of this.connections) connection.onClose()
     this.settle()
     this.command({ op: 'deleteVhost', name: '/' })
-    this.pass(1000)
+    this.pass(lingerMs)
     this.shard.sweep()
     const { messages, queues } = this.shard.state
     const { connections, channels, consumers } = this.loop.port

@@ -67,3 +67,17 @@ export function* decodeSteps(input: Buffer): Generator<Step> {
     at = end + separator.length
   }
 }
+
+/** A part of the broker that is fuzzed. Each gives the control byte a meaning of its own. */
+export interface FuzzTarget {
+  seeds(): Map<string, Buffer>
+  /** The inputs of a sweep. */
+  variants(): Iterable<Buffer>
+  start(): Promise<FuzzRun>
+}
+
+export interface FuzzRun {
+  /** Returns what the clients got. Throws for a finding, after which the run has to be closed. */
+  play(input: Buffer): object | Promise<object>
+  close(): void | Promise<void>
+}

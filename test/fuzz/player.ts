@@ -32,6 +32,9 @@ export interface Outcome {
   readonly complaints: readonly string[]
 }
 
+/** A session has thrown an exception, and the node has survived it. */
+export class SessionFault extends Error {}
+
 export class Player {
   private readonly node = new FuzzNode(config)
   private readonly protocols: readonly Protocol[]
@@ -63,6 +66,8 @@ export class Player {
     }
     const complaints = [...this.node.complaints]
     this.node.reset()
+    const [fault] = this.node.faults.splice(0)
+    if (fault !== undefined) throw new SessionFault(fault)
     return { received: this.received, complaints }
   }
 

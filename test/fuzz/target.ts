@@ -4,18 +4,22 @@
 import { createHash } from 'node:crypto'
 import { existsSync, writeFileSync } from 'node:fs'
 import { setImmediate } from 'node:timers/promises'
-import { Player } from './player.ts'
-import { seeds, variedSeeds } from './seeds.ts'
+import type { FuzzRun } from './input.ts'
+import { http } from './targets/http.ts'
+import { listeners } from './targets/listeners.ts'
+import { protocols } from './targets/protocols.ts'
 
-let player: Player | undefined
+const targets = { protocols, http, listeners }
+const target = targets[process.env['WARREN_FUZZ_TARGET'] as keyof typeof targets]
+let player: FuzzRun | undefined
 
 export async function fuzz(input: Buffer): Promise<void> {
-  player ??= await Player.create()
+  player ??= await target.start()
   try {
-    player.play(input)
+    await player.play(input)
   } catch (error) {
     save(input, error instanceof Error ? String(error.stack) : String(error))
-    player.close()
+    await player.close()
     player = undefined
   }
   await setImmediate()
@@ -23,27 +27,26 @@ export async function fuzz(input: Buffer): Promise<void> {
 
 /** Plays all variants of the seeds. This needs no Jazzer.js. */
 export async function sweep(): Promise<void> {
-  for (const kind of ['fields', 'bytes'] as const) {
-    let count = 0
-    for (const input of variedSeeds(kind)) {
-      await fuzz(input)
-      if (++count % 5000 === 0) console.log(`${kind}: ${count} inputs so far`)
-    }
-    console.log(`${kind}: ${count} inputs in all`)
+  let count = 0
+  for (const input of target.variants()) {
+    await fuzz(input)
+    if (++count % 2000 === 0) console.log(`${count} inputs so far`)
   }
+  console.log(`${count} inputs in all`)
+  await player?.close()
 }
 
 export function writeSeeds(folder: string): void {
-  for (const [name, input] of seeds()) writeFileSync(`${folder}/seed-${name}`, input)
+  for (const [name, input] of target.seeds()) writeFileSync(`${folder}/seed-${name}`, input)
 }
 
 /** Plays one input on a new node, and lets its exception through. */
 export async function replay(input: Buffer): Promise<object> {
-  const fresh = await Player.create()
+  const fresh = await target.start()
   try {
-    return fresh.play(input)
+    return await fresh.play(input)
   } finally {
-    fresh.close()
+    await fresh.close()
   }
 }
 
