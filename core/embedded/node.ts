@@ -69,7 +69,14 @@ export class EmbeddedNode implements EmbeddedHost {
       arena,
       storage: {
         ...noStorage,
-        createLog: (memory) => new MemoryLogWithStreams({ memory, disk: this.files, clock, log }),
+        createLog: (memory) =>
+          new MemoryLogWithStreams({
+            memory,
+            disk: this.files,
+            clock,
+            log,
+            messageBytesMax: config.max_message_size,
+          }),
       },
       metadata: this.metadata,
       registry: registrySettings(config, (size) => randomBytes(size)),

@@ -335,7 +335,14 @@ export class Supervisor {
     const log = this.shardStarts[shard]?.log
     const shardBell = this.shardBells[shard]
     if (log === undefined || shardBell === undefined || this.phase === 'stopping') return
-    const start: StreamReaderStart = { shard, arena, streams: log.streams, shardBell }
+    const messageBytesMax = this.options.config.max_message_size
+    const start: StreamReaderStart = {
+      shard,
+      arena,
+      streams: log.streams,
+      shardBell,
+      messageBytesMax,
+    }
     const thread = startThread(readerUrl, `reader ${shard}`, start, {
       onReport: (report) => this.onCommonReport(report),
       onEnd: (cause) => this.onShardEnd(shard, cause),

@@ -97,6 +97,7 @@ export interface StreamReaderStart {
   readonly arena: ArenaMemory
   readonly streams: StreamMemory
   readonly shardBell: SharedArrayBuffer
+  readonly messageBytesMax: number
 }
 
 /** `workerData` of a shard's log thread. */

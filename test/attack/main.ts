@@ -26,7 +26,6 @@ const attacks: Readonly<Record<string, Attack>> = {
   churn,
 }
 
-/** For decompression it is twice as much: each of its consumers is sent messages of 60 MB. */
 const growthMegabytesMax = 300
 const slowdownMax = 2
 const neverLogged = [password, guessPrefix, forgedLine, 'PRIVATE KEY', 'crashed', 'internal_error']
@@ -75,7 +74,7 @@ async function observe(attack: Attack, target: Target, bystander: Worker): Promi
   const during = await roundTrips(bystander)
   const growth = target.peakMegabytes() - megabytes
   const logs = target.logs()
-  if (growth > growthMegabytesMax * (attack === decompressionBombs ? 2 : 1)) failures.push('memory')
+  if (growth > growthMegabytesMax) failures.push('memory')
   for (const text of neverLogged)
     if (logs.includes(text)) failures.push(`the log has ${JSON.stringify(text)}`)
   if (failures.length > 0) process.exitCode = 1

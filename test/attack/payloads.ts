@@ -98,8 +98,16 @@ export const decompressionBombs: Attack = async (target) => {
   await startConsumers(target)
   const size = 60_000_000
   const zeros = gzipSync(Buffer.alloc(size))
-  const section = [Buffer.from('005375b0', 'hex'), u32(size - 12), Buffer.alloc(size - 12)]
-  const message = gzipSync(Buffer.concat([u32(size - 4), ...section]))
+  const messageOf = (bytes: number): Buffer =>
+    Buffer.concat([
+      u32(bytes - 4),
+      Buffer.from('005375b0', 'hex'),
+      u32(bytes - 12),
+      Buffer.alloc(bytes - 12),
+    ])
+  const message = gzipSync(messageOf(size))
+  // These are just within max_message_size, so the consumers get them.
+  const quarters = gzipSync(Buffer.concat(new Array(4).fill(messageOf(size / 4))))
   const gigabyte = Buffer.concat(new Array(17).fill(zeros))
   const socket = target.dial('stream')
   socket.write(Buffer.concat([...stream.login, publisher]))
@@ -107,19 +115,20 @@ export const decompressionBombs: Attack = async (target) => {
   const bombs = [
     [message, size],
     [zeros, size],
+    [quarters, size],
     [gigabyte, 100],
     [gigabyte, 2 ** 32 - 1],
   ] as const
-  await paced(20, 5, (i) => {
+  await paced(25, 5, (i) => {
     const [packed, claimed] = bombs[i % bombs.length] ?? bombs[0]
-    socket.write(batch(i + 1, 1, packed, claimed))
+    socket.write(batch(i + 1, 1, packed, claimed, packed === quarters ? 4 : 1))
   })
   assert.match(await postJson(target, gigabyte, 'Content-Encoding: gzip'), /^HTTP\/1.1 4/)
   const web = target.dial('http/web-stomp')
   web.write(upgradeRequest('/ws', 'Sec-WebSocket-Extensions: permessage-deflate'))
   assert.doesNotMatch(String(await once(web, 'data')), /deflate/)
   await pause(2000)
-  return '20 stream batches of 60 MB to 1 GB, read by all protocols; HTTP and WebSocket inflate nothing'
+  return '25 stream batches of 60 MB to 1 GB, read by all protocols; HTTP and WebSocket inflate nothing'
 }
 
 export const patterns: Attack = async (target) => {

@@ -1,7 +1,6 @@
 // A node in one thread for the fuzzer: the real sessions, bus, shard, log and stream reader. Only sockets
 // and the clock are replaced, and files are not synced. So a crash anywhere is an exception of the caller.
 
-import { lingerMs } from '../../gateways/host/connection.ts'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -24,6 +23,7 @@ import type { RegistryOp } from '../../core/topology/registry-op.ts'
 import { BlockPool } from '../../gateways/host/block-pool.ts'
 import { BusyPoll } from '../../gateways/host/busy-poll.ts'
 import type { Connection, ConnectionOwner } from '../../gateways/host/connection.ts'
+import { lingerMs } from '../../gateways/host/connection.ts'
 import type { GatewayHost } from '../../gateways/host/protocol.ts'
 import { logFiles } from '../../gateways/host/stream-files.ts'
 import { TurnLoop } from '../../gateways/host/turn-loop.ts'
@@ -132,7 +132,8 @@ export class FuzzNode implements ConnectionOwner {
 
   pass(ms: number): void {
     this.now += ms
-    for (const timer of [...this.timers]) if (timer.at <= this.now && this.timers.delete(timer)) timer.call()
+    for (const timer of [...this.timers])
+      if (timer.at <= this.now && this.timers.delete(timer)) timer.call()
     this.loop.begin()
     for (const connection of this.connections) connection.onTick(this.now, 500)
     this.loop.end()
@@ -253,6 +254,7 @@ function createReaders({ arena, log }: ShardStart, disk: Disk): StreamReaders {
     arena: new Arena(arena),
     slabOwner: 2 ** 31 - 1,
     spareSlabs,
+    messageBytesMax: 1024 * 1024,
     disk,
     onDamage,
     onPacked: () => {},

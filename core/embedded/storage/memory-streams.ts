@@ -25,6 +25,7 @@ interface StreamParts {
   readonly disk: Disk
   readonly clock: EmbeddedClock
   readonly log: Log
+  readonly messageBytesMax: number
 }
 
 export class MemoryLogWithStreams extends MemoryLog {
@@ -68,7 +69,7 @@ class MemoryStreams implements StreamAppender {
   private readonly writers: StreamWriters
   private readonly readers: StreamReaders
 
-  constructor({ memory: { arena, reclaimer }, disk, clock, log }: StreamParts) {
+  constructor({ memory: { arena, reclaimer }, disk, clock, log, messageBytesMax }: StreamParts) {
     const { fromReader, readerBell, replies, toReader } = createStreamMemory()
     // Nobody sleeps on it.
     const bell = new Doorbell(readerBell)
@@ -96,10 +97,13 @@ class MemoryStreams implements StreamAppender {
       arena,
       slabOwner,
       spareSlabs,
+      messageBytesMax,
       disk,
       onDamage: (_folder, position) => log.warn('a part of a stream cannot be read', { position }),
       onPacked: (_folder, offset) =>
-        log.warn('this Node.js cannot decompress a batch of a stream', { offset }),
+        log.warn('compressed messages cannot be decompressed, or exceed max_message_size', {
+          offset,
+        }),
     })
   }
 

@@ -3,6 +3,8 @@
 // clients write. The checksums of frames are not tested, as the chunk has its own over all of them.
 
 import { Buffer } from 'node:buffer'
+import type { MessagePort } from 'node:worker_threads'
+import { MessageChannel } from 'node:worker_threads'
 import * as zlib from 'node:zlib'
 import { BatchCodec } from '../../../shared/stream/chunk.ts'
 
@@ -13,22 +15,41 @@ const unpackedBytesMax: number = 64 * 1024 * 1024
 export function unpackBatch(bytes: Buffer, codec: number, plainSize: number): Buffer | undefined {
   if (codec === BatchCodec.none) return bytes
   if (plainSize > unpackedBytesMax) return undefined
+  // With one chunk for all, zlib neither collects pieces nor copies them together.
+  const options = {
+    maxOutputLength: plainSize + 1,
+    chunkSize: plainSize + zlib.constants.Z_MIN_CHUNK,
+  }
   try {
     switch (codec) {
       case BatchCodec.gzip:
-        return zlib.gunzipSync(bytes, { maxOutputLength: plainSize + 1 })
+        return zlib.gunzipSync(bytes, options)
       case BatchCodec.snappy:
         return unpackSnappy(bytes, plainSize)
       case BatchCodec.lz4:
         return unpackLz4(bytes, plainSize)
       case BatchCodec.zstd:
-        return unpackZstd?.(bytes, { maxOutputLength: plainSize + 1 })
+        return unpackZstd?.(bytes, options)
       default:
         return undefined
     }
   } catch {
     return undefined
   }
+}
+
+let closedPort: MessagePort | undefined
+
+/**
+ * Frees the memory of a decompressed batch at once; the garbage collector would let several pile up. A buffer
+ * that is transferred to a closed port is dropped.
+ */
+export function freeBatch({ buffer }: Buffer): void {
+  if (closedPort === undefined) {
+    closedPort = new MessageChannel().port1
+    closedPort.close()
+  }
+  closedPort.postMessage(undefined, [buffer as ArrayBuffer])
 }
 
 type Unpack = (bytes: Buffer, options: { readonly maxOutputLength: number }) => Buffer

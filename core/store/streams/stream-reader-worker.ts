@@ -34,6 +34,7 @@ const readers = new StreamReaders({
   slabOwner: ownerBase + start.shard,
   spareSlabs,
   disk: nodeDisk,
+  messageBytesMax: start.messageBytesMax,
   onDamage: (folder, position) => {
     tell('error', 'a part of a stream cannot be read: left out', {
       code: 'data_damaged',
@@ -46,7 +47,7 @@ const readers = new StreamReaders({
     if (packed.has(folder)) return
     packed.add(folder)
     const text =
-      'batches of a stream are packed in a way that this Node.js cannot undo: not given to AMQP'
+      'compressed messages go to stream clients only: this Node.js cannot decompress them, or they exceed max_message_size'
     tell('warn', text, { folder, offset, messages, codec: packings[codec] ?? codec })
   },
 })

@@ -28,7 +28,7 @@ import { ReadWindow } from '../../../shared/stream/read-window.ts'
 import { SharedFiles } from '../../../shared/stream/shared-files.ts'
 import type { Disk } from '../files/disk.ts'
 import { highWord, joinWords, lowWord } from '../format/wal-format.ts'
-import { unpackBatch } from './batch-packing.ts'
+import { freeBatch, unpackBatch } from './batch-packing.ts'
 import type { OpenCursor } from './stream-reader-wire.ts'
 import {
   advancedWords,
@@ -64,8 +64,13 @@ export interface StreamReadersParts {
   readonly slabOwner: number
   readonly spareSlabs: number
   readonly disk: Disk
+  /**
+   * A larger message in a compressed batch is skipped. Each consumer gets a copy of its own, so a few
+   * kilobytes could otherwise take more memory than any publisher may.
+   */
+  readonly messageBytesMax: number
   readonly onDamage: (folder: string, position: number) => void
-  /** Called for a batch of `messages` from `offset` on whose compression can't be undone here. */
+  /** Called for a batch of `messages` from `offset` on that cannot be decompressed, or is too large. */
   readonly onPacked: (folder: string, offset: number, messages: number, codec: number) => void
 }
 
@@ -150,7 +155,7 @@ export class StreamReaders {
     const { disk } = parts
     this.files = new SharedFiles(disk, (fd) => {
       this.window.forget(fd)
-      if (this.batch?.fd === fd) this.batch = undefined
+      if (this.batch?.fd === fd) this.dropBatch()
     })
     this.window = new ReadWindow(
       (fd, bytes, at, size, position) => parts.disk.read(fd, bytes, at, size, position),
@@ -434,7 +439,9 @@ export class StreamReaders {
         const from = cursor.batchAt + 4
         const end = from + data.readUInt32BE(cursor.batchAt)
         if (end > data.length) break
-        if (cursor.offset >= log.startOffset) {
+        if (codec !== BatchCodec.none && end - from > this.parts.messageBytesMax) {
+          this.parts.onPacked(cursor.folder, cursor.offset, 1, codec)
+        } else if (cursor.offset >= log.startOffset) {
           if (!this.send(cursor, data, from, end - from)) return -1
           sent++
         }
@@ -446,7 +453,7 @@ export class StreamReaders {
     cursor.offset = batchFrom + records
     cursor.batchDone = 0
     cursor.batchAt = 0
-    if (data !== undefined && data.length > keptBatchBytesMax) this.batch = undefined
+    if (data !== undefined && data.length > keptBatchBytesMax) this.dropBatch()
     cursor.dataAt += batchHeaderBytes + size
     return sent
   }
@@ -467,11 +474,18 @@ export class StreamReaders {
     if (batch?.fd === log.fd && batch.position === position) return batch.bytes
     const at = window.find(log.fd, position + batchHeaderBytes, size, limit)
     if (at < 0) return undefined
+    if (codec !== BatchCodec.none) this.dropBatch()
     const bytes = unpackBatch(window.bytes.subarray(at, at + size), codec, plainSize)
     // A batch that is not compressed is not kept: its bytes are in the read window, which moves on.
     if (codec === BatchCodec.none || bytes === undefined) return bytes
     this.batch = { fd: log.fd, position, bytes }
     return bytes
+  }
+
+  private dropBatch(): void {
+    const { batch } = this
+    this.batch = undefined
+    if (batch !== undefined && batch.bytes.length > keptBatchBytesMax) freeBatch(batch.bytes)
   }
 
   // HOT: once per message read

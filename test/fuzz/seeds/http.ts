@@ -21,15 +21,31 @@ export const definitions: object = {
     { ...durable, name: 'q', arguments: { 'x-dead-letter-exchange': 'e' } },
     { ...durable, name: 'r', arguments: { 'x-queue-type': 'quorum' } },
   ],
-  exchanges: [{ ...durable, name: 'e', type: 'x-delayed-message', arguments: { 'x-delayed-type': 'topic' } }],
-  bindings: [{ vhost, source: 'e', destination: 'q', destination_type: 'queue', routing_key: 'k', arguments: {} }],
+  exchanges: [
+    { ...durable, name: 'e', type: 'x-delayed-message', arguments: { 'x-delayed-type': 'topic' } },
+  ],
+  bindings: [
+    {
+      vhost,
+      source: 'e',
+      destination: 'q',
+      destination_type: 'queue',
+      routing_key: 'k',
+      arguments: {},
+    },
+  ],
   policies: [{ vhost, name: 'n', pattern: 'r', 'apply-to': 'queues', priority: 1, definition }],
   parameters: [{ vhost, component: 'http-source', name: 'n', value: { queue: 'q', secret } }],
   global_parameters: [{ name: 'n', value: 1 }],
 }
 
 export const publishes: readonly string[] = [{}, { 'x-delay': 60_000 }].map((headers) =>
-  request('POST /exchanges/v/e/publish', { routing_key: 'k', payload: 'p', payload_encoding: 'string', properties: { headers } }),
+  request('POST /exchanges/v/e/publish', {
+    routing_key: 'k',
+    payload: 'p',
+    payload_encoding: 'string',
+    properties: { headers },
+  }),
 )
 
 /** Valid values, by the name of a field or of a part of the path. */
@@ -55,12 +71,34 @@ const examples: Readonly<Record<string, unknown>> = {
   expires_at: '2100-01-01',
   password_expires_at: '2100-01-01',
   arguments: { 'x-max-length': 5, 'x-dead-letter-exchange': 'e', 'x-match': 'any', list: [1] },
-  properties: { delivery_mode: 2, priority: 1, expiration: '9000', timestamp: 1, message_id: 'm', headers: { CC: ['k'], a: 1 } },
+  properties: {
+    delivery_mode: 2,
+    priority: 1,
+    expiration: '9000',
+    timestamp: 1,
+    message_id: 'm',
+    headers: { CC: ['k'], a: 1 },
+  },
 }
 
 const parameters = [
-  ['shovel', { ...source, 'dest-uri': 'amqps://u:p@h:1/v?heartbeat=1', 'dest-publish-properties': { priority: 1 } }],
-  ['shovel', { ...source, 'dest-uri': 'https://u:p@h/p?q', 'dest-secret': secret, 'dest-headers': { a: 'b' } }],
+  [
+    'shovel',
+    {
+      ...source,
+      'dest-uri': 'amqps://u:p@h:1/v?heartbeat=1',
+      'dest-publish-properties': { priority: 1 },
+    },
+  ],
+  [
+    'shovel',
+    {
+      ...source,
+      'dest-uri': 'https://u:p@h/p?q',
+      'dest-secret': secret,
+      'dest-headers': { a: 'b' },
+    },
+  ],
   ['federation-upstream', { uri: ['amqp://h'], 'max-hops': 2, 'ack-mode': 'on-confirm' }],
   ['federation-upstream-set', [{ upstream: 'n' }]],
   ['mqtt-bridge', { uri: 'mqtt://h', topics: ['a/# both 1 b/ c/'] }],
@@ -74,11 +112,17 @@ export function requests(): string[] {
   return [
     ...described.map(([route, { body, query = {} }]) => {
       const path = route.replaceAll(/:(\w+)/g, (_, name) => String(examples[name] ?? 'n'))
-      const pairs = Object.entries(query).map(([name, schema]) => `${name}=${exampleOf(name, schema)}`)
+      const pairs = Object.entries(query).map(
+        ([name, schema]) => `${name}=${exampleOf(name, schema)}`,
+      )
       return request(`${path}?${pairs.join('&')}`, body && exampleOf('', body))
     }),
-    ...parameters.map(([component, value]) => request(`PUT /parameters/${component}/v/n`, { value })),
-    ...Object.entries(definitions).map(([list, items]) => request('POST /definitions', { [list]: items })),
+    ...parameters.map(([component, value]) =>
+      request(`PUT /parameters/${component}/v/n`, { value }),
+    ),
+    ...Object.entries(definitions).map(([list, items]) =>
+      request('POST /definitions', { [list]: items }),
+    ),
     request('PUT /queues/v/new', { durable: true, arguments: examples['arguments'] }),
     request('PUT /exchanges/v/new', { type: 'headers', arguments: { 'alternate-exchange': 'e' } }),
     request('PUT /vhost-limits/v/max-queues', { value: 5 }),

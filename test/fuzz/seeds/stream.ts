@@ -37,7 +37,8 @@ export const batch = (
   codec: number,
   packed: Buffer,
   size: number = entry.length,
-): Buffer => publish(id, join(u8(0x80 | (codec << 4)), u16(1), u32(size), sized(packed)))
+  count = 1,
+): Buffer => publish(id, join(u8(0x80 | (codec << 4)), u16(count), u32(size), sized(packed)))
 
 export const stream: Dialect = {
   service: 'stream',
