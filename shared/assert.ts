@@ -1,5 +1,6 @@
 // Checks of things that can only be wrong by a mistake in our own code. If one fails, the thread
-// ends, since it could lose confirmed messages if it went on with broken state.
+// ends, since it could lose confirmed messages if it went on with broken state. In the session of a
+// client, only its connection ends (see gateways/README.md).
 
 /** Thrown when such a check fails; never for the mistake of a client. */
 export class AssertionFailure extends Error {
@@ -7,8 +8,7 @@ export class AssertionFailure extends Error {
 }
 
 /**
- * Throws an error that nobody catches, which ends the thread, unless `condition` holds. `what`
- * should hold.
+ * Throws unless `condition` holds. `what` says what should hold.
  */
 export function assert(condition: boolean, what: string): asserts condition {
   if (!condition) throw new AssertionFailure(what)

@@ -11,6 +11,7 @@ import type {
   AnswerEvents,
   ChannelListener,
   DeliveryEvents,
+  SlotKind,
 } from '../../shared/bus/gateway-port.ts'
 import { NodeWord } from '../../shared/bus/link.ts'
 import type { Answer, RequestName } from '../../shared/bus/replies.ts'
@@ -305,7 +306,7 @@ export class BusChannel implements ConnectionPart, Unsent {
     const op = { op: 'closeChannel', channel: this.slot } as const
     const onReply = (): void => {
       this.release()
-      done()
+      this.connection.guard(done)
     }
     if (this.shard < 0) port.requestAll(op, onReply)
     else port.request(this.shard, op, { onReply })
@@ -336,6 +337,11 @@ export class BusChannel implements ConnectionPart, Unsent {
     connection.remove(this)
   }
 
+  /** For ConnectionPart. */
+  owns(kind: SlotKind, slot: number): boolean {
+    return kind === 'channel' ? slot === this.slot : this.consumers?.includes(slot) === true
+  }
+
   /** For Unsent: sends the messages that found the ring full. */
   retry(): boolean {
     for (let next = this.unsent[0]; next !== undefined; next = this.unsent[0]) {
@@ -355,7 +361,12 @@ export class BusChannel implements ConnectionPart, Unsent {
     // A plain read is enough: it does not matter if an alarm stops the client one message later.
     if (this.connection.port.nodeWords[NodeWord.alarms] === 0) return
     this.connection.waits |= Wait.alarm
-    this.events.onAlarm?.()
+    // The caller has yet to forget the message. If it were interrupted, it would free its room twice.
+    try {
+      this.events.onAlarm?.()
+    } catch (error) {
+      this.connection.onFault(error)
+    }
   }
 
   private tellShards({ number, onOpened }: ChannelOptions): void {
@@ -431,8 +442,7 @@ export class BusChannel implements ConnectionPart, Unsent {
       if (left > 0) return
       const behind = this.behindFences ?? none
       this.behindFences = undefined
-      next()
-      for (const each of behind) each()
+      for (const each of [next, ...behind]) this.connection.guard(each)
     }
     const op = { op: 'fence', channel: this.slot } as const
     for (const shard of fences) this.connection.port.request(shard, op, { onReply })
@@ -491,11 +501,12 @@ class EndOfWait<K extends RequestName> implements AnswerEvents<K> {
   }
 
   onReply(answer: Answer<K>): void {
-    if (this.channel.endWait()) this.sink.onReply(answer)
+    if (this.channel.endWait()) this.channel.connection.guard(() => this.sink.onReply(answer))
   }
 
   onGot(link: GatewayLink, at: number, deliveryId: number, flags: number, ready: number): void {
-    if (this.channel.endWait()) this.sink.onGot?.(link, at, deliveryId, flags, ready)
+    if (this.channel.endWait())
+      this.channel.connection.guard(() => this.sink.onGot?.(link, at, deliveryId, flags, ready))
   }
 }
 

@@ -4,7 +4,7 @@
 import { randomUUID } from 'node:crypto'
 import { assert } from '../../shared/assert.ts'
 import type { ExternalAccess, OpOf, ShardEvent } from '../../shared/bus/control.ts'
-import type { ConnectionListener, GatewayPort } from '../../shared/bus/gateway-port.ts'
+import type { ConnectionListener, GatewayPort, SlotKind } from '../../shared/bus/gateway-port.ts'
 import { NodeWord } from '../../shared/bus/link.ts'
 import type { Answer, RequestName } from '../../shared/bus/replies.ts'
 import { connectionWindow, deliveryCost } from '../../shared/bus/wire.ts'
@@ -61,6 +61,8 @@ export interface BusHost {
   describe?(): SocketFacts
   /** Lifts the limits that the host has for strangers. */
   onLoggedIn?(): void
+  /** See `SessionHost`. Without it, the exception ends the thread. */
+  onFault?(error: unknown): void
 }
 
 /** Events that a connection has not asked for. */
@@ -102,6 +104,8 @@ export interface ConnectionPart {
   shut(): void
   /** The shards have forgotten the connection, so its numbers on the bus may be used again. */
   release(): void
+  /** Whether the channel or consumer with this number is one of its own. */
+  owns(kind: SlotKind, slot: number): boolean
 }
 
 export class BusConnection implements ConnectionListener, Describable {
@@ -312,7 +316,7 @@ export class BusConnection implements ConnectionListener, Describable {
     done: (answer: Answer<K>) => void,
   ): void {
     const onReply = (answer: Answer<K>): void => {
-      if (!this.closed) done(answer)
+      if (!this.closed) this.guard(() => done(answer))
     }
     this.port.request(shard, op, { onReply })
   }
@@ -326,7 +330,7 @@ export class BusConnection implements ConnectionListener, Describable {
     return (...answer) => {
       if (this.closed) return
       this.endWait()
-      done(...answer)
+      this.guard(() => done(...answer))
     }
   }
 
@@ -514,7 +518,7 @@ export class BusConnection implements ConnectionListener, Describable {
     const closed = (): void => {
       for (const part of parts) part.release()
       this.port.connections.remove(slot)
-      done()
+      this.guard(done)
     }
     // The registry cannot close the connection before it has decided to open it.
     if (this.opening) this.whenOpened = () => this.closeOnShards(slot, closed)
@@ -533,9 +537,34 @@ export class BusConnection implements ConnectionListener, Describable {
     if (at >= 0) parts?.splice(at, 1)
   }
 
+  /** Runs code of the protocol for something that has come from the bus. */
+  guard(step: () => void): void {
+    try {
+      step()
+    } catch (error) {
+      this.onFault(error)
+    }
+  }
+
+  /** For ConnectionListener. */
+  onFault(error: unknown): void {
+    if (this.host.onFault === undefined) throw error
+    this.host.onFault(error)
+  }
+
+  /** For ConnectionListener. */
+  owns(kind: SlotKind, slot: number): boolean {
+    return this.parts?.some((part) => part.owns(kind, slot)) === true
+  }
+
+  /** For ConnectionListener. */
+  onHostGone(host: object): void {
+    if (host === this.host && !this.closed) this.close(() => undefined)
+  }
+
   /** For ConnectionListener: a shard has ended the connection. */
   onClosed({ error }: Extract<ShardEvent, { event: 'connectionClosed' }>): void {
-    if (!this.closed) this.events.onForced(error)
+    if (!this.closed) this.guard(() => this.events.onForced(error))
   }
 
   /**
@@ -559,7 +588,7 @@ export class BusConnection implements ConnectionListener, Describable {
 
   /** For ConnectionListener. */
   onClientIdWanted(): void {
-    if (!this.closed) this.events.onClientIdWanted?.()
+    if (!this.closed) this.guard(() => this.events.onClientIdWanted?.())
   }
 
   /** For ConnectionListener. A closed connection answers too, since its last messages still wait. */

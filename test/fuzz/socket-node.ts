@@ -49,7 +49,8 @@ export class SocketNode {
   }
 
   dial(protocol: string, onText: (text: string) => void): Socket {
-    const port = this.parts.listeners.addresses.find((each) => each.protocol === protocol)?.port ?? 0
+    const port =
+      this.parts.listeners.addresses.find((each) => each.protocol === protocol)?.port ?? 0
     return connect({ host: '127.0.0.1', port, noDelay: true })
       .setEncoding('latin1')
       .on('data', onText)

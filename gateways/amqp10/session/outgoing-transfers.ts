@@ -174,7 +174,11 @@ export class OutgoingTransfers {
    */
   drop(link: SendingLink | undefined, requeue: (shard: number, busId: number) => void): void {
     const kept: Pending[] = []
-    for (const item of this.pending.slice(this.pendingAt)) {
+    const waiting = this.pending.slice(this.pendingAt)
+    // They are forgotten first, so that no exception can get a slab unpinned twice.
+    this.pending = kept
+    this.pendingAt = 0
+    for (const item of waiting) {
       if (link !== undefined && item.link !== link) kept.push(item)
       else if (item.kind === 'delivery') {
         this.countDelivery(item)
@@ -182,8 +186,6 @@ export class OutgoingTransfers {
         if (!item.link.settled) requeue(item.from.shard, item.busId)
       }
     }
-    this.pending = kept
-    this.pendingAt = 0
   }
 
   // HOT: once per delivery

@@ -601,6 +601,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     if (!isOver) this.saveForLater(parts, record, isDelayed ? will : undefined)
     const publish = will === undefined || isDelayed ? undefined : this.attemptOf(will)
     thread.retries.untilDone(() => {
+      if (client.bus.closed) return true
       // Acknowledgements to the queues may have found no room either.
       if (publish?.() === false || !client.bus.retry()) return false
       const close = (): void => client.bus.close(() => undefined)

@@ -142,7 +142,9 @@ export class Inbound {
     }
     const done = (): void => received.onRepairStep(packetId)
     if (decoder.retain && client.settings.retained) {
-      this.retained.keep(client.bus.vhostId, this.publishing.head.text(), decoder, scan, done)
+      this.retained.keep(client.bus.vhostId, this.publishing.head.text(), decoder, scan, () =>
+        client.bus.guard(done),
+      )
     } else done()
     return true
   }
@@ -243,7 +245,7 @@ export class Inbound {
     this.retained.keep(client.bus.vhostId, this.publishing.head.text(), decoder, scan, () => {
       if (sequence < 0) return
       this.awaited.unmark(sequence, Awaited.storing)
-      this.flush()
+      client.bus.guard(() => this.flush())
     })
   }
 

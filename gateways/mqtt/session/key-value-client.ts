@@ -6,6 +6,7 @@ import { assert } from '../../../shared/assert.ts'
 import type { GatewayPort } from '../../../shared/bus/gateway-port.ts'
 import type { Answer, Replies } from '../../../shared/bus/replies.ts'
 import { registryShard } from '../../../shared/placement.ts'
+import type { BusConnection } from '../../bus/bus-connection.ts'
 
 /**
  * When more bytes than this are on their way to the disk, whoever wants to write more has to wait.
@@ -18,6 +19,8 @@ interface Question {
 }
 
 type Row = readonly [key: Uint8Array, value: Uint8Array | null]
+
+export type RowStore = Pick<KeyValueClient, 'get' | 'write' | 'scanAll'>
 
 export class KeyValueClient {
   private readonly port: GatewayPort
@@ -163,6 +166,29 @@ export class KeyValueClient {
     for (const [table, rows] of gathered) {
       this.port.request(registryShard, { op: 'keyValueWrite', table, rows }, { onReply })
     }
+  }
+}
+
+/** The store for one client. An exception in one of its callbacks costs only its connection. */
+export class GuardedStore implements RowStore {
+  private readonly store: RowStore
+  private readonly bus: BusConnection
+
+  constructor(store: RowStore, bus: BusConnection) {
+    this.store = store
+    this.bus = bus
+  }
+
+  get(...[table, key, done]: Parameters<RowStore['get']>): void {
+    this.store.get(table, key, (value) => this.bus.guard(() => done(value)))
+  }
+
+  write(...[table, key, value, done]: Parameters<RowStore['write']>): void {
+    this.store.write(table, key, value, () => this.bus.guard(done))
+  }
+
+  scanAll(...[table, prefix, done]: Parameters<RowStore['scanAll']>): void {
+    this.store.scanAll(table, prefix, (rows) => this.bus.guard(() => done(rows)))
   }
 }
 

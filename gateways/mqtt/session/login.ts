@@ -14,6 +14,7 @@ import { codeOf } from '../mapping/refusal-code.ts'
 import { bridgeClientPrefix, sessionName, sessionQueue } from '../mapping/topic.ts'
 import type { Client } from './client.ts'
 import type { KeyValueClient } from './key-value-client.ts'
+import { GuardedStore } from './key-value-client.ts'
 import { deleteSessionQueues } from './queue-requests.ts'
 import type { SessionEnds, SessionOwner } from './session-ends.ts'
 import type { SessionRecord } from './session-record.ts'
@@ -195,7 +196,7 @@ export class Login {
   private findSession(): void {
     const { client, owner } = this
     const { bus, session } = client
-    const rows = new SessionRows(this.context.store, bus.vhostId, session)
+    const rows = new SessionRows(new GuardedStore(this.context.store, bus), bus.vhostId, session)
     rows.load((record) => {
       if (!owner.wanted) return
       if (record === undefined) return owner.onAccepted(rows, undefined)

@@ -123,7 +123,7 @@ export class Qos0Delivery implements DeliveryEvents {
     ofClient.set(subscription.name, subscriber)
     this.trie.add(subscription.filter, subscriber)
     this.forget()
-    this.bind(subscription.filter, done)
+    this.bind(subscription.filter, () => client.bus.guard(done))
   }
 
   /** Removes a subscription, if it is here. */
@@ -160,9 +160,14 @@ export class Qos0Delivery implements DeliveryEvents {
     const receivers = this.receiversOf(bytes, entryAt, size, words, at)
     if (receivers.length === 0) return
     const { view } = this
-    view.look(words, at)
-    if (view.expired || !view.hasTopic) return
-    this.send(link, receivers)
+    try {
+      view.look(words, at)
+      if (view.expired || !view.hasTopic) return
+      this.send(link, receivers)
+    } catch (error) {
+      // Any of them may have got half a packet.
+      for (const { client } of receivers) client.bus.onFault(error)
+    }
   }
 
   onCancelled(): void {

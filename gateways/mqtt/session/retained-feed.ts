@@ -133,7 +133,7 @@ export class RetainedFeed {
         transfer.messages = [...messages]
         transfer.after = next
         transfer.more = next !== null
-        this.goOn()
+        client.bus.guard(() => this.goOn())
       },
     )
   }

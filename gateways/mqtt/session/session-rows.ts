@@ -12,7 +12,7 @@
 
 import { Buffer } from 'node:buffer'
 import { sharedParts } from '../mapping/topic.ts'
-import type { KeyValueClient } from './key-value-client.ts'
+import type { KeyValueClient, RowStore } from './key-value-client.ts'
 import type {
   InflightStore,
   ReleasedMessage,
@@ -32,11 +32,11 @@ const pageBytes = 16 * 1024
 const nothing = (): void => undefined
 
 export class SessionRows implements InflightStore {
-  private readonly store: KeyValueClient
+  private readonly store: RowStore
   private readonly key: Buffer
   private readonly prefix: Buffer
 
-  constructor(store: KeyValueClient, vhostId: number, session: string) {
+  constructor(store: RowStore, vhostId: number, session: string) {
     this.store = store
     this.key = Buffer.from(`${vhostId}\0${session}`)
     this.prefix = Buffer.from(`${vhostId}\0${session}\0`)

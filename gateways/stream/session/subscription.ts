@@ -2,7 +2,7 @@
 // credit, as fast as the socket takes them.
 
 import { Buffer } from 'node:buffer'
-import type { DeliveryEvents } from '../../../shared/bus/gateway-port.ts'
+import type { DeliveryEvents, SlotKind } from '../../../shared/bus/gateway-port.ts'
 import { viewOf } from '../../../shared/bytes/view.ts'
 import { BloomMatcher } from '../../../shared/stream/bloom.ts'
 import { ChunkType, chunkHeaderBytes, writeU64 } from '../../../shared/stream/chunk.ts'
@@ -196,6 +196,11 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
       this.attach({ kind: 'offset', value })
     }
     if (wrote) owner.out.touch()
+  }
+
+  /** For ConnectionPart. */
+  owns(kind: SlotKind, slot: number): boolean {
+    return kind === 'consumer' && slot === this.slot
   }
 
   private tellDamage(position: number): void {

@@ -18,14 +18,27 @@ const accounts = {
     { name: 'guest', password, tags: ['administrator'] },
     { name: 'tenant', password, tags: ['policymaker'] },
   ],
-  permissions: ['guest', 'tenant'].map((user) => ({ user, vhost: 'v', configure: '.*', write: '.*', read: '.*' })),
+  permissions: ['guest', 'tenant'].map((user) => ({
+    user,
+    vhost: 'v',
+    configure: '.*',
+    write: '.*',
+    read: '.*',
+  })),
   queues: [{ vhost: 'w', name: 'q', durable: true, arguments: { note: canary } }],
 }
 
 const oddValues = [
   ...['null', 'true', '-1', '0.5', '4294967296', '1e21', '1e999'],
   ...['[]', '[null]', '{}', '{"toString":1}', '[{"toString":1}]'],
-  ...['""', '"w"', '"__proto__"', '"constructor"', '"\\ud800\\u0000\\n%"', `"${'\\u20ac'.repeat(100)}"`],
+  ...[
+    '""',
+    '"w"',
+    '"__proto__"',
+    '"constructor"',
+    '"\\ud800\\u0000\\n%"',
+    `"${'\\u20ac'.repeat(100)}"`,
+  ],
 ]
 const inUrl = /[^/?&=\s]+/g
 const inJson = /"[^"]*"|[^\s"{}[\]:,]+/g
@@ -42,10 +55,19 @@ export const http: FuzzTarget = {
   *variants() {
     for (const text of requests()) {
       // Values of the URL and of JSON, also lists and objects without others in them.
-      const patterns = [/(?<=^\S+ \S*[/=])\w{1,2}\b/g, /(?<=":\[?)(?:"[^"]*"|\w+)/g, /(?<=":)(?:\{[^{}]*\}|\[[^[\]]*\])/g]
+      const patterns = [
+        /(?<=^\S+ \S*[/=])\w{1,2}\b/g,
+        /(?<=":\[?)(?:"[^"]*"|\w+)/g,
+        /(?<=":)(?:\{[^{}]*\}|\[[^[\]]*\])/g,
+      ]
       for (const { 0: value, index } of patterns.flatMap((each) => [...text.matchAll(each)])) {
         for (const odd of oddValues.keys())
-          yield inputOf(0, text.slice(0, index) + String.fromCharCode(128 + odd) + text.slice(index + value.length))
+          yield inputOf(
+            0,
+            text.slice(0, index) +
+              String.fromCharCode(128 + odd) +
+              text.slice(index + value.length),
+          )
       }
     }
   },
@@ -77,9 +99,19 @@ export const http: FuzzTarget = {
 function inputOf(control: number, text: string): Buffer {
   const before = /\/q\/[a-z]{3}|delayed/.test(text) ? publishes : []
   const after = /^PUT|publish|^POST.*definitions/.test(text)
-    ? [publishes[0] as string, 'GET /api/queues/v/q/peek', 'GET /api/queues/v', 'GET /api/definitions']
+    ? [
+        publishes[0] as string,
+        'GET /api/queues/v/q/peek',
+        'GET /api/queues/v',
+        'GET /api/definitions',
+      ]
     : []
-  return encodeSteps(steps(control, [...before, text, ...after].map((each) => Buffer.from(each, 'latin1'))))
+  return encodeSteps(
+    steps(
+      control,
+      [...before, text, ...after].map((each) => Buffer.from(each, 'latin1')),
+    ),
+  )
 }
 
 async function reset(broker: SocketNode): Promise<void> {
@@ -90,7 +122,8 @@ async function reset(broker: SocketNode): Promise<void> {
     await node.command({ op: 'deleteVhost', name })
   }
   for (const name of [...users.keys()]) await node.command({ op: 'deleteUser', name })
-  for (const name of [...globalParameters.keys()]) await node.command({ op: 'clearGlobalParameter', name })
+  for (const name of [...globalParameters.keys()])
+    await node.command({ op: 'clearGlobalParameter', name })
   node.interceptor.history.clear()
   await broker.declare(accounts)
   await broker.declare(definitions)
@@ -101,7 +134,9 @@ async function ask(broker: SocketNode, text: string, login: readonly string[]): 
   const [written = '', ...headers] = head.split('\n')
   const line = written.replaceAll(inUrl, (word) => {
     const odd = oddValueIn(word)
-    return odd === undefined ? word : encodeURIComponent(odd.startsWith('"') ? Buffer.from(JSON.parse(odd)).toString() : odd)
+    return odd === undefined
+      ? word
+      : encodeURIComponent(odd.startsWith('"') ? Buffer.from(JSON.parse(odd)).toString() : odd)
   })
   const body = rest.join('\n\n').replaceAll(inJson, (word) => oddValueIn(word) ?? word)
   let answer = ''
@@ -111,7 +146,10 @@ async function ask(broker: SocketNode, text: string, login: readonly string[]): 
   const framing = ['Connection: close', `Content-Length: ${body.length}`]
   socket.write(httpRequest(line, ...framing, ...headers, ...login) + body, 'latin1')
   try {
-    await broker.until(`${line.split('/', 3).join('/')} is answered`, () => socket.closed || answer.includes('text/event-stream'))
+    await broker.until(
+      `${line.split('/', 3).join('/')} is answered`,
+      () => socket.closed || answer.includes('text/event-stream'),
+    )
   } finally {
     socket.destroy()
   }

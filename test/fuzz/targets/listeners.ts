@@ -2,12 +2,12 @@
 // server name of TLS, the upgrade to a WebSocket and its frames, and the choice of a protocol. An input is
 // one connection, and each step one write. The first control byte chooses the listener.
 
-import { configOf } from '../../../core/embedded/settings.ts'
-import { planServices } from '../../../gateways/services.ts'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { writeSelfSigned } from '../../../core/cli/self-signed.ts'
+import { configOf } from '../../../core/embedded/settings.ts'
+import { planServices } from '../../../gateways/services.ts'
 import { basicAuth, upgradeRequest } from '../../attack/requests.ts'
 import type { Dialect, FuzzTarget } from '../input.ts'
 import { decodeSteps, encodeSteps, user } from '../input.ts'
@@ -29,7 +29,10 @@ const proxyHeaders = [
 ]
 /** TLS 1.2, with the server name `localhost`, and the extensions that an ECDSA certificate needs. */
 const clientHello = hex(
-  `1603010051 0100004d 0303${'00'.repeat(33)} 0002c02b 0100 0022 0000000e000c0000096c6f63616c686f7374 000a000400020017 000d000400020403`.replaceAll(' ', ''),
+  `1603010051 0100004d 0303${'00'.repeat(33)} 0002c02b 0100 0022 0000000e000c0000096c6f63616c686f7374 000a000400020017 000d000400020403`.replaceAll(
+    ' ',
+    '',
+  ),
 )
 
 /** Its mask is zero, so the fuzzer sees the payload as it is. */
@@ -75,7 +78,8 @@ export const listeners: FuzzTarget = {
   *variants() {
     for (const [listener, writes] of conversations()) {
       for (const [index, write] of writes.entries()) {
-        for (const variant of byteVariants(write)) yield encodeSteps(steps(listener, writes.with(index, variant)))
+        for (const variant of byteVariants(write))
+          yield encodeSteps(steps(listener, writes.with(index, variant)))
       }
     }
   },
