@@ -254,7 +254,7 @@ function createReaders({ arena, log }: ShardStart, disk: Disk): StreamReaders {
     arena: new Arena(arena),
     slabOwner: 2 ** 31 - 1,
     spareSlabs,
-    messageBytesMax: 1024 * 1024,
+    messageBytesMax: 16 * 1024 * 1024,
     disk,
     onDamage,
     onPacked: () => {},

@@ -602,8 +602,12 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     const publish = will === undefined || isDelayed ? undefined : this.attemptOf(will)
     thread.retries.untilDone(() => {
       if (client.bus.closed) return true
+      let isWillDue = false
+      client.bus.guard(() => {
+        isWillDue = publish?.() === false
+      })
       // Acknowledgements to the queues may have found no room either.
-      if (publish?.() === false || !client.bus.retry()) return false
+      if (isWillDue || !client.bus.retry()) return false
       const close = (): void => client.bus.close(() => undefined)
       if (isOver) this.endSession(parts, record, close)
       else close()
