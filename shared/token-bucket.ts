@@ -23,4 +23,10 @@ export class TokenBucket {
     this.fullAt = Math.max(this.fullAt, now) + this.intervalMs
     return true
   }
+
+  /** Takes a token even if there is none. The debt makes nobody wait for longer than `waitMsMax`. */
+  borrow(now: number, waitMsMax: number): void {
+    if (this.waitMs(now) + this.intervalMs <= waitMsMax)
+      this.fullAt = Math.max(this.fullAt, now) + this.intervalMs
+  }
 }

@@ -16,16 +16,17 @@ export function logIn(
     const hasSucceeded = answer.error === undefined
     loginAttempts.count(op, hasSucceeded)
     counters.onNode(hasSucceeded ? NodeColumn.loginsSucceeded : NodeColumn.loginsFailed)
+    if (answer.error?.retryAfterMs !== undefined) counters.onNode(NodeColumn.loginsThrottled)
     done(answer)
   }
   const throttled = loginGuard?.refusalOf(op, clock.now)
-  if (throttled !== undefined) {
-    counters.onNode(NodeColumn.loginsThrottled)
-    return finish(throttled)
-  }
+  if (throttled !== undefined) return finish(throttled)
   declarations?.run(op, undefined, (answer) => {
+    if (answer.error?.reason !== 'slowHash')
+      return finish(loginGuard?.conclude(op, answer, clock.now) ?? answer)
+    const refusal = loginGuard?.refusalOfCheck(op, clock.now)
     // The gateway has to check the password, and then asks again.
-    if (answer.error?.reason === 'slowHash') done(answer)
-    else finish(loginGuard?.conclude(op, answer, clock.now) ?? answer)
+    if (refusal === undefined) done(answer)
+    else finish(refusal)
   })
 }

@@ -6,6 +6,7 @@ import { isInRanges, parseRanges, sourceOf } from '../../shared/addresses.ts'
 import type { Audit } from '../../shared/audit.ts'
 import type { ControlOp } from '../../shared/bus/control.ts'
 import type { Answer } from '../../shared/bus/replies.ts'
+import { usesBackend } from '../../shared/config/auth-backends.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { WriteLog } from '../../shared/log.ts'
 import { TokenBucket } from '../../shared/token-bucket.ts'
@@ -16,11 +17,16 @@ import { LoginThrottle } from './login-throttle.ts'
 type Login = Extract<ControlOp, { op: 'authenticate' }>
 type LoginAnswer = Answer<'authenticate'>
 
+const busyRetryMs = 1000
+
 export class LoginGuard {
   readonly throttle: LoginThrottle
   private readonly isThrottling: boolean
   private readonly exempt: readonly AddressRange[]
   private readonly rangesByUser: ReadonlyMap<string, readonly AddressRange[]>
+  private readonly takesTokens: boolean
+  /** The folded names of `loopback_users`, if a backend may accept other spellings of them. */
+  private readonly loopbackUsers: readonly string[]
   private readonly report: WriteLog
   private readonly audit: Audit | undefined
   private readonly warnings = new TokenBucket(100, 1000)
@@ -32,6 +38,9 @@ export class LoginGuard {
     this.rangesByUser = new Map(
       config.allowed_addresses.map(([user, text]) => [foldedName(user), parseRanges(text) ?? []]),
     )
+    this.takesTokens = usesBackend(config, 'oauth2')
+    const mayFold = usesBackend(config, 'ldap') || usesBackend(config, 'http')
+    this.loopbackUsers = mayFold ? config.loopback_users.map(foldedName) : []
     this.report = report
     this.audit = audit
   }
@@ -39,19 +48,39 @@ export class LoginGuard {
   /** The refusal of a login that is throttled, whether its password is right or wrong. */
   refusalOf(login: Login, now: number): LoginAnswer | undefined {
     if (!this.isGuessable(login)) return undefined
-    const retryAfterMs = this.throttle.check(sourceOf(login.address), claimedName(login), now)
+    const [source, name] = [sourceOf(login.address), claimedName(login)]
+    if (login.claimedUser !== undefined) this.throttle.endCheck(source, name, login.password ?? '')
+    const retryAfterMs = this.throttle.check(source, name, now)
     if (retryAfterMs === 0) return undefined
-    return { error: { ...loginRefused('login', login.mechanism), retryAfterMs } }
+    // A backend has checked this guess before the limit was reached.
+    if (login.verdict === 'login') this.countFailure(login, now)
+    return throttled(login, retryAfterMs)
+  }
+
+  /** A login goes on to a backend, unless this refuses it: guesses that come at once have not failed yet. */
+  refusalOfCheck(login: Login, now: number): LoginAnswer | undefined {
+    if (!this.isGuessable(login)) return undefined
+    const isBegun = this.throttle.beginCheck(
+      sourceOf(login.address),
+      claimedName(login),
+      login.password ?? '',
+      now,
+    )
+    return isBegun ? undefined : throttled(login, busyRetryMs)
   }
 
   /** Takes what the check of the credentials has found, and returns the answer for the client. */
   conclude(login: Login, checked: LoginAnswer, now: number): LoginAnswer {
     const { address, mechanism, protocol } = login
     const user = boundedName(login.user)
-    const ranges = this.rangesByUser.get(foldedName(login.user))
+    const folded = foldedName(login.user)
+    const ranges = this.rangesByUser.get(folded)
     const isOutside = ranges !== undefined && !isInRanges(address, ranges)
+    let answer = checked
     // Who is outside does not learn whether the password was right.
-    const answer = isOutside ? { error: loginRefused('login', mechanism) } : checked
+    if (isOutside) answer = { error: loginRefused('login', mechanism) }
+    else if (checked.error === undefined && !login.loopback && this.loopbackUsers.includes(folded))
+      answer = { error: loginRefused('notFromHere', mechanism) }
     if (isOutside) this.warn('login from outside of allowed_addresses', { user, address }, now)
     const reason = isOutside ? 'address' : answer.error?.reason
     // Every HTTP request is a login. The API itself tells of those that matter.
@@ -89,13 +118,19 @@ export class LoginGuard {
 
   /** Certificates and signed tokens cannot be guessed, and clients with expired tokens are no attack. */
   private isGuessable({ address, mechanism, password = '' }: Login): boolean {
-    const isSigned = mechanism === 'EXTERNAL' || /^eyJ[\w-]+\.[\w-]+\.[\w-]{40}/.test(password)
+    const isSigned =
+      mechanism === 'EXTERNAL' ||
+      (this.takesTokens && /^eyJ[\w-]+\.[\w-]+\.[\w-]{40}/.test(password))
     return this.isThrottling && !isSigned && !isInRanges(address, this.exempt)
   }
 
   private warn(text: string, fields: object, now: number): void {
     if (this.warnings.take(now)) this.report('warn', text, { code: 'login_refused', ...fields })
   }
+}
+
+function throttled({ mechanism }: Login, retryAfterMs: number): LoginAnswer {
+  return { error: { ...loginRefused('login', mechanism), retryAfterMs } }
 }
 
 function claimedName({ claimedUser, user }: Login): string {

@@ -12,6 +12,10 @@ import { RecentMap } from './recent-map.ts'
 /** Who tries many names from many addresses must not fill the memory. */
 const entriesMax = 30_000
 const passwordsRemembered = 3
+/** Backends get so many different passwords of one address and user at once. */
+const checksMax = 32
+/** Guesses that were under way when a limit was reached are paid for afterwards, for so many periods at most. */
+const debtPeriodsMax = 10
 
 export type ThrottleScope = Pick<ThrottledLogins, 'address' | 'user'>
 
@@ -31,6 +35,10 @@ export class LoginThrottle {
   private readonly counters = new RecentMap<Counter>(entriesMax)
   /** The pairs of address and user that have logged in. Failures cannot push them out. */
   private readonly familiar = new RecentMap<true>(entriesMax)
+  /** For each pair, the digests of the passwords that a backend is checking, and when the last has begun. */
+  private readonly checks = new RecentMap<{ readonly digests: Set<number>; readonly at: number }>(
+    entriesMax,
+  )
   private digestKey: Uint8Array | undefined
 
   constructor(config: Config) {
@@ -51,6 +59,24 @@ export class LoginThrottle {
     return waitMs
   }
 
+  /** A backend is to check a password. False if it has too many others of that address and user. */
+  beginCheck(address: string, user: string, password: string, now: number): boolean {
+    const key = keyOf({ address, user })
+    const open = this.checks.get(key)
+    // A gateway that has crashed never ends its checks.
+    const isCurrent = open !== undefined && now - open.at < this.config['login_throttle.period']
+    const digests = isCurrent ? open.digests : new Set<number>()
+    if (digests.size >= checksMax) return false
+    this.checks.put(key, { digests: digests.add(this.digestOf(password)), at: now })
+    return true
+  }
+
+  endCheck(address: string, user: string, password: string): void {
+    const key = keyOf({ address, user })
+    const digests = this.checks.get(key)?.digests
+    if (digests?.delete(this.digestOf(password)) && digests.size === 0) this.checks.delete(key)
+  }
+
   onSuccess(address: string, user: string): void {
     this.familiar.put(keyOf({ address, user }), true)
   }
@@ -59,8 +85,7 @@ export class LoginThrottle {
   onFailure(address: string, user: string, password: string, now: number): ThrottleScope[] {
     const { config } = this
     const pair = this.counterOf({ address, user }, config['login_throttle.per_address_and_user'])
-    this.digestKey ??= randomBytes(16)
-    const digest = createHmac('sha256', this.digestKey).update(password).digest().readUIntBE(0, 3)
+    const digest = this.digestOf(password)
     if (pair.passwords.includes(digest)) return []
     pair.passwords = [digest, ...pair.passwords].slice(0, passwordsRemembered)
     const counters = [
@@ -71,7 +96,7 @@ export class LoginThrottle {
     const reached: ThrottleScope[] = []
     for (const counter of counters) {
       counter.failures++
-      counter.bucket.take(now)
+      counter.bucket.borrow(now, debtPeriodsMax * config['login_throttle.period'])
       if (counter.bucket.waitMs(now) === 0 || this.isRecent(counter, now)) continue
       counter.reportedAt = now
       reached.push(counter.scope)
@@ -95,6 +120,11 @@ export class LoginThrottle {
 
   clear(): void {
     this.counters.clear()
+  }
+
+  private digestOf(password: string): number {
+    this.digestKey ??= randomBytes(16)
+    return createHmac('sha256', this.digestKey).update(password).digest().readUIntBE(0, 3)
   }
 
   private isRecent({ reportedAt }: Counter, now: number): boolean {

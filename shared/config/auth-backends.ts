@@ -28,6 +28,17 @@ export function readBackendChain(setting: MapValue): BackendPair[] {
     })
 }
 
+/** Whether a backend checks passwords, by itself or behind the cache. */
+export function usesBackend(
+  config: { readonly auth_backends: MapValue; readonly 'auth_cache.cached_backend': string },
+  name: BackendName,
+): boolean {
+  return readBackendChain(config.auth_backends).some(
+    ({ authn }) =>
+      name === (authn === 'cache' ? readBackendName(config['auth_cache.cached_backend']) : authn),
+  )
+}
+
 /** Accepts the names of RabbitMQ's modules too, such as `rabbit_auth_backend_ldap`. */
 export function readBackendName(written: string): BackendName {
   const short = written.replace(/^rabbit_auth_backend_/, '').replace(/^oauth$/, 'oauth2')

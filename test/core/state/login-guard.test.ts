@@ -3,6 +3,12 @@ import { loadConfig } from '../../../core/config/load.ts'
 import { LoginGuard } from '../../../core/state/login-guard.ts'
 import { loginRefused } from '../../../core/topology/logins.ts'
 
+const withTokens = [
+  'auth_backends.1=oauth2',
+  'auth_oauth2.resource_server_id=w',
+  'auth_oauth2.issuer=https://a',
+]
+
 class Node {
   now = 0
   readonly guard: LoginGuard
@@ -53,7 +59,7 @@ test('an address has ten guesses for a user, then one every six seconds, however
 })
 
 test('guesses for many users or from many addresses lock nobody out where they have logged in', () => {
-  const node = new Node()
+  const node = new Node(...withTokens)
   node.login('10.0.0.1', 'ada')
   expect(node.guess((i) => ['10.0.0.1', `user${i}`])).toBe(100)
   expect(node.guess((i) => [`10.1.0.${i % 250}`, 'ada'])).toBe(100)
@@ -88,4 +94,16 @@ test('a user with address ranges is refused elsewhere, as for a wrong password',
   expect(node.login('11.0.0.1', 'ada', 'right', 'EXTERNAL')).toBe('login')
   expect(node.login('11.0.0.1', 'bob')).toBe('ok')
   expect(() => new Node('allowed_addresses.ada=10.0.0.0/88')).toThrow('10.0.0.0/88')
+})
+
+test('a password that looks like a token is throttled where no backend takes tokens', () => {
+  const node = new Node()
+  node.guess(() => ['10.0.0.1', 'ada'])
+  expect(node.login('10.0.0.1', 'ada', `eyJhbGc.e30.${'s'.repeat(43)}`)).toBe('throttled')
+})
+
+test('another spelling does not get a user of a directory around loopback_users', () => {
+  const node = new Node('auth_backends.1=ldap', 'auth_ldap.servers.1=a', 'loopback_users.ada=true')
+  expect(node.login('10.0.0.1', 'ADA ')).toBe('notFromHere')
+  expect(new Node().login('10.0.0.1', 'Guest')).toBe('ok')
 })
