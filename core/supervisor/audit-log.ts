@@ -1,6 +1,6 @@
 // Appends the audit log to its file, one JSON object a line. Rotation is left to the system.
 
-import { appendFileSync, closeSync, openSync } from 'node:fs'
+import { closeSync, fstatSync, ftruncateSync, openSync, writeSync } from 'node:fs'
 import type { AuditEntry } from '../../shared/audit.ts'
 import type { Log } from '../../shared/log.ts'
 import { shortened } from '../../shared/log.ts'
@@ -19,6 +19,7 @@ export class AuditLog {
   /** Entries that were too many or could not be written, and of which the file does not tell yet. */
   private dropped = 0
   private isFailing = false
+  private hasHalfLine = false
 
   /** Throws if the file cannot be opened. */
   constructor(path: string, log: Log) {
@@ -62,14 +63,36 @@ export class AuditLog {
   private append(entry: object): boolean {
     const line = JSON.stringify({ time: new Date().toISOString(), ...entry }, bounded)
     try {
-      // A write that has failed may have left half a line.
-      appendFileSync(this.fd, `${this.isFailing ? '\n' : ''}${line}\n`)
+      this.writeWhole(Buffer.from(`${line}\n`))
       this.isFailing = false
     } catch (error) {
       if (!this.isFailing) this.complain(error)
       this.isFailing = true
     }
     return !this.isFailing
+  }
+
+  /** A disk that fills up takes a part of a line. That is cut off, so that every line stays JSON. */
+  private writeWhole(line: Buffer): void {
+    let written = 0
+    try {
+      if (this.hasHalfLine) writeSync(this.fd, '\n')
+      this.hasHalfLine = false
+      while (written < line.length) written += writeSync(this.fd, line, written)
+    } catch (error) {
+      if (written > 0) this.cutOff(written)
+      throw error
+    }
+  }
+
+  private cutOff(bytes: number): void {
+    try {
+      const { size } = fstatSync(this.fd)
+      if (size >= bytes) ftruncateSync(this.fd, size - bytes)
+    } catch {
+      // The file may be append-only.
+      this.hasHalfLine = true
+    }
   }
 
   private complain(error: unknown): void {
