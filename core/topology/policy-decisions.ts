@@ -226,7 +226,7 @@ function checkApplyTo(value: unknown): string | undefined {
   if (typeof value === 'string' && applyToNames.includes(value)) return undefined
   // RabbitMQ's text has two spaces there, too.
   return (
-    `apply-to '${String(value)}' unrecognised; should be one of: 'queues', 'classic_queues',  ` +
+    `apply-to '${typeof value === 'object' ? erlangTerm(value) : value}' unrecognised; should be one of: 'queues', 'classic_queues',  ` +
     "'quorum_queues', 'streams', 'exchanges', or 'all'"
   )
 }

@@ -23,7 +23,14 @@ export function readJsonBody(text: string): Json {
     )
   }
   if (typeof body !== 'object' || Array.isArray(body)) throw badRequest('not_json')
+  if (hidesToString(body)) throw badRequest('no field may have the name toString')
   return body as Json
+}
+
+/** JavaScript cannot turn such an object into a text, so any error message that quotes it would throw. */
+function hidesToString(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null) return false
+  return Object.hasOwn(value, 'toString') || Object.values(value).some(hidesToString)
 }
 
 /**

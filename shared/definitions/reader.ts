@@ -131,7 +131,7 @@ class DefinitionsReader {
   /** Versions before 3.6 knew only MD5, and did not say so. */
   private hashingAlgorithm(): string {
     const written = this.file['rabbitmq_version'] ?? this.file['rabbit_version']
-    const [major = 4, minor = 0] = String(written ?? '4.0')
+    const [major = 4, minor = 0] = asText(written ?? '4.0')
       .split('.')
       .map(Number)
     const isOld = major < 3 || (major === 3 && minor < 6)
@@ -162,7 +162,7 @@ class DefinitionsReader {
     const type = item.get('default_queue_type') ?? metadata.get('default_queue_type')
     return {
       name: item.name('name'),
-      description: description === undefined ? undefined : String(description),
+      description: description === undefined ? undefined : asText(description),
       tags: item.words('tags') ?? metadata.words('tags'),
       defaultQueueType: queueType(item, 'default_queue_type', type),
       limits: limits ?? ownLimits,
@@ -303,7 +303,7 @@ function queueArguments(item: JsonItem): FieldTable {
 /** Some versions write `undefined`, or the type's module, as `rabbit_quorum_queue`. */
 function queueType(item: JsonItem, field: string, value: unknown): QueueTypeName | undefined {
   if (value === undefined || value === '' || value === 'undefined') return undefined
-  const short = String(value).replace(/^rabbit_(.*)_queue$/, '$1')
+  const short = asText(value).replace(/^rabbit_(.*)_queue$/, '$1')
   const known = queueTypes.find((type) => type === short)
   return known ?? item.wrong(field, queueTypes.join(', '), value)
 }
@@ -332,4 +332,9 @@ function additionalPasswordsOf(user: JsonItem): NamedPassword[] | undefined {
       expiresAt: expiryOf(item),
     }
   })
+}
+
+/** `String` throws for an object that has a field `toString`. */
+function asText(value: unknown): string {
+  return typeof value === 'string' ? value : String(JSON.stringify(value))
 }

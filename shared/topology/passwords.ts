@@ -32,14 +32,14 @@ export const scryptHashBytes = 51
 const SALT_BYTES = 4
 
 // The algorithms by their names in RabbitMQ. MD5 is there for users from old definitions.
-const algorithms: Readonly<Record<string, string>> = {
-  rabbit_password_hashing_sha256: 'sha256',
-  rabbit_password_hashing_sha512: 'sha512',
-  rabbit_password_hashing_md5: 'md5',
-}
+const algorithms: ReadonlyMap<string, string> = new Map([
+  ['rabbit_password_hashing_sha256', 'sha256'],
+  ['rabbit_password_hashing_sha512', 'sha512'],
+  ['rabbit_password_hashing_md5', 'md5'],
+])
 
 export function isHashingAlgorithm(name: string): boolean {
-  return name === scryptAlgorithm || Object.hasOwn(algorithms, name)
+  return name === scryptAlgorithm || algorithms.has(name)
 }
 
 export function isSlowHash({ hashingAlgorithm }: StoredPassword): boolean {
@@ -90,7 +90,7 @@ export function hashPassword(
 
 /** Whether a password belongs to a stored hash. An empty password or hash is never accepted. */
 export function verifyPassword(password: string, hash: string, algorithm: string): boolean {
-  if (password === '' || hash === '' || !Object.hasOwn(algorithms, algorithm)) return false
+  if (password === '' || hash === '' || !algorithms.has(algorithm)) return false
   const stored = Buffer.from(hash, 'base64')
   const expected = stored.subarray(SALT_BYTES)
   const actual = digest(stored.subarray(0, SALT_BYTES), password, algorithm)
@@ -98,6 +98,6 @@ export function verifyPassword(password: string, hash: string, algorithm: string
 }
 
 function digest(salt: Uint8Array, password: string, algorithm: string): Buffer {
-  const hash = createHash(algorithms[algorithm] ?? 'sha256')
+  const hash = createHash(algorithms.get(algorithm) ?? 'sha256')
   return hash.update(salt).update(password, 'utf8').digest()
 }

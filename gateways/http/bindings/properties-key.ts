@@ -33,7 +33,8 @@ export function isNamed(name: BindingName, routingKey: string, args: FieldTable)
 
 /** A part of a path as RabbitMQ writes it, with `+` for a space. */
 export function pathPart(text: string): string {
-  return encodeURIComponent(text)
+  // JSON can bring half a surrogate pair, which cannot be encoded. UTF-8 replaces it.
+  return encodeURIComponent(Buffer.from(text).toString())
     .replaceAll(/[!'()*]/g, (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`)
     .replaceAll('%20', '+')
 }

@@ -50,22 +50,6 @@ describeBrokers(
     const isWell = async (): Promise<void> =>
       expect(await admin().get('/whoami')).toMatchObject({ status: 200 })
 
-    /** How long requests of somebody else take meanwhile: the usual one of them. */
-    async function meanwhile(work: Promise<unknown>): Promise<number> {
-      const times: number[] = []
-      let isOver = false
-      void work.finally(() => {
-        isOver = true
-      })
-      while (!isOver || times.length < 5) {
-        const start = performance.now()
-        await isWell()
-        times.push(performance.now() - start)
-      }
-      await work
-      return times.sort((one, other) => one - other)[times.length >> 1] as number
-    }
-
     it('shows no other vhost, however a path is written', async () => {
       const [mine, others] = [await addVhost(use()), await addVhost(use())]
       const { name } = await addAccount(use(), 'management', mine)
@@ -207,6 +191,28 @@ describeBrokers(
       await admin().delete(`/queues/%2F/${queue}`)
     })
 
+    it('answers what the fuzzer has found without an internal error', async () => {
+      const [vhost, odd] = [await addVhost(use()), { toString: 1 }]
+      await admin().put(`/queues/${vhost}/q`, { durable: true })
+      const answers = [
+        await admin().put(`/policies/${vhost}/p`, {
+          pattern: '',
+          definition: { expires: 1 },
+          'apply-to': odd,
+        }),
+        await admin().put(`/queues/${vhost}/q`, { durable: [odd] }),
+        await admin().post('/definitions', { vhosts: [{ name: vhost, description: odd }] }),
+        await admin().put(`/users/${vhost}`, {
+          password: 'p',
+          tags: '',
+          hashing_algorithm: 'constructor',
+        }),
+        await admin().post(`/bindings/${vhost}/e/amq.topic/q/q`, { routing_key: '\ud800' }),
+        await admin().get(`/bindings/${vhost}`),
+      ]
+      expect(answers.map(({ status }) => status)).toEqual([400, 400, 204, 400, 201, 200])
+    })
+
     it('refuses bodies that are too large, and those that do not end', async () => {
       const large = raw().send(
         'PUT /api/vhosts/x HTTP/1.1',
@@ -287,37 +293,33 @@ describeBrokers(
       expect((await admin().get(`/exchanges?sort=${'a.'.repeat(5000)}`)).status).toBe(200)
     })
 
-    it('is held up by no regular expression', { retry: 2 }, async () => {
+    // An engine that backtracks would need some 2^200 steps for each, so any answer shows that ours does not.
+    it('is held up by no regular expression', async () => {
       const name = `${'a'.repeat(200)}!`
       await admin().put(`/queues/%2F/${name}`)
       const slow = ['(a+)+$', '(a|a)*$', '(.*)*(.*)*(.*)*x', '(a?){200}a{200}$']
-      const ask = async (): Promise<void> => {
-        for (const pattern of [...slow, ...slow, ...slow]) {
-          const text = encodeURIComponent(pattern)
-          expect((await admin().get(`/queues?page=1&use_regex=true&name=${text}`)).status).toBe(200)
-          const policy = { pattern, definition: { 'max-length': 1 } }
-          expect((await admin().put('/policies/%2F/slow', policy)).status).toBeLessThan(300)
-        }
+      for (const pattern of slow) {
+        const text = encodeURIComponent(pattern)
+        expect((await admin().get(`/queues?page=1&use_regex=true&name=${text}`)).status).toBe(200)
+        const policy = { pattern, definition: { 'max-length': 1 } }
+        expect((await admin().put('/policies/%2F/slow', policy)).status).toBeLessThan(300)
       }
-      expect(await meanwhile(ask())).toBeLessThan(50)
       await admin().delete('/policies/%2F/slow')
       await admin().delete(`/queues/%2F/${name}`)
     })
 
-    it('serves others while somebody tries 1000 passwords a second', { retry: 2 }, async () => {
-      const guesses = Array.from({ length: 10 }, async (_, thread) => {
-        const attempt = `GET /api/whoami HTTP/1.1\r\nhost: x\r\nauthorization: Basic ${btoa(`guest:${thread}`)}\r\n\r\n`
-        const guesser = raw()
-        for (let sent = 0; sent < 100; sent += 10) {
-          guesser.send(attempt.repeat(10))
-          await eventually(
-            'they are refused',
-            () => guesser.text.split('HTTP/1.1 401').length > sent + 10,
-          )
-          await new Promise((resolve) => setTimeout(resolve, 100))
-        }
-      })
-      expect(await meanwhile(Promise.all(guesses))).toBeLessThan(50)
+    // `npm run attack` measures how long the others wait.
+    it('serves others for as long as somebody keeps guessing passwords', async () => {
+      const attempt = `GET /api/whoami HTTP/1.1\r\nhost: x\r\nauthorization: Basic ${btoa('guest:x')}\r\n\r\n`
+      const guessers = Array.from({ length: 10 }, () => raw().send(attempt.repeat(10)))
+      // Each refusal is followed by another guess, so the broker always has some to answer.
+      for (const { socket } of guessers) {
+        socket.on('data', (chunk) =>
+          socket.write(attempt.repeat(String(chunk).split('HTTP/1.1 401').length - 1)),
+        )
+      }
+      do await isWell()
+      while (guessers.some(({ text }) => text.split('HTTP/1.1 401').length < 50))
     })
 
     it('forgets readers of events who read nothing', async () => {
