@@ -27,8 +27,14 @@ export interface ProcessFacts {
 /** Gateway -> main thread. */
 export type ClusterReport =
   /** Connections for `protocol` are to be forwarded to this port on loopback. */
-  | { readonly about: 'listener'; readonly protocol: string; readonly port: number }
+  | ({ readonly about: 'listener'; readonly protocol: string } & ForwardTarget)
   | { readonly about: 'drain'; readonly node: string; readonly drained: boolean }
+
+/** A port on loopback where a gateway takes forwarded connections, and the key that they begin with. */
+export interface ForwardTarget {
+  readonly port: number
+  readonly key: string
+}
 
 /** Where a forwarded connection comes from. The fields of a socket have the same names. */
 export interface ClientOrigin {
@@ -40,5 +46,5 @@ export interface ClientOrigin {
   readonly clusterNode: string
 }
 
-/** A forwarded connection begins with the JSON of its origin, padded with spaces to this size. */
+/** The key is followed by the JSON of the origin, padded with spaces to this size. */
 export const originBytes = 640

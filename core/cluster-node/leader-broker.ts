@@ -7,7 +7,7 @@ import { connect } from 'node:net'
 import { extname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { BroadcastChannel, Worker } from 'node:worker_threads'
-import type { ClientOrigin } from '../../shared/cluster.ts'
+import type { ClientOrigin, ForwardTarget } from '../../shared/cluster.ts'
 import { originBytes } from '../../shared/cluster.ts'
 import type { ErrorFields, Log } from '../../shared/log.ts'
 import { nodeNameVariable } from '../../shared/node-name.ts'
@@ -40,7 +40,7 @@ export class LeaderBroker {
   private readonly channel: BroadcastChannel
   private readonly writes: WriteBuffers = new WriteBuffers((ops) => this.leader?.addAll(ops))
   /** The ports on loopback where its gateways take forwarded connections, by protocol. */
-  private readonly ports: Map<string, number> = new Map()
+  private readonly ports: Map<string, ForwardTarget> = new Map()
   private readonly sockets: Set<Socket> = new Set()
   private readonly token: Buffer = randomBytes(32)
   private bridgePort = 0
@@ -98,14 +98,14 @@ export class LeaderBroker {
 
   /** Connects a client with a gateway. Throws if there is none for its protocol. */
   accept(protocol: string, origin: ClientOrigin, client: Socket): void {
-    const port = this.ports.get(protocol)
-    if (port === undefined) {
+    const target = this.ports.get(protocol)
+    if (target === undefined) {
       const text = `the leader has no listener for ${protocol}: all nodes need the same listeners`
       this.parts.log.warn(text)
       throw new Error(text)
     }
-    const socket = this.connect(port)
-    socket.write(JSON.stringify(origin).padEnd(originBytes))
+    const socket = this.connect(target.port)
+    socket.write(target.key + JSON.stringify(origin).padEnd(originBytes))
     // A leader that was frozen or cut off must not deliver what its successor delivers too.
     relay(client, socket, this.parts.hasLease)
   }
@@ -143,7 +143,7 @@ export class LeaderBroker {
     if (this.state === 'ended') return
     if (report.about === 'log')
       this.parts.log[report.level](report.msg, report.fields as ErrorFields)
-    else if (report.about === 'listener') this.ports.set(report.protocol, report.port)
+    else if (report.about === 'listener') this.ports.set(report.protocol, report)
     else if (report.about === 'drain') this.parts.onDrain(report.node, report.drained)
     else {
       this.bridgePort = report.bridgePort

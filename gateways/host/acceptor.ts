@@ -1,5 +1,6 @@
 // Opens listening sockets: plain ones, TLS, and both with HTTP for WebSockets.
 
+import { randomUUID } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
 import type { RequestListener } from 'node:http'
 import { Server as HttpServer } from 'node:http'
@@ -8,10 +9,12 @@ import type { AddressInfo, ListenOptions, Server, Socket } from 'node:net'
 import { createServer, isIP } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import { createServer as createTlsServer } from 'node:tls'
+import type { ForwardTarget } from '../../shared/cluster.ts'
 import type { Log } from '../../shared/log.ts'
 import { AddressLimit, detectTls } from './admission.ts'
 import { alternativeName, certificateUser, distinguishedName } from './certificate.ts'
 import { forwardingServer, inheritOrigin } from './forwarded-listener.ts'
+import type { CertifiedSocket } from './http-app.ts'
 import type { ListenerPlan, TlsPlan, WebPlan } from './listener-plan.ts'
 import { endpoint, isLoopback, plainAddress } from './peer-address.ts'
 import type { Peer, WebFacts } from './protocol.ts'
@@ -26,8 +29,8 @@ export interface Listener {
   readonly plan: ListenerPlan
   readonly address: string
   readonly port: number
-  /** In a cluster: the port on loopback to which clients of that address are forwarded. */
-  readonly forwardPort?: number
+  /** In a cluster: where clients of that address are forwarded to. */
+  readonly forward?: ForwardTarget
   /** Accepts no further connections. Those that are open stay. */
   close(): void
   /** Ends the HTTP connections, which belong to no session. */
@@ -77,7 +80,14 @@ export function openHttpListeners(
   log: Log,
   onRequest: RequestListener,
 ): Promise<Listener[]> {
-  return openServers(plan, log, (tls) => httpServer(plan, tls).on('request', onRequest))
+  return openServers(plan, log, (tls) => {
+    const server = httpServer(plan, tls).on('request', onRequest)
+    return server.on('secureConnection', (socket: TLSSocket & CertifiedSocket) => {
+      const certificate = socket.authorized ? socket.getPeerX509Certificate() : undefined
+      socket.certificateUser =
+        certificate && plan.tls && certificateUser(certificate, plan.tls.loginFrom)
+    })
+  })
 }
 
 async function openServers(plan: ListenerPlan, log: Log, create: Create): Promise<Listener[]> {
@@ -159,14 +169,21 @@ async function listenForwarded(
   plan: ListenerPlan,
   host: string,
 ): Promise<Omit<Listener, 'reloadTls'>> {
-  const front = forwardingServer((socket) => handOver(socket, server))
+  const key = randomUUID()
+  const front = forwardingServer(key, (socket) => handOver(socket, server))
   front.once('listening', () => server.emit('listening')).once('close', () => server.close())
   const listener = await listen(
     front,
     { ...plan, port: 0, backlog: 4096, shared: false },
     '127.0.0.1',
   )
-  return { ...listener, plan, address: host || '::', port: plan.port, forwardPort: listener.port }
+  return {
+    ...listener,
+    plan,
+    address: host || '::',
+    port: plan.port,
+    forward: { port: listener.port, key },
+  }
 }
 
 function handOver(socket: Socket, server: Server): void {

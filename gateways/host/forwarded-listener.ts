@@ -1,21 +1,26 @@
 // A listener on the leader of a cluster. Clients connect to any node, which forwards them to this one on
 // loopback. Each socket is given the addresses of its client, so that rules such as `loopback_users` hold.
 
+import { timingSafeEqual } from 'node:crypto'
 import type { Server, Socket } from 'node:net'
 import { createServer } from 'node:net'
 import type { ClientOrigin } from '../../shared/cluster.ts'
 import { originBytes } from '../../shared/cluster.ts'
 
-/** `onSocket` gets each connection paused, with the bytes of the client still to be read. */
-export function forwardingServer(onSocket: (socket: Socket) => void): Server {
+/**
+ * `onSocket` gets each connection paused, with the bytes of the client still to be read. A connection has to
+ * begin with `key`, or else any program on this machine could claim any address.
+ */
+export function forwardingServer(key: string, onSocket: (socket: Socket) => void): Server {
   return createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
     const drop = (): void => void socket.destroy()
     const onReadable = (): void => {
-      const bytes: Buffer | null = socket.read(originBytes)
+      const bytes: Buffer | null = socket.read(key.length + originBytes)
       if (bytes === null) return
       socket.off('readable', onReadable).off('end', drop)
       try {
-        setOrigin(socket, JSON.parse(bytes.toString()))
+        if (!timingSafeEqual(bytes.subarray(0, key.length), Buffer.from(key))) return drop()
+        setOrigin(socket, JSON.parse(bytes.toString('utf8', key.length)))
       } catch {
         return drop()
       }

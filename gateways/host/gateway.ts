@@ -179,13 +179,13 @@ export class Gateway implements ConnectionOwner {
   private onListening(opened: readonly Listener[]): void {
     this.listeners.push(...opened)
     if (this.stopping) this.closeListeners()
-    for (const { plan, address, port, forwardPort } of opened) {
-      if (forwardPort !== undefined) {
+    for (const { plan, address, port, forward } of opened) {
+      if (forward !== undefined) {
         this.report({
           report: 'cluster',
           about: 'listener',
           protocol: plan.protocol,
-          port: forwardPort,
+          ...forward,
         })
       }
       this.report({ report: 'listening', protocol: plan.protocol, address, port })

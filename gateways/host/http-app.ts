@@ -35,3 +35,8 @@ export interface HttpApp {
   /** The broker stops. */
   close(): void
 }
+
+/** The socket of an HTTP request, with the user that a verified client certificate names. */
+export interface CertifiedSocket {
+  certificateUser?: string | undefined
+}

@@ -1,0 +1,99 @@
+// Backends, throttling and the audit log through each node of a cluster, also after its leader has died.
+
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { connect } from 'amqplib'
+import { expect, onTestFinished, test } from 'vitest'
+import { startIdentityProvider } from '../../bench/logins/identity-provider.ts'
+import { entriesOf, startTestDirectory, withVariables } from '../support/directory.ts'
+import type { TestNode } from './cluster.ts'
+import { CLUSTER_PATIENCE_MS, TestCluster } from './cluster.ts'
+
+const address = '127.0.0.9'
+
+async function declare(
+  { host, ports }: TestNode,
+  username: string,
+  password: string,
+  queue: string,
+): Promise<void> {
+  const connection = await connect(
+    { hostname: host, port: ports.amqp, username, password },
+    { localAddress: address },
+  )
+  const channel = (await connection.createChannel()).on('error', () => {})
+  await channel.assertQueue(queue).finally(() => connection.close())
+}
+
+test.runIf(process.env['CLUSTER_LONG'])(
+  'logins in a cluster',
+  { timeout: 3 * CLUSTER_PATIENCE_MS },
+  async () => {
+    const directory = await startTestDirectory(entriesOf(['ada', 'bob']))
+    const provider = await startIdentityProvider()
+    const cluster = new TestCluster()
+    onTestFinished(async () => {
+      await cluster.remove()
+      for (const server of [directory, provider]) server.stop()
+    })
+    const settings = [
+      'cluster.failure_timeout=5s',
+      ...['internal', 'oauth2', 'ldap'].map((name, i) => `auth_backends.${i + 1}=${name}`),
+      ...provider.settings,
+      `auth_ldap.servers.1=127.0.0.1:${directory.port}`,
+      withVariables('auth_ldap.user_dn_pattern=cn=$username,o=test'),
+      withVariables('auth_ldap.queries.resource_access={match, "$name", "^$username-"}'),
+      'auth_ldap.queries.tags=[{management, {constant, true}}]',
+      'login_throttle.period=1h',
+      'login_throttle.per_address_and_user=3',
+    ]
+    await cluster.plan({ settings })
+    const fileOf = ({ name }: TestNode): string => join(cluster.folder, `${name}.audit`)
+    for (const node of cluster.nodes)
+      node.command = [...node.command, '--set', `log.audit.file=${fileOf(node)}`]
+    await cluster.start()
+
+    const audited = (leader: TestNode, entry: object) =>
+      expect
+        .poll(
+          () =>
+            readFileSync(fileOf(leader), 'utf8')
+              .split('\n')
+              .slice(0, -1)
+              .map((line) => JSON.parse(line)),
+          { timeout: 20_000 },
+        )
+        .toContainEqual(expect.objectContaining(entry))
+    const passwords = {
+      ada: 'secret',
+      app: provider.token({ sub: 'app', scope: ['warren.configure:*/app-*'] }),
+    }
+    const useAll = async (nodes: [TestNode, ...TestNode[]]): Promise<void> => {
+      for (const node of nodes) {
+        for (const [user, password] of Object.entries(passwords)) {
+          const queue = `${user}-${node.name}-of-${nodes.length}`
+          await declare(node, user, password, queue)
+          await expect(declare(node, user, password, 'other')).rejects.toThrow('ACCESS_REFUSED')
+          await audited(nodes[0], { user, address, outcome: 'ok', details: { queue } })
+          await audited(nodes[0], { user, address, outcome: 'refused' })
+        }
+        const headers = { authorization: `Basic ${btoa('ada:secret')}` }
+        await fetch(`http://${node.host}:${node.ports.http}/api/users/${node.name}`, { headers })
+        await audited(nodes[0], { user: 'ada', details: { user: node.name, status: 401 } })
+      }
+    }
+
+    const nodes = await cluster.healthy()
+    const [leader, ...followers] = nodes
+    await useAll(nodes)
+    // One wrong password at each node reaches the limit of the whole cluster.
+    await declare(leader, 'bob', 'secret', 'bob-q')
+    for (const node of nodes)
+      await expect(declare(node, 'bob', node.name, 'bob-q')).rejects.toThrow('403')
+    await expect(declare(followers[0], 'bob', 'secret', 'bob-q')).rejects.toThrow('403')
+    await audited(leader, { event: 'throttle', user: 'bob', address })
+
+    await leader.killMachine()
+    await useAll(await cluster.healthy(followers))
+  },
+)
