@@ -155,7 +155,8 @@ export class Handshake {
           code: 'login_refused',
           vhost,
         })
-        client.respond(Key.open, correlation, Code.vhostAccessFailure).send()
+        // The JavaScript client crashes if the properties are missing.
+        client.respond(Key.open, correlation, Code.vhostAccessFailure).pairs([]).send()
         owner.drop()
         return
       }
