@@ -8,6 +8,9 @@ export interface AddressRange {
   readonly bits: number
 }
 
+/** What an IPv4 address begins with when it is written as one of IPv6. */
+export const ipv4Prefix: Buffer = Buffer.from('00000000000000000000ffff', 'hex')
+
 /** The 4 bytes of an IPv4 address or the 16 of an IPv6 address. Undefined for any other text. */
 export function addressBytes(address: string): Buffer | undefined {
   if (/^(?:(?:0|[1-9]\d*)\.){3}(?:0|[1-9]\d*)$/.test(address)) {
@@ -40,7 +43,9 @@ export function parseRanges(text: string): AddressRange[] | undefined {
 }
 
 export function isInRanges(address: string, ranges: readonly AddressRange[]): boolean {
-  const own = addressBytes(address)
+  const written = addressBytes(address)
+  // ::ffff:a00:1 is another way to write 10.0.0.1.
+  const own = written?.subarray(0, 12).equals(ipv4Prefix) ? written.subarray(12) : written
   return ranges.some(
     ({ bytes, bits }) =>
       own?.length === bytes.length &&

@@ -3,6 +3,7 @@
 
 import type { Socket } from 'node:net'
 import { isIP } from 'node:net'
+import { ipv4Prefix } from '../../shared/addresses.ts'
 import { plainAddress } from './peer-address.ts'
 
 /**
@@ -30,8 +31,6 @@ const headerBytesMax = 4096
 const versionOneMax = 107
 
 const signature = Buffer.from('\r\n\r\n\0\r\nQUIT\n', 'latin1')
-/** What an IPv4 address begins with when it is written as one of IPv6. */
-const ipv4Prefix = Buffer.from('00000000000000000000ffff', 'hex')
 const more: ProxyParse = { state: 'more' }
 const invalid: ProxyParse = { state: 'invalid' }
 

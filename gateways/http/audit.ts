@@ -1,4 +1,4 @@
-// Tells the audit log of requests that change something, that export the definitions, or that are refused.
+// Tells the audit log of requests that change something, that read secrets, or that are refused.
 
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { detailsOf } from '../../shared/audit.ts'
@@ -45,9 +45,10 @@ export function auditRequests(server: FastifyInstance, { host, settings }: Api):
 }
 
 function matters({ method, routeOptions: { url = '' } }: FastifyRequest): boolean {
-  // Definitions contain the hashes of all passwords.
+  // Definitions contain the hashes of all passwords, and a single parameter is shown with its secrets.
   return (
     (method !== 'GET' && method !== 'HEAD') ||
+    url.endsWith('/parameters/:component/:vhost/:name') ||
     /\/(definitions|all-configuration)(\/:vhost)?$/.test(url)
   )
 }

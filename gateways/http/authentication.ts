@@ -1,7 +1,8 @@
-// Finds out who sends a request, by its header `Authorization`.
+// Finds out who sends a request, by its header `Authorization` or its client certificate.
 
 import type { IncomingMessage } from 'node:http'
-import type { HttpHost } from '../host/http-app.ts'
+import type { Config } from '../../shared/config/schema.ts'
+import type { CertifiedSocket, HttpHost } from '../host/http-app.ts'
 import { isLoopback, plainAddress } from '../host/peer-address.ts'
 import { flag } from '../host/setting-lookup.ts'
 import { isJwt } from '../login/credentials.ts'
@@ -17,13 +18,57 @@ export async function authenticate(
   tokens: LoginTokens | undefined,
   request: IncomingMessage,
 ): Promise<ApiUser> {
-  const credentials = readCredentials(tokens, request.headers.authorization ?? '')
+  const { authorization } = request.headers
+  const certified = authorization ? undefined : certificateUserOf(host, request)
+  // A browser adds a certificate, or a password that it remembers, to the requests of any site. Without
+  // CORS, such a site can change something only by POST.
+  if (
+    (certified !== undefined || request.method === 'POST') &&
+    isCrossSite(host, request, certified !== undefined)
+  )
+    throw new ApiError(
+      403,
+      'forbidden',
+      'The request comes from a site that is not in management.cors.allow_origins',
+    )
+  if (certified !== undefined) return check(host, request, 'EXTERNAL', certified, undefined)
+  const credentials = readCredentials(tokens, authorization ?? '')
   if (credentials === undefined) {
-    // A browser that reads this header asks for user and password.
-    const headers = { 'www-authenticate': 'Basic realm="RabbitMQ Management"' }
-    throw new ApiError(401, 'not_authorized', 'Not_Authorized', headers)
+    // A browser that reads this header asks for user and password. The page sends an empty
+    // `Authorization` to prevent that.
+    const challenge = { 'www-authenticate': 'Basic realm="RabbitMQ Management"' }
+    throw new ApiError(
+      401,
+      'not_authorized',
+      'Not_Authorized',
+      authorization === '' ? {} : challenge,
+    )
   }
   return login(host, request, credentials)
+}
+
+/** The user that the client certificate names, if that counts as a login. */
+export function certificateUserOf(host: HttpHost, { socket }: IncomingMessage): string | undefined {
+  return flag(host.settings, 'management.ssl_cert_login')
+    ? (socket as CertifiedSocket).certificateUser
+    : undefined
+}
+
+function isCrossSite(
+  host: HttpHost,
+  { headers }: IncomingMessage,
+  byCertificate: boolean,
+): boolean {
+  const { origin, 'sec-fetch-site': site } = headers
+  const allowed = (host.settings as Config)['management.cors.allow_origins']
+  if (
+    origin !== undefined &&
+    (allowed.includes(origin) || (!byCertificate && allowed.includes('*')))
+  )
+    return false
+  if (site !== undefined) return site !== 'same-origin' && site !== 'none'
+  // A proxy may have changed `Host`, but not on a connection that has the client's certificate.
+  return byCertificate && origin !== undefined && origin !== `https://${headers.host}`
 }
 
 /** Checks name and password. Throws a 401 if they are wrong, or not enough from where the user is. */
@@ -34,9 +79,19 @@ export async function login(
 ): Promise<ApiUser> {
   if (user !== '' && flag(host.settings, 'management.disable_basic_auth'))
     throw notAuthorised('HTTP access denied: basic auth disabled')
+  return check(host, request, 'PLAIN', user, password)
+}
+
+async function check(
+  host: HttpHost,
+  request: IncomingMessage,
+  mechanism: string,
+  user: string,
+  password: string | undefined,
+): Promise<ApiUser> {
   const address = plainAddress(request.socket.remoteAddress ?? '')
   const credentials = {
-    mechanism: 'PLAIN',
+    mechanism,
     user,
     password,
     loopback: isLoopback(address),

@@ -357,10 +357,15 @@ export const loginSettings = {
     default: true,
     doc: 'With `oauth_enabled`, the page shows no form for name and password.',
   },
+  'management.ssl_cert_login': {
+    type: 'boolean',
+    default: false,
+    doc: 'A request to the HTTP API without `Authorization` is logged in by its client certificate, and the management page offers that.',
+  },
   'management.disable_basic_auth': {
     type: 'boolean',
     default: false,
-    doc: 'The HTTP API accepts no names and passwords, only tokens.',
+    doc: 'The HTTP API accepts no names and passwords, only tokens and certificates.',
   },
   password_hashing_module: {
     type: 'enum',

@@ -126,6 +126,17 @@ export const securitySettings = {
     default: ['127.0.0.1', '::1'],
     doc: 'Addresses or ranges, as `10.0.0.0/8`, that are never throttled. `login_throttle.exempt = none` throttles this machine too.',
   },
+  'management.show_secrets': {
+    type: 'enum',
+    values: ['by_name', 'always', 'never'],
+    default: 'by_name',
+    doc: 'When `/api/parameters` shows passwords and keys: if one parameter is asked for by its name, also in lists as RabbitMQ does, or never. Exports of definitions have them in any case.',
+  },
+  'links.allowed_addresses': {
+    type: 'list',
+    default: [],
+    doc: 'Addresses or ranges, as `10.0.0.0/8`, that shovels, federation, bridges and webhooks may connect to. Without it they reach all but the metadata services of clouds, and only administrators may define webhooks.',
+  },
   'log.audit.file': {
     type: 'string',
     default: '',

@@ -1,13 +1,14 @@
 // The runtime parameters that define links.
 
 import { isJsonObject } from '../message/json-table.ts'
+import { hidden } from '../redaction.ts'
 import { readHttpSource } from './http-source.ts'
 import { DefinitionError } from './keys.ts'
 import { readBridge } from './mqtt-bridge.ts'
 import { readShovel } from './shovel.ts'
 import { checkUpstreamSet, readUpstream } from './upstream.ts'
 import type { LinkUri } from './uri.ts'
-import { withoutPasswords } from './uri.ts'
+import { maskedUri, withoutPasswords } from './uri.ts'
 
 /** Throws DefinitionError for a wrong value. Gives the vhosts of this node that its link enters. */
 type Check = (value: unknown, vhost: string) => string[]
@@ -55,9 +56,32 @@ export function withoutSecrets(value: unknown, key = ''): unknown {
   if (!isJsonObject(value)) return value
   return Object.fromEntries(
     Object.entries(value)
-      .filter(([name]) => !name.endsWith('secret') && name !== 'dest-headers')
+      .filter(([name]) => !isSecretKey(name))
       .map(([name, each]) => [name, withoutSecrets(each, name)]),
   )
+}
+
+/** The same for people to read: a mask stands where each secret was. */
+export function maskSecrets(
+  value: unknown,
+  key = '',
+  isSecret: boolean = isSecretKey(key),
+): unknown {
+  if (Array.isArray(value)) return value.map((each) => maskSecrets(each, key, isSecret))
+  if (isJsonObject(value)) {
+    return Object.fromEntries(
+      Object.entries(value).map(([name, each]) => [
+        name,
+        maskSecrets(each, name, isSecret || isSecretKey(name)),
+      ]),
+    )
+  }
+  if (isSecret) return hidden
+  return typeof value === 'string' && key.endsWith('uri') ? maskedUri(value) : value
+}
+
+function isSecretKey(key: string): boolean {
+  return key.endsWith('secret') || key === 'dest-headers'
 }
 
 function localVhosts(uris: readonly LinkUri[], defaultVhost: string): string[] {

@@ -2,6 +2,7 @@
 // nobody can tell where the password is in a malformed one.
 
 import { Buffer } from 'node:buffer'
+import { hidden } from '../redaction.ts'
 import type { Keys } from './keys.ts'
 import { DefinitionError } from './keys.ts'
 
@@ -80,12 +81,22 @@ function readQuery(text: string, key: string): URLSearchParams {
   return query
 }
 
+const userAndPassword = /^(\w+:\/\/[^:/?#]*):[^/?#]*@/
+
 /** The same URI without the password of its user and that of its key file. It may be malformed. */
 export function withoutPasswords(uri: string): string {
   const rest = uri.replace(/(?<=[?&])password=[^&]*&?/g, '').replace(/[?&]$/, '')
   // A malformed URI may have any character in its password, so all up to the last @ is left out.
-  const credentials = uriPattern.test(rest)
-    ? /^(\w+:\/\/[^:/?#]*):[^/?#]*@/
-    : /^((?:\w+:\/\/)?[^:]*):(?!\/\/).*@/s
+  const credentials = uriPattern.test(rest) ? userAndPassword : /^((?:\w+:\/\/)?[^:]*):(?!\/\/).*@/s
   return rest.replace(credentials, '$1@')
+}
+
+/** The URI with a mask for its passwords. Of a URL only the server is left, since any part may be a token. */
+export function maskedUri(uri: string): string {
+  if (/^https?:/.test(uri) && URL.canParse(uri)) {
+    const { href, origin } = new URL(uri)
+    return href === `${origin}/` ? uri : `${origin}/${hidden}`
+  }
+  if (!uriPattern.test(uri)) return hidden
+  return uri.replace(userAndPassword, `$1:${hidden}@`).replace(/(?<=[?&]password=)[^&]*/g, hidden)
 }

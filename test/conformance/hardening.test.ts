@@ -158,6 +158,28 @@ describe.skipIf(externalBroker() !== undefined)('a hardened broker', () => {
     expect(all).not.toMatch(/s3cret|^FORGED/m)
   })
 
+  it('masks the secrets of links in lists, and audits who reads them by name', async () => {
+    const path = '/parameters/federation-upstream/%2F/up'
+    const value = { uri: 'amqps://u:s3cret@h/v?password=s3cret' }
+    await admin.put(path, { value })
+    const [listed] = (await admin.get('/parameters')).body
+    expect(listed.value).toEqual({ uri: value.uri.replaceAll('s3cret', '********') })
+    expect((await admin.put(path, listed)).status).toBe(400)
+    expect((await admin.get(path)).body.value).toEqual(value)
+    expect((await admin.get('/definitions')).body.parameters).toMatchObject([{ value }])
+    await audited({ action: 'GET /api/parameters/:component/:vhost/:name' })
+  })
+
+  it('ends the events of a user who loses a tag', async () => {
+    await admin.put('/users/watcher', { password: 'w', tags: 'administrator' })
+    const headers = { authorization: `Basic ${btoa('watcher:w')}` }
+    const events = await fetch(`http://${broker.host}:${broker.portOf('http')}/api/events`, {
+      headers,
+    })
+    await admin.put('/users/watcher', { password: 'w', tags: 'management' })
+    await expect(events.text()).rejects.toThrow()
+  })
+
   it('reloads certificates and reopens the audit log on SIGHUP', async () => {
     await printed(broker, 'server.pem expires on')
     writeSelfSigned([], { dir, days: '99', force: true })

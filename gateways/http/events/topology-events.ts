@@ -1,7 +1,7 @@
 // What has changed in a topology, as events for people and scripts. Their names are those of RabbitMQ's event
 // exchange: `queue.created`, `policy.set`, ...
 
-import { withoutSecrets } from '../../../shared/links/parameters.ts'
+import { maskSecrets } from '../../../shared/links/parameters.ts'
 import type { Topology } from '../../../shared/topology/topology.ts'
 import type { TopologyChange } from '../../../shared/topology/topology-change.ts'
 import { tableToJson } from '../arguments.ts'
@@ -80,7 +80,7 @@ function publicFields(facts: object): Json {
       .filter(([key]) => !hidden.includes(key))
       .map(([key, value]) => [
         renamed[key] ?? key,
-        key === 'arguments' ? tableToJson(value) : withoutSecrets(value),
+        key === 'arguments' ? tableToJson(value) : maskSecrets(value),
       ]),
   )
 }

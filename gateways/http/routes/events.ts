@@ -5,6 +5,7 @@
 import type { ServerResponse } from 'node:http'
 import type { FastifyInstance } from 'fastify'
 import { Alarm, NodeWord } from '../../../shared/bus/link.ts'
+import { nodeUser } from '../../../shared/topology/permissions.ts'
 import type { ApiUser } from '../access.ts'
 import { hasAccess, seesVhost } from '../access.ts'
 import type { Api } from '../api.ts'
@@ -140,11 +141,14 @@ class EventReaders {
     this.write(maySee, eventText(name, fields))
   }
 
-  /** A stream does not outlive the token that it was opened with. */
+  /** A stream does not outlive the token, the user or the tags that it was opened with. */
   private endExpired(): void {
     const now = this.api.host.wall()
-    for (const [response, { external }] of this.readers) {
-      if (external?.expiresAt !== undefined && external.expiresAt <= now) response.destroy()
+    for (const [response, { external, name, tags }] of this.readers) {
+      const current =
+        external !== undefined || name === nodeUser ? tags : this.api.topology.users.get(name)?.tags
+      const hasExpired = external?.expiresAt !== undefined && external.expiresAt <= now
+      if (hasExpired || !tags.every((tag) => current?.includes(tag))) response.destroy()
     }
   }
 

@@ -2,12 +2,14 @@
 // Operator policies and limits of vhosts are shown among them.
 
 import type { FastifyInstance, FastifyRequest } from 'fastify'
-import { checkLinkParameter } from '../../../shared/links/parameters.ts'
+import { checkLinkParameter, maskSecrets } from '../../../shared/links/parameters.ts'
+import { readShovel } from '../../../shared/links/shovel.ts'
+import { hidden } from '../../../shared/redaction.ts'
 import type { VhostRecord } from '../../../shared/topology/records.ts'
-import { checkAccess, readsVhost } from '../access.ts'
+import { checkAccess, hasAccess, readsVhost } from '../access.ts'
 import type { Api } from '../api.ts'
 import { answerDone, answerPut, bodyOf, listFor, paramsOf } from '../api.ts'
-import { badRequest, notFound } from '../api-error.ts'
+import { badRequest, notAuthorised, notFound } from '../api-error.ts'
 import { requireFields } from '../body-fields.ts'
 import type { Json } from '../lists/list.ts'
 import { objectFor } from '../lists/object.ts'
@@ -23,6 +25,9 @@ interface Parameter extends Json {
 const policymaker = { config: { access: 'policymaker' } } as const
 
 export function addParameterRoutes(server: FastifyInstance, api: Api): void {
+  const showsSecrets = api.settings['management.show_secrets']
+  const shown = (parameter: Parameter, hasSecrets: boolean): Parameter =>
+    hasSecrets ? parameter : { ...parameter, value: maskSecrets(parameter.value) }
   const list = async (request: FastifyRequest): Promise<unknown> => {
     const { component } = paramsOf(request)
     const parameters = api.openVhostsOf(request).flatMap((vhost) => [...parametersOf(vhost)])
@@ -33,7 +38,7 @@ export function addParameterRoutes(server: FastifyInstance, api: Api): void {
         ({ name }) => name,
       ),
       nameOf: ({ name }) => name,
-      render: (parameter) => parameter,
+      render: (parameter) => shown(parameter, showsSecrets === 'always'),
     })
   }
   server.get('/api/parameters', policymaker, list)
@@ -41,7 +46,7 @@ export function addParameterRoutes(server: FastifyInstance, api: Api): void {
   server.get('/api/parameters/:component/:vhost', policymaker, list)
 
   server.get('/api/parameters/:component/:vhost/:name', policymaker, (request, reply) =>
-    reply.send(objectFor(request, parameterOf(api, request))),
+    reply.send(objectFor(request, shown(parameterOf(api, request), showsSecrets !== 'never'))),
   )
 
   server.put('/api/parameters/:component/:vhost/:name', policymaker, async (request, reply) => {
@@ -100,7 +105,7 @@ export function addGlobalParameterRoutes(server: FastifyInstance, api: Api): voi
   })
 }
 
-/** Throws a 400 for a link that would enter a vhost which the user has no access to. */
+/** Throws an ApiError for a link that would reach what the user may not. */
 export async function setParameter(
   api: Api,
   request: FastifyRequest,
@@ -109,7 +114,26 @@ export async function setParameter(
   const { component, name, value, vhost } = parameter
   const { user } = request
   checkComponent(request, component)
-  for (const entered of checkLinkParameter(component, value, vhost).localVhosts) {
+  if (JSON.stringify(value).includes(hidden)) {
+    throw badRequest(
+      `The value has the mask ${hidden} in place of a secret. Write the secret, or see management.show_secrets`,
+    )
+  }
+  const { localVhosts, problem } = checkLinkParameter(component, value, vhost)
+  const isWebhook =
+    component === 'shovel' &&
+    problem === undefined &&
+    readShovel(value).destination.protocol === 'http'
+  if (
+    isWebhook &&
+    api.settings['links.allowed_addresses'].length === 0 &&
+    !hasAccess(user, 'administrator')
+  ) {
+    throw notAuthorised(
+      'Only administrators may define webhooks, unless links.allowed_addresses is set',
+    )
+  }
+  for (const entered of localVhosts) {
     if (readsVhost(api.topology, user, entered)) continue
     throw badRequest(
       `Validation failed\n\nuser "${user.name}" may not connect to vhost "${entered}"\n`,

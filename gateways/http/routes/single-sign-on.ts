@@ -7,6 +7,7 @@ import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { Provider } from '../../login/oauth/provider.ts'
 import type { Api } from '../api.ts'
 import { ApiError, badRequest, notFound } from '../api-error.ts'
+import { certificateUserOf } from '../authentication.ts'
 
 /** The fields of each grant. With `client_credentials`, anybody would get a token by our secret. */
 const grantFields: ReadonlyMap<string, readonly string[]> = new Map([
@@ -33,7 +34,8 @@ export function addSingleSignOnRoutes(server: FastifyInstance, api: Api): void {
     })
   }
 
-  server.get('/api/auth', async () => ({
+  server.get('/api/auth', async ({ raw }) => ({
+    certificate_user: certificateUserOf(api.host, raw),
     oauth_enabled: provider !== undefined,
     ...(provider && {
       oauth_client_id: clientId,

@@ -9,6 +9,7 @@ import { connect as connectTls } from 'node:tls'
 import type { LinkUri } from '../../../shared/links/uri.ts'
 import type { Attempt } from '../runtime/attempt.ts'
 import { messageOf } from '../runtime/attempt.ts'
+import { guardedLookup } from './egress.ts'
 
 /** How long connecting may take, and then the handshake of the protocol. */
 export function connectTimeoutMs({ query }: LinkUri): number {
@@ -21,9 +22,10 @@ export async function dial(attempt: Attempt, uri: LinkUri): Promise<Socket> {
   const timeoutMs = connectTimeoutMs(uri)
   let timer: NodeJS.Timeout | undefined
   try {
+    const lookup = guardedLookup(host, attempt.host.settings['links.allowed_addresses'])
     const socket = uri.isTls
-      ? connectTls({ host, port, ...(await tlsOptionsOf(uri)) })
-      : connect({ host, port })
+      ? connectTls({ host, port, lookup, ...(await tlsOptionsOf(uri)) })
+      : connect({ host, port, lookup })
     // An error without a listener would end the thread.
     socket.on('error', () => undefined)
     attempt.defer(() => socket.destroy())

@@ -2,16 +2,21 @@
 
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
+import { createRequire } from 'node:module'
+import { Client as StompClient } from '@stomp/stompjs'
 import type { ChannelModel, ConfirmChannel } from 'amqplib'
 import { connect } from 'amqplib'
 import type { IClientOptions, MqttClient } from 'mqtt'
 import mqtt from 'mqtt'
+import type * as Streams from 'rabbitmq-stream-js-client'
 import type { Connection, EventContext, TargetTerminusOptions } from 'rhea'
 import rhea from 'rhea'
+import { WebSocket } from 'ws'
 import type { Broker } from '../../support/broker.ts'
 import { HttpApi } from '../../support/http-api.ts'
-import { StompClient } from '../../support/stomp-client.ts'
-import { Command, StreamPeer, text, u8, u16, u32 } from '../../support/stream-peer.ts'
+
+// The package's types say ESM, its code is CommonJS.
+const streams = createRequire(import.meta.url)('rabbitmq-stream-js-client') as typeof Streams
 
 export const permissions = [
   'vhost',
@@ -89,23 +94,39 @@ function mqtt5(act: (client: MqttClient) => Promise<unknown>): Action {
   }
 }
 
-function stomp(command: string, destination: string): Action {
-  return async (broker, { password, username }) => {
-    const client = await StompClient.login(broker.portOf('stomp'), {
-      login: username,
-      passcode: password,
+function stomp(act: (client: StompClient, headers: { receipt: string }) => void): Action {
+  return (broker, { password: passcode, username: login }) => {
+    const url = `ws://${broker.host}:${broker.portOf('http/web-stomp')}/ws`
+    const client = new StompClient({
+      webSocketFactory: () => new WebSocket(url),
+      connectHeaders: { login, passcode },
+      reconnectDelay: 0,
     })
-    client.send(command, { destination, id: '1', receipt: 'r' })
-    await client.expect('RECEIPT').finally(() => client.socket.destroy())
+    return new Promise((resolve, reject) => {
+      client.onConnect = () => act(client, { receipt: 'r' })
+      client.onUnhandledReceipt = resolve
+      client.onStompError = (frame) => reject(new Error(frame.body))
+      client.activate()
+    }).finally(() => client.deactivate({ force: true }))
   }
 }
 
-function stream(command: number, fields: () => Buffer[]): Action {
-  return async (broker, { password, username }) => {
-    const peer = await StreamPeer.login(broker.portOf('stream'), username, 0, password)
-    const { code } = await peer.call(command, ...fields()).finally(() => peer.end())
-    if (code !== 1) throw new Error(`code ${code}`)
-  }
+function stream(act: (client: Streams.Client) => Promise<unknown>): Action {
+  return (broker, login) =>
+    new Promise((resolve, reject) => {
+      // Only its log tells that the vhost was refused.
+      const debug = (line: string): void => {
+        if (line.startsWith('Open response: false')) reject(new Error('access denied'))
+      }
+      const logger = { debug, info() {}, warn() {}, error() {} }
+      streams
+        .connect(
+          { hostname: broker.host, port: broker.portOf('stream'), vhost: '/', ...login },
+          logger,
+        )
+        .then((client) => act(client).finally(() => client.close()))
+        .then(resolve, reject)
+    })
 }
 
 function http(method: string, path: string, body?: object): Action {
@@ -118,7 +139,7 @@ function http(method: string, path: string, body?: object): Action {
 
 /** What clients make of a refusal for lack of permission. */
 export const refusal: RegExp =
-  /access .*refused|not authori[sz]ed|access denied|got <ConnectionClose|DISCONNECT 135|code (12|16)$/i
+  /access .*refused|not authori[sz]ed|access denied|got <ConnectionClose|DISCONNECT 135|code (12|16)\b/i
 
 const body = Buffer.from('m')
 const message = { properties: {}, routing_key: 'k', payload: 'm', payload_encoding: 'string' }
@@ -201,22 +222,26 @@ export const actions: readonly (readonly [
     ['configure', 'write', 'read', 'topic-read'],
     mqtt5((it) => it.subscribeAsync('quiet', { qos: 1 })),
   ],
-  ['STOMP: send', ['vhost', 'write', 'topic-write'], stomp('SEND', '/topic/k')],
-  ['STOMP: subscribe', ['configure', 'read', 'topic-read'], stomp('SUBSCRIBE', '/topic/quiet')],
+  [
+    'STOMP: send',
+    ['vhost', 'write', 'topic-write'],
+    stomp((it, headers) => it.publish({ destination: '/topic/k', headers })),
+  ],
+  [
+    'STOMP: subscribe',
+    ['configure', 'read', 'topic-read'],
+    stomp((it, headers) => it.subscribe('/topic/quiet', () => {}, headers)),
+  ],
   [
     'stream: create',
     ['vhost', 'configure'],
-    stream(Command.create, () => [text(randomUUID()), u32(0)]),
+    stream((it) => it.createStream({ stream: randomUUID() })),
   ],
-  [
-    'stream: publish',
-    ['write'],
-    stream(Command.declarePublisher, () => [u8(1), text(''), text('s')]),
-  ],
+  ['stream: publish', ['write'], stream((it) => it.declarePublisher({ stream: 's' }))],
   [
     'stream: subscribe',
     ['read'],
-    stream(Command.subscribe, () => [u8(1), text('s'), u16(1), u16(1), u32(0)]),
+    stream((it) => it.declareConsumer({ stream: 's', offset: streams.Offset.next() }, () => {})),
   ],
   ['HTTP: declare', ['vhost', 'configure'], http('PUT', '/queues/%2F/q', { durable: true })],
   [

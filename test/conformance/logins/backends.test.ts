@@ -1,6 +1,9 @@
 // One broker with all backends in a chain, as clients of each protocol see it.
 
 import { once } from 'node:events'
+import type { RequestOptions } from 'node:https'
+import { request } from 'node:https'
+import { json } from 'node:stream/consumers'
 import { AMQPClient } from '@cloudamqp/amqp-client'
 import type { ChannelModel, ConfirmChannel } from 'amqplib'
 import { connect, credentials } from 'amqplib'
@@ -98,9 +101,12 @@ beforeAll(async () => {
   provider = await startIdentityProvider()
   certificates = makeCertificates('ldap.read')
   broker = await startWarren({
-    listen: ['amqp/ssl', 'mqtt', 'stomp', 'stream', 'http'],
+    listen: ['amqp/ssl', 'mqtt', 'stomp', 'stream', 'http', 'https', 'http/web-stomp'],
     settings: [
       'shards=2',
+      'stream.advertised_host=127.0.0.1',
+      'management.ssl_cert_login=true',
+      'login_throttle.period=1h',
       ...['internal', 'oauth2', 'cache', 'http'].map((name, i) => `auth_backends.${i + 1}=${name}`),
       'auth_cache.cached_backend=ldap',
       ...provider.settings,
@@ -184,6 +190,68 @@ it('a certificate names a user whose permissions are in the directory', async ()
   await channel.assertQueue('q')
   await expect(channel.get('q')).rejects.toThrow("refused for user 'ldap.read'")
 })
+
+/** Sends a request over HTTPS, and gives the fields of the answer with its status. */
+async function overTls(options: RequestOptions): Promise<{ status: number; retryAfter: number }> {
+  const server = {
+    host: broker.host,
+    port: broker.portOf('https'),
+    ca: certificates.ca,
+    agent: false,
+  }
+  const [response] = await once(
+    request({ ...server, path: '/api/whoami', ...options }).end(),
+    'response',
+  )
+  return {
+    ...((await json(response)) as object),
+    status: response.statusCode,
+    retryAfter: Number(response.headers['retry-after']),
+  }
+}
+
+it('a certificate logs in to the HTTP API, but not for the requests of other sites', async () => {
+  const own = { cert: certificates.clientCert, key: certificates.clientKey }
+  const fromElsewhere = { 'sec-fetch-site': 'cross-site' }
+  const cases: readonly (readonly [RequestOptions, object])[] = [
+    [own, { name: 'ldap.read', tags: ['management'] }],
+    [{ ...own, path: '/api/auth' }, { certificate_user: 'ldap.read' }],
+    [
+      { ...own, path: '/api/queues/%2F/q/contents', method: 'DELETE' },
+      { reason: expect.stringMatching(refusal) },
+    ],
+    [{ ...own, auth: 'guest:guest' }, { name: 'guest' }],
+    [{ ...own, auth: 'guest:wrong' }, { status: 401 }],
+    [{}, { status: 401 }],
+    [{ ...own, headers: fromElsewhere }, { status: 403 }],
+    [{ ...own, headers: { origin: 'https://example.com' } }, { status: 403 }],
+    [
+      { auth: 'guest:guest', method: 'POST', path: '/api/definitions', headers: fromElsewhere },
+      { status: 403 },
+    ],
+    [{ cert: certificates.strangerCert, key: certificates.strangerKey }, { status: 401 }],
+  ]
+  for (const [options, expected] of cases) expect(await overTls(options)).toMatchObject(expected)
+})
+
+// Only Linux has further loopback addresses, and 127.0.0.1 is exempt from throttling.
+it.runIf(process.platform === 'linux')(
+  'guesses at a directory are throttled, even if they come at once',
+  async () => {
+    const guess = (auth: string) => overTls({ auth, localAddress: '127.0.0.2' })
+    // The web service is asked when the directory has refused. It holds the guesses back.
+    const held: ((answer: string) => void)[] = []
+    override = () => new Promise((resolve) => held.push(resolve))
+    const guesses = Array.from({ length: 32 }, (_, i) => guess(`LDAP.nothing:${i}`))
+    await eventually('the directory has checked them', () => held.length === 32)
+    expect((await guess('ldap.nothing:secret')).status).toBe(429)
+    for (const release of held) release('deny')
+    expect((await Promise.all(guesses)).filter(({ status }) => status === 401)).toHaveLength(10)
+    // Ten are allowed in an hour, so the other 22 take more than two hours to pay for.
+    expect((await guess('ldap.nothing:secret')).retryAfter).toBeGreaterThan(7200)
+    expect((await guess('ldap.write:secret')).status).toBe(200)
+  },
+)
 
 describe('a backend that is asked about each permission', () => {
   it('holds up only the connection that waits for it, whose messages keep their order', async () => {

@@ -12,7 +12,7 @@ export interface User {
 
 interface Session {
   readonly user: User
-  /** The header `authorization` of all requests. */
+  /** The header `authorization` of all requests; empty after a login by certificate. */
   readonly authorization: string
   /** Set after a login by the identity provider. */
   readonly provider?: ProviderSession
@@ -69,6 +69,10 @@ export async function logIn(username: string, password: string): Promise<void> {
   if (!response.ok) throw await errorOf(response)
   const { token, user } = await response.json()
   setSession({ user, authorization: `${token.type} ${token.value}` })
+}
+
+export async function logInByCertificate(): Promise<void> {
+  setSession({ user: await request<User>('GET', 'whoami'), authorization: '' })
 }
 
 export function setSession(begun: Session): void {
@@ -153,8 +157,7 @@ export function pathOf(...parts: readonly string[]): string {
 
 async function ask(path: string, options: RequestInit): Promise<Response> {
   try {
-    // Without credentials, the browser shows no login window of its own.
-    return await fetch(new URL(path, base), { ...options, credentials: 'omit' })
+    return await fetch(new URL(path, base), options)
   } catch (error) {
     if (options.signal?.aborted === true) throw error
     throw new RequestError(0, 'no_answer', 'The broker does not answer.')

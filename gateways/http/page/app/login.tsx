@@ -2,12 +2,13 @@
 
 import type { VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { logIn, request, sessionEnd } from '../api/client.ts'
+import { logIn, logInByCertificate, request, sessionEnd } from '../api/client.ts'
 import { goToProvider } from '../api/single-sign-on.ts'
 import { Form, TextField, textIn } from '../parts/form.tsx'
 import { Logo } from './logo.tsx'
 
 interface LoginMethods {
+  readonly certificate_user?: string
   readonly oauth_enabled?: boolean
   readonly oauth_disable_basic_auth?: boolean
 }
@@ -23,6 +24,11 @@ export function Login(): VNode {
         <Logo /> Warren
       </h1>
       {sessionEnd.value !== '' && <p class="notice">{sessionEnd.value}</p>}
+      {methods?.certificate_user !== undefined && (
+        <Form verb="Use my certificate" act={logInByCertificate}>
+          <p>Your certificate names the user {methods.certificate_user}.</p>
+        </Form>
+      )}
       {methods?.oauth_enabled && (
         <Form verb="Use single sign-on" act={goToProvider}>
           <p>Log in with the account of your organization.</p>

@@ -8,6 +8,7 @@ import type { WebhookEnd } from '../../../../shared/links/webhook.ts'
 import { warrenVersion } from '../../../../shared/version.ts'
 import type { Attempt } from '../../runtime/attempt.ts'
 import { explainSocketError, tlsOptionsOf } from '../dial.ts'
+import { guardedLookup } from '../egress.ts'
 import type { Payload } from './payload.ts'
 import { headerValue } from './payload.ts'
 
@@ -28,7 +29,8 @@ export class WebhookClient {
     this.attempt = attempt
     this.end = end
     this.shovel = headerValue(shovel)
-    this.agent = new (end.uris[0].isTls ? TlsAgent : Agent)({ keepAlive: true })
+    const lookup = guardedLookup(end.uris[0].host, attempt.host.settings['links.allowed_addresses'])
+    this.agent = new (end.uris[0].isTls ? TlsAgent : Agent)({ keepAlive: true, lookup })
     attempt.defer(() => this.agent.destroy())
   }
 

@@ -1,6 +1,9 @@
 // Runtime parameters: those of virtual hosts, which belong to a component, and global ones.
 
 import type { VNode } from 'preact'
+import { useEffect, useState } from 'preact/hooks'
+import type { RequestError } from '../../api/client.ts'
+import { request } from '../../api/client.ts'
 import { change, useLive } from '../../api/live.ts'
 import type { Column } from '../../parts/columns.ts'
 import { ConfirmButton, DialogButton } from '../../parts/dialog.tsx'
@@ -97,6 +100,20 @@ function ParameterList({ columns, isGlobal = false, path, title, verb }: ListPro
   )
 }
 
+/** Lists have no secrets, so the parameter is read by its name, and only once since that is audited. */
+function ChangeForm({ onDone, path }: { readonly path: string; onDone(): void }): VNode {
+  const [parameter, setParameter] = useState<Parameter>()
+  const [error, setError] = useState<RequestError>()
+  useEffect(() => {
+    request<Parameter>('GET', path).then(setParameter, setError)
+  }, [path])
+  return parameter === undefined ? (
+    <ErrorNotice error={error} />
+  ) : (
+    <ParameterForm parameter={parameter} onDone={onDone} />
+  )
+}
+
 /** These have pages of their own. */
 const elsewhere = ['operator_policy', 'vhost-limits']
 
@@ -112,7 +129,7 @@ export function ParameterActs({
   return (
     <span class="badges">
       <DialogButton label="Change" title={`Change ${name}`}>
-        {(close) => <ParameterForm parameter={parameter} onDone={close} />}
+        {(close) => <ChangeForm path={parameterPath(parameter)} onDone={close} />}
       </DialogButton>
       <ConfirmButton
         verb="Delete"
