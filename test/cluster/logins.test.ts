@@ -10,6 +10,7 @@ import type { TestNode } from './cluster.ts'
 import { CLUSTER_PATIENCE_MS, TestCluster } from './cluster.ts'
 
 const address = '127.0.0.9'
+const socketOptions = { localAddress: address, noDelay: true }
 
 async function declare(
   { host, ports }: TestNode,
@@ -19,7 +20,7 @@ async function declare(
 ): Promise<void> {
   const connection = await connect(
     { hostname: host, port: ports.amqp, username, password },
-    { localAddress: address },
+    socketOptions,
   )
   const channel = (await connection.createChannel()).on('error', () => {})
   await channel.assertQueue(queue).finally(() => connection.close())
