@@ -36,7 +36,7 @@ export function readManifest(backup: string): Manifest {
     // No path may lead out of the data directory.
     if (
       paths.includes('node.json') &&
-      paths.every((path) => /^\w[\w.-]*(\/\w[\w.-]*)*$/.test(path))
+      paths.every((path) => path.split(/[/\\]/).every((part) => !['', '.', '..'].includes(part)))
     )
       return manifest
   } catch {

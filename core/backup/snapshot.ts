@@ -2,7 +2,7 @@
 // only appended to, so it is enough to open them and note where they end: an open file stays readable after the
 // broker has deleted it. Only the metadata, which is changed in place, is read into memory.
 
-import { closeSync, fstatSync, openSync, readdirSync } from 'node:fs'
+import { closeSync, openSync, readdirSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { nodeDisk } from '../store/files/disk.ts'
 import { keyValueFolder, metadataFolder, shardFolder, walFolder } from '../store/files/layout.ts'
@@ -45,9 +45,7 @@ export class Snapshot {
 
   private add(path: string, isStreamEnd: boolean): void {
     const full = join(this.dataDir, path)
-    const fd = openSync(full, 'r')
-    this.opened.push(fd)
-    const stats = fstatSync(fd)
+    const stats = statSync(full)
     if (stats.isDirectory()) {
       const names = readdirSync(full)
         .filter((name) => !excluded.test(name))
@@ -56,6 +54,8 @@ export class Snapshot {
       for (const name of names) this.add(`${path}/${name}`, name === last)
       return
     }
+    const fd = openSync(full, 'r')
+    this.opened.push(fd)
     const size = this.logBytes.get(full) ?? stats.size
     const pieces = isStreamEnd ? withZeros(fd, zerosFrom(fd, size), size) : readPieces(fd, size)
     const changesInPlace = [metadataFolder, keyValueFolder].some(

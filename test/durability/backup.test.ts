@@ -174,6 +174,15 @@ describe('a restore', async () => {
     expect(readdirSync(to)).toEqual([])
   })
 
+  it('takes a file that another program has left in the data directory', async () => {
+    const [from, backup, to] = [folder(), folder(), folder()]
+    await restore(good, from)
+    writeFileSync(join(from, 'metadata/.DS_Store'), '')
+    await backUpTo(backup, from)
+    await restore(backup, to)
+    expect(existsSync(join(to, 'node.json'))).toBe(true)
+  })
+
   it('overwrites nothing, and neither does a backup', async () => {
     await expect(restore(good, source)).rejects.toThrow('is not empty')
     await expect(backUpTo(good, source)).rejects.toThrow('is not empty')
