@@ -24,16 +24,16 @@ export async function startBroker(options: BrokerOptions): Promise<Broker> {
   const config = configOf(options)
   const definitions = options.definitions && readDefinitions(options.definitions).definitions
   const log = createLog((level, message, fields) => options.onLog?.({ level, message, ...fields }))
-  const memory = acquireMemory()
   const url = new URL(`../../gateways/embedded/index${extname(import.meta.url)}`, import.meta.url)
     .href
   const gateways: EmbeddedGatewayModule = await import(url)
-  const parts = { ...memory, config, log, listeners: await gateways.listen(config, log) }
+  const parts = { config, log, listeners: await gateways.listen(config, log), ...acquireMemory() }
   const start = (): Promise<EmbeddedNode> => startNode(parts, new TestClock(options), definitions)
   try {
     return brokerOf(parts, await start(), start)
   } catch (error) {
     parts.listeners.close()
+    releaseMemory(parts)
     throw error
   }
 }
@@ -83,12 +83,15 @@ function brokerOf(
     unroutable: (filter = {}) => current().interceptor.history.unroutable(filter),
     waitFor: async (condition, options = {}) => waitFor(current(), condition, options),
     idle: async () => idle(current()),
-    reset: () =>
-      inLifecycleOrder(async () => {
+    reset: async () => {
+      // This throws after a close, but a close that follows lets the reset finish.
+      current()
+      await inLifecycleOrder(async () => {
         faults.clear()
-        await stopNode(current())
+        await stopNode(node)
         node = await start()
-      }),
+      })
+    },
     purge: async () => {
       faults.clear()
       await idle(current())

@@ -61,7 +61,7 @@ async function answer(
     }
     return [200, (await handler(input as never, decodeURIComponent(name))) ?? {}]
   } catch (error) {
-    const isMistake = error instanceof RangeError || error instanceof SyntaxError
+    const isMistake = [RangeError, SyntaxError, URIError].some((type) => error instanceof type)
     return [isMistake ? 400 : 409, { error: error instanceof Error ? error.message : error }]
   }
 }

@@ -1,5 +1,6 @@
 // Looks into the queues of a node, and empties them.
 
+import { isPromise } from 'node:util/types'
 import { entryWords, extentsMax, extentWords } from '../../shared/bus/wire.ts'
 import { monotonicNow } from '../../shared/clock.ts'
 import type { QueueRecord } from '../../shared/topology/records.ts'
@@ -66,7 +67,7 @@ export async function waitFor(
     const queues = listQueues(node).filter(
       ({ name, vhost }) => only === undefined || (name === only.name && vhost === only.vhost),
     )
-    if (queues.length > 0 && queues.every((queue) => condition(queue))) return
+    if (queues.length > 0 && queues.every((queue) => holds(condition, queue))) return
     if (monotonicNow() >= giveUpAt) {
       const subject = only === undefined ? 'all queues' : `queue '${only.name}'`
       const hint = node.clock.isManual
@@ -79,6 +80,13 @@ export async function waitFor(
     await pause()
   }
   throw new Error('the broker was reset or closed during waitFor')
+}
+
+/** A promise would count as true, and the test would pass without waiting. */
+function holds(condition: QueueCondition, queue: QueueStatus): boolean {
+  const result = condition(queue)
+  if (isPromise(result)) throw new RangeError('the condition of waitFor must not be async')
+  return result
 }
 
 /** Drops the ready messages of all queues, and those that exchanges delay. */

@@ -76,6 +76,7 @@ describe('looking in', () => {
     await expect(broker.waitFor((queue) => queue.messages === 0, { timeout: 1 })).rejects.toThrow(
       /queue.messages === 0 does not hold.*\n {2}q: ready 1, unacked 0, consumers 0/,
     )
+    await expect(broker.waitFor((async () => false) as never)).rejects.toThrow('must not be async')
     await broker.queue('other').waitFor((queue) => queue.messages === 0)
     await consume('q')
     await broker.waitFor((queue) => queue.messages === 0)
@@ -174,6 +175,12 @@ describe('a broker for tests', () => {
     await other.queue('copy').waitFor((queue) => queue.messages === 1, { timeout: '1m' })
     await other.close()
     await broker.waitFor((queue) => queue.messages + queue.consumers === 0, { timeout: '1m' })
+  })
+
+  it('can be closed while a reset is pending', async () => {
+    const other = await createBroker()
+    await Promise.all([other.reset(), other.close()])
+    await expect(other.reset()).rejects.toThrow('the broker is closed')
   })
 
   it('says why it cannot start', async () => {
