@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { brotliCompressSync, constants } from 'node:zlib'
 
 export const root = fileURLToPath(new URL('..', import.meta.url))
 export const dist = join(root, 'dist')
@@ -34,6 +35,16 @@ export function writeFile(path, content) {
   if (existsSync(path) && readFileSync(path).equals(Buffer.from(content))) return
   mkdirSync(dirname(path), { recursive: true })
   writeFileSync(path, content)
+}
+
+/** Writes a static site, as gateways/http/static-site.ts reads it. */
+export function writeArchive(path, files) {
+  writeFile(join(dist, path), compress(JSON.stringify(files)))
+}
+
+/** Higher qualities take ten times as long. */
+export function compress(content) {
+  return brotliCompressSync(content, { params: { [constants.BROTLI_PARAM_QUALITY]: 9 } })
 }
 
 function fingerprintOf(output, inputs) {

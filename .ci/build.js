@@ -14,8 +14,11 @@ import { buildPage } from './page.js'
 const forPackage = ['pack', 'publish'].includes(process.env.npm_command)
 if (forPackage) rmSync(dist, { recursive: true, force: true })
 
+// Eleventy reads all paths from the working directory.
+process.chdir(root)
+
 const tsc = join(root, 'node_modules/typescript/bin/tsc')
-execFileSync(process.execPath, [tsc, '-p', '.tsconfig.build.json'], { cwd: root, stdio: 'inherit' })
+execFileSync(process.execPath, [tsc, '-p', '.tsconfig.build.json'], { stdio: 'inherit' })
 
 const inputs = await Promise.all([bundleAll(), buildPage(), buildDocs()])
 writeFile(join(dist, 'LICENCES'), licences(inputs.flat()).join('\n'))

@@ -5,10 +5,10 @@ import { createHash } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
 import { rolldown } from 'rolldown'
-import { buildIfChanged, dist, root, writeFile } from './build-cache.js'
+import { buildIfChanged, root, writeArchive } from './build-cache.js'
 
 const source = join(root, 'gateways/http/page')
-const archive = 'gateways/http/page.json'
+const archive = 'gateways/http/page.json.br'
 
 /** Styles that others build on, in their order. Those of single pages follow. */
 const firstStyles = ['tokens', 'base', 'frame', 'controls', 'table', 'pages'].map(
@@ -25,7 +25,7 @@ export function buildPage() {
       .replace('page.css', addHashed(files, 'page', 'css', joinStyles()))
       .replace('icon.svg', addHashed(files, 'icon', 'svg', icon))
       .replace('main.tsx', entry)
-    writeFile(join(dist, archive), JSON.stringify(files))
+    writeArchive(archive, files)
     const sources = readdirSync(source, { recursive: true }).map((name) => join(source, name))
     return [...sources, ...moduleIds.filter((id) => isAbsolute(id))]
   })

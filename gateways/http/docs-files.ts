@@ -3,7 +3,7 @@
 import type { FastifyInstance } from 'fastify'
 import { redirectToFolder, StaticSite } from './static-site.ts'
 
-const docs = new StaticSite(new URL('./docs.json', import.meta.url))
+const docs = new StaticSite(new URL('./docs.json.br', import.meta.url))
 
 /** The site has no scripts. */
 const contentPolicy = "default-src 'none'; style-src 'self'; img-src 'self'; base-uri 'none'"

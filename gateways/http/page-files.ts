@@ -3,7 +3,7 @@
 import type { FastifyInstance } from 'fastify'
 import { redirectToFolder, StaticSite } from './static-site.ts'
 
-const page = new StaticSite(new URL('./page.json', import.meta.url))
+const page = new StaticSite(new URL('./page.json.br', import.meta.url))
 
 /** Nothing runs on the page, and nothing is asked, but what comes from here. */
 const contentPolicy = [

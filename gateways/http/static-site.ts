@@ -1,4 +1,4 @@
-// Serves static files that the build has put into one archive: a JSON object from their paths to their
+// Serves static files that the build has put into one archive: a compressed JSON object from their paths to their
 // contents, with pictures in base64. The archive is read at the first request, so that a node neither starts
 // later nor needs more memory for a site that nobody visits.
 
@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { extname } from 'node:path'
 import { promisify } from 'node:util'
-import { brotliCompress, constants, gzip } from 'node:zlib'
+import { brotliCompress, brotliDecompress, constants, gzip } from 'node:zlib'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 
 interface StaticFile {
@@ -59,7 +59,8 @@ export function redirectToFolder(
 }
 
 async function readArchive(url: URL): Promise<ReadonlyMap<string, StaticFile>> {
-  const contents = JSON.parse(await readFile(url, 'utf8')) as Record<string, string>
+  const json = await promisify(brotliDecompress)(await readFile(url))
+  const contents = JSON.parse(json.toString()) as Record<string, string>
   return new Map(
     Object.entries(contents).map(([path, content]) => {
       const body = Buffer.from(content, path.endsWith('.png') ? 'base64' : 'utf8')

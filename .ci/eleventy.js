@@ -1,0 +1,93 @@
+// The configuration of Eleventy. The pages have no front matter and link to each other's Markdown files, so that
+// they also read well in the repository. Links in the site are relative, since a proxy may add a path prefix.
+
+import { readFileSync, statSync } from 'node:fs'
+import { posix } from 'node:path'
+import highlighter from 'highlight.js/lib/common'
+import anchor from 'markdown-it-anchor'
+
+const guide = 'core/guide'
+export const layout = `${guide}/layout.njk`
+
+/** Rendering a page adds the files that it links to. */
+export const linkedFiles = new Set()
+
+/** The path in the site. Proxies often refuse folders whose names begin with a dot. */
+export const sitePath = (path) =>
+  posix
+    .normalize(path)
+    .replace(/^\./, '')
+    .replace(/README\.md$/, 'index.html')
+    .replace(/\.md$/, '.html')
+
+export function configure(eleventy) {
+  eleventy.setTemplateFormats('md')
+  eleventy.addTemplate('_includes/page.njk', readFileSync(layout, 'utf8'))
+  eleventy.addGlobalData('layout', 'page.njk')
+  eleventy.addGlobalData('templateEngineOverride', 'md')
+  eleventy.addGlobalData(
+    'permalink',
+    () =>
+      ({ page }) =>
+        sitePath(page.inputPath),
+  )
+  eleventy.addGlobalData('chapters', readChapters)
+  eleventy.addPreprocessor('comments', 'md', (_, text) => text.replace(/^<!--.*-->$/gm, ''))
+  eleventy.addFilter('heading', (text) => /^# (.*)/m.exec(text)?.[1])
+  eleventy.addFilter('toManagement', (path) => '../'.repeat(sitePath(path).split('/').length))
+  eleventy.addFilter('link', function (path) {
+    return link(this.page, path)
+  })
+  eleventy.amendLibrary('md', (markdown) => {
+    markdown.set({ highlight, html: false })
+    markdown.use(anchor, { slugify, permalink: anchor.permalink.headerLink(), level: 2 })
+    markdown.core.ruler.push('site', adaptTokens)
+  })
+}
+
+/** The navigation has the headings of the table of contents, and the first link of each of its lines. */
+function readChapters() {
+  const [, ...sections] = readFileSync(`${guide}/README.md`, 'utf8').split(/^## /m)
+  return sections.map((section) => ({
+    title: section.split('\n')[0],
+    entries: [...section.matchAll(/^- \[(.*?)\]\((.*?)\)/gm)].map(([, title, target]) => ({
+      title,
+      path: posix.join(guide, target),
+    })),
+  }))
+}
+
+function link(page, path) {
+  linkedFiles.add(path)
+  return posix.relative(posix.dirname(sitePath(page.inputPath)), sitePath(path))
+}
+
+const highlight = (code, language) =>
+  highlighter.getLanguage(language) ? highlighter.highlight(code, { language }).value : ''
+
+/** The same anchors as on GitHub, so that a link works in both places. */
+const slugify = (title) =>
+  title
+    .toLowerCase()
+    .replace(/[^\w\s-]/g, '')
+    .replaceAll(' ', '-')
+
+function adaptTokens({ tokens, env }) {
+  for (const token of tokens.flatMap((block) => block.children ?? block)) {
+    if (token.type === 'link_open') resolveLink(token, 'href', env.page)
+    else if (token.type === 'image') resolveLink(token, 'src', env.page)
+    // The content security policy forbids the inline styles that align table cells.
+    else if (token.attrGet('style')) token.attrs = [['class', token.attrGet('style').split(':')[1]]]
+  }
+}
+
+/** Links to folders become plain text. */
+function resolveLink(token, attribute, page) {
+  const url = token.attrGet(attribute)
+  if (/^(\w+:|#)/.test(url)) return
+  const [target, heading = ''] = url.split(/(?=#)/)
+  const path = posix.join(posix.dirname(page.inputPath), target)
+  if (statSync(path, { throwIfNoEntry: false })?.isFile())
+    token.attrSet(attribute, link(page, path) + heading)
+  else token.attrs = []
+}
