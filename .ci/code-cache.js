@@ -5,7 +5,7 @@ import { createRequire } from 'node:module'
 import { join, posix } from 'node:path'
 import { dist, root, writeFile } from './build-cache.js'
 
-const loader = 'shared/load-bundle.cjs'
+export const loader = 'shared/load-bundle.cjs'
 
 export function copyLoader() {
   writeFile(join(dist, loader), readFileSync(join(root, '.ci/load-bundle.cjs')))

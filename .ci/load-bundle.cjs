@@ -8,7 +8,7 @@ const fs = require('node:fs')
 const { createRequire } = require('node:module')
 const { dirname, join, relative, resolve, sep } = require('node:path')
 const { Script } = require('node:vm')
-const { crc32 } = require('node:zlib')
+const { brotliDecompressSync, crc32 } = require('node:zlib')
 
 const dist = dirname(__dirname)
 const warmUpMs = 2000
@@ -16,8 +16,10 @@ const warmUpMs = 2000
 const finalAt = 4
 const dataAt = 8
 /** V8 rejects a cache that was made with other flags, so each set of them has its own files. */
-const runtime = [process.version, process.arch, process.env.NODE_OPTIONS, ...process.execArgv]
-const cacheFolder = join(dist, 'code-cache', crc32(runtime.join()).toString(16))
+const flags = [process.env.NODE_OPTIONS, ...process.execArgv]
+  .join(' ')
+  .replace(/--(import|require)[ =]\S+|\s/g, '')
+const cacheFolder = join(dist, 'code-cache', `${process.version}-${process.arch}-${crc32(flags)}`)
 
 const modules = new Map([[__filename, module]])
 
@@ -47,15 +49,17 @@ exports.load = function load(path) {
 exports.precompile = (path, isFinal) => compile(resolve(dist, path)).save(isFinal)
 
 function compile(filename) {
-  const bytes = fs.readFileSync(filename)
-  const sourceSum = crc32(bytes)
+  const stored = fs.readFileSync(filename)
+  // The container image has its bundles compressed.
+  const source = filename.endsWith('.br') ? brotliDecompressSync(stored) : stored
+  const sourceSum = crc32(stored)
   const path = join(
     cacheFolder,
-    relative(dist, filename).replaceAll(sep, '-').replace(/cjs$/, 'bin'),
+    relative(dist, filename).replaceAll(sep, '-').replace(/\w+$/, 'bin'),
   )
   const cache = readCache(path, sourceSum)
   const script = new Script(
-    `(function (exports, require, module, __filename, __dirname) {${bytes}\n})`,
+    `(function (exports, require, module, __filename, __dirname) {${source}\n})`,
     { filename, cachedData: cache?.subarray(dataAt) },
   )
   return {

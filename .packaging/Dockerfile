@@ -1,6 +1,7 @@
 # In the top folder of the repository: docker build -t warren -f .packaging/Dockerfile .
 
-ARG BUILD_IMAGE=docker.io/library/node:24-bookworm-slim
+# The same version as in .ci/node-path. Node.js is nine tenths of the image.
+ARG BUILD_IMAGE=docker.io/library/node:24.24.0-bookworm-slim
 
 FROM ${BUILD_IMAGE} AS build
 RUN apt-get update && apt-get install --yes --no-install-recommends binutils busybox

@@ -38,7 +38,7 @@ jobs:
           node-version: 24
       - run: npm ci
       # Development dependencies count too, because the build bundles some of them.
-      - run: npm audit
+      - run: npm audit --include dev
       - run: npm pack && .packaging/build-deb warren-broker-*.tgz
       - run: sudo test/package/service.sh ./warren_*.deb
       - run: docker build --tag warren --file .packaging/Dockerfile .

@@ -38,6 +38,9 @@ jobs:
           awk -v version="$version" '/^## / { on = $2 == version; next } on' core/operations/CHANGELOG.md >"$RUNNER_TEMP/notes.md"
           test -s "$RUNNER_TEMP/notes.md"
           printf '%s\n' "VERSION=$version" "IMAGE=ghcr.io/${GITHUB_REPOSITORY,,}" >>"$GITHUB_ENV"
+      # The bundled libraries are development dependencies. A release may wait days for its approval, so the
+      # audit of the job before is not enough.
+      - run: npm audit --include dev
       - name: Build
         run: |
           npm ci --ignore-scripts

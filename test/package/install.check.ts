@@ -69,6 +69,24 @@ function firstExample(page: string): string {
   return /```js\n(.*?)```/s.exec(readFileSync(root + page, 'utf8'))?.[1] ?? ''
 }
 
+/** Needs files that a start does not load. `cwd` is the working directory of `warren`, within the folder. */
+async function useLateParts(
+  folder: Folder,
+  warren: string,
+  ports: ReadonlyMap<string, number>,
+  cwd = '.',
+): Promise<void> {
+  const http = ports.get('http')
+  // A long file in YAML needs a thread pool and a library.
+  const definitions = `queues: [{ name: imported, vhost: /, durable: true }]\n#${'-'.repeat(200_000)}`
+  writeFileSync(join(folder.path, cwd, 'long.yaml'), definitions)
+  await folder.run(`${warren} import_definitions long.yaml --port ${http}`)
+  expect(await folder.run(`${warren} list_queues --port ${http}`)).toContain('imported')
+  for (const page of ['', 'docs/']) {
+    expect(await (await fetch(`http://127.0.0.1:${http}/${page}`)).text()).toContain('<title>')
+  }
+}
+
 /** Packs a copy of the sources, because packing replaces dist/. */
 async function pack(): Promise<void> {
   const copy = new Folder()
@@ -116,15 +134,11 @@ test.concurrent.each(majors)('Node.js %s installs it and runs the first example'
   writeFileSync(join(folder.path, 'hello.mjs'), example.replace('5672', `${ports.get('amqp')}`))
   expect(await folder.run('node hello.mjs')).toBe('Hello, Warren!')
 
-  const http = ports.get('http')
-  // A long file in YAML needs a thread pool and a library, which are both loaded late.
-  const definitions = `queues: [{ name: imported, vhost: /, durable: true }]\n#${'-'.repeat(200_000)}`
-  writeFileSync(join(folder.path, 'long.yaml'), definitions)
-  await folder.run(`node_modules/.bin/warren import_definitions long.yaml --port ${http}`)
-  expect(await folder.run(`npx warren-broker list_queues --port ${http}`)).toContain('imported')
-  for (const page of ['', 'docs/']) {
-    expect(await (await fetch(`http://127.0.0.1:${http}/${page}`)).text()).toContain('<title>')
-  }
+  await useLateParts(folder, 'npx warren-broker', ports)
+  await folder.run(`node_modules/.bin/warren ping --port ${ports.get('http')}`)
+  await eventually('a code cache is written', () =>
+    existsSync(join(folder.path, 'node_modules/warren-broker/dist/code-cache')),
+  )
 
   await broker.stop()
   expect(existsSync(join(folder.path, 'warren/clean-stop'))).toBe(true)
@@ -164,11 +178,12 @@ const canChroot =
 test.runIf(canChroot).concurrent("the image's file system runs a broker by itself", async () => {
   const folder = new Folder('24')
   await folder.run(`'${root}.packaging/build-image-root' '${tarball}' image`)
+  const size = Number(await folder.run('tar -c image | wc -c'))
+  console.log(`image: ${size} bytes unpacked`)
+  expect(size).toBeLessThan(120e6)
   const inside =
     'unshare --mount-proc=image/proc chroot --userspec 999:999 image /bin/env PATH=/usr/bin:/bin XDG_STATE_HOME=/var/lib'
   const { ports } = await folder.start(`${inside} entrypoint`)
   await folder.run(`${inside} rabbitmq-diagnostics ping --port ${ports.get('http')}`)
-  const size = Number(await folder.run('tar -c image/usr image/bin image/lib* | gzip -1 | wc -c'))
-  console.log(`image: ${size} bytes, ${await folder.run('du -sb image | cut -f 1')} unpacked`)
-  expect(size).toBeLessThan(120e6)
+  await useLateParts(folder, `${inside} warren`, ports, 'image')
 })
