@@ -1,5 +1,8 @@
+import { existsSync, statfsSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import type { ViteUserConfig } from 'vitest/config'
+import { BrokersFirst } from './support/sequencer.ts'
+import { lessBackgroundWork } from './support/v8-flags.ts'
 
 const registerTypeScript = new URL('support/register-typescript.js', import.meta.url).href
 // The global set-up runs in this process.
@@ -11,14 +14,14 @@ const importedByNode = /^(?!.*node_modules).*(?<!\.test)\.ts$/
 // certificates, which takes longer than the start of Node.js itself. Tests bring their own certificates.
 delete process.env['NODE_EXTRA_CA_CERTS']
 
-/** All cores are busy during a run, so V8's background threads only take time from other tests. */
-const lessBackgroundWork = [
-  '--single-threaded-gc',
-  '--min-semi-space-size=32',
-  '--max-semi-space-size=32',
-  // Functions are optimized later. Newer versions of Node.js do not have this option.
-  ...(process.version.startsWith('v20.') ? ['--interrupt-budget=1000000'] : []),
-]
+const v8Flags = [...lessBackgroundWork, '--min-semi-space-size=32', '--max-semi-space-size=32']
+
+/** Tests that run the store step by step cannot tell a disk from memory, but would wait for each sync. */
+function temporaryFilesInMemory(): Record<string, string> {
+  if (!existsSync('/dev/shm')) return {}
+  const { bavail, bsize } = statfsSync('/dev/shm')
+  return bavail * bsize > 4 * 2 ** 30 ? { TMPDIR: '/dev/shm' } : {}
+}
 
 const measured = ['test/bench/micro/**/*.test.ts']
 const simulated = ['test/{core/store,shared,sim}/**/*.test.ts']
@@ -30,8 +33,9 @@ const config: ViteUserConfig = {
     // These end what hangs: brokers and clients share the machine with other tests, and more.
     testTimeout: 60_000,
     hookTimeout: 60_000,
-    // Many files wait for a broker's timers: four at a time even on two cores.
-    maxWorkers: 4,
+    // Many files wait for a broker's timers: five at a time even on two cores.
+    maxWorkers: 5,
+    sequence: { sequencer: BrokersFirst },
     reporters: ['default'],
     // Node.js imports all but the test files itself: support/typescript-hooks.js says why.
     server: { deps: { external: [importedByNode] } },
@@ -49,7 +53,7 @@ const config: ViteUserConfig = {
           globalSetup: ['test/support/broker-pool.ts', 'test/support/browser-pool.ts'],
           // A process for each file costs 0.3 s of CPU, and no file changes anything of the process.
           isolate: false,
-          execArgv: [...lessBackgroundWork, '--expose-gc'],
+          execArgv: [...v8Flags, '--expose-gc'],
           setupFiles: ['test/support/collect-arenas.js'],
         },
       },
@@ -61,7 +65,8 @@ const config: ViteUserConfig = {
           name: 'simulated',
           include: simulated,
           isolate: false,
-          execArgv: lessBackgroundWork,
+          execArgv: v8Flags,
+          env: temporaryFilesInMemory(),
         },
       },
       // What code allocates depends on what the process has run before.

@@ -28,20 +28,22 @@ const logins: Readonly<Record<string, (clients: Clients) => Promise<Socket>>> = 
 describeBrokers(
   'heart-beats',
   (use) => {
-    it.each(Object.keys(logins))('of %s come after half of the promised time', async (protocol) => {
-      // The clients come at different moments, which must make no difference. They are so far apart that the
-      // machine can be busy with something else for a while without delaying most of them.
-      const clients = Array.from({ length: 5 }, async (_, i) => {
-        await pause(i * 350)
-        const socket = await logins[protocol]?.(use())
-        return socket === undefined ? [] : pausesOf(socket, 3)
+    it('of each protocol come after half of the promised time', async () => {
+      const checks = Object.entries(logins).map(async ([protocol, logIn]) => {
+        // The clients come at different moments, which must make no difference. They are so far apart that the
+        // machine can be busy with something else for a while without delaying most of them.
+        const clients = Array.from({ length: 5 }, async (_, i) => {
+          await pause(i * 350)
+          return pausesOf(await logIn(use()), 3)
+        })
+        const pauses = await Promise.all(clients)
+        for (const beat of [0, 1, 2]) {
+          const ofBeat = pauses.map((each) => each[beat] ?? 0).sort((a, b) => a - b)
+          expect(ofBeat[2], protocol).toBeGreaterThan(400)
+          expect(ofBeat[2], protocol).toBeLessThan(650)
+        }
       })
-      const pauses = await Promise.all(clients)
-      for (const beat of [0, 1, 2]) {
-        const ofBeat = pauses.map((each) => each[beat] ?? 0).sort((a, b) => a - b)
-        expect(ofBeat[2]).toBeGreaterThan(400)
-        expect(ofBeat[2]).toBeLessThan(650)
-      }
+      await Promise.all(checks)
     })
   },
   { profiles: GATEWAY_PROFILES, listen: ['stomp', 'stream'] },

@@ -139,7 +139,8 @@ describe('a login is refused', () => {
   }, 30_000)
   afterAll(() => broker.stop())
 
-  describe.each(protocols)('by $name', ({ refusal, ...told }) => {
+  // Many refusals are delayed by three seconds, so the tests wait for them together.
+  describe.concurrent.each(protocols)('by $name', ({ refusal, ...told }) => {
     test.each(['missing', 'limited', 'access to vhost'])(
       'to the vhost "%s", which does not exist',
       async (vhost) => {
@@ -173,9 +174,12 @@ describe('guest comes from another machine', () => {
   }, 30_000)
   afterAll(() => broker.stop())
 
-  test.each(protocols)('by $name: hears why if the password is right', async (protocol) => {
-    expect(await protocol.refusal(broker, far)).toBe(protocol.notFromHere)
-    const told = await protocol.refusal(broker, { ...far, password: 'wrong' })
-    expect(told).toBe(protocol.wrongPassword)
-  })
+  test.concurrent.each(protocols)(
+    'by $name: hears why if the password is right',
+    async (protocol) => {
+      expect(await protocol.refusal(broker, far)).toBe(protocol.notFromHere)
+      const told = await protocol.refusal(broker, { ...far, password: 'wrong' })
+      expect(told).toBe(protocol.wrongPassword)
+    },
+  )
 })

@@ -9,6 +9,7 @@ import { inject } from 'vitest'
 import type { TestProject } from 'vitest/node'
 import type { Broker, StartOptions } from './broker.ts'
 import { startWarren } from './broker.ts'
+import { lessBackgroundWork } from './v8-flags.ts'
 import { PATIENCE_MS, within } from './wait.ts'
 
 /** What a pooled broker can be asked for. */
@@ -132,7 +133,7 @@ async function take(pool: Pooled[], options: PoolOptions): Promise<Pooled> {
     idle.idle = false
     return idle
   }
-  const broker = await startWarren(options)
+  const broker = await startWarren({ ...options, execArgv: lessBackgroundWork })
   const pooled: Pooled = { options, broker, idle: false, exited: false }
   void broker.process?.exited.then(() => {
     pooled.exited = true

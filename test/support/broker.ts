@@ -56,6 +56,8 @@ export interface StartOptions {
   readonly env?: Readonly<Record<string, string>>
   /** The program in place of the one that was built. */
   readonly main?: string
+  /** Options for Node.js itself. */
+  readonly execArgv?: readonly string[]
   /** Stays after the stop; without it, a new one that goes. */
   readonly dataDir?: string
   /** The broker takes operators' commands from the test. */
@@ -111,7 +113,7 @@ export async function startWarren(options: StartOptions = {}): Promise<Broker> {
   ]
   const door = options.admin === true ? new AdminDoor(dataDir, settings, options.env) : undefined
   const args = ['start', '--data-dir', dataDir, ...settings.flatMap((item) => ['--set', item])]
-  const child = door?.process ?? runWarren(args, options.env, options.main)
+  const child = door?.process ?? runWarren(args, options.env, options.main, options.execArgv)
   try {
     await waitUntilReady(child)
   } catch (error) {
@@ -194,9 +196,10 @@ export function runWarren(
   args: readonly string[],
   env: Readonly<Record<string, string>> = {},
   main: string = MAIN,
+  execArgv: readonly string[] = [],
 ): WarrenProcess {
   if (!existsSync(main)) throw new Error(`${main} is missing: run "npm run build" first`)
-  const child = spawn(process.execPath, [main, ...args], {
+  const child = spawn(process.execPath, [...execArgv, main, ...args], {
     env: { ...process.env, ...amqpOnly, ...env },
     stdio: ['ignore', 'pipe', 'pipe'],
   })

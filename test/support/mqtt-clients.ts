@@ -6,11 +6,14 @@ import { connect as connectSocket } from 'node:net'
 import type { IClientOptions, IPublishPacket, MqttClient } from 'mqtt'
 import mqtt from 'mqtt'
 import type { IConnackPacket, Packet, Parser } from 'mqtt-packet'
-import { generate, parser } from 'mqtt-packet'
+import { generate, parser, writeToStream } from 'mqtt-packet'
 import { sessionQueue } from '../../gateways/mqtt/mapping/topic.ts'
 import { placeQueue } from '../../shared/placement.ts'
 import type { Broker } from './broker.ts'
 import { eventually, within } from './wait.ts'
+
+// The cache has 65,536 buffers, which every garbage collection of the process would have to visit.
+writeToStream.cacheNumbers = false
 
 /** The brokers that MQTT tests run on. */
 export const mqttProfiles = [

@@ -122,9 +122,8 @@ async function brokerFor(profile: Profile, options: BrokerOptions): Promise<Brok
   return { broker, giveBack: () => broker.stop() }
 }
 
-/** Test files that use the HTTP API take over each other's brokers, whatever else some of them need. */
+/** The more alike the brokers of the pool are, the fewer have to be started and warmed up. */
 function withUsualListeners(listen: readonly string[]): readonly string[] {
-  const usual = ['http', 'http/prometheus', 'stream']
-  if (!listen.some((each) => each === 'http' || each === 'http/prometheus')) return listen
+  const usual = ['http', 'http/prometheus', 'mqtt', 'stomp', 'stream']
   return [...usual, ...listen.filter((each) => !usual.includes(each))]
 }

@@ -1,7 +1,11 @@
 // Node.js imports this before anything else in each process that runs tests.
 
-import { register } from 'node:module'
+import module from 'node:module'
 import { isMainThread } from 'node:worker_threads'
 
-// Worker threads of tests run JavaScript, and each would start another thread for the hooks.
-if (isMainThread) register('./typescript-hooks.js', import.meta.url)
+// Worker threads of tests run JavaScript.
+if (isMainThread) {
+  // Node.js 26 deprecates `register`, and 20 has nothing else.
+  if (module.registerHooks === undefined) module.register('./typescript-hooks.js', import.meta.url)
+  else module.registerHooks(await import('./typescript-hooks.js'))
+}

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict'
 import { describe, expect, test } from 'vitest'
 import type { Route } from '../../../core/routing/router.ts'
 import { newRoute, noFacts, Router } from '../../../core/routing/router.ts'
@@ -255,7 +256,7 @@ describe('exchanges that choose', () => {
     const counted = new Map(queues.map((queue) => [queue, 0]))
     for (let i = 0; i < 4000; i++) {
       const found = names(routed(node, exchange, message ? '' : `key.${i}`, [], message?.(i)))
-      expect(found).toHaveLength(1)
+      assert.equal(found.length, 1)
       const name = found[0] as string
       counted.set(name, (counted.get(name) ?? 0) + 1)
     }

@@ -1,6 +1,7 @@
 // What is on disk of a message's time and priority: a queue that has left memory, or was recovered,
 // behaves as one that was always there.
 
+import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'
 import fc from 'fast-check'
 import { afterEach, describe, expect, test } from 'vitest'
@@ -179,7 +180,7 @@ describe('priorities', () => {
     const store = new StoreBench(folder, [1], options)
     publishLevels(store)
     for (let i = 0; i < 1000; i++) {
-      expect(store.get(1)).toBe(sorted[i])
+      assert.equal(store.get(1), sorted[i])
       store.settle()
     }
     // Taken and not settled: back in their places.
@@ -364,7 +365,7 @@ describe('random programs', () => {
         } while (model.deaths.length > before)
       } else if (step.op === 'get') {
         for (let i = 0; i < step.count; i++) {
-          expect(store.get(1)?.trimEnd()).toBe(model.get()?.toString())
+          assert.equal(store.get(1)?.trimEnd(), model.get()?.toString())
         }
       } else if (step.op === 'settle') {
         for (let i = 0; i < step.count && model.unacked.length > 0; i++) {

@@ -1,6 +1,7 @@
 // What leaves the log and memory: segments, reading back, giving space back; and a model that
 // everything is compared with.
 
+import assert from 'node:assert/strict'
 import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
@@ -106,7 +107,7 @@ describe('a backlog', () => {
     publishAll(store, 1, numbers(8000))
     expect(segments(folder).length).toBeGreaterThan(5)
     for (let i = 0; i < 8000; i++) {
-      expect(store.get(1, true)).toBe(`m${i}`)
+      assert.equal(store.get(1, true), `m${i}`)
       if (i % 100 === 99) store.commit()
     }
     store.commit()
@@ -127,7 +128,7 @@ describe('a backlog', () => {
     const before = bytes()
     const left: string[] = []
     for (const [i, body] of bodies.entries()) {
-      expect(store.get(1)).toBe(body)
+      assert.equal(store.get(1), body)
       if (i % 50 !== 7) store.settle()
       else {
         left.push(body)
@@ -272,7 +273,7 @@ describe('a backlog', () => {
     }
     expect(store.state.messages.count).toBeLessThan(2000)
     for (const body of bodies) {
-      expect(store.get(1)).toBe(body)
+      assert.equal(store.get(1), body)
       expect(store.redelivered, body).toBe(false)
     }
   })

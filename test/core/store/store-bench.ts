@@ -44,6 +44,7 @@ import { plainSettings } from '../../../shared/topology/effective-settings.ts'
 /** Of checksums (see wal-format.ts). */
 export const salt = 0x5eed5a17
 
+const entry = new Int32Array(entryWords + 300 * extentWords)
 const arenaBytes = 256 * 1024 * 1024
 
 export interface StoreOptions {
@@ -251,7 +252,7 @@ export class StoreBench {
   ): void {
     const { slabs, messages, arena } = this.state
     const bytes = Buffer.concat([prefix, Buffer.from(body as string)])
-    const words = new Int32Array(entryWords + 300 * extentWords)
+    const words = entry.fill(0)
     let at = 0
     let extents = -1
     const rooms: number[] = []
@@ -362,12 +363,12 @@ export class StoreBench {
     const { words } = this.reader
     this.redelivered = ((words[i + 3] as number) & EntryFlag.redelivered) !== 0
     const e = i + 4
-    const all: Buffer[] = []
+    const all: Uint8Array[] = []
     let left = (words[e + 2] as number) + (words[e + 4] as number) + (words[e + 5] as number)
     const extents = words[e + 6] as number
     for (let x = 0; x < extents; x++) left -= words[e + entryWords + x * extentWords + 2] as number
     const slice = (slab: number, at: number, size: number): void => {
-      all.push(Buffer.from(this.state.arena.slab(slab).subarray(at, at + size)))
+      all.push(this.state.arena.slab(slab).subarray(at, at + size))
     }
     slice(words[e] as number, words[e + 1] as number, left)
     for (let x = 0; x < extents; x++) {
@@ -375,10 +376,11 @@ export class StoreBench {
       slice(words[w] as number, words[w + 1] as number, words[w + 2] as number)
     }
     const skip = (words[e + 2] as number) + (words[e + 4] as number)
+    const bytes = Buffer.concat(all)
     this.reader.release()
     const propsAt = words[e + 2] as number
-    this.headers = decodeHeaders(Buffer.concat(all), propsAt, words[e + 4] as number)
-    return Buffer.concat(all).subarray(skip).toString('latin1')
+    this.headers = decodeHeaders(bytes, propsAt, words[e + 4] as number)
+    return bytes.toString('latin1', skip)
   }
 }
 

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { DecodeError } from '../../../shared/bytes/decode-error.ts'
@@ -117,8 +118,14 @@ describe('PropertyScan', () => {
       fc.property(properties, (given) => {
         const bytes = encodeProperties(given)
         for (let size = 0; size < bytes.length; size++) {
-          expect(outcome(() => scanned(bytes, 0, size))).toBe('DecodeError 501')
-          expect(outcome(() => decodeProperties(bytes, 0, size))).toBe('DecodeError 501')
+          assert.equal(
+            outcome(() => scanned(bytes, 0, size)),
+            'DecodeError 501',
+          )
+          assert.equal(
+            outcome(() => decodeProperties(bytes, 0, size)),
+            'DecodeError 501',
+          )
         }
         const long = Buffer.concat([bytes, Buffer.of(0)])
         expect(outcome(() => scanned(long))).toBe('DecodeError 501')

@@ -10,6 +10,7 @@ import { PacketDecoder } from '../../../../gateways/mqtt/codec/decoder.ts'
 import { parseConnect, parsePacket } from '../../../../gateways/mqtt/codec/packets.ts'
 import { PropertyScan } from '../../../../gateways/mqtt/codec/property-scan.ts'
 import { DecodeError } from '../../../../shared/bytes/decode-error.ts'
+import { codePoint } from '../../../support/code-point.ts'
 
 type Read = Readonly<Record<string, unknown>>
 
@@ -83,7 +84,7 @@ function fieldsOf(packet: Packet): Read {
   return { type, packetId: messageId ?? 0, reason: reasonCode ?? 0 }
 }
 
-const text = fc.string({ unit: 'binary', maxLength: 20 }).filter((each) => {
+const text = fc.string({ unit: codePoint, maxLength: 20 }).filter((each) => {
   return !each.includes('\0') && each === Buffer.from(each).toString()
 })
 const packetId = fc.integer({ min: 1, max: 65535 })

@@ -9,6 +9,7 @@ import { writeProperties } from '../../../../gateways/stomp/mapping/send-propert
 import { Writer } from '../../../../shared/bytes/writer.ts'
 import type { BasicProperties } from '../../../../shared/message/properties.ts'
 import { decodeProperties, encodeProperties } from '../../../../shared/message/properties.ts'
+import { codePoint } from '../../../support/code-point.ts'
 
 const sender = { user: 'guest', impersonator: false }
 
@@ -120,7 +121,7 @@ describe('headers of a MESSAGE', () => {
 
   test('are what was sent, whatever it was', () => {
     const text = fc
-      .string({ unit: 'binary', maxLength: 60 })
+      .string({ unit: codePoint, maxLength: 60 })
       .map((each) => each.replaceAll('\0', ''))
     const entries = fc.uniqueArray(fc.tuple(text, text), {
       selector: ([name]) => name,
