@@ -39,7 +39,8 @@ export class VhostChoice {
     byCertificate: boolean,
     done: (vhost: string, user: string) => void,
   ): void {
-    const colon = name.lastIndexOf(':')
+    // The colons of a URI in a certificate separate no vhost from a user.
+    const colon = byCertificate && /^urn:|:\/\//.test(name) ? -1 : name.lastIndexOf(':')
     if (!byCertificate && colon >= 0) {
       done(name.slice(0, colon), name.slice(colon + 1))
       return
