@@ -36,8 +36,19 @@ export interface ReadDefinitions {
  */
 export function readDefinitions(file: unknown, vhost?: string): ReadDefinitions {
   if (!isJsonObject(file)) throw new DefinitionsError('a definitions file has to be a JSON object')
+  checkDepth(file, 0)
   return new DefinitionsReader(file, vhost).read()
 }
+
+/** Values go on to other threads, none of which may run out of stack. In YAML, one can contain itself. */
+function checkDepth(value: unknown, depth: number): void {
+  if (typeof value !== 'object' || value === null) return
+  if (depth > depthMax)
+    throw new DefinitionsError(`values are nested more than ${depthMax} levels deep`)
+  for (const inner of Object.values(value)) checkDepth(inner, depth + 1)
+}
+
+const depthMax = 200
 
 const queueTypes: readonly QueueTypeName[] = ['classic', 'quorum', 'stream']
 const applyToNames: readonly ApplyTo[] = [

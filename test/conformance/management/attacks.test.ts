@@ -172,6 +172,11 @@ describeBrokers(
       await isWell()
     })
 
+    it('refuses definitions that contain themselves', async () => {
+      const yaml = 'global_parameters:\n- name: x\n  value: &a [*a]\n'
+      expect((await admin().send('POST', '/definitions', yaml)).body.reason).toContain('nested')
+    })
+
     it('takes __proto__ as a name like any other', async () => {
       const queue = use().name('q')
       const odd =
