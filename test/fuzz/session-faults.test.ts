@@ -1,7 +1,9 @@
 // Injects exceptions into real sessions of all protocols, at one call after the other. The node has to go
 // on, keep nothing of the failed connection, and serve the next clients.
 
+import { connect } from 'amqplib'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
+import { createBroker } from '../../core/embedded/index.ts'
 import { BusChannel } from '../../gateways/bus/bus-channel.ts'
 import { BlockOutbox } from '../../gateways/host/outbox.ts'
 import { Subscribing } from '../../gateways/mqtt/session/subscribing.ts'
@@ -57,4 +59,21 @@ test('a session that fails while its client says goodbye is closed on the shards
   expect(() => player.play(encodeSteps(steps(Client.mqtt3, [Buffer.of(0xe0, 0)])))).toThrow(
     SessionFault,
   )
+})
+
+test('a real client whose delivery fails is cut off, and another one gets the message', async () => {
+  const logged: object[] = []
+  const broker = await createBroker({ onLog: (line) => logged.push(line) })
+  onTestFinished(broker.close)
+  const open = async () =>
+    (await connect(broker.url, { noDelay: true })).on('error', () => {}).createChannel()
+  const [victim, other] = [await open(), await open()]
+  await victim.assertQueue('q')
+  await victim.consume('q', () => {})
+  inject(BlockOutbox.prototype, 'reserve', { countdown: 1 })
+  other.sendToQueue('q', Buffer.from('m'))
+  await new Promise((resolve) => victim.once('close', resolve))
+  const message = await new Promise((resolve) => void other.consume('q', resolve))
+  expect(message).toMatchObject({ content: Buffer.from('m'), fields: { redelivered: true } })
+  expect(logged).toContainEqual(expect.objectContaining({ code: 'internal_error' }))
 })

@@ -30,7 +30,10 @@ export function addParameterRoutes(server: FastifyInstance, api: Api): void {
     hasSecrets ? parameter : { ...parameter, value: maskSecrets(parameter.value) }
   const list = async (request: FastifyRequest): Promise<unknown> => {
     const { component } = paramsOf(request)
-    const parameters = api.openVhostsOf(request).flatMap((vhost) => [...parametersOf(vhost)])
+    const parameters = api
+      .openVhostsOf(request)
+      .flatMap((vhost) => [...parametersOf(vhost)])
+      .map((parameter) => shown(parameter, showsSecrets === 'always'))
     return listFor(request, {
       items: inOrderOf(
         parameters.filter((each) => component === undefined || each.component === component),
@@ -38,7 +41,7 @@ export function addParameterRoutes(server: FastifyInstance, api: Api): void {
         ({ name }) => name,
       ),
       nameOf: ({ name }) => name,
-      render: (parameter) => shown(parameter, showsSecrets === 'always'),
+      render: (parameter) => parameter,
     })
   }
   server.get('/api/parameters', policymaker, list)
