@@ -137,6 +137,8 @@ export class TopicTrie {
       this.#collect(node)
       return
     }
+    // The first visit of a match had the most words left, so a later one can find nothing new.
+    if (this.#rows[node * ROW + SEEN] === this.#stamp) return
     for (let i = at; i <= this.#key.length; i++) this.#walk(node, i)
   }
 
