@@ -20,7 +20,11 @@ export class ApiError extends Error {
     reason: ErrorReason,
     headers: Readonly<Record<string, string>> = {},
   ) {
+    // Nobody reads the stack of a refusal, and to capture it is costly in a flood of wrong logins.
+    const { stackTraceLimit } = Error
+    Error.stackTraceLimit = 0
     super(String(reason))
+    Error.stackTraceLimit = stackTraceLimit
     this.status = status
     this.error = error
     this.reason = reason
