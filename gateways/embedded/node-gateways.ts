@@ -138,7 +138,7 @@ export class NodeGateways implements EmbeddedGateways, TransportOwner {
       // As long as a gateway waits for its doorbell, the garbage collector cannot free it.
       else if (what.report === 'stopped') new Doorbell(start.bell).ring()
     }
-    const gateway = new Gateway(start, [], onReport, options)
+    const gateway = new Gateway(start, [], onReport, { ...options, isSliced: false })
     this.all.push(gateway)
     return gateway
   }

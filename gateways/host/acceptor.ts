@@ -11,7 +11,8 @@ import type { TLSSocket } from 'node:tls'
 import { createServer as createTlsServer } from 'node:tls'
 import type { ForwardTarget } from '../../shared/cluster.ts'
 import type { Log } from '../../shared/log.ts'
-import { AddressLimit, detectTls } from './admission.ts'
+import type { PaceAccept } from './admission.ts'
+import { AddressLimit, detectTls, paceAccepts } from './admission.ts'
 import { alternativeName, certificateUser, distinguishedName } from './certificate.ts'
 import { forwardingServer, inheritOrigin } from './forwarded-listener.ts'
 import type { CertifiedSocket } from './http-app.ts'
@@ -62,8 +63,9 @@ export function openListeners(
   plan: ListenerPlan,
   log: Log,
   onTransport: OnTransport,
+  pace?: PaceAccept,
 ): Promise<Listener[]> {
-  return openServers(plan, log, (tls, proxied) => {
+  return openServers(plan, log, pace, (tls, proxied) => {
     const peerFor: PeerFor = (socket, web) => {
       const user = plan.tls && tls && verifiedUser(socket as TLSSocket, plan.tls, log)
       return user === false ? undefined : peerOf(socket, proxied, user, web)
@@ -80,7 +82,7 @@ export function openHttpListeners(
   log: Log,
   onRequest: RequestListener,
 ): Promise<Listener[]> {
-  return openServers(plan, log, (tls) => {
+  return openServers(plan, log, undefined, (tls) => {
     const server = httpServer(plan, tls).on('request', onRequest)
     return server.on('secureConnection', (socket: TLSSocket & CertifiedSocket) => {
       const certificate = socket.authorized ? socket.getPeerX509Certificate() : undefined
@@ -90,13 +92,19 @@ export function openHttpListeners(
   })
 }
 
-async function openServers(plan: ListenerPlan, log: Log, create: Create): Promise<Listener[]> {
+async function openServers(
+  plan: ListenerPlan,
+  log: Log,
+  pace: PaceAccept | undefined,
+  create: Create,
+): Promise<Listener[]> {
   const opened: Listener[] = []
   try {
     for (const host of await resolve(plan.host)) {
       const tls = plan.tls && new ListenerTls(plan.tls, log)
       const server = await createPlanned(plan, tls, log, create)
       const listener = await (plan.forwarded ? listenForwarded : listen)(server, plan, host)
+      if (pace !== undefined) paceAccepts(server, pace)
       opened.push({ ...listener, reloadTls: () => tls?.reload() })
     }
   } catch (error) {

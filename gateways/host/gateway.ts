@@ -16,7 +16,6 @@ import { BusyPoll } from './busy-poll.ts'
 import { answerQuestions } from './client-lists.ts'
 import type { ConnectionOwner } from './connection.ts'
 import { Connection } from './connection.ts'
-import { HandshakeQueue } from './handshake-queue.ts'
 import type { HttpService } from './http-requests.ts'
 import { HttpRequests } from './http-requests.ts'
 import { createLimitedLog } from './limited-log.ts'
@@ -41,6 +40,8 @@ export interface Service {
  * How often deadlines and alarms are checked, in milliseconds. Deadlines in between get a timer.
  */
 const tickMs = 500
+/** While a client is interactive, so many connections are checked in one step. */
+const checksPerStep = 16
 
 /** How long clients may take to answer a shutdown, in milliseconds. The whole node has 5 s. */
 const shutdownMs = 3000
@@ -56,13 +57,14 @@ export interface GatewayOptions {
   readonly time?: TimeSource | undefined
   /** The files of streams, if they are not on disk. */
   readonly files?: LogFiles | undefined
+  /** False if all input has to be handled as it comes, however long other clients wait for that. */
+  readonly isSliced?: boolean
 }
 
 /** A gateway. It works on the thread that creates it. */
 export class Gateway implements ConnectionOwner {
   readonly loop: TurnLoop
   readonly host: GatewayHost
-  readonly handshakes: HandshakeQueue = new HandshakeQueue()
   readonly pool: BlockPool
   readonly busyPoll: BusyPoll
   readonly files: LogFiles
@@ -74,6 +76,8 @@ export class Gateway implements ConnectionOwner {
   private readonly connections: Set<Connection>
   private listeners: Listener[]
   private timer: NodeJS.Timeout | undefined
+  /** The connections whose deadlines are still to be checked in this tick. */
+  private unchecked: Connection[] = []
   private alarms: number
   private stopping: boolean
   private readonly stopped: AbortController = new AbortController()
@@ -86,9 +90,16 @@ export class Gateway implements ConnectionOwner {
     start: GatewayStart,
     services: readonly Service[],
     report: (report: ThreadReport) => void,
-    { http, links, localShard, time = systemTime, files = logFiles }: GatewayOptions = {},
+    {
+      http,
+      links,
+      localShard,
+      time = systemTime,
+      files = logFiles,
+      isSliced = true,
+    }: GatewayOptions = {},
   ) {
-    this.loop = new TurnLoop(new GatewayPort(start), time, localShard)
+    this.loop = new TurnLoop(new GatewayPort(start), time, localShard, isSliced)
     this.files = files
     this.pool = new BlockPool()
     this.log = createLimitedLog(time, (level, msg, fields) =>
@@ -104,12 +115,7 @@ export class Gateway implements ConnectionOwner {
       now: () => time.now(),
       wall: () => time.wall(),
       flushSoon: () => this.loop.planTurn(),
-      paceLogin: (step) =>
-        this.handshakes.add(() => {
-          this.loop.begin()
-          step()
-          this.loop.end()
-        }),
+      paceLogin: (step) => this.loop.defer('handshake', step),
     }
     this.services = services
     this.report = report
@@ -151,7 +157,11 @@ export class Gateway implements ConnectionOwner {
         for (const plan of service.listeners) {
           const accept = (transport: Transport, peer: Peer): void =>
             this.accept(transport, peer, service)
-          this.onListening(await openListeners(plan, this.log, accept))
+          this.onListening(
+            await openListeners(plan, this.log, accept, (setUp) =>
+              this.loop.slices.pace('accept', setUp),
+            ),
+          )
         }
       }
       for (const plan of this.http?.listeners ?? []) {
@@ -227,7 +237,10 @@ export class Gateway implements ConnectionOwner {
   private tick(): void {
     this.loop.begin()
     const now = this.loop.now
-    for (const connection of this.connections) connection.onTick(now, tickMs)
+    // If the steps of the last tick are not done yet, heartbeats cannot wait for further ones.
+    const isLate = this.unchecked.splice(0).length > 0
+    this.unchecked = [...this.connections]
+    this.checkDeadlines(this.unchecked, isLate)
     for (const each of this.background) if (each.deadline() <= now) each.onDeadline(now)
     if (now >= this.stopAt) for (const connection of this.connections) connection.destroy()
     this.loop.end()
@@ -242,6 +255,13 @@ export class Gateway implements ConnectionOwner {
       clearInterval(this.timer)
       this.timer = undefined
     }
+  }
+
+  private checkDeadlines(left: Connection[], isLate = false): void {
+    const { loop } = this
+    const some = left.splice(loop.isSlicing() && !isLate ? -checksPerStep : 0)
+    for (const connection of some) connection.onTick(loop.now, tickMs)
+    if (left.length > 0) loop.defer('sweep', () => this.checkDeadlines(left))
   }
 
   private shutdown(reason: string): void {

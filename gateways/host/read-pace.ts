@@ -1,8 +1,8 @@
-// Decides how much is read from a connection at a time.
+// Decides how much is read from a connection at a time, and how much of that its session gets at once.
 //
 // Large reads cost the least for each message, but the thread serves nobody else during the milliseconds
-// that thousands of messages take. So reads are shorter while consumers acknowledge, and much shorter
-// while a client is interactive: it sends and gets a few messages at a time, and waits in between.
+// that thousands of messages take. So reads are shorter while consumers acknowledge. And they are handled
+// in steps while a client is interactive: it sends and gets a few messages at a time, and waits in between.
 
 import { readBytesMax, readBytesMin } from './read-buffer.ts'
 
@@ -11,31 +11,49 @@ const usualReadBytes: number = 256 * 1024
 /** Such messages are only copied, and a round of the event loop costs more than that. */
 const largeMessageBytes: number = 32 * 1024
 /** Some hundred small messages. The thread is busy with them for less than a millisecond. */
-const shortReadBytes: number = 32 * 1024
+const shortReadBytes: number = readBytesMin
 /** Messages are small if they have fewer bytes than this on average. */
 const smallMessageBytes = 512
-/** A read beside an interactive client has at most so many messages, and bytes: about 50 microseconds. */
-const sliceMessages = 64
-const sliceBytesMax: number = 64 * 1024
+/** The size of a step is doubled or halved until it takes between these times, in milliseconds. */
+const stepMsMin = 0.15
+const stepMsMax = 0.4
+const stepBytesMin = 256
+const stepBytesFirst = 4096
+/** A whole TLS record, which is the most that one read from such a socket gives. */
+const bulkReadBytes: number = 16 * 1024
 
 /** An exchange is small if the client sends no more messages than this, and no more bytes go either way. */
 const exchangeMessagesMax = 6
 const exchangeBytesMax = 2048
-/** A client is interactive after so many small exchanges, each within so many milliseconds of the last. */
+/**
+ * A client is interactive after so many small exchanges in a row, and works in bulk after so many others,
+ * each within so many milliseconds of the last.
+ */
 const exchangesMin = 8
 const exchangeGapMs = 250
 
 /** One for each connection. */
 export class ReadPace {
-  /** The size of the read that comes next. */
-  private size: number = usualReadBytes
+  /** How many bytes the session gets in one step. */
+  stepBytes: number = stepBytesFirst
   /** The average in the last read. */
   private messageBytes: number = smallMessageBytes
   private writtenSinceRead = 0
   private smallExchanges = 0
+  private largeExchanges = 0
 
   get isInteractive(): boolean {
     return this.smallExchanges === exchangesMin
+  }
+
+  /** Whether a read of this size gives way to interactive clients. A short burst does not. */
+  isBulk(bytes: number): boolean {
+    return this.largeExchanges === exchangesMin || bytes >= bulkReadBytes
+  }
+
+  onStep(ms: number): void {
+    if (ms > stepMsMax) this.stepBytes = Math.max(stepBytesMin, this.stepBytes / 2)
+    else if (ms < stepMsMin) this.stepBytes = Math.min(usualReadBytes, this.stepBytes * 2)
   }
 
   onWrite(bytes: number): void {
@@ -45,10 +63,10 @@ export class ReadPace {
   /** Other records for the shards count as fractions of `messages`. */
   onRead(bytes: number, messages: number, msSinceLast: number): void {
     const isSmall =
-      messages <= exchangeMessagesMax &&
-      Math.max(bytes, this.writtenSinceRead) <= exchangeBytesMax &&
-      msSinceLast <= exchangeGapMs
-    this.smallExchanges = isSmall ? Math.min(this.smallExchanges + 1, exchangesMin) : 0
+      messages <= exchangeMessagesMax && Math.max(bytes, this.writtenSinceRead) <= exchangeBytesMax
+    const isSoon = msSinceLast <= exchangeGapMs
+    this.smallExchanges = isSoon && isSmall ? Math.min(this.smallExchanges + 1, exchangesMin) : 0
+    this.largeExchanges = isSoon && !isSmall ? Math.min(this.largeExchanges + 1, exchangesMin) : 0
     this.writtenSinceRead = 0
     this.messageBytes = Math.ceil(bytes / Math.max(1, messages))
   }
@@ -58,20 +76,14 @@ export class ReadPace {
    * times, before it looks at any other socket.
    */
   isFull(bytes: number): boolean {
-    return bytes >= Math.min(this.size, shortReadBytes)
+    return bytes >= shortReadBytes
   }
 
   /** Chooses the size of the next read, a power of two. */
-  next(anyInteractive: boolean, anyAcknowledging: boolean): number {
-    if (anyInteractive && !this.isInteractive) {
-      const bytes = Math.min(sliceBytesMax, this.messageBytes * sliceMessages)
-      this.size = Math.max(readBytesMin, 1 << (31 - Math.clz32(bytes)))
-    } else if (this.messageBytes >= largeMessageBytes) {
-      this.size = readBytesMax
-    } else {
-      const isShort = anyAcknowledging && this.messageBytes < smallMessageBytes
-      this.size = isShort ? shortReadBytes : usualReadBytes
-    }
-    return this.size
+  next(isSlicing: boolean, anyAcknowledging: boolean): number {
+    if (isSlicing) return Math.max(shortReadBytes, this.stepBytes)
+    if (this.messageBytes >= largeMessageBytes) return readBytesMax
+    const isShort = anyAcknowledging && this.messageBytes < smallMessageBytes
+    return isShort ? shortReadBytes : usualReadBytes
   }
 }

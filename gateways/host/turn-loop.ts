@@ -8,6 +8,8 @@
 
 import type { GatewayPort } from '../../shared/bus/gateway-port.ts'
 import type { LocalShard } from '../../shared/bus/local-shard.ts'
+import type { StepKind } from './slice-scheduler.ts'
+import { SliceScheduler } from './slice-scheduler.ts'
 import type { TimeSource } from './time-source.ts'
 
 /** What the loop needs of a connection. */
@@ -29,19 +31,14 @@ export interface TurnMember {
 const localTurnsMax = 2
 /** A write takes some 20 microseconds. A turn with more outboxes than this postpones those that can wait. */
 export const writesPerTurn = 128
-/** So many postponed outboxes are sent in a round of the event loop while a client is interactive. */
-const writesPerSlice = 4
-/**
- * Each read from an interactive client buys so many milliseconds of small slices, up to a limit. So a
- * client that sends now and then costs bulk traffic little.
- */
-const interactiveMs = 5
-const interactiveMsMax = 100
+/** So many postponed outboxes are sent in one step while a client is interactive. */
+const writesPerStep = 4
 
 /** Each thread has one. */
 export class TurnLoop {
   readonly port: GatewayPort
   readonly time: TimeSource
+  readonly slices: SliceScheduler
   /** The time at the beginning of the turn, in milliseconds of the monotonic clock. */
   now: number
   private touched: TurnMember[]
@@ -49,14 +46,15 @@ export class TurnLoop {
   private waiting: TurnMember[]
   private readonly yielding: TurnMember[]
   private readonly postponed: Set<TurnMember>
-  private interactiveUntil: number
   private rotation: number
   private readonly localShard: LocalShard | undefined
   private isTurnPlanned: boolean
   private wakePlanned: boolean
+  private isWakeDue = false
   private stopped: boolean
 
-  constructor(port: GatewayPort, time: TimeSource, localShard?: LocalShard) {
+  constructor(port: GatewayPort, time: TimeSource, localShard?: LocalShard, isSliced = false) {
+    this.slices = new SliceScheduler(time, this.wake, isSliced)
     this.port = port
     this.localShard = localShard
     if (localShard !== undefined) localShard.onDue = () => this.serveShard()
@@ -67,7 +65,6 @@ export class TurnLoop {
     this.waiting = []
     this.yielding = []
     this.postponed = new Set()
-    this.interactiveUntil = 0
     this.rotation = 0
     this.isTurnPlanned = false
     this.wakePlanned = false
@@ -98,18 +95,17 @@ export class TurnLoop {
     this.touched.push(member)
   }
 
-  /** A client that waits for each answer has sent something (see ReadPace). */
-  onInteractive(): void {
-    const { now } = this
-    this.interactiveUntil = Math.min(
-      Math.max(this.interactiveUntil, now) + interactiveMs,
-      now + interactiveMsMax,
-    )
+  /** Runs `step` in a turn of its own, when the scheduler has time for it. */
+  defer(kind: StepKind, step: () => void): void {
+    this.slices.add(kind, () => {
+      this.begin()
+      step()
+      this.end()
+    })
   }
 
-  /** Whether bulk work has to be done in small slices, so that such a client does not wait for it. */
-  hasInteractive(): boolean {
-    return this.now < this.interactiveUntil
+  isSlicing(): boolean {
+    return this.slices.isSlicing(this.now)
   }
 
   /** Calls `member.onOthersServed()` when all other sockets had their turn. */
@@ -164,7 +160,7 @@ export class TurnLoop {
     const areMany = members.length > writesPerTurn
     for (const member of members) {
       if (areMany && member.postpone()) {
-        if (this.postponed.size === 0) setImmediate(this.flushPostponed)
+        if (this.postponed.size === 0) this.defer('sweep', this.flushPostponed)
         this.postponed.add(member)
       } else member.flush()
     }
@@ -172,15 +168,13 @@ export class TurnLoop {
   }
 
   private readonly flushPostponed = (): void => {
-    this.begin()
-    let left = this.hasInteractive() ? writesPerSlice : writesPerTurn
+    let left = this.isSlicing() ? writesPerStep : writesPerTurn
     for (const member of this.postponed) {
       this.postponed.delete(member)
       member.flush()
       if (--left === 0) break
     }
-    if (this.postponed.size > 0) setImmediate(this.flushPostponed)
-    this.end()
+    if (this.postponed.size > 0) this.defer('sweep', this.flushPostponed)
   }
 
   /** Handles the records that the rings have at the beginning, and no more. */
@@ -224,20 +218,25 @@ export class TurnLoop {
    * together.
    */
   private wakeSoon(): void {
+    this.isWakeDue = true
     if (this.wakePlanned) return
     this.wakePlanned = true
-    setImmediate(this.wake)
+    setImmediate(this.endRound)
+  }
+
+  private readonly endRound = (): void => {
+    this.wakePlanned = false
+    this.wake()
   }
 
   private readonly endYield = (): void => {
-    // Beside an interactive client, only one of them is read in each round of the event loop.
-    const members = this.yielding.splice(0, this.hasInteractive() ? 1 : this.yielding.length)
-    if (this.yielding.length > 0) setImmediate(this.endYield)
-    for (const member of members) member.onOthersServed()
+    for (const member of this.yielding.splice(0)) member.onOthersServed()
   }
 
-  private readonly wake = (): void => {
-    this.wakePlanned = false
+  /** Lets the shards handle what the turns so far have written, without waiting for further sockets. */
+  readonly wake = (): void => {
+    if (!this.isWakeDue) return
+    this.isWakeDue = false
     this.port.wake()
     this.serveShard()
   }

@@ -28,10 +28,19 @@ describe('reads', () => {
     expect(paces.map((pace) => pace.isInteractive)).toEqual([true, false, false, false])
   })
 
+  test('a step shrinks while it takes long, and grows while it does not', () => {
+    const pace = new ReadPace()
+    const sizes = [1, 1, 0.2, 0.01].map((ms) => {
+      pace.onStep(ms)
+      return pace.stepBytes
+    })
+    expect(sizes).toEqual([2048, 1024, 1024, 2048])
+  })
+
   test.each([
-    [64, [256, 32, 4]],
+    [64, [256, 32, 32]],
     [1000, [256, 256, 32]],
-    [1e6, [1024, 1024, 64]],
+    [1e6, [1024, 1024, 32]],
   ])(
     'of %i-byte messages alone, beside acks, beside an interactive client: %j KiB',
     (size, kib) => {
@@ -44,8 +53,9 @@ describe('reads', () => {
 })
 
 describe('a round of the event loop', () => {
+  let now = 0
   const newLoop = (): TurnLoop =>
-    new TurnLoop(new GatewayPort(createGatewayStart(1)), { ...systemTime, now: () => 1000 })
+    new TurnLoop(new GatewayPort(createGatewayStart(1)), { ...systemTime, now: () => (now += 10) })
   const member = (served: number[], id: number, canWait = true) => ({
     flush: () => served.push(id),
     onOthersServed: () => served.push(id),
@@ -64,16 +74,5 @@ describe('a round of the event loop', () => {
       await nextRound()
       expect(served).toHaveLength(1 + rounds * writesPerTurn)
     }
-  })
-
-  test('reads one bulk publisher beside an interactive client, and each in its turn', async () => {
-    const loop = newLoop()
-    const served: number[] = []
-    loop.onInteractive()
-    for (const id of [1, 2]) loop.yieldToOthers(member(served, id))
-    await nextRound()
-    expect(served).toEqual([1])
-    await nextRound()
-    expect(served).toEqual([1, 2])
   })
 })

@@ -1,0 +1,168 @@
+// Shares the time of a gateway thread between interactive clients, which wait for each answer (see
+// ReadPace), and work that comes in bulk: full-speed publishers, broadcasts, thousands of handshakes.
+//
+// That work waits here as small steps. Each round of the event loop runs one time slice of them, so an
+// interactive client waits for one slice at most. But a client that sends its next request as soon as it
+// has an answer would wait for a slice every time, so slices are followed by a pause for such eager clients.
+
+import type { TimeSource } from './time-source.ts'
+
+/**
+ * These kinds take turns. A `sweep` goes over many connections, to write to them or to check their
+ * deadlines. A `handshake` opens or closes one.
+ */
+const turns = ['read', 'sweep', 'handshake'] as const
+/** An `accept` waits until no `handshake` does, since the timeouts of those clients run already. */
+export type StepKind = (typeof turns)[number] | 'accept'
+
+/** A slice begins no further step after this time, in milliseconds, unless the thread is busy anyway. */
+const sliceMs = 0.1
+const sliceMsMax = 5
+/** Beside an eager client, steps get this share of the time. */
+const timeShare = 0.4
+/** A shorter pause would be over before the client gets the CPU, so short ones are added up. */
+const pauseMsMin = 1
+const pauseMsMax = 5
+/**
+ * Each interactive read buys so many milliseconds of slicing, up to a limit. So a client that sends now
+ * and then costs bulk traffic little.
+ */
+const slicingMs = 5
+const boughtMsMax = 100
+/** A read is eager if it comes within this time after an answer. It allows pauses for as long. */
+const eagerMs = 0.8
+/** So many handshake steps need not wait in each round, while no client is interactive. */
+const immediateSteps = 2
+
+export class SliceScheduler {
+  private readonly time: TimeSource
+  private readonly finishTurn: () => void
+  private readonly isEnabled: boolean
+  private readonly steps: Record<StepKind, (() => void)[]> = {
+    read: [],
+    sweep: [],
+    handshake: [],
+    accept: [],
+  }
+  private state: 'idle' | 'planned' | 'paused' = 'idle'
+  private plannedAt = 0
+  private stepCount = 0
+  private turn = 0
+  private immediateCount = 0
+  private lastRoundMs = 0
+  private slicingUntil = 0
+  /** Until this time, steps have had more than their share. */
+  private overdrawnUntil = 0
+  private eagerUntil = 0
+  private hasTimer = false
+
+  /**
+   * `finishTurn` does the work that is left to the end of a round, so that it counts for whoever caused it.
+   * A scheduler that is not enabled asks nobody to wait.
+   */
+  constructor(time: TimeSource, finishTurn: () => void, isEnabled: boolean) {
+    this.time = time
+    this.finishTurn = finishTurn
+    this.isEnabled = isEnabled
+  }
+
+  /** An interactive client has sent something. */
+  onInteractive(now: number, msSinceAnswer: number): void {
+    if (!this.isEnabled) return
+    this.slicingUntil = extended(this.slicingUntil, now, slicingMs)
+    if (msSinceAnswer < eagerMs) this.eagerUntil = extended(this.eagerUntil, now, eagerMs)
+    this.checkPause(now)
+  }
+
+  /** Whether traffic in bulk has to be divided into steps. */
+  isSlicing(now: number): boolean {
+    return now < this.slicingUntil
+  }
+
+  /** Whether a step of a handshake may run right now. If not, it has to be given to `add`. */
+  admitsHandshake(now: number): boolean {
+    if (!this.isEnabled) return true
+    if (this.isSlicing(now) || this.stepCount > 0) return false
+    if (this.state === 'idle') this.plan(now)
+    return this.immediateCount++ < immediateSteps
+  }
+
+  /** Runs a step right now if `admitsHandshake` allows that, or else later. */
+  pace(kind: 'handshake' | 'accept', step: () => void): void {
+    if (this.admitsHandshake(this.time.now())) step()
+    else this.add(kind, step)
+  }
+
+  add(kind: StepKind, step: () => void): void {
+    this.steps[kind].push(step)
+    this.stepCount++
+    if (this.state === 'idle') this.plan(this.time.now())
+  }
+
+  private plan(now: number): void {
+    this.plannedAt = now
+    if (now + pauseMsMin < this.pauseEnd()) {
+      this.state = 'paused'
+      this.checkPause(now)
+    } else {
+      this.state = 'planned'
+      setImmediate(this.runSlice)
+    }
+  }
+
+  private pauseEnd(): number {
+    return Math.min(this.overdrawnUntil, this.eagerUntil)
+  }
+
+  /** Timers count whole milliseconds, so most pauses are ended by a read. */
+  private checkPause(now: number): void {
+    if (this.state !== 'paused') return
+    if (now >= this.pauseEnd()) this.plan(now)
+    else if (!this.hasTimer) {
+      this.hasTimer = true
+      this.time.callAt(this.pauseEnd(), () => {
+        this.hasTimer = false
+        this.checkPause(this.time.now())
+      })
+    }
+  }
+
+  private readonly runSlice = (): void => {
+    const { time } = this
+    // What was read in this round is answered first.
+    this.finishTurn()
+    const start = time.now()
+    // Slices grow with the rest of the round, so that steps also advance on a busy thread. One long round
+    // says little: the thread may have been preempted.
+    const roundMs = start - this.plannedAt
+    const fairMs = Math.min(roundMs, this.lastRoundMs) * timeShare
+    const until = start + Math.min(Math.max(sliceMs, fairMs), sliceMsMax)
+    this.lastRoundMs = roundMs
+    this.immediateCount = 0
+    if (this.stepCount > 0) {
+      do this.takeStep()()
+      while (this.stepCount > 0 && time.now() < until)
+      this.finishTurn()
+    }
+    const end = time.now()
+    const from = Math.max(this.overdrawnUntil, start)
+    this.overdrawnUntil = Math.min(from + (end - start) / timeShare, end + pauseMsMax)
+    this.state = 'idle'
+    if (this.stepCount > 0) this.plan(end)
+  }
+
+  private takeStep(): () => void {
+    this.stepCount--
+    for (;;) {
+      this.turn = (this.turn + 1) % turns.length
+      const kind = turns[this.turn] as StepKind
+      let step = this.steps[kind].shift()
+      if (kind === 'handshake') step ??= this.steps.accept.shift()
+      if (step !== undefined) return step
+    }
+  }
+}
+
+function extended(until: number, now: number, ms: number): number {
+  return Math.min(Math.max(until, now) + ms, now + boughtMsMax)
+}

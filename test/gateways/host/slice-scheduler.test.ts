@@ -1,0 +1,148 @@
+// Bulk work beside interactive clients, on a clock that only the work itself moves.
+
+import { once } from 'node:events'
+import type { AddressInfo } from 'node:net'
+import { connect, createServer } from 'node:net'
+import { setImmediate as nextRound } from 'node:timers/promises'
+import { describe, expect, test } from 'vitest'
+import { paceAccepts } from '../../../gateways/host/admission.ts'
+import { BlockPool } from '../../../gateways/host/block-pool.ts'
+import { BusyPoll } from '../../../gateways/host/busy-poll.ts'
+import type { ConnectionOwner } from '../../../gateways/host/connection.ts'
+import { Connection } from '../../../gateways/host/connection.ts'
+import { createPipe } from '../../../gateways/host/pipe-transport.ts'
+import type { Peer, Session } from '../../../gateways/host/protocol.ts'
+import { TurnLoop } from '../../../gateways/host/turn-loop.ts'
+import { GatewayPort } from '../../../shared/bus/gateway-port.ts'
+import { createGatewayStart } from '../../shared/bus/fake-shard.ts'
+import { eventually } from '../../support/wait.ts'
+
+function newThread() {
+  const clock = { now: 1000, timers: [] as (() => void)[] }
+  const time = {
+    now: () => clock.now,
+    wall: () => 0,
+    callAt: (_: number, call: () => void) => clock.timers.push(call),
+  }
+  const loop = new TurnLoop(new GatewayPort(createGatewayStart(1)), time, undefined, true)
+  const done: string[] = []
+  const step = (name: string) => (): void => {
+    done.push(name)
+    clock.now += 0.25
+  }
+  return { clock, loop, slices: loop.slices, done, step }
+}
+
+describe('steps', () => {
+  test('of each kind take turns, and new connections wait for those that have begun', async () => {
+    const { slices, done, step } = newThread()
+    for (const kind of ['accept', 'read', 'read', 'handshake', 'handshake', 'sweep'] as const)
+      slices.add(kind, step(kind))
+    for (let round = 1; round <= 6; round++) {
+      await nextRound()
+      expect(done).toHaveLength(round)
+    }
+    expect(done.join(' ')).toBe('sweep handshake read handshake read accept')
+  })
+
+  test('of a few handshakes run at once, and those of many get a share of a busy thread', async () => {
+    const { clock, slices, done, step } = newThread()
+    for (let i = 0; i < 20; i++) slices.pace('handshake', step(''))
+    const counts = [done.length]
+    for (const otherWorkMs of [5, 5, 0]) {
+      clock.now += otherWorkMs
+      await nextRound()
+      counts.push(done.length)
+    }
+    expect(counts).toEqual([2, 3, 11, 12])
+  })
+
+  test.each([
+    ['an eager client', 0, 0.4],
+    ['one that takes its time', 2, 0.83],
+  ])('beside %s', async (_, msSinceAnswer, share) => {
+    const { clock, slices, done, step } = newThread()
+    for (let i = 0; i < 400; i++) slices.add('read', step(''))
+    while (clock.now < 1100) {
+      clock.now += 0.05
+      slices.onInteractive(clock.now, msSinceAnswer)
+      await nextRound()
+    }
+    expect((done.length * 0.25) / 100).toBeCloseTo(share, 1)
+  })
+
+  test('go on by a timer if the eager client falls silent', async () => {
+    const { clock, slices, done, step } = newThread()
+    for (let i = 0; i < 10; i++) slices.onInteractive(clock.now, 0)
+    for (let i = 0; i < 4; i++) slices.add('read', step(''))
+    for (let i = 0; i < 10; i++) await nextRound()
+    expect(done).toHaveLength(3)
+    clock.now += 2
+    clock.timers.pop()?.()
+    await nextRound()
+    expect(done).toHaveLength(4)
+  })
+})
+
+describe('a large read beside an interactive client', () => {
+  const sent = 'abcdefghijk'.repeat(2000)
+
+  function afterRead() {
+    const { clock, loop, done, step } = newThread()
+    const session = {
+      blocked: false,
+      onBytes: (chunk: Buffer) => step(chunk.toString())(),
+      onClosed: step('closed'),
+      resume: () => {},
+    }
+    const protocol = { name: '', createSession: () => session as Partial<Session> as Session }
+    const owner: Partial<ConnectionOwner> = {
+      loop,
+      busyPoll: new BusyPoll(loop.time, 0),
+      pool: new BlockPool(),
+      onGone: () => {},
+    }
+    const transport = Object.assign(createPipe()[0], { reusesBuffer: true })
+    const connection = new Connection(transport, {} as Peer, protocol, owner as ConnectionOwner)
+    loop.slices.onInteractive(clock.now, 2)
+    const chunk = Buffer.from(sent)
+    connection.onData(chunk)
+    connection.onDataEnd()
+    chunk.fill(0)
+    return { connection, loop, session, done }
+  }
+
+  test('reaches its session in steps and in order, and not while that is blocked', async () => {
+    const { connection, loop, session, done } = afterRead()
+    connection.onData(Buffer.from('more'))
+    await nextRound()
+    session.blocked = true
+    await nextRound()
+    expect(done).toEqual([sent.slice(0, 4096)])
+    session.blocked = false
+    loop.retryWaiting()
+    await eventually('all has come', () => done.join('') === `${sent}more`)
+    expect(done).toHaveLength(7)
+  })
+
+  test('is not lost if the socket breaks meanwhile', async () => {
+    const { connection, done } = afterRead()
+    connection.onClose()
+    await eventually('the session is closed', () => done.includes('closed'))
+    expect(done.join('')).toBe(`${sent}closed`)
+  })
+})
+
+test('a connection is set up in its turn, or closed if the listener is gone by then', async () => {
+  const waiting: (() => void)[] = []
+  const server = createServer((socket) => socket.end('hello')).listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  paceAccepts(server, (setUp) => waiting.push(setUp))
+  const { port } = server.address() as AddressInfo
+  const answers = [1, 2].map(async () => (await connect(port, '127.0.0.1').toArray()).join(''))
+  await eventually('both wait', () => waiting.length === 2)
+  waiting[0]?.()
+  server.close()
+  waiting[1]?.()
+  expect((await Promise.all(answers)).sort()).toEqual(['', 'hello'])
+})
