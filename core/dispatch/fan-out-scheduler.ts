@@ -4,6 +4,7 @@
 // work. So a turn has a budget for such messages. Those that exceed it are taken out of the ring into a
 // backlog of their connection, and so is all that the connection publishes or asks for after them, which
 // keeps its order. Backlogs take turns. The gateway stops reading from a connection whose backlog is long.
+// Large transactions and mass requeues use the same backlogs and the same budget.
 
 import type { ControlOp } from '../../shared/bus/control.ts'
 import type { GatewayEnd, ShardConnection } from '../state/connections.ts'
@@ -20,7 +21,8 @@ const quietAfterMs = 100
 export const backlogMax = 256
 /** Other clients count as active for so many milliseconds after their last publish or request. */
 const activeMs = 2
-/** Backlogs wait for other clients no longer than this at a time. */
+/** Backlogs wait for other clients so many times as long as they have worked, up to a limit. */
+const restFactor = 1.5
 const restMsMax = 50
 
 export class FanOutScheduler {
@@ -33,7 +35,7 @@ export class FanOutScheduler {
   private budget: number = copiesPerTurn
   /** When the last turn began. */
   private turnAt = 0
-  /** After a turn that has used up its budget, other clients get as much time, if they are active. */
+  /** After a turn that has used up its budget, other clients get their time, if they are active. */
   private restUntil = 0
   private othersSeenAt = 0
   /** How many records of this turn tell of no other client: fan-outs, settlements and the like. */
@@ -49,7 +51,12 @@ export class FanOutScheduler {
 
   beginTurn(): void {
     const { now } = this.state.clock
-    if (this.budget <= 0) this.restUntil = now + Math.min(restMsMax, now - this.turnAt)
+    if (this.budget <= 0) {
+      const tookMs = now - this.turnAt
+      this.restUntil = now + Math.min(restMsMax, tookMs * restFactor)
+      // Clients that were active had no chance to show it during that turn.
+      if (this.turnAt - this.othersSeenAt < activeMs) this.othersSeenAt = now
+    }
     this.turnAt = now
     this.budget = now - this.othersSeenAt > quietAfterMs ? copiesPerQuietTurn : copiesPerTurn
     this.discounted = 0
@@ -124,9 +131,10 @@ export class FanOutScheduler {
 
   private serve(connection: ShardConnection): void {
     const { backlog = [] } = connection
+    const before = this.budget
     let done = 0
     for (; this.budget > 0 && backlog[done]?.() === true; done++) this.budget--
-    if (done === 0) return
+    if (this.budget === before) return
     backlog.splice(0, done)
     if (this.suspended.has(connection)) return
     this.connections.delete(connection)

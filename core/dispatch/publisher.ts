@@ -40,12 +40,15 @@ import type { DeduplicatedMessages } from './deduplicated-messages.ts'
 import { addQueue, durableHere, queuesPerPart } from './destinations.ts'
 import type { Dispatcher } from './dispatch.ts'
 import type { FanOutScheduler } from './fan-out-scheduler.ts'
-import { wideRouteMin } from './fan-out-scheduler.ts'
+import { copiesPerTurn, wideRouteMin } from './fan-out-scheduler.ts'
 import type { GatewaySubscriptions } from './gateway-subscriptions.ts'
 import { DecodedFacts } from './message-facts.ts'
 import type { MessageTaps } from './message-taps.ts'
 import { chargePublish, ratesOf } from './publish-pauses.ts'
 import { SplitPublish } from './split-publish.ts'
+
+/** To commit a message costs about as much as so many further copies of it. */
+const commitCopies = 3
 
 /** Finds the queue that a direct reply-to name stands for, and its shard. */
 type ReplyQueueFinder = (key: string) => { readonly shard: number; readonly id: number } | undefined
@@ -175,12 +178,13 @@ export class Publisher {
   }
 
   /**
-   * Dispatches the messages of a transaction that commits, while there is room. Returns whether all
-   * are dispatched.
+   * Dispatches the messages of a transaction that commits, while there is room, and no more than a turn
+   * should.
    */
-  commit(channel: ShardChannel): boolean {
+  commit(channel: ShardChannel): 'done' | 'no room' | 'unfinished' {
     const { messages } = this.context
     let done = 0
+    let copies = 0
     this.isPermitted = channel.connection.rights !== undefined
     for (const { row, flags } of channel.held) {
       messages.writeEntry(row, this.heldWords, 0)
@@ -193,10 +197,15 @@ export class Publisher {
       }
       messages.release(row)
       done++
+      copies += commitCopies + route.counts.copies
+      if (copies >= copiesPerTurn) break
     }
     this.isPermitted = false
     channel.held.splice(0, done)
-    return channel.held.length === 0
+    if (channel.held.length === 0) return 'done'
+    if (copies < copiesPerTurn) return 'no room'
+    this.fanOuts.charge(copies)
+    return 'unfinished'
   }
 
   // HOT: once per publish

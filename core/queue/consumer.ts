@@ -25,6 +25,8 @@ export const Block = {
   credit: 32,
   /** A test has slowed it down (core/embedded/). */
   slowed: 64,
+  /** Its channel is giving back very many deliveries (requests/mass-requeue.ts). */
+  requeue: 128,
 } as const
 
 /** The ring from this shard to one gateway thread. */

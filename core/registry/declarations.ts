@@ -107,6 +107,8 @@ export class Declarations {
   private held: (() => void)[]
   /** Lists that are worked on, a little in each turn, oldest first. */
   private readonly lists: OpenList[]
+  /** What `removeOwner` has left for later turns. */
+  private readonly ownerSteps: (() => void)[] = []
 
   constructor(registry: Registry, topology: Topology, context: DeclarationsContext) {
     this.registry = registry
@@ -130,6 +132,15 @@ export class Declarations {
     const refuse = (): void => done({ error: notStored })
     const mayRefuse = op.op !== 'ownerGone' && op.op !== 'queueGone'
     this.decide(op, actor, undefined, done, { again, refuse: mayRefuse ? refuse : undefined })
+  }
+
+  /** Deletes the exclusive queues of a connection that was closed, a few in each turn. */
+  removeOwner(owner: string, done: () => void): void {
+    this.run({ op: 'ownerGone', owner }, undefined, () => {
+      if (this.topology.queuesByOwner.has(owner))
+        this.ownerSteps.push(() => this.removeOwner(owner, done))
+      else done()
+    })
   }
 
   /** `run` for a request that waits for room if the disk is full. */
@@ -225,7 +236,8 @@ export class Declarations {
       any = true
       this.undo()
     }
-    if (this.continueList()) any = true
+    if (this.continueList() || this.ownerSteps.length > 0) any = true
+    this.ownerSteps.shift()?.()
     if (!metadata.refuses && this.held.length > 0) {
       any = true
       for (const again of this.held.splice(0)) again()

@@ -4,7 +4,6 @@
 import type { ControlOp } from '../../shared/bus/control.ts'
 import { permissionFor } from '../../shared/topology/permissions.ts'
 import type { Permission } from '../../shared/topology/rights.ts'
-import type { FanOutScheduler } from '../dispatch/fan-out-scheduler.ts'
 import { senderOf } from '../dispatch/fan-out-scheduler.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { GatewayEnd, ShardConnection } from '../state/connections.ts'
@@ -14,23 +13,16 @@ import type { RequestParts } from './request-parts.ts'
 
 export class PermissionGate {
   private readonly parts: RequestParts
-  private readonly backlogs: FanOutScheduler
   private readonly randomBytes: (size: number) => Uint8Array
 
-  constructor(
-    parts: RequestParts,
-    backlogs: FanOutScheduler,
-    randomBytes: (size: number) => Uint8Array,
-  ) {
+  constructor(parts: RequestParts, randomBytes: (size: number) => Uint8Array) {
     this.parts = parts
-    this.backlogs = backlogs
     this.randomBytes = randomBytes
   }
 
   /** Calls `run` when it is the request's turn, and its permissions can be decided. */
   pass(end: GatewayEnd, request: number, given: ControlOp, run: (op: ControlOp) => void): void {
-    const { backlogs } = this
-    const { backendQuestions, state } = this.parts
+    const { backendQuestions, backlogs, state } = this.parts
     const connection = senderOf(end, given)
     if (connection !== undefined && given.op === 'recheckAccess')
       state.setGrant(connection, given.grant)

@@ -139,12 +139,24 @@ export class RequestHandler {
       if (!queue.deleted && queue.consumers.all.size === 0) this.deleteAllUnused([queue], () => {})
     }
     for (const channel of this.committing) {
-      if (!publisher.commit(channel)) continue
+      const progress = publisher.commit(channel)
+      if (progress === 'no room') continue
       any = true
       this.committing.delete(channel)
-      this.committed(channel, 0, false)
+      if (progress === 'done') this.committed(channel, 0, false)
+      else this.commitInBacklog(publisher, channel)
     }
     return any
+  }
+
+  /** A close waits behind the backlog, so a client that goes away does not cut its transaction in two. */
+  private commitInBacklog(publisher: Publisher, channel: ShardChannel): void {
+    this.parts.backlogs.defer(channel.connection, () => {
+      const progress = publisher.commit(channel)
+      if (progress === 'no room') this.committing.add(channel)
+      else if (progress === 'done') this.committed(channel, 0, channel.closed)
+      return progress !== 'unfinished'
+    })
   }
 
   /** Carries out an operator's command. Only shard 0 can do this. */
@@ -555,7 +567,7 @@ export class RequestHandler {
     }
     this.deleteAllUnused(unused, () => {
       if (this.declarations === undefined) gone()
-      else this.declarations.run({ op: 'ownerGone', owner: connection.owner }, undefined, gone)
+      else this.declarations.removeOwner(connection.owner, gone)
     })
   }
 

@@ -3,6 +3,7 @@
 import type { BackendQuestions } from '../dispatch/backend-questions.ts'
 import type { DeduplicatingExchanges } from '../dispatch/deduplicating-exchanges.ts'
 import type { DelayedReleases } from '../dispatch/delayed-releases.ts'
+import type { FanOutScheduler } from '../dispatch/fan-out-scheduler.ts'
 import type { GatewaySubscriptions } from '../dispatch/gateway-subscriptions.ts'
 import type { MessageTaps } from '../dispatch/message-taps.ts'
 import type { Redrives } from '../operator/redrive.ts'
@@ -14,6 +15,7 @@ import type { StreamClients } from './stream-clients.ts'
 
 export interface RequestParts {
   readonly state: ShardState
+  readonly backlogs: FanOutScheduler
   readonly backendQuestions: BackendQuestions
   readonly queues: QueueFactory
   readonly delayed: DelayedReleases

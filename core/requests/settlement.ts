@@ -23,6 +23,7 @@ export function settle(state: ShardState, end: GatewayEnd, i: number): void {
   const outcome = words[i + 3] as number
   const { unacked } = channel
   if (words[i + 4] === 1) {
+    channel.finishRequeue?.()
     settleUpTo(state, channel, id, outcome)
     return
   }
@@ -54,10 +55,16 @@ export function setPrefetch(end: GatewayEnd, op: Op<'setPrefetch'>): void {
 
 /** Settles every outstanding delivery of the channel. */
 export function settleAll(state: ShardState, channel: ShardChannel, outcome: number): void {
+  channel.finishRequeue?.()
   settleUpTo(state, channel, (channel.unacked.next - 1) | 0, outcome)
 }
 
-function settleUpTo(state: ShardState, channel: ShardChannel, id: number, outcome: number): void {
+export function settleUpTo(
+  state: ShardState,
+  channel: ShardChannel,
+  id: number,
+  outcome: number,
+): void {
   const { unacked } = channel
   const end = unacked.next
   for (let next = unacked.base; next !== end && ((id - next) | 0) >= 0; next = (next + 1) | 0) {

@@ -33,6 +33,7 @@ import { Redrives } from '../operator/redrive.ts'
 import { Block } from '../queue/consumer.ts'
 import type { Queue } from '../queue/queue.ts'
 import { DeliveryTimeouts } from '../requests/delivery-timeouts.ts'
+import { requeueBeforeClose, takesSettlement } from '../requests/mass-requeue.ts'
 import { PermissionGate } from '../requests/permission-gate.ts'
 import { ReplyQueues } from '../requests/reply-queues.ts'
 import { RequestHandler } from '../requests/request-handler.ts'
@@ -84,6 +85,11 @@ export interface ShardOptions {
  * readers can start while this shard still works.
  */
 const recordsPerFlush = 512
+/**
+ * The HTTP gateway can send thousands of logins at once. Its clients wait for each answer, so no order
+ * depends on reading all of its records in one turn.
+ */
+export const httpRecordsPerTurn = 32
 /** How many messages timers may handle in one turn. That takes about half a millisecond. */
 const timerBudget = 1000
 /** The counters are written once in so many milliseconds, and when somebody asks for them. */
@@ -142,6 +148,7 @@ export class Shard {
     this.fanOuts = new FanOutScheduler(state)
     this.parts = {
       state,
+      backlogs: this.fanOuts,
       backendQuestions: new BackendQuestions(state, this.fanOuts),
       queues,
       delayed: new DelayedReleases(state, splitting, deduplicated),
@@ -154,7 +161,7 @@ export class Shard {
       taps,
     }
     this.requests = new RequestHandler(this.parts, options)
-    this.gate = new PermissionGate(this.parts, this.fanOuts, options.registry.randomBytes)
+    this.gate = new PermissionGate(this.parts, options.registry.randomBytes)
     this.publisher = new Publisher(
       state,
       dispatcher,
@@ -315,6 +322,7 @@ export class Shard {
     const { state } = this
     const { words } = end.in
     let count = 0
+    const countMax = end.name === 'http' ? httpRecordsPerTurn : -1
     if (end.arrival !== 0) state.messages.arrival = end.arrival
     for (let i = end.in.next(); i >= 0; i = end.in.next()) {
       const type = (words[i] as number) & 255
@@ -332,6 +340,7 @@ export class Shard {
         this.flush()
         if (end.in.release()) end.bell.ring()
       }
+      if (count === countMax) break
     }
     if (end.in.release()) end.bell.ring()
     state.messages.arrival = state.clock.now
@@ -344,8 +353,9 @@ export class Shard {
     const { state } = this
     const { words } = end.in
     this.fanOuts.discount()
-    if (type === Record.settle) settle(state, end, i)
-    else if (type === Record.credit) credit(end, i)
+    if (type === Record.settle) {
+      if (!takesSettlement(this.parts, end, i)) settle(state, end, i)
+    } else if (type === Record.credit) credit(end, i)
     else if (type === Record.linkCredit) linkCredit(end, i)
     else if (type === Record.grant) grant(state, end, i)
     else if (type === Record.seal) state.reclaimer.seal(words[i + 1] as number)
@@ -362,6 +372,7 @@ export class Shard {
     const payload = end.assembler.take(end.in, i)
     if (payload === undefined) return true
     const op = unpack<ControlOp>(payload)
+    requeueBeforeClose(this.parts, end, op)
     this.gate.pass(end, request, op, (passed) => this.requests.onGateway(end, request, passed))
     return true
   }

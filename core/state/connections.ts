@@ -171,6 +171,8 @@ export class ShardChannel implements ConsumerChannel, Receipt {
   commitRequest: number
   commitOpen: number
   commitRefused: boolean
+  /** Set while a requeue is spread over turns. It has to be called before another range is settled. */
+  finishRequeue: (() => void) | undefined = undefined
 
   private readonly onConfirmed: (channel: ShardChannel) => void
 

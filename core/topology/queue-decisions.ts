@@ -97,10 +97,15 @@ function conditionalDelete(resource: string, flag: string): Refusal {
   )
 }
 
-/** Deletes the exclusive queues of a connection that was closed. */
+/** A connection can own thousands of queues. To delete so many takes about half a millisecond. */
+export const ownedQueuesPerDecision = 8
+
+/** Deletes some of the exclusive queues of a connection that was closed. */
 export function deleteOwnedQueues(context: RegistryContext, owner: string): Decision {
-  const owned = context.topology.queuesByOwner.get(owner)
-  return owned === undefined ? unchanged() : decided(queueDeletion([...owned]))
+  const some: QueueRecord[] = []
+  for (const queue of context.topology.queuesByOwner.get(owner) ?? [])
+    if (some.push(queue) === ownedQueuesPerDecision) break
+  return some.length === 0 ? unchanged() : decided(queueDeletion(some))
 }
 
 /** Deletes a queue that has expired, or whose last consumer has left (auto-delete). */
