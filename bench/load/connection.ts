@@ -5,6 +5,7 @@
 
 import type { Socket } from 'node:net'
 import { connect } from 'node:net'
+import { connect as connectTls } from 'node:tls'
 import { FrameScanner } from './frame-scanner.ts'
 import { long, MethodId, methodFrame, PROTOCOL_HEADER, short, table, u8, u16, u32 } from './wire.ts'
 
@@ -16,6 +17,7 @@ export type Target = {
   readonly password: string
   readonly vhost: string
   /** Of its other protocols, where they are not the usual ones. */
+  readonly tlsPort?: number
   readonly stompPort?: number
   readonly streamPort?: number
   readonly webStompPort?: number
@@ -79,19 +81,22 @@ export class LoadConnection {
       stamps,
     )
     this.scanner = scanner
-    this.socket = connect({
+    const options = {
       host: target.host,
       port: target.port,
       noDelay: true,
       onread: {
         buffer: readBuffer,
-        callback: (size) => {
+        callback: (size: number) => {
           this.bytesRead += size
           this.#scan(readBuffer, size)
           return true
         },
       },
-    })
+    }
+    this.socket = target.tlsPort
+      ? connectTls({ ...options, port: target.tlsPort, rejectUnauthorized: false })
+      : connect(options)
     this.socket.on('error', (error) => this.#fail(error))
     this.socket.on('close', () => {
       if (!this.#closing) this.#fail(new Error('the broker closed the socket'))

@@ -9,6 +9,8 @@ export type LoadOptions = {
   readonly user: string
   readonly password: string
   readonly vhost: string
+  /** Unless this is 0, AMQP 0-9-1 is spoken over TLS on this port. */
+  readonly tlsPort: number
   /** Where STOMP is spoken, over TCP and over WebSocket. */
   readonly stompPort: number
   readonly webStompPort: number
@@ -98,6 +100,8 @@ export const loadModes = [
   'link-federated-queue',
   'scale-queues',
   'scale-purge',
+  'scale-requeue',
+  'scale-commit',
   'scale-connections',
   'scale-storm',
   'scale-slow-readers',
@@ -122,6 +126,7 @@ export const defaultLoadOptions: LoadOptions = {
   user: 'guest',
   password: 'guest',
   vhost: '/',
+  tlsPort: 0,
   stompPort: 61613,
   webStompPort: 15674,
   streamPort: 5552,
@@ -202,6 +207,7 @@ export function parseLoadOptions(args: readonly string[]): LoadOptions {
     user: text('user'),
     password: text('password'),
     vhost: text('vhost'),
+    tlsPort: number('tlsPort'),
     stompPort: number('stompPort'),
     webStompPort: number('webStompPort'),
     streamPort: number('streamPort'),

@@ -78,6 +78,31 @@ const purge: Task = async (run) => {
   }
 }
 
+/** A channel closes that has `messages` unacknowledged deliveries. */
+const requeue: Task = async (run) => {
+  const { options, topology } = run
+  const consumer = await openConnection(options)
+  run.connections.push(consumer)
+  await consumer.openChannel(1)
+  await startConsumer(consumer, topology.queues[0] ?? '', String(options.messages + 1), 0)
+  await publish(run)
+  while ((consumer.scanner.deliveriesOn[1] ?? 0) < options.messages) await sleep(50)
+  return () => consumer.closeChannel(1).then(() => options.messages)
+}
+
+/** Commits a transaction of `messages` messages. */
+const commit: Task = async (run) => {
+  const { control, options, topology } = run
+  await control.request(1, methodFrame(1, MethodId.txSelect), MethodId.txSelectOk)
+  await publish(run)
+  // This is answered when the broker has read all messages.
+  await declareQueue(control, topology.queues[0] ?? '')
+  return async () => {
+    await control.request(1, methodFrame(1, MethodId.txCommit), MethodId.txCommitOk)
+    return options.messages
+  }
+}
+
 /** `consumers` connections, each with a channel and a consumer, stay open for `seconds`. */
 const stayConnected: Task = async (run) => {
   await connectAll(run, OPEN_BATCH)
@@ -143,6 +168,8 @@ async function publish({ control, options, topology }: Run): Promise<void> {
 const tasks: Readonly<Record<string, Task>> = {
   'scale-queues': bindQueues,
   'scale-purge': purge,
+  'scale-requeue': requeue,
+  'scale-commit': commit,
   'scale-connections': stayConnected,
   'scale-storm': reconnect,
   'scale-slow-readers': stopReading,

@@ -1,6 +1,8 @@
 /**
  * The login storm: the latency of a steady flow of messages while 2,000 clients log in at once, against
  * that of the second before. `sha256` needs no backend, so it shows what new connections cost anyway.
+ * `control` is that storm at a second broker, so it shows what it costs to share only the machine.
+ * `rabbitmq` runs only when it is named.
  *
  *   node dist/bench/logins/main.js [--rounds 3] [--clients 2000] [--set key=value] [BACKEND ...]
  */
@@ -13,10 +15,12 @@ import { Worker } from 'node:worker_threads'
 import { connect } from 'amqplib'
 import { scryptAlgorithm, sha256Algorithm } from '../../shared/topology/passwords.ts'
 import type { Target } from '../load/connection.ts'
+import type { Broker } from '../peers/broker.ts'
+import { findRabbitmq, startRabbitmq } from '../peers/rabbitmq.ts'
 import { startWarren } from '../peers/warren.ts'
 import { median, medianRatio } from '../runner/statistics.ts'
 
-const backends = ['sha256', 'scrypt', 'ldap', 'http', 'oauth2']
+const backends = ['control', 'sha256', 'scrypt', 'ldap', 'http', 'oauth2']
 const { positionals, values: options } = parseArgs({
   allowPositionals: true,
   options: {
@@ -73,6 +77,13 @@ async function setUser({ managementPort }: Target, backend: string): Promise<voi
   })
 }
 
+function startBroker(backend: string, args: readonly string[]): Promise<Broker> {
+  if (backend !== 'rabbitmq') return startWarren('Warren', args, undefined, true)
+  const installation = findRabbitmq(process.env)
+  if (installation === undefined) throw new Error('RabbitMQ is not installed: see bench/README.md')
+  return startRabbitmq(installation)
+}
+
 async function measure(backend: string): Promise<string> {
   const storm = new Worker(new URL(`./storm${extname(import.meta.url)}`, import.meta.url), {
     workerData: { backend, count: Number(options.clients) },
@@ -83,12 +94,13 @@ async function measure(backend: string): Promise<string> {
   }
   const [settings] = await once(storm, 'message')
   const args = [...settings, ...options.set].flatMap((setting) => ['--set', setting])
-  const broker = await startWarren('Warren', args, undefined, true)
-  const flow = await startFlow(broker.target)
+  const broker = await startBroker(backend, args)
+  const second = backend === 'control' ? await startWarren('second', args) : undefined
+  const flow = await startFlow((second ?? broker).target)
   const rounds: number[][] = []
   let refused = 0
   for (let round = 0; round < Number(options.rounds); round++) {
-    await setUser(broker.target, backend)
+    if (backend !== 'rabbitmq') await setUser(broker.target, backend)
     await sleep(300)
     flow.take()
     await sleep(1000)
@@ -99,7 +111,7 @@ async function measure(backend: string): Promise<string> {
     await ask('close')
   }
   await flow.stop()
-  await Promise.all([broker.stop(), storm.terminate()])
+  await Promise.all([broker.stop(), second?.stop(), storm.terminate()])
   const column = (i: number): number[] => rounds.map((round) => round[i] as number)
   const figures = [
     ...[0, 1, 3, 2, 4].map((i) => median(column(i))),
@@ -108,7 +120,7 @@ async function measure(backend: string): Promise<string> {
   return `| ${backend} | ${refused} | ${figures.map((figure) => figure.toFixed(2)).join(' | ')} |\n`
 }
 
-const unknown = positionals.find((name) => !backends.includes(name))
+const unknown = positionals.find((name) => name !== 'rabbitmq' && !backends.includes(name))
 if (unknown !== undefined) throw new Error(`${unknown} is none of ${backends.join(', ')}`)
 process.stdout.write(
   '| backend | refused | storm, s | p50 before, ms | p50 during | p99 before | p99 during | ratio of p99 |\n',

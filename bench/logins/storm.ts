@@ -46,6 +46,7 @@ async function setUp(): Promise<Setup> {
       settings: [...chain, ...settings],
     }
   }
+  if (backend === 'rabbitmq') return { logins: users.map(() => ({})), settings: [] }
   return { logins: users.map(() => ({ user: 'app', password: 'secret' })), settings: [] }
 }
 

@@ -4,6 +4,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { extname, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { writeSelfSigned } from '../../core/cli/self-signed.ts'
 import { serviceListeners } from '../../shared/config/services.ts'
 import type { Broker } from './broker.ts'
 import { freePort, launchBroker } from './broker.ts'
@@ -23,22 +24,28 @@ export function mainOfBuild(folder: string): string {
   return main
 }
 
-/** Starts Warren on free ports of the loopback with its defaults and `args`; with `http`, also its HTTP API. */
+/**
+ * Starts Warren on free ports of the loopback with its defaults and `args`; with `http`, also its HTTP API.
+ * With `tls`, loads reach it over TLS.
+ */
 export async function startWarren(
   label: string,
   args: readonly string[],
   main: string = ownMain,
   http = false,
+  tls = false,
 ): Promise<Broker> {
   const port = await freePort()
-  const dataDir = mkdtempSync(join(tmpdir(), 'warren-bench-'))
+  const folder = mkdtempSync(join(tmpdir(), 'warren-bench-'))
   const [stompPort, webStompPort] = [await freePort(), await freePort()]
   const streamPort = await freePort()
   const mqttPort = await freePort()
   const httpPorts = http
     ? { managementPort: await freePort(), prometheusPort: await freePort() }
     : undefined
+  const tlsPort = tls ? await freePort() : 0
   const listeners = [
+    ...(tls ? tlsSettings(tlsPort, folder) : []),
     `listeners.tcp.default=127.0.0.1:${port}`,
     `stomp.listeners.tcp.default=127.0.0.1:${stompPort}`,
     `web_stomp.tcp.default=127.0.0.1:${webStompPort}`,
@@ -54,13 +61,29 @@ export async function startWarren(
   return launchBroker({
     label,
     command: process.execPath,
-    args: [main, 'start', '--data-dir', dataDir, ...listeners, ...args],
+    args: [main, 'start', '--data-dir', join(folder, 'data'), ...listeners, ...args],
     env: { ...amqpOnly(), ...process.env },
     port,
-    ports: { stompPort, webStompPort, streamPort, mqttPort, ...httpPorts },
+    ports: {
+      ...(tls ? { tlsPort } : {}),
+      stompPort,
+      webStompPort,
+      streamPort,
+      mqttPort,
+      ...httpPorts,
+    },
     readyTimeoutMs: READY_TIMEOUT_MS,
-    cleanUp: () => rmSync(dataDir, { recursive: true, force: true }),
+    cleanUp: () => rmSync(folder, { recursive: true, force: true }),
   })
+}
+
+function tlsSettings(port: number, dir: string): string[] {
+  writeSelfSigned([], { dir, days: '365' })
+  return [
+    `listeners.ssl.default=127.0.0.1:${port}`,
+    `ssl_options.certfile=${join(dir, 'server.pem')}`,
+    `ssl_options.keyfile=${join(dir, 'server.key')}`,
+  ]
 }
 
 // Other protocols are served where a scenario says so: their usual ports may be taken.

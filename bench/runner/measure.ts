@@ -80,7 +80,7 @@ export async function measureAll(
       progress.failed(warren.broker.label, text)
       continue
     }
-    const session = new Session(scenario, options, progress, peer)
+    const session = new Session(scenario, options, progress, peer, warren.broker)
     await session.run(pair)
     rows.push(...session.rows(pair))
     failures.push(...session.failures)
@@ -103,15 +103,18 @@ async function brokersOf(
   if (scenario.variants === undefined) return peer === undefined ? [warren] : [warren, peer]
   if (options.peer.kind === 'build') {
     // Two builds are compared under one setting, not two settings of one build.
-    const { label, args } = scenario.variants[0]
-    const other = await startWarren(otherBuild, args, mainOfBuild(options.peer.folder))
-    return [await startWarren(label, args), other].map((broker) => ({ broker, max: undefined }))
+    const { label, args, tls } = scenario.variants[0]
+    const other = await startWarren(otherBuild, args, mainOfBuild(options.peer.folder), false, tls)
+    return [await startWarren(label, args, undefined, false, tls), other].map((broker) => ({
+      broker,
+      max: undefined,
+    }))
   }
   const subjects: Subject[] = []
   for (const variant of scenario.variants) {
     if (variant === undefined) continue
-    const { label, args } = variant
-    subjects.push({ broker: await startWarren(label, args), max: undefined })
+    const { label, args, tls } = variant
+    subjects.push({ broker: await startWarren(label, args, undefined, false, tls), max: undefined })
   }
   return subjects
 }
@@ -136,6 +139,8 @@ class Session {
   readonly #options: RunnerOptions
   readonly #progress: Progress
   readonly #peer: Subject | undefined
+  /** The main Warren, which is idle while a scenario runs on brokers of its own. */
+  readonly #control: Broker
   /** Values by broker label, then metric id, one per round. */
   readonly #values: Map<string, Map<string, number[]>>
   readonly failures: Failure[]
@@ -150,11 +155,13 @@ class Session {
     options: RunnerOptions,
     progress: Progress,
     peer: Subject | undefined,
+    control: Broker,
   ) {
     this.#scenario = scenario
     this.#options = options
     this.#progress = progress
     this.#peer = peer
+    this.#control = control
     this.#values = new Map()
     this.failures = []
     this.#deep = new Map()
@@ -213,8 +220,10 @@ class Session {
       first,
       comparesBuilds: this.#comparesBuilds(),
       load,
-      withBystander: (options) =>
-        runBystander(broker.target, () => load({ ...options, brokerPid: 0 })),
+      withBystander: (options, apart) =>
+        runBystander(apart ? this.#control.target : broker.target, () =>
+          load({ ...options, brokerPid: 0 }),
+        ),
       deep: (options) => this.#runDeep(subject, options),
       restart: async () => (await subject.broker.restart()) / 1000,
       megabytes: () => subject.broker.megabytes() ?? Number.NaN,

@@ -36,52 +36,82 @@ export const fairnessScenarios: readonly Scenario[] = [
       return { rate, published, share: rate / alone.deliveredPerS, wait: (backlog / rate) * 1e6 }
     },
   },
-  beside('16b', 'a publisher of 16 B', {}),
-  beside('ten', 'ten publishers of 16 B', tenPairs),
-  beside('persistent', 'persistent 1 KiB with confirms and acks', {
+  ...beside('16b', 'a publisher of 16 B', {}),
+  ...beside('ten', 'ten publishers of 16 B', tenPairs),
+  ...beside('persistent', 'persistent 1 KiB with confirms and acks', {
     ...acks,
     size: 1024,
     persistent: true,
     confirm: 1000,
   }),
-  beside('huge', 'messages of 8 MiB', { size: 8 * 1024 * 1024, confirm: 2 }),
-  beside('mqtt', 'an MQTT publisher', { mode: 'mqtt', size: 64 }),
-  beside('stomp', 'a STOMP publisher', { mode: 'stomp', size: 64 }),
-  beside('amqp10', 'an AMQP 1.0 publisher', { mode: 'amqp10', prefetch: 1000 }),
-  beside('stream', 'a stream publisher', { mode: 'log' }),
-  beside('declare', 'declarations over 20 channels', { mode: 'library-declare', concurrency: 20 }),
-  beside('purge-transient', 'the purge of 1 M messages', purge),
-  beside('purge-durable', 'the purge of 1 M persistent messages', { ...purge, persistent: true }),
-  beside('fan-out', 'a fan-out to 10 k queues', { ...wide, consumers: 0 }),
-  beside('broadcast', 'a fan-out to 10 k connections', {
+  ...beside('huge', 'messages of 8 MiB', { size: 8 * 1024 * 1024, confirm: 2 }),
+  ...beside('mqtt', 'an MQTT publisher', { mode: 'mqtt', size: 64 }),
+  ...beside('stomp', 'a STOMP publisher', { mode: 'stomp', size: 64 }),
+  ...beside('tls', 'a publisher of 16 B over TLS', {}, true),
+  ...beside('websocket', 'a STOMP publisher over WebSocket', {
+    mode: 'stomp',
+    web: true,
+    size: 64,
+  }),
+  ...beside('amqp10', 'an AMQP 1.0 publisher', { mode: 'amqp10', prefetch: 1000 }),
+  ...beside('stream', 'a stream publisher', { mode: 'log' }),
+  ...beside('declare', 'declarations over 20 channels', {
+    mode: 'library-declare',
+    concurrency: 20,
+  }),
+  ...beside('purge-transient', 'the purge of 1 M messages', purge),
+  ...beside('purge-durable', 'the purge of 1 M persistent messages', {
+    ...purge,
+    persistent: true,
+  }),
+  ...beside('requeue', 'the requeue of 1 M deliveries', { ...purge, mode: 'scale-requeue' }),
+  ...beside('commit', 'the commit of 200 k messages', { mode: 'scale-commit', messages: 200_000 }),
+  ...beside('fan-out', 'a fan-out to 10 k queues', { ...wide, consumers: 0 }),
+  ...beside('broadcast', 'a fan-out to 10 k connections', {
     ...wide,
     consumers: 10_000,
     confirm: 0,
     rate: 2,
   }),
-  beside('idle', '10 k idle connections', { mode: 'scale-connections', consumers: 10_000 }),
-  beside('storm', '5000 clients that reconnect', { mode: 'scale-storm', consumers: 5000 }),
+  ...beside('idle', '10 k idle connections', { mode: 'scale-connections', consumers: 10_000 }),
+  ...beside('storm', '5000 clients that reconnect', { mode: 'scale-storm', consumers: 5000 }),
 ]
 
-function beside(name: string, what: string, options: Partial<LoadOptions>): Scenario {
-  return {
-    name: `beside-${name}`,
-    variants: [{ label: 'Warren', args: [] }],
+/**
+ * `apart-NAME` is the control of `beside-NAME`: the bystander has a second broker to itself, so it shares
+ * only the machine with the load.
+ */
+function beside(
+  name: string,
+  what: string,
+  options: Partial<LoadOptions>,
+  tls = false,
+): Scenario[] {
+  return [false, true].map((apart) => ({
+    name: `${apart ? 'apart' : 'beside'}-${name}`,
+    variants: [{ label: 'Warren', args: [], tls }],
     onDemand: true,
     metrics: [
-      cost('mean', `round trip beside ${what}: mean, to alone`, 'x', 3),
+      apart
+        ? cost('mean', `round trip apart from ${what}: mean, to alone`, 'x')
+        : cost('mean', `round trip beside ${what}: mean, to alone`, 'x', 3),
       cost('p99', '  p99', 'us'),
       cost('p99Alone', '  p99 alone', 'us'),
       cost('max', '  longest', 'us'),
+      options.mode?.startsWith('scale')
+        ? cost('seconds', '  the load took', 's')
+        : { id: 'rate', title: '  rate of the load', unit: 'msg/s', better: 'more' },
     ],
     run: async ({ withBystander }) => {
-      const { alone, beside } = await withBystander(options)
+      const { alone, beside, result } = await withBystander(options, apart)
       return {
         mean: beside.mean / alone.mean,
         p99: beside.p99,
         p99Alone: alone.p99,
         max: beside.max,
+        seconds: result.seconds,
+        rate: result.deliveredPerS || result.roundsPerS || result.publishedPerS,
       }
     },
-  }
+  }))
 }

@@ -38,8 +38,8 @@ export type ScenarioContext = {
   readonly comparesBuilds: boolean
   /** Runs the load generator; rejects if the run failed. Times default to the runner's. */
   load(options: Partial<LoadOptions>): Promise<LoadResult>
-  /** Runs a load beside a client that waits for each of its own messages. */
-  withBystander(options: Partial<LoadOptions>): Promise<BystanderRun>
+  /** Runs a load beside a client that waits for each of its own messages; `apart`: at another broker. */
+  withBystander(options: Partial<LoadOptions>, apart: boolean): Promise<BystanderRun>
   /** Runs a deep load (`mode` is set), looking at the broker's memory all the while. */
   deep(options: Partial<LoadOptions>): Promise<DeepRun>
   /** Kills the broker and starts it again; seconds until it takes a connection. */
@@ -74,7 +74,11 @@ export type Scenario = {
   run(context: ScenarioContext): Promise<Measurement>
 }
 
-export type Variant = { readonly label: string; readonly args: readonly string[] }
+export type Variant = {
+  readonly label: string
+  readonly args: readonly string[]
+  readonly tls?: boolean
+}
 
 /** A scenario whose only figure is deliveries per second of one load. */
 export function throughputScenario(

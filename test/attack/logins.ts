@@ -11,6 +11,8 @@ import type { Attack, ListenerName } from './target.ts'
 /** What all guesses begin with. They have the length of the right password. */
 export const guessPrefix = 'Guess'
 const count = 50_000
+/** More than the 10,000 that the broker has to answer, since it cannot be faster than the attacker. */
+const offeredPerSecond = 11_000
 
 /** Nine of ten come over HTTP sockets that stay open, and each of the others over a new connection. */
 export const wrongLogins: Attack = async (target) => {
@@ -22,7 +24,7 @@ export const wrongLogins: Attack = async (target) => {
     text: Buffer.concat(login).toString('latin1'),
   }))
   const start = performance.now()
-  await paced(count, 10_000, (index) => {
+  await paced(count, offeredPerSecond, (index) => {
     const guess = guessPrefix + String(index).padStart(password.length - guessPrefix.length, '0')
     const login = logins[index % (logins.length * 10)]
     if (login !== undefined) {

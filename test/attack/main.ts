@@ -5,6 +5,8 @@ import { once } from 'node:events'
 import { parseArgs } from 'node:util'
 import { Worker } from 'node:worker_threads'
 import { password } from '../fuzz/input.ts'
+import type { Broker } from '../support/broker.ts'
+import { startWarren } from '../support/broker.ts'
 import { pause, within } from '../support/wait.ts'
 import { guessPrefix, wrongLogins } from './logins.ts'
 import { churn, decompressionBombs, headerBombs, pathTricks, patterns } from './payloads.ts'
@@ -35,19 +37,18 @@ const { positionals, values } = parseArgs({
   options: { set: { type: 'string', multiple: true } },
 })
 console.log(
-  '| Attack | What was done | Memory | Log | p99 before | p99 during | Longest | Result |',
+  '| Attack | What was done | Memory | Log | p99 before | p99 during | Control | Longest | Result |',
 )
-console.log('| --- | --- | --- | --- | --- | --- | --- | --- |')
+console.log('| --- | --- | --- | --- | --- | --- | --- | --- | --- |')
+// A second bystander at a broker that nobody attacks shows what it costs to share only the machine.
+const spared = await startWarren()
+const control = startBystander(spared)
 for (const name of positionals.length > 0 ? positionals : Object.keys(attacks)) {
   const attack = attacks[name]
   if (attack === undefined) throw new Error(`the attacks are: ${Object.keys(attacks).join(', ')}`)
   const target = await Target.start(values.set ?? [])
-  const bystander = new Worker(new URL('bystander.js', import.meta.url), {
-    workerData: target.broker.port,
-  })
+  const bystander = startBystander(target.broker)
   try {
-    // A bystander that has lost its connection shows by not answering.
-    bystander.on('error', () => {})
     console.log(`| ${name} | ${(await observe(attack, target, bystander)).join(' | ')} |`)
   } catch (error) {
     console.log(`| ${name} | FAILED: ${error} |\n${target.broker.process?.output().slice(-2000)}`)
@@ -57,6 +58,16 @@ for (const name of positionals.length > 0 ? positionals : Object.keys(attacks)) 
     await target.stop()
   }
 }
+await control.terminate()
+await spared.stop()
+
+function startBystander({ port }: Broker): Worker {
+  // A bystander that has lost its connection shows by not answering.
+  return new Worker(new URL('bystander.js', import.meta.url), { workerData: port }).on(
+    'error',
+    () => {},
+  )
+}
 
 async function observe(attack: Attack, target: Target, bystander: Worker): Promise<string[]> {
   // The first second is for warming up.
@@ -65,6 +76,7 @@ async function observe(attack: Attack, target: Target, bystander: Worker): Promi
   await roundTrips(bystander)
   await pause(2000)
   const before = await roundTrips(bystander)
+  await roundTrips(control)
   const megabytes = target.peakMegabytes()
   const failures: string[] = []
   const done = await within('the attack ends', attack(target), 120_000).catch((error: Error) => {
@@ -72,6 +84,7 @@ async function observe(attack: Attack, target: Target, bystander: Worker): Promi
     return ''
   })
   const during = await roundTrips(bystander)
+  const apart = await roundTrips(control)
   const growth = target.peakMegabytes() - megabytes
   const logs = target.logs()
   if (growth > growthMegabytesMax) failures.push('memory')
@@ -84,7 +97,7 @@ async function observe(attack: Attack, target: Target, bystander: Worker): Promi
     done,
     `+${growth} MB`,
     `${Math.round(logs.length / 1000)} kB`,
-    ...[before.p99, during.p99, during.longest].map((ms) => `${ms.toFixed(1)} ms`),
+    ...[before.p99, during.p99, apart.p99, during.longest].map((ms) => `${ms.toFixed(1)} ms`),
     failures.length > 0 ? `FAILED: ${failures.join('; ')}` : held,
   ]
 }
