@@ -11,6 +11,9 @@ export interface ClusterMember {
   readonly problem: string | undefined
   /** How many blocks of the replication log the node is behind; undefined if that is not known. */
   readonly lag: number | undefined
+  /** Only the leader has these: the nodes that wait to join, and whether a join or leave is under way. */
+  readonly waiting?: readonly string[]
+  readonly isResizing?: boolean
   /** Undefined for a node that is down. */
   readonly process: ProcessFacts | undefined
 }
@@ -24,11 +27,64 @@ export interface ProcessFacts {
   readonly localToken: { readonly file: string; readonly token: string }
 }
 
+/** JetStream keeps five replicas at most, and fewer than three survive no failure. */
+export const clusterSize = { min: 3, max: 5 } as const
+
+/** What an operator can make a node do. */
+export type NodeAction = 'drain' | 'revive' | 'lead' | 'join' | 'leave'
+
+/** Why the action is not safe or not possible now; undefined if it is. */
+export function actionRefusal(
+  members: readonly ClusterMember[],
+  action: NodeAction,
+  node: string,
+): string | undefined {
+  const member = members.find(({ name }) => name === node)
+  if (action === 'join')
+    return member ? `Node ${node} is a member already` : joinRefusal(members, node)
+  if (member === undefined) return `The cluster has no node ${node}`
+  const others = members.filter((each) => each !== member)
+  if (action === 'leave') return leaveRefusal(member, others)
+  if (member.role === 'down') return `Node ${node} is down`
+  if (action === 'lead') return member.drained ? `Node ${node} is drained` : firstProblem([member])
+  const isLast = others.every(({ drained, problem }) => drained || problem)
+  return action === 'drain' && isLast ? 'No other node could serve the clients' : undefined
+}
+
+function joinRefusal(members: readonly ClusterMember[], node: string): string | undefined {
+  if (members.length >= clusterSize.max) return `A cluster has at most ${clusterSize.max} nodes`
+  if (members.some(({ waiting }) => waiting?.includes(node))) return resizeRefusal(members)
+  return `Node ${node} has not asked to join: start it with an empty data directory, the same cluster.secret, and cluster.nodes that name it and the members`
+}
+
+function leaveRefusal(
+  { name, role }: ClusterMember,
+  others: readonly ClusterMember[],
+): string | undefined {
+  // To remove a node that is down costs no replica.
+  if (role === 'down') return firstProblem(others.filter((each) => each.role !== 'down'))
+  if (others.length < clusterSize.min)
+    return `A cluster needs ${clusterSize.min} nodes, so let another one join first`
+  return role === 'leader' ? `Node ${name} is the leader, so drain it first` : resizeRefusal(others)
+}
+
+function resizeRefusal(members: readonly ClusterMember[]): string | undefined {
+  const isResizing = members.some((each) => each.isResizing)
+  return (
+    firstProblem(members) ?? (isResizing ? 'The last join or leave is not complete yet' : undefined)
+  )
+}
+
+function firstProblem(members: readonly ClusterMember[]): string | undefined {
+  const member = members.find(({ problem }) => problem)
+  return member && `Node ${member.name} is not in sync: ${member.problem}`
+}
+
 /** Gateway -> main thread. */
 export type ClusterReport =
   /** Connections for `protocol` are to be forwarded to this port on loopback. */
   | ({ readonly about: 'listener'; readonly protocol: string } & ForwardTarget)
-  | { readonly about: 'drain'; readonly node: string; readonly drained: boolean }
+  | { readonly about: 'action'; readonly action: NodeAction; readonly node: string }
 
 /** A port on loopback where a gateway takes forwarded connections, and the key that they begin with. */
 export interface ForwardTarget {

@@ -13,10 +13,11 @@ import { dataFolder, manifestName } from './manifest.ts'
 import type { SnapshotFile } from './snapshot.ts'
 import { Snapshot } from './snapshot.ts'
 
-/** The leader of a cluster (see core/cluster-node/backup.ts). */
+/** A node of a cluster (see core/cluster-node/backup.ts). */
 export interface ClusterSource {
   readonly files: string
-  readonly locked: string
+  /** The folder by whose lock its broker is reached. Throws unless the node leads. */
+  leaderLock(): string
   forSingleNode(file: SnapshotFile, room: string): Promise<SnapshotFile>
 }
 
@@ -76,18 +77,18 @@ interface Source {
 }
 
 async function openSource(dataDir: string, cluster: ClusterSource | undefined): Promise<Source> {
-  if (cluster !== undefined) return running(cluster.files, cluster.locked)
+  const folder = cluster?.files ?? dataDir
   if (
-    statSync(dataDir, { throwIfNoEntry: false }) === undefined ||
-    readFacts(dataDir) === undefined
+    statSync(folder, { throwIfNoEntry: false }) === undefined ||
+    readFacts(folder) === undefined
   ) {
     throw new Error(
       `${dataDir} is not a data directory: name the broker's with --data-dir or --config`,
     )
   }
   const lock = await lockDirectory(dataDir)
-  if (lock.kind === 'busy') return running(dataDir, dataDir)
-  if (lock.kind === 'locked') return { folder: dataDir, release: lock.release }
+  if (lock.kind === 'busy') return running(folder, cluster?.leaderLock() ?? dataDir)
+  if (lock.kind === 'locked') return { folder, release: lock.release }
   throw new Error(
     `the file system of ${dataDir} has no sockets (${lock.reason}), so the broker cannot be reached: stop it and copy the directory`,
   )

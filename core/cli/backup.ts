@@ -36,14 +36,12 @@ export function runBackup(dir: string, config: Config): Promise<void> {
 export function runRestore(dir: string, config: Config): Promise<void> {
   const dataDir = resolve(config.data_dir)
   return report('nothing was restored', async () => {
-    if (isClustered(config))
-      throw new Error(
-        'a backup is restored as a single node, so leave out the settings of the cluster',
-      )
-    const manifest = await restore(resolve(dir), dataDir)
-    print(
-      `restored ${amountOf(manifest.files)} from ${manifest.host} to ${dataDir}; the broker can be started`,
-    )
+    const cluster = isClustered(config) ? await import('../cluster-node/commands.ts') : undefined
+    const manifest = await (cluster?.clusterCommands.restore ?? restore)(resolve(dir), dataDir)
+    const next = cluster
+      ? 'start all nodes, the others with the same backup or with empty data directories'
+      : 'the broker can be started'
+    print(`restored ${amountOf(manifest.files)} from ${manifest.host} to ${dataDir}; ${next}`)
     return manifest
   })
 }

@@ -2,6 +2,7 @@
 
 import type { ClusterMember, ClusterReport } from '../../shared/cluster.ts'
 import type { LogFields, LogLevel } from '../../shared/log.ts'
+import type { MemberList } from '../cluster/member-list.ts'
 import type { LoadedConfig } from '../config/load.ts'
 import type { ReplicationStart } from '../store/files/thread-storage.ts'
 
@@ -18,11 +19,14 @@ export type BrokerMail =
   /** The replica has all that was ever committed, and writes are taken. This is the first mail. */
   | { readonly mail: 'start' }
   | { readonly mail: 'members'; readonly members: readonly ClusterMember[] }
+  | { readonly mail: 'commitMembers'; readonly list: MemberList }
   | { readonly mail: 'reload' }
   | { readonly mail: 'stop'; readonly reason: string }
 
 export type BrokerReport =
   | ClusterReport
+  /** This list is committed. */
+  | { readonly about: 'members'; readonly list: MemberList }
   /** `bridgePort` is where it takes the gateways of the nodes. */
   | { readonly about: 'ready'; readonly bridgePort: number }
   | {

@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { parentPort, setEnvironmentData, workerData } from 'node:worker_threads'
 import { assert } from '../../shared/assert.ts'
 import { createLog } from '../../shared/log.ts'
+import type { MemberList } from '../cluster/member-list.ts'
 import { replaceFile } from '../replica/replicated-disk.ts'
 import { lockDirectory } from '../store/files/directory-lock.ts'
 import { nodeDisk, placeMark } from '../store/files/disk.ts'
@@ -17,7 +18,12 @@ import { openThreadStorage, replicationKey } from '../store/files/thread-storage
 import { runNode } from '../supervisor/node.ts'
 import type { Supervisor } from '../supervisor/supervisor.ts'
 import type { BrokerMail, BrokerReport, BrokerStart } from './broker-mail.ts'
-import { factsFile, readClusterFacts } from './cluster-directory.ts'
+import {
+  factsFile,
+  membersFile,
+  readClusterFacts,
+  readCommittedMembers,
+} from './cluster-directory.ts'
 import { RemoteGateways } from './remote-gateways.ts'
 
 assert(parentPort !== null, 'the broker of a leader runs in a worker thread')
@@ -29,6 +35,9 @@ const { disk } = openThreadStorage()
 main.once('message', () => void start())
 
 async function start(): Promise<void> {
+  // The last leader may have died between committing a list and telling the others.
+  const list = readCommittedMembers(replica)
+  if (list !== undefined) report({ about: 'members', list })
   const node = await runNode(loaded, {
     directory: openDirectory(),
     log: createLog((level, msg, fields) => report({ about: 'log', level, msg, fields })),
@@ -44,8 +53,16 @@ async function serve(supervisor: Supervisor): Promise<void> {
     if (mail.mail === 'stop') void gateways.close().then(() => supervisor.stop(mail.reason))
     else if (mail.mail === 'reload') supervisor.reload()
     else if (mail.mail === 'members') supervisor.tellHttp(mail)
+    else if (mail.mail === 'commitMembers') commitMembers(mail.list)
   })
   report({ about: 'ready', bridgePort: await gateways.listen() })
+}
+
+/** Of two changes that were asked for at the same time, only the first is made. */
+function commitMembers(list: MemberList): void {
+  if (list.version !== (readCommittedMembers(replica)?.version ?? 0) + 1) return
+  replaceFile(disk, membersFile(replica), Buffer.from(JSON.stringify(list)))
+  report({ about: 'members', list })
 }
 
 function openDirectory(): DataDirectory {

@@ -1,6 +1,6 @@
 // The data directory of a cluster node:
 //
-//   cluster.json   the names of this node and of all nodes
+//   cluster.json   the name of this node, and the latest member list that it knows
 //   lock           see core/store/files/directory-lock.ts
 //   local-token    see gateways/http/local-token.ts
 //   replica/       this node's copy of the broker's files (core/replica/replica.ts)
@@ -12,6 +12,8 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import type { ProcessFacts } from '../../shared/cluster.ts'
 import type { Config } from '../../shared/config/schema.ts'
+import type { MemberList } from '../cluster/member-list.ts'
+import { findNode, firstList, namesOf } from '../cluster/member-list.ts'
 import { replicaFiles } from '../replica/replica.ts'
 import { replaceFile } from '../replica/replicated-disk.ts'
 import { lockDirectory } from '../store/files/directory-lock.ts'
@@ -19,10 +21,10 @@ import { makeFolder, nodeDisk } from '../store/files/disk.ts'
 import { clusterFile, replicaFolder, scratchFolder } from '../store/files/layout.ts'
 import type { NodeFacts } from '../store/files/node-directory.ts'
 import { busyText } from '../store/files/node-directory.ts'
-import type { ClusterPlan } from './cluster-plan.ts'
-import { namesOf } from './cluster-plan.ts'
+import type { ClusterPlan, Seeds } from './cluster-plan.ts'
 
 export interface ClusterDirectory {
+  readonly path: string
   readonly replica: string
   readonly nats: string
   readonly scratch: string
@@ -34,10 +36,7 @@ export interface ClusterFacts extends NodeFacts {
 }
 
 /** Opens or creates the directory, and locks it until the process ends. Throws if it cannot be used. */
-export async function openClusterDirectory(
-  dir: string,
-  plan: ClusterPlan,
-): Promise<ClusterDirectory> {
+export async function openClusterDirectory(dir: string): Promise<ClusterDirectory> {
   const path = resolve(dir)
   makeFolder(path, 0o750)
   const lock = await lockDirectory(path)
@@ -45,14 +44,13 @@ export async function openClusterDirectory(
   if (lock.kind === 'locked') process.once('exit', lock.release)
   if (existsSync(join(path, 'node.json'))) {
     throw new Error(
-      `data directory ${path} is that of a single node, which cannot join a cluster: export its definitions, and give the cluster node an empty data_dir`,
+      `data directory ${path} is that of a single node, which cannot join a cluster: make a backup of it, and restore that into an empty data_dir with the settings of the cluster`,
     )
   }
-  checkNames(path, plan)
   const scratch = scratchFolder(path)
   nodeDisk.removeFolder(scratch)
   nodeDisk.makeFolder(scratch)
-  return { replica: replicaFolder(path), nats: natsFolder(path), scratch }
+  return { path, replica: replicaFolder(path), nats: natsFolder(path), scratch }
 }
 
 export function writeLocalToken(config: Config): ProcessFacts['localToken'] {
@@ -72,17 +70,44 @@ export function factsFile(replica: string): string {
 }
 
 export function readClusterFacts(replica: string): ClusterFacts | undefined {
-  const file = factsFile(replica)
-  return existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : undefined
+  return readJson(factsFile(replica))
 }
 
-function checkNames(path: string, plan: ClusterPlan): void {
-  const file = clusterFile(path)
-  const names = { node: plan.own.name, nodes: namesOf(plan) }
-  if (!existsSync(file)) replaceFile(nodeDisk, file, Buffer.from(`${JSON.stringify(names)}\n`))
-  const { node, nodes } = JSON.parse(readFileSync(file, 'utf8')) as typeof names
-  if (node === names.node && nodes === names.nodes) return
+/** The member list among the replicated files. It is there once a node has joined or left. */
+export function membersFile(replica: string): string {
+  return join(replicaFiles(replica), 'members.json')
+}
+
+export function readCommittedMembers(replica: string): MemberList | undefined {
+  return readJson(membersFile(replica))
+}
+
+type Identity = Pick<ClusterPlan, 'own' | 'members'>
+
+export function writeIdentity(path: string, { own, members }: Identity): void {
+  const text = JSON.stringify({ node: own.name, nodes: namesOf(members), members })
+  replaceFile(nodeDisk, clusterFile(path), Buffer.from(`${text}\n`))
+  nodeDisk.syncFolder(path)
+}
+
+/** Undefined before the node has become a member. Throws if the directory does not fit the settings. */
+export function readIdentity(path: string, seeds: Seeds | undefined): Identity | undefined {
+  const stored = readJson<{ node: string; nodes: string; members?: MemberList }>(clusterFile(path))
+  if (stored === undefined) return undefined
+  // Earlier versions have stored only the names.
+  const { node, nodes, members = firstList(seeds?.nodes ?? []) } = stored
+  const owner = `data directory ${path} is that of ${node}`
+  if (nodes !== namesOf(members)) throw new Error(`${owner}, so cluster.nodes has to name ${nodes}`)
+  const own = findNode(members, node)
+  if (own === undefined)
+    throw new Error(`${owner}, which was removed from its cluster: empty it to join again`)
+  if (seeds === undefined || (seeds.own.name === node && seeds.own.port === own.port))
+    return { own, members }
   throw new Error(
-    `data directory ${path} is that of ${node} in a cluster of ${nodes}: nodes cannot be added, removed or renamed`,
+    `${owner} on port ${own.port}: for another name or port, a node has to leave and join again`,
   )
+}
+
+function readJson<T>(file: string): T | undefined {
+  return existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : undefined
 }

@@ -5,20 +5,22 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { ProcessFacts } from '../../shared/cluster.ts'
 import type { Log } from '../../shared/log.ts'
 import { warrenVersion } from '../../shared/version.ts'
+import type { MemberList } from '../cluster/member-list.ts'
+import { findNode, namesOf } from '../cluster/member-list.ts'
 import type { NodeStatus } from '../cluster/membership.ts'
 import { Membership } from '../cluster/membership.ts'
 import type { LoadedConfig } from '../config/load.ts'
 import type { NatsServerParts } from '../feed/nats-server.ts'
 import type { ClientService } from './client-service.ts'
 import type { ClusterDirectory } from './cluster-directory.ts'
+import { writeIdentity } from './cluster-directory.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
-import { deriveKey } from './cluster-plan.ts'
 import { ConditionTimer } from './condition-timer.ts'
-import { readFrame } from './frames.ts'
+import type { MembersAnswer } from './formation.ts'
+import { readFrame, writeFrame } from './frames.ts'
 import { Leadership } from './leadership.ts'
 import type { Uplink } from './node-gateway.ts'
-import type { LinkRequest } from './node-links.ts'
-import { NodeLinks } from './node-links.ts'
+import type { LinkRequest, NodeLinks } from './node-links.ts'
 import { Pings } from './pings.ts'
 import { relay } from './relay.ts'
 import { Replication } from './replication.ts'
@@ -30,6 +32,9 @@ export interface ClusterNodeParts {
   readonly nats: NatsServerParts
   readonly log: Log
   readonly localToken: ProcessFacts['localToken']
+  readonly links: NodeLinks
+  /** `plan.members` has changed. */
+  readonly onMembers: () => void
   readonly service: ClientService
   readonly onFatal: (text: string) => void
 }
@@ -49,7 +54,6 @@ const leaderWaitMs = 15_000
 export class ClusterNode {
   private readonly parts: ClusterNodeParts
   private readonly membership: Membership
-  private readonly links: NodeLinks
   private readonly pings: Pings
   private readonly replication: Replication
   private readonly leadership: Leadership
@@ -62,15 +66,20 @@ export class ClusterNode {
   private announced = ''
 
   constructor(parts: ClusterNodeParts) {
-    const { plan, loaded, onFatal } = parts
-    const membership = new Membership(plan.own.name, plan.nodes.length, plan.timeoutMs)
-    const links = new NodeLinks(plan, deriveKey(loaded.config, 'links'))
+    const { plan, onFatal } = parts
+    const membership = new Membership(
+      plan.own.name,
+      plan.members.nodes.map(({ name }) => name),
+      plan.timeoutMs,
+    )
     const onChange = (): void => queueMicrotask(() => this.update())
     this.parts = parts
     this.membership = membership
-    this.links = links
     const status = (): NodeStatus => this.status(performance.now())
-    this.pings = new Pings({ ...parts, links, membership, status, onNews: onChange })
+    const onStatus = ({ clusterId, members }: NodeStatus): void => {
+      if ((this.replication.clusterId() ?? clusterId) === clusterId) this.adopt(members)
+    }
+    this.pings = new Pings({ ...parts, membership, status, onStatus, onNews: onChange })
     this.replication = new Replication({
       ...parts,
       hasMajority: () => membership.hasMajority(performance.now()),
@@ -78,20 +87,20 @@ export class ClusterNode {
       onDeposed: () => this.leadership.stepDown('another node has taken over'),
       onApplied: (id, ops) => this.leadership.onApplied(id, ops),
       onBroken: (error) => onFatal(`the replica cannot be synced to disk: ${String(error)}`),
-      openSnapshot: async () => links.open(await this.awaitLeader(), { purpose: 'snapshot' }),
+      openSnapshot: async () => this.open(await this.awaitLeader(), { purpose: 'snapshot' }),
     })
     this.leadership = new Leadership({
       ...parts,
       membership,
       replication: this.replication,
       onChange,
+      onCommittedMembers: (members) => this.adopt(members),
       onDrain: (name, drained) => this.drain(name, drained),
     })
   }
 
   /** Resolves when the node follows the feed, which may take until the other nodes are started. */
   async start(): Promise<void> {
-    await this.links.listen((request, socket) => this.serve(request, socket))
     this.pings.start()
     setInterval(() => this.update(), updateMs)
     await this.replication.start()
@@ -152,11 +161,34 @@ export class ClusterNode {
   }
 
   private async openToLeader(leader: string, request: LinkRequest): Promise<Socket> {
-    const { route, links, parts } = this
-    const link = await links.open(leader, request, parts.plan.timeoutMs)
+    const { route, parts } = this
+    const link = await this.open(leader, request, parts.plan.timeoutMs)
     route?.sockets.add(link.once('close', () => route.sockets.delete(link)))
     if (route !== this.route) link.destroy()
     return link
+  }
+
+  private async open(name: string, request: LinkRequest, timeoutMs?: number): Promise<Socket> {
+    const node = findNode(this.parts.plan.members, name)
+    if (node === undefined) throw new Error(`${name} has left the cluster`)
+    return this.parts.links.open(node, request, timeoutMs)
+  }
+
+  private adopt(members: MemberList): void {
+    const { plan, directory, log, onMembers, onFatal } = this.parts
+    if (members.version <= plan.members.version || this.stopping) return
+    plan.members = members
+    log.info(`the members are now ${namesOf(members)}`)
+    this.membership.setMembers(members.nodes.map(({ name }) => name))
+    this.pings.start()
+    this.pings.sendNow()
+    queueMicrotask(() => this.update())
+    try {
+      writeIdentity(directory.path, plan)
+      onMembers()
+    } catch (error) {
+      onFatal(`the list of members cannot be stored: ${(error as Error).message}`)
+    }
   }
 
   private hasLease(): boolean {
@@ -172,11 +204,18 @@ export class ClusterNode {
     throw new Error(this.whyPaused())
   }
 
-  private async serve(request: LinkRequest, socket: Socket): Promise<void> {
+  async serve(request: LinkRequest, socket: Socket): Promise<void> {
     const { broker } = this.leadership
     if (request.purpose === 'pings') {
       // A connection that ends is the first sign that a process has died.
       await this.pings.answer(socket).finally(() => this.pings.sendNow())
+    } else if (request.purpose === 'members') {
+      this.leadership.changes.onAsked(request.node)
+      await writeFrame(socket, {
+        isMember: true,
+        list: this.parts.plan.members,
+      } satisfies MembersAnswer)
+      socket.destroySoon()
     } else if (request.purpose === 'drain') {
       this.drained = request.drained
       socket.destroySoon()
@@ -188,7 +227,7 @@ export class ClusterNode {
   }
 
   private drain(name: string, drained: boolean): void {
-    this.links.open(name, { purpose: 'drain', drained }).then(
+    this.open(name, { purpose: 'drain', drained }).then(
       (socket) => socket.destroy(),
       ({ message }: Error) => this.parts.log.warn(`node ${name} cannot be reached: ${message}`),
     )
@@ -202,6 +241,8 @@ export class ClusterNode {
       epoch,
       serving: broker?.state === 'serving',
       leader: this.membership.leaderAfter(epoch, now)?.name ?? (epoch > 0 ? name : undefined),
+      successor: this.leadership.successor(now),
+      members: this.parts.plan.members,
       problem: this.problem(now),
       drained: this.drained,
       inService: this.parts.service.isOpen,
@@ -232,9 +273,9 @@ export class ClusterNode {
   }
 
   private whyPaused(): string {
-    const { nodes, own } = this.parts.plan
+    const { members, own } = this.parts.plan
     const alive = [own, ...this.membership.alive(performance.now())].map(({ name }) => name)
-    const down = nodes.map(({ name }) => name).filter((name) => !alive.includes(name))
+    const down = members.nodes.map(({ name }) => name).filter((name) => !alive.includes(name))
     const state = this.problem(performance.now()) ?? 'it waits for a leader'
     const missing = down.length > 0 ? `, and does not hear ${down.join(', ')}` : ''
     return `node ${own.name} is paused: ${state}${missing}`

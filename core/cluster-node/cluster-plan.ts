@@ -1,53 +1,68 @@
-// Reads from the configuration which nodes a cluster has, and which of them this one is.
+// Finds the nodes that the configuration names, in a list or by DNS, and which of them this one is.
 
 import { scryptSync } from 'node:crypto'
+import { lookup, lookupService } from 'node:dns/promises'
 import { isIP } from 'node:net'
 import { hostname, networkInterfaces } from 'node:os'
-import { configuredNodes } from '../../shared/config/cluster-settings.ts'
+import { clusterSize } from '../../shared/cluster.ts'
+import { configuredNodes, usesDns } from '../../shared/config/cluster-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
-
-export interface NodeAddress {
-  readonly name: string
-  readonly host: string
-  readonly port: number
-}
+import type { MemberList, NodeAddress } from '../cluster/member-list.ts'
 
 export interface ClusterPlan {
-  /** Sorted by name, so that all nodes number them alike. */
+  /** It is replaced when a node joins or leaves. */
+  members: MemberList
+  readonly own: NodeAddress
+  readonly timeoutMs: number
+}
+
+/** The nodes that a node asks at its first start. It is one of them. */
+export interface Seeds {
   readonly nodes: readonly NodeAddress[]
   readonly own: NodeAddress
-  /** Where this node listens for the others; undefined for all interfaces. */
-  readonly bindHost: string | undefined
-  readonly timeoutMs: number
 }
 
 const secretLengthMin = 16
 
-/** Throws an Error that says what is wrong with the settings. */
-export function planCluster(config: Config): ClusterPlan {
+/** Throws an Error that says what is wrong with the settings. Returns the seeds, unless DNS has them. */
+export function readSeeds(config: Config): Seeds | undefined {
   if (process.platform === 'win32') throw new Error('clusters do not run on Windows')
-  const nodes = configuredNodes(config).map((text) => parseNode(text, config['cluster.port']))
-  nodes.sort((a, b) => (a.name < b.name ? -1 : 1))
-  if (nodes.length !== 3 && nodes.length !== 5) {
-    throw new Error(`a cluster has three or five nodes, but cluster.nodes names ${nodes.length}`)
-  }
-  const distinct = new Set(nodes.flatMap(({ name, host, port }) => [name, `${host}:${port}`]))
-  if (distinct.size < 2 * nodes.length) {
-    throw new Error('each of cluster.nodes needs a name and an address of its own')
-  }
   if (config['cluster.secret'].length < secretLengthMin) {
     throw new Error(
       `a cluster needs cluster.secret, a random text of at least ${secretLengthMin} characters that is the same on all nodes`,
     )
   }
-  const own = findOwn(nodes, config['cluster.node'])
-  // On many systems the own host name resolves to a loopback address, which the others cannot reach.
-  const bindHost = isIP(own.host) !== 0 || own.host === 'localhost' ? own.host : undefined
-  return { nodes, own, bindHost, timeoutMs: config['cluster.failure_timeout'] }
+  if (usesDns(config)) {
+    if (config['cluster_formation.dns.hostname'] !== '') return undefined
+    throw new Error('discovery by DNS needs cluster_formation.dns.hostname')
+  }
+  const nodes = configuredNodes(config).map((text) => parseNode(text, config['cluster.port']))
+  if (nodes.length < clusterSize.min || nodes.length > clusterSize.max) {
+    throw new Error(`a cluster has three to five nodes, but cluster.nodes names ${nodes.length}`)
+  }
+  return seedsOf(nodes, config['cluster.node'], ({ host }) => isThisMachine(host))
 }
 
-export function namesOf({ nodes }: ClusterPlan): string {
-  return nodes.map(({ name }) => name).join(', ')
+/** Throws as long as DNS does not name this node. As in RabbitMQ, all names have the same part before the @. */
+export async function lookUpSeeds(config: Config): Promise<Seeds> {
+  const given = config['cluster.node']
+  const found = await lookup(config['cluster_formation.dns.hostname'], { all: true, family: 4 })
+  const addresses = [...new Set(found.map(({ address }) => address))]
+  const nodes = await Promise.all(
+    addresses.map(async (address) => {
+      const { hostname: host } = await lookupService(address, 0)
+      return parseNode(`${given.split('@')[0] || 'warren'}@${host}`, config['cluster.port'])
+    }),
+  )
+  return seedsOf(nodes, given.includes('@') ? given : '', (node) =>
+    isThisMachine(addresses[nodes.indexOf(node)] as string),
+  )
+}
+
+/** Where a node listens for the others; undefined for all interfaces. */
+export function bindHostOf({ host }: NodeAddress): string | undefined {
+  // On many systems the own host name resolves to a loopback address, which the others cannot reach.
+  return isIP(host) !== 0 || host === 'localhost' ? host : undefined
 }
 
 /** Derives a key from the secret. The key for one purpose tells nothing about that for another. */
@@ -64,15 +79,21 @@ function parseNode(text: string, usualPort: number): NodeAddress {
   return { name, host, port: Number(port) }
 }
 
-function findOwn(nodes: readonly NodeAddress[], given: string): NodeAddress {
-  const [own, second] = nodes.filter(({ name, host }) =>
-    given === '' ? isThisMachine(host) : name === given,
-  )
-  if (own !== undefined && second === undefined) return own
+function seedsOf(
+  nodes: readonly NodeAddress[],
+  given: string,
+  isHere: (node: NodeAddress) => boolean,
+): Seeds {
+  const distinct = new Set(nodes.flatMap(({ name, host, port }) => [name, `${host}:${port}`]))
+  if (distinct.size < 2 * nodes.length) {
+    throw new Error('each node of a cluster needs a name and an address of its own')
+  }
+  const [own, second] = nodes.filter((node) => (given === '' ? isHere(node) : node.name === given))
+  if (own !== undefined && second === undefined) return { nodes, own }
   const problem =
     given === ''
       ? `the host name ${hostname()} does not tell which node this is`
-      : `${given} is not in cluster.nodes`
+      : `${given} is not among the nodes`
   throw new Error(
     `${problem}: set cluster.node to one of ${nodes.map(({ name }) => name).join(', ')}`,
   )

@@ -2,22 +2,26 @@
 
 import type { Config } from '../../shared/config/schema.ts'
 import type { ClusterSource } from '../backup/backup.ts'
+import { replicaFiles } from '../replica/replica.ts'
+import { replicaFolder } from '../store/files/layout.ts'
 import { printError } from '../supervisor/node.ts'
-import { forSingleNode, leaderFolders } from './backup.ts'
-import { planCluster } from './cluster-plan.ts'
+import { forSingleNode, leaderLock } from './backup.ts'
+import { readSeeds } from './cluster-plan.ts'
+import { restoreIntoCluster } from './restore.ts'
 import { runClusterNode } from './start.ts'
 import { tryCluster } from './try-cluster.ts'
 
 export const clusterCommands: {
   readonly runClusterNode: typeof runClusterNode
   readonly tryCluster: typeof tryCluster
+  readonly restore: typeof restoreIntoCluster
   readonly checkSettings: (config: Config) => boolean
-} = { runClusterNode, tryCluster, checkSettings }
+} = { runClusterNode, tryCluster, restore: restoreIntoCluster, checkSettings }
 
 /** Prints what is wrong with the cluster settings, and returns false then. */
 function checkSettings(config: Config): boolean {
   try {
-    planCluster(config)
+    readSeeds(config)
     return true
   } catch (error) {
     printError((error as Error).message)
@@ -25,7 +29,11 @@ function checkSettings(config: Config): boolean {
   }
 }
 
-/** For `warren backup`. Throws unless this node leads. */
+/** For `warren backup`. */
 export function backupSource(dataDir: string): ClusterSource {
-  return { ...leaderFolders(dataDir), forSingleNode }
+  return {
+    files: replicaFiles(replicaFolder(dataDir)),
+    leaderLock: () => leaderLock(dataDir),
+    forSingleNode,
+  }
 }

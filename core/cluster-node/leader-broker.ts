@@ -7,11 +7,12 @@ import { connect } from 'node:net'
 import { extname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { BroadcastChannel, Worker } from 'node:worker_threads'
-import type { ClientOrigin, ForwardTarget } from '../../shared/cluster.ts'
+import type { ClientOrigin, NodeAction, ForwardTarget } from '../../shared/cluster.ts'
 import { originBytes } from '../../shared/cluster.ts'
 import type { ErrorFields, Log } from '../../shared/log.ts'
 import { nodeNameVariable } from '../../shared/node-name.ts'
 import type { Leader } from '../cluster/leader.ts'
+import type { MemberList } from '../cluster/member-list.ts'
 import type { LoadedConfig } from '../config/load.ts'
 import { replicaFiles } from '../replica/replica.ts'
 import { WriteBuffers } from '../replica/write-buffer.ts'
@@ -28,7 +29,8 @@ export interface BrokerParts {
   readonly log: Log
   readonly hasLease: () => boolean
   readonly onReady: () => void
-  readonly onDrain: (node: string, drained: boolean) => void
+  readonly onAction: (action: NodeAction, node: string) => void
+  readonly onCommittedMembers: (list: MemberList) => void
   /** The broker has ended by itself, with the exit code that a single node would have. */
   readonly onExit: (code: number) => void
 }
@@ -144,7 +146,8 @@ export class LeaderBroker {
     if (report.about === 'log')
       this.parts.log[report.level](report.msg, report.fields as ErrorFields)
     else if (report.about === 'listener') this.ports.set(report.protocol, report)
-    else if (report.about === 'drain') this.parts.onDrain(report.node, report.drained)
+    else if (report.about === 'action') this.parts.onAction(report.action, report.node)
+    else if (report.about === 'members') this.parts.onCommittedMembers(report.list)
     else {
       this.bridgePort = report.bridgePort
       this.state = 'serving'

@@ -1,6 +1,7 @@
 // Decides when this node takes the lead and when it gives it up, and runs the broker in between.
 
-import type { ClusterMember } from '../../shared/cluster.ts'
+import type { ClusterMember, NodeAction } from '../../shared/cluster.ts'
+import { actionRefusal } from '../../shared/cluster.ts'
 import type { Membership, NodeStatus } from '../cluster/membership.ts'
 import type { BlockId } from '../store/format/feed-record.ts'
 import { shardCrashExitCode } from '../supervisor/supervisor.ts'
@@ -8,10 +9,12 @@ import type { ClusterPlan } from './cluster-plan.ts'
 import { ConditionTimer } from './condition-timer.ts'
 import type { BrokerParts } from './leader-broker.ts'
 import { LeaderBroker } from './leader-broker.ts'
+import { MemberChanges } from './member-changes.ts'
 import type { Replication } from './replication.ts'
 
 export interface LeadershipParts
-  extends Pick<BrokerParts, 'loaded' | 'directory' | 'log' | 'onDrain'> {
+  extends Pick<BrokerParts, 'loaded' | 'directory' | 'log' | 'onCommittedMembers'> {
+  readonly onDrain: (node: string, drained: boolean) => void
   readonly plan: ClusterPlan
   readonly membership: Membership
   readonly replication: Replication
@@ -29,20 +32,30 @@ const catchUpFactor = 10
 export class Leadership {
   /** Defined from the moment at which the node tries to take the lead. */
   broker: LeaderBroker | undefined
+  readonly changes: MemberChanges
   private readonly parts: LeadershipParts
   private readonly unfit: ConditionTimer = new ConditionTimer()
   private readonly stalled: ConditionTimer = new ConditionTimer()
   private failedAt: number = Number.NEGATIVE_INFINITY
   private maintainedAt = 0
   private lastMembers = ''
+  /** The members as this node has last seen them as the leader. */
+  private members: readonly ClusterMember[] = []
+  private chosen: { readonly name: string | undefined; readonly at: number } | undefined
 
   constructor(parts: LeadershipParts) {
     this.parts = parts
+    this.changes = new MemberChanges(parts)
   }
 
   /** The epoch in which this node leads or is about to; 0 for a follower. */
   get epoch(): number {
     return this.broker === undefined ? 0 : (this.parts.replication.member?.ownEpoch ?? 0)
+  }
+
+  successor(now: number): string | undefined {
+    const { chosen, parts } = this
+    return chosen && now - chosen.at < backoffMs + parts.plan.timeoutMs ? chosen.name : undefined
   }
 
   hasFailedLately(now: number): boolean {
@@ -53,6 +66,7 @@ export class Leadership {
   update(own: NodeStatus, now: number): void {
     const { membership, plan } = this.parts
     const shouldLead = membership.shouldLead(own, now)
+    if (own.leader !== undefined && own.leader !== own.name) this.chosen = undefined
     const { broker } = this
     const problem = own.problem ?? (membership.hasLease(now) ? undefined : 'its lease has expired')
     const unfitMs = this.unfit.observe(broker !== undefined && problem !== undefined, now)
@@ -71,9 +85,14 @@ export class Leadership {
   }
 
   /** Gives up the lead, in order if the broker is running. */
-  handOver(reason: string): void {
-    if (this.broker?.state === 'serving') this.broker.stop(reason)
-    else if (this.broker?.state !== 'stopping') this.stepDown(reason)
+  handOver(
+    reason: string,
+    successor: string | undefined = this.members.find(canSucceed)?.name,
+  ): void {
+    if (this.broker?.state === 'serving') {
+      this.chosen = { name: successor, at: performance.now() }
+      this.broker.stop(reason)
+    } else if (this.broker?.state !== 'stopping') this.stepDown(reason)
     this.parts.onChange()
   }
 
@@ -104,6 +123,7 @@ export class Leadership {
       name: parts.plan.own.name,
       hasLease: () => parts.membership.hasLease(performance.now()),
       onReady: parts.onChange,
+      onAction: (action, node) => this.act(action, node),
       onExit: (code) => this.onExit(code),
     })
     this.broker = broker
@@ -113,6 +133,17 @@ export class Leadership {
     const isWanted = this.broker === broker
     if (leads && !isWanted) member.resign()
     else if (!leads && isWanted) this.stepDown('another node was first')
+  }
+
+  private act(action: NodeAction, node: string): void {
+    const { log, plan, onDrain } = this.parts
+    // The API has checked this too, but on an older state.
+    const refusal = actionRefusal(this.members, action, node)
+    if (refusal !== undefined) log.warn(`the request to ${action} is not carried out: ${refusal}`)
+    else if (action === 'drain' || action === 'revive') onDrain(node, action === 'drain')
+    else if (action !== 'lead')
+      this.broker?.post({ mail: 'commitMembers', list: this.changes.listAfter(action, node) })
+    else if (node !== plan.own.name) this.handOver(`the lead is moved to ${node}`, node)
   }
 
   private onExit(code: number): void {
@@ -125,12 +156,22 @@ export class Leadership {
   private lead(broker: LeaderBroker, own: NodeStatus, now: number): void {
     const { membership, plan, replication, loaded } = this.parts
     const others = membership.alive(now)
-    const members = plan.nodes.map(({ name }) => describeMember(name, own, others))
-    const successors = members.filter(
-      ({ role, problem, drained }) => role === 'follower' && problem === undefined && !drained,
-    )
+    const changes = { waiting: this.changes.waiting(now), isResizing: this.changes.isResizing }
+    const members: ClusterMember[] = plan.members.nodes.map(({ name }) => ({
+      ...describeMember(name, own, others),
+      ...(name === own.name && changes),
+    }))
+    this.members = members
+    const successors = members.filter(canSucceed)
     const summary = members
-      .map((each) => [each.role, each.drained, each.inService, each.problem])
+      .map((each) => [
+        each.role,
+        each.drained,
+        each.inService,
+        each.problem,
+        each.waiting,
+        each.isResizing,
+      ])
       .join()
     const isDue = now - this.maintainedAt >= maintenanceMs
     if (isDue || summary !== this.lastMembers) broker.post({ mail: 'members', members })
@@ -143,7 +184,12 @@ export class Leadership {
     const isCatchingUp = members.some(({ role, problem }) => role === 'follower' && problem)
     const bytesMax = loaded.config['cluster.feed_max'] * (isCatchingUp ? catchUpFactor : 1)
     void replication.maintain(servers, bytesMax)
+    void this.changes.resizeFeed(now)
   }
+}
+
+function canSucceed({ role, problem, drained }: ClusterMember): boolean {
+  return role === 'follower' && problem === undefined && !drained
 }
 
 /** A status is up to one ping old, in which a busy leader commits up to some hundred blocks. */
@@ -171,6 +217,7 @@ function describeMember(
   const lag = position.epoch === leader.epoch ? leader.position.number - position.number : undefined
   let { problem } = status
   if (lag === undefined || lag > lagMax) problem ??= 'it is catching up'
+  if (status.members.version < leader.members.version) problem ??= 'it has an old list of members'
   if (!status.isServerCurrent) problem ??= 'its nats-server is not in sync'
   return {
     name,

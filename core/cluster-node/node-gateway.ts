@@ -131,6 +131,7 @@ export class NodeGateway {
       ...config,
       'cluster.nodes': '',
       'cluster_formation.classic_config.nodes': [],
+      'cluster_formation.peer_discovery_backend': 'classic_config',
     }
     const bytes = arenaBytes(highWatermarkBytes(config, availableBytes()), availableBytes())
     this.socket.write(

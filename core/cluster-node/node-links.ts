@@ -5,8 +5,8 @@ import { once } from 'node:events'
 import type { Server, Socket } from 'node:net'
 import { connect, createServer } from 'node:tls'
 import type { ClientOrigin } from '../../shared/cluster.ts'
-import type { ClusterPlan, NodeAddress } from './cluster-plan.ts'
-import { namesOf } from './cluster-plan.ts'
+import type { NodeAddress } from '../cluster/member-list.ts'
+import { bindHostOf } from './cluster-plan.ts'
 import { readFrame, writeFrame } from './frames.ts'
 
 export type LinkRequest =
@@ -18,6 +18,8 @@ export type LinkRequest =
   | { readonly purpose: 'bridge'; readonly node: string }
   /** The other side sends a snapshot of its replica. */
   | { readonly purpose: 'snapshot' }
+  /** A node that is no member yet asks who is (see formation.ts). */
+  | { readonly purpose: 'members'; readonly node: NodeAddress }
   | { readonly purpose: 'drain'; readonly drained: boolean }
 
 interface Hello {
@@ -29,7 +31,7 @@ interface Hello {
 }
 
 /** Increased whenever nodes of an older version could not understand this one, or could not read its files. */
-const protocolVersion = 3
+const protocolVersion = 4
 
 /** With TLS 1.3, a server could present a certificate in place of the key. This cipher allows only the key. */
 const options = {
@@ -41,23 +43,23 @@ const options = {
 const handshakeMs = 10_000
 
 export class NodeLinks {
-  private readonly plan: ClusterPlan
+  readonly own: NodeAddress
   private readonly key: Buffer
   private readonly terms: string
   /** Open connections of both directions, with the name of the other node. */
   private readonly sockets: Map<Socket, string> = new Map()
 
-  constructor(plan: ClusterPlan, key: Buffer) {
-    this.plan = plan
+  constructor(own: NodeAddress, key: Buffer) {
+    this.own = own
     this.key = key
-    this.terms = `protocol ${protocolVersion}, nodes ${namesOf(plan)}`
+    this.terms = `protocol ${protocolVersion}`
   }
 
   /** If `serve` fails, the connection is closed. */
   async listen(serve: (request: LinkRequest, socket: Socket) => Promise<void>): Promise<Server> {
     const accept = async (socket: Socket): Promise<void> => {
       const { from, to, terms, request } = await readFrame<Hello>(socket)
-      const { name } = this.plan.own
+      const { name } = this.own
       const agrees = terms === this.terms && to === name
       const refusal = `it is ${name} with ${this.terms}, but this node has ${terms}`
       this.track(socket, from)
@@ -73,15 +75,17 @@ export class NodeLinks {
       },
     )
     server.on('tlsClientError', (_, socket) => socket.destroy())
-    await once(server.listen(this.plan.own.port, this.plan.bindHost), 'listening')
+    await once(server.listen(this.own.port, bindHostOf(this.own)), 'listening')
     // Only accept() can fail from here on, when there are no file descriptors left.
     return server.on('error', () => {})
   }
 
-  /** Opens a connection to the node `to`. Throws with the reason if that does not work. */
-  async open(to: string, request: LinkRequest, timeoutMs: number = handshakeMs): Promise<Socket> {
-    const { nodes, own } = this.plan
-    const { host, port } = nodes.find(({ name }) => name === to) as NodeAddress
+  /** Opens a connection to a node. Throws with the reason if that does not work. */
+  async open(
+    { name: to, host, port }: NodeAddress,
+    request: LinkRequest,
+    timeoutMs: number = handshakeMs,
+  ): Promise<Socket> {
     const socket = connect({
       ...options,
       host,
@@ -93,7 +97,12 @@ export class NodeLinks {
     const timer = setTimeout(() => socket.destroy(new Error('it does not answer')), timeoutMs)
     try {
       await once(socket, 'secureConnect')
-      await writeFrame(socket, { from: own.name, to, terms: this.terms, request } satisfies Hello)
+      await writeFrame(socket, {
+        from: this.own.name,
+        to,
+        terms: this.terms,
+        request,
+      } satisfies Hello)
       const refusal = await readFrame<string | null>(socket)
       if (refusal !== null) throw new Error(refusal)
       this.track(socket, to)

@@ -3,6 +3,7 @@
 import type { Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Log } from '../../shared/log.ts'
+import { findNode } from '../cluster/member-list.ts'
 import type { Membership, NodeStatus } from '../cluster/membership.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
 import { readFrame, writeFrame } from './frames.ts'
@@ -14,6 +15,8 @@ export interface PingParts {
   readonly membership: Membership
   readonly log: Log
   readonly status: () => NodeStatus
+  /** Called for the status of any node, also of one that is not known as a member. */
+  readonly onStatus: (status: NodeStatus) => void
   readonly onNews: () => void
 }
 
@@ -33,14 +36,17 @@ export class Pings {
   private readonly logged: Map<string, string> = new Map()
   /** For each node, ends the pause before the next ping. */
   private readonly wakers: Map<string, () => void> = new Map()
+  private readonly watched: Set<string> = new Set()
 
   constructor(parts: PingParts) {
     this.parts = parts
   }
 
+  /** Begins to ping the members that are not pinged yet. */
   start(): void {
-    const { nodes, own } = this.parts.plan
-    for (const { name } of nodes) if (name !== own.name) void this.watch(name)
+    const { members, own } = this.parts.plan
+    for (const { name } of members.nodes)
+      if (name !== own.name && !this.watched.has(name)) void this.watch(name)
   }
 
   /** The status of this node has changed, and the others should not wait for the next ping to hear it. */
@@ -58,9 +64,13 @@ export class Pings {
 
   private async watch(name: string): Promise<void> {
     const { links, membership, plan, onNews } = this.parts
-    for (;;) {
+    this.watched.add(name)
+    for (let node = findNode(plan.members, name); node; node = findNode(plan.members, name)) {
       try {
-        await this.ping(name, await links.open(name, { purpose: 'pings' }, plan.timeoutMs))
+        const since = performance.now()
+        await this.ping(name, await links.open(node, { purpose: 'pings' }, plan.timeoutMs))
+        // A node that does not know yet that it is a member closes the connection at once.
+        if (performance.now() - since < intervalMs) await delay(intervalMs / 4)
       } catch (error) {
         const { code, message } = error as NodeJS.ErrnoException
         if (code === 'ECONNREFUSED') membership.forget(name)
@@ -73,6 +83,7 @@ export class Pings {
         await delay(isHeard ? intervalMs / 10 : intervalMs)
       }
     }
+    this.watched.delete(name)
   }
 
   /** Returns when the connection fails. The next attempt to connect tells why. */
@@ -103,6 +114,7 @@ export class Pings {
 
   private async receive(socket: Socket, sentAt?: number): Promise<Ping> {
     const ping = await readFrame<Ping>(socket)
+    this.parts.onStatus(ping.status)
     this.parts.membership.hear(ping.status, performance.now(), sentAt)
     this.parts.onNews()
     return ping

@@ -6,14 +6,18 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { Log } from '../../shared/log.ts'
 import type { Leader } from '../cluster/leader.ts'
 import { Member } from '../cluster/member.ts'
+import type { MemberList } from '../cluster/member-list.ts'
+import { findNode } from '../cluster/member-list.ts'
 import { JetStreamFeed } from '../feed/jetstream.ts'
 import type { NatsServerParts } from '../feed/nats-server.ts'
 import { signalNatsServer } from '../feed/nats-server.ts'
+import { removeServers } from '../feed/server-removal.ts'
 import type { ReplicaEvents } from '../replica/replica.ts'
 import { Replica } from '../replica/replica.ts'
 import { receiveSnapshot, sendSnapshot } from '../replica/snapshot.ts'
 import { nodeDisk } from '../store/files/disk.ts'
 import type { BlockId } from '../store/format/feed-record.ts'
+import { restoredEpoch } from '../store/format/feed-record.ts'
 import type { ClusterDirectory } from './cluster-directory.ts'
 import { readClusterFacts } from './cluster-directory.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
@@ -44,12 +48,14 @@ export class Replication {
   /** Whether the nats-server of this node has what is committed, and so counts for the majority. */
   isServerCurrent = false
   private readonly parts: ReplicationParts
+  private readonly number: number
   private replica: Replica
   private feed: JetStreamFeed | undefined
   private knownId: string | undefined
 
   constructor(parts: ReplicationParts) {
     this.parts = parts
+    this.number = findNode(parts.plan.members, parts.plan.own.name)?.number as number
     this.replica = new Replica(nodeDisk, parts.directory.replica, parts)
   }
 
@@ -78,7 +84,10 @@ export class Replication {
       password: nats.password,
       name: 'warren',
       // A node that has data never creates the streams: empty ones would hide that they were lost.
-      replicas: this.position.epoch === 0 ? plan.nodes.length : undefined,
+      replicas:
+        this.position.epoch <= restoredEpoch && plan.members.version === 0
+          ? plan.members.nodes.length
+          : undefined,
       salt,
       onOffer: (block) => this.member?.onOffer(block),
       onNotice: (notice) => this.member?.onNotice(notice),
@@ -95,6 +104,15 @@ export class Replication {
   async maintain(servers: readonly string[], bytesMax: number): Promise<void> {
     const bytes = (await this.feed?.placeLeaders(servers)) ?? 0
     if (bytes > bytesMax) this.member?.purgeForMajority()
+  }
+
+  /** Takes a step towards one replica of the feed on each member. Returns what is missing, if anything. */
+  async resize({ nodes, removed }: MemberList): Promise<string | undefined> {
+    if (this.feed === undefined) return this.problem()
+    return (
+      (await removeServers(this.parts.nats, removed)) ??
+      this.feed.resize(nodes.map(({ name }) => name))
+    )
   }
 
   async sendSnapshot(socket: Socket): Promise<void> {
@@ -137,8 +155,8 @@ export class Replication {
   private follow(feed: JetStreamFeed): void {
     const { plan, onLead, onDeposed } = this.parts
     this.member = new Member({
-      number: plan.nodes.indexOf(plan.own) + 1,
-      members: plan.nodes.map((_, index) => index + 1),
+      number: this.number,
+      members: () => plan.members.nodes.map(({ number }) => number),
       feed,
       log: this.replica,
       salt,

@@ -1,6 +1,7 @@
 // What `warren start` does on a node that has cluster settings.
 
 import type { Config } from '../../shared/config/schema.ts'
+import { findNode, firstList, namesOf } from '../cluster/member-list.ts'
 import type { LoadedConfig } from '../config/load.ts'
 import { Authority } from '../config/x509.ts'
 import type { NatsServerParts } from '../feed/nats-server.ts'
@@ -11,10 +12,19 @@ import { printError, stopWithProcess } from '../supervisor/node.ts'
 import { unmetRequirements } from '../supervisor/requirements.ts'
 import { ClientListeners } from './client-listeners.ts'
 import { ClientService } from './client-service.ts'
-import { openClusterDirectory, writeLocalToken } from './cluster-directory.ts'
+import {
+  openClusterDirectory,
+  readIdentity,
+  writeIdentity,
+  writeLocalToken,
+} from './cluster-directory.ts'
+import type { ClusterNodeParts } from './cluster-node.ts'
 import { ClusterNode } from './cluster-node.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
-import { deriveKey, namesOf, planCluster } from './cluster-plan.ts'
+import { bindHostOf, deriveKey, readSeeds } from './cluster-plan.ts'
+import { Formation } from './formation.ts'
+import { writeFrame } from './frames.ts'
+import { NodeLinks } from './node-links.ts'
 
 /** Runs the node until the process ends. */
 export async function runClusterNode(loaded: LoadedConfig): Promise<void> {
@@ -22,21 +32,71 @@ export async function runClusterNode(loaded: LoadedConfig): Promise<void> {
 }
 
 async function start(asked: LoadedConfig): Promise<void> {
-  const plan = planCluster(asked.config)
+  const seeds = readSeeds(asked.config)
   const unmet = unmetRequirements(asked.config, process.versions.node)
   if (unmet.length > 0) throw new Error(unmet.join('\n'))
   checkNatsServer(asked.config['cluster.nats_server'])
   const log = createConsoleLog(asked.config)
   for (const warning of asked.warnings) log.warn(warning)
-  const directory = await openClusterDirectory(asked.config.data_dir, plan)
-  log.info(`this is node ${plan.own.name} in a cluster of ${namesOf(plan)}`)
+  const directory = await openClusterDirectory(asked.config.data_dir)
+  const stored = readIdentity(directory.path, seeds)
+  const formation = new Formation(asked.config, log)
+  let running: RunningMember | undefined
+  stopWithProcess({
+    stop: (reason) => (running === undefined ? process.exit(0) : running.stop(reason)),
+  })
+  hardenProcess(asked, log, () => running?.node.reload())
 
   const listeners = new ClientListeners({
     config: asked.config,
     log,
-    forward: async (protocol, socket) => node.forward(protocol, socket),
+    forward: async (protocol, socket) => {
+      if (running !== undefined) return running.node.forward(protocol, socket)
+      throw new Error(`this node is no member of a cluster yet: ${formation.reason}`)
+    },
   })
-  const config = { ...(await listeners.start()), cluster_name: clusterName(asked, plan) }
+  const config = await listeners.start()
+  const own = stored?.own ?? (await formation.findOwn())
+  const links = new NodeLinks(own, deriveKey(config, 'links'))
+  await links.listen(async (request, socket) => {
+    if (running !== undefined) return running.node.serve(request, socket)
+    if (request.purpose === 'members') await writeFrame(socket, formation.answer)
+    socket.destroySoon()
+  })
+  const members = stored?.members ?? (await formation.findMembers(links))
+  const plan = { own, members, timeoutMs: config['cluster.failure_timeout'] }
+  if (stored === undefined) writeIdentity(directory.path, plan)
+  log.info(`this is node ${own.name} in a cluster of ${namesOf(members)}`)
+  if (
+    seeds !== undefined &&
+    namesOf(firstList(seeds.nodes)) !== namesOf(firstList(members.nodes))
+  ) {
+    log.warn(
+      'cluster.nodes does not name the members, which only `warren cluster join` and `leave` change',
+    )
+  }
+  const loaded = {
+    ...asked,
+    config: { ...config, cluster_name: clusterName(asked, plan) },
+    warnings: [],
+  }
+  running = createMember({ loaded, plan, directory, links, log }, listeners)
+  await running.server.start()
+  await running.node.start()
+}
+
+interface RunningMember {
+  readonly node: ClusterNode
+  readonly server: NatsServer
+  readonly stop: (reason: string) => Promise<void>
+}
+
+function createMember(
+  parts: Pick<ClusterNodeParts, 'loaded' | 'plan' | 'directory' | 'links' | 'log'>,
+  listeners: ClientListeners,
+): RunningMember {
+  const { plan, directory, log } = parts
+  const { config } = parts.loaded
   const nats = natsParts(config, plan, directory.nats)
   const server = new NatsServer(nats, log)
   const connect = () => node.openUplink()
@@ -49,11 +109,12 @@ async function start(asked: LoadedConfig): Promise<void> {
     onFatal: fail,
   })
   const node: ClusterNode = new ClusterNode({
-    loaded: { ...asked, config, warnings: [] },
-    plan,
-    directory,
+    ...parts,
     nats,
-    log,
+    onMembers: () => {
+      if (findNode(plan.members, plan.own.name) !== undefined) server.reload()
+      else void stop('it was removed from the cluster')
+    },
     localToken: writeLocalToken(config),
     service,
     onFatal: fail,
@@ -65,23 +126,17 @@ async function start(asked: LoadedConfig): Promise<void> {
     log.info('the node has stopped')
     process.exit(0)
   }
-  stopWithProcess({ stop })
-  hardenProcess(asked, log, () => node.reload())
-  await server.start()
-  await node.start()
+  return { node, server, stop }
 }
 
 /** The default is made of the host name, and would change with the leader. */
-function clusterName({ config, lines }: LoadedConfig, { nodes }: ClusterPlan): string {
+function clusterName({ config, lines }: LoadedConfig, { members }: ClusterPlan): string {
   const isSet = lines.some(({ key, origin }) => key === 'cluster_name' && origin !== 'default')
-  return isSet ? config.cluster_name : (nodes[0]?.name ?? '')
+  return isSet ? config.cluster_name : members.founder
 }
 
-function natsParts(
-  config: Config,
-  { nodes, own, bindHost }: ClusterPlan,
-  folder: string,
-): NatsServerParts {
+function natsParts(config: Config, plan: ClusterPlan, folder: string): NatsServerParts {
+  const { own } = plan
   const authority = Authority.forCluster(deriveKey(config, 'routes'))
   return {
     binary: config['cluster.nats_server'],
@@ -89,10 +144,10 @@ function natsParts(
     name: own.name,
     host: own.host.startsWith('127.') ? own.host : '127.0.0.1',
     port: own.port + 1,
-    routeAddress: `${bindHost ?? '0.0.0.0'}:${own.port + 2}`,
+    routeAddress: `${bindHostOf(own) ?? '0.0.0.0'}:${own.port + 2}`,
     ownRoute: `${own.host}:${own.port + 2}`,
     tls: { authority: authority.certificate, ...authority.forPeer(own.host) },
-    routes: nodes.map(({ host, port }) => `${host}:${port + 2}`),
+    routes: () => plan.members.nodes.map(({ host, port }) => `${host}:${port + 2}`),
     user: 'warren',
     password: deriveKey(config, 'nats').toString('hex'),
   }

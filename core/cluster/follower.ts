@@ -7,7 +7,7 @@
 // when the first block of the next one is committed, and not before.
 
 import type { BlockId, FeedBlock, FeedRecord } from '../store/format/feed-record.ts'
-import { isBefore, isSame } from '../store/format/feed-record.ts'
+import { isBefore, isSame, restoredEpoch } from '../store/format/feed-record.ts'
 import type { Feed, StoredRecord } from './feed.ts'
 import { readSome } from './feed.ts'
 import type { PendingBlock, StreamPlace } from './pending-blocks.ts'
@@ -93,11 +93,11 @@ export class Follower {
       const first = this.pending.get(epoch, 1)
       if (first?.after === undefined) return undefined
       const { after } = first
-      if (isBefore(after, id)) {
+      if (isSame(after, id)) return first
+      if (isBefore(after, id) || after.epoch === restoredEpoch) {
         this.leaveBehind()
         return undefined
       }
-      if (isSame(after, id)) return first
       epoch = after.epoch
     }
     return this.pending.get(id.epoch, id.number + 1)

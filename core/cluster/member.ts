@@ -24,7 +24,7 @@ export interface SyncedLog extends ReplicaLog {
 export interface MemberParts {
   /** The number of this member, from 1 to 63, and those of all members. */
   readonly number: number
-  readonly members: readonly number[]
+  readonly members: () => readonly number[]
   readonly feed: Feed
   readonly log: SyncedLog
   /** A secret of the cluster, from which checksums start. */
@@ -115,7 +115,7 @@ export class Member {
     const { members, number } = this.parts
     this.purge((all) => {
       const ofMajority = all.toSorted((a, b) => b - a)[all.length >> 1] as number
-      return Math.min(ofMajority, all[members.indexOf(number)] as number)
+      return Math.min(ofMajority, all[members().indexOf(number)] as number)
     })
   }
 
@@ -196,7 +196,7 @@ export class Member {
   private purge(choose: (synced: number[]) => number): void {
     if (this.leader === undefined) return
     for (const [index, stream] of this.parts.feed.streams.entries()) {
-      const all = this.parts.members.map((each) => this.synced.get(each)?.[index] ?? 0)
+      const all = this.parts.members().map((each) => this.synced.get(each)?.[index] ?? 0)
       const least = choose(all)
       if (least <= (this.purged[index] as number)) continue
       this.purged[index] = least

@@ -4,6 +4,7 @@
 import type { ProcessFacts } from '../../shared/cluster.ts'
 import type { BlockId } from '../store/format/feed-record.ts'
 import { isBefore, isSame } from '../store/format/feed-record.ts'
+import type { MemberList } from './member-list.ts'
 
 /** What a node says of itself in each ping, and in each answer to one. */
 export interface NodeStatus {
@@ -14,6 +15,9 @@ export interface NodeStatus {
   readonly serving: boolean
   /** The node that it takes for the leader. */
   readonly leader: string | undefined
+  /** The node to which it hands over the lead, or has just done so. */
+  readonly successor: string | undefined
+  readonly members: MemberList
   /** Why it cannot lead. */
   readonly problem: string | undefined
   readonly drained: boolean
@@ -41,19 +45,29 @@ const turnMs = 400
 
 export class Membership {
   private readonly name: string
-  private readonly majority: number
+  private members: readonly string[]
   private readonly timeoutMs: number
   private readonly peers: Map<string, Peer> = new Map()
   private leaderlessSince: number | undefined
 
-  constructor(name: string, size: number, timeoutMs: number) {
+  constructor(name: string, members: readonly string[], timeoutMs: number) {
     this.name = name
-    this.majority = (size >> 1) + 1
+    this.members = members
     this.timeoutMs = timeoutMs
+  }
+
+  private get majority(): number {
+    return (this.members.length >> 1) + 1
+  }
+
+  setMembers(members: readonly string[]): void {
+    this.members = members
+    for (const name of this.peers.keys()) if (!members.includes(name)) this.forget(name)
   }
 
   /** `sentAt` is given for an answer: it is the time at which this node has sent the ping. */
   hear(status: NodeStatus, now: number, sentAt?: number): void {
+    if (!this.members.includes(status.name)) return
     const before = this.peers.get(status.name)?.grantedAt ?? Number.NEGATIVE_INFINITY
     const grantedAt = status.leader === this.name ? (sentAt ?? before) : Number.NEGATIVE_INFINITY
     this.peers.set(status.name, { status, heardAt: now, grantedAt })
@@ -103,17 +117,20 @@ export class Membership {
       this.leaderlessSince = undefined
       return false
     }
-    // A node with an empty disk must not begin a new cluster beside nodes that have data.
-    if (own.clusterId === undefined && voters.some(({ clusterId }) => clusterId !== undefined)) {
-      return false
-    }
+    // A node with an empty disk must not begin a new cluster if any other may have data.
+    const empty = voters.filter(({ clusterId }) => clusterId === undefined)
+    if (own.clusterId === undefined && empty.length + 1 < this.members.length) return false
     this.leaderlessSince ??= now
-    const better = voters.filter((other) => other.problem === undefined && isBetter(other, own))
+    const chosen = [own, ...voters].find(({ successor }) => successor)?.successor
+    const better = voters.filter(
+      (other) => other.problem === undefined && isBetter(other, own, chosen),
+    )
     return now - this.leaderlessSince >= better.length * turnMs
   }
 }
 
-function isBetter(one: NodeStatus, other: NodeStatus): boolean {
+function isBetter(one: NodeStatus, other: NodeStatus, chosen: string | undefined): boolean {
+  if (one.name === chosen || other.name === chosen) return one.name === chosen
   if (one.drained !== other.drained) return other.drained
   if (isSame(one.position, other.position)) return one.name < other.name
   return isBefore(other.position, one.position)

@@ -4,6 +4,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Msg, NatsConnection } from '@nats-io/transport-node'
 import { connect, headers } from '@nats-io/transport-node'
+import { clusterSize } from '../../shared/cluster.ts'
 import type { AppendAnswer, Feed, FeedNotice, FeedStream, StoredRecord } from '../cluster/feed.ts'
 import type { FeedBlock } from '../store/format/feed-record.ts'
 import { parseRecord } from '../store/format/feed-record.ts'
@@ -39,6 +40,7 @@ interface StreamAnswer {
 }
 
 interface StreamInfo {
+  readonly config?: { readonly num_replicas: number }
   readonly state?: { readonly bytes: number }
   readonly cluster?: {
     readonly leader?: string
@@ -135,8 +137,8 @@ class JetStream implements FeedStream {
     this.salt = salt
   }
 
-  /** Creates the stream if it is missing. Returns the reason if that did not work. */
-  async create(replicas: number): Promise<string | undefined> {
+  /** Creates or updates the stream. Returns the reason if that did not work. */
+  async configure(verb: 'CREATE' | 'UPDATE', replicas: number): Promise<string | undefined> {
     const config = {
       name: this.name,
       subjects: [this.name],
@@ -146,7 +148,7 @@ class JetStream implements FeedStream {
       num_replicas: replicas,
       allow_direct: true,
     }
-    const subject = `$JS.API.STREAM.CREATE.${this.name}`
+    const subject = `$JS.API.STREAM.${verb}.${this.name}`
     const answer = await this.requests.send(subject, JSON.stringify(config), { ms: adminMs })
     if (answer === undefined) return 'the nats-servers have no leader'
     return answer.json<StreamAnswer>().error?.description
@@ -265,6 +267,27 @@ export class JetStreamFeed implements Feed {
     return infos.reduce((sum, { state }) => sum + (state?.bytes ?? 0), 0)
   }
 
+  /**
+   * Takes a step towards one replica on each of `servers`, after all others were removed from JetStream.
+   * Returns what is missing, if anything.
+   */
+  async resize(servers: readonly string[]): Promise<string | undefined> {
+    // With two servers, the third replica is left open, and JetStream gives it to the next one that comes.
+    const replicas = Math.max(clusterSize.min, servers.length)
+    for (const stream of this.streams) {
+      const { config, cluster } = await stream.info()
+      if (config === undefined || !cluster?.leader) return 'a stream has no leader'
+      const names = [cluster.leader, ...(cluster.replicas ?? []).map(({ name }) => name)]
+      const state = `a stream is on ${names.join(', ')}`
+      // JetStream would choose by itself which replica goes.
+      if (names.length > servers.length) return state
+      if (config.num_replicas !== replicas)
+        return (await stream.configure('UPDATE', replicas)) ?? state
+      if (names.length < servers.length) return state
+    }
+    return undefined
+  }
+
   /** How well a server takes part in the worse of the two streams. */
   async stateOf(server: string): Promise<ServerState> {
     const states = await Promise.all(
@@ -294,7 +317,7 @@ async function createStream(
   if (replicas === undefined) return
   let reportAt = performance.now() + slowStartMs
   while ((await stream.info()).state === undefined) {
-    const reason = await stream.create(replicas)
+    const reason = await stream.configure('CREATE', replicas)
     if (reason === undefined) return
     if (performance.now() > reportAt) {
       reportAt += slowStartMs

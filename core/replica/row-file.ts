@@ -78,7 +78,7 @@ export class RowFile implements RowLog {
   }
 }
 
-function recordOf(rows: Uint8Array): Buffer {
+export function recordOf(rows: Uint8Array): Buffer {
   const head = Buffer.alloc(headBytes)
   head.writeUInt32LE(rows.length, 0)
   head.writeUInt32LE(crc32(head.subarray(0, 4)), 4)

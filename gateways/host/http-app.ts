@@ -3,7 +3,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Audit } from '../../shared/audit.ts'
 import type { ListeningAddress, NodeFacts, ShardCounters } from '../../shared/bus/mail.ts'
-import type { ClusterMember } from '../../shared/cluster.ts'
+import type { ClusterMember, NodeAction } from '../../shared/cluster.ts'
 import type { GatewayHost } from './protocol.ts'
 
 /** What such a service is given. */
@@ -15,8 +15,8 @@ export interface HttpHost extends GatewayHost {
   readonly listening: readonly ListeningAddress[]
   /** The nodes of the cluster as they are now; empty on a single node. */
   readonly members: readonly ClusterMember[]
-  /** Puts a node of the cluster into maintenance mode, or takes it out. */
-  drain(node: string, drained: boolean): void
+  /** Begins an action of a node of the cluster. `members` shows when it is done. */
+  act(action: NodeAction, node: string): void
   /** Handles what has come from the shards until now. */
   catchUp(): void
   /** Makes all listeners of the node read their certificate files again. Throws if those are unusable. */

@@ -56,7 +56,7 @@ export class HttpRequests {
   }
 
   onMembers(members: readonly ClusterMember[]): void {
-    this.members.splice(0, members.length, ...members)
+    this.members.splice(0, this.members.length, ...members)
   }
 
   /** Loads what answers requests, so that the first one need not wait for it. */
@@ -100,8 +100,8 @@ export class HttpRequests {
       node,
       listening: this.listening,
       members: this.members,
-      drain: (name, drained) =>
-        this.owner.report({ report: 'cluster', about: 'drain', node: name, drained }),
+      act: (action, name) =>
+        this.owner.report({ report: 'cluster', about: 'action', action, node: name }),
       catchUp: () => {
         loop.begin()
         loop.end()

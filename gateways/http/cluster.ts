@@ -46,6 +46,8 @@ export function memberJson(member: ClusterMember): Record<string, unknown> {
     cluster_role: role,
     cluster_problem: problem,
     replication_lag: lag,
+    cluster_resizing: member.isResizing,
+    cluster_waiting_nodes: member.waiting,
     ...(process && {
       product_version: process.version,
       os_pid: String(process.pid),

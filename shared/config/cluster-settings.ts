@@ -7,7 +7,7 @@ export const clusterSettings = {
   'cluster.nodes': {
     type: 'string',
     default: '',
-    doc: 'All nodes of the cluster, three or five, as `name@host` or `name@host:port` with commas in between. Empty: this node is in no cluster.',
+    doc: 'The three to five nodes that form the cluster, as `name@host` or `name@host:port` with commas in between. After the first start, `warren cluster join` and `leave` change the members. Empty: this node is in no cluster.',
   },
   'cluster_formation.classic_config.nodes': {
     type: 'list',
@@ -17,8 +17,25 @@ export const clusterSettings = {
   'cluster_formation.peer_discovery_backend': {
     type: 'enum',
     default: 'classic_config',
-    values: ['classic_config', 'rabbit_peer_discovery_classic_config'],
-    doc: 'How nodes find each other. Only a list in the configuration is supported.',
+    values: [
+      'classic_config',
+      'rabbit_peer_discovery_classic_config',
+      'dns',
+      'rabbit_peer_discovery_dns',
+    ],
+    doc: 'How nodes find each other at their first start: by a list in the configuration, or by DNS.',
+  },
+  'cluster_formation.dns.hostname': {
+    type: 'string',
+    default: '',
+    doc: 'For discovery by DNS: a name that resolves to the IPv4 addresses of all nodes. Their host names come from reverse lookups.',
+  },
+  'cluster_formation.target_cluster_size_hint': {
+    type: 'integer',
+    default: 3,
+    min: 3,
+    max: 5,
+    doc: 'For discovery by DNS: a new cluster is formed when exactly so many nodes are found.',
   },
   'cluster.node': {
     type: 'string',
@@ -62,9 +79,10 @@ export const clusterSettings = {
 } as const
 
 type NodeLists = {
-  readonly [K in 'cluster.nodes' | 'cluster_formation.classic_config.nodes']: SettingValue<
-    (typeof clusterSettings)[K]
-  >
+  readonly [K in
+    | 'cluster.nodes'
+    | 'cluster_formation.classic_config.nodes'
+    | 'cluster_formation.peer_discovery_backend']: SettingValue<(typeof clusterSettings)[K]>
 }
 
 /** The nodes as they are written in the configuration. */
@@ -73,6 +91,10 @@ export function configuredNodes(config: NodeLists): readonly string[] {
   return listed.length > 0 ? listed : config['cluster_formation.classic_config.nodes']
 }
 
+export function usesDns(config: NodeLists): boolean {
+  return config['cluster_formation.peer_discovery_backend'].endsWith('dns')
+}
+
 export function isClustered(config: NodeLists): boolean {
-  return configuredNodes(config).length > 0
+  return configuredNodes(config).length > 0 || usesDns(config)
 }

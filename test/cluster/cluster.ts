@@ -144,16 +144,24 @@ export class TestNode {
 export class TestCluster {
   readonly nodes: TestNode[] = []
   readonly folder: string = mkdtempSync(join(tmpdir(), 'warren-cluster-test-'))
+  private options: ClusterOptions = {}
   private readonly taken: Set<number> = new Set()
 
-  /** Prepares the nodes without starting them. */
-  async plan({ settings = [], machines, main = builtMain }: ClusterOptions = {}): Promise<void> {
-    for (const [index, letter] of ['a', 'b', 'c'].entries()) {
-      const host = machines?.[index]?.host ?? '127.0.0.1'
-      const ports = { cluster: await this.freePorts(3) } as Ports
-      for (const key of Object.keys(listenerKeys)) ports[key as 'amqp'] = await this.freePorts(1)
-      this.nodes.push(new TestNode(`${letter}@${host}`, host, ports, join(this.folder, letter)))
-    }
+  /** Prepares three nodes without starting them. */
+  async plan(options: ClusterOptions = {}): Promise<void> {
+    this.options = options
+    for (const letter of ['a', 'b', 'c']) await this.add(letter)
+    process.once('exit', this.killAll)
+  }
+
+  /** Prepares one more node, and names it in the settings of all. */
+  async add(letter: string): Promise<TestNode> {
+    const { settings = [], machines, main = builtMain } = this.options
+    const host = machines?.[this.nodes.length]?.host ?? '127.0.0.1'
+    const ports = { cluster: await this.freePorts(3) } as Ports
+    for (const key of Object.keys(listenerKeys)) ports[key as 'amqp'] = await this.freePorts(1)
+    const added = new TestNode(`${letter}@${host}`, host, ports, join(this.folder, letter))
+    this.nodes.push(added)
     for (const [index, node] of this.nodes.entries()) {
       const all = [
         `cluster.nodes=${this.nodes.map(({ name, ports }) => `${name}:${ports.cluster}`)}`,
@@ -172,7 +180,7 @@ export class TestCluster {
         ...all.flatMap((each) => ['--set', each]),
       ]
     }
-    process.once('exit', this.killAll)
+    return added
   }
 
   async start(): Promise<void> {

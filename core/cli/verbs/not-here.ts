@@ -6,10 +6,8 @@ import type { Verb } from '../verb.ts'
 const stop = 'send the process SIGTERM (or Ctrl-C), and it writes everything to disk and ends'
 const setting = (key: string): string =>
   `set ${key} in the configuration file and start the broker again`
-const fixedNodes =
-  'the nodes of a cluster are those of cluster.nodes at its first start; to replace a machine, start its node with an empty data directory'
-const everywhere = 'every node of a cluster has a replica of every queue'
-const oneLeader = 'one node leads all queues, and `warren cluster drain` moves the lead'
+const everywhere =
+  'every node has a replica of every queue, so `warren cluster join` and `warren cluster leave` add and remove replicas'
 const emptied = 'stop the broker, delete its data directory and start it again'
 
 const instead: Readonly<Record<string, string>> = {
@@ -20,16 +18,14 @@ const instead: Readonly<Record<string, string>> = {
   reset: emptied,
   force_reset: emptied,
   force_boot: 'a cluster serves when a majority of its nodes runs',
-  'cluster join': fixedNodes,
-  'cluster leave': fixedNodes,
-  'cluster rebalance': oneLeader,
-  join_cluster: fixedNodes,
-  forget_cluster_node: fixedNodes,
+  join_cluster:
+    'start the new node with the settings of the cluster, and run `warren cluster join NODE` on a member',
   grow: everywhere,
   shrink: everywhere,
   add_member: everywhere,
   delete_member: everywhere,
-  transfer_leadership: oneLeader,
+  transfer_leadership:
+    'one node leads all queues, and `warren cluster rebalance NODE` moves the lead',
   set_vm_memory_high_watermark: setting('vm_memory_high_watermark.relative'),
   set_disk_free_limit: setting('disk_free_limit.absolute'),
   set_log_level: setting('log.console.level'),

@@ -42,6 +42,9 @@ export interface BlockId {
 /** What stands before the first block of a feed. */
 export const feedStart: BlockId = { epoch: 0, number: 0 }
 
+/** The epoch of data that was restored from a backup. No leader has it, and no stream has its blocks. */
+export const restoredEpoch = 1
+
 /** What a block says of itself. */
 export interface FeedPlace {
   readonly id: BlockId

@@ -1,6 +1,8 @@
 // The node and its cluster: names, configuration, and what operators do with a node as a whole.
 
 import type { FastifyInstance } from 'fastify'
+import type { NodeAction } from '../../../shared/cluster.ts'
+import { actionRefusal } from '../../../shared/cluster.ts'
 import { effectiveText } from '../../../shared/config/effective-text.ts'
 import type { Api } from '../api.ts'
 import { answerDone, bodyOf, paramsOf } from '../api.ts'
@@ -44,12 +46,15 @@ export function addNodeRoutes(server: FastifyInstance, api: Api): void {
     })
   }
 
-  for (const [method, drained] of [
-    ['put', true],
-    ['delete', false],
+  for (const [method, path, action] of [
+    ['put', 'drain', 'drain'],
+    ['delete', 'drain', 'revive'],
+    ['put', 'leadership', 'lead'],
+    ['put', 'membership', 'join'],
+    ['delete', 'membership', 'leave'],
   ] as const) {
-    server[method]('/api/nodes/:node/drain', administrator, (request, reply) => {
-      drain(api, paramsOf(request)['node'] as string, drained)
+    server[method](`/api/nodes/:node/${path}`, administrator, (request, reply) => {
+      act(api, action, paramsOf(request)['node'] as string)
       return answerDone(reply)
     })
   }
@@ -58,15 +63,13 @@ export function addNodeRoutes(server: FastifyInstance, api: Api): void {
   server.post('/api/rebalance/queues', administrator, (_request, reply) => answerDone(reply))
 }
 
-function drain({ host }: Api, node: string, drained: boolean): void {
+function act({ host }: Api, action: NodeAction, node: string): void {
   const { members } = host
-  if (members.length === 0) throw badRequest('Only a node of a cluster can be drained')
-  const member = members.find(({ name }) => name === node)
-  if (member === undefined) throw notFound(`The cluster has no node ${node}`)
-  if (member.role === 'down') throw badRequest(`Node ${node} is down`)
-  const others = members.filter((each) => each !== member && !each.drained && !each.problem)
-  if (drained && others.length === 0) throw badRequest('No other node could serve the clients')
-  host.drain(node, drained)
+  if (members.length === 0) throw badRequest('This node is in no cluster')
+  const refusal = actionRefusal(members, action, node)
+  if (refusal === undefined) return host.act(action, node)
+  const isKnown = action === 'join' || members.some(({ name }) => name === node)
+  throw isKnown ? badRequest(refusal) : notFound(refusal)
 }
 
 /** RabbitMQ keeps the name that operators give in this global parameter. */

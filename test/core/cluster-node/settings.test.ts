@@ -5,18 +5,27 @@ import { hostname, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
-import { openClusterDirectory } from '../../../core/cluster-node/cluster-directory.ts'
-import { planCluster } from '../../../core/cluster-node/cluster-plan.ts'
+import { firstList, withNode, withoutNode } from '../../../core/cluster/member-list.ts'
+import {
+  openClusterDirectory,
+  readIdentity,
+  writeIdentity,
+} from '../../../core/cluster-node/cluster-directory.ts'
+import type { Seeds } from '../../../core/cluster-node/cluster-plan.ts'
+import { readSeeds } from '../../../core/cluster-node/cluster-plan.ts'
+import { Formation } from '../../../core/cluster-node/formation.ts'
+import { writeFrame } from '../../../core/cluster-node/frames.ts'
 import { NodeLinks } from '../../../core/cluster-node/node-links.ts'
 import { loadConfig } from '../../../core/config/load.ts'
 import { openDataDirectory } from '../../../core/store/files/node-directory.ts'
+import { createLog } from '../../../shared/log.ts'
 import { freePort } from '../../support/broker.ts'
 
-function planOf(...set: string[]) {
-  return planCluster(
-    loadConfig({ set, env: { RABBITMQ_ERLANG_COOKIE: 'sixteen or more letters' } }).config,
-  )
+function configOf(...set: string[]) {
+  return loadConfig({ set, env: { RABBITMQ_ERLANG_COOKIE: 'sixteen or more letters' } }).config
 }
+
+const planOf = (...set: string[]) => readSeeds(configOf(...set)) as Seeds
 
 test("RabbitMQ's settings name the nodes, and the host name tells which one this is", () => {
   const names = ['r@one.invalid', `r@${hostname()}`, 'r@two.invalid']
@@ -27,12 +36,12 @@ test("RabbitMQ's settings name the nodes, and the host name tells which one this
 })
 
 test.each([
-  [['cluster.nodes=a@x,b@y'], /three or five/],
+  [['cluster.nodes=a@x,b@y'], /three to five/],
   [['cluster.nodes=a@x,b@x,c@y'], /address of its own/],
   [['cluster.nodes=x,y,z'], /name@host/],
   [['cluster.nodes=a@x,b@y,c@z', 'cluster.secret=short'], /cluster.secret/],
   [['cluster.nodes=a@x,b@y,c@z'], /set cluster.node to one of a@x, b@y, c@z/],
-  [['cluster_formation.peer_discovery_backend=dns'], /classic_config/],
+  [['cluster_formation.peer_discovery_backend=dns'], /dns.hostname/],
 ])('%j is refused', (set, reason) => {
   expect(() => planOf(...set)).toThrow(reason)
 })
@@ -46,39 +55,55 @@ test('a data directory serves only the node that has made it', async () => {
   }
   const plan = planOf('cluster.nodes=a@x,b@y,c@z', 'cluster.node=a@x')
   const other = JSON.stringify({ node: 'a@x', nodes: 'a@x, b@y, d@w' })
-  await expect(openClusterDirectory(folderWith('node.json', '{}'), plan)).rejects.toThrow(
-    /single node/,
+  await expect(openClusterDirectory(folderWith('node.json', '{}'))).rejects.toThrow(/single node/)
+  const folder = folderWith('cluster.json', other)
+  expect(() => readIdentity(folder, plan)).toThrow(/has to name a@x, b@y, d@w/)
+  const members = withoutNode(firstList(plan.nodes), 'c@z')
+  writeIdentity(folder, { own: plan.own, members })
+  expect(readIdentity(folder, plan)?.members).toEqual(members)
+  expect(() => readIdentity(folder, { ...plan, own: { ...plan.own, name: 'b@y' } })).toThrow(
+    /another name/,
   )
-  await expect(openClusterDirectory(folderWith('cluster.json', other), plan)).rejects.toThrow(
-    /cannot be added/,
-  )
+  writeIdentity(folder, { own: plan.own, members: withoutNode(members, 'a@x') })
+  expect(() => readIdentity(folder, plan)).toThrow(/was removed/)
   await expect(openDataDirectory(folderWith('cluster.json', other), 1, false)).rejects.toThrow(
     /cluster node/,
   )
 })
 
-test('nodes with another secret or other nodes are refused with the reason', async () => {
-  const first = `a@127.0.0.1:${await freePort()}`
-  const linksOf = (own: string, third: string, key: string) =>
-    new NodeLinks(
-      planOf(`cluster.nodes=${first},b@y,${third}`, `cluster.node=${own}`),
-      Buffer.alloc(32, key),
+test('a cluster is formed by all of its nodes, and another node has to be let in', async () => {
+  const entries = new Map<string, string>()
+  for (const letter of 'abcd') entries.set(letter, `${letter}@127.0.0.1:${await freePort()}`)
+  const start = async (letters: string) => {
+    const nodes = `cluster.nodes=${[...letters].map((letter) => entries.get(letter))}`
+    const config = configOf(
+      nodes,
+      `cluster.node=${letters[0]}@127.0.0.1`,
+      'cluster.failure_timeout=30s',
     )
-  const served: string[] = []
-  const server = await linksOf('a@127.0.0.1', 'c@z', 'right').listen(
-    async ({ purpose }, socket) => {
-      served.push(purpose)
-      socket.destroySoon()
-    },
+    const formation = new Formation(
+      config,
+      createLog(() => {}),
+    )
+    const links = new NodeLinks(await formation.findOwn(), Buffer.alloc(32, 'right'))
+    const server = await links.listen((_, socket) =>
+      writeFrame(socket, formation.answer).finally(() => socket.destroySoon()),
+    )
+    onTestFinished(() => void server.close())
+    return { formation, own: links.own, ask: () => formation.ask(links) }
+  }
+  const [a, b, d] = [await start('abc'), await start('bca'), await start('dab')]
+  for (const { ask } of [a, b]) await expect(ask()).rejects.toThrow(/c@\S+ cannot be reached/)
+  await expect(d.ask()).rejects.toThrow(/a@\S+ has other nodes/)
+  await expect(d.formation.ask(new NodeLinks(d.own, Buffer.alloc(32, 'wrong')))).rejects.toThrow(
+    /another cluster.secret/,
   )
-  onTestFinished(() => void server.close())
-  const open = (third: string, key: string) =>
-    linksOf('b@y', third, key).open('a@127.0.0.1', { purpose: 'snapshot' })
-  await expect(open('c@z', 'wrong')).rejects.toThrow(/cluster.secret/)
-  await expect(open('d@w', 'right')).rejects.toThrow(/c@z, but this node has .*d@w/)
-  expect(served).toEqual([])
-  ;(await open('c@z', 'right')).destroy()
-  await expect.poll(() => served).toEqual(['snapshot'])
+  const list = await (await start('cba')).ask()
+  expect(await a.ask()).toEqual(list)
+  a.formation.answer = { isMember: true, list }
+  await expect(d.ask()).rejects.toThrow(/warren cluster join d@/)
+  b.formation.answer = { isMember: true, list: withNode(list, d.own) }
+  expect((await d.ask()).nodes.map(({ number }) => number)).toEqual([1, 2, 3, 4])
 })
 
 test('the files for Docker and Kubernetes have settings that make a cluster', () => {
@@ -94,6 +119,6 @@ test('the files for Docker and Kubernetes have settings that make a cluster', ()
     ['mq-1.mq-nodes', { ...compose, [name]: value }],
   ]) {
     const { config, warnings } = loadConfig({ env, set: [`cluster.node=warren@${host}`] })
-    expect([planCluster(config).own.host, warnings]).toEqual([host, []])
+    expect([readSeeds(config)?.own.host, warnings]).toEqual([host, []])
   }
 })

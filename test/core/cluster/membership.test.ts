@@ -17,7 +17,7 @@ function status(name: string, changes: Partial<NodeStatus> = {}): NodeStatus {
 
 /** Node b of three, which has heard these at the time 0. */
 function hearing(...others: NodeStatus[]): Membership {
-  const membership = new Membership('b', 3, 1500)
+  const membership = new Membership('b', ['a', 'b', 'c'], 1500)
   for (const other of others) membership.hear(other, 0)
   return membership
 }
@@ -32,6 +32,7 @@ test('a node takes over only if a majority hears no leader', () => {
 test.each([
   ['is further', { position: { epoch: 65, number: 9 } }],
   ['is not drained', { drained: true }],
+  ['was chosen', { successor: 'c' }],
 ])('a node that %s gets the first turn', (_, changes) => {
   const membership = hearing(status('c'))
   expect([0, 1000].map((now) => membership.shouldLead(status('b', changes), now))).toEqual([
@@ -43,6 +44,26 @@ test.each([
 test('an empty node does not lead beside one that has data', () => {
   const membership = hearing(status('c', { problem: 'it waits' }))
   expect(membership.shouldLead(status('b', { clusterId: undefined }), 1000)).toBe(false)
+})
+
+test('an empty node does not lead while it does not hear all others', () => {
+  const [a, b, c] = [...'abc'].map((name) => status(name, { clusterId: undefined })) as [
+    NodeStatus,
+    NodeStatus,
+    NodeStatus,
+  ]
+  expect(hearing(c).shouldLead(b, 0)).toBe(false)
+  expect(hearing({ ...a, drained: true }, c).shouldLead(b, 0)).toBe(true)
+})
+
+test('only members count for the majority', () => {
+  const membership = hearing(status('c'), status('d'))
+  membership.setMembers(['a', 'b', 'c', 'd'])
+  expect(membership.hasMajority(0)).toBe(false)
+  membership.hear(status('d'), 0)
+  expect(membership.hasMajority(0)).toBe(true)
+  membership.setMembers(['a', 'b', 'e'])
+  expect(membership.hasMajority(0)).toBe(false)
 })
 
 test('a lease counts from when the ping was sent, and ends when the other node follows another', () => {

@@ -90,7 +90,7 @@ class FeedSimulation {
     const log = this.log(number)
     const member = new this.rules.Member({
       number,
-      members,
+      members: () => members,
       feed: this.feeds.of(number, process),
       log,
       salt,

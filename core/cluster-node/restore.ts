@@ -1,0 +1,63 @@
+// Restores a backup as the replica with which a new cluster begins. Nodes that lack it copy it from the leader.
+
+import { existsSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import { checksumOf, TargetFolder } from '../backup/files.ts'
+import type { Manifest } from '../backup/manifest.ts'
+import { restore } from '../backup/restore.ts'
+import type { ReplicaPosition } from '../replica/replica.ts'
+import { replicaFiles } from '../replica/replica.ts'
+import { replaceFile } from '../replica/replicated-disk.ts'
+import { recordOf } from '../replica/row-file.ts'
+import { nodeDisk } from '../store/files/disk.ts'
+import {
+  journalFile,
+  keyValueFolder,
+  metadataFolder,
+  replicaFolder,
+} from '../store/files/layout.ts'
+import { restoredEpoch } from '../store/format/feed-record.ts'
+import { MetadataJournal } from '../store/metadata/metadata-journal.ts'
+import { applyBatches, RowBatch } from '../store/metadata/row-batch.ts'
+import { openTable } from './backup.ts'
+import { factsFile, readClusterFacts } from './cluster-directory.ts'
+
+export async function restoreIntoCluster(backup: string, dataDir: string): Promise<Manifest> {
+  const target = new TargetFolder(dataDir, 'stop all nodes, and move their data aside')
+  const replica = replicaFolder(dataDir)
+  const files = replicaFiles(replica)
+  try {
+    const manifest = await restore(backup, files)
+    const journal = new MetadataJournal(nodeDisk, journalFile(files))
+    journal.close()
+    await toRowFile(metadataFolder(files), journal.found)
+    await toRowFile(keyValueFolder(files), [])
+    // All nodes that restore this backup get the same id and position.
+    const clusterId = checksumOf([Buffer.from(JSON.stringify(manifest))])
+    const id = { epoch: restoredEpoch, number: Number.parseInt(clusterId.slice(0, 12), 16) }
+    const position: ReplicaPosition = { id, seen: [0, 0], ops: 0 }
+    replaceFile(
+      nodeDisk,
+      factsFile(replica),
+      Buffer.from(JSON.stringify({ ...readClusterFacts(replica), clusterId })),
+    )
+    nodeDisk.syncFolder(files)
+    target.write(`${basename(replica)}/checkpoint`, [Buffer.from(JSON.stringify(position))])
+    target.handOver()
+    return manifest
+  } catch (error) {
+    nodeDisk.removeFolder(replica)
+    throw error
+  }
+}
+
+/** Replaces the folder of a table by a log of its rows. */
+async function toRowFile(folder: string, journal: readonly Uint8Array[]): Promise<void> {
+  if (!existsSync(join(folder, 'data.mdb'))) return
+  const table = await openTable(folder)
+  const rows = new RowBatch()
+  for (const { key, value } of applyBatches(table.getRange(), journal)) rows.put(key, value)
+  await table.close()
+  replaceFile(nodeDisk, `${folder}.rows`, recordOf(rows.take()))
+  nodeDisk.removeFolder(folder)
+}

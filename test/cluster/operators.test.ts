@@ -1,0 +1,117 @@
+// What operators do to a cluster, by the command line and under load.
+
+import { rmSync } from 'node:fs'
+import { describe, expect, onTestFailed, onTestFinished, test } from 'vitest'
+import { startWarren } from '../support/broker.ts'
+import { runWarren } from '../support/run-warren.ts'
+import type { TestNode } from './cluster.ts'
+import { TestCluster } from './cluster.ts'
+import { Load } from './load.ts'
+
+async function startCluster(): Promise<{ cluster: TestCluster; load: Load }> {
+  const cluster = new TestCluster()
+  const load = new Load(cluster, 300)
+  onTestFailed(() => console.log(cluster.logs().slice(-80).join('\n')))
+  onTestFinished(() => load.stop().then(() => cluster.remove()))
+  await cluster.plan({ settings: ['cluster.failure_timeout=5s'] })
+  await cluster.start()
+  return { cluster, load }
+}
+
+describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () => {
+  test('grow a cluster to five nodes, shrink it, and replace all of its founders', async () => {
+    const { cluster, load } = await startCluster()
+    const [a, b, c] = cluster.nodes as [TestNode, TestNode, TestNode]
+    let entrance = a
+    const run = async (verb: string, { name }: TestNode): Promise<string> => {
+      const { out, err } = await runWarren([
+        'cluster',
+        verb,
+        name,
+        '--port',
+        String(entrance.ports.http),
+      ])
+      console.log(`${new Date().toISOString()} ${verb}: ${out}${err}`.trim())
+      return out + err
+    }
+    // A change is refused at a moment when a node lags.
+    const change = (verb: string, node: TestNode, done: RegExp) =>
+      cluster.until(`${verb} ${node.name}`, async () => done.test(await run(verb, node)))
+    const join = async (letter: string): Promise<TestNode> => {
+      const node = await cluster.add(letter)
+      expect(await run('join', node)).toContain('has not asked to join')
+      node.start()
+      await cluster.until('it waits', () => node.output.includes('has to let it in'))
+      await change('join', node, /has joined|member already/)
+      await cluster.healthy()
+      return node
+    }
+    const leave = async (node: TestNode): Promise<void> => {
+      await change('leave', node, /has left|has no node/)
+      await cluster.until('it stops', () => !node.isRunning)
+      cluster.nodes.splice(cluster.nodes.indexOf(node), 1)
+      await cluster.healthy()
+    }
+    const survive = async (...victims: TestNode[]): Promise<void> => {
+      await Promise.all(victims.map((node) => node.killMachine()))
+      await load.flows([entrance])
+    }
+
+    await load.start([a])
+    expect(await run('leave', c)).toContain('needs 3 nodes')
+    const [d, e] = [await join('d'), await join('e')]
+    await load.stop()
+    entrance = d
+    await load.start([d])
+    await survive(a, b)
+    b.start()
+    await cluster.healthy([b, c, d, e])
+    await leave(a)
+    await change('rebalance', b, /is the leader/)
+    expect(await run('leave', b)).toContain('drain it first')
+    await change('drain', b, /is drained/)
+    await leave(b)
+    // One has seen its removal, and the other one learns of it now.
+    for (const node of [a, b]) {
+      onTestFinished(() => node.killMachine())
+      node.output = ''
+      node.start()
+      await cluster.until('it ends', () => !node.isRunning && node.output.includes('was removed'))
+    }
+    await survive(c)
+    await leave(c)
+    await join('f')
+    await survive(e)
+    e.start()
+    expect(await load.check()).toEqual([])
+  })
+
+  test.each([1, 3])('rebuild a cluster from its last node, restored on %i nodes', async (count) => {
+    const { cluster, load } = await startCluster()
+    const [leader] = await cluster.healthy()
+    await load.start([leader])
+    await Promise.all(cluster.nodes.map((node) => node.killMachine()))
+    const run = async (...args: string[]) => expect((await runWarren(args)).err).toBe('')
+    const [backup, single] = [`${cluster.folder}/backup`, `${cluster.folder}/single`]
+    await run('backup', backup, '-d', leader.dataDir)
+    if (count === 1) {
+      // On its way, the data is that of a single node.
+      await run('restore', backup, '-d', single)
+      await (await startWarren({ dataDir: single })).stop()
+      rmSync(backup, { recursive: true })
+      await run('backup', backup, '-d', single)
+    }
+    for (const { dataDir } of cluster.nodes) rmSync(dataDir, { recursive: true })
+    for (const { command } of cluster.nodes.slice(-count))
+      await run('restore', backup, ...command.slice(3))
+    await cluster.start()
+    const [first] = await cluster.healthy()
+    await first.end('SIGTERM')
+    await cluster.healthy(cluster.nodes.filter((node) => node !== first))
+    first.start()
+    expect(await load.check()).toEqual([])
+    expect(cluster.logs().filter((line) => line.includes('copies the data'))).toHaveLength(
+      3 - count,
+    )
+  })
+})
