@@ -5,7 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { ProcessFacts } from '../../shared/cluster.ts'
 import type { Log } from '../../shared/log.ts'
 import { warrenVersion } from '../../shared/version.ts'
-import type { MemberList } from '../cluster/member-list.ts'
+import type { MemberList, NodeAddress } from '../cluster/member-list.ts'
 import { findNode, namesOf } from '../cluster/member-list.ts'
 import type { NodeStatus } from '../cluster/membership.ts'
 import { Membership } from '../cluster/membership.ts'
@@ -83,11 +83,12 @@ export class ClusterNode {
     this.replication = new Replication({
       ...parts,
       hasMajority: () => membership.hasMajority(performance.now()),
+      isOtherServerCurrent: () => membership.alive(performance.now()).some((other) => other.isServerCurrent),
       onLead: (leader) => this.leadership.broker?.start(leader),
       onDeposed: () => this.leadership.stepDown('another node has taken over'),
       onApplied: (id, ops) => this.leadership.onApplied(id, ops),
       onBroken: (error) => onFatal(`the replica cannot be synced to disk: ${String(error)}`),
-      openSnapshot: async () => this.open(await this.awaitLeader(), { purpose: 'snapshot' }),
+      openSnapshot: async () => parts.links.open(this.addressOf(await this.awaitLeader()), { purpose: 'snapshot' }),
     })
     this.leadership = new Leadership({
       ...parts,
@@ -141,6 +142,7 @@ export class ClusterNode {
       // The leader may have died a moment ago. Then the client goes to the next one.
       const link = await this.openToLeader(leader, request).catch(() => delay(updateMs))
       if (link !== undefined) return relay(client, link)
+      if (client.destroyed) return
     }
   }
 
@@ -162,16 +164,15 @@ export class ClusterNode {
 
   private async openToLeader(leader: string, request: LinkRequest): Promise<Socket> {
     const { route, parts } = this
-    const link = await this.open(leader, request, parts.plan.timeoutMs)
-    route?.sockets.add(link.once('close', () => route.sockets.delete(link)))
-    if (route !== this.route) link.destroy()
-    return link
+    return parts.links.open(this.addressOf(leader), request, parts.plan.timeoutMs, (link) =>
+      route?.sockets.add(link.once('close', () => route.sockets.delete(link))),
+    )
   }
 
-  private async open(name: string, request: LinkRequest, timeoutMs?: number): Promise<Socket> {
+  private addressOf(name: string): NodeAddress {
     const node = findNode(this.parts.plan.members, name)
     if (node === undefined) throw new Error(`${name} has left the cluster`)
-    return this.parts.links.open(node, request, timeoutMs)
+    return node
   }
 
   private adopt(members: MemberList): void {
@@ -227,7 +228,7 @@ export class ClusterNode {
   }
 
   private drain(name: string, drained: boolean): void {
-    this.open(name, { purpose: 'drain', drained }).then(
+    this.parts.links.open(this.addressOf(name), { purpose: 'drain', drained }).then(
       (socket) => socket.destroy(),
       ({ message }: Error) => this.parts.log.warn(`node ${name} cannot be reached: ${message}`),
     )
@@ -320,7 +321,7 @@ export class ClusterNode {
         `the data of this node is from another cluster than that of the leader ${name}: one of the data directories is wrong or was emptied`,
       )
     }
-    for (const socket of this.route?.sockets ?? []) socket.destroy()
+    for (const socket of this.route?.sockets ?? []) socket.destroy(new Error('the leader has changed'))
     this.route = { epoch, sockets: new Set(), isEnding: false }
     this.parts.log.info(`the leader is ${name}`, { epoch })
   }

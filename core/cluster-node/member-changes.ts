@@ -23,7 +23,7 @@ export class MemberChanges {
   private readonly parts: ChangeParts
   private readonly asked: Map<string, { readonly node: NodeAddress; readonly at: number }> =
     new Map()
-  private readonly stuck: ConditionTimer = new ConditionTimer()
+  private readonly stuck: ConditionTimer = new ConditionTimer(recheckMs)
   /** The version of the list that the feed was last seen to match. */
   private matched = 0
   private checkedAt = 0

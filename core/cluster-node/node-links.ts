@@ -80,11 +80,15 @@ export class NodeLinks {
     return server.on('error', () => {})
   }
 
-  /** Opens a connection to a node. Throws with the reason if that does not work. */
+  /**
+   * Opens a connection to a node. Throws with the reason if that does not work. `timeoutMs` is only for
+   * TCP's handshake, which even an overloaded machine answers at once. `onSocket` lets the caller give up.
+   */
   async open(
     { name: to, host, port }: NodeAddress,
     request: LinkRequest,
     timeoutMs: number = handshakeMs,
+ onSocket?: (socket: Socket) => void,
   ): Promise<Socket> {
     const socket = connect({
       ...options,
@@ -94,7 +98,13 @@ export class NodeLinks {
       checkServerIdentity: () => undefined,
     })
     socket.setNoDelay().on('error', () => {})
-    const timer = setTimeout(() => socket.destroy(new Error('it does not answer')), timeoutMs)
+    onSocket?.(socket)
+    const giveUp = (): void => void socket.destroy(new Error('it does not answer'))
+    let timer = setTimeout(giveUp, timeoutMs)
+    socket.once('connect', () => {
+      clearTimeout(timer)
+      timer = setTimeout(giveUp, Math.max(timeoutMs, handshakeMs))
+    })
     try {
       await once(socket, 'secureConnect')
       await writeFrame(socket, {

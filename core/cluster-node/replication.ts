@@ -31,6 +31,7 @@ export interface ReplicationParts extends ReplicaEvents {
   readonly log: Log
   readonly onLead: (leader: Leader) => void
   readonly hasMajority: () => boolean
+  readonly isOtherServerCurrent: () => boolean
   readonly onDeposed: () => void
   /** Connects to a node that sends its replica. */
   readonly openSnapshot: () => Promise<Socket>
@@ -129,24 +130,26 @@ export class Replication {
 
   /** After an error of its disk, a nats-server keeps running but stores nothing until it is started again. */
   private async watchServer(feed: JetStreamFeed): Promise<void> {
-    const { nats, log, hasMajority } = this.parts
-    const [behind, silent] = [new ConditionTimer(), new ConditionTimer()]
+    const { nats, log, hasMajority, isOtherServerCurrent } = this.parts
+    const newTimer = (): ConditionTimer => new ConditionTimer(2 * retryMs)
+    const [behind, silent, alone] = [newTimer(), newTimer(), newTimer()]
     for (;;) {
       const state = await feed.stateOf(nats.name)
       const now = performance.now()
       // One bad answer means little: the leader of a stream may just be moving.
       if (behind.observe(state !== 'current', now) > 0) this.isServerCurrent = false
       else if (state === 'current') this.isServerCurrent = true
-      if (
-        silent.observe(state === 'silent' && feed.isConnected && hasMajority(), now) >
-        serverSilenceMs
-      ) {
+      const isSilent = state === 'silent' && feed.isConnected && hasMajority()
+      const aloneMs = alone.observe(isSilent && isOtherServerCurrent(), now)
+      // If all servers are silent, they are probably overloaded, and restarts would only cost further elections.
+      const allMs = serverSilenceMs * (2 + this.number)
+      if (silent.observe(isSilent, now) > allMs || aloneMs > serverSilenceMs) {
         log.warn(
           'nats-server takes no part in replication, so it is ended: check its log, its disk and its port',
           { address: nats.routeAddress },
         )
         signalNatsServer(nats.folder, 'SIGKILL')
-        silent.observe(false, now)
+        for (const timer of [silent, alone]) timer.observe(false, now)
       }
       await delay(this.isServerCurrent ? retryMs : retryMs / 4)
     }

@@ -49,6 +49,8 @@ export class Follower {
   /** The feed is committed up to here, at least. */
   private committed: BlockId
   private writing: boolean
+  /** For each stream, the read that is under way in search of a block. */
+  private readonly reading: (Promise<unknown> | undefined)[] = []
   /** This member can neither follow nor lead (see `onLeftBehind`). */
   isLeftBehind: boolean
 
@@ -113,8 +115,16 @@ export class Follower {
       const record = found?.sequence === sequence ? found.record : undefined
       return record?.kind === 'block' ? record : undefined
     }
-    await Promise.all(streams.map((_, stream) => this.readOn(stream)))
+    // A stream that does not answer must not slow down the reading of the other.
+    await Promise.race(streams.map((_, stream) => this.readAhead(stream)))
     return this.next()?.block
+  }
+
+  private readAhead(stream: number): Promise<unknown> {
+    this.reading[stream] ??= this.readOn(stream).finally(() => {
+      this.reading[stream] = undefined
+    })
+    return this.reading[stream]
   }
 
   private writeOne(block: FeedBlock): boolean {

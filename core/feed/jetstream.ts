@@ -109,7 +109,8 @@ class Requests {
         this.waiting.delete(reply)
         resolve(answer?.headers?.code === 503 ? undefined : answer)
       }
-      const timer = setTimeout(() => end(undefined), ms ?? this.timeoutMs)
+      // If this thread was held up, the answer may be in the socket, which is read before an immediate.
+      const timer = setTimeout(() => setImmediate(end, undefined), Math.max(ms ?? 0, this.timeoutMs))
       this.waiting.set(reply, end)
       try {
         if (expected === undefined) this.connection.publish(subject, body, { reply })
@@ -219,7 +220,7 @@ export class JetStreamFeed implements Feed {
       reconnectTimeWait: reconnectMs,
       waitOnFirstConnect: true,
       pingInterval: 1000,
-      maxPingOut: 2,
+      maxPingOut: 10,
     })
     const requests = new Requests(connection, `_INBOX.${name}.${crypto.randomUUID()}`)
     const streams = ['a', 'b'].map((each) => new JetStream(requests, `${name}-${each}`, salt))

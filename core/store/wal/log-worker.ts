@@ -45,7 +45,7 @@ const nodeWords = new Int32Array(start.nodeWords)
 const pause = new Int32Array(new SharedArrayBuffer(4))
 const { log: memory } = start
 const bell = new Doorbell(memory.bell)
-const { disk } = openThreadStorage()
+const { disk, tables } = openThreadStorage()
 const arena = new Arena(start.arena)
 const folder = walFolder(start.folder)
 
@@ -108,7 +108,8 @@ const log = new LogThread({
   },
 })
 
-askForPriority()
+// In a cluster, the log waits for the main thread and for nats-server, and must not take their time.
+if (tables === undefined) askForPriority()
 let lastBusy = 0
 for (;;) {
   const seen = bell.seen()
