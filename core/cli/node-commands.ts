@@ -165,14 +165,11 @@ function withConfigOptions(command: Command): Command {
     .option('-s, --set <key=value>', 'change any setting; can be given more than once', collect)
 }
 
-/** Does what `warren start` does. Returns the node, unless it cannot start or is part of a cluster. */
+/** Does what `warren start` does. Returns the node, unless it cannot start. */
 export async function start(options: ConfigOptions): Promise<RunningNode | undefined> {
   const loaded = await load(options)
   if (loaded === undefined) return undefined
-  if (isClustered(loaded.config)) {
-    await (await loadCluster()).runClusterNode(loaded)
-    return undefined
-  }
+  if (isClustered(loaded.config)) return (await loadCluster()).runClusterNode(loaded)
   const { runNode } = await import('../supervisor/node.ts')
   return runNode(loaded)
 }

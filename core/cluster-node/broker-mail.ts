@@ -1,5 +1,7 @@
 // What the main thread of the leader and the thread that supervises its broker tell each other.
 
+import type { MessagePort } from 'node:worker_threads'
+import type { CommandName, CommandOf } from '../../shared/bus/commands.ts'
 import type { ClusterMember, ClusterReport } from '../../shared/cluster.ts'
 import type { LogFields, LogLevel } from '../../shared/log.ts'
 import type { MemberList } from '../cluster/member-list.ts'
@@ -20,6 +22,8 @@ export type BrokerMail =
   | { readonly mail: 'start' }
   | { readonly mail: 'members'; readonly members: readonly ClusterMember[] }
   | { readonly mail: 'commitMembers'; readonly list: MemberList }
+  /** An operator's command, whose answer goes to `port`. */
+  | { readonly mail: 'admin'; readonly command: CommandOf<CommandName>; readonly port: MessagePort }
   | { readonly mail: 'reload' }
   | { readonly mail: 'stop'; readonly reason: string }
 

@@ -54,6 +54,8 @@ async function serve(supervisor: Supervisor): Promise<void> {
     else if (mail.mail === 'reload') supervisor.reload()
     else if (mail.mail === 'members') supervisor.tellHttp(mail)
     else if (mail.mail === 'commitMembers') commitMembers(mail.list)
+    else if (mail.mail === 'admin')
+      void supervisor.admin(mail.command).then((answer) => mail.port.postMessage(answer))
   })
   report({ about: 'ready', bridgePort: await gateways.listen() })
 }

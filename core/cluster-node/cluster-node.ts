@@ -1,7 +1,10 @@
 // The main thread of a cluster node. It connects the parts, and takes clients to the leader.
 
+import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
+import { MessageChannel } from 'node:worker_threads'
+import type { CommandAnswer, CommandName, CommandOf } from '../../shared/bus/commands.ts'
 import type { ProcessFacts } from '../../shared/cluster.ts'
 import type { Log } from '../../shared/log.ts'
 import { warrenVersion } from '../../shared/version.ts'
@@ -83,12 +86,14 @@ export class ClusterNode {
     this.replication = new Replication({
       ...parts,
       hasMajority: () => membership.hasMajority(performance.now()),
-      isOtherServerCurrent: () => membership.alive(performance.now()).some((other) => other.isServerCurrent),
+      isOtherServerCurrent: () =>
+        membership.alive(performance.now()).some((other) => other.isServerCurrent),
       onLead: (leader) => this.leadership.broker?.start(leader),
       onDeposed: () => this.leadership.stepDown('another node has taken over'),
       onApplied: (id, ops) => this.leadership.onApplied(id, ops),
       onBroken: (error) => onFatal(`the replica cannot be synced to disk: ${String(error)}`),
-      openSnapshot: async () => parts.links.open(this.addressOf(await this.awaitLeader()), { purpose: 'snapshot' }),
+      openSnapshot: async () =>
+        parts.links.open(this.addressOf(await this.awaitLeader()), { purpose: 'snapshot' }),
     })
     this.leadership = new Leadership({
       ...parts,
@@ -126,6 +131,15 @@ export class ClusterNode {
     this.parts.service.gateway?.post({ mail: 'reloadTls' })
     const { broker } = this.leadership
     if (broker?.state === 'serving') broker.post({ mail: 'reload' })
+  }
+
+  /** See RunningNode. Only the leader takes commands this way. */
+  async admin<K extends CommandName>(command: CommandOf<K>): Promise<CommandAnswer<K>> {
+    const { broker } = this.leadership
+    if (broker?.state !== 'serving') throw new Error('this node does not lead')
+    const { port1, port2 } = new MessageChannel()
+    broker.post({ mail: 'admin', command, port: port2 })
+    return (await once(port1, 'message').finally(() => port1.close()))[0]
   }
 
   /** Connects a client of this node with the leader. Throws with the reason if there is none. */
@@ -321,7 +335,8 @@ export class ClusterNode {
         `the data of this node is from another cluster than that of the leader ${name}: one of the data directories is wrong or was emptied`,
       )
     }
-    for (const socket of this.route?.sockets ?? []) socket.destroy(new Error('the leader has changed'))
+    for (const socket of this.route?.sockets ?? [])
+      socket.destroy(new Error('the leader has changed'))
     this.route = { epoch, sockets: new Set(), isEnding: false }
     this.parts.log.info(`the leader is ${name}`, { epoch })
   }

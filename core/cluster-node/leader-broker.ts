@@ -95,7 +95,7 @@ export class LeaderBroker {
   }
 
   post(mail: BrokerMail): void {
-    this.worker.postMessage(mail)
+    this.worker.postMessage(mail, 'port' in mail ? [mail.port] : [])
   }
 
   /** Connects a client with a gateway. Throws if there is none for its protocol. */

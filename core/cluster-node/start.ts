@@ -8,6 +8,7 @@ import type { NatsServerParts } from '../feed/nats-server.ts'
 import { checkNatsServer, NatsServer } from '../feed/nats-server.ts'
 import { createConsoleLog } from '../supervisor/console-log.ts'
 import { hardenProcess } from '../supervisor/hardening.ts'
+import type { RunningNode } from '../supervisor/node.ts'
 import { printError, stopWithProcess } from '../supervisor/node.ts'
 import { unmetRequirements } from '../supervisor/requirements.ts'
 import { ClientListeners } from './client-listeners.ts'
@@ -27,11 +28,11 @@ import { writeFrame } from './frames.ts'
 import { NodeLinks } from './node-links.ts'
 
 /** Runs the node until the process ends. */
-export async function runClusterNode(loaded: LoadedConfig): Promise<void> {
-  await start(loaded).catch(({ message }: Error) => fail(message))
+export function runClusterNode(loaded: LoadedConfig): Promise<RunningNode> {
+  return start(loaded).catch(({ message }: Error) => fail(message))
 }
 
-async function start(asked: LoadedConfig): Promise<void> {
+async function start(asked: LoadedConfig): Promise<RunningNode> {
   const seeds = readSeeds(asked.config)
   const unmet = unmetRequirements(asked.config, process.versions.node)
   if (unmet.length > 0) throw new Error(unmet.join('\n'))
@@ -83,6 +84,7 @@ async function start(asked: LoadedConfig): Promise<void> {
   running = createMember({ loaded, plan, directory, links, log }, listeners)
   await running.server.start()
   await running.node.start()
+  return running.node
 }
 
 interface RunningMember {

@@ -4,7 +4,7 @@
 
 import type { ChildProcess } from 'node:child_process'
 import { spawn } from 'node:child_process'
-import { randomInt } from 'node:crypto'
+import { createHash, randomInt } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { connect, createServer } from 'node:net'
@@ -103,7 +103,60 @@ export async function printed(broker: Broker, text: string): Promise<void> {
 }
 
 /** Starts Warren on a free loopback port and waits until it serves. */
-export async function startWarren(options: StartOptions = {}): Promise<Broker> {
+export function startWarren(options: StartOptions = {}): Promise<Broker> {
+  return throughCluster ? startFollower(options) : startNode(options)
+}
+
+/** Set by `npm run test:cluster`: each broker is a cluster, whose clients connect to a follower. */
+export const throughCluster: boolean = process.env['WARREN_TEST_CLUSTER'] !== undefined
+
+async function startFollower(options: StartOptions): Promise<Broker> {
+  const folder = options.dataDir ?? (await mkdtemp(join(tmpdir(), 'warren-test-')))
+  // A cluster that is started again needs the same addresses.
+  const net = createHash('sha256').update(folder).digest().subarray(0, 2).join('.')
+  const names = [1, 2, 3].map((number) => `rabbit@127.${net}.${number}`)
+  const settings = [
+    `cluster.nodes=${names}`,
+    `cluster.secret=secret of ${folder}`,
+    `cluster.nats_server=${process.env['NATS_SERVER'] ?? 'nats-server'}`,
+    'cluster.failure_timeout=10s',
+    ...(options.settings ?? []),
+  ]
+  const nodes = await Promise.all(
+    names.map((name) =>
+      startNode({
+        ...options,
+        dataDir: join(folder, name),
+        settings: [...settings, `cluster.node=${name}`],
+      }),
+    ),
+  )
+  const processes = nodes.map((node) => node.process as WarrenProcess)
+  const output = (): string => processes.map((each) => each.output()).join('')
+  const index = names.indexOf(
+    output()
+      .match(/(?<=the leader is )[\w@.]+/g)
+      ?.at(-1) as string,
+  )
+  const [leader, follower] = [nodes[index], nodes.at(index - 1)] as [Broker, Broker]
+  const kill = (signal: NodeJS.Signals): void => {
+    for (const each of processes) each.kill(signal)
+  }
+  const stop = async (): Promise<void> => {
+    for (const node of new Set([follower, leader, ...nodes])) await node.stop()
+    if (options.dataDir === undefined) await rm(folder, { recursive: true, force: true })
+  }
+  const { admin, must } = leader
+  return {
+    ...follower,
+    admin,
+    must,
+    stop,
+    process: { ...(leader.process as WarrenProcess), output, kill },
+  }
+}
+
+async function startNode(options: StartOptions): Promise<Broker> {
   const port = await freePort()
   const dataDir = options.dataDir ?? (await mkdtemp(join(tmpdir(), 'warren-test-')))
   const settings = [

@@ -2,7 +2,7 @@
 // isolation of its gateways must not show in what clients see.
 
 import { afterAll, afterEach, beforeAll, describe, it } from 'vitest'
-import { externalBroker, startWarren } from './broker.ts'
+import { externalBroker, startWarren, throughCluster } from './broker.ts'
 import type { BrokerLease } from './broker-pool.ts'
 import { leaseBroker } from './broker-pool.ts'
 import { Clients } from './clients.ts'
@@ -74,7 +74,8 @@ export function describeBrokers(
     })
     return
   }
-  for (const profile of options.profiles ?? PROFILES) {
+  // In a cluster, the gateway is a process in any case.
+  for (const profile of (options.profiles ?? PROFILES).slice(0, throughCluster ? 1 : undefined)) {
     describe(`${title} [${profile.name}]`, () => {
       let clients: Clients
       let release: (healthy: boolean) => Promise<void>
