@@ -1,7 +1,8 @@
 // `warren backup`: copies a data directory as it is at one moment, whether or not a broker runs on it.
 
-import { statSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import { hostname } from 'node:os'
+import { join } from 'node:path'
 import { warrenVersion } from '../../shared/version.ts'
 import { connectToOwner, lockDirectory } from '../store/files/directory-lock.ts'
 import { readFacts } from '../store/files/node-directory.ts'
@@ -80,7 +81,9 @@ async function openSource(dataDir: string, cluster: ClusterSource | undefined): 
   const folder = cluster?.files ?? dataDir
   if (
     statSync(folder, { throwIfNoEntry: false }) === undefined ||
-    readFacts(folder) === undefined
+    (cluster === undefined
+      ? readFacts(folder) === undefined
+      : !existsSync(join(folder, 'node.json')))
   ) {
     throw new Error(
       `${dataDir} is not a data directory: name the broker's with --data-dir or --config`,

@@ -121,8 +121,10 @@ export class Membership {
     const empty = voters.filter(({ clusterId }) => clusterId === undefined)
     if (own.clusterId === undefined && empty.length + 1 < this.members.length) return false
     this.leaderlessSince ??= now
-    const chosen = [own, ...voters].find(({ successor }) => successor)?.successor
-    const better = voters.filter(
+    // A better node may not have said yet that it misses the leader too.
+    const others = this.alive(now)
+    const chosen = [own, ...others].find(({ successor }) => successor)?.successor
+    const better = others.filter(
       (other) => other.problem === undefined && isBetter(other, own, chosen),
     )
     return now - this.leaderlessSince >= better.length * turnMs

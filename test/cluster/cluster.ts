@@ -144,6 +144,7 @@ export class TestNode {
 export class TestCluster {
   readonly nodes: TestNode[] = []
   readonly folder: string = mkdtempSync(join(tmpdir(), 'warren-cluster-test-'))
+  private lastSeen = ''
   private options: ClusterOptions = {}
   private readonly taken: Set<number> = new Set()
 
@@ -197,6 +198,9 @@ export class TestCluster {
         .then((answer) => answer.json())
         .catch(() => undefined)
       if (!Array.isArray(seen)) return undefined
+      this.lastSeen = seen
+        .map(({ name, cluster_problem }) => `${name}: ${cluster_problem ?? 'in sync'}`)
+        .join('; ')
       const fit = (seen as NodeJson[]).filter(
         (each) => !each.cluster_problem && !each.being_drained,
       )
@@ -216,7 +220,9 @@ export class TestCluster {
       // A longer step means that this process was suspended.
       waitedMs += Math.min(performance.now() - since, 10_000)
     }
-    throw new Error(`not in time: ${what}\n${this.logs().slice(-60).join('\n')}`)
+    throw new Error(
+      `not in time: ${what} (last seen: ${this.lastSeen})\n${this.logs().slice(-60).join('\n')}`,
+    )
   }
 
   /** The lines of all nodes, by their time. */

@@ -5,11 +5,10 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { freePort } from '../support/broker.ts'
-import { main } from '../support/run-warren.ts'
 import { TestCluster, TestNode } from './cluster.ts'
 import { Load } from './load.ts'
 
-const { CLUSTER_LONG, CLUSTER_OLD_MAIN } = process.env
+const { CLUSTER_LONG } = process.env
 const protocols = ['amqp', 'mqtt', 'stomp'] as const
 
 function configFor(nodes: readonly TestNode[], proxy: TestNode): string {
@@ -33,7 +32,7 @@ test.skipIf(!CLUSTER_LONG)(
     const cluster = new TestCluster()
     const load = new Load(cluster, 20)
     onTestFinished(() => load.stop().then(() => cluster.remove()))
-    await cluster.plan({ main: CLUSTER_OLD_MAIN })
+    await cluster.plan()
     await cluster.start()
     const nodes = await cluster.healthy()
     const proxy = new TestNode('haproxy', '127.0.0.1', { ...nodes[0].ports }, '')
@@ -47,7 +46,6 @@ test.skipIf(!CLUSTER_LONG)(
     for (const node of nodes) {
       expect(await node.end('SIGTERM')).toBe(0)
       await load.flows([proxy])
-      node.command = node.command.map((word) => (word === CLUSTER_OLD_MAIN ? main : word))
       node.start()
       await cluster.healthy()
     }

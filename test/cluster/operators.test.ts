@@ -1,19 +1,21 @@
 // What operators do to a cluster, by the command line and under load.
 
-import { rmSync } from 'node:fs'
+import { rmSync, writeFileSync } from 'node:fs'
 import { describe, expect, onTestFailed, onTestFinished, test } from 'vitest'
 import { startWarren } from '../support/broker.ts'
-import { runWarren } from '../support/run-warren.ts'
+import { main as builtMain, runWarren } from '../support/run-warren.ts'
 import type { TestNode } from './cluster.ts'
 import { TestCluster } from './cluster.ts'
 import { Load } from './load.ts'
 
-async function startCluster(): Promise<{ cluster: TestCluster; load: Load }> {
+const oldMain = process.env['CLUSTER_OLD_MAIN']
+
+async function startCluster(main?: string): Promise<{ cluster: TestCluster; load: Load }> {
   const cluster = new TestCluster()
   const load = new Load(cluster, 300)
   onTestFailed(() => console.log(cluster.logs().slice(-80).join('\n')))
   onTestFinished(() => load.stop().then(() => cluster.remove()))
-  await cluster.plan({ settings: ['cluster.failure_timeout=5s'] })
+  await cluster.plan({ main, settings: ['cluster.failure_timeout=5s'] })
   await cluster.start()
   return { cluster, load }
 }
@@ -84,6 +86,72 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
     await survive(e)
     e.start()
     expect(await load.check()).toEqual([])
+  })
+
+  test.skipIf(!oldMain)(
+    'upgrade node by node, and mixed versions talk or say why not',
+    async () => {
+      const { cluster, load } = await startCluster(oldMain)
+      const nodes = await cluster.healthy()
+      await load.start()
+      for (const node of nodes.toReversed()) {
+        await node.end('SIGTERM')
+        node.command = node.command.map((word) => (word === oldMain ? builtMain : word))
+        node.output = ''
+        node.start()
+        const outcome = node === nodes[2] ? /.*(ready in|with protocol \d).*/ : /ready in.*/
+        console.log(
+          (await cluster.until('it talks or refuses', () => outcome.exec(node.output)))[0],
+        )
+        await load.flows([node === nodes[2] ? nodes[0] : node])
+      }
+      // The earlier build may not track deliveries.
+      expect((await load.check()).filter((problem) => !problem.startsWith('retried'))).toEqual([])
+    },
+  )
+
+  test.skipIf(process.getuid?.() !== 0)('let nodes find each other by DNS', async () => {
+    const cluster = new TestCluster()
+    onTestFinished(() => cluster.remove())
+    const hosts = `${cluster.folder}/hosts`
+    const addresses = ['127.18.0.1', '127.18.0.2', '127.18.0.3']
+    // A node that is named by its address listens only there, so all three can have the same port.
+    const publish = (count: number) =>
+      writeFileSync(
+        hosts,
+        addresses
+          .slice(0, count)
+          .map((each) => `${each} ${each} mq.test\n`)
+          .join(''),
+      )
+    const prefix = [
+      'unshare',
+      '--mount',
+      'sh',
+      '-c',
+      'mount --bind "$0" /etc/hosts && exec "$@"',
+      hosts,
+    ]
+    await cluster.plan({
+      machines: addresses.map((host) => ({ host, prefix })),
+      settings: [
+        'cluster_formation.peer_discovery_backend=dns',
+        'cluster_formation.dns.hostname=mq.test',
+      ],
+    })
+    publish(2)
+    for (const node of cluster.nodes) {
+      node.env = { RESOLV_MULTI: 'on' }
+      node.command = node.command.map((word) =>
+        word.replace(/^cluster.nodes=.*/, 'shards=1').replace(/=\w@/, '=mq@'),
+      )
+      node.start()
+    }
+    await cluster.until('they wait', () => cluster.logs().join().includes('2 nodes instead of 3'))
+    publish(3)
+    await cluster.until('they are one', () =>
+      cluster.nodes.every(({ output }) => output.includes('ready in')),
+    )
   })
 
   test.each([1, 3])('rebuild a cluster from its last node, restored on %i nodes', async (count) => {

@@ -1,0 +1,32 @@
+import { expect, test } from 'vitest'
+import type { ClusterMember } from '../../shared/cluster.ts'
+import { actionRefusal } from '../../shared/cluster.ts'
+
+const states = {
+  leader: { role: 'leader', waiting: ['new'] },
+  resizing: { role: 'leader', waiting: ['new'], isResizing: true },
+  up: { role: 'follower' },
+  behind: { role: 'follower', problem: 'it is catching up' },
+  down: { role: 'down', problem: 'the leader does not hear it' },
+}
+
+test.each([
+  ['leader up up', 'join', 'new', 'allowed'],
+  ['leader up up', 'join', 'typo', 'has not asked'],
+  ['leader up down', 'join', 'new', 'not in sync'],
+  ['resizing up up', 'join', 'new', 'not complete'],
+  ['leader up up up up', 'join', 'new', 'at most 5'],
+  ['leader up up', 'leave', '2', 'needs 3'],
+  ['resizing up down', 'leave', '2', 'allowed'],
+  ['leader behind down', 'leave', '2', 'not in sync'],
+  ['leader up down down up', 'leave', '2', 'allowed'],
+  ['leader up up down', 'leave', '2', 'not in sync'],
+  ['leader up up up', 'leave', '0', 'drain it first'],
+  ['leader up behind', 'lead', '2', 'not in sync'],
+  ['leader down behind', 'drain', '0', 'No other node'],
+] as const)('with the nodes %s, %s of %s: %s', (nodes, action, node, expected) => {
+  const members = nodes
+    .split(' ')
+    .map((state, i) => ({ name: `${i}`, ...states[state as 'up'] }) as ClusterMember)
+  expect(actionRefusal(members, action, node) ?? 'allowed').toContain(expected)
+})
