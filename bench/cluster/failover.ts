@@ -12,7 +12,7 @@ export type Fault = {
   readonly backlog?: number
 }
 
-/** Returns the longest wait for a confirm in milliseconds. The publisher keeps its connection. */
+/** Returns the longest wait for a confirm in milliseconds, with a backlog also for a delivery. The publisher keeps its connection. */
 export async function measureFailover(
   cluster: Cluster,
   { signal, machine, backlog = 0 }: Fault,
@@ -29,23 +29,29 @@ export async function measureFailover(
     { noDelay: true },
   )
   const channel = await connection.createConfirmChannel()
-  const publish = async (count: number): Promise<number> => {
-    const sentAt = performance.now()
+  const publish = async (count: number): Promise<void> => {
     for (let i = 0; i < count; i++) channel.sendToQueue(queue, body, { persistent: true })
     await channel.waitForConfirms()
-    return performance.now() - sentAt
   }
+  const before = other.megabytes()
   for (let sent = 0; sent < backlog; sent += 5000) await publish(5000)
   // A cluster that has just recovered moves some leaders.
   for (const until = performance.now() + 3000; performance.now() < until; await sleep(10))
     await publish(1)
 
+  if (backlog > 0) {
+    const [from, to] = [before, other.megabytes()].map((each) => each?.toFixed())
+    console.error(`${other.label}: with the backlog, a follower has grown from ${from} to ${to} MB`)
+  }
   const pid = leader.pid?.() as number
   if (machine) cluster.signalMachine(leader, signal)
   else process.kill(pid, signal)
   let longest = 0
   for (let i = 0; i < 50 || (signal === 'SIGTERM' && signalProcess(pid, 0)); i++, await sleep(10)) {
-    longest = Math.max(longest, await publish(1))
+    const since = performance.now()
+    await publish(1)
+    if (backlog > 0) await channel.get(queue, { noAck: true })
+    longest = Math.max(longest, performance.now() - since)
   }
   if (signal === 'SIGSTOP') cluster.signalMachine(leader, 'SIGCONT')
   else await leader.restart()
