@@ -88,7 +88,7 @@ export class NodeLinks {
     { name: to, host, port }: NodeAddress,
     request: LinkRequest,
     timeoutMs: number = handshakeMs,
- onSocket?: (socket: Socket) => void,
+    onSocket?: (socket: Socket) => void,
   ): Promise<Socket> {
     const socket = connect({
       ...options,

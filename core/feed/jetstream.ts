@@ -110,7 +110,10 @@ class Requests {
         resolve(answer?.headers?.code === 503 ? undefined : answer)
       }
       // If this thread was held up, the answer may be in the socket, which is read before an immediate.
-      const timer = setTimeout(() => setImmediate(end, undefined), Math.max(ms ?? 0, this.timeoutMs))
+      const timer = setTimeout(
+        () => setImmediate(end, undefined),
+        Math.max(ms ?? 0, this.timeoutMs),
+      )
       this.waiting.set(reply, end)
       try {
         if (expected === undefined) this.connection.publish(subject, body, { reply })
