@@ -10,7 +10,7 @@ import { buildDocs } from './docs.js'
 import { licences } from './licences.js'
 import { buildPage } from './page.js'
 
-// npm runs this file as the script `prepare` before it packs. Nothing of earlier builds may get packed.
+// npm runs this file as the script `prepack`. Nothing of earlier builds may get packed.
 const forPackage = ['pack', 'publish'].includes(process.env.npm_command)
 if (forPackage) rmSync(dist, { recursive: true, force: true })
 

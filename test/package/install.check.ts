@@ -126,6 +126,7 @@ test.concurrent.each(majors)('Node.js %s installs it and runs the first example'
   await folder.run(`npm install --prefer-offline --no-audit '${tarball}' amqplib@2`)
   const lock = JSON.parse(await folder.run('cat package-lock.json'))
   expect(lock.packages['node_modules/warren-broker']).not.toHaveProperty('hasInstallScript')
+  expect(await folder.run('cat node_modules/warren-broker/package.json')).not.toContain('"prepare"')
 
   const { broker, ports } = await folder.start('npx warren-broker')
   expect(broker.lines().join()).toContain(`data directory ${folder.path}/warren`)

@@ -41,7 +41,7 @@ case $1 in
   java)
     install
     mkdir -p src/test/java
-    cp "$here/pom.xml" .
+    block xml 1 >pom.xml
     block java 1 >src/test/java/Warren.java
     block java 2 >src/test/java/OffersTest.java
     mvn --quiet --batch-mode -DfailIfNoTests test
