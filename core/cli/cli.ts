@@ -1,10 +1,9 @@
 // Runs a command line: finds the verb, runs it, and prints the result. The code of the broker is loaded only
 // for the commands that need it, so that all others answer at once.
 
-import { hostname } from 'node:os'
 import { warrenVersion } from '../../shared/version.ts'
 import { Api } from './client/api.ts'
-import { findTarget } from './client/target.ts'
+import { findTarget, nodeOf } from './client/target.ts'
 import type { CommandLine, Values } from './command-line.ts'
 import { checkArguments, findVerb, parseCommandLine } from './command-line.ts'
 import { CliError, exitCodes, usageError } from './errors.ts'
@@ -144,7 +143,7 @@ function callOf(tool: Tool, verb: Verb, values: Values): Call {
     target,
     given,
     vhost: target.vhost ?? '/',
-    node: text('node') ?? `rabbit@${hostname().split('.')[0]}`,
+    node: text('node') ?? nodeOf(target, tool.name),
     timeoutMs,
     quiet: values['quiet'] === true || values['silent'] === true,
     has: (option) => values[option] !== undefined,

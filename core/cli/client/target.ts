@@ -71,6 +71,11 @@ export function hostOfNode(node: string): string {
   return host === hostname() || host === hostname().split('.')[0] ? 'localhost' : host
 }
 
+/** Guesses the name of the node, for the lines that are printed before the broker has answered. */
+export function nodeOf({ host }: Target, tool: string): string {
+  return `${tool === 'warren' ? 'warren' : 'rabbit'}@${isHere(host) ? hostname().split('.')[0] : host}`
+}
+
 export function portOf(text: string): number {
   const port = Number(text)
   if (Number.isInteger(port) && port > 0 && port < 65536) return port

@@ -218,23 +218,24 @@ function runningVerb(name: string): Verb {
           options: { pid: { value: 'pid', short: 'P', about: '', ignored: true } },
         }
       : {}),
-    banner: ({ node }) =>
+    banner: ({ node, tool }) =>
       waits
         ? `Waiting for node ${node} to start ...`
-        : `Checking if RabbitMQ is running on node ${node} ...`,
+        : `Checking if ${tool === 'warren' ? 'the broker' : 'RabbitMQ'} is running on node ${node} ...`,
     run: async (call) => {
+      const broker = `${call.tool === 'warren' ? 'The broker' : 'RabbitMQ'} on node ${call.node}`
       const waitMs = call.has('timeout') ? call.timeoutMs : startupMs
       const end = Date.now() + waitMs
       while (!(await isRunning(call))) {
-        if (name === 'is_running') return `RabbitMQ on node ${call.node} is not running`
+        if (name === 'is_running') return `${broker} is not running`
         if (!waits || Date.now() >= end)
           throw new CliError(
-            `RabbitMQ on node ${call.node} is not running or has not fully booted yet`,
+            `${broker} is not running or has not fully booted yet`,
             waits ? exitCodes.tryLater : exitCodes.unavailable,
           )
         await pause(250)
       }
-      return `RabbitMQ on node ${call.node} is fully booted and running`
+      return `${broker} is fully booted and running`
     },
   }
 }

@@ -1,6 +1,6 @@
 // Shell completion, and links with the names of RabbitMQ's tools.
 
-import { chmodSync, mkdirSync, realpathSync, rmSync, symlinkSync } from 'node:fs'
+import { chmodSync, mkdirSync, realpathSync, rmSync, statSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Api } from '../client/api.ts'
 import { path } from '../client/api.ts'
@@ -62,7 +62,8 @@ export function shellVerbs(verbs: () => readonly Verb[], options: Options): read
         const names = toolNames.filter((name) => name !== 'warren')
         onFile(() => {
           mkdirSync(folder, { recursive: true })
-          chmodSync(program, 0o755)
+          // In a clone it is not executable yet. An installed one is, and may belong to root.
+          if ((statSync(program).mode & 0o111) === 0) chmodSync(program, 0o755)
           for (const name of names) {
             rmSync(join(folder, name), { force: true })
             symlinkSync(program, join(folder, name))

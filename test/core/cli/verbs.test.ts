@@ -296,6 +296,11 @@ describe('the broker that is spoken to', () => {
     expect(JSON.parse(readFileSync(file, 'utf8'))).toEqual({ contexts: {} })
   })
 
+  test('is named in what is printed, if it is on another machine', async () => {
+    const { out } = await run(['warren', 'ping', '--host', '::ffff:127.0.0.1'])
+    expect(out).toContain('Will ping warren@::ffff:127.0.0.1.')
+  })
+
   test('does not get the password of a context that names another host', async () => {
     await run(['warren', 'context', 'add', 'other', '--host', 'other.example', '--password', 'pw'])
     await run(['warren', 'list_users', '--host', '127.0.0.1'])
