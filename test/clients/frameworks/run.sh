@@ -33,7 +33,7 @@ case $1 in
   python)
     install
     python3 -m venv venv
-    venv/bin/pip install --quiet pytest pika requests
+    venv/bin/pip install --quiet pytest 'pika<2' requests
     block python 1 >conftest.py
     block python 2 >test_offers.py
     venv/bin/pytest --quiet
