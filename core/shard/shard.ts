@@ -89,11 +89,13 @@ const recordsPerFlush = 512
  * The HTTP gateway can send thousands of logins at once. Its clients wait for each answer, so no order
  * depends on reading all of its records in one turn.
  */
-export const httpRecordsPerTurn = 32
+export const httpRequestsPerTurn = 16
 /** How many messages timers may handle in one turn. That takes about half a millisecond. */
 const timerBudget = 1000
 /** The counters are written once in so many milliseconds, and when somebody asks for them. */
 const countersMs = 10
+/** The interval grows with the number of busy queues, so that writing takes about 2 % of the time. */
+const countersMsPerQueue = 0.02
 /** A shard that has nothing else to do writes them after this time. */
 const countersRestMs = 50
 
@@ -266,8 +268,7 @@ export class Shard {
     const isDue = now >= this.countersDue || counters.isAsked
     if (isDue || !any) latencies.rest()
     if (!isDue) return
-    counters.flush()
-    this.countersDue = now + countersMs
+    this.countersDue = now + Math.max(countersMs, counters.flush() * countersMsPerQueue)
   }
 
   /** Sets the time for work that is done between turns. The parameters are those of `turn`. */
@@ -322,7 +323,7 @@ export class Shard {
     const { state } = this
     const { words } = end.in
     let count = 0
-    const countMax = end.name === 'http' ? httpRecordsPerTurn : -1
+    let requestsLeft = end.name === 'http' ? httpRequestsPerTurn : -1
     if (end.arrival !== 0) state.messages.arrival = end.arrival
     for (let i = end.in.next(); i >= 0; i = end.in.next()) {
       const type = (words[i] as number) & 255
@@ -340,7 +341,7 @@ export class Shard {
         this.flush()
         if (end.in.release()) end.bell.ring()
       }
-      if (count === countMax) break
+      if (type === Record.control && --requestsLeft === 0) break
     }
     if (end.in.release()) end.bell.ring()
     state.messages.arrival = state.clock.now

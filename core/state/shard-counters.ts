@@ -210,9 +210,10 @@ export class ShardCounters {
     add(this.node, this.nodeRow + NodeColumn.told, 1)
   }
 
-  /** Writes what has changed in this turn. */
-  flush(): void {
+  /** Writes what has changed since the last call. Returns for how many queues. */
+  flush(): number {
     const { changed } = this
+    const count = changed.length
     this.writeRoutes()
     for (let i = 0; i < changed.length; i++) {
       const queue = changed[i] as Queue
@@ -223,6 +224,7 @@ export class ShardCounters {
     const { values } = this.node
     values[this.nodeRow + NodeColumn.written] = values[this.nodeRow + NodeColumn.told] as number
     this.answered = values[this.nodeRow + NodeColumn.asked] as number
+    return count
   }
 
   private writeRoutes(): void {

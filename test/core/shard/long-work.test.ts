@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from 'vitest'
 import { requeuesPerTurn } from '../../../core/requests/mass-requeue.ts'
-import { httpRecordsPerTurn } from '../../../core/shard/shard.ts'
+import { httpRequestsPerTurn } from '../../../core/shard/shard.ts'
 import { ownedQueuesPerDecision } from '../../../core/topology/queue-decisions.ts'
 import { EntryFlag, Outcome } from '../../../shared/bus/wire.ts'
 import { SimNode } from '../../support/sim-node.ts'
@@ -115,7 +115,7 @@ test('a flood of requests from the HTTP gateway is read over several turns', () 
   for (let i = 0; i < 100; i++)
     channel.connection.request(0, { op: 'fence', channel: channel.slot }, () => answers++)
   turn()
-  expect(answers).toBe(httpRecordsPerTurn)
+  expect(answers).toBe(httpRequestsPerTurn)
   node.settle()
   expect(answers).toBe(100)
 })
