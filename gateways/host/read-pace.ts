@@ -15,44 +15,61 @@ const shortReadBytes: number = readBytesMin
 /** Messages are small if they have fewer bytes than this on average. */
 const smallMessageBytes = 512
 /** The size of a step is doubled or halved until it takes between these times, in milliseconds. */
-const stepMsMin = 0.15
-const stepMsMax = 0.4
-const stepBytesMin = 256
-const stepBytesFirst = 4096
+const stepMsMin = 0.2
+const stepMsMax = 0.5
+/** It takes so many slow steps in a row, since a single one may have been preempted. */
+const slowStepsMin = 4
+/** Below this, the cost of a step is that of its system calls. */
+const stepBytesMin = 4096
 /** A whole TLS record, which is the most that one read from such a socket gives. */
 const bulkReadBytes: number = 16 * 1024
 
 /** An exchange is small if the client sends no more messages than this, and no more bytes go either way. */
 const exchangeMessagesMax = 6
 const exchangeBytesMax = 2048
-/**
- * A client is interactive after so many small exchanges in a row, and works in bulk after so many others,
- * each within so many milliseconds of the last.
- */
+/** A client is interactive after so many small exchanges, each within so many milliseconds of the last. */
 const exchangesMin = 8
 const exchangeGapMs = 250
+/** A large exchange counts so many up, and a small one counts one down. The upper half means bulk. */
+const largeExchangeScore = 4
+const bulkScoreMax = 64
+/** An interactive client is eager if most of its last reads came within this time after an answer. */
+const eagerMs = 0.7
+const eagernessMax = 64
 
 /** One for each connection. */
 export class ReadPace {
   /** How many bytes the session gets in one step. */
-  stepBytes: number = stepBytesFirst
+  stepBytes: number = stepBytesMin
   /** The average in the last read. */
   private messageBytes: number = smallMessageBytes
   private writtenSinceRead = 0
   private smallExchanges = 0
-  private largeExchanges = 0
+  private bulkScore = 0
+  private slowSteps = 0
+  private eagerness = 0
 
   get isInteractive(): boolean {
     return this.smallExchanges === exchangesMin
   }
 
+  get isEager(): boolean {
+    return this.eagerness > eagernessMax / 2
+  }
+
+  onInteractive(msSinceAnswer: number): void {
+    const change = msSinceAnswer < eagerMs ? 1 : -1
+    this.eagerness = Math.max(0, Math.min(this.eagerness + change, eagernessMax))
+  }
+
   /** Whether a read of this size gives way to interactive clients. A short burst does not. */
   isBulk(bytes: number): boolean {
-    return this.largeExchanges === exchangesMin || bytes >= bulkReadBytes
+    return (this.bulkScore > bulkScoreMax / 2 && !this.isInteractive) || bytes >= bulkReadBytes
   }
 
   onStep(ms: number): void {
-    if (ms > stepMsMax) this.stepBytes = Math.max(stepBytesMin, this.stepBytes / 2)
+    this.slowSteps = ms > stepMsMax ? this.slowSteps + 1 : 0
+    if (this.slowSteps >= slowStepsMin) this.stepBytes = Math.max(stepBytesMin, this.stepBytes / 2)
     else if (ms < stepMsMin) this.stepBytes = Math.min(usualReadBytes, this.stepBytes * 2)
   }
 
@@ -66,7 +83,8 @@ export class ReadPace {
       messages <= exchangeMessagesMax && Math.max(bytes, this.writtenSinceRead) <= exchangeBytesMax
     const isSoon = msSinceLast <= exchangeGapMs
     this.smallExchanges = isSoon && isSmall ? Math.min(this.smallExchanges + 1, exchangesMin) : 0
-    this.largeExchanges = isSoon && !isSmall ? Math.min(this.largeExchanges + 1, exchangesMin) : 0
+    const score = isSoon ? this.bulkScore + (isSmall ? -1 : largeExchangeScore) : 0
+    this.bulkScore = Math.max(0, Math.min(score, bulkScoreMax))
     this.writtenSinceRead = 0
     this.messageBytes = Math.ceil(bytes / Math.max(1, messages))
   }

@@ -16,21 +16,27 @@ const turns = ['read', 'sweep', 'handshake'] as const
 export type StepKind = (typeof turns)[number] | 'accept'
 
 /** A slice begins no further step after this time, in milliseconds, unless the thread is busy anyway. */
-const sliceMs = 0.1
+const sliceMs = 0.2
 const sliceMsMax = 5
-/** Beside an eager client, steps get this share of the time. */
+/** Beside an eager client, rounds with a slice get this share of the time. */
 const timeShare = 0.4
 /** A shorter pause would be over before the client gets the CPU, so short ones are added up. */
-const pauseMsMin = 1
-const pauseMsMax = 5
+const pauseMsMin = 2
+const pauseMsMax = 10
+/**
+ * Eager clients may be waiting for the very steps that are paused, such as the replies of a busy server.
+ * After so many pauses in a row that they have not used, there is none for so many milliseconds.
+ */
+const unusedPausesMax = 3
+const backoffMs = 500
+/** What rounds regularly take beyond this, without their slices, is the work of other clients. */
+const ownRoundMs = 0.4
 /**
  * Each interactive read buys so many milliseconds of slicing, up to a limit. So a client that sends now
  * and then costs bulk traffic little.
  */
 const slicingMs = 5
-const boughtMsMax = 100
-/** A read is eager if it comes within this time after an answer. It allows pauses for as long. */
-const eagerMs = 0.8
+const slicingMsMax = 100
 /** So many handshake steps need not wait in each round, while no client is interactive. */
 const immediateSteps = 2
 
@@ -53,7 +59,9 @@ export class SliceScheduler {
   private slicingUntil = 0
   /** Until this time, steps have had more than their share. */
   private overdrawnUntil = 0
-  private eagerUntil = 0
+  private eagerReadAt = 0
+  private unusedPauses = 0
+  private backoffUntil = 0
   private hasTimer = false
 
   /**
@@ -67,10 +75,10 @@ export class SliceScheduler {
   }
 
   /** An interactive client has sent something. */
-  onInteractive(now: number, msSinceAnswer: number): void {
+  onInteractive(now: number, isEager: boolean): void {
     if (!this.isEnabled) return
-    this.slicingUntil = extended(this.slicingUntil, now, slicingMs)
-    if (msSinceAnswer < eagerMs) this.eagerUntil = extended(this.eagerUntil, now, eagerMs)
+    this.slicingUntil = Math.min(Math.max(this.slicingUntil, now) + slicingMs, now + slicingMsMax)
+    if (isEager) this.eagerReadAt = now
     this.checkPause(now)
   }
 
@@ -101,7 +109,7 @@ export class SliceScheduler {
 
   private plan(now: number): void {
     this.plannedAt = now
-    if (now + pauseMsMin < this.pauseEnd()) {
+    if (now + pauseMsMin < this.pauseEnd() && now >= this.backoffUntil) {
       this.state = 'paused'
       this.checkPause(now)
     } else {
@@ -111,14 +119,18 @@ export class SliceScheduler {
   }
 
   private pauseEnd(): number {
-    return Math.min(this.overdrawnUntil, this.eagerUntil)
+    return Math.min(this.overdrawnUntil, this.eagerReadAt + pauseMsMax)
   }
 
   /** Timers count whole milliseconds, so most pauses are ended by a read. */
   private checkPause(now: number): void {
     if (this.state !== 'paused') return
-    if (now >= this.pauseEnd()) this.plan(now)
-    else if (!this.hasTimer) {
+    if (now >= this.pauseEnd()) {
+      const wasUsed = this.eagerReadAt > (this.plannedAt + now) / 2
+      this.unusedPauses = wasUsed ? 0 : this.unusedPauses + 1
+      if (this.unusedPauses >= unusedPausesMax) this.backoffUntil = now + backoffMs
+      this.plan(now)
+    } else if (!this.hasTimer) {
       this.hasTimer = true
       this.time.callAt(this.pauseEnd(), () => {
         this.hasTimer = false
@@ -135,7 +147,8 @@ export class SliceScheduler {
     // Slices grow with the rest of the round, so that steps also advance on a busy thread. One long round
     // says little: the thread may have been preempted.
     const roundMs = start - this.plannedAt
-    const fairMs = Math.min(roundMs, this.lastRoundMs) * timeShare
+    const usualMs = Math.min(roundMs, this.lastRoundMs)
+    const fairMs = (usualMs * timeShare) / (1 - timeShare)
     const until = start + Math.min(Math.max(sliceMs, fairMs), sliceMsMax)
     this.lastRoundMs = roundMs
     this.immediateCount = 0
@@ -145,8 +158,10 @@ export class SliceScheduler {
       this.finishTurn()
     }
     const end = time.now()
-    const from = Math.max(this.overdrawnUntil, start)
-    this.overdrawnUntil = Math.min(from + (end - start) / timeShare, end + pauseMsMax)
+    // The round counts too: steps cause reads, further turns of the shard, and work of other threads.
+    const usedMs = end - this.plannedAt - Math.max(0, usualMs - ownRoundMs)
+    const from = Math.max(this.overdrawnUntil, this.plannedAt)
+    this.overdrawnUntil = Math.min(from + usedMs / timeShare, end + pauseMsMax)
     this.state = 'idle'
     if (this.stepCount > 0) this.plan(end)
   }
@@ -161,8 +176,4 @@ export class SliceScheduler {
       if (step !== undefined) return step
     }
   }
-}
-
-function extended(until: number, now: number, ms: number): number {
-  return Math.min(Math.max(until, now) + ms, now + boughtMsMax)
 }

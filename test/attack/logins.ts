@@ -1,6 +1,7 @@
 // Guesses passwords over all protocols.
 
 import assert from 'node:assert'
+import { cpuUsOf } from '../../bench/load/process-cpu.ts'
 import { password, user } from '../fuzz/input.ts'
 import { dialects } from '../fuzz/seeds.ts'
 import { HttpApi } from '../support/http-api.ts'
@@ -23,6 +24,8 @@ export const wrongLogins: Attack = async (target) => {
     service: service as ListenerName,
     text: Buffer.concat(login).toString('latin1'),
   }))
+  const cpuUs = (): number => cpuUsOf(target.broker.process?.pid ?? 0) ?? Number.NaN
+  const cpuBefore = cpuUs()
   const start = performance.now()
   await paced(count, offeredPerSecond, (index) => {
     const guess = guessPrefix + String(index).padStart(password.length - guessPrefix.length, '0')
@@ -43,7 +46,8 @@ export const wrongLogins: Attack = async (target) => {
     return rows.reduce((sum, row) => sum + row.auth_attempts_failed, 0) >= count
   })
   const rate = Math.round((count * 1000) / (performance.now() - start))
+  const each = Math.round((cpuUs() - cpuBefore) / count)
   const checked = count - (await operator.get('/auth/throttled')).body.refused
   assert(checked < count / 10, `${checked} guesses were checked`)
-  return `${count} guesses from 20 addresses at ${rate} a second; ${checked} were checked`
+  return `${count} guesses from 20 addresses at ${rate} a second, ${each} us of the broker's CPU each; ${checked} were checked`
 }

@@ -26,15 +26,25 @@ describe('reads', () => {
       paceAfter(21, 0.5, 70_000),
     ]
     expect(paces.map((pace) => pace.isInteractive)).toEqual([true, false, false, false])
+    expect(paces.map((pace) => pace.isBulk(100))).toEqual([false, false, true, true])
+  })
+
+  test('a client is eager if it mostly sends at once after an answer', () => {
+    const isEager = (...delays: number[]): boolean => {
+      const pace = new ReadPace()
+      for (let i = 0; i < 50; i++) for (const ms of delays) pace.onInteractive(ms)
+      return pace.isEager
+    }
+    expect([isEager(0.1, 0.1, 4), isEager(1, 1, 0.1)]).toEqual([true, false])
   })
 
   test('a step shrinks while it takes long, and grows while it does not', () => {
     const pace = new ReadPace()
-    const sizes = [1, 1, 0.2, 0.01].map((ms) => {
+    const sizes = [0.1, 0.1, 0.3, 1, 1, 1, 1, 1, 1].map((ms) => {
       pace.onStep(ms)
-      return pace.stepBytes
+      return pace.stepBytes / 1024
     })
-    expect(sizes).toEqual([2048, 1024, 1024, 2048])
+    expect(sizes).toEqual([8, 16, 16, 16, 16, 16, 8, 4, 4])
   })
 
   test.each([

@@ -54,33 +54,49 @@ describe('steps', () => {
       await nextRound()
       counts.push(done.length)
     }
-    expect(counts).toEqual([2, 3, 11, 12])
+    expect(counts).toEqual([2, 3, 17, 18])
   })
 
   test.each([
-    ['an eager client', 0, 0.4],
-    ['one that takes its time', 2, 0.83],
-  ])('beside %s', async (_, msSinceAnswer, share) => {
+    ['an eager client', true, 0.34],
+    ['one that takes its time', false, 0.83],
+  ])('beside %s', async (_, isEager, share) => {
     const { clock, slices, done, step } = newThread()
     for (let i = 0; i < 400; i++) slices.add('read', step(''))
     while (clock.now < 1100) {
       clock.now += 0.05
-      slices.onInteractive(clock.now, msSinceAnswer)
+      slices.onInteractive(clock.now, isEager)
       await nextRound()
     }
     expect((done.length * 0.25) / 100).toBeCloseTo(share, 1)
   })
 
+  test('stop pausing for eager clients that wait for them', async () => {
+    const { clock, slices, done, step } = newThread()
+    let pauses = 0
+    while (done.length < 100) {
+      slices.onInteractive(clock.now, true)
+      slices.add('read', step('reply'))
+      for (const timer of clock.timers.splice(0)) {
+        pauses++
+        clock.now += 3
+        timer()
+      }
+      await nextRound()
+    }
+    expect(pauses).toBe(3)
+  })
+
   test('go on by a timer if the eager client falls silent', async () => {
     const { clock, slices, done, step } = newThread()
-    for (let i = 0; i < 10; i++) slices.onInteractive(clock.now, 0)
-    for (let i = 0; i < 4; i++) slices.add('read', step(''))
+    slices.onInteractive(clock.now, true)
+    for (let i = 0; i < 7; i++) slices.add('read', step(''))
     for (let i = 0; i < 10; i++) await nextRound()
-    expect(done).toHaveLength(3)
-    clock.now += 2
+    expect(done).toHaveLength(6)
+    clock.now += 3
     clock.timers.pop()?.()
     await nextRound()
-    expect(done).toHaveLength(4)
+    expect(done).toHaveLength(7)
   })
 })
 
@@ -104,7 +120,7 @@ describe('a large read beside an interactive client', () => {
     }
     const transport = Object.assign(createPipe()[0], { reusesBuffer: true })
     const connection = new Connection(transport, {} as Peer, protocol, owner as ConnectionOwner)
-    loop.slices.onInteractive(clock.now, 2)
+    loop.slices.onInteractive(clock.now, false)
     const chunk = Buffer.from(sent)
     connection.onData(chunk)
     connection.onDataEnd()
