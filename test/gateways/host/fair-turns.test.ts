@@ -2,6 +2,7 @@
 
 import { setImmediate as nextRound } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
+import { copyChunk, recycleChunk } from '../../../gateways/host/chunk-copies.ts'
 import { ReadPace } from '../../../gateways/host/read-pace.ts'
 import { systemTime } from '../../../gateways/host/time-source.ts'
 import { TurnLoop, writesPerTurn } from '../../../gateways/host/turn-loop.ts'
@@ -36,6 +37,14 @@ describe('reads', () => {
       return pace.isEager
     }
     expect([isEager(0.1, 0.1, 4), isEager(1, 1, 0.1)]).toEqual([true, false])
+  })
+
+  test('the copy of a chunk is used again only after it was given back', () => {
+    const chunk = Buffer.alloc(32 * 1024, 1)
+    const [first, second] = [copyChunk(chunk), copyChunk(chunk)]
+    for (const piece of [chunk, first.subarray(4096)]) recycleChunk(piece)
+    for (const byte of [2, 3]) copyChunk(Buffer.alloc(chunk.length, byte))
+    expect([chunk[0], first[0], second[0]]).toEqual([1, 2, 1])
   })
 
   test('a step shrinks while it takes long, and grows while it does not', () => {
