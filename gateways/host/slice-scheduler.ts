@@ -17,7 +17,7 @@ export type StepKind = (typeof turns)[number] | 'accept'
 
 /** A slice begins no further step after this time, in milliseconds, unless the thread is busy anyway. */
 const sliceMs = 0.2
-const sliceMsMax = 5
+const sliceMsMax = 2
 /** Beside an eager client, rounds with a slice get this share of the time. */
 const timeShare = 0.4
 /** A shorter pause would be over before the client gets the CPU, so short ones are added up. */
@@ -153,8 +153,11 @@ export class SliceScheduler {
     this.lastRoundMs = roundMs
     this.immediateCount = 0
     if (this.stepCount > 0) {
+      // An accept ends the slice, since most of its cost comes in the next round: a TLS handshake, say.
+      const { accept } = this.steps
+      const accepts = accept.length
       do this.takeStep()()
-      while (this.stepCount > 0 && time.now() < until)
+      while (this.stepCount > 0 && accept.length === accepts && time.now() < until)
       this.finishTurn()
     }
     const end = time.now()

@@ -54,7 +54,14 @@ describe('steps', () => {
       await nextRound()
       counts.push(done.length)
     }
-    expect(counts).toEqual([2, 3, 17, 18])
+    expect(counts).toEqual([2, 3, 11, 12])
+  })
+
+  test('accept one connection in each round, however little time that takes', async () => {
+    const { slices, done } = newThread()
+    for (const name of 'ab') slices.add('accept', () => done.push(name))
+    await nextRound()
+    expect(done).toEqual(['a'])
   })
 
   test.each([
