@@ -18,7 +18,7 @@ import type {
   CommandReplies,
 } from '../../shared/bus/commands.ts'
 import { amqpOnly, announcedPorts, freeListener } from './listeners.ts'
-import { eventually, within } from './wait.ts'
+import { eventually, PATIENCE_MS, within } from './wait.ts'
 
 /** A broker that tests can connect to. */
 export interface Broker {
@@ -122,6 +122,11 @@ async function startFollower(options: StartOptions): Promise<Broker> {
     'cluster.failure_timeout=10s',
     ...(options.settings ?? []),
   ]
+  const { signalNatsServer } = await import('../../core/feed/nats-server.ts')
+  const killServers = (): void => {
+    for (const name of names) signalNatsServer(join(folder, name, 'nats'), 'SIGKILL')
+  }
+  process.once('exit', killServers)
   const nodes = await Promise.all(
     names.map((name) =>
       startNode({
@@ -143,8 +148,14 @@ async function startFollower(options: StartOptions): Promise<Broker> {
     for (const each of processes) each.kill(signal)
   }
   const stop = async (): Promise<void> => {
-    for (const node of new Set([follower, leader, ...nodes])) await node.stop()
-    if (options.dataDir === undefined) await rm(folder, { recursive: true, force: true })
+    await follower.stop()
+    if (options.dataDir !== undefined) await leader.stop()
+    kill('SIGKILL')
+    await Promise.all(processes.map(({ exited }) => exited))
+    killServers()
+    process.off('exit', killServers)
+    if (options.dataDir === undefined)
+      await rm(folder, { recursive: true, force: true, maxRetries: 5 })
   }
   const { admin, must } = leader
   return {
@@ -152,7 +163,7 @@ async function startFollower(options: StartOptions): Promise<Broker> {
     admin,
     must,
     stop,
-    process: { ...(leader.process as WarrenProcess), output, kill },
+    process: { ...(follower.process as WarrenProcess), output, kill },
   }
 }
 
@@ -267,7 +278,11 @@ export async function waitUntilReady(child: WarrenProcess): Promise<void> {
   })
   const settled = (): boolean => READY.test(child.output()) || exit !== undefined
   try {
-    await eventually('the broker prints that it is ready', settled)
+    await eventually(
+      'the broker prints that it is ready',
+      settled,
+      (throughCluster ? 2 : 1) * PATIENCE_MS,
+    )
   } catch (error) {
     throw new Error(`${String(error)}; it has printed:\n${child.output()}`)
   }
