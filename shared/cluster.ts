@@ -61,6 +61,7 @@ function leaveRefusal(
   { name, role }: ClusterMember,
   others: readonly ClusterMember[],
 ): string | undefined {
+  if (others.length < 2) return 'One node alone is no cluster'
   // To remove a node that is down costs no replica.
   if (role === 'down') return firstProblem(others.filter((each) => each.role !== 'down'))
   if (others.length < clusterSize.min)

@@ -17,6 +17,7 @@ test.each([
   ['resizing up up', 'join', 'new', 'not complete'],
   ['leader up up up up', 'join', 'new', 'at most 5'],
   ['leader up up', 'leave', '2', 'needs 3'],
+  ['leader down', 'leave', '1', 'no cluster'],
   ['resizing up down', 'leave', '2', 'allowed'],
   ['leader behind down', 'leave', '2', 'not in sync'],
   ['leader up down down up', 'leave', '2', 'allowed'],
