@@ -172,7 +172,7 @@ async function startNode(options: StartOptions): Promise<Broker> {
   const dataDir = options.dataDir ?? (await mkdtemp(join(tmpdir(), 'warren-test-')))
   const settings = [
     `listeners.tcp.local=127.0.0.1:${port}`,
-    ...(options.listen ?? []).map(freeListener),
+    ...(await Promise.all((options.listen ?? []).map(listenerSetting))),
     ...(options.settings ?? []),
   ]
   const door = options.admin === true ? new AdminDoor(dataDir, settings, options.env) : undefined
@@ -210,6 +210,12 @@ async function startNode(options: StartOptions): Promise<Broker> {
     return answer
   }
   return { host: '127.0.0.1', port, portOf, process: child, admin, must, stop }
+}
+
+/** A cluster node closes its ports until it has a leader, and the system could give one of its own choice away. */
+async function listenerSetting(protocol: string): Promise<string> {
+  const setting = freeListener(protocol)
+  return throughCluster ? setting.replace(/0$/, String(await freePort())) : setting
 }
 
 function noDoor(): Promise<never> {
