@@ -19,6 +19,7 @@ for (const path of readdirSync(dist, { recursive: true })) {
   if (action === 'precompile') precompile(path, true)
   else if (code.length > blockBytes) {
     writeFileSync(`${file}.br`, compress(code))
+    // `import` would take `module.exports = require(...)` for a re-export of the loader.
     writeFileSync(
       file,
       `const bundle = ${loadExpression(dirname(path), `${path}.br`)}\nmodule.exports = bundle\n`,
