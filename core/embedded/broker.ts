@@ -27,7 +27,12 @@ export async function startBroker(options: BrokerOptions): Promise<Broker> {
   const url = new URL(`../../gateways/embedded/index${extname(import.meta.url)}`, import.meta.url)
     .href
   const gateways: EmbeddedGatewayModule = await import(url)
-  const parts = { config, log, listeners: await gateways.listen(config, log), ...acquireMemory() }
+  const memory = acquireMemory()
+  const listeners = await gateways.listen(config, log).catch((error: unknown) => {
+    releaseMemory(memory)
+    throw error
+  })
+  const parts = { ...memory, config, log, listeners }
   const start = (): Promise<EmbeddedNode> => startNode(parts, new TestClock(options), definitions)
   try {
     return brokerOf(parts, await start(), start)

@@ -25,7 +25,7 @@ export function brokenBuild(): Build {
 export function changedBuild(bundle: string, pattern: RegExp, replacement: string): Build {
   // Beside the right one, so that it finds the same packages.
   const folder = mkdtempSync(join(dist, 'broken-'))
-  for (const part of ['code-cache', 'core', 'gateways', 'libraries', 'shared']) {
+  for (const part of ['core', 'gateways', 'libraries', 'shared']) {
     cpSync(join(dist, part), join(folder, part), { recursive: true })
   }
   const file = join(folder, `${bundle}.cjs`)
