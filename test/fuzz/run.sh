@@ -39,7 +39,7 @@ install_jazzer() {
 }
 
 mkdir -p "$work/corpus" "$work/findings"
-if [ "$WARREN_FUZZ_TARGET" = http ]; then cp "$root"/dist/gateways/http/{page,docs}.json "$work"; fi
+if [ "$WARREN_FUZZ_TARGET" = http ]; then cp "$root"/dist/gateways/http/{page,docs}.json.br "$work"; fi
 echo '{ "type": "commonjs" }' >"$work/package.json"
 if [ "${1:-}" = replay ]; then
   build replay.js
