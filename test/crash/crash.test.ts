@@ -11,7 +11,9 @@ const seed = Number(process.env['WARREN_CRASH_SEED'] ?? Date.now() % 1_000_000)
 const long = rounds > 10
 const roundMs = 20_000
 /** The short form has one shard with large messages only. */
-const oneShard: [string, Partial<CrashOptions>][] = [['one shard', { settings: ['shards=1'] }]]
+const oneShard: [string, Partial<CrashOptions>][] = [
+  ['one shard on a thread of its own', { settings: ['shards=1', 'shard_thread=own'] }],
+]
 
 function options(rest: Partial<CrashOptions>): CrashOptions {
   const onRound = (text: string): void => {
@@ -23,11 +25,15 @@ function options(rest: Partial<CrashOptions>): CrashOptions {
 describe(`seed ${seed}`, () => {
   test.each<[string, Partial<CrashOptions>]>([
     ...(long ? oneShard : []),
-    ['two shards', { settings: ['shards=2'] }],
+    ['two shards', { settings: ['shards=2', 'shard_thread=shared'] }],
     // Log files fill and are retired, messages move to segments and come back from there.
     [
       'one shard, large messages, small memory',
-      { settings: ['shards=1', 'queue_memory_budget=256KiB'], bodyBytes: 20_000, loadMs: 1500 },
+      {
+        settings: ['shards=1', 'shard_thread=shared', 'queue_memory_budget=256KiB'],
+        bodyBytes: 20_000,
+        loadMs: 1500,
+      },
     ],
   ])(
     'every confirmed message is there after each crash, in order, and nothing settled is: %s',
