@@ -1,6 +1,6 @@
 /** `npm run bench`: Warren and a peer under the same loads, in turns. `--help` lists the options. */
 
-import { mkdirSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { Broker } from './peers/broker.ts'
@@ -90,7 +90,10 @@ function publish(
   process.stdout.write(`${lines.join('\n')}\n`)
   if (options.out === undefined) return
   mkdirSync(options.out, { recursive: true })
-  writeFileSync(join(options.out, 'RESULTS.md'), renderResults(report, brokers, options, command))
+  const page = join(options.out, 'RESULTS.md')
+  // The sections below the first table come from other commands, so they stay.
+  const [sections = ''] = /\n## .*/s.exec(existsSync(page) ? readFileSync(page, 'utf8') : '') ?? []
+  writeFileSync(page, renderResults(report, brokers, options, command) + sections)
   const against = peer === undefined ? '' : ` against ${peer.version}`
   const title = `${warren.version}${against}: times better (log scale)`
   for (const drawing of report.drawings) {
