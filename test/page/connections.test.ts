@@ -22,6 +22,8 @@ describePage(
       await channel.assertQueue(queue)
       const page = await use().open('connections')
       await page.getByLabel('Filter connections by name').fill(name)
+      // The filter replaces the rows, and a click on one of the old ones could be lost.
+      await page.waitForURL(/filter=/)
       await page.getByRole('cell', { name: givenName }).waitFor()
       await use().photograph(page, 'connections')
       await page.getByTitle(name).click()
@@ -37,6 +39,17 @@ describePage(
       await page.getByRole('button', { name: 'Close the connection' }).click()
       await page.getByText(`The connection ${name} was closed.`).waitFor()
       expect((await closed).text).toContain('wartet zu lange – bitte prüfen')
+    })
+
+    it('can be left by a link at the moment when a filter is applied', async () => {
+      await use().clients.connect()
+      const page = await use().open('connections')
+      await page.getByLabel('Filter connections by name').waitFor()
+      const address = await page.evaluate(`
+        location.hash = '#/exchanges'
+        document.querySelector('search button').click()
+        location.hash`)
+      expect(address).toBe('#/exchanges')
     })
 
     it('of other protocols show their links, publishers and consumers', async () => {

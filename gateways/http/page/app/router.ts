@@ -37,6 +37,8 @@ export function go(address: string): void {
 /** Sets what is chosen on this page; an empty text takes it away. No step for the back button. */
 export function choose(choices: Readonly<Record<string, string>>): void {
   const { parts, query } = route.value
+  // A link has changed the address, and its event is still to come. That must not be undone.
+  if (link(...readRoute().parts) !== link(...parts)) return
   const next = new URLSearchParams(query)
   for (const [name, value] of Object.entries(choices)) {
     if (value === '') next.delete(name)

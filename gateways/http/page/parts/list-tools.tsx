@@ -1,7 +1,7 @@
 // What stands above a list: its filter, how many there are, and the choice of columns.
 
 import type { VNode } from 'preact'
-import { useEffect, useRef } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useRef } from 'preact/hooks'
 import type { Page } from '../api/types.ts'
 import { choose } from '../app/router.ts'
 import type { Column } from './columns.ts'
@@ -29,6 +29,8 @@ export function ListTools<T>({ columns, noun, page, shown, toggle }: Props<T>): 
     const field = input.current
     if (field !== null && document.activeElement !== field) field.value = filter
   }, [filter])
+  // A filter that is still to be applied must not reach the next page.
+  useLayoutEffect(() => () => clearTimeout(timer.current), [])
   return (
     <div class="list-tools">
       <search>
