@@ -82,10 +82,15 @@ function readQuery(text: string, key: string): URLSearchParams {
 }
 
 const userAndPassword = /^(\w+:\/\/[^:/?#]*):[^/?#]*@/
+/** Each letter of a parameter's name may be percent-encoded. */
+const passwordName = [...'password']
+  .map((letter) => `(?:${letter}|%${letter.charCodeAt(0).toString(16)})`)
+  .join('')
+const passwordParameter = new RegExp(`(?<=[?&])(${passwordName}=)[^&]*(&?)`, 'gi')
 
 /** The same URI without the password of its user and that of its key file. It may be malformed. */
 export function withoutPasswords(uri: string): string {
-  const rest = uri.replace(/(?<=[?&])password=[^&]*&?/g, '').replace(/[?&]$/, '')
+  const rest = uri.replace(passwordParameter, '').replace(/[?&]$/, '')
   // A malformed URI may have any character in its password, so all up to the last @ is left out.
   const credentials = uriPattern.test(rest) ? userAndPassword : /^((?:\w+:\/\/)?[^:]*):(?!\/\/).*@/s
   return rest.replace(credentials, '$1@')
@@ -98,5 +103,5 @@ export function maskedUri(uri: string): string {
     return href === `${origin}/` ? uri : `${origin}/${hidden}`
   }
   if (!uriPattern.test(uri)) return hidden
-  return uri.replace(userAndPassword, `$1:${hidden}@`).replace(/(?<=[?&]password=)[^&]*/g, hidden)
+  return uri.replace(userAndPassword, `$1:${hidden}@`).replace(passwordParameter, `$1${hidden}$2`)
 }

@@ -160,7 +160,7 @@ describe.skipIf(externalBroker() !== undefined)('a hardened broker', () => {
 
   it('masks the secrets of links in lists, and audits who reads them by name', async () => {
     const path = '/parameters/federation-upstream/%2F/up'
-    const value = { uri: 'amqps://u:s3cret@h/v?password=s3cret' }
+    const value = { uri: 'amqps://u:s3cret@h/v?password=s3cret&pass%77%6Frd=s3cret' }
     await admin.put(path, { value })
     const [listed] = (await admin.get('/parameters')).body
     expect(listed.value).toEqual({ uri: value.uri.replaceAll('s3cret', '********') })
