@@ -16,6 +16,7 @@ import { AddressLimit, detectTls, paceAccepts } from './admission.ts'
 import { alternativeName, certificateUser, distinguishedName } from './certificate.ts'
 import { forwardingServer, inheritOrigin } from './forwarded-listener.ts'
 import type { CertifiedSocket } from './http-app.ts'
+import { oneByOne } from './http-pipelining.ts'
 import type { ListenerPlan, TlsPlan, WebPlan } from './listener-plan.ts'
 import { endpoint, isLoopback, plainAddress } from './peer-address.ts'
 import type { Peer, WebFacts } from './protocol.ts'
@@ -83,7 +84,7 @@ export function openHttpListeners(
   onRequest: RequestListener,
 ): Promise<Listener[]> {
   return openServers(plan, log, undefined, (tls) => {
-    const server = httpServer(plan, tls).on('request', onRequest)
+    const server = httpServer(plan, tls).on('request', oneByOne(onRequest))
     return server.on('secureConnection', (socket: TLSSocket & CertifiedSocket) => {
       const certificate = socket.authorized ? socket.getPeerX509Certificate() : undefined
       socket.certificateUser =

@@ -34,7 +34,7 @@ export class Logins {
         user: credentials.user,
         address: credentials.address,
       })
-      // One HTTP connection can have thousands of requests open, which would all be kept in memory.
+      // HTTP tells the client how long to wait, and a proxy needs its connection for other users.
       if (credentials.protocol === 'http') return done(answer)
       setTimeout(() => {
         done(answer)

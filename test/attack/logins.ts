@@ -1,6 +1,7 @@
 // Guesses passwords over all protocols.
 
 import assert from 'node:assert'
+import type { Socket } from 'node:net'
 import { cpuUsOf } from '../../bench/load/process-cpu.ts'
 import { password, user } from '../fuzz/input.ts'
 import { dialects } from '../fuzz/seeds.ts'
@@ -15,11 +16,21 @@ const count = 50_000
 /** More than the 10,000 that the broker has to answer, since it cannot be faster than the attacker. */
 const offeredPerSecond = 11_000
 
+/** Sends each request when the one before is answered, since the broker closes sockets that run far ahead. */
+function inTurn(socket: Socket): (request: string) => void {
+  let answered: Promise<unknown> = Promise.resolve()
+  return (request) => {
+    answered = answered.then(
+      () => new Promise((resolve) => socket.once('data', resolve).write(request)),
+    )
+  }
+}
+
 /** Nine of ten come over HTTP sockets that stay open, and each of the others over a new connection. */
 export const wrongLogins: Attack = async (target) => {
   const operator = new HttpApi(target.broker)
   const { node } = (await operator.get('/overview')).body
-  const sockets = await paced(1000, 2000, () => target.dial('http'))
+  const sockets = await paced(1000, 2000, () => inTurn(target.dial('http')))
   const logins = dialects.map(({ login, service }) => ({
     service: service as ListenerName,
     text: Buffer.concat(login).toString('latin1'),
@@ -38,7 +49,7 @@ export const wrongLogins: Attack = async (target) => {
       return
     }
     const name = index % 2 === 0 ? 'guest' : `${user}${index}${forgedLine}`
-    sockets[index % sockets.length]?.write(httpRequest('GET /api/whoami', basicAuth(name, guess)))
+    sockets[index % sockets.length]?.(httpRequest('GET /api/whoami', basicAuth(name, guess)))
   })
   await eventually('all guesses are counted', async () => {
     const rows: { auth_attempts_failed: number }[] = (await operator.get(`/auth/attempts/${node}`))
@@ -50,4 +61,19 @@ export const wrongLogins: Attack = async (target) => {
   const checked = count - (await operator.get('/auth/throttled')).body.refused
   assert(checked < count / 10, `${checked} guesses were checked`)
   return `${count} guesses from 20 addresses at ${rate} a second, ${each} us of the broker's CPU each; ${checked} were checked`
+}
+
+/** Sends guesses without waiting for answers: over one connection without end, then 99 over each of many. */
+export const pipelinedLogins: Attack = async (target) => {
+  const guess = (...headers: string[]): string =>
+    httpRequest('GET /api/whoami', basicAuth(user, guessPrefix), ...headers)
+  const socket = target.dial('http')
+  for (let i = 0; i < 300 && !socket.destroyed; i++)
+    await new Promise((resolve) => socket.write(guess().repeat(1000), resolve))
+  assert(socket.destroyed, 'the connection is still open after 300,000 requests')
+  const send99 = (): Promise<string> =>
+    target.exchange('http', guess().repeat(98) + guess('Connection: close'))
+  await paced(2000, 1000, send99)
+  assert.equal((await send99()).split('HTTP/1.1 ').length - 1, 99, 'pipelining works no longer')
+  return 'HTTP requests that wait for no answer: without end on one connection, and 99 on each of 2000'
 }

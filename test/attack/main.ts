@@ -8,7 +8,7 @@ import { password } from '../fuzz/input.ts'
 import type { Broker } from '../support/broker.ts'
 import { startWarren } from '../support/broker.ts'
 import { pause, within } from '../support/wait.ts'
-import { guessPrefix, wrongLogins } from './logins.ts'
+import { guessPrefix, pipelinedLogins, wrongLogins } from './logins.ts'
 import { churn, decompressionBombs, headerBombs, pathTricks, patterns } from './payloads.ts'
 import { forgedLine } from './requests.ts'
 import { brokenTls, halfOpenSockets, hugeFrames, slowSockets } from './sockets.ts'
@@ -21,6 +21,7 @@ const attacks: Readonly<Record<string, Attack>> = {
   'huge-frames': hugeFrames,
   tls: brokenTls,
   logins: wrongLogins,
+  pipelining: pipelinedLogins,
   headers: headerBombs,
   decompression: decompressionBombs,
   patterns,

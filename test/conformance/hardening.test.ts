@@ -11,6 +11,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { writeSelfSigned } from '../../core/cli/self-signed.ts'
 import { loadConfig } from '../../core/config/load.ts'
 import { hasGuestPassword } from '../../core/doctor/logins.ts'
+import { pipelinedRequestsMax } from '../../gateways/host/http-pipelining.ts'
 import { Amqp10Peer } from '../support/amqp10-peer.ts'
 import type { Broker } from '../support/broker.ts'
 import { externalBroker, printed, startWarren } from '../support/broker.ts'
@@ -207,6 +208,17 @@ describe.skipIf(externalBroker() !== undefined)('a hardened broker', () => {
     )
     expect(String(await once(socket, 'data'))).toContain('404')
     await eventually('it is closed while it still sends', () => !socket.write('a'))
+  })
+
+  it('answers pipelined requests, and closes a connection that sends too many', async () => {
+    const answersTo = async (count: number): Promise<number> => {
+      const head = 'GET /api/whoami HTTP/1.1\r\nHost: a\r\n'
+      const socket = connectSocket(broker.portOf('http'), broker.host)
+      socket.write(`${`${head}\r\n`.repeat(count - 1)}${head}Connection: close\r\n\r\n`)
+      return (await socket.toArray()).join('').split('HTTP/1.1 401').length - 1
+    }
+    expect(await answersTo(pipelinedRequestsMax)).toBe(pipelinedRequestsMax)
+    expect(await answersTo(2 * pipelinedRequestsMax)).toBeLessThan(pipelinedRequestsMax)
   })
 
   it.runIf(existsSync('/proc/self/coredump_filter'))('keeps its memory out of core dumps', () => {

@@ -1,0 +1,37 @@
+// A client may send HTTP requests without waiting for their answers. Node.js would start them all at once,
+// and go on reading, so a stranger could fill the memory through a single connection.
+
+import type { RequestListener } from 'node:http'
+import type { Socket } from 'node:net'
+
+/** A connection is closed when more of its requests than this wait behind an unanswered one. */
+export const pipelinedRequestsMax = 100
+/** The same for all connections of a listener together. A request takes about 4 KB. */
+const allRequestsMax = 10_000
+
+/** Gives `listener` the requests of each connection one after the other. */
+export function oneByOne(listener: RequestListener): RequestListener {
+  const bySocket = new WeakMap<Socket, number>()
+  let all = 0
+  const count = (socket: Socket, change: number): void => {
+    bySocket.set(socket, (bySocket.get(socket) ?? 0) + change)
+    all += change
+  }
+  return (request, response) => {
+    // A response gets the socket when those before it are finished.
+    if (response.socket !== null) return listener(request, response)
+    const { socket } = request
+    if (bySocket.get(socket) === pipelinedRequestsMax || all === allRequestsMax)
+      return void socket.destroy()
+    const endWait = (): void => count(socket, -1)
+    count(socket, 1)
+    request.once('close', endWait)
+    response.once('socket', () => {
+      if (request.destroyed) return
+      request.off('close', endWait)
+      endWait()
+      // Node.js flushes the response right after this event, and would finish an ended one twice.
+      queueMicrotask(() => listener(request, response))
+    })
+  }
+}
