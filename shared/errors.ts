@@ -127,6 +127,7 @@ const ELLIPSIS = '...'
 function cutToShortstr(text: string): string {
   // A UTF-16 unit takes at most 3 bytes of UTF-8, so short texts need no count.
   if (text.length * 3 <= SHORTSTR_BYTES_MAX) return text
+  if (text.length <= SHORTSTR_BYTES_MAX && /^[ -~]*$/.test(text)) return text
   const bytes = new TextEncoder().encode(text)
   if (bytes.length <= SHORTSTR_BYTES_MAX) return text
   let end = SHORTSTR_BYTES_MAX - ELLIPSIS.length

@@ -89,7 +89,7 @@ const recordsPerFlush = 512
  * The HTTP gateway can send thousands of logins at once. Its clients wait for each answer, so no order
  * depends on reading all of its records in one turn.
  */
-export const httpRequestsPerTurn = 16
+export const httpRequestsPerTurn = 4
 /** How many messages timers may handle in one turn. That takes about half a millisecond. */
 const timerBudget = 1000
 /** The counters are written once in so many milliseconds, and when somebody asks for them. */

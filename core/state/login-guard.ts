@@ -139,6 +139,7 @@ function claimedName({ claimedUser, user }: Login): string {
 
 /** Directories take `Ada ` for `ada`, so another spelling must not get around a limit or a range. */
 function foldedName(name: string): string {
+  if (/^[!-~]*$/.test(name)) return boundedName(name.toLowerCase())
   const plain = name
     .normalize('NFKC')
     .replaceAll(/\p{Default_Ignorable_Code_Point}|(?!\s)\p{Cc}/gu, '')
