@@ -12,12 +12,12 @@ export function isUtf8(bytes: Uint8Array, from: number, to: number): boolean {
 
 /** The text in `bytes[from..to)`. Undefined if that is not well-formed UTF-8. */
 export function decodeUtf8(bytes: Uint8Array, from: number, to: number): string | undefined {
-  if (!isUtf8(bytes, from, to)) return undefined
-  return Buffer.from(bytes.buffer, bytes.byteOffset + from, to - from).toString('utf8')
+  return isUtf8(bytes, from, to) ? decodeUtf8Lossy(bytes, from, to) : undefined
 }
 
 /** The text in `bytes[from..to)`, for texts that are only shown. What is not UTF-8 becomes U+FFFD. */
 export function decodeUtf8Lossy(bytes: Uint8Array, from: number, to: number): string {
+  if (bytes instanceof Buffer) return bytes.toString('utf8', from, to)
   return Buffer.from(bytes.buffer, bytes.byteOffset + from, to - from).toString('utf8')
 }
 

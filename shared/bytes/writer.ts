@@ -5,6 +5,9 @@
 import { Buffer } from 'node:buffer'
 import { utf8Size } from './utf8.ts'
 
+/** ASCII of up to this length is copied faster than a Buffer is made for it. */
+const copiedTextMax = 64
+
 const floatBytes = new Uint8Array(8)
 const floatView = new DataView(floatBytes.buffer)
 
@@ -135,8 +138,13 @@ export class Writer {
     return from
   }
 
-  private text(text: string, size: number): void {
+  /** A text that has `size` bytes as UTF-8, without its length. */
+  text(text: string, size: number): void {
     const from = this.reserve(size)
+    if (size === text.length && size <= copiedTextMax) {
+      for (let i = 0; i < size; i++) this.bytes[from + i] = text.charCodeAt(i)
+      return
+    }
     Buffer.from(this.bytes.buffer, this.bytes.byteOffset + from, size).write(text, 'utf8')
   }
 }

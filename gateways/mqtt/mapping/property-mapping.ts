@@ -14,7 +14,7 @@ import { decodeUtf8, decodeUtf8Lossy, encodeUtf8 } from '../../../shared/bytes/u
 import { Writer } from '../../../shared/bytes/writer.ts'
 import { MqttHeader, topicToRoutingKey } from '../../../shared/message/native-part.ts'
 import type { BasicProperties } from '../../../shared/message/properties.ts'
-import { encodeProperties } from '../../../shared/message/properties.ts'
+import { decodeProperties, encodeProperties } from '../../../shared/message/properties.ts'
 import type { FieldEntry, FieldValue } from '../../../shared/message/value.ts'
 import { PropertyId } from '../codec/constants.ts'
 import type { PropertyScan } from '../codec/property-scan.ts'
@@ -58,7 +58,7 @@ export function basicProperties(
  * The MQTT 5 properties of a message that another protocol has published. The expiry is not among
  * them.
  */
-export function mqttProperties(properties: BasicProperties): Uint8Array {
+function mqttProperties(properties: BasicProperties): Uint8Array {
   const writer = new Writer(64)
   const { type, correlationId, replyTo, headers = [] } = properties
   const contentType = type === encodedBodyType ? encodedContentType : properties.contentType
@@ -80,10 +80,25 @@ export function mqttProperties(properties: BasicProperties): Uint8Array {
     if (key === MqttHeader.responseTopic || key === MqttHeader.correlationData) continue
     const value = textValue(field)
     if (value === undefined || !isMqttText(key) || !isMqttText(value)) continue
-    writeText(writer, PropertyId.userProperty, encodeUtf8(key))
-    writeSized(writer, encodeUtf8(value))
+    writer.u8(PropertyId.userProperty)
+    writeSized(writer, key)
+    writeSized(writer, value)
   }
   return writer.finish()
+}
+
+let last: { readonly basic: Buffer; readonly mqtt: Uint8Array } | undefined
+
+/**
+ * `mqttProperties` for encoded properties. The last result is remembered, since a message often goes to
+ * many subscribers in a row. So it must not be changed.
+ */
+export function translateProperties(bytes: Uint8Array, at: number, size: number): Uint8Array {
+  if (last === undefined || last.basic.compare(bytes, at, at + size) !== 0) {
+    const mqtt = mqttProperties(decodeProperties(bytes, at, size))
+    last = { basic: Buffer.from(bytes.subarray(at, at + size)), mqtt }
+  }
+  return last.mqtt
 }
 
 /** The routing key in an AMQP 1.0 address of the topic exchange. */
@@ -177,10 +192,12 @@ function isMqttText(text: string): boolean {
 function writeText(writer: Writer, id: number, bytes: Uint8Array): void {
   if (bytes.length > 65535) return
   writer.u8(id)
-  writeSized(writer, bytes)
-}
-
-function writeSized(writer: Writer, bytes: Uint8Array): void {
   writer.u16(bytes.length)
   writer.raw(bytes)
+}
+
+function writeSized(writer: Writer, text: string): void {
+  const size = Buffer.byteLength(text)
+  writer.u16(size)
+  writer.text(text, size)
 }

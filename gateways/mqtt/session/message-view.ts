@@ -6,10 +6,10 @@ import type { GatewayPort } from '../../../shared/bus/gateway-port.ts'
 import { EntryForm } from '../../../shared/bus/wire.ts'
 import { expirationOf } from '../../../shared/message/expiration.ts'
 import { isFolded, NativePart } from '../../../shared/message/native-part.ts'
-import { decodeProperties, PropertyScan } from '../../../shared/message/properties.ts'
+import { PropertyScan } from '../../../shared/message/properties.ts'
 import type { Clock } from '../../host/protocol.ts'
 import { MqttForm, noExpiry } from '../mapping/native-form.ts'
-import { mqttProperties } from '../mapping/property-mapping.ts'
+import { translateProperties } from '../mapping/property-mapping.ts'
 
 const dot = 0x2e
 const slash = 0x2f
@@ -131,8 +131,7 @@ export class MessageView {
   findProperties(): void {
     if (this.propsFound) return
     this.propsFound = true
-    const properties = decodeProperties(this.bytes, this.basicAt, this.basicSize)
-    this.propsBytes = mqttProperties(properties)
+    this.propsBytes = translateProperties(this.bytes, this.basicAt, this.basicSize)
     this.propsAt = 0
     this.propsSize = this.propsBytes.length
     const expiration = expirationOf(this.bytes, this.basicAt)

@@ -1,12 +1,18 @@
 // What MQTT 5 clients are told of messages that others have published.
 
 import { expect, test } from 'vitest'
-import { mqttProperties } from '../../../../gateways/mqtt/mapping/property-mapping.ts'
+import { translateProperties } from '../../../../gateways/mqtt/mapping/property-mapping.ts'
 import type { BasicProperties } from '../../../../shared/message/properties.ts'
+import { encodeProperties } from '../../../../shared/message/properties.ts'
+
+/** All messages come in the same memory, as they may from the bus. */
+const memory = new Uint8Array(256 * 1024)
 
 /** Properties by their number in the standard; user properties as `name=value`. */
 function read(properties: BasicProperties): Record<number, string> {
-  const bytes = Buffer.from(mqttProperties(properties))
+  const basic = encodeProperties(properties)
+  memory.set(basic, 1)
+  const bytes = Buffer.from(translateProperties(memory, 1, basic.length))
   const found: Record<number, string> = {}
   let at = 0
   const text = (): string => {
@@ -63,4 +69,9 @@ test.each<[string, BasicProperties, Record<number, string>]>([
   ],
 ])('%s', (_what, properties, expected) => {
   expect(read(properties)).toEqual(expected)
+})
+
+test('a message does not get the properties of the one that was in its place before', () => {
+  for (const type of ['text/a', 'text/a', 'text/b'])
+    expect(read({ contentType: type })).toEqual({ [contentType]: type })
 })
