@@ -24,7 +24,7 @@ import { BlockPool } from '../../gateways/host/block-pool.ts'
 import { BusyPoll } from '../../gateways/host/busy-poll.ts'
 import type { Connection, ConnectionOwner } from '../../gateways/host/connection.ts'
 import { lingerMs } from '../../gateways/host/connection.ts'
-import type { GatewayHost } from '../../gateways/host/protocol.ts'
+import type { BackgroundWork, GatewayHost } from '../../gateways/host/protocol.ts'
 import { logFiles } from '../../gateways/host/stream-files.ts'
 import { TurnLoop } from '../../gateways/host/turn-loop.ts'
 import { Arena, createArena, spareSlabs } from '../../shared/bus/arena.ts'
@@ -62,6 +62,8 @@ export class FuzzNode implements ConnectionOwner {
   readonly files: LogFiles = logFiles
   readonly host: GatewayHost
   readonly connections: Set<Connection> = new Set()
+  /** What protocols do for clients that are gone. */
+  readonly background: BackgroundWork[] = []
   private now = 1000
   private readonly timers = new Set<{ readonly at: number; call(): void }>()
   private readonly root = mkdtempSync(join(tmpdir(), 'warren-fuzz-'))
@@ -135,6 +137,7 @@ export class FuzzNode implements ConnectionOwner {
       if (timer.at <= this.now && this.timers.delete(timer)) timer.call()
     this.loop.begin()
     for (const connection of this.connections) connection.onTick(this.now, 500)
+    for (const work of this.background) if (work.deadline() <= this.now) work.onDeadline(this.now)
     this.loop.end()
     this.settle()
   }

@@ -46,6 +46,11 @@ export class Player {
 
   private constructor(protocols: readonly Protocol[]) {
     this.protocols = protocols
+    const { background, host } = this.node
+    for (const protocol of protocols) {
+      const work = protocol.startBackground?.(host.port, host.log, config, host)
+      if (work !== undefined) background.push(work)
+    }
   }
 
   static async create(): Promise<Player> {
