@@ -35,7 +35,7 @@ async function main(args: readonly string[]): Promise<number> {
   const scenarios = allScenarios.filter(({ name, onDemand }) =>
     options.only.length === 0
       ? onDemand !== true
-      : options.only.some((part) => name.includes(part)),
+      : options.only.some((pattern) => new RegExp(pattern).test(name)),
   )
   if (options.list || scenarios.length === 0) {
     for (const { name, metrics } of allScenarios) {

@@ -32,7 +32,7 @@ export type PeerChoice =
 
 export const runnerHelp = `npm run bench -- [options]
 
-  --only NAME        scenarios whose name contains NAME; may be given many times
+  --only PATTERN     scenarios whose name matches this regular expression; may be given many times
   --list             names and titles of all scenarios
   --quick            a smoke run: every scenario for a moment, no peer unless one is named
   --rounds N         times each broker runs each scenario, in turns (3)
