@@ -9,15 +9,19 @@ import { blockBytes } from './protocol.ts'
 export const smallBlockBytes: number = 4096
 
 // 64 large blocks are 8 MiB, as much as the busy connections of one thread send at the same time.
-// The small ones are 4 MiB, enough for a turn that writes to 1000 connections. Further blocks are
-// left to the garbage collector.
+// The small ones are 4 MiB, enough for a turn that writes to 1000 connections. Further small ones
+// stay while they are used, since allocating them for each broadcast would take most of its time.
 const largeBlocksKept = 64
-const smallBlocksKept = 1024
+export const smallBlocksKept = 1024
+export const trimAfterMs = 10_000
 
 /** The blocks of one thread, in two sizes. */
 export class BlockPool {
   private readonly small: Buffer[]
   private readonly large: Buffer[]
+  /** So many small blocks have not been needed since the last trim. */
+  private unused = 0
+  private trimAt = 0
 
   constructor() {
     this.small = []
@@ -26,16 +30,28 @@ export class BlockPool {
 
   /** Gives a block of at least `size` bytes, which may be at most `blockBytes`. */
   take(size: number): Buffer {
-    if (size <= smallBlockBytes) return this.small.pop() ?? Buffer.allocUnsafeSlow(smallBlockBytes)
-    return this.large.pop() ?? Buffer.allocUnsafeSlow(blockBytes)
+    if (size > smallBlockBytes) return this.large.pop() ?? Buffer.allocUnsafeSlow(blockBytes)
+    const block = this.small.pop() ?? Buffer.allocUnsafeSlow(smallBlockBytes)
+    this.unused = Math.min(this.unused, this.small.length)
+    return block
   }
 
   /** Takes a block back. */
   give(block: Buffer): void {
-    if (block.length === blockBytes) {
-      if (this.large.length < largeBlocksKept) this.large.push(block)
-    } else if (this.small.length < smallBlocksKept) {
-      this.small.push(block)
-    }
+    if (block.length !== blockBytes) this.small.push(block)
+    else if (this.large.length < largeBlocksKept) this.large.push(block)
+  }
+
+  /** Whether `trim` may still find something to free. */
+  hasSurplus(): boolean {
+    return this.small.length > smallBlocksKept
+  }
+
+  /** Leaves the small blocks that have not been needed for a while to the garbage collector. */
+  trim(now: number): void {
+    if (now < this.trimAt) return
+    this.trimAt = now + trimAfterMs
+    this.small.splice(0, Math.min(this.unused, this.small.length - smallBlocksKept))
+    this.unused = this.small.length
   }
 }

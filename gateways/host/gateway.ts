@@ -250,7 +250,9 @@ export class Gateway implements ConnectionOwner {
       this.alarms = alarms
       this.loop.retryWaiting()
     }
-    const idle = this.connections.size === 0 && this.background.length === 0
+    this.pool.trim(now)
+    const idle =
+      this.connections.size === 0 && this.background.length === 0 && !this.pool.hasSurplus()
     if (idle && this.timer !== undefined) {
       clearInterval(this.timer)
       this.timer = undefined

@@ -1,5 +1,10 @@
 import { beforeEach, describe, expect, test } from 'vitest'
-import { BlockPool, smallBlockBytes } from '../../../gateways/host/block-pool.ts'
+import {
+  BlockPool,
+  smallBlockBytes,
+  smallBlocksKept,
+  trimAfterMs,
+} from '../../../gateways/host/block-pool.ts'
 import type { OutboxBatch } from '../../../gateways/host/outbox.ts'
 import { BlockOutbox } from '../../../gateways/host/outbox.ts'
 import { blockBytes } from '../../../gateways/host/protocol.ts'
@@ -101,4 +106,25 @@ describe('an outbox', () => {
     const again = out.collect(true)
     expect(again).toBeUndefined()
   })
+})
+
+test('the pool keeps the blocks of a broadcast until they have not been used for a while', () => {
+  const pool = new BlockPool()
+  const seen = new Set<Buffer>()
+  const broadcast = (): number => {
+    const before = seen.size
+    for (const block of Array.from({ length: smallBlocksKept + 100 }, () => pool.take(1))) {
+      seen.add(block)
+      pool.give(block)
+    }
+    return seen.size - before
+  }
+  broadcast()
+  for (const period of [0, 1]) {
+    pool.trim(period * trimAfterMs)
+    expect(broadcast()).toBe(0)
+  }
+  for (const period of [2, 3]) pool.trim(period * trimAfterMs)
+  expect(pool.hasSurplus()).toBe(false)
+  expect(broadcast()).toBe(100)
 })
