@@ -8,6 +8,8 @@ import { describePage } from '../support/page.ts'
 import { Command, StreamPeer, text, u8, u16, u32 } from '../support/stream-peer.ts'
 import { eventually } from '../support/wait.ts'
 
+type Fields = Record<string, unknown>
+
 describePage(
   'connections on the management page',
   (use) => {
@@ -60,7 +62,8 @@ describePage(
       await peer.call(Command.declarePublisher, u8(1), text('meter'), text(stream))
       await peer.call(Command.subscribe, u8(1), text(stream), u16(1), u16(10), u32(0))
       const { body } = await api.get('/stream/connections')
-      const page = await use().open(`stream/connections/%2F/${encodeURIComponent(body[0].name)}`)
+      const own = body.find((each: Fields) => each['peer_port'] === peer.socket.localPort)
+      const page = await use().open(`stream/connections/%2F/${encodeURIComponent(own.name)}`)
       await page.getByRole('cell', { name: 'meter' }).waitFor()
       await page.getByRole('region', { name: 'Consumers' }).first().getByText('active').waitFor()
       await use().check(page, 'connection-stream')
@@ -73,7 +76,10 @@ describePage(
       connection.open_sender(`/queues/${stream}`)
       const name = await eventually('the connection is listed', async () => {
         const { body: all } = await api.get('/connections')
-        return all.find((each: { protocol: string }) => each.protocol === 'AMQP 1-0')?.name
+        return all.find(
+          (each: Fields) =>
+            each['protocol'] === 'AMQP 1-0' && each['container_id'] === container.id,
+        )?.name
       })
       await page.evaluate(
         `location.hash = '#/connections/' + ${JSON.stringify(encodeURIComponent(name))}`,
