@@ -203,8 +203,9 @@ describeBrokers('AMQP 1.0', (use) => {
         nextOutgoingId: 0,
         outgoingWindow: 1,
       })
-      const rest = await Promise.all([0, 1, 2].map(() => peer.expect('transfer')))
-      expect(rest.map(({ payload }) => bodyOf(payload))).toEqual(['m2', 'm3', 'm4'])
+      for (const body of ['m2', 'm3', 'm4']) {
+        expect(bodyOf((await peer.expect('transfer')).payload)).toBe(body)
+      }
       expect(peer.frames.filter(({ performative }) => performative.kind === 'transfer')).toEqual([])
       peer.destroy()
     })
