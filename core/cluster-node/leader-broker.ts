@@ -17,6 +17,7 @@ import type { LoadedConfig } from '../config/load.ts'
 import { replicaFiles } from '../replica/replica.ts'
 import { WriteBuffers } from '../replica/write-buffer.ts'
 import type { BlockId } from '../store/format/feed-record.ts'
+import { TransactionGate } from '../store/metadata/transaction-gate.ts'
 import type { BrokerMail, BrokerReport, BrokerStart } from './broker-mail.ts'
 import type { ClusterDirectory } from './cluster-directory.ts'
 import { writeFrame } from './frames.ts'
@@ -45,6 +46,7 @@ export class LeaderBroker {
   private readonly ports: Map<string, ForwardTarget> = new Map()
   private readonly sockets: Set<Socket> = new Set()
   private readonly token: Buffer = randomBytes(32)
+  private readonly gate: TransactionGate = TransactionGate.create()
   private bridgePort = 0
   private leader: Leader | undefined
 
@@ -72,6 +74,7 @@ export class LeaderBroker {
     this.worker.on('error', ({ stack }) =>
       parts.log.error('the broker has failed', { code: 'internal_error', cause: stack }),
     )
+    this.worker.on('exit', this.gate.closeAtExit())
     this.worker.on('exit', (code) => {
       // What is left here is removed at the next start.
       rm(scratch, { recursive: true, force: true }).catch(() => {})
@@ -132,7 +135,7 @@ export class LeaderBroker {
     this.writes.close()
     this.channel.close()
     for (const socket of this.sockets) socket.destroy()
-    void this.worker.terminate()
+    void this.gate.close().then(() => this.worker.terminate())
   }
 
   private connect(port: number): Socket {

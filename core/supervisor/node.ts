@@ -14,6 +14,7 @@ import type { BackupLeases } from '../backup/lease.ts'
 import type { LoadedConfig } from '../config/load.ts'
 import type { DataDirectory } from '../store/files/node-directory.ts'
 import { DataDirectoryError, openDataDirectory } from '../store/files/node-directory.ts'
+import { TransactionGate } from '../store/metadata/transaction-gate.ts'
 import { AuditLog } from './audit-log.ts'
 import { createConsoleLog } from './console-log.ts'
 import type { ConfiguredDefinitions } from './definitions-files.ts'
@@ -109,6 +110,7 @@ export async function runNode(
     },
   })
   if (leader === undefined) stopWithProcess(supervisor)
+  TransactionGate.current().closeAtExit()
   supervisor.start()
   serveBackups(directory, supervisor, log)
   if (leader === undefined) hardenProcess(loaded, log, () => supervisor.reload())

@@ -4,22 +4,21 @@
 
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import type { RootDatabase } from 'lmdb'
-import { open } from 'lmdb'
 import type { KeyValueOp } from '../../../shared/bus/control.ts'
-import { nodeDisk } from '../files/disk.ts'
 import { keyValueFolder } from '../files/layout.ts'
 import type { RowLog } from '../files/thread-storage.ts'
 import { tableKey } from './key-value-key.ts'
 import type { KeyValueRows } from './key-value-scan.ts'
 import { scanRows } from './key-value-scan.ts'
-import { eachRow, RowBatch } from './row-batch.ts'
+import type { LmdbTable } from './lmdb-table.ts'
+import { openTable, writeTable } from './lmdb-table.ts'
+import { RowBatch } from './row-batch.ts'
 
 type Op<K extends KeyValueOp['op']> = Extract<KeyValueOp, { readonly op: K }>
 
 export class KeyValueStore {
   private readonly folder: string
-  private db: RootDatabase<Buffer, Buffer> | undefined
+  private db: LmdbTable | undefined
   /** In a cluster, the rows are kept here, and the table is built from them when it is first used. */
   private readonly replicated: RowLog | undefined
 
@@ -31,19 +30,8 @@ export class KeyValueStore {
 
   /** Writes batches (see RowBatch) in one transaction; returns when it is on disk. */
   write(batches: readonly Uint8Array[]): void {
-    this.writeTable(this.opened(), batches)
+    writeTable(this.opened(), batches)
     this.replicated?.append(batches)
-  }
-
-  private writeTable(db: RootDatabase<Buffer, Buffer>, batches: readonly Uint8Array[]): void {
-    db.transactionSync(() => {
-      for (const batch of batches) {
-        eachRow(batch, (key, value) => {
-          if (value === undefined) db.removeSync(Buffer.from(key))
-          else db.putSync(Buffer.from(key), Buffer.from(value))
-        })
-      }
-    })
   }
 
   get({ table, keys }: Op<'keyValueGet'>): (Buffer | null)[] {
@@ -76,19 +64,10 @@ export class KeyValueStore {
     return this.replicated?.isEmpty() ?? !existsSync(join(this.folder, 'data.mdb'))
   }
 
-  private opened(): RootDatabase<Buffer, Buffer> {
+  private opened(): LmdbTable {
     if (this.db !== undefined) return this.db
-    nodeDisk.makeFolder(this.folder)
-    // Without overlapping sync, a transaction is on disk when it returns.
-    const db = open<Buffer, Buffer>({
-      path: this.folder,
-      noSubdir: false,
-      encoding: 'binary',
-      keyEncoding: 'binary',
-      cache: false,
-      overlappingSync: false,
-    })
-    if (this.replicated !== undefined) this.writeTable(db, this.replicated.read())
+    const db = openTable(this.folder)
+    if (this.replicated !== undefined) writeTable(db, this.replicated.read())
     this.db = db
     return db
   }

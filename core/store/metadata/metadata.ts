@@ -3,16 +3,16 @@
 
 import { existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import type { RootDatabase } from 'lmdb'
-import { open } from 'lmdb'
 import { nodeDisk } from '../files/disk.ts'
 import { journalFile, metadataFolder } from '../files/layout.ts'
 import type { RowLog } from '../files/thread-storage.ts'
 import { findDamagedPages } from './lmdb-pages.ts'
+import type { LmdbTable } from './lmdb-table.ts'
+import { openTable, writeTable } from './lmdb-table.ts'
 import { MetadataJournal } from './metadata-journal.ts'
 import type { ChangeSink, Restoration } from './restoration.ts'
 import { restore } from './restoration.ts'
-import { applyBatches, eachRow } from './row-batch.ts'
+import { applyBatches } from './row-batch.ts'
 
 /** The metadata can't be used. The text says which file is wrong and why. */
 export class MetadataError extends Error {
@@ -20,7 +20,7 @@ export class MetadataError extends Error {
 }
 
 export class Metadata {
-  private readonly db: RootDatabase<Buffer, Buffer>
+  private readonly db: LmdbTable
   private readonly journal: MetadataJournal
   /** Rows that are in the journal, but not in LMDB. */
   private recent: Uint8Array[]
@@ -35,16 +35,7 @@ export class Metadata {
     const damage = existsSync(file) ? damageOf(file) : undefined
     if (damage !== undefined) throw new MetadataError(`${file} is damaged: ${damage}`)
     try {
-      nodeDisk.makeFolder(folder)
-      // Without overlapping sync, a transaction is on disk when it returns.
-      this.db = open<Buffer, Buffer>({
-        path: folder,
-        noSubdir: false,
-        encoding: 'binary',
-        keyEncoding: 'binary',
-        cache: false,
-        overlappingSync: false,
-      })
+      this.db = openTable(folder)
     } catch (error) {
       throw new MetadataError(`${file} cannot be opened: ${textOf(error)}`)
     }
@@ -77,14 +68,7 @@ export class Metadata {
   moveToTables(further: readonly Uint8Array[] = []): void {
     const batches = [...this.recent, ...further]
     if (batches.length === 0) return
-    this.db.transactionSync(() => {
-      for (const batch of batches) {
-        eachRow(batch, (key, value) => {
-          if (value === undefined) this.db.removeSync(Buffer.from(key))
-          else this.db.putSync(Buffer.from(key), Buffer.from(value))
-        })
-      }
-    })
+    writeTable(this.db, batches)
     this.journal.clear()
     this.recent = []
   }
