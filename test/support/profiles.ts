@@ -2,7 +2,7 @@
 // isolation of its gateways must not show in what clients see.
 
 import { afterAll, afterEach, beforeAll, describe, it } from 'vitest'
-import { externalBroker, startWarren, throughCluster } from './broker.ts'
+import { externalBroker, startWarren } from './broker.ts'
 import type { BrokerLease } from './broker-pool.ts'
 import { leaseBroker } from './broker-pool.ts'
 import { Clients } from './clients.ts'
@@ -19,11 +19,17 @@ const gatewayProcess: Profile = {
   settings: ['shards=1', 'gateways.amqp.isolation=process'],
 }
 
+const selection: string | undefined = process.env['WARREN_TEST_PROFILES']
+
+/** `npm test` runs a suite on its first profile, and `npm run test:profiles` on the others. */
+function selected(profiles: readonly Profile[]): readonly Profile[] {
+  if (selection === 'all') return profiles
+  return selection === 'others' ? profiles.slice(1) : profiles.slice(0, 1)
+}
+
 /** For most tests: a gateway that is a process has tests of its own, and the long form runs all there. */
 export const PROFILES: readonly Profile[] =
-  process.env['WARREN_TEST_PROFILES'] === 'all'
-    ? [oneShard, threeShards, gatewayProcess]
-    : [oneShard, threeShards]
+  selection === 'all' ? [oneShard, threeShards, gatewayProcess] : [oneShard, threeShards]
 /** For what happens within a gateway: shards see nothing of it. */
 export const GATEWAY_PROFILES: readonly Profile[] = [oneShard, gatewayProcess]
 /** For what happens within the core: it does not know where a gateway runs. */
@@ -57,7 +63,7 @@ export interface BrokerOptions {
   readonly profiles?: readonly Profile[]
 }
 
-/** Runs the tests in `body` on every profile; `use` gives the clients of the current test. */
+/** Runs the tests in `body` on each selected profile; `use` gives the clients of the current test. */
 export function describeBrokers(
   title: string,
   body: (use: () => Clients) => void,
@@ -74,8 +80,7 @@ export function describeBrokers(
     })
     return
   }
-  // In a cluster, the gateway is a process in any case.
-  for (const profile of (options.profiles ?? PROFILES).slice(0, throughCluster ? 1 : undefined)) {
+  for (const profile of selected(options.profiles ?? PROFILES)) {
     describe(`${title} [${profile.name}]`, () => {
       let clients: Clients
       let release: (healthy: boolean) => Promise<void>
