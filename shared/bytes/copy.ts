@@ -40,14 +40,15 @@ export function copyWords(src: DataView, from: number, dst: DataView, to: number
     return
   }
   // Four bytes at a time, and at the end the last four of the range: some of them are copied twice.
+  // Little-endian access saves the processor from swapping them.
   const last = from + n - 4
   const lastTo = to + n - 4
   let at = to
   for (let i = from; i < last; i += 4) {
-    dst.setInt32(at, src.getInt32(i))
+    dst.setInt32(at, src.getInt32(i, true), true)
     at += 4
   }
-  dst.setInt32(lastTo, src.getInt32(last))
+  dst.setInt32(lastTo, src.getInt32(last, true), true)
 }
 
 /** As copyBytes, for ranges that are known to be long. */

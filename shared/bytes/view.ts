@@ -35,3 +35,14 @@ function attachView(bytes: Uint8Array): ByteView {
   Object.defineProperty(bytes, 'dataView', { value: view })
   return view
 }
+
+// HOT: once or twice per message
+/** Whether the `size` bytes of `view` at `at` equal the first `size` bytes of `other`. */
+export function matchesAt(view: DataView, at: number, other: DataView, size: number): boolean {
+  let i = 0
+  for (; i + 4 <= size; i += 4) {
+    if (view.getInt32(at + i, true) !== other.getInt32(i, true)) return false
+  }
+  for (; i < size; i++) if (view.getUint8(at + i) !== other.getUint8(i)) return false
+  return true
+}

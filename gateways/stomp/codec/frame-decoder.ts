@@ -1,7 +1,7 @@
 // Finds frames in chunks. A frame that lies completely in one chunk is parsed in place. Others are
 // collected in a buffer, which takes no more bytes than the frame needs.
 
-import { viewOf } from '../../../shared/bytes/view.ts'
+import { matchesAt, viewOf } from '../../../shared/bytes/view.ts'
 import { Frame, malformed, Parsed } from './frame.ts'
 
 /** What `next` has found. */
@@ -155,7 +155,8 @@ export class FrameDecoder {
     const { chunk, at, remembered } = this
     const size = remembered.length
     const bodyAt = at + size
-    if (bodyAt >= chunk.length || !isSame(chunk, at, remembered, size)) return false
+    if (bodyAt >= chunk.length || !matchesAt(viewOf(chunk), at, viewOf(remembered), size))
+      return false
     let bodySize = this.rememberedBody
     if (bodySize < 0) bodySize = chunk.subarray(bodyAt).indexOf(0)
     // Frames that are incomplete or malformed are parsed as usual.
@@ -242,16 +243,6 @@ class PartialFrame {
 // slice() would not do here, since for a Buffer it is only another view.
 function copyOf(bytes: Uint8Array, from: number, to: number): Uint8Array {
   return new Uint8Array(bytes.subarray(from, to))
-}
-
-// HOT: once per frame
-function isSame(bytes: Uint8Array, at: number, other: Uint8Array, size: number): boolean {
-  const a = viewOf(bytes)
-  const b = viewOf(other)
-  let i = 0
-  for (; i + 4 <= size; i += 4) if (a.getInt32(at + i) !== b.getInt32(i)) return false
-  for (; i < size; i++) if (bytes[at + i] !== other[i]) return false
-  return true
 }
 
 // Line ends between frames are heart-beats. Like RabbitMQ, we also skip NULs.

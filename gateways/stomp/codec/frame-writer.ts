@@ -22,7 +22,7 @@ export function encodeFrame(
 /** The number of digits of an integer up to 2^53. */
 export function decimalSize(value: number): number {
   let size = 1
-  for (let left = value; left >= 10; left = Math.floor(left / 10)) size++
+  for (let power = 10; power <= value; power *= 10) size++
   return size
 }
 

@@ -4,9 +4,10 @@
 // made again when these differ.
 
 import type { GatewayLink } from '../../../shared/bus/gateway-link.ts'
-import { copyBytes } from '../../../shared/bytes/copy.ts'
+import { copyViewed, copyWords } from '../../../shared/bytes/copy.ts'
 import { encodeUtf8 } from '../../../shared/bytes/utf8.ts'
-import { viewOf } from '../../../shared/bytes/view.ts'
+import type { ByteView } from '../../../shared/bytes/view.ts'
+import { matchesAt, viewOf } from '../../../shared/bytes/view.ts'
 import { Writer } from '../../../shared/bytes/writer.ts'
 import { copyOut, inlineMax, writeBody } from '../../bus/message-output.ts'
 import { writeDecimal } from '../codec/frame-writer.ts'
@@ -20,13 +21,13 @@ export class MessageWriter {
   readonly idPrefix: Uint8Array
   private readonly client: StompClient
   private readonly start: string
-  private readonly ackLine: Uint8Array
-  private readonly end: Uint8Array
+  private readonly ackLine: CachedBytes
+  private readonly end: CachedBytes
   // `head` has everything from the command up to the delivery tag, and was made from `names`.
-  private names: Uint8Array
-  private head: Uint8Array
+  private readonly names: CachedBytes
+  private readonly head: CachedBytes
   // `lines` has the headers for properties, and was made from `props`.
-  private props: Uint8Array
+  private readonly props: CachedBytes
   private readonly lines: Writer
 
   /**
@@ -38,11 +39,11 @@ export class MessageWriter {
     this.client = client
     this.idPrefix = encodeUtf8(prefix)
     this.start = id === undefined ? 'MESSAGE\n' : `MESSAGE\nsubscription:${escapeHeader(id)}\n`
-    this.ackLine = encodeUtf8(acks ? `ack:${escapeHeader(prefix)}` : '')
-    this.end = client.settings.trailingLineFeed ? frameEnd : frameEnd.subarray(0, 1)
-    this.names = noBytes
-    this.head = noBytes
-    this.props = noBytes
+    this.ackLine = new CachedBytes(acks ? `ack:${escapeHeader(prefix)}` : '')
+    this.end = client.settings.trailingLineFeed ? frameEndWithLineFeed : frameEnd
+    this.names = new CachedBytes()
+    this.head = new CachedBytes()
+    this.props = new CachedBytes()
     this.lines = new Writer(0)
   }
 
@@ -52,101 +53,113 @@ export class MessageWriter {
     const { words } = link
     const { bus, out } = this.client
     const { arena } = bus.port
-    const entry = arena.slab(words[at] as number)
+    const entry = arena.slabView(words[at] as number)
     const entryAt = words[at + 1] as number
     const exchangeAndKeySize = words[at + 2] as number
     const propsSize = words[at + 4] as number
     const bodySize = words[at + 5] as number
     const propsAt = entryAt + exchangeAndKeySize + (words[at + 3] as number)
-    if (!isSame(entry, entryAt, exchangeAndKeySize, this.names))
-      this.setNames(entry, entryAt, exchangeAndKeySize)
-    if (!isSame(entry, propsAt, propsSize, this.props)) this.setProps(entry, propsAt, propsSize)
-    const { head, lines } = this
-    const headSize = head.length + lines.at + this.ackLine.length + fixedSize
+    if (!this.names.equals(entry, entryAt, exchangeAndKeySize))
+      this.setNames(entry.bytes.subarray(entryAt, entryAt + exchangeAndKeySize))
+    if (!this.props.equals(entry, propsAt, propsSize))
+      this.setProps(entry.bytes.subarray(propsAt, propsAt + propsSize))
+    const headSize = this.head.size + this.lines.at + this.ackLine.size + fixedSize
     if (headSize + bodySize <= inlineMax && words[at + 6] === 0) {
       out.reserve(headSize + bodySize)
-      const bytes = out.bytes
-      let to = this.writeHead(bytes, out.at, tag, redelivered, bodySize)
-      copyBytes(entry, propsAt + propsSize, bytes, to, bodySize)
-      to += bodySize
-      for (let i = 0; i < this.end.length; i++) bytes[to++] = this.end[i] as number
-      out.at = to
+      const view = out.dataView
+      const to = this.writeHead(view, out.at, tag, redelivered, bodySize)
+      copyViewed(entry, propsAt + propsSize, view, to, bodySize)
+      out.at = this.end.copyTo(view, to + bodySize)
     } else {
       const scratch = new Uint8Array(headSize)
-      copyOut(out, scratch, 0, this.writeHead(scratch, 0, tag, redelivered, bodySize))
+      copyOut(out, scratch, 0, this.writeHead(viewOf(scratch), 0, tag, redelivered, bodySize))
       writeBody(out, arena, link, words, at)
-      copyOut(out, this.end, 0, this.end.length)
+      copyOut(out, this.end.view.bytes, 0, this.end.size)
     }
     out.touch()
   }
 
   private writeHead(
-    bytes: Uint8Array,
+    view: ByteView,
     at: number,
     tag: number,
     redelivered: boolean,
     bodySize: number,
   ): number {
     const { head, lines, ackLine } = this
-    copyBytes(head, 0, bytes, at, head.length)
-    let to = writeDecimal(bytes, at + head.length, tag)
-    const line = redelivered ? redeliveredTrue : redeliveredFalse
-    copyBytes(line, 0, bytes, to, line.length)
-    to += line.length
-    if (ackLine.length > 0) {
-      copyBytes(ackLine, 0, bytes, to, ackLine.length)
-      to = writeDecimal(bytes, to + ackLine.length, tag)
-      bytes[to++] = lf
+    const { bytes } = view
+    let to = writeDecimal(bytes, head.copyTo(view, at), tag)
+    to = (redelivered ? redeliveredTrue : redeliveredFalse).copyTo(view, to)
+    if (ackLine.size > 0) {
+      to = writeDecimal(bytes, ackLine.copyTo(view, to), tag)
+      view.setUint8(to++, lf)
     }
     if (lines.at > 0) {
-      copyBytes(lines.bytes, 0, bytes, to, lines.at)
+      copyViewed(viewOf(lines.bytes), 0, view, to, lines.at)
       to += lines.at
     }
     if (bodySize > 0) {
-      copyBytes(contentLength, 0, bytes, to, contentLength.length)
-      to = writeDecimal(bytes, to + contentLength.length, bodySize)
-      bytes[to++] = lf
+      to = writeDecimal(bytes, contentLength.copyTo(view, to), bodySize)
+      view.setUint8(to++, lf)
     }
-    bytes[to++] = lf
+    view.setUint8(to++, lf)
     return to
   }
 
-  private setNames(entry: Uint8Array, at: number, size: number): void {
-    this.names = new Uint8Array(entry.subarray(at, at + size))
-    const { names } = this
+  private setNames(source: Uint8Array): void {
+    const names = this.names.set(source)
     const exchangeSize = names[0] as number
     const destination = formatDestination(
       names.subarray(1, 1 + exchangeSize),
       names.subarray(exchangeSize + 2),
     )
     const text = `${this.start}destination:${escapeHeader(destination)}\nmessage-id:`
-    this.head = encodeUtf8(text + escapeHeader(Buffer.from(this.idPrefix).toString('utf8')))
+    this.head.set(encodeUtf8(text + escapeHeader(Buffer.from(this.idPrefix).toString('utf8'))))
   }
 
-  private setProps(entry: Uint8Array, at: number, size: number): void {
-    if (size !== this.props.length) this.props = new Uint8Array(size)
-    this.props.set(entry.subarray(at, at + size))
+  private setProps(source: Uint8Array): void {
     this.lines.at = 0
-    writeMessageHeaders(this.lines, this.props, 0, size)
+    writeMessageHeaders(this.lines, this.props.set(source), 0, source.length)
   }
 }
 
-// HOT: twice per delivery
-function isSame(bytes: Uint8Array, at: number, size: number, other: Uint8Array): boolean {
-  if (size !== other.length) return false
-  const a = viewOf(bytes)
-  const b = viewOf(other)
-  let i = 0
-  for (; i + 4 <= size; i += 4) if (a.getInt32(at + i) !== b.getInt32(i)) return false
-  for (; i < size; i++) if (a.getUint8(at + i) !== b.getUint8(i)) return false
-  return true
+/** Bytes with their view and their size, because asking an array for those is slow (see `viewOf`). */
+class CachedBytes {
+  view: ByteView = noBytes
+  size = 0
+
+  constructor(text = '') {
+    this.set(encodeUtf8(text))
+  }
+
+  /** Keeps a copy of `source`, and returns the copy. */
+  set(source: Uint8Array): Uint8Array {
+    if (source.length !== this.size) this.view = viewOf(new Uint8Array(source.length))
+    this.size = source.length
+    this.view.bytes.set(source)
+    return this.view.bytes
+  }
+
+  equals(other: ByteView, at: number, size: number): boolean {
+    return size === this.size && matchesAt(other, at, this.view, size)
+  }
+
+  /** Returns the offset behind the copy. */
+  copyTo(target: ByteView, at: number): number {
+    if (this.size < nativeCopyMin) copyWords(this.view, 0, target, at, this.size)
+    else target.bytes.set(this.view.bytes, at)
+    return at + this.size
+  }
 }
 
-const redeliveredFalse = encodeUtf8('\nredelivered:false\n')
-const redeliveredTrue = encodeUtf8('\nredelivered:true\n')
-const contentLength = encodeUtf8('content-length:')
-const frameEnd = encodeUtf8('\0\n')
-const noBytes = new Uint8Array(0)
+/** A whole array needs no view for `set`, so that pays earlier than in `copyBytes`. */
+const nativeCopyMin = 48
+const noBytes = viewOf(new Uint8Array(0))
+const redeliveredFalse = new CachedBytes('\nredelivered:false\n')
+const redeliveredTrue = new CachedBytes('\nredelivered:true\n')
+const contentLength = new CachedBytes('content-length:')
+const frameEnd = new CachedBytes('\0')
+const frameEndWithLineFeed = new CachedBytes('\0\n')
 const lf = 0x0a
 
 /**
