@@ -22,7 +22,7 @@ type Task = (
 ) => Promise<() => Promise<void>>
 
 /** Counts rounds, with their times in microseconds where one is waited for. */
-export async function runLibrary(options: LoadOptions): Promise<LoadResult> {
+export async function runLibrary(options: LoadOptions, onWarm?: () => void): Promise<LoadResult> {
   const startedAt = performance.now()
   const { host, password, port, user, vhost } = options
   const connection = await connect({
@@ -42,6 +42,7 @@ export async function runLibrary(options: LoadOptions): Promise<LoadResult> {
   await Promise.race([done, sleep(options.warmup * 1000)])
   const before = { usage: usageNow(), rounds: work.rounds }
   work.times.reset()
+  onWarm?.()
   await Promise.race([done, sleep(options.seconds * 1000)])
   const after = { usage: usageNow(), rounds: work.rounds }
   work.running = false
