@@ -20,6 +20,7 @@ import type {
   Definitions,
 } from './definitions.ts'
 import { DefinitionsError, JsonItem } from './json-item.ts'
+import { fromLavinmq } from './lavinmq.ts'
 import { parseExpiry } from './password-json.ts'
 
 export interface ReadDefinitions {
@@ -64,11 +65,13 @@ class DefinitionsReader {
   private readonly file: JsonObject
   private readonly vhost: string | undefined
   private readonly warnings: string[]
+  private readonly isOfLavinmq: boolean
 
   constructor(file: JsonObject, vhost: string | undefined) {
     this.file = file
     this.vhost = vhost
     this.warnings = []
+    this.isOfLavinmq = 'lavinmq_version' in file
   }
 
   read(): ReadDefinitions {
@@ -93,7 +96,11 @@ class DefinitionsReader {
       queues: this.items('queues').flatMap((item) => this.queue(item)),
       bindings: this.items('bindings').flatMap((item) => this.binding(item)),
     }
-    return { definitions, lists: new Set(Object.keys(this.file)), warnings: this.warnings }
+    return {
+      definitions: this.isOfLavinmq ? fromLavinmq(definitions, this.warnings) : definitions,
+      lists: new Set(Object.keys(this.file)),
+      warnings: this.warnings,
+    }
   }
 
   private items(list: string): readonly JsonItem[] {
@@ -246,7 +253,8 @@ class DefinitionsReader {
 
   private exchange(item: JsonItem): readonly DeclaredExchange[] {
     const name = item.name('name')
-    if (name === '') return []
+    // LavinMQ lists the exchanges that every vhost has, and warnings about them would hide the others.
+    if (name === '' || (this.isOfLavinmq && name.startsWith('amq.'))) return []
     if (name.startsWith('amq.')) return this.leaveOut(item, 'such names are for the broker alone')
     return [
       {
