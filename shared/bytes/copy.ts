@@ -16,8 +16,10 @@ export function copyBytes(
   to: number,
   n: number,
 ): void {
-  if (n > WORD_COPY_MAX) copyLong(src, from, dst, to, n)
-  else copyWords(viewOf(src), from, viewOf(dst), to, n)
+  if (n <= WORD_COPY_MAX) return copyWords(viewOf(src), from, viewOf(dst), to, n)
+  const start = src.byteOffset + from
+  const fills = prefersFill(start, dst.byteOffset + to, n) && (isShared(src) || isShared(dst))
+  copyRange(new Uint8Array(src.buffer, start, n), dst, to, fills)
 }
 
 // HOT: as copyBytes
@@ -29,7 +31,7 @@ export function copyViewed(
   to: number,
   n: number,
 ): void {
-  if (n > WORD_COPY_MAX) copyLong(src.bytes, from, dst.bytes, to, n)
+  if (n > WORD_COPY_MAX) copyLong(src, from, dst, to, n)
   else copyWords(src, from, dst, to, n)
 }
 
@@ -51,24 +53,24 @@ export function copyWords(src: DataView, from: number, dst: DataView, to: number
   dst.setInt32(lastTo, src.getInt32(last, true), true)
 }
 
-/** As copyBytes, for ranges that are known to be long. */
-export function copyLong(
-  src: Uint8Array,
-  from: number,
-  dst: Uint8Array,
-  to: number,
-  n: number,
-): void {
-  const range = new Uint8Array(src.buffer, src.byteOffset + from, n)
-  if (n >= FILL_MIN && (isShared(src) || isShared(dst))) {
-    // V8 copies shared memory word by word, and byte by byte where the two sides are not equally
-    // aligned: 42 us for 64 KiB here. Buffer's fill() is a plain memcpy: 2 us.
-    if (n >= FILL_ALWAYS || ((range.byteOffset ^ (dst.byteOffset + to)) & 7) !== 0) {
-      Buffer.prototype.fill.call(dst, range, to, to + n)
-      return
-    }
-  }
-  dst.set(range, to)
+/** As copyViewed, for ranges that are known to be long. */
+export function copyLong(src: ByteView, from: number, dst: ByteView, to: number, n: number): void {
+  const start = src.byteOffset + from
+  const fills = (src.isShared || dst.isShared) && prefersFill(start, dst.byteOffset + to, n)
+  copyRange(new Uint8Array(src.memory, start, n), dst.bytes, to, fills)
+}
+
+/**
+ * V8 copies shared memory word by word, and byte by byte where the two sides are not equally aligned:
+ * 42 us for 64 KiB here. Buffer's fill() is a plain memcpy: 2 us.
+ */
+function prefersFill(srcOffset: number, dstOffset: number, n: number): boolean {
+  return n >= FILL_ALWAYS || (n >= FILL_MIN && ((srcOffset ^ dstOffset) & 7) !== 0)
+}
+
+function copyRange(range: Uint8Array, dst: Uint8Array, to: number, fills: boolean): void {
+  if (fills) Buffer.prototype.fill.call(dst, range, to, to + range.length)
+  else dst.set(range, to)
 }
 
 function isShared(bytes: Uint8Array): boolean {

@@ -11,6 +11,9 @@
 export interface ByteView extends DataView {
   /** The array that it shows. */
   readonly bytes: Uint8Array
+  /** The same as `buffer`, whose getter is a call into V8's runtime. */
+  readonly memory: ArrayBufferLike
+  readonly isShared: boolean
 }
 
 interface Viewed extends Uint8Array {
@@ -27,10 +30,13 @@ export function viewOf(bytes: Uint8Array): ByteView {
 }
 
 function attachView(bytes: Uint8Array): ByteView {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length) as ByteView & {
-    bytes: Uint8Array
+  const { buffer } = bytes
+  const view = new DataView(buffer, bytes.byteOffset, bytes.length) as {
+    -readonly [K in keyof ByteView]: ByteView[K]
   }
   view.bytes = bytes
+  view.memory = buffer
+  view.isShared = buffer instanceof SharedArrayBuffer
   // The property is not enumerable, so that tests which compare arrays compare only their bytes.
   Object.defineProperty(bytes, 'dataView', { value: view })
   return view

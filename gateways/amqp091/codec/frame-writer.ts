@@ -102,7 +102,7 @@ export function encodeDelivery(
   to += 20
   let from = at + exchangeAndKeySize + skip
   if (propsSize <= WORD_COPY_MAX) copyWords(source, from, view, to, propsSize)
-  else copyLong(source.bytes, from, view.bytes, to, propsSize)
+  else copyLong(source, from, view, to, propsSize)
   to += propsSize
   from += propsSize
   view.setUint8(to, FRAME_END)
@@ -112,7 +112,7 @@ export function encodeDelivery(
   view.setInt32(to + 4, bodySize)
   to += 8
   if (bodySize <= WORD_COPY_MAX) copyWords(source, from, view, to, bodySize)
-  else copyLong(source.bytes, from, view.bytes, to, bodySize)
+  else copyLong(source, from, view, to, bodySize)
   to += bodySize
   view.setUint8(to, FRAME_END)
   return to + 1
