@@ -449,8 +449,8 @@ export class BusConnection implements ConnectionListener, Describable {
       if (!who.retry()) return false
       this.forget(who)
     }
-    // A closed connection has no window to give back.
-    return this.window === undefined || this.slot === 0 || this.window.giveBack(this.slot)
+    this.window?.giveBack(this.slot)
+    return true
   }
 
   /**

@@ -25,21 +25,19 @@ export class Window {
 
   /**
    * Gives back the window for everything so far. Called when the socket has taken all that was
-   * written. False if a ring was full: the rest is given back at the next attempt.
+   * written.
    */
-  giveBack(connection: number): boolean {
+  giveBack(connection: number): void {
     // Before `open` and after `close` the connection has no window.
-    if (connection === 0) return true
-    let all = true
+    if (connection === 0) return
     for (let shard = 0; shard < this.used.length; shard++) {
       const bytes = this.used[shard] as number
       if (bytes < returnedMin) continue
       // The record has 32 bits for the size. One GiB at a time is more than any window.
       const now = Math.min(bytes, 0x4000_0000)
-      if (this.port.link(shard).credit(connection, now)) this.used[shard] = bytes - now
-      else all = false
+      this.port.link(shard).credit(connection, now)
+      this.used[shard] = bytes - now
     }
-    return all
   }
 }
 

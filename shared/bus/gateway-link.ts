@@ -247,10 +247,11 @@ export class GatewayLink {
 
   /**
    * The socket of `connection` has taken `bytes` of deliveries, so the shard may send as many more.
-   * False when the ring is full.
+   * In a full ring, this gets the next room. If it had to compete with publishers, consumers would starve.
    */
-  credit(connection: number, bytes: number): boolean {
-    return this.pair(Record.credit, connection, bytes)
+  credit(connection: number, bytes: number): void {
+    if (!this.pair(Record.credit, connection, bytes))
+      this.out.short(Record.credit, connection, bytes)
   }
 
   /**

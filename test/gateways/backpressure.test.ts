@@ -58,7 +58,7 @@ describe.each(consuming)('$name: a full ring', ({ login }) => {
     expect(rig.bodies()).toEqual(['behind'])
   })
 
-  test('does not lose window, though that waits too', () => {
+  test('does not lose window, which is given back as soon as there is room', () => {
     const client = login()
     const { consume, rig } = client
     consume()
@@ -66,15 +66,10 @@ describe.each(consuming)('$name: a full ring', ({ login }) => {
     rig.fill()
     deliver(client, 1, makeEntry('\0\x01q', persistent, Buffer.alloc(100_000, 'w')))
     rig.session.onFlushed()
-    expect(rig.session.blocked).toBe(true)
-    // The host may not look at `blocked` after that: the deadline brings it back too.
-    expect(rig.session.deadline()).toBeLessThanOrEqual(rig.now)
-    rig.settle()
-    rig.session.onDeadline(rig.now)
+    expect(rig.session.blocked).toBe(false)
     rig.settle()
     expect(rig.ofType(Record.credit)).toHaveLength(1)
     expect(rig.ofType(Record.credit)[0]?.[1]).toBeGreaterThan(100_000)
-    expect(rig.session.blocked).toBe(false)
   })
 })
 

@@ -58,13 +58,11 @@ export class SimConnection {
     this.port.request(shard, op, { onReply: done })
   }
 
-  /** Gives back what is owed to a shard; false when the ring is full. */
-  credit(shard: number): boolean {
+  /** Gives back what is owed to a shard. */
+  credit(shard: number): void {
     const bytes = this.owed[shard] ?? 0
-    if (bytes === 0) return true
-    if (!this.port.link(shard).credit(this.slot, bytes)) return false
+    if (bytes > 0) this.port.link(shard).credit(this.slot, bytes)
     this.owed[shard] = 0
-    return true
   }
 
   close(done: () => void = () => undefined): void {

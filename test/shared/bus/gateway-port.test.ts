@@ -212,11 +212,22 @@ describe('the gateway port', () => {
     const entry = makeEntry('', '', Buffer.from('x'))
     port.pausePublishes(true)
     expect(publishEntry(port, 0, 1, 0, entry)).toBe(false)
-    expect(port.link(0).credit(5, 100)).toBe(true)
+    port.link(0).credit(5, 100)
     port.flush()
     expect(shard(0).read()).toEqual([{ type: Record.credit, fields: [5, 100] }])
     port.pausePublishes(false)
     expect(publishEntry(port, 0, 1, 0, entry)).toBe(true)
+  })
+
+  test('gives the next room in a full ring to the credit of a consumer, not to publishers', () => {
+    const entry = makeEntry('', '', Buffer.from('x'))
+    while (publishEntry(port, 0, 1, 0, entry) || port.link(0).grant(1, 1));
+    port.link(0).credit(5, 100)
+    port.flush()
+    shard(0).read()
+    expect(publishEntry(port, 0, 1, 0, entry)).toBe(true)
+    port.flush()
+    expect(shard(0).read()[0]).toEqual({ type: Record.credit, fields: [5, 100] })
   })
 
   test('refuses publishes while the ring is full and is woken when there is room', async () => {
