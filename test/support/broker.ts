@@ -160,6 +160,8 @@ async function startFollower(options: StartOptions): Promise<Broker> {
   const { admin, must } = leader
   return {
     ...follower,
+    // As in RabbitMQ, the metrics of a queue come from the node that leads it.
+    portOf: (protocol) => (protocol === 'http/prometheus' ? leader : follower).portOf(protocol),
     admin,
     must,
     stop,

@@ -2,6 +2,7 @@
 
 import { expect, it } from 'vitest'
 import { addAccount, adminOf } from '../../support/api-accounts.ts'
+import { throughCluster } from '../../support/broker.ts'
 import { HttpApi } from '../../support/http-api.ts'
 import { describeBrokers, GATEWAY_PROFILES, itOnWarren } from '../../support/profiles.ts'
 
@@ -73,7 +74,8 @@ describeBrokers(
       expect(node.auth_mechanisms).toContainEqual(
         expect.objectContaining({ name: 'EXTERNAL', enabled: false }),
       )
-      const port = String(use().broker.portOf('http'))
+      // In a cluster, the first node is the leader, and the clients of tests are on another one.
+      const port = throughCluster ? expect.any(String) : String(use().broker.portOf('http'))
       expect(node.contexts).toContainEqual(expect.objectContaining({ port, protocol: 'http' }))
       const before = node.sockets_used
       await use().connect()
