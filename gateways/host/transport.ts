@@ -1,9 +1,10 @@
 // The transport of a connection: a TCP or TLS socket, or a WebSocket (websocket.ts).
 
+import { writeSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import type { SocketFacts } from './client-facts.ts'
 import type { AcceptedSocket } from './read-buffer.ts'
-import { adoptSocket } from './read-buffer.ts'
+import { adoptSocket, descriptorOf } from './read-buffer.ts'
 import { tlsFactsOf } from './tls-facts.ts'
 
 /** The events of a transport. */
@@ -31,6 +32,11 @@ export interface Transport {
   start(events: TransportEvents): void
   /** Sends pieces in order. `onWritten` is called when the kernel has taken them. */
   write(pieces: readonly Uint8Array[], onWritten: () => void): void
+  /**
+   * Sends as much of `bytes` as the kernel takes right now, without a callback, and returns how much that
+   * was. The rest has to be given to `write`.
+   */
+  writeAtOnce?(bytes: Uint8Array): number
   /** How many bytes the kernel has not taken yet. */
   queued(): number
   destroyed(): boolean
@@ -61,6 +67,8 @@ export class SocketTransport implements Transport {
   reusesBuffer: boolean
   private socket: Socket
   private readonly plain: boolean
+  /** The socket does not count what `writeAtOnce` has sent. */
+  private uncountedBytes = 0
 
   /** `plain` says that the socket is new and paused, so that its way of reading can be chosen. */
   constructor(socket: Socket, plain: boolean) {
@@ -99,6 +107,22 @@ export class SocketTransport implements Transport {
     if (last > 0) socket.uncork()
   }
 
+  // HOT: once per write
+  /** A write through the socket's stream takes several objects and a callback in the next tick. */
+  writeAtOnce(bytes: Uint8Array): number {
+    const { socket } = this
+    const fd = this.plain ? descriptorOf(socket) : -1
+    if (fd < 0 || socket.writableLength > 0) return 0
+    try {
+      const size = writeSync(fd, bytes)
+      this.uncountedBytes += size
+      return size
+    } catch {
+      // The socket is full or broken. `write` finds that too, and waits for it or reports it.
+      return 0
+    }
+  }
+
   queued(): number {
     return this.socket.writableLength
   }
@@ -128,6 +152,7 @@ export class SocketTransport implements Transport {
   }
 
   describe(): TransportFacts {
-    return transportFactsOf(this.socket)
+    const facts = transportFactsOf(this.socket)
+    return { ...facts, bytesSent: facts.bytesSent + this.uncountedBytes }
   }
 }
