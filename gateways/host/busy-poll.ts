@@ -1,56 +1,83 @@
-// Keeps a gateway thread from sleeping when a client is about to send.
+// Keeps a gateway thread from sleeping when a client is about to send, or another thread is about to answer.
 //
 // Waking a sleeping processor can take as long as all the rest of a round trip, above all in a virtual
 // machine. So after a write, the event loop polls its sockets for a moment. It does that only while nearly
 // all reads are small and quickly follow a write to the same client. Idle, distant and bulk clients never
 // cause it, and it stops when clients are slow because processors are short.
+//
+// After a read from such a client it polls the bus in the same way, while nearly all answers come soon. They
+// do if the client waits for a fast disk.
 
 import type { TimeSource } from './time-source.ts'
 
 /** A client that sends more at once is busy for longer than a wake takes. */
 const quickBytesMax = 4096
-/** A quick read counts one up, and a miss so many down. The thread polls in the upper half of the range. */
+/** An answer may include a sync, so it may take so many times as long as a client's next request. */
+const answerWindows = 3
+/** A hit counts one up, and a miss so many down. The thread polls in the upper half of the range. */
 const missPenalty = 8
 const scoreMax = 64
+
+/** Tells whether something has nearly always come within its time lately. */
+class Punctuality {
+  private score = 0
+
+  get isHigh(): boolean {
+    return this.score >= scoreMax / 2
+  }
+
+  count(isInTime: boolean): void {
+    this.score = Math.max(0, Math.min(this.score + (isInTime ? 1 : -missPenalty), scoreMax))
+  }
+}
 
 export class BusyPoll {
   private readonly time: Pick<TimeSource, 'now'>
   private readonly windowMs: number
-  private score = 0
-  /** When the poll ends; 0 once a read has come. */
+  private readonly pollBus: () => void
+  private readonly requests = new Punctuality()
+  private readonly answers = new Punctuality()
+  /** What the thread polls for, and until when. */
+  private awaited: Punctuality | undefined
   private until = 0
+  /** When the answer to the last read is late; 0 once something was written. */
+  private answerDueAt = 0
   private isPlanned = false
 
-  /** With a `windowMs` of 0, it never polls. */
-  constructor(time: Pick<TimeSource, 'now'>, windowMs: number) {
+  /** With a `windowMs` of 0, it never polls. `pollBus` handles what other threads have sent. */
+  constructor(time: Pick<TimeSource, 'now'>, windowMs: number, pollBus: () => void) {
     this.time = time
     this.windowMs = windowMs
+    this.pollBus = pollBus
   }
 
   // HOT: once per read
-  onRead(bytes: number, msSinceWrite: number): void {
-    this.until = 0
-    if (bytes > quickBytesMax || msSinceWrite >= this.windowMs) this.miss()
-    else if (this.score < scoreMax) this.score++
+  onRead(now: number, bytes: number, msSinceWrite: number): void {
+    this.requests.count(bytes <= quickBytesMax && msSinceWrite < this.windowMs)
+    this.answerDueAt = now + answerWindows * this.windowMs
+    this.pollFor(this.answers, this.answerDueAt)
   }
 
   // HOT: once per write
   onWrite(now: number): void {
-    if (this.score < scoreMax / 2) return
-    this.until = now + this.windowMs
-    if (this.isPlanned) return
+    if (this.answerDueAt !== 0) this.answers.count(now < this.answerDueAt)
+    this.answerDueAt = 0
+    this.pollFor(this.requests, now + this.windowMs)
+  }
+
+  private pollFor(what: Punctuality, until: number): void {
+    this.awaited = this.requests.isHigh && what.isHigh ? what : undefined
+    this.until = until
+    if (this.awaited === undefined || this.isPlanned) return
     this.isPlanned = true
     setImmediate(this.poll)
   }
 
   /** The event loop does not wait for its sockets while an immediate is pending. */
   private readonly poll = (): void => {
-    this.isPlanned = this.time.now() < this.until
+    if (this.awaited === this.answers) this.pollBus()
+    this.isPlanned = this.awaited !== undefined && this.time.now() < this.until
     if (this.isPlanned) setImmediate(this.poll)
-    else if (this.until !== 0) this.miss()
-  }
-
-  private miss(): void {
-    this.score = Math.max(0, this.score - missPenalty)
+    else this.awaited?.count(false)
   }
 }

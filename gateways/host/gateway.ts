@@ -106,7 +106,8 @@ export class Gateway implements ConnectionOwner {
       report({ report: 'log', level, msg, ...(fields === undefined ? {} : { fields }) }),
     )
     this.settings = start.settings as Readonly<Record<string, unknown>>
-    this.busyPoll = new BusyPoll(time, Number(this.settings['gateways.busy_poll_us'] ?? 0) / 1000)
+    const pollMs = Number(this.settings['gateways.busy_poll_us'] ?? 0) / 1000
+    this.busyPoll = new BusyPoll(time, pollMs, () => this.loop.pollBus())
     this.host = {
       port: this.loop.port,
       log: this.log,

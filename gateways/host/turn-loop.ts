@@ -51,6 +51,10 @@ export class TurnLoop {
   private isTurnPlanned: boolean
   private wakePlanned: boolean
   private isWakeDue = false
+  private readsInRound = 0
+  private readsInLastRound = 0
+  /** How often the thread had been signalled when it last read the bus. */
+  private busMark = 0
   private stopped: boolean
 
   constructor(port: GatewayPort, time: TimeSource, localShard?: LocalShard, isSliced = false) {
@@ -134,6 +138,15 @@ export class TurnLoop {
   }
 
   /**
+   * Called after the turn of a read. If rounds have a single read, and its client waits for the answer,
+   * the shards get it without waiting for the end of the round.
+   */
+  afterRead(isAwaited: boolean): void {
+    if (!this.isWakeDue) return
+    if (++this.readsInRound === 1 && this.readsInLastRound <= 1 && isAwaited) this.wake()
+  }
+
+  /**
    * Lets waiting members try again even if nothing has come from the bus, for example since an
    * alarm has ended.
    */
@@ -177,10 +190,22 @@ export class TurnLoop {
     if (this.postponed.size > 0) this.defer('sweep', this.flushPostponed)
   }
 
-  /** Handles the records that the rings have at the beginning, and no more. */
   private readonly serveBus = (): void => {
     if (this.stopped && this.localShard === undefined) return
-    const mark = this.port.mark()
+    this.readBus()
+    // If more has come meanwhile, sockets are served before the next round, so that neither side
+    // has to wait for ever.
+    if (this.port.sleep(this.busMark, this.serveBus)) setImmediate(this.serveBus)
+  }
+
+  /** Handles what other threads have sent, without waiting until their signal comes through the event loop. */
+  pollBus(): void {
+    if (!this.stopped && this.port.mark() !== this.busMark) this.readBus()
+  }
+
+  /** Handles the records that the rings have at the beginning, and no more. */
+  private readBus(): void {
+    this.busMark = this.port.mark()
     if (this.localShard !== undefined) this.serveShard()
     else {
       this.begin()
@@ -188,9 +213,6 @@ export class TurnLoop {
       this.proceedAll()
       this.end()
     }
-    // If more has come meanwhile, sockets are served before the next round, so that neither side
-    // has to wait for ever.
-    if (this.port.sleep(mark, this.serveBus)) setImmediate(this.serveBus)
   }
 
   /**
@@ -226,6 +248,8 @@ export class TurnLoop {
 
   private readonly endRound = (): void => {
     this.wakePlanned = false
+    this.readsInLastRound = this.readsInRound
+    this.readsInRound = 0
     this.wake()
   }
 

@@ -420,7 +420,7 @@ const ownSettings = {
     min: 0,
     max: 1000,
     derived: '0 on one core',
-    doc: 'While clients send their next request within so many microseconds of an answer, a gateway polls for it instead of sleeping. That shortens their round trips and costs processor time. 0 turns it off.',
+    doc: 'While clients send their next request within so many microseconds of an answer, a gateway polls for it instead of sleeping. It also polls for a disk that syncs within three times as long. That shortens their round trips and costs processor time. 0 turns it off.',
   },
   'gateways.amqp.workers': {
     type: 'integer',

@@ -46,7 +46,7 @@ const epoch = 1_700_000_000_000
 const roundsMax = 5000
 
 export class FuzzNode implements ConnectionOwner {
-  readonly busyPoll: BusyPoll = new BusyPoll(performance, 0)
+  readonly busyPoll: BusyPoll = new BusyPoll(performance, 0, () => {})
   readonly loop: TurnLoop
   readonly pool: BlockPool = new BlockPool()
   /** What sessions have logged as warnings and errors since the last `reset`. */

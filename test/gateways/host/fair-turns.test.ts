@@ -6,6 +6,7 @@ import { copyChunk, recycleChunk } from '../../../gateways/host/chunk-copies.ts'
 import { ReadPace } from '../../../gateways/host/read-pace.ts'
 import { systemTime } from '../../../gateways/host/time-source.ts'
 import { TurnLoop, writesPerTurn } from '../../../gateways/host/turn-loop.ts'
+import { Doorbell } from '../../../shared/bus/doorbell.ts'
 import { GatewayPort } from '../../../shared/bus/gateway-port.ts'
 import { createGatewayStart } from '../../shared/bus/fake-shard.ts'
 
@@ -93,5 +94,49 @@ describe('a round of the event loop', () => {
       await nextRound()
       expect(served).toHaveLength(1 + rounds * writesPerTurn)
     }
+  })
+})
+
+describe('a shard on the thread of the sockets', () => {
+  /** `read` stands for a socket that has sent something, and returns how many turns the shard has had. */
+  function newThread() {
+    const start = createGatewayStart(1)
+    let isAsked = false
+    let turns = 0
+    const turn = (): boolean => {
+      isAsked = false
+      turns++
+      return false
+    }
+    const shard = { isAsked: () => isAsked, turn, onDue: () => {} }
+    const loop = new TurnLoop(new GatewayPort(start), systemTime, shard)
+    const read = (isAwaited: boolean): number => {
+      loop.begin()
+      isAsked = true
+      loop.end()
+      loop.afterRead(isAwaited)
+      return turns
+    }
+    return { loop, read, bell: new Doorbell(start.bell), turns: () => turns }
+  }
+
+  test('serves a single client that waits at once, and several clients together', async () => {
+    const { read } = newThread()
+    const rounds: number[][] = []
+    for (const reads of [[true], [false], [true, true, true], [true, true], [true], [true]]) {
+      rounds.push(reads.map(read))
+      await nextRound()
+    }
+    expect(rounds).toEqual([[1], [1], [3, 3, 3], [4, 4], [5], [7]])
+  })
+
+  test('gets a turn from a poll of the bus only if another thread has sent something', () => {
+    const { bell, loop, turns } = newThread()
+    loop.pollBus()
+    expect(turns()).toBe(0)
+    bell.ring()
+    loop.pollBus()
+    loop.pollBus()
+    expect(turns()).toBe(1)
   })
 })

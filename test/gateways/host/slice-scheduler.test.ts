@@ -121,7 +121,7 @@ describe('a large read beside an interactive client', () => {
     const protocol = { name: '', createSession: () => session as Partial<Session> as Session }
     const owner: Partial<ConnectionOwner> = {
       loop,
-      busyPoll: new BusyPoll(loop.time, 0),
+      busyPoll: new BusyPoll(loop.time, 0, () => {}),
       pool: new BlockPool(),
       onGone: () => {},
     }
