@@ -11,9 +11,10 @@ import type { TLSSocket } from 'node:tls'
 import { createServer as createTlsServer } from 'node:tls'
 import type { ForwardTarget } from '../../shared/cluster.ts'
 import type { Log } from '../../shared/log.ts'
-import type { PaceAccept } from './admission.ts'
-import { AddressLimit, detectTls, paceAccepts } from './admission.ts'
+import type { Pace } from './admission.ts'
+import { AddressLimit, atOnce, paceAccepts } from './admission.ts'
 import { alternativeName, certificateUser, distinguishedName } from './certificate.ts'
+import { awaitClientHello } from './client-hello.ts'
 import { forwardingServer, inheritOrigin } from './forwarded-listener.ts'
 import type { CertifiedSocket } from './http-app.ts'
 import { oneByOne } from './http-pipelining.ts'
@@ -64,7 +65,7 @@ export function openListeners(
   plan: ListenerPlan,
   log: Log,
   onTransport: OnTransport,
-  pace?: PaceAccept,
+  pace: Pace = atOnce,
 ): Promise<Listener[]> {
   return openServers(plan, log, pace, (tls, proxied) => {
     const peerFor: PeerFor = (socket, web) => {
@@ -73,7 +74,7 @@ export function openListeners(
     }
     return plan.web === undefined
       ? socketServer(plan, tls, peerFor, onTransport)
-      : websocketServer(httpServer(plan, tls), plan.web, peerFor, onTransport)
+      : websocketServer(httpServer(plan, tls), plan.web, pace, peerFor, onTransport)
   })
 }
 
@@ -82,8 +83,9 @@ export function openHttpListeners(
   plan: ListenerPlan,
   log: Log,
   onRequest: RequestListener,
+  pace: Pace = atOnce,
 ): Promise<Listener[]> {
-  return openServers(plan, log, undefined, (tls) => {
+  return openServers(plan, log, pace, (tls) => {
     const server = httpServer(plan, tls).on('request', oneByOne(onRequest))
     return server.on('secureConnection', (socket: TLSSocket & CertifiedSocket) => {
       const certificate = socket.authorized ? socket.getPeerX509Certificate() : undefined
@@ -96,16 +98,16 @@ export function openHttpListeners(
 async function openServers(
   plan: ListenerPlan,
   log: Log,
-  pace: PaceAccept | undefined,
+  pace: Pace,
   create: Create,
 ): Promise<Listener[]> {
   const opened: Listener[] = []
   try {
     for (const host of await resolve(plan.host)) {
-      const tls = plan.tls && new ListenerTls(plan.tls, log)
-      const server = await createPlanned(plan, tls, log, create)
+      const tls = plan.tls && new ListenerTls(plan.tls, log, pace)
+      const server = await createPlanned(plan, tls, log, pace, create)
       const listener = await (plan.forwarded ? listenForwarded : listen)(server, plan, host)
-      if (pace !== undefined) paceAccepts(server, pace)
+      paceAccepts(server, pace)
       opened.push({ ...listener, reloadTls: () => tls?.reload() })
     }
   } catch (error) {
@@ -123,12 +125,13 @@ async function resolve(host: string): Promise<readonly string[]> {
 
 /**
  * The server that listens. If the plan asks for it, that is one in front of the real server: it reads
- * the PROXY header, counts the sockets of each address, and tells TLS from plain, in this order.
+ * the PROXY header, counts the sockets of each address, and waits for the first message of TLS, in this order.
  */
 async function createPlanned(
   plan: ListenerPlan,
   tls: ListenerTls | undefined,
   log: Log,
+  pace: Pace,
   create: Create,
 ): Promise<Server> {
   const { proxyMs, socketsPerAddress } = plan
@@ -137,7 +140,7 @@ async function createPlanned(
   if (plan.forwarded) server.prependListener('secureConnection', inheritOrigin)
   const plain = plan.tls?.allowsPlain ? await create(undefined, proxied) : undefined
   const limit = socketsPerAddress === undefined ? undefined : new AddressLimit(socketsPerAddress)
-  if (proxyMs === undefined && plain === undefined && limit === undefined) return server
+  if (proxyMs === undefined && tls === undefined && limit === undefined) return server
 
   const refuse = (peer: string, why: string): void =>
     log.warn('connection refused', { peer, reason: why })
@@ -145,9 +148,14 @@ async function createPlanned(
     if (limit?.admit(socket, address) === false) {
       refuse(address, `max_connections_per_address (${socketsPerAddress}) is reached`)
       socket.destroy()
-    } else if (plain === undefined || plan.tls === undefined) handOver(socket, server)
-    else
-      detectTls(socket, plan.tls.handshakeMs, (isTls) => handOver(socket, isTls ? server : plain))
+    } else if (tls === undefined) handOver(socket, server)
+    else {
+      awaitClientHello(socket, tls.plan.handshakeMs, {
+        onHello: () => pace('hello', () => handOver(socket, server)),
+        onPlain: plain && (() => handOver(socket, plain)),
+        onFailure: (why) => tls.logFailure(address, why),
+      })
+    }
   }
   const front = createServer({ ...socketOptions(plan), pauseOnConnect: true }, (socket) => {
     socket.on('error', () => {})
@@ -196,6 +204,7 @@ async function listenForwarded(
 }
 
 function handOver(socket: Socket, server: Server): void {
+  if (socket.destroyed) return
   server.emit('connection', socket)
   // Only HTTP needs this: TLS reads from the socket's handle, and a plain transport resumes when it
   // starts.
@@ -224,11 +233,12 @@ function socketServer(
 async function websocketServer(
   server: HttpServer,
   web: WebPlan,
+  pace: Pace,
   peerFor: PeerFor,
   onTransport: OnTransport,
 ): Promise<Server> {
   const { serveWebSockets } = await import('./websocket-server.ts')
-  serveWebSockets(server, web, (transport, socket, facts) => {
+  serveWebSockets(server, web, pace, (transport, socket, facts) => {
     const peer = peerFor(socket, facts)
     if (peer !== undefined) onTransport(transport, peer)
   })

@@ -2,9 +2,12 @@
 
 import type { Server, Socket } from 'node:net'
 import { sourceOf } from '../../shared/addresses.ts'
+import type { OpeningStep } from './slice-scheduler.ts'
 
-/** Calls `setUp` for a new connection, now or later. */
-export type PaceAccept = (setUp: () => void) => void
+/** Runs a step of a new connection now, or when the thread has time for it (see SliceScheduler). */
+export type Pace = (kind: OpeningStep, step: () => void) => void
+
+export const atOnce: Pace = (_kind, step) => step()
 
 interface ListeningHandle {
   onconnection?: (status: number, client?: { close(): void }) => void
@@ -18,7 +21,7 @@ const waitingAcceptsMax = 8192
  * so this wraps the callback of the server's handle. That is not documented, but the same in Node.js 20
  * to 26. If it is missing, connections are set up as they come.
  */
-export function paceAccepts(server: Server, pace: PaceAccept): void {
+export function paceAccepts(server: Server, pace: Pace): void {
   const handle = (server as { _handle?: ListeningHandle | null })._handle
   const setUp = handle?.onconnection?.bind(handle)
   if (!handle || setUp === undefined) return
@@ -26,7 +29,7 @@ export function paceAccepts(server: Server, pace: PaceAccept): void {
   handle.onconnection = (status, client) => {
     if (client === undefined || waiting === waitingAcceptsMax) return setUp(status, client)
     waiting++
-    pace(() => {
+    pace('accept', () => {
       waiting--
       if (server.listening) setUp(status, client)
       else client.close()
@@ -57,21 +60,4 @@ export class AddressLimit {
     if (count === 0) this.open.delete(source)
     else this.open.set(source, count)
   }
-}
-
-/** The type of the record with which TLS begins. No protocol of ours begins with this byte. */
-const handshakeRecord = 0x16
-
-/**
- * Tells by the first byte of a paused socket whether its client speaks TLS. That byte is still to be
- * read afterwards. A socket that stays silent for `timeoutMs` is destroyed.
- */
-export function detectTls(socket: Socket, timeoutMs: number, done: (isTls: boolean) => void): void {
-  const timer = setTimeout(() => socket.destroy(), timeoutMs).unref()
-  socket.once('data', (chunk: Buffer) => {
-    clearTimeout(timer)
-    socket.pause().unshift(chunk)
-    done(chunk[0] === handshakeRecord)
-  })
-  socket.resume()
 }

@@ -11,6 +11,7 @@ import type { Log } from '../../shared/log.ts'
 import type { LogFiles } from '../../shared/stream/log-cursor.ts'
 import type { Listener } from './acceptor.ts'
 import { openHttpListeners, openListeners } from './acceptor.ts'
+import type { Pace } from './admission.ts'
 import { BlockPool } from './block-pool.ts'
 import { BusyPoll } from './busy-poll.ts'
 import { answerQuestions } from './client-lists.ts'
@@ -153,23 +154,20 @@ export class Gateway implements ConnectionOwner {
   }
 
   private async listen(): Promise<void> {
+    const pace: Pace = (kind, step) => this.loop.slices.pace(kind, step)
     try {
       for (const service of this.services) {
         for (const plan of service.listeners) {
           const accept = (transport: Transport, peer: Peer): void =>
             this.accept(transport, peer, service)
-          this.onListening(
-            await openListeners(plan, this.log, accept, (setUp) =>
-              this.loop.slices.pace('accept', setUp),
-            ),
-          )
+          this.onListening(await openListeners(plan, this.log, accept, pace))
         }
       }
       for (const plan of this.http?.listeners ?? []) {
         const { protocol } = plan
         const onRequest: RequestListener = (request, response) =>
           this.http?.onRequest(protocol, request, response)
-        this.onListening(await openHttpListeners(plan, this.log, onRequest))
+        this.onListening(await openHttpListeners(plan, this.log, onRequest, pace))
       }
       this.report({ report: 'serving' })
       // The code of the protocols is loaded now, since otherwise the first client would have to

@@ -12,8 +12,12 @@ import type { TimeSource } from './time-source.ts'
  * deadlines. A `handshake` opens or closes one.
  */
 const turns = ['read', 'sweep', 'handshake'] as const
-/** An `accept` waits until no `handshake` does, since the timeouts of those clients run already. */
-export type StepKind = (typeof turns)[number] | 'accept'
+/**
+ * A `hello` begins a TLS handshake. It waits until no `handshake` does, and an `accept` until neither does,
+ * since the timeouts of the other clients run already.
+ */
+export type OpeningStep = 'handshake' | 'hello' | 'accept'
+export type StepKind = (typeof turns)[number] | OpeningStep
 
 /** A slice begins no further step after this time, in milliseconds, unless the thread is busy anyway. */
 const sliceMs = 0.2
@@ -48,6 +52,7 @@ export class SliceScheduler {
     read: [],
     sweep: [],
     handshake: [],
+    hello: [],
     accept: [],
   }
   private state: 'idle' | 'planned' | 'paused' = 'idle'
@@ -96,7 +101,7 @@ export class SliceScheduler {
   }
 
   /** Runs a step right now if `admitsHandshake` allows that, or else later. */
-  pace(kind: 'handshake' | 'accept', step: () => void): void {
+  pace(kind: OpeningStep, step: () => void): void {
     if (this.admitsHandshake(this.time.now())) step()
     else this.add(kind, step)
   }
@@ -153,11 +158,11 @@ export class SliceScheduler {
     this.lastRoundMs = roundMs
     this.immediateCount = 0
     if (this.stepCount > 0) {
-      // An accept ends the slice, since most of its cost comes in the next round: a TLS handshake, say.
-      const { accept } = this.steps
-      const accepts = accept.length
+      // An accept or a hello ends the slice, since most of its cost comes after the step.
+      const { accept, hello } = this.steps
+      const waiting = accept.length + hello.length
       do this.takeStep()()
-      while (this.stepCount > 0 && accept.length === accepts && time.now() < until)
+      while (this.stepCount > 0 && accept.length + hello.length === waiting && time.now() < until)
       this.finishTurn()
     }
     const end = time.now()
@@ -175,7 +180,7 @@ export class SliceScheduler {
       this.turn = (this.turn + 1) % turns.length
       const kind = turns[this.turn] as StepKind
       let step = this.steps[kind].shift()
-      if (kind === 'handshake') step ??= this.steps.accept.shift()
+      if (kind === 'handshake') step ??= this.steps.hello.shift() ?? this.steps.accept.shift()
       if (step !== undefined) return step
     }
   }

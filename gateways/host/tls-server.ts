@@ -3,6 +3,8 @@
 
 import type { SecureContext, Server, TlsOptions } from 'node:tls'
 import type { Log } from '../../shared/log.ts'
+import type { Pace } from './admission.ts'
+import { limitHandshakes } from './handshake-limit.ts'
 import type { TlsPlan } from './listener-plan.ts'
 import { plainAddress } from './peer-address.ts'
 import type { TlsFiles } from './tls-files.ts'
@@ -13,17 +15,19 @@ const checkMs = 1000
 
 /** The TLS of one listener. */
 export class ListenerTls {
-  private readonly plan: TlsPlan
+  readonly plan: TlsPlan
   private readonly log: Log
+  private readonly pace: Pace
   private server: Server | undefined
   private files: TlsFiles
   private stamp: string
   private checkedAt = Number.NEGATIVE_INFINITY
 
   /** Throws if the files are unusable. */
-  constructor(plan: TlsPlan, log: Log) {
+  constructor(plan: TlsPlan, log: Log, pace: Pace) {
     this.plan = plan
     this.log = log
+    this.pace = pace
     this.stamp = stampOf(plan)
     this.files = readTlsFiles(plan)
   }
@@ -46,12 +50,10 @@ export class ListenerTls {
     server.prependListener('connection', () => this.reloadIfChanged())
     server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
       const reason = String(socket.authorizationError ?? error.code ?? error.message)
-      this.log.warn('TLS handshake failed', {
-        peer: plainAddress(socket.remoteAddress ?? ''),
-        reason,
-      })
+      this.logFailure(plainAddress(socket.remoteAddress ?? ''), reason)
       socket.destroy()
     })
+    limitHandshakes(server, this.pace)
     if (ocspFile) {
       server.on('OCSPRequest', (certificate, _issuer, done) => {
         const { main, ocspResponse } = this.files
@@ -59,6 +61,10 @@ export class ListenerTls {
       })
     }
     return server
+  }
+
+  logFailure(peer: string, reason: string): void {
+    this.log.warn('TLS handshake failed', { peer, reason })
   }
 
   /** Reads the files again. If one of them is unusable, all stays as it was. */

@@ -4,6 +4,7 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { WebSocketServer } from 'ws'
+import type { Pace } from './admission.ts'
 import type { WebPlan } from './listener-plan.ts'
 import type { WebFacts } from './protocol.ts'
 import type { MessageKind } from './websocket.ts'
@@ -13,7 +14,12 @@ import { WebSocketTransport } from './websocket.ts'
 export type OnWebSocket = (transport: WebSocketTransport, socket: Socket, facts: WebFacts) => void
 
 /** Lets `server` open WebSockets as `plan` says. It refuses everything else. */
-export function serveWebSockets(server: Server, plan: WebPlan, onWebSocket: OnWebSocket): void {
+export function serveWebSockets(
+  server: Server,
+  plan: WebPlan,
+  pace: Pace,
+  onWebSocket: OnWebSocket,
+): void {
   const sockets = new WebSocketServer({
     noServer: true,
     maxPayload: plan.payloadBytesMax,
@@ -30,9 +36,7 @@ export function serveWebSockets(server: Server, plan: WebPlan, onWebSocket: OnWe
     response.writeHead(known ? 426 : 404, known ? { upgrade: 'websocket' } : {})
     response.end(known ? 'This is a WebSocket endpoint.\n' : 'Not found.\n')
   })
-  server.on('upgrade', (request: IncomingMessage, raw, head: Buffer) => {
-    const socket = raw as Socket
-    socket.on('error', () => {})
+  const upgrade = (request: IncomingMessage, socket: Socket, head: Buffer): void => {
     const refusal = refuse(request, plan)
     if (refusal !== undefined) {
       socket.end(`HTTP/1.1 ${refusal}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`)
@@ -47,6 +51,10 @@ export function serveWebSockets(server: Server, plan: WebPlan, onWebSocket: OnWe
       const login = plan.httpAuth ? basicLogin(request.headers.authorization) : undefined
       onWebSocket(transport, socket, { subprotocol, login })
     })
+  }
+  server.on('upgrade', (request: IncomingMessage, socket, head: Buffer) => {
+    socket.on('error', () => {})
+    pace('handshake', () => upgrade(request, socket as Socket, head))
   })
 }
 

@@ -57,11 +57,14 @@ describe('steps', () => {
     expect(counts).toEqual([2, 3, 11, 12])
   })
 
-  test('accept one connection in each round, however little time that takes', async () => {
+  test('begin one TLS handshake or accept one connection in each round, however quick that is', async () => {
     const { slices, done } = newThread()
-    for (const name of 'ab') slices.add('accept', () => done.push(name))
-    await nextRound()
-    expect(done).toEqual(['a'])
+    for (const kind of ['accept', 'accept', 'hello', 'hello'] as const)
+      slices.add(kind, () => done.push(kind))
+    for (const expected of ['hello', 'hello', 'accept', 'accept']) {
+      await nextRound()
+      expect(done.splice(0)).toEqual([expected])
+    }
   })
 
   test.each([
@@ -160,7 +163,7 @@ test('a connection is set up in its turn, or closed if the listener is gone by t
   const waiting: (() => void)[] = []
   const server = createServer((socket) => socket.end('hello')).listen(0, '127.0.0.1')
   await once(server, 'listening')
-  paceAccepts(server, (setUp) => waiting.push(setUp))
+  paceAccepts(server, (_, setUp) => waiting.push(setUp))
   const { port } = server.address() as AddressInfo
   const answers = [1, 2].map(async () => (await connect(port, '127.0.0.1').toArray()).join(''))
   await eventually('both wait', () => waiting.length === 2)

@@ -6,17 +6,21 @@ import type { Socket } from 'node:net'
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setImmediate as nextRound } from 'node:timers/promises'
 import type { ConnectionOptions, TLSSocket } from 'node:tls'
 import { connect as connectTls } from 'node:tls'
 import { afterAll, afterEach, describe, expect, test } from 'vitest'
 import { writeSelfSigned } from '../../../core/cli/self-signed.ts'
 import { loadConfig } from '../../../core/config/load.ts'
-import type { Listener } from '../../../gateways/host/acceptor.ts'
+import type { Listener, OnTransport } from '../../../gateways/host/acceptor.ts'
 import { openHttpListeners, openListeners } from '../../../gateways/host/acceptor.ts'
+import type { Pace } from '../../../gateways/host/admission.ts'
+import { handshakesPerRound } from '../../../gateways/host/handshake-limit.ts'
 import type { ListenerPlan } from '../../../gateways/host/listener-plan.ts'
 import { planListeners } from '../../../gateways/host/listener-plan.ts'
 import { createLog } from '../../../shared/log.ts'
 import { makeCertificates } from '../../support/certificates.ts'
+import { clientHello, lastFlight } from '../../support/held-handshake.ts'
 import { eventually } from '../../support/wait.ts'
 
 const certificates = makeCertificates('kim')
@@ -39,12 +43,19 @@ const mixed = [...tls, 'ssl_options.allow_plain_ports.1=0']
 const lines: string[] = []
 const log = createLog((_, msg, fields) => lines.push(`${msg} ${fields?.['reason']}`))
 const sockets: Socket[] = []
+/** While there is such a list, the steps of handshakes wait in it. */
+let steps: { readonly kind: string; readonly step: () => void }[] | undefined
+const pace: Pace = (kind, step) =>
+  steps && kind !== 'accept' ? steps.push({ kind, step }) : step()
+let served = 0
 let listener: Listener
 
 afterEach(() => {
   listener.close()
   for (const socket of sockets.splice(0)) socket.destroy()
   lines.length = 0
+  steps = undefined
+  served = 0
 })
 
 afterAll(() => {
@@ -59,7 +70,8 @@ function planOf(set: readonly string[]): ListenerPlan {
 /** Opens a listener that answers each chunk with the chunk and with whether it came by TLS. */
 async function listen(...set: string[]): Promise<void> {
   const ignore = (): void => {}
-  const opened = await openListeners(planOf(set), log, (transport, peer) =>
+  const serve: OnTransport = (transport, peer) => {
+    served++
     transport.start({
       onData: (chunk) =>
         transport.write([Buffer.from(`${chunk} ${peer.tls ? 'tls' : 'plain'}`)], ignore),
@@ -68,8 +80,9 @@ async function listen(...set: string[]): Promise<void> {
       onDataEnd: ignore,
       onError: ignore,
       onClose: ignore,
-    }),
-  )
+    })
+  }
+  const opened = await openListeners(planOf(set), log, serve, pace)
   listener = opened[0] as Listener
 }
 
@@ -177,6 +190,70 @@ describe('a TLS listener', () => {
       expect(await ask(open(), 'GET / HT')).toContain('408')
     }
   })
+})
+
+describe('the handshakes of a TLS listener', () => {
+  const record = (bytes: Buffer): Buffer =>
+    Buffer.concat([Buffer.of(0x16, 3, 1, bytes.length >> 8, bytes.length & 255), bytes])
+
+  test.each([1, 3, 100, 16_000])(
+    'begin when the thread has time and the hello is complete, in records of %i bytes',
+    async (size) => {
+      await listen(...tls)
+      steps = []
+      const message = (await clientHello()).subarray(5)
+      const records: Buffer[] = []
+      for (let at = 0; at < message.length; at += size)
+        records.push(record(message.subarray(at, at + size)))
+      const bytes = Buffer.concat(records)
+      const socket = dial().setNoDelay()
+      sockets.push(socket)
+      for (const part of [bytes.subarray(0, 2), bytes.subarray(2, 7), bytes.subarray(7, -1)]) {
+        await new Promise((resolve) => socket.write(part, resolve))
+        await nextRound()
+      }
+      expect(steps).toEqual([])
+      socket.write(bytes.subarray(-1))
+      const { kind, step } = await eventually('the hello waits', () => steps?.[0])
+      expect([kind, socket.bytesRead]).toEqual(['hello', 0])
+      step()
+      const [answer] = await once(socket, 'data')
+      const serverHello = 2
+      expect([answer[0], answer[5]]).toEqual([0x16, serverHello])
+    },
+  )
+
+  test.each([
+    ['414d515000000901', 'the client does not speak TLS'],
+    ['1603010000', 'the ClientHello is malformed or too large'],
+    ['160301000101 15030100020100', 'the ClientHello is malformed or too large'],
+    ['160301000401ffffff', 'the ClientHello is malformed or too large'],
+    ['1603010004010001', 'ECONNRESET'],
+  ])('do not begin after %s, and the log says: %s', async (digits, reason) => {
+    await listen(...tls)
+    steps = []
+    await once(dial().end(digits.replace(' ', ''), 'hex').resume(), 'close')
+    expect([lines, steps]).toEqual([[`TLS handshake failed ${reason}`], []])
+  })
+
+  test.each(['TLSv1.2', 'TLSv1.3'] as const)(
+    'end a few at a time if many clients of %s send their last step at once',
+    async (version) => {
+      await listen(...tls, 'ssl_handshake_timeout=60000')
+      const clients = Array.from({ length: 3 * handshakesPerRound }, () => dial().setNoDelay())
+      sockets.push(...clients)
+      const flights = await Promise.all(clients.map((socket) => lastFlight(socket, version)))
+      await nextRound()
+      steps = []
+      for (const [i, socket] of clients.entries()) socket.write(flights[i] as Buffer)
+      await eventually('the first are served', () => served > 0)
+      expect(served).toBeLessThanOrEqual(handshakesPerRound)
+      await eventually('all are served', () => {
+        for (const { step } of steps?.splice(0) ?? []) step()
+        return served === clients.length
+      })
+    },
+  )
 })
 
 describe('the limit per address', () => {
