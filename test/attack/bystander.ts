@@ -1,10 +1,9 @@
-// The other client of an attacked broker, on a thread of its own. It sends itself a message every 2 ms,
+// The other client of an attacked broker, in a process of its own. It sends itself a message every 2 ms,
 // whether or not the last one has come, so a stall counts for all the messages that it delays.
 
-import { parentPort, workerData } from 'node:worker_threads'
 import { connect } from 'amqplib'
 
-const connection = await connect(`amqp://127.0.0.1:${workerData}`, { noDelay: true })
+const connection = await connect(`amqp://127.0.0.1:${process.argv[2]}`, { noDelay: true })
 const channel = await connection.createChannel()
 const { queue } = await channel.assertQueue('', { exclusive: true })
 const times: number[] = []
@@ -16,7 +15,7 @@ await channel.consume(
 setInterval(() => channel.sendToQueue(queue, Buffer.from(String(performance.now()))), 2)
 
 // Each question is answered with the round trips since the last one, in milliseconds and sorted.
-parentPort?.on('message', async () => {
+process.on('message', async () => {
   await channel.checkQueue(queue)
-  parentPort?.postMessage(times.splice(0).sort((a, b) => a - b))
+  process.send?.(times.splice(0).sort((a, b) => a - b))
 })

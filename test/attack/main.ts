@@ -1,9 +1,10 @@
 // Attacks brokers of its own on loopback, a new one for each attack, and prints what has held as a table.
 // See README.md.
 
+import type { ChildProcess } from 'node:child_process'
+import { execFileSync, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { parseArgs } from 'node:util'
-import { Worker } from 'node:worker_threads'
 import { password } from '../fuzz/input.ts'
 import type { Broker } from '../support/broker.ts'
 import { startWarren } from '../support/broker.ts'
@@ -11,7 +12,7 @@ import { pause, within } from '../support/wait.ts'
 import { guessPrefix, pipelinedLogins, wrongLogins } from './logins.ts'
 import { churn, decompressionBombs, headerBombs, pathTricks, patterns } from './payloads.ts'
 import { forgedLine } from './requests.ts'
-import { brokenTls, halfOpenSockets, hugeFrames, slowSockets } from './sockets.ts'
+import { brokenTls, bursts, halfOpenSockets, hugeFrames, slowSockets } from './sockets.ts'
 import type { Attack } from './target.ts'
 import { Target } from './target.ts'
 
@@ -20,6 +21,7 @@ const attacks: Readonly<Record<string, Attack>> = {
   slow: slowSockets,
   'huge-frames': hugeFrames,
   tls: brokenTls,
+  bursts,
   logins: wrongLogins,
   pipelining: pipelinedLogins,
   headers: headerBombs,
@@ -35,42 +37,57 @@ const neverLogged = [password, guessPrefix, forgedLine, 'PRIVATE KEY', 'crashed'
 
 const { positionals, values } = parseArgs({
   allowPositionals: true,
-  options: { set: { type: 'string', multiple: true } },
+  options: { set: { type: 'string', multiple: true, default: [] } },
 })
-console.log(
-  '| Attack | What was done | Memory | Log | p99 before | p99 during | Control | Longest | Result |',
-)
-console.log('| --- | --- | --- | --- | --- | --- | --- | --- | --- |')
-// A second bystander at a broker that nobody attacks shows what it costs to share only the machine.
-const spared = await startWarren()
-const control = startBystander(spared)
-for (const name of positionals.length > 0 ? positionals : Object.keys(attacks)) {
-  const attack = attacks[name]
-  if (attack === undefined) throw new Error(`the attacks are: ${Object.keys(attacks).join(', ')}`)
-  const target = await Target.start(values.set ?? [])
-  const bystander = startBystander(target.broker)
+if (process.send !== undefined) {
+  await runAttack(positionals[0] ?? '')
+  process.disconnect()
+} else {
+  const names = Object.keys(attacks)
+  if (positionals.some((name) => !names.includes(name)))
+    throw new Error(`the attacks are: ${names.join(', ')}`)
+  console.log(
+    '| Attack | What was done | Memory | Log | p99 before | p99 during | Control | Longest | Result |',
+  )
+  console.log('| --- | --- | --- | --- | --- | --- | --- | --- | --- |')
+  // Each attack gets a process of its own, since a process cannot raise its priority again.
+  for (const name of positionals.length > 0 ? positionals : names) {
+    const settings = values.set.flatMap((setting) => ['--set', setting])
+    const [code] = await once(fork(new URL(import.meta.url), [name, ...settings]), 'exit')
+    if (code !== 0) process.exitCode = 1
+  }
+}
+
+async function runAttack(name: string): Promise<void> {
+  // A second bystander at a broker that nobody attacks shows what it costs to share only the machine.
+  const spared = await startWarren()
+  const target = await Target.start(values.set)
+  const [control, bystander] = [startBystander(spared), startBystander(target.broker)]
+  // A real attacker has a machine of its own, so this one gets only processor time that nobody else wants.
+  execFileSync('chrt', ['--idle', '--all-tasks', '--pid', '0', String(process.pid)])
   try {
-    console.log(`| ${name} | ${(await observe(attack, target, bystander)).join(' | ')} |`)
+    const cells = await observe(attacks[name] as Attack, target, bystander, control)
+    console.log(`| ${name} | ${cells.join(' | ')} |`)
   } catch (error) {
     console.log(`| ${name} | FAILED: ${error} |\n${target.broker.process?.output().slice(-2000)}`)
     process.exitCode = 1
   } finally {
-    await bystander.terminate()
-    await target.stop()
+    for (const each of [control, bystander]) each.kill()
+    await Promise.all([target.stop(), spared.stop()])
   }
 }
-await control.terminate()
-await spared.stop()
 
-function startBystander({ port }: Broker): Worker {
+function startBystander({ port }: Broker): ChildProcess {
   // A bystander that has lost its connection shows by not answering.
-  return new Worker(new URL('bystander.js', import.meta.url), { workerData: port }).on(
-    'error',
-    () => {},
-  )
+  return fork(new URL('bystander.js', import.meta.url), [String(port)]).on('error', () => {})
 }
 
-async function observe(attack: Attack, target: Target, bystander: Worker): Promise<string[]> {
+async function observe(
+  attack: Attack,
+  target: Target,
+  bystander: ChildProcess,
+  control: ChildProcess,
+): Promise<string[]> {
   // The first second is for warming up.
   await roundTrips(bystander)
   await pause(1000)
@@ -103,8 +120,8 @@ async function observe(attack: Attack, target: Target, bystander: Worker): Promi
   ]
 }
 
-async function roundTrips(bystander: Worker): Promise<{ p99: number; longest: number }> {
-  bystander.postMessage('times')
+async function roundTrips(bystander: ChildProcess): Promise<{ p99: number; longest: number }> {
+  bystander.send('times')
   const [times] = await within('the bystander is served', once(bystander, 'message'))
   return { p99: times[Math.floor(times.length * 0.99)], longest: times.at(-1) }
 }

@@ -2,11 +2,13 @@
 
 import assert from 'node:assert'
 import { once } from 'node:events'
+import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { connect } from 'node:tls'
 import { amqp091 } from '../fuzz/seeds/amqp091.ts'
 import { encodeMethod, PROTOCOL_HEADER } from '../support/amqp-wire.ts'
 import { SASL_HEADER } from '../support/amqp10-peer.ts'
+import { clientHello, lastFlight } from '../support/held-handshake.ts'
 import { eventually, pause } from '../support/wait.ts'
 import { httpRequest, paced, upgradeRequest } from './requests.ts'
 import type { Attack, ListenerName, Target } from './target.ts'
@@ -128,4 +130,36 @@ export const brokenTls: Attack = async (target) => {
     assert.equal((await target.api.get(queue)).status, 404, 'a replay has declared the queue')
   }
   return `${count} replayed, truncated or damaged sessions at 400 a second; none had an effect`
+}
+
+/** Opens sockets at leisure, and then has all of them ask for the same costly step at one moment. */
+export const bursts: Attack = async (target) => {
+  const count = 1000
+  const allButLastByte = (request: Buffer) => (socket: Socket) => {
+    socket.write(request.subarray(0, -1))
+    return request.subarray(-1)
+  }
+  const openings: readonly [ListenerName, (socket: Socket) => Buffer | Promise<Buffer>][] = [
+    ['amqp/ssl', allButLastByte(await clientHello())],
+    ['amqp/ssl', (socket) => lastFlight(socket, 'TLSv1.2')],
+    ['http/web-stomp', allButLastByte(Buffer.from(upgradeRequest()))],
+  ]
+  for (const [listener, begin] of openings) {
+    const begun = await paced(count, 1000, async () => {
+      const socket = target.dial(listener)
+      return { socket, rest: await begin(socket) }
+    })
+    await pause(500)
+    // The broker closes those that have waited for too long.
+    await Promise.all(
+      begun.map(({ socket, rest }) => {
+        if (socket.readableEnded || socket.destroyed) return undefined
+        return new Promise((done) =>
+          socket.on('data', done).on('end', done).on('close', done).write(rest),
+        )
+      }),
+    )
+    for (const { socket } of begun) socket.destroy()
+  }
+  return `${count} TLS handshakes that begin at one moment, as many that end at one, and as many WebSocket upgrades`
 }
