@@ -135,7 +135,7 @@ describe('a large read beside an interactive client', () => {
     connection.onData(chunk)
     connection.onDataEnd()
     chunk.fill(0)
-    return { connection, loop, session, done }
+    return { clock, connection, loop, session, done }
   }
 
   test('reaches its session in steps and in order, and not while that is blocked', async () => {
@@ -149,6 +149,22 @@ describe('a large read beside an interactive client', () => {
     loop.retryWaiting()
     await eventually('all has come', () => done.join('') === `${sent}more`)
     expect(done).toHaveLength(7)
+  })
+
+  test('waits, and so do small ones until the client has logged in', async () => {
+    const { clock, connection, loop, done } = afterRead()
+    await eventually('all has come', () => done.join('') === sent)
+    const isAtOnce = async (): Promise<boolean> => {
+      done.length = 0
+      loop.slices.onInteractive(clock.now, false)
+      connection.onData(Buffer.from('a'))
+      const before = done.length
+      await eventually('the byte has come', () => done.length === 1)
+      return before === 1
+    }
+    for (let i = 0; i < 10; i++) expect(await isAtOnce()).toBe(false)
+    connection.onLoggedIn()
+    expect(await isAtOnce()).toBe(true)
   })
 
   test('is not lost if the socket breaks meanwhile', async () => {
