@@ -2,10 +2,10 @@
 
 import type { Server, Socket } from 'node:net'
 import { sourceOf } from '../../shared/addresses.ts'
-import type { OpeningStep } from './slice-scheduler.ts'
+import type { StepKind } from './slice-scheduler.ts'
 
 /** Runs a step of a new connection now, or when the thread has time for it (see SliceScheduler). */
-export type Pace = (kind: OpeningStep, step: () => void) => void
+export type Pace = (kind: StepKind, step: () => void) => void
 
 export const atOnce: Pace = (_kind, step) => step()
 

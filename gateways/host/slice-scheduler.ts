@@ -14,10 +14,9 @@ import type { TimeSource } from './time-source.ts'
 const turns = ['read', 'sweep', 'handshake'] as const
 /**
  * A `hello` begins a TLS handshake. It waits until no `handshake` does, and an `accept` until neither does,
- * since the timeouts of the other clients run already.
+ * since the timeouts of the other clients run already. So what a client can repeat at will must be a `read`.
  */
-export type OpeningStep = 'handshake' | 'hello' | 'accept'
-export type StepKind = (typeof turns)[number] | OpeningStep
+export type StepKind = (typeof turns)[number] | 'hello' | 'accept'
 
 /** A slice begins no further step after this time, in milliseconds, unless the thread is busy anyway. */
 const sliceMs = 0.2
@@ -101,7 +100,7 @@ export class SliceScheduler {
   }
 
   /** Runs a step right now if `admitsHandshake` allows that, or else later. */
-  pace(kind: OpeningStep, step: () => void): void {
+  pace(kind: StepKind, step: () => void): void {
     if (this.admitsHandshake(this.time.now())) step()
     else this.add(kind, step)
   }

@@ -4,6 +4,8 @@
 
 import type { Socket } from 'node:net'
 import type { WebSocket } from 'ws'
+import type { Pace } from './admission.ts'
+import { StrangerReads } from './stranger-reads.ts'
 import type { Transport, TransportEvents, TransportFacts } from './transport.ts'
 import { transportFactsOf } from './transport.ts'
 
@@ -18,6 +20,7 @@ export interface WebSocketOptions {
    * off. 0 for never.
    */
   readonly idleMs: number
+  readonly pace: Pace
 }
 
 // Small messages of one read are joined, since one chunk with many frames costs a session far less
@@ -25,12 +28,6 @@ export interface WebSocketOptions {
 // thread is enough.
 const smallMessages = Buffer.allocUnsafeSlow(256 * 1024)
 const smallMessageBytes = 4096
-
-/**
- * A session sees a message only when it is whole, so its own limits come too late. A client that has
- * sent this much is not read any further until it has logged in, or the time for that is over.
- */
-const bytesBeforeLogin = 128 * 1024
 
 /** Pings of a client that does not read its pongs are not answered beyond this. */
 const unsentPongsMax = 16
@@ -56,7 +53,8 @@ export class WebSocketTransport implements Transport {
   private smallMessagesSize: number
   /** The peer has broken the protocol and was told so. It gets a moment to read that. */
   private broken: boolean
-  private isLoggedIn = false
+  /** It is there from the start until the login. */
+  private strangerReads: StrangerReads | undefined
   /** Whether the connection wants no input at the moment. */
   private isPaused = false
   private unsentPongs = 0
@@ -101,7 +99,6 @@ export class WebSocketTransport implements Transport {
       this.reading = false
       this.passSmallMessages(events)
       events.onDataEnd()
-      if (this.awaitsLogin()) web.pause()
     })
     web.on('ping', (payload) => {
       if (this.unsentPongs === unsentPongsMax) return
@@ -113,6 +110,7 @@ export class WebSocketTransport implements Transport {
       events.onError(error)
     })
     web.on('close', (code) => this.onClosed(code))
+    this.strangerReads = new StrangerReads(socket, this.options.pace, () => this.isPaused)
     if (web.readyState === web.CLOSED) this.onClosed(abnormalClosure)
     else web.resume()
   }
@@ -149,12 +147,16 @@ export class WebSocketTransport implements Transport {
 
   resume(): void {
     this.isPaused = false
-    if (!this.awaitsLogin()) this.web.resume()
+    this.web.resume()
+    // A session must not get bytes while it calls the transport.
+    if (this.strangerReads !== undefined) process.nextTick(this.strangerReads.proceed)
   }
 
   onLoggedIn(): void {
-    this.isLoggedIn = true
-    if (!this.isPaused) this.web.resume()
+    if (this.strangerReads === undefined) return
+    this.strangerReads.end()
+    this.strangerReads = undefined
+    process.nextTick(() => (this.isPaused ? this.web.pause() : this.web.resume()))
   }
 
   end(): void {
@@ -186,10 +188,6 @@ export class WebSocketTransport implements Transport {
 
   describe(): TransportFacts {
     return transportFactsOf(this.socket)
-  }
-
-  private awaitsLogin(): boolean {
-    return !this.isLoggedIn && this.socket.bytesRead > bytesBeforeLogin
   }
 
   // HOT: once per message

@@ -147,11 +147,18 @@ export const bursts: Attack = async (target) => {
     }
     return login.subarray(PROTOCOL_HEADER.length - 1)
   }
+  const emptyFrames = Buffer.alloc(60_000, hex('82 80 00000000'))
+  const beforeEmptyFrames = async (socket: Socket): Promise<Buffer> => {
+    socket.write(upgradeRequest())
+    await once(socket, 'data')
+    return emptyFrames
+  }
   const openings: readonly [ListenerName, (socket: Socket) => Buffer | Promise<Buffer>][] = [
     ['amqp/ssl', allButLastByte(await clientHello())],
     ['amqp/ssl', (socket) => lastFlight(socket, 'TLSv1.2')],
     ['http/web-stomp', allButLastByte(Buffer.from(upgradeRequest()))],
     ['amqp', loginInDrops],
+    ['http/web-mqtt', beforeEmptyFrames],
   ]
   for (const [listener, begin] of openings) {
     const begun = await paced(count, 1000, async () => {
@@ -170,5 +177,5 @@ export const bursts: Attack = async (target) => {
     )
     for (const { socket } of begun) socket.destroy()
   }
-  return `${count} at one moment of each: first and last steps of TLS, WebSocket upgrades, and logins`
+  return `${count} at one moment of each: first and last steps of TLS, WebSocket upgrades, logins, and 10,000 empty WebSocket frames`
 }

@@ -1,0 +1,48 @@
+import type { Socket } from 'node:net'
+import { PassThrough } from 'node:stream'
+import { setImmediate as nextRound } from 'node:timers/promises'
+import { expect, test } from 'vitest'
+import { StrangerReads, strangerStepBytes } from '../../../gateways/host/stranger-reads.ts'
+
+/** A stranger has sent two steps and a half. */
+async function afterSending() {
+  const socket = new PassThrough()
+  const sizes: number[] = []
+  const steps: (() => void)[] = []
+  const state = { isPaused: false }
+  socket.on('data', (chunk: Buffer) => sizes.push(chunk.length / strangerStepBytes))
+  const pace = (_: string, step: () => void): number => steps.push(step)
+  const reads = new StrangerReads(socket as unknown as Socket, pace, () => state.isPaused)
+  socket.write(Buffer.alloc(2.5 * strangerStepBytes))
+  await nextRound()
+  const afterStep = (): number[] => {
+    steps.shift()?.()
+    return sizes.splice(0)
+  }
+  return { afterStep, reads, sizes, socket, state }
+}
+
+test('a socket is read a step at a time, and not during a pause', async () => {
+  const { afterStep, reads, sizes, state } = await afterSending()
+  expect(sizes).toEqual([])
+  expect(afterStep()).toEqual([1])
+  state.isPaused = true
+  expect([afterStep(), afterStep()]).toEqual([[], []])
+  state.isPaused = false
+  reads.proceed()
+  expect([afterStep(), afterStep(), afterStep()]).toEqual([[1], [0.5], []])
+})
+
+test('after the login the rest comes at once', async () => {
+  const { afterStep, reads } = await afterSending()
+  afterStep()
+  reads.end()
+  await nextRound()
+  expect(afterStep()).toEqual([1.5])
+})
+
+test('what is left in a closed socket reaches nobody', async () => {
+  const { afterStep, socket } = await afterSending()
+  socket.emit('close')
+  expect([socket.readableLength, afterStep()]).toEqual([0, []])
+})
