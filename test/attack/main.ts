@@ -12,7 +12,14 @@ import { pause, within } from '../support/wait.ts'
 import { guessPrefix, pipelinedLogins, wrongLogins } from './logins.ts'
 import { churn, decompressionBombs, headerBombs, pathTricks, patterns } from './payloads.ts'
 import { forgedLine } from './requests.ts'
-import { brokenTls, bursts, halfOpenSockets, hugeFrames, slowSockets } from './sockets.ts'
+import {
+  brokenTls,
+  bursts,
+  halfOpenSockets,
+  hugeFrames,
+  slowSockets,
+  tlsRecords,
+} from './sockets.ts'
 import type { Attack } from './target.ts'
 import { Target } from './target.ts'
 
@@ -21,6 +28,7 @@ const attacks: Readonly<Record<string, Attack>> = {
   slow: slowSockets,
   'huge-frames': hugeFrames,
   tls: brokenTls,
+  'tls-records': tlsRecords,
   bursts,
   logins: wrongLogins,
   pipelining: pipelinedLogins,

@@ -8,7 +8,7 @@ import { connect } from 'node:tls'
 import { amqp091 } from '../fuzz/seeds/amqp091.ts'
 import { encodeMethod, PROTOCOL_HEADER } from '../support/amqp-wire.ts'
 import { SASL_HEADER } from '../support/amqp10-peer.ts'
-import { clientHello, lastFlight } from '../support/held-handshake.ts'
+import { clientHello, lastFlight, tinyRecords } from '../support/held-handshake.ts'
 import { eventually, pause } from '../support/wait.ts'
 import { httpRequest, paced, upgradeRequest } from './requests.ts'
 import type { Attack, ListenerName, Target } from './target.ts'
@@ -178,4 +178,13 @@ export const bursts: Attack = async (target) => {
     for (const { socket } of begun) socket.destroy()
   }
   return `${count} at one moment of each: first and last steps of TLS, WebSocket upgrades, logins, and 10,000 empty WebSocket frames`
+}
+
+/** Sends the beginning of a frame with one byte in each TLS record. OpenSSL decrypts those as they come. */
+export const tlsRecords: Attack = async (target) => {
+  const bytes = Buffer.concat([PROTOCOL_HEADER, hex('01 0000 00000fff'), Buffer.alloc(1000)])
+  const sockets = Array.from({ length: 20 }, () => target.dial('amqp/ssl'))
+  const records = await Promise.all(sockets.map((socket) => tinyRecords(socket, bytes)))
+  await Promise.all(sockets.map((socket, i) => once(socket.end(records[i] as Buffer), 'close')))
+  return `${sockets.length} sockets that each send ${bytes.length} TLS records at one moment`
 }
