@@ -50,6 +50,13 @@ export const libraryScenarios: readonly Scenario[] = [
       { lavinmqTarget: { of: 'ratio', atLeast: prefetch < 100 ? 1.2 : 1.5 } },
     ),
   ),
+  // The client never waits for a delivery here, so no prefetch limit can give a higher rate.
+  counting(
+    'library-prefetch-none',
+    'amqplib, consume without a prefetch limit, ack each',
+    { mode: 'library-consume', prefetch: 0, messages: 500_000 },
+    {},
+  ),
   counting(
     'library-declare',
     'amqplib, durable queues declared one by one',
