@@ -231,7 +231,7 @@ describe('a WebSocket', () => {
 
   test('is not read while its session is blocked', async () => {
     const port = await open()
-    const { socket, text } = await client(`ws://127.0.0.1:${port}/ws`)
+    const { messages, socket } = await client(`ws://127.0.0.1:${port}/ws`)
     const { received } = await session()
     const blocked = await session()
     blocked.blocked = true
@@ -242,7 +242,8 @@ describe('a WebSocket', () => {
     expect(socket.bufferedAmount).toBeGreaterThan(1_000_000)
     blocked.resumes = true
     gateway.loop.retryWaiting()
-    await eventually('all comes back', () => text().length === 400 * 50_000)
+    const echoed = (): number => messages.reduce((sum, { text }) => sum + text.length, 0)
+    await eventually('all comes back', () => echoed() === 400 * 50_000)
   })
 
   test('that is silent is asked, and dropped when it does not answer', async () => {
