@@ -20,18 +20,22 @@ interface Internals {
 }
 
 export function limitHandshakes(server: Server, pace: Pace): void {
-  /** The TCP sockets whose handshake is not finished, and which are read. */
+  // These have the TCP sockets whose handshake is not finished.
   const reading = new Set<Socket>()
+  const held = new Set<Socket>()
   const advanced = new Set<TLSSocket>()
-  const finished = new WeakSet<Socket>()
 
+  const release = (socket: Socket): boolean => {
+    if (!held.delete(socket) || socket.destroyed) return false
+    handleOf(socket)?.readStart()
+    return true
+  }
   const hold = (socket: Socket): void => {
     reading.delete(socket)
-    ;(socket as Internals)._handle?.readStop()
+    held.add(socket)
+    handleOf(socket)?.readStop()
     pace('handshake', () => {
-      if (socket.destroyed) return
-      if (!finished.has(socket)) reading.add(socket)
-      ;(socket as Internals)._handle?.readStart()
+      if (release(socket)) reading.add(socket)
     })
   }
   const onStep = (secure: TLSSocket): void => {
@@ -46,8 +50,13 @@ export function limitHandshakes(server: Server, pace: Pace): void {
   server.on('keylog', (_secret, secure) => onStep(secure))
   server.on('tlsClientError', (_error, secure) => onStep(secure))
   server.on('secureConnection', (secure) => {
+    // From now on, its protocol decides when the socket is read.
     const { _parent: socket } = secure as Internals
-    if (socket !== undefined && !reading.delete(socket)) finished.add(socket)
+    if (socket !== undefined && !reading.delete(socket)) release(socket)
     onStep(secure)
   })
+}
+
+function handleOf(socket: Socket): Internals['_handle'] {
+  return (socket as Internals)._handle
 }

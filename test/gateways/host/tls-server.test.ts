@@ -254,6 +254,22 @@ describe('the handshakes of a TLS listener', () => {
       })
     },
   )
+
+  test('leave all clients readable, also those that were held in their last step', async () => {
+    await listen(...tls, 'ssl_handshake_timeout=60000')
+    const clients = Array.from({ length: 3 * handshakesPerRound }, () => dialTls())
+    steps = []
+    const answers = Promise.all(clients.map((socket) => ask(socket)))
+    await eventually('all hellos wait', () => steps?.length === clients.length)
+    await eventually('all are served', () => {
+      for (const { step } of steps?.splice(0) ?? []) step()
+      return served === clients.length
+    })
+    expect(new Set(await answers)).toEqual(new Set(['hi tls']))
+    expect(new Set(await Promise.all(clients.map((socket) => ask(socket, 'more'))))).toEqual(
+      new Set(['more tls']),
+    )
+  })
 })
 
 describe('the limit per address', () => {
