@@ -498,15 +498,19 @@ export class Publisher {
       return { version, to, refusal, rates: undefined, brakes: [], counts, traced: undefined }
     }
     const to = this.deduplicated.destinationsOf(this.route, { exchange })
+    // A message without copies counts as unroutable. An exchange that delays it keeps one.
+    let copies = queues.length > 0 ? queues.length : this.route.delayedBy.length
     if (exchange.name === '') {
       for (const each of new Set([key, ...further])) {
         const reply = each.startsWith(replyPrefix) ? this.replyQueue(each) : undefined
-        if (reply !== undefined) addQueue(context, to, reply)
+        if (reply === undefined) continue
+        addQueue(context, to, reply)
+        copies++
       }
     }
     const rates = ratesOf(context, channel, queues)
     const brakes = queues.flatMap(({ id }) => (id < 0 ? (subscriptions.find(id) ?? []) : []))
-    const counts = context.counters.countsFor(exchange.id, queues.length, protocol)
+    const counts = context.counters.countsFor(exchange.id, copies, protocol)
     // Subscriptions of gateways have no names.
     const named = queues.filter(({ id }) => id >= 0).map((queue) => queue.name)
     const traced = this.taps.watches(channel.connection.vhost) ? named : undefined

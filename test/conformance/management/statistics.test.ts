@@ -117,3 +117,42 @@ describeBrokers(
   },
   { listen: ['http'], profiles: CORE_PROFILES },
 )
+
+describeBrokers(
+  'the count of unroutable messages',
+  (use) => {
+    async function dropped(): Promise<number> {
+      const { body } = await new HttpApi(use().broker).get('/overview')
+      return body.message_stats?.drop_unroutable ?? 0
+    }
+
+    it('leaves out a message that an exchange delays', async () => {
+      const channel = await use().confirmChannel()
+      const [queue, exchange] = [use().name('q'), use().name('x')]
+      await channel.assertQueue(queue)
+      await channel.assertExchange(exchange, 'x-delayed-message', {
+        arguments: { 'x-delayed-type': 'fanout' },
+      })
+      await channel.bindQueue(queue, exchange, '')
+      const before = await dropped()
+      channel.publish(exchange, '', Buffer.from('x'), { headers: { 'x-delay': 60_000 } })
+      await channel.waitForConfirms()
+      expect(await dropped()).toBe(before)
+    })
+
+    it('leaves out a direct reply', async () => {
+      const channel = await use().confirmChannel()
+      const queue = use().name('q')
+      await channel.assertQueue(queue)
+      await channel.consume('amq.rabbitmq.reply-to', () => {}, { noAck: true })
+      channel.sendToQueue(queue, Buffer.from('request'), { replyTo: 'amq.rabbitmq.reply-to' })
+      await channel.waitForConfirms()
+      const request = (await channel.get(queue)) as GetMessage
+      const before = await dropped()
+      channel.sendToQueue(request.properties.replyTo, Buffer.from('reply'))
+      await channel.waitForConfirms()
+      expect(await dropped()).toBe(before)
+    })
+  },
+  { listen: ['http'], profiles: CORE_PROFILES, warrenOnly: true },
+)
