@@ -21,8 +21,10 @@ type NodeCommands = () => Promise<{ runNodeCommand(args: readonly string[]): Pro
 export async function runCli(argv: readonly string[], loadNode: NodeCommands): Promise<void> {
   const tool = toolOf(argv[1] ?? '')
   const args = argv.slice(2)
-  // A reader such as `head` closes the pipe when it has enough.
-  process.stdout.on('error', () => process.exit())
+  // A reader such as `head` closes the pipe when it has enough. A verb that has to clean up listens too.
+  process.stdout.on('error', () => {
+    if (process.stdout.listenerCount('error') === 1) process.exit()
+  })
   try {
     const node = tool.name === 'warren' ? nodeCommand(args) : undefined
     if (node !== undefined) await (await loadNode()).runNodeCommand(node)

@@ -12,7 +12,7 @@ export const idleMs = 250
 /** How many messages one look gives at most. */
 export const batch = 100
 
-/** Prints messages until Ctrl-C ends it, or as many as `--count` says. */
+/** Prints messages until a signal comes or the output is closed, or as many as `--count` says. */
 export class MessageFeed {
   readonly ended: AbortSignal
   readonly #call: Call
@@ -27,7 +27,9 @@ export class MessageFeed {
     this.#lineOf = lineOf
     this.#left = Number(call.option('count') ?? Number.POSITIVE_INFINITY)
     if (!(this.#left > 0)) throw usageError('--count is a number from 1')
-    process.once('SIGINT', () => this.#end.abort())
+    const end = (): void => this.#end.abort()
+    process.once('SIGINT', end).once('SIGTERM', end).once('SIGHUP', end)
+    process.stdout.on('error', end)
   }
 
   show(messages: readonly Item[]): void {

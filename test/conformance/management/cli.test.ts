@@ -1,13 +1,17 @@
 // The command line against a real broker: what it says is what clients have done.
 
+import type { ChildProcess } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished } from 'vitest'
 import type { Clients } from '../../support/clients.ts'
+import { HttpApi } from '../../support/http-api.ts'
 import { CORE_PROFILES, describeBrokers } from '../../support/profiles.ts'
 import type { Outcome } from '../../support/run-warren.ts'
-import { runWarren } from '../../support/run-warren.ts'
+import { main, runWarren } from '../../support/run-warren.ts'
+import { eventually } from '../../support/wait.ts'
 
 /** Runs a line as a script would, and expects it to succeed. */
 async function warren({ broker }: Clients, ...line: string[]): Promise<string> {
@@ -16,10 +20,13 @@ async function warren({ broker }: Clients, ...line: string[]): Promise<string> {
   return out
 }
 
-function outcome({ broker }: Pick<Clients, 'broker'>, ...line: string[]): Promise<Outcome> {
+function outcome(clients: Pick<Clients, 'broker'>, ...line: string[]): Promise<Outcome> {
+  return runWarren(line, { env: environmentFor(clients) })
+}
+
+function environmentFor({ broker }: Pick<Clients, 'broker'>): Record<string, string> {
   const port = String(broker.portOf('http'))
-  const env = { WARREN_CLI_HOST: broker.host, WARREN_CLI_PORT: port, XDG_CONFIG_HOME: '/nowhere' }
-  return runWarren(line, { env })
+  return { WARREN_CLI_HOST: broker.host, WARREN_CLI_PORT: port, XDG_CONFIG_HOME: '/nowhere' }
 }
 
 describeBrokers(
@@ -141,6 +148,26 @@ describeBrokers(
       expect(events).toContain(`delivered  (default)  ${queue}  from ${queue}  to `)
       expect(await tailed).toMatch(new RegExp(`^(\\S+  \\(default\\)  ${queue}  passes\\n){2}$`))
       expect(await warren(use(), 'list_vhosts', 'name', 'tracing')).toContain('/\tfalse')
+    })
+
+    it.each([
+      ['SIGTERM', (child: ChildProcess) => child.kill('SIGTERM')],
+      ['a closed pipe', (child: ChildProcess) => child.stdout?.destroy()],
+    ])('turns tracing off again when a trace is ended by %s', async (_, end) => {
+      const api = new HttpApi(use().broker)
+      const isTraced = async (): Promise<boolean> => (await api.get('/vhosts/%2F')).body.tracing
+      const channel = await use().confirmChannel()
+      const child = spawn(process.execPath, [main, 'trace'], { env: environmentFor(use()) })
+      onTestFinished(() => void child.kill('SIGKILL'))
+      await eventually('tracing is on', isTraced)
+      end(child)
+      // A closed pipe is only noticed when there is something to print.
+      await eventually('the trace has ended', async () => {
+        channel.publish('amq.fanout', '', Buffer.from('passes'))
+        await channel.waitForConfirms()
+        return child.exitCode !== null || child.signalCode !== null
+      })
+      expect(await isTraced()).toBe(false)
     })
 
     it('says in five lines how the broker is', async () => {
