@@ -12,7 +12,7 @@ import { isVersion2, parseAddressV1, parseSource } from '../mapping/address.ts'
 import type { AmqpError } from '../mapping/conditions.ts'
 import { amqpError, Condition, fromRefusal } from '../mapping/conditions.ts'
 import type { ParsedFilter } from '../mapping/filter/filter-set.ts'
-import { parseFilter } from '../mapping/filter/filter-set.ts'
+import { hasJmsSelector, parseFilter } from '../mapping/filter/filter-set.ts'
 import { OUTCOMES } from '../mapping/outcome.ts'
 import type { Attach } from './attach-frame.ts'
 import { propertyOf, refuseAttach, terminusOf } from './attach-frame.ts'
@@ -40,6 +40,9 @@ export function attachSource(session: SessionState, frame: Attach): AmqpError | 
   const unsupported = source.outcomes?.find((outcome) => !OUTCOMES.includes(outcome))
   if (unsupported !== undefined) {
     return amqpError(Condition.notImplemented, `Outcomes not supported: ${unsupported}`)
+  }
+  if (hasJmsSelector(source.filter)) {
+    return amqpError(Condition.notImplemented, 'JMS selectors not supported')
   }
   const address = textOf(source.address)
   if (address === undefined) return badAddress(String(source.address?.value))
@@ -152,7 +155,24 @@ function isVolatile(frame: Attach, source: Source): boolean {
   )
 }
 
+// Only a stream can give copies. A JMS queue browser asks any queue for them and ignores the
+// answer, so it would empty the queue.
 function consume(session: SessionState, frame: Attach, requested: RequestedSource): void {
+  if (requested.source.distributionMode !== 'copy') return addConsumer(session, frame, requested)
+  const { bus } = session.client
+  const op = { op: 'describeQueue', connection: bus.slot, queue: requested.queue } as const
+  session.busChannel.request(bus.shardOf(requested.queue), op, (reply) => {
+    if (reply.error !== undefined || reply.type === 'stream') addConsumer(session, frame, requested)
+    else refuseAttach(session, frame, noBrowsing)
+  })
+}
+
+const noBrowsing = amqpError(
+  Condition.notImplemented,
+  'Browsing not supported: only streams have the distribution mode copy',
+)
+
+function addConsumer(session: SessionState, frame: Attach, requested: RequestedSource): void {
   const { client } = session
   const isReplyQueue = requested.queue === replyToName
   const shard = isReplyQueue

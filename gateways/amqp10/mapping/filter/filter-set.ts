@@ -55,6 +55,16 @@ export function parseFilter(filter: AmqpMap | undefined): ParsedFilter {
   }
 }
 
+/** Whether the set has a selector. JMS clients do not check whether that has taken effect. */
+export function hasJmsSelector(filter: AmqpMap | undefined): boolean {
+  return (filter ?? []).some(
+    ([, value]) =>
+      value.type === 'described' &&
+      (textOf(value.descriptor) === 'apache.org:selector-filter:string' ||
+        integerOf(value.descriptor) === 0x468c_0000_0004),
+  )
+}
+
 class FilterSet {
   readonly arguments: FieldEntry[] = []
   private sql: MessageFilter | undefined
