@@ -80,13 +80,14 @@ function describeRange(setting: IntegerSetting | BytesSetting | DurationSetting)
   if (setting.type === 'bytes') return `a number of bytes (64MiB, 2GB) from ${range}`
   if (setting.type === 'duration') return `milliseconds (500ms, 10s, 5m) from ${range}`
   const unit = setting.unit === undefined ? '' : ` ${setting.unit}`
-  const orInfinity = setting.default === 'infinity' ? ', or infinity' : ''
+  const orInfinity = setting.default === 'infinity' || setting.infinityIsMax ? ', or infinity' : ''
   return `a whole number from ${range}${unit}${orInfinity}`
 }
 
 function parseInteger(setting: IntegerSetting, text: string): Parsed<number> {
   if (text === 'infinity' && setting.default === 'infinity')
     return { value: Number.POSITIVE_INFINITY }
+  if (text === 'infinity' && setting.infinityIsMax) return { value: setting.max }
   return inBounds(setting, /^-?\d+$/.test(text) ? Number(text) : undefined)
 }
 

@@ -53,8 +53,9 @@ export const mqttSettings = {
     default: 86400,
     min: 0,
     max: 4294967295,
+    infinityIsMax: true,
     unit: 's',
-    doc: 'How long an MQTT session may outlive its connection; 0: not at all, 4294967295: for ever.',
+    doc: 'How long an MQTT session may outlive its connection; 0: not at all.',
   },
   'mqtt.prefetch': {
     type: 'integer',

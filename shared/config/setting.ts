@@ -28,6 +28,8 @@ export interface IntegerSetting extends Described {
   readonly default: number | 'infinity'
   readonly min: number
   readonly max: number
+  /** The word `infinity` can be given, and stands for `max`. */
+  readonly infinityIsMax?: true
   readonly unit?: string
   /**
    * How the value is found if nobody sets it, as a text for users. Then `default` is 0 and means

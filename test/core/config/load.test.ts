@@ -215,6 +215,11 @@ describe('values', () => {
     expect(load(text).config.handshake_timeout).toBe(ms)
   })
 
+  test('MQTT sessions may last for infinity, as in RabbitMQ', () => {
+    const key = 'mqtt.max_session_expiry_interval_seconds'
+    expect(load(`${key} = infinity`).config[key]).toBe(0xffff_ffff)
+  })
+
   test('a limit may be infinity where the default is', () => {
     const { config } = load('max_connections = infinity\nconsumer_max_per_channel = 5')
     expect(config.max_connections).toBe(Number.POSITIVE_INFINITY)
