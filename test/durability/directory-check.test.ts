@@ -115,6 +115,7 @@ test('finds damage in streams and in what gateways keep, and what does not belon
   writeFileSync(files[1], spoil(sound[1], 8192, 8192 * 2))
   mkdirSync(join(dataDir, 'shard-7'))
   writeFileSync(join(dataDir, 'notes.txt'), '')
+  writeFileSync(join(dataDir, 'local-token'), '')
   const { code, output } = await check()
   for (const [i, file] of files.entries()) writeFileSync(file, sound[i] ?? '')
   rmSync(join(dataDir, 'shard-7'), { recursive: true })
@@ -123,6 +124,7 @@ test('finds damage in streams and in what gateways keep, and what does not belon
   expect(output).toMatch(/PROBLEM: .*keyed.*data\.mdb: page \d+/)
   expect(output).toMatch(/PROBLEM: .*shard-7: there are 1 shards/)
   expect(output).toMatch(/notes\.txt: not a part of the data directory/)
+  expect(output).not.toContain('local-token')
   expect(code).toBe(1)
 })
 

@@ -139,7 +139,7 @@ function sayUnknown(path: string, shards: number, findings: Findings): void {
       findings.problem(`${join(path, name)}: there are ${shards} shards, numbered from 0`)
     } else if (
       shard === undefined &&
-      !/^(?:node\.json|clean-stop|metadata|keyed|lock.*)$/.test(name)
+      !/^(?:node\.json|clean-stop|metadata|keyed|local-token|lock.*)$/.test(name)
     ) {
       findings.note(`${join(path, name)}: not a part of the data directory`)
     }
