@@ -168,7 +168,8 @@ test.runIf(isDebian).concurrent('the Debian package has a broker that starts', a
   const folder = new Folder()
   await folder.run(`DPKG_DEB_COMPRESSOR_TYPE=none '${root}.packaging/build-deb' '${tarball}'`)
   await folder.run('dpkg-deb --extract warren_*.deb .')
-  await folder.start('usr/lib/warren/node usr/bin/warren start --config etc/warren/warren.conf')
+  const options = '--config etc/warren/warren.conf --data-dir data'
+  await folder.start(`usr/lib/warren/node usr/bin/warren start ${options}`)
 })
 
 // No container engine is needed for this. `container.sh` tests the image itself.
