@@ -5,7 +5,7 @@ import { readdirSync, statSync } from 'node:fs'
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { connect as connectAmqp } from 'amqplib'
 import type * as Streams from 'rabbitmq-stream-js-client'
 import { expect, it } from 'vitest'
@@ -112,10 +112,16 @@ it('keeps to its limit under load, and all within it', { timeout: 60_000 }, asyn
     }
     expect(most).toBeLessThanOrEqual(limit + segment)
     expect(most).toBeGreaterThan(limit)
-    const { messageCount } = await channel.checkQueue('limited')
+    // A regular check deletes what the last segment has added beyond the limit. Then the count stays.
+    await eventually('the stream is within its limit', () => sizeOfSegments(dataDir) <= limit)
+    const first = Math.min(...segmentsOf(dataDir).map((name) => Number(basename(name, '.segment'))))
+    const messageCount = count - first
+    await eventually(
+      'the queue counts what is left',
+      async () => (await channel.checkQueue('limited')).messageCount === messageCount,
+    )
     const bodies = await bodiesOf(broker, 'limited', messageCount)
     const numbers = bodies.map((text) => Buffer.from(text, 'latin1').readUInt32BE(0))
-    const first = count - messageCount
     expect(numbers).toEqual(Array.from({ length: messageCount }, (_, i) => first + i))
     expect(messageCount * 200).toBeGreaterThan(limit / 2)
     await connection.close()
@@ -125,9 +131,13 @@ it('keeps to its limit under load, and all within it', { timeout: 60_000 }, asyn
   }
 })
 
-function sizeOfSegments(dataDir: string): number {
+function segmentsOf(dataDir: string): string[] {
   const files = readdirSync(dataDir, { recursive: true, encoding: 'utf8' })
-  const segments = files.filter((name) => name.endsWith('.segment') && name.includes('streams'))
+  return files.filter((name) => name.endsWith('.segment') && name.includes('streams'))
+}
+
+function sizeOfSegments(dataDir: string): number {
+  const segments = segmentsOf(dataDir)
   // One may go between the look at the folder and that at its size.
   const sizes = segments.map((name) => statSync(join(dataDir, name), { throwIfNoEntry: false }))
   return sizes.reduce((sum, stat) => sum + (stat?.size ?? 0), 0)

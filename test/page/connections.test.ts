@@ -67,7 +67,6 @@ describePage(
       await page.getByRole('cell', { name: 'meter' }).waitFor()
       await page.getByRole('region', { name: 'Consumers' }).first().getByText('active').waitFor()
       await use().check(page, 'connection-stream')
-      peer.end()
 
       const container = rhea.create_container({ id: clients.name('sensor') })
       const { host, port } = clients.broker
@@ -86,6 +85,9 @@ describePage(
       )
       await page.getByRole('cell', { name: `/queues/${stream}` }).waitFor()
       await use().check(page, 'connection-amqp10')
+      // A page that shows a connection would go on asking for it.
+      await use().leave()
+      peer.end()
       connection.close()
     })
   },
