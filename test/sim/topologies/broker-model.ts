@@ -356,6 +356,11 @@ export class BrokerModel {
 
   private delay(exchange: string, copy: Copy): boolean {
     const dueAt = this.state.now + copy.delay
+    // A dead letter waits on the shard of its queue, so it is in no order with others that are due with it.
+    // The reversed model does not show that, since it reverses both their coming and their leaving.
+    const isRival = (other: DelayedMessage): boolean =>
+      other.dueAt === dueAt && other.copy.deaths.length + copy.deaths.length > 0
+    if (this.state.delayed.some(isRival)) this.isUnclear = true
     // Its header is negated, so that nobody holds it back again.
     this.state.delayed.push({ exchange, copy: { ...copy, delay: -copy.delay }, dueAt })
     return true
