@@ -7,6 +7,8 @@ export interface ClusterMember {
   readonly drained: boolean
   /** Its listeners take clients. */
   readonly inService: boolean
+  /** It has less free space than its `disk_free_limit`. */
+  readonly isDiskLow: boolean
   /** Why the node could not take over now. */
   readonly problem: string | undefined
   /** How many blocks of the replication log the node is behind; undefined if that is not known. */
@@ -29,6 +31,15 @@ export interface ProcessFacts {
 
 /** JetStream keeps five replicas at most, and fewer than three survive no failure. */
 export const clusterSize = { min: 3, max: 5 } as const
+
+/**
+ * The followers whose low disks block all publishers, so that they stay in sync. One that has fallen out
+ * already, as it does when its disk is full, is no reason to stop the others.
+ */
+export function lowFollowers(members: readonly ClusterMember[]): string[] {
+  const inSync = members.filter(({ role, problem }) => role === 'follower' && !problem)
+  return inSync.filter(({ isDiskLow }) => isDiskLow).map(({ name }) => name)
+}
 
 /** What an operator can make a node do. */
 export type NodeAction = 'drain' | 'revive' | 'lead' | 'join' | 'leave'

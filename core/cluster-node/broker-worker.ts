@@ -7,6 +7,7 @@ import type { Socket } from 'node:net'
 import { join } from 'node:path'
 import { parentPort, setEnvironmentData, workerData } from 'node:worker_threads'
 import { assert } from '../../shared/assert.ts'
+import { lowFollowers } from '../../shared/cluster.ts'
 import { createLog } from '../../shared/log.ts'
 import type { MemberList } from '../cluster/member-list.ts'
 import { replaceFile } from '../replica/replicated-disk.ts'
@@ -52,8 +53,10 @@ async function serve(supervisor: Supervisor): Promise<void> {
   main.on('message', (mail: BrokerMail) => {
     if (mail.mail === 'stop') void gateways.close().then(() => supervisor.stop(mail.reason))
     else if (mail.mail === 'reload') supervisor.reload()
-    else if (mail.mail === 'members') supervisor.tellHttp(mail)
-    else if (mail.mail === 'commitMembers') commitMembers(mail.list)
+    else if (mail.mail === 'members') {
+      supervisor.lowNodes = lowFollowers(mail.members)
+      supervisor.tellHttp(mail)
+    } else if (mail.mail === 'commitMembers') commitMembers(mail.list)
     else if (mail.mail === 'admin')
       void supervisor.admin(mail.command).then((answer) => mail.port.postMessage(answer))
   })

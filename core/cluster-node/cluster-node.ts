@@ -21,6 +21,7 @@ import type { ClusterPlan } from './cluster-plan.ts'
 import { ConditionTimer } from './condition-timer.ts'
 import type { MembersAnswer } from './formation.ts'
 import { readFrame, writeFrame } from './frames.ts'
+import { FreeSpaceWatch } from './free-space-watch.ts'
 import { Leadership } from './leadership.ts'
 import type { Uplink } from './node-gateway.ts'
 import type { LinkRequest, NodeLinks } from './node-links.ts'
@@ -61,6 +62,7 @@ export class ClusterNode {
   private readonly replication: Replication
   private readonly leadership: Leadership
   private readonly leaderless: ConditionTimer = new ConditionTimer()
+  private readonly freeSpace: FreeSpaceWatch = new FreeSpaceWatch()
   private route: Route | undefined
   private paused = true
   private drained = false
@@ -108,6 +110,7 @@ export class ClusterNode {
   /** Resolves when the node follows the feed, which may take until the other nodes are started. */
   async start(): Promise<void> {
     this.pings.start()
+    void this.freeSpace.watch(this.parts.directory.path, this.parts.loaded.config)
     setInterval(() => this.update(), updateMs)
     await this.replication.start()
   }
@@ -264,6 +267,7 @@ export class ClusterNode {
       timeoutMs: this.parts.plan.timeoutMs,
       position: this.replication.position,
       isServerCurrent: this.replication.isServerCurrent,
+      isDiskLow: this.freeSpace.isLow,
       clusterId: this.replication.clusterId(),
       process: {
         version: warrenVersion,

@@ -169,6 +169,7 @@ export class Leadership {
         each.drained,
         each.inService,
         each.problem,
+        each.isDiskLow,
         each.waiting,
         each.isResizing,
       ])
@@ -208,12 +209,13 @@ function describeMember(
       role: 'down',
       drained: false,
       inService: false,
+      isDiskLow: false,
       problem,
       lag: undefined,
       process: undefined,
     }
   }
-  const { drained, inService, position, process } = status
+  const { drained, inService, isDiskLow = false, position, process } = status
   const lag = position.epoch === leader.epoch ? leader.position.number - position.number : undefined
   let { problem } = status
   if (lag === undefined || lag > lagMax) problem ??= 'it is catching up'
@@ -224,6 +226,7 @@ function describeMember(
     role: status === leader ? 'leader' : 'follower',
     drained,
     inService,
+    isDiskLow,
     problem,
     lag,
     process,

@@ -28,6 +28,8 @@ export interface NodeStatus {
   readonly position: BlockId
   /** Its nats-server has what is committed. */
   readonly isServerCurrent: boolean
+  /** It has less free space than its `disk_free_limit`. Older versions do not say. */
+  readonly isDiskLow?: boolean
   /** Undefined as long as it has no data. */
   readonly clusterId: string | undefined
   readonly process: ProcessFacts

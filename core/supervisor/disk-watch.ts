@@ -9,6 +9,8 @@ export interface DiskSample {
   readonly freeBytes: number | undefined
   /** How many threads can't write to the disk. */
   readonly refused: number
+  /** On the leader of a cluster, the other nodes that have too little free space. */
+  readonly lowNodes?: readonly string[]
 }
 
 /** How many bytes have to stay free on the disk. With less, publishers are blocked. */
@@ -27,9 +29,9 @@ export class DiskWatch {
   }
 
   /** Returns true if the alarm has to begin now, false if it has to end, undefined if nothing changes. */
-  look({ freeBytes, refused }: DiskSample): boolean | undefined {
+  look({ freeBytes, refused, lowNodes = [] }: DiskSample): boolean | undefined {
     const low = freeBytes !== undefined && freeBytes < this.limitBytes
-    const over = low || refused > 0
+    const over = low || refused > 0 || lowNodes.length > 0
     if (over === this.raised) return undefined
     // Nobody knows how much is free, so the alarm stays: publishers could fill the disk.
     if (!over && freeBytes === undefined) return undefined

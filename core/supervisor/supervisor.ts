@@ -134,6 +134,8 @@ export class Supervisor {
   private readonly logs: LogSlot[]
   private readonly readers: Thread[]
   shardStarts: readonly ShardStart[]
+  /** See DiskSample. */
+  lowNodes: readonly string[]
   private metadata: MetadataSlot | undefined
   private readonly gateways: GatewaySlot[]
   /** Shard 0, if it shares the thread of a gateway. */
@@ -163,6 +165,7 @@ export class Supervisor {
     this.logs = []
     this.readers = []
     this.shardStarts = []
+    this.lowNodes = []
     this.metadata = undefined
     this.gateways = []
     this.localShard = undefined
@@ -613,7 +616,8 @@ export class Supervisor {
     void freeBytes(this.options.config.data_dir).then((free) => {
       this.lookingAtDisk = false
       const refused = Atomics.load(new Int32Array(this.nodeWords), NodeWord.failingLogs)
-      if (this.phase !== 'stopping') this.onDiskSample({ freeBytes: free, refused })
+      const { lowNodes, phase } = this
+      if (phase !== 'stopping') this.onDiskSample({ freeBytes: free, refused, lowNodes })
     })
   }
 
@@ -626,7 +630,10 @@ export class Supervisor {
     this.setAlarm(Alarm.disk, change)
     if (!change) log.info('disk alarm cleared', fields)
     else if (sample.refused > 0) log.warn('disk alarm: writes fail, publishers are blocked', fields)
-    else log.warn(`disk alarm: less than ${limit} free, publishers are blocked`, fields)
+    else if (this.lowNodes.length > 0) {
+      const text = `too little free space on ${this.lowNodes.join(', ')}`
+      log.warn(`disk alarm: ${text}, publishers are blocked`, { code: 'disk_alarm' })
+    } else log.warn(`disk alarm: less than ${limit} free, publishers are blocked`, fields)
   }
 
   private setAlarm(alarm: number, raised: boolean): void {

@@ -3,6 +3,7 @@
 
 import type { IncomingMessage } from 'node:http'
 import type { ClientOrigin, ClusterMember } from '../../shared/cluster.ts'
+import { lowFollowers } from '../../shared/cluster.ts'
 import type { HttpHost } from '../host/http-app.ts'
 import { nodeName } from './node-name.ts'
 
@@ -26,6 +27,13 @@ export function replicasOf(host: HttpHost): {
   const nodes = rolesOf(host)
   const online = nodes.filter(({ role }) => role !== 'down').map(({ name }) => name)
   return { leader: nodeName, members: nodes.map(({ name }) => name), online }
+}
+
+/** The nodes that cause an alarm which is in effect. */
+export function nodesWithAlarm({ members }: HttpHost, resource: string): string[] {
+  const followers = resource === 'disk' ? lowFollowers(members) : []
+  const isOwn = members.some(({ name, isDiskLow }) => name === nodeName && isDiskLow)
+  return isOwn || followers.length === 0 ? [nodeName, ...followers] : followers
 }
 
 /** Whether fewer than a majority of the nodes would be up to date without `member`. */
@@ -53,6 +61,7 @@ export function memberJson(member: ClusterMember): Record<string, unknown> {
       os_pid: String(process.pid),
       uptime: process.uptimeMs,
       mem_used: process.memoryUsed,
+      disk_free_alarm: member.isDiskLow,
     }),
   }
 }

@@ -1,5 +1,6 @@
 // What operators do to a cluster, by the command line and under load.
 
+import { once } from 'node:events'
 import { rmSync, writeFileSync } from 'node:fs'
 import { describe, expect, onTestFailed, onTestFinished, test } from 'vitest'
 import { startWarren } from '../support/broker.ts'
@@ -7,6 +8,7 @@ import { main as builtMain, runWarren } from '../support/run-warren.ts'
 import type { TestNode } from './cluster.ts'
 import { TestCluster } from './cluster.ts'
 import { Load } from './load.ts'
+import { connectAmqp } from './publishers.ts'
 
 const oldMain = process.env['CLUSTER_OLD_MAIN']
 
@@ -152,6 +154,29 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
     await cluster.until('they are one', () =>
       cluster.nodes.every(({ output }) => output.includes('ready in')),
     )
+  })
+
+  test('see publishers blocked by the low disk of a follower, until they stop it', async () => {
+    const { cluster } = await startCluster()
+    const [leader, low, other] = await cluster.healthy()
+    await low.end('SIGTERM')
+    low.command = [...low.command, '--set', 'disk_free_limit.absolute=1000000GB']
+    low.start()
+    const check = (node: TestNode, name: string) => node.api(`/health/checks/${name}`)
+    await cluster.until('the alarm', async () => !(await check(other, 'alarms')).ok)
+    expect(await (await check(low, 'local-alarms')).json()).toMatchObject({
+      alarms: [{ node: low.name, resource: 'disk' }],
+    })
+    expect((await check(leader, 'local-alarms')).status).toBe(200)
+    const life = new AbortController()
+    onTestFinished(() => life.abort())
+    const connection = await connectAmqp(other.url, life)
+    const blocked = once(connection, 'blocked')
+    const channel = await connection.createConfirmChannel()
+    channel.publish('amq.fanout', '', Buffer.from('x'))
+    expect(await blocked).toEqual(['low on disk'])
+    await low.end('SIGTERM')
+    await channel.waitForConfirms()
   })
 
   test.each([1, 3])('rebuild a cluster from its last node, restored on %i nodes', async (count) => {

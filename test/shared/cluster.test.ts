@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { ClusterMember } from '../../shared/cluster.ts'
-import { actionRefusal } from '../../shared/cluster.ts'
+import { actionRefusal, lowFollowers } from '../../shared/cluster.ts'
 
 const states = {
   leader: { role: 'leader', waiting: ['new'] },
@@ -30,4 +30,13 @@ test.each([
     .split(' ')
     .map((state, i) => ({ name: `${i}`, ...states[state as 'up'] }) as ClusterMember)
   expect(actionRefusal(members, action, node) ?? 'allowed').toContain(expected)
+})
+
+test('only followers that are in sync block publishers by their low disks', () => {
+  const members = Object.entries(states).map(([name, state]) => ({
+    name,
+    isDiskLow: true,
+    ...state,
+  }))
+  expect(lowFollowers(members as ClusterMember[])).toEqual(['up'])
 })

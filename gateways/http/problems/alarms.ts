@@ -3,20 +3,22 @@
 import { NodeWord } from '../../../shared/bus/link.ts'
 import { clientProtocols } from '../../../shared/statistics/client-protocols.ts'
 import { ProtocolColumn } from '../../../shared/statistics/columns.ts'
-import { nodeName } from '../node-name.ts'
+import { nodesWithAlarm } from '../cluster.ts'
 import type { Problem } from './problem.ts'
 import type { AlarmName, Watch } from './watch.ts'
 import { count } from './words.ts'
 
 export function findAlarms(watch: Watch): Problem[] {
-  return [...watch.alarms].map(([alarm, since]) => ({
-    code: `${alarm}_alarm`,
-    severity: 'critical',
-    text: `${reasonFor(watch, alarm)}, so ${blocked(watch)}`,
-    object: { type: 'node', name: nodeName },
-    since,
-    remedy: { text: remedies[alarm] },
-  }))
+  return [...watch.alarms].flatMap(([alarm, since]) =>
+    nodesWithAlarm(watch.api.host, alarm).map((name) => ({
+      code: `${alarm}_alarm`,
+      severity: 'critical',
+      text: `${reasonFor(watch, alarm)}, so ${blocked(watch)}`,
+      object: { type: 'node', name },
+      since,
+      remedy: { text: remedies[alarm] },
+    })),
+  )
 }
 
 const remedies: Readonly<Record<AlarmName, string>> = {

@@ -7,7 +7,7 @@ import type { Access } from '../access.ts'
 import type { Api } from '../api.ts'
 import { paramsOf } from '../api.ts'
 import { badRequest, notFound } from '../api-error.ts'
-import { askedMember, isQuorumCritical } from '../cluster.ts'
+import { askedMember, isQuorumCritical, nodesWithAlarm } from '../cluster.ts'
 import { expiriesBefore, periodMs } from '../health/certificates.ts'
 import { protocolOf } from '../health/protocol-names.ts'
 import type { Json } from '../lists/list.ts'
@@ -53,7 +53,12 @@ function addCheck(
 
 const checks: Readonly<Record<string, Check>> = {
   alarms: (api) => checkAlarms(api, 'There are alarms in effect in the cluster'),
-  'local-alarms': (api) => checkAlarms(api, 'There are alarms in effect on the node'),
+  'local-alarms': (api, { raw }) =>
+    checkAlarms(
+      api,
+      'There are alarms in effect on the node',
+      askedMember(api.host, raw)?.name ?? nodeName,
+    ),
   'certificate-expiration/:within/:unit': checkCertificates,
   'port-listener/:port': checkPort,
   'protocol-listener/:protocols': checkProtocols,
@@ -96,8 +101,10 @@ function alarmsOf({ host }: Api): string[] {
     .map(([name]) => name)
 }
 
-function checkAlarms(api: Api, wrong: string): Finding {
-  const alarms = alarmsOf(api).map((resource) => ({ node: nodeName, resource }))
+function checkAlarms(api: Api, wrong: string, only?: string): Finding {
+  const alarms = alarmsOf(api)
+    .flatMap((resource) => nodesWithAlarm(api.host, resource).map((node) => ({ node, resource })))
+    .filter(({ node }) => node === (only ?? node))
   return alarms.length === 0 ? fine : { wrong, facts: { alarms } }
 }
 

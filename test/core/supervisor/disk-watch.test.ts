@@ -23,6 +23,12 @@ test('the alarm is raised below the limit or when writes fail, and cleared when 
   expect(watch.look({ freeBytes: 200, refused: 1 })).toBe(true)
 })
 
+test('the low disk of another node raises it too', () => {
+  const watch = new DiskWatch(100)
+  expect(watch.look({ freeBytes: 200, refused: 0, lowNodes: ['b'] })).toBe(true)
+  expect(watch.look({ freeBytes: 200, refused: 0, lowNodes: [] })).toBe(false)
+})
+
 test('an unknown free space neither raises nor clears it', () => {
   const watch = new DiskWatch(100)
   expect(watch.look({ freeBytes: undefined, refused: 0 })).toBeUndefined()

@@ -1,0 +1,22 @@
+// Watches the free disk space of this node, whether it leads or not. Its pings tell the leader.
+
+import { totalmem } from 'node:os'
+import { setTimeout as delay } from 'node:timers/promises'
+import type { Config } from '../../shared/config/schema.ts'
+import { freeBytes } from '../store/files/free-space.ts'
+import { diskLimitBytes } from '../supervisor/disk-watch.ts'
+
+const lookMs = 250
+
+export class FreeSpaceWatch {
+  /** Less than `disk_free_limit` is free. */
+  isLow = false
+
+  async watch(folder: string, config: Config): Promise<never> {
+    const limit = diskLimitBytes(config, totalmem())
+    for (; ; await delay(lookMs)) {
+      const free = await freeBytes(folder)
+      if (free !== undefined) this.isLow = free < limit
+    }
+  }
+}
