@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline'
 import { inject } from 'vitest'
 import type { TestProject } from 'vitest/node'
 import type { Broker, StartOptions } from './broker.ts'
-import { startWarren } from './broker.ts'
+import { startWarren, throughCluster } from './broker.ts'
 import { lessBackgroundWork } from './v8-flags.ts'
 import { PATIENCE_MS, within } from './wait.ts'
 
@@ -132,6 +132,12 @@ async function take(pool: Pooled[], options: PoolOptions): Promise<Pooled> {
   if (idle !== undefined) {
     idle.idle = false
     return idle
+  }
+  // Idle clusters take processor time, and several of them starve the tests.
+  if (throughCluster) {
+    const unused = pool.filter((each) => each.idle)
+    for (const each of unused) pool.splice(pool.indexOf(each), 1)
+    await Promise.all(unused.map(stopOrderly))
   }
   const broker = await startWarren({ ...options, execArgv: lessBackgroundWork })
   const pooled: Pooled = { options, broker, idle: false, exited: false }

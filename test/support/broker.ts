@@ -127,7 +127,7 @@ async function startFollower(options: StartOptions): Promise<Broker> {
     for (const name of names) signalNatsServer(join(folder, name, 'nats'), 'SIGKILL')
   }
   process.once('exit', killServers)
-  const nodes = await Promise.all(
+  const starts = await Promise.allSettled(
     names.map((name) =>
       startNode({
         ...options,
@@ -136,6 +136,13 @@ async function startFollower(options: StartOptions): Promise<Broker> {
       }),
     ),
   )
+  const nodes = starts.flatMap((start) => (start.status === 'fulfilled' ? start.value : []))
+  const failed = starts.find((start) => start.status === 'rejected')
+  if (failed !== undefined) {
+    for (const node of nodes) node.process?.kill('SIGKILL')
+    killServers()
+    throw failed.reason
+  }
   const processes = nodes.map((node) => node.process as WarrenProcess)
   const output = (): string => processes.map((each) => each.output()).join('')
   const index = names.indexOf(
