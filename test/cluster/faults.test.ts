@@ -48,15 +48,15 @@ test.skipIf(count === 0)('nothing that was confirmed is lost', { timeout: 0 }, a
   await cluster.start()
   for (let done = 0; done < count; ) {
     await load.start()
+    let nodes = await cluster.healthy()
     do {
-      const nodes = await cluster.healthy()
-      saveLogs(cluster)
       const index = random.chance(0.7) ? 0 : random.between(1, 2)
       const name = random.pick(names) as string
       const role = index === 0 ? 'leader' : 'follower'
       console.log(
         `${new Date().toISOString()} fault ${++done}: ${name}, ${role} ${nodes[index]?.name}`,
       )
+      const since = performance.now()
       await faults[name]?.({
         cluster,
         load,
@@ -64,11 +64,16 @@ test.skipIf(count === 0)('nothing that was confirmed is lost', { timeout: 0 }, a
         others: nodes.toSpliced(index, 1),
       })
       await load.flows(nodes)
+      nodes = await cluster.healthy()
+      console.log(`  healthy after ${((performance.now() - since) / 1000).toFixed(1)} s`)
     } while (done % faultsPerCheck !== 0 && done < count)
+    saveLogs(cluster)
     expect((await load.check()).slice(0, 20), cluster.logs().slice(-100).join('\n')).toEqual([])
     // The gateway of a frozen node ends on purpose. One that crashes leaves a stack trace.
     const alarming = /is damaged|is missing| crashed|^ +at /
     expect(cluster.logs().filter((line) => alarming.test(line))).toEqual([])
-    console.log(`checked: ${load.confirmed} confirmed, none lost, ${load.duplicates} twice`)
+    console.log(
+      `${done} faults checked: ${load.confirmed} confirmed, none lost, ${load.duplicates} twice`,
+    )
   }
 })
