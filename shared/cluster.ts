@@ -25,6 +25,8 @@ export interface ProcessFacts {
   readonly pid: number
   readonly uptimeMs: number
   readonly memoryUsed: number
+  /** The ports of its listeners. Older versions do not say. */
+  readonly ports?: readonly number[]
   /** What lets the command line in on the machine of that node (see gateways/http/local-token.ts). */
   readonly localToken: { readonly file: string; readonly token: string }
 }

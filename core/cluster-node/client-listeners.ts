@@ -53,6 +53,10 @@ export class ClientListeners {
     return { ...this.parts.config, ...chosen }
   }
 
+  ports(): number[] {
+    return this.listeners.map(({ address }) => address.port)
+  }
+
   open(): Promise<void> {
     const local = localServices.flatMap((service) => serviceListeners[service])
     return this.listen(this.listeners.filter(({ row }) => !local.includes(row)))

@@ -36,6 +36,7 @@ export interface ClusterNodeParts {
   readonly nats: NatsServerParts
   readonly log: Log
   readonly localToken: ProcessFacts['localToken']
+  readonly ports: readonly number[]
   readonly links: NodeLinks
   /** `plan.members` has changed. */
   readonly onMembers: () => void
@@ -274,6 +275,7 @@ export class ClusterNode {
         pid: process.pid,
         uptimeMs: Math.round(now),
         memoryUsed: process.memoryUsage.rss(),
+        ports: this.parts.ports,
         localToken: this.parts.localToken,
       },
     }

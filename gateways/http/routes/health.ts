@@ -156,7 +156,8 @@ function checkPort(api: Api, request: FastifyRequest): Finding {
   const text = paramsOf(request)['port'] as string
   if (!/^\d+$/.test(text)) throw badRequest('Invalid port')
   const port = Number(text)
-  const ports = [...new Set(api.host.listening.map((each) => each.port))]
+  const ofNode = askedMember(api.host, request.raw)?.process?.ports
+  const ports = [...new Set(ofNode ?? api.host.listening.map((each) => each.port))]
   if (ports.includes(port)) return { facts: { port } }
   return { wrong: 'No active listener', facts: { missing: port, ports } }
 }
