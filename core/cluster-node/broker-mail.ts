@@ -31,6 +31,8 @@ export type BrokerReport =
   | ClusterReport
   /** This list is committed. */
   | { readonly about: 'members'; readonly list: MemberList }
+  /** Its threads have loaded their code. */
+  | { readonly about: 'prepared' }
   /** `bridgePort` is where it takes the gateways of the nodes. */
   | { readonly about: 'ready'; readonly bridgePort: number }
   | {

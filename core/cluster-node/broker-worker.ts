@@ -3,22 +3,27 @@
 // with it.
 
 import { randomUUID } from 'node:crypto'
+import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { parentPort, setEnvironmentData, workerData } from 'node:worker_threads'
 import { assert } from '../../shared/assert.ts'
 import { lowFollowers } from '../../shared/cluster.ts'
 import { createLog } from '../../shared/log.ts'
 import type { MemberList } from '../cluster/member-list.ts'
 import { replaceFile } from '../replica/replicated-disk.ts'
+import { openReplicatedDisk } from '../replica/replicated-storage.ts'
+import { StartSignal } from '../replica/start-signal.ts'
 import { lockDirectory } from '../store/files/directory-lock.ts'
 import { nodeDisk, placeMark } from '../store/files/disk.ts'
 import type { DataDirectory } from '../store/files/node-directory.ts'
 import { cleanStop, hasCleanStop, newFacts } from '../store/files/node-directory.ts'
-import { openThreadStorage, replicationKey } from '../store/files/thread-storage.ts'
-import { runNode } from '../supervisor/node.ts'
+import { replicationKey } from '../store/files/thread-storage.ts'
+import { reportDirectory, runNode } from '../supervisor/node.ts'
 import type { Supervisor } from '../supervisor/supervisor.ts'
 import type { BrokerMail, BrokerReport, BrokerStart } from './broker-mail.ts'
+import type { ClusterFacts } from './cluster-directory.ts'
 import {
   factsFile,
   membersFile,
@@ -32,20 +37,40 @@ const main = parentPort
 const { loaded, replica, replication, token } = workerData as BrokerStart
 
 setEnvironmentData(replicationKey, replication)
-const { disk } = openThreadStorage()
-main.once('message', () => void start())
+const disk = openReplicatedDisk(replication)
+const signal = new StartSignal(replication.signal)
+const log = createLog((level, msg, fields) => report({ about: 'log', level, msg, fields }))
+void start(once(main, 'message').then(takeFiles))
 
-async function start(): Promise<void> {
-  // The last leader may have died between committing a list and telling the others.
-  const list = readCommittedMembers(replica)
-  if (list !== undefined) report({ about: 'members', list })
+/** The threads are started at once, unless the cluster is new. They wait until `takeFiles` lets them go. */
+async function start(taken: Promise<ClusterFacts>): Promise<void> {
+  const facts = readFacts() ?? (await taken)
   const node = await runNode(loaded, {
-    directory: openDirectory(),
-    log: createLog((level, msg, fields) => report({ about: 'log', level, msg, fields })),
+    directory: directoryWith(facts),
+    log,
     onReport: report,
     onReady: (supervisor) => void serve(supervisor),
   })
   if (node === undefined) process.exit(1)
+  // Each shard has a log, and there is one thread for the metadata.
+  while (signal.waiters < 2 * facts.shards + 1) await delay(5)
+  report({ about: 'prepared' })
+}
+
+/** The node leads now. */
+function takeFiles(): ClusterFacts {
+  // The last leader may have died between committing a list and telling the others.
+  const list = readCommittedMembers(replica)
+  if (list !== undefined) report({ about: 'members', list })
+  const stored = readFacts()
+  const facts = stored ?? { ...newFacts(loaded.config.shards), clusterId: randomUUID() }
+  if (stored === undefined)
+    replaceFile(disk, factsFile(replica), Buffer.from(JSON.stringify(facts)))
+  const stoppedCleanly = hasCleanStop(replication.folder)
+  if (stoppedCleanly) disk.remove(join(replication.folder, cleanStop))
+  signal.give(stoppedCleanly)
+  reportDirectory(log, { ...directoryWith(facts), existed: stored !== undefined, stoppedCleanly })
+  return facts
 }
 
 async function serve(supervisor: Supervisor): Promise<void> {
@@ -70,24 +95,20 @@ function commitMembers(list: MemberList): void {
   report({ about: 'members', list })
 }
 
-function openDirectory(): DataDirectory {
+function readFacts(): ClusterFacts | undefined {
+  const facts = readClusterFacts(replica)
+  if (facts === undefined || facts.format <= newFacts(facts.shards).format) return facts
+  throw new Error(`the data was written by Warren ${facts.version}, which is too new for this node`)
+}
+
+function directoryWith(facts: ClusterFacts): DataDirectory {
   const path = replication.folder
-  const stored = readClusterFacts(replica)
-  const fresh = { ...newFacts(loaded.config.shards), clusterId: randomUUID() }
-  if (stored === undefined)
-    replaceFile(disk, factsFile(replica), Buffer.from(JSON.stringify(fresh)))
-  else if (stored.format > fresh.format) {
-    throw new Error(
-      `the data was written by Warren ${stored.version}, which is too new for this node`,
-    )
-  }
-  const stoppedCleanly = hasCleanStop(path)
-  if (stoppedCleanly) disk.remove(join(path, cleanStop))
   return {
     path,
-    facts: stored ?? fresh,
-    existed: stored !== undefined,
-    stoppedCleanly,
+    facts,
+    existed: true,
+    // The shards learn it from the signal.
+    stoppedCleanly: false,
     unlocked: undefined,
     markCleanStop: () => placeMark(disk, join(path, cleanStop)),
     serve: (onClient) => void serveBackups(onClient),

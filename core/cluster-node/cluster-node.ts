@@ -55,6 +55,7 @@ interface Route {
 const updateMs = 50
 /** A client that connects during a takeover waits this long for the new leader. */
 const leaderWaitMs = 15_000
+const successorWaitMs = 1000
 
 export class ClusterNode {
   private readonly parts: ClusterNodeParts
@@ -122,12 +123,20 @@ export class ClusterNode {
     this.leadership.handOver(reason)
     while (this.leadership.broker !== undefined) await delay(5)
     this.update()
+    await this.awaitSuccessor()
     const others = this.membership.alive(performance.now()).filter(({ problem }) => !problem)
     await this.replication.maintain(
       others.map(({ name }) => name),
       Number.POSITIVE_INFINITY,
     )
     this.replication.stop()
+  }
+
+  /** The requests of a takeover would have to be repeated if a nats-server left in the middle of it. */
+  private async awaitSuccessor(): Promise<void> {
+    if (this.leadership.successor(performance.now()) === undefined) return
+    const deadline = performance.now() + successorWaitMs
+    while (!this.servingLeader(performance.now()) && performance.now() < deadline) await delay(20)
   }
 
   /** Makes the listeners that run on this node read their certificates again. */
@@ -261,6 +270,7 @@ export class ClusterNode {
       serving: broker?.state === 'serving',
       leader: this.membership.leaderAfter(epoch, now)?.name ?? (epoch > 0 ? name : undefined),
       successor: this.leadership.successor(now),
+      isPrepared: this.leadership.standby?.isPrepared === true,
       members: this.parts.plan.members,
       problem: this.problem(now),
       drained: this.drained,
@@ -310,6 +320,8 @@ export class ClusterNode {
       own.epoch,
       own.serving,
       own.leader,
+      own.successor,
+      own.isPrepared,
       own.problem,
       own.drained,
       own.inService,

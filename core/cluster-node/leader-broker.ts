@@ -15,6 +15,7 @@ import type { Leader } from '../cluster/leader.ts'
 import type { MemberList } from '../cluster/member-list.ts'
 import type { LoadedConfig } from '../config/load.ts'
 import { replicaFiles } from '../replica/replica.ts'
+import { StartSignal } from '../replica/start-signal.ts'
 import { WriteBuffers } from '../replica/write-buffer.ts'
 import type { BlockId } from '../store/format/feed-record.ts'
 import { TransactionGate } from '../store/metadata/transaction-gate.ts'
@@ -29,7 +30,8 @@ export interface BrokerParts {
   readonly directory: ClusterDirectory
   readonly log: Log
   readonly hasLease: () => boolean
-  readonly onReady: () => void
+  /** `state` or `isPrepared` has changed. */
+  readonly onChange: () => void
   readonly onAction: (action: NodeAction, node: string) => void
   readonly onCommittedMembers: (list: MemberList) => void
   /** The broker has ended by itself, with the exit code that a single node would have. */
@@ -38,6 +40,8 @@ export interface BrokerParts {
 
 export class LeaderBroker {
   state: 'waiting' | 'starting' | 'serving' | 'stopping' | 'ended' = 'waiting'
+  /** Its threads have loaded their code. */
+  isPrepared = false
   private readonly parts: BrokerParts
   private readonly worker: Worker
   private readonly channel: BroadcastChannel
@@ -50,14 +54,15 @@ export class LeaderBroker {
   private bridgePort = 0
   private leader: Leader | undefined
 
-  /** Starts the thread, which loads its code while the node takes the lead. */
+  /** Starts the threads, which load their code and then wait for `start`. */
   constructor(parts: BrokerParts) {
     this.parts = parts
     const { replica } = parts.directory
     const ending = extname(import.meta.url)
     const scratch = join(parts.directory.scratch, randomUUID())
     const module = fileURLToPath(new URL(`../replica/replicated-storage${ending}`, import.meta.url))
-    const replication = { module, folder: replicaFiles(replica), scratch, channel: scratch }
+    const signal = new StartSignal().memory
+    const replication = { module, folder: replicaFiles(replica), scratch, channel: scratch, signal }
     this.channel = new BroadcastChannel(replication.channel)
     this.channel.onmessage = (event) => this.writes.add((event as { data: SharedArrayBuffer }).data)
     this.worker = new Worker(new URL(`./broker-worker${ending}`, import.meta.url), {
@@ -151,10 +156,13 @@ export class LeaderBroker {
     else if (report.about === 'listener') this.ports.set(report.protocol, report)
     else if (report.about === 'action') this.parts.onAction(report.action, report.node)
     else if (report.about === 'members') this.parts.onCommittedMembers(report.list)
-    else {
+    else if (report.about === 'prepared') {
+      this.isPrepared = true
+      this.parts.onChange()
+    } else {
       this.bridgePort = report.bridgePort
       this.state = 'serving'
-      this.parts.onReady()
+      this.parts.onChange()
     }
   }
 }

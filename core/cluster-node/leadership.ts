@@ -26,12 +26,16 @@ export interface LeadershipParts
 const commitTimeoutMs = 15_000
 /** A node that has failed as the leader leaves the lead to others for this long. */
 const backoffMs = 3000
+/** A leader that hands over goes on serving for at most so long while its successor prepares. */
+const prepareMs = 2000
 const maintenanceMs = 1000
 const catchUpFactor = 10
 
 export class Leadership {
   /** Defined from the moment at which the node tries to take the lead. */
   broker: LeaderBroker | undefined
+  /** The broker that this node has started because the leader is about to hand over to it. */
+  standby: LeaderBroker | undefined
   readonly changes: MemberChanges
   private readonly parts: LeadershipParts
   private readonly unfit: ConditionTimer = new ConditionTimer()
@@ -42,6 +46,8 @@ export class Leadership {
   /** The members as this node has last seen them as the leader. */
   private members: readonly ClusterMember[] = []
   private chosen: { readonly name: string | undefined; readonly at: number } | undefined
+  /** Defined from the decision to hand over until the broker has ended. */
+  private leaving: { readonly reason: string; readonly until: number } | undefined
 
   constructor(parts: LeadershipParts) {
     this.parts = parts
@@ -73,10 +79,14 @@ export class Leadership {
     const stalledMs = this.stalled.observe(broker?.isWaiting === true, now)
     if (broker === undefined) {
       if (shouldLead) void this.takeOver()
+      else this.prepare(now)
     } else if (own.leader !== own.name) this.stepDown('another node takes over')
     else if (unfitMs > plan.timeoutMs && broker.state !== 'stopping') this.stepDown(`${problem}`)
     else if (stalledMs > commitTimeoutMs) this.fail('nats-server commits nothing')
-    else if (broker.state === 'serving') this.lead(broker, own, now)
+    else if (broker.state === 'serving') {
+      this.lead(broker, own, now)
+      this.stopIfDue(broker, now)
+    }
   }
 
   onApplied(id: BlockId, ops: number): void {
@@ -89,10 +99,10 @@ export class Leadership {
     reason: string,
     successor: string | undefined = this.members.find(canSucceed)?.name,
   ): void {
-    if (this.broker?.state === 'serving') {
-      this.chosen = { name: successor, at: performance.now() }
-      this.broker.stop(reason)
-    } else if (this.broker?.state !== 'stopping') this.stepDown(reason)
+    if (this.leaving !== undefined) return
+    if (this.broker?.state !== 'serving') return this.stepDown(reason)
+    this.chosen = { name: successor, at: performance.now() }
+    this.leaving = { reason, until: this.chosen.at + prepareMs }
     this.parts.onChange()
   }
 
@@ -102,6 +112,7 @@ export class Leadership {
     const level = broker.state === 'serving' ? 'warn' : 'info'
     parts.log[level](`this node gives up the lead: ${reason}`)
     this.broker = undefined
+    this.leaving = undefined
     broker.terminate()
     parts.replication.member?.resign()
     parts.onChange()
@@ -112,21 +123,50 @@ export class Leadership {
     this.stepDown(reason)
   }
 
+  private stopIfDue(broker: LeaderBroker, now: number): void {
+    const { leaving, chosen, parts } = this
+    if (leaving === undefined) return
+    const successor = parts.membership.alive(now).find(({ name }) => name === chosen?.name)
+    if (successor?.isPrepared === false && now < leaving.until) return
+    this.chosen = { name: chosen?.name, at: now }
+    broker.stop(leaving.reason)
+    parts.onChange()
+  }
+
+  /** Keeps a broker ready from when the leader names this node as its successor until any node leads. */
+  private prepare(now: number): void {
+    const { membership, plan } = this.parts
+    const leader = membership.leaderAfter(0, now)
+    if (leader?.successor === plan.own.name) this.standby ??= this.createBroker()
+    else if (leader !== undefined) this.dropStandby()
+  }
+
+  private dropStandby(): void {
+    this.standby?.terminate()
+    this.standby = undefined
+  }
+
+  private createBroker(): LeaderBroker {
+    const { parts } = this
+    return new LeaderBroker({
+      ...parts,
+      name: parts.plan.own.name,
+      hasLease: () => parts.membership.hasLease(performance.now()),
+      onAction: (action, node) => this.act(action, node),
+      onExit: (code) => this.onExit(code),
+    })
+  }
+
   private async takeOver(): Promise<void> {
     const { parts } = this
     const { member } = parts.replication
     // An earlier attempt may still wait for an answer.
     if (member?.ownEpoch !== 0) return
     parts.log.info('the cluster has no leader, so this node takes over')
-    const broker = new LeaderBroker({
-      ...parts,
-      name: parts.plan.own.name,
-      hasLease: () => parts.membership.hasLease(performance.now()),
-      onReady: parts.onChange,
-      onAction: (action, node) => this.act(action, node),
-      onExit: (code) => this.onExit(code),
-    })
+    const broker = this.standby ?? this.createBroker()
+    this.standby = undefined
     this.broker = broker
+    this.chosen = undefined
     this.lastMembers = ''
     parts.onChange()
     const leads = await member.lead()
@@ -147,6 +187,7 @@ export class Leadership {
   }
 
   private onExit(code: number): void {
+    this.dropStandby()
     if (code === 0) this.stepDown('its broker has stopped in order')
     // The same input may crash the next leader too, so ending the process could end all nodes in turn.
     else if (code === shardCrashExitCode) this.fail('a shard has crashed')

@@ -17,6 +17,8 @@ export interface NodeStatus {
   readonly leader: string | undefined
   /** The node to which it hands over the lead, or has just done so. */
   readonly successor: string | undefined
+  /** It has started the threads of a broker, in order to succeed the leader. Older versions do not say. */
+  readonly isPrepared?: boolean
   readonly members: MemberList
   /** Why it cannot lead. */
   readonly problem: string | undefined

@@ -2,17 +2,24 @@
 
 import { join } from 'node:path'
 import { BroadcastChannel } from 'node:worker_threads'
+import type { Disk } from '../store/files/disk.ts'
 import type { ReplicationStart, ThreadStorage } from '../store/files/thread-storage.ts'
 import { replicatedDisk } from './replicated-disk.ts'
 import { RowFile } from './row-file.ts'
+import { StartSignal } from './start-signal.ts'
 import { WriteBuffer } from './write-buffer.ts'
 
 export function openReplicatedStorage(start: ReplicationStart): ThreadStorage {
+  const disk = openReplicatedDisk(start)
+  const stoppedCleanly = new StartSignal(start.signal).wait()
+  const open = (name: string): RowFile => new RowFile(disk, join(start.folder, `${name}.rows`))
+  return { disk, tables: { folder: start.scratch, open }, stoppedCleanly }
+}
+
+export function openReplicatedDisk(start: ReplicationStart): Disk {
   const buffer = new WriteBuffer()
   const channel = new BroadcastChannel(start.channel)
   channel.postMessage(buffer.memory)
   channel.close()
-  const disk = replicatedDisk(start.folder, buffer)
-  const open = (name: string): RowFile => new RowFile(disk, join(start.folder, `${name}.rows`))
-  return { disk, tables: { folder: start.scratch, open } }
+  return replicatedDisk(start.folder, buffer)
 }

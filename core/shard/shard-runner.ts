@@ -50,14 +50,14 @@ export class ShardRunner {
     this.running = true
     this.port = port
     this.config = config
-    const { disk, tables } = openThreadStorage()
+    const { disk, tables, stoppedCleanly = start.stoppedCleanly } = openThreadStorage()
     this.storage = new ShardStore({
       disk,
       tracksDeliveries: tables !== undefined,
       folder: shardFolder(config.data_dir, start.shard),
       ...start.log,
       generationBytes,
-      stoppedCleanly: start.stoppedCleanly,
+      stoppedCleanly,
       memoryBudget: start.memoryBudget,
       queueMemoryBudget: config.queue_memory_budget,
       shardBell: bell,

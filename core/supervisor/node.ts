@@ -69,7 +69,7 @@ export async function runNode(
   let definitions = read
   const directory = leader?.directory ?? (await openDirectory(loaded))
   if (directory === undefined) return undefined
-  reportDirectory(log, directory)
+  if (leader === undefined) reportDirectory(log, directory)
   const config = { ...asked, data_dir: directory.path, shards: directory.facts.shards }
   const watermarkBytes = highWatermarkBytes(config, availableBytes())
   const ending = extname(import.meta.url)
@@ -175,7 +175,7 @@ async function openDirectory(loaded: LoadedConfig): Promise<DataDirectory | unde
   }
 }
 
-function reportDirectory(log: Log, directory: DataDirectory): void {
+export function reportDirectory(log: Log, directory: DataDirectory): void {
   const { path, existed, stoppedCleanly, unlocked } = directory
   const opened = `opened data directory ${path}: the broker`
   if (!existed) log.info(`created data directory ${path}`)

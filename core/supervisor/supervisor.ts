@@ -492,8 +492,12 @@ export class Supervisor {
     this.checkReady()
   }
 
-  /** The gateways for AMQP, which most clients use. The others start only when these accept clients. */
+  /**
+   * The gateways for AMQP, which most clients use. The others start only when these accept clients. The
+   * leader of a cluster serves nobody before it has all, so it starts them together.
+   */
   private firstGateways(): readonly GatewaySlot[] {
+    if (this.options.onClusterReport !== undefined) return this.gateways
     const amqp = this.gateways.filter(({ plan }) => plan.services.includes('amqp'))
     return amqp.length > 0 ? amqp : this.gateways
   }

@@ -238,6 +238,9 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
   test('moves the lead away from a drained node, whose health check fails until it is revived', async () => {
     const [leader, ...others] = await cluster.healthy()
     const [{ closed }, { channel }] = [await open(leader), await open(others[0])]
+    await channel.assertQueue('handed-over')
+    channel.sendToQueue('handed-over', Buffer.from('x'), { persistent: true })
+    await channel.waitForConfirms()
     const ready = async (node: TestNode) =>
       (await node.api('/health/checks/ready-to-serve-clients')).status
     // It is refused at a moment when both others lag.
@@ -246,8 +249,12 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
       async () => (await leader.api(`/nodes/${leader.name}/drain`, 'PUT')).ok,
     )
     expect(await closed).toMatch(/320.*maintenance mode/)
-    await cluster.healthy(others)
-    await channel.assertQueue('drained', quorum)
+    const [successor] = await cluster.healthy(others)
+    // Its shards were started before it was known how the last broker would end. On a busy machine, that may be late.
+    const ending = successor.output.match(/the broker was (not )?stopped in order/g)?.at(-1)
+    expect(await channel.get('handed-over')).toMatchObject({
+      fields: { redelivered: ending?.includes('not') },
+    })
     await cluster.until('another is ready', async () => (await ready(others[0])) === 200)
     expect(await ready(leader)).toBe(503)
     await leader.api(`/nodes/${leader.name}/drain`, 'DELETE')

@@ -18,6 +18,8 @@ export interface ReplicationStart {
   readonly scratch: string
   /** Name of the BroadcastChannel on which the main thread takes the write buffers of threads. */
   readonly channel: string
+  /** The memory of a StartSignal. */
+  readonly signal: SharedArrayBuffer
 }
 
 /** Replicated rows. LMDB writes its files by itself, so each leader builds its tables from these. */
@@ -33,8 +35,11 @@ export interface ThreadStorage {
   readonly disk: Disk
   /** Only in a cluster: the folder for LMDB's tables, and the logs from which they are built. */
   readonly tables?: { readonly folder: string; open(name: string): RowLog }
+  /** Only in a cluster, where it is not known yet when the thread is started. */
+  readonly stoppedCleanly?: boolean
 }
 
+/** In a cluster, this returns only when the node leads. No file may be read before. */
 export function openThreadStorage(): ThreadStorage {
   const start = getEnvironmentData(replicationKey) as ReplicationStart | undefined
   if (start === undefined) return { disk: nodeDisk }
