@@ -1,6 +1,7 @@
 // The long form: random faults under load, with a check of the ledger after every few (see test/cluster/README.md).
 
 import { cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs'
+import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { expect, onTestFinished, test } from 'vitest'
 import { Random } from '../sim/random.ts'
 import type { TestNode } from './cluster.ts'
@@ -46,6 +47,8 @@ test.skipIf(count === 0)('nothing that was confirmed is lost', { timeout: 0 }, a
   if (machines) for (const node of cluster.nodes) createDisk(node)
   for (const node of cluster.nodes) node.shiftClock(0)
   await cluster.start()
+  const delays = monitorEventLoopDelay({ resolution: 100 })
+  delays.enable()
   for (let done = 0; done < count; ) {
     await load.start()
     let nodes = await cluster.healthy()
@@ -57,6 +60,7 @@ test.skipIf(count === 0)('nothing that was confirmed is lost', { timeout: 0 }, a
         `${new Date().toISOString()} fault ${++done}: ${name}, ${role} ${nodes[index]?.name}`,
       )
       const since = performance.now()
+      delays.reset()
       await faults[name]?.({
         cluster,
         load,
@@ -65,7 +69,11 @@ test.skipIf(count === 0)('nothing that was confirmed is lost', { timeout: 0 }, a
       })
       await load.flows(nodes)
       nodes = await cluster.healthy()
-      console.log(`  healthy after ${((performance.now() - since) / 1000).toFixed(1)} s`)
+      // If this process was suspended or starved, so were the nodes.
+      const [took, heldUp] = [performance.now() - since, delays.max / 1e6].map(Math.round)
+      console.log(
+        `  healthy after ${took} ms; the harness itself stood still for up to ${heldUp} ms`,
+      )
     } while (done % faultsPerCheck !== 0 && done < count)
     saveLogs(cluster)
     expect((await load.check()).slice(0, 20), cluster.logs().slice(-100).join('\n')).toEqual([])

@@ -143,13 +143,17 @@ export const machineFaults: Readonly<Record<string, Fault>> = {
     setDiskStalled(victim, true)
     await load.flows(others).finally(() => setDiskStalled(victim, false))
   },
-  fullDisk: async ({ load, victim, others }) => {
-    setDiskFull(victim, true)
-    await pause(3000)
-    await load.flows(others)
-    setDiskFull(victim, false)
-    if (!victim.isRunning) victim.start()
-  },
+  fullDisk: (scene) => fillDisk(scene),
+  killNatsOnFullDisk: (scene) => fillDisk(scene, () => scene.victim.signalNats('SIGKILL')),
+}
+
+async function fillDisk({ load, victim, others }: Scene, meanwhile?: () => void): Promise<void> {
+  setDiskFull(victim, true)
+  meanwhile?.()
+  await pause(3000)
+  await load.flows(others)
+  setDiskFull(victim, false)
+  if (!victim.isRunning) victim.start()
 }
 
 /** The victim hears nobody. It has to close its port, and must confirm nothing. */
