@@ -92,6 +92,7 @@ export class ClusterNode {
       hasMajority: () => membership.hasMajority(performance.now()),
       isOtherServerCurrent: () =>
         membership.alive(performance.now()).some((other) => other.isServerCurrent),
+      isDiskLow: () => this.freeSpace.isLow,
       onLead: (leader) => this.leadership.broker?.start(leader),
       onDeposed: () => this.leadership.stepDown('another node has taken over'),
       onApplied: (id, ops) => this.leadership.onApplied(id, ops),
@@ -277,7 +278,7 @@ export class ClusterNode {
       inService: this.parts.service.isOpen,
       timeoutMs: this.parts.plan.timeoutMs,
       position: this.replication.position,
-      isServerCurrent: this.replication.isServerCurrent,
+      isServerCurrent: this.replication.server.isCurrent,
       isDiskLow: this.freeSpace.isLow,
       clusterId: this.replication.clusterId(),
       process: {

@@ -21,8 +21,8 @@ import { restoredEpoch } from '../store/format/feed-record.ts'
 import type { ClusterDirectory } from './cluster-directory.ts'
 import { readClusterFacts } from './cluster-directory.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
-import { ConditionTimer } from './condition-timer.ts'
 import { readFrame, writeFrame } from './frames.ts'
+import { ServerWatch } from './server-watch.ts'
 
 export interface ReplicationParts extends ReplicaEvents {
   readonly plan: ClusterPlan
@@ -32,6 +32,7 @@ export interface ReplicationParts extends ReplicaEvents {
   readonly onLead: (leader: Leader) => void
   readonly hasMajority: () => boolean
   readonly isOtherServerCurrent: () => boolean
+  readonly isDiskLow: () => boolean
   readonly onDeposed: () => void
   /** Connects to a node that sends its replica. */
   readonly openSnapshot: () => Promise<Socket>
@@ -40,14 +41,11 @@ export interface ReplicationParts extends ReplicaEvents {
 /** Clients cannot write to the feed, so its checksums need no secret to start from. */
 const salt = 0
 const retryMs = 1000
-/** Twice as long as an election in JetStream may take. */
-const serverSilenceMs = 18_000
 
 export class Replication {
   /** Undefined until the feed is open, and while a snapshot is received. */
   member: Member | undefined
-  /** Whether the nats-server of this node has what is committed, and so counts for the majority. */
-  isServerCurrent = false
+  readonly server: ServerWatch
   private readonly parts: ReplicationParts
   private readonly number: number
   private replica: Replica
@@ -57,6 +55,7 @@ export class Replication {
   constructor(parts: ReplicationParts) {
     this.parts = parts
     this.number = findNode(parts.plan.members, parts.plan.own.name)?.number as number
+    this.server = new ServerWatch(this.number)
     this.replica = new Replica(nodeDisk, parts.directory.replica, parts)
   }
 
@@ -74,7 +73,10 @@ export class Replication {
     if (this.feed?.isConnected !== true) return 'it waits for its nats-server'
     if (this.member === undefined) return 'it needs a copy of the data from the leader'
     const { failure } = this.replica
-    return failure instanceof Error ? `its disk refuses writes (${failure.message})` : undefined
+    if (failure instanceof Error) return `its disk refuses writes (${failure.message})`
+    // As the leader, it would block all publishers, although the other nodes could go on.
+    const isFull = this.parts.isDiskLow() && !this.server.isCurrent
+    return isFull ? 'its disk is nearly full, and its nats-server is not in sync' : undefined
   }
 
   async start(): Promise<void> {
@@ -128,30 +130,23 @@ export class Replication {
     this.replica.close()
   }
 
-  /** After an error of its disk, a nats-server keeps running but stores nothing until it is started again. */
   private async watchServer(feed: JetStreamFeed): Promise<void> {
-    const { nats, log, hasMajority, isOtherServerCurrent } = this.parts
-    const newTimer = (): ConditionTimer => new ConditionTimer(2 * retryMs)
-    const [behind, silent, alone] = [newTimer(), newTimer(), newTimer()]
+    const { nats, log, hasMajority, isOtherServerCurrent, isDiskLow } = this.parts
     for (;;) {
-      const state = await feed.stateOf(nats.name)
-      const now = performance.now()
-      // One bad answer means little: the leader of a stream may just be moving.
-      if (behind.observe(state !== 'current', now) > 0) this.isServerCurrent = false
-      else if (state === 'current') this.isServerCurrent = true
-      const isSilent = state === 'silent' && feed.isConnected && hasMajority()
-      const aloneMs = alone.observe(isSilent && isOtherServerCurrent(), now)
-      // If all servers are silent, they are probably overloaded, and restarts would only cost further elections.
-      const allMs = serverSilenceMs * (2 + this.number)
-      if (silent.observe(isSilent, now) > allMs || aloneMs > serverSilenceMs) {
+      const sample = {
+        state: await feed.stateOf(nats.name),
+        shouldBeHeard: feed.isConnected && hasMajority(),
+        isOtherCurrent: isOtherServerCurrent(),
+        isDiskLow: isDiskLow(),
+      }
+      if (this.server.look(sample, performance.now())) {
         log.warn(
           'nats-server takes no part in replication, so it is ended: check its log, its disk and its port',
           { address: nats.routeAddress },
         )
         signalNatsServer(nats.folder, 'SIGKILL')
-        for (const timer of [silent, alone]) timer.observe(false, now)
       }
-      await delay(this.isServerCurrent ? retryMs : retryMs / 4)
+      await delay(this.server.isCurrent ? retryMs : retryMs / 4)
     }
   }
 

@@ -123,7 +123,13 @@ export class NatsServer {
       })
       closeSync(output)
       child.on('error', reject).on('exit', (code, signal) => resolve(signal ?? `exit code ${code}`))
-      writeFileSync(pidFileIn(folder), String(child.pid))
+      try {
+        writeFileSync(pidFileIn(folder), String(child.pid))
+      } catch (error) {
+        // Nobody could stop this server, and it would keep its ports from the next one.
+        child.kill('SIGKILL')
+        throw error
+      }
     }).catch(String)
   }
 
@@ -203,8 +209,13 @@ function configOf({
     ping_interval: '1s',
     ping_max: 2,
     write_deadline: '2s',
-    // An answer means that a majority has synced the record.
-    jetstream: { store_dir: join(folder, 'jetstream'), sync_interval: 'always' },
+    jetstream: {
+      store_dir: join(folder, 'jetstream'),
+      // An answer means that a majority has synced the record.
+      sync_interval: 'always',
+      // The default is a share of what is free at the start, and would stay tiny after one on a full disk.
+      max_file_store: 2 ** 50,
+    },
     cluster: {
       name: 'warren',
       listen: routeAddress,

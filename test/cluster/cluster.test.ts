@@ -142,6 +142,11 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
     await expect(greeting()).rejects.toThrow(/alert|ECONNRESET/)
   })
 
+  test('does not let nats-server limit its storage by what is free at its start', () => {
+    const log = readFileSync(`${cluster.nodes[0]?.dataDir}/nats/nats-server.log`, 'utf8')
+    expect(log).toMatch(/Max Storage: +1\.00 PB/)
+  })
+
   test('is backed up through its leader, and restored as a single node', async () => {
     const [leader, follower] = await cluster.healthy()
     const { channel } = await open(follower)

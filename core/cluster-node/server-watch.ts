@@ -1,0 +1,52 @@
+// Judges the nats-server of this node by what the leaders of the streams say of it. After an error of its disk,
+// a nats-server keeps running but stores nothing until it is started again.
+
+import type { ServerState } from '../feed/jetstream.ts'
+import { ConditionTimer } from './condition-timer.ts'
+
+export interface ServerSample {
+  readonly state: ServerState
+  /** This node is connected to its server and hears a majority, so silence has no other explanation. */
+  readonly shouldBeHeard: boolean
+  readonly isOtherCurrent: boolean
+  readonly isDiskLow: boolean
+}
+
+/** Samples are at most about so far apart. */
+const gapMs = 2000
+/** Twice as long as an election in JetStream may take. */
+const silenceMs = 18_000
+/** The same for a server that has probably failed on a full disk, once there is room again. */
+const afterFullDiskMs = 1000
+
+export class ServerWatch {
+  /** Whether the server has what is committed, and so counts for the majority. */
+  isCurrent = false
+  private readonly allSilentMs: number
+  private readonly behind: ConditionTimer = new ConditionTimer(gapMs)
+  private readonly silent: ConditionTimer = new ConditionTimer(gapMs)
+  private readonly alone: ConditionTimer = new ConditionTimer(gapMs)
+  private wasDiskLow = false
+
+  /** `number` is that of the node, by which the nodes take turns. */
+  constructor(number: number) {
+    // If all servers are silent, they are probably overloaded, and restarts would only cost further elections.
+    this.allSilentMs = silenceMs * (2 + number)
+  }
+
+  /** Returns whether the server has to be started again now. */
+  look({ state, shouldBeHeard, isOtherCurrent, isDiskLow }: ServerSample, now: number): boolean {
+    // One bad answer means little: the leader of a stream may just be moving.
+    if (this.behind.observe(state !== 'current', now) > 0) this.isCurrent = false
+    else if (state === 'current') this.isCurrent = true
+    if (isDiskLow || state === 'current') this.wasDiskLow = isDiskLow
+    const isSilent = state === 'silent' && shouldBeHeard
+    const silentMs = this.silent.observe(isSilent, now)
+    const aloneMs = this.alone.observe(isSilent && isOtherCurrent, now)
+    const aloneMaxMs = this.wasDiskLow && !isDiskLow ? afterFullDiskMs : silenceMs
+    if (silentMs <= this.allSilentMs && aloneMs <= aloneMaxMs) return false
+    for (const timer of [this.silent, this.alone]) timer.observe(false, now)
+    this.wasDiskLow = false
+    return true
+  }
+}
