@@ -8,6 +8,8 @@ import { clusterSize } from '../../shared/cluster.ts'
 import type { AppendAnswer, Feed, FeedNotice, FeedStream, StoredRecord } from '../cluster/feed.ts'
 import type { FeedBlock } from '../store/format/feed-record.ts'
 import { parseRecord } from '../store/format/feed-record.ts'
+import type { ServerState, StreamInfo } from './server-state.ts'
+import { canTakeLead, stateIn } from './server-state.ts'
 
 /** Bounds of the timeout for a request. It grows while answers are slow, or a slow disk would commit nothing. */
 const answerMs = 250
@@ -37,33 +39,6 @@ interface StreamAnswer {
   readonly seq?: number
   readonly error?: { readonly description?: string }
   readonly message?: { readonly seq: number; readonly data: string }
-}
-
-interface StreamInfo {
-  readonly config?: { readonly num_replicas: number }
-  readonly state?: { readonly bytes: number }
-  readonly cluster?: {
-    readonly leader?: string
-    readonly replicas?: readonly ReplicaInfo[]
-  }
-}
-
-interface ReplicaInfo {
-  readonly name: string
-  /** Nanoseconds since the leader has heard from it; 0 if it never has. */
-  readonly active: number
-  readonly lag?: number
-}
-
-/** `silent`: the stream has no leader that hears the server. */
-export type ServerState = 'current' | 'behind' | 'silent'
-
-function stateIn({ cluster }: StreamInfo, server: string): ServerState {
-  if (cluster?.leader === server) return 'current'
-  const { active = 0, lag = 0 } = cluster?.replicas?.find(({ name }) => name === server) ?? {}
-  if (!cluster?.leader || active === 0 || active > 3e9) return 'silent'
-  // Under load, a healthy replica is a few records behind most of the time.
-  return lag < 100 ? 'current' : 'behind'
 }
 
 /** Requests with answers of our own matching: the client's own takes ten times as long for each. */
@@ -205,6 +180,7 @@ class JetStream implements FeedStream {
 export class JetStreamFeed implements Feed {
   readonly streams: readonly JetStream[]
   isConnected = true
+  private connectedAt: number = performance.now()
   private readonly connection: NatsConnection
   private readonly notices: string
 
@@ -265,7 +241,7 @@ export class JetStreamFeed implements Feed {
       (leader, i) => !wanted.includes(leader ?? '') || leaders.indexOf(leader) < i,
     )
     const info = infos[misplaced]
-    if (free && info && stateIn(info, free) === 'current' && leaders.every(Boolean)) {
+    if (free && info && canTakeLead(info, free) && leaders.every(Boolean)) {
       await this.streams[misplaced]?.moveLeader(free)
     }
     return infos.reduce((sum, { state }) => sum + (state?.bytes ?? 0), 0)
@@ -294,8 +270,9 @@ export class JetStreamFeed implements Feed {
 
   /** How well a server takes part in the worse of the two streams. */
   async stateOf(server: string): Promise<ServerState> {
+    const upMs = performance.now() - this.connectedAt
     const states = await Promise.all(
-      this.streams.map(async (stream) => stateIn(await stream.info(), server)),
+      this.streams.map(async (stream) => stateIn(await stream.info(), server, upMs)),
     )
     return (['silent', 'behind'] as const).find((state) => states.includes(state)) ?? 'current'
   }
@@ -303,6 +280,7 @@ export class JetStreamFeed implements Feed {
   private async watchConnection(): Promise<void> {
     for await (const { type } of this.connection.status()) {
       if (type === 'disconnect' || type === 'reconnect') this.isConnected = type === 'reconnect'
+      if (type === 'reconnect') this.connectedAt = performance.now()
     }
     this.isConnected = false
   }
