@@ -55,7 +55,7 @@ interface Route {
 const updateMs = 50
 /** A client that connects during a takeover waits this long for the new leader. */
 const leaderWaitMs = 15_000
-const successorWaitMs = 1000
+const takeoverWaitMs = 1000
 
 export class ClusterNode {
   private readonly parts: ClusterNodeParts
@@ -136,7 +136,7 @@ export class ClusterNode {
   /** The requests of a takeover would have to be repeated if a nats-server left in the middle of it. */
   private async awaitSuccessor(): Promise<void> {
     if (this.leadership.successor(performance.now()) === undefined) return
-    const deadline = performance.now() + successorWaitMs
+    const deadline = performance.now() + takeoverWaitMs
     while (!this.servingLeader(performance.now()) && performance.now() < deadline) await delay(20)
   }
 

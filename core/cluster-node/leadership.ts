@@ -28,6 +28,8 @@ const commitTimeoutMs = 15_000
 const backoffMs = 3000
 /** A leader that hands over goes on serving for at most so long while its successor prepares. */
 const prepareMs = 2000
+/** The same while no follower is in sync, as during an election in JetStream. Docker kills after 10 s. */
+const successorWaitMs = 6000
 const maintenanceMs = 1000
 const catchUpFactor = 10
 
@@ -47,7 +49,7 @@ export class Leadership {
   private members: readonly ClusterMember[] = []
   private chosen: { readonly name: string | undefined; readonly at: number } | undefined
   /** Defined from the decision to hand over until the broker has ended. */
-  private leaving: { readonly reason: string; readonly until: number } | undefined
+  private leaving: { readonly reason: string; readonly since: number } | undefined
 
   constructor(parts: LeadershipParts) {
     this.parts = parts
@@ -95,14 +97,11 @@ export class Leadership {
   }
 
   /** Gives up the lead, in order if the broker is running. */
-  handOver(
-    reason: string,
-    successor: string | undefined = this.members.find(canSucceed)?.name,
-  ): void {
+  handOver(reason: string, successor?: string): void {
     if (this.leaving !== undefined) return
     if (this.broker?.state !== 'serving') return this.stepDown(reason)
     this.chosen = { name: successor, at: performance.now() }
-    this.leaving = { reason, until: this.chosen.at + prepareMs }
+    this.leaving = { reason, since: this.chosen.at }
     this.parts.onChange()
   }
 
@@ -124,11 +123,19 @@ export class Leadership {
   }
 
   private stopIfDue(broker: LeaderBroker, now: number): void {
-    const { leaving, chosen, parts } = this
+    const { leaving, parts } = this
     if (leaving === undefined) return
-    const successor = parts.membership.alive(now).find(({ name }) => name === chosen?.name)
-    if (successor?.isPrepared === false && now < leaving.until) return
-    this.chosen = { name: chosen?.name, at: now }
+    if (this.chosen?.name === undefined)
+      this.chosen = { name: this.members.find(canSucceed)?.name, at: now }
+    const { name, at } = this.chosen
+    const fit = parts.membership.alive(now).filter(({ problem, drained }) => !problem && !drained)
+    const waits =
+      name === undefined
+        ? fit.length > 0 && now - leaving.since < successorWaitMs
+        : fit.some((each) => each.name === name && each.isPrepared === false) &&
+          now - at < prepareMs
+    if (waits) return
+    this.chosen = { name, at: now }
     broker.stop(leaving.reason)
     parts.onChange()
   }
