@@ -33,8 +33,8 @@ const config: ViteUserConfig = {
     // These end what hangs: brokers and clients share the machine with other tests, and more.
     testTimeout: 60_000,
     hookTimeout: 60_000,
-    // Many files wait for a broker's timers: five at a time even on two cores.
-    maxWorkers: 5,
+    // Many files wait for a broker's timers: five at a time even on two cores. A cluster is nine processes.
+    maxWorkers: process.env['WARREN_TEST_CLUSTER'] === undefined ? 5 : 2,
     sequence: { sequencer: BrokersFirst },
     reporters: ['default'],
     // Node.js imports all but the test files itself: support/typescript-hooks.js says why.
