@@ -30,10 +30,11 @@ describeBrokers(
         arguments: { 'x-queue-type': type, 'x-consumer-timeout': 200 },
       })
       send(other, queue, 'held')
+      // In a cluster, the delivery waits for a commit, so the timeout may follow it at once.
+      const closed = channelError(channel, () => {})
       const inbox = await consume(channel, queue)
       await inbox.bodies(1)
-      const error = await channelError(channel, () => {})
-      expect(error).toEqual({ code: 406, text: timedOut(200), classId: 0, methodId: 0 })
+      expect(await closed).toEqual({ code: 406, text: timedOut(200), classId: 0, methodId: 0 })
       const again = await eventually('it comes back', () => getOne(other, queue, { noAck: true }))
       expect(again.content.toString()).toBe('held')
       expect(again.fields.redelivered).toBe(true)

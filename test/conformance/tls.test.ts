@@ -5,7 +5,7 @@ import { connect as connectTls } from 'node:tls'
 import { connect, credentials } from 'amqplib'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { Broker } from '../support/broker.ts'
-import { externalBroker, freePort, startWarren } from '../support/broker.ts'
+import { externalBroker, startWarren } from '../support/broker.ts'
 import type { Certificates } from '../support/certificates.ts'
 import { makeCertificates } from '../support/certificates.ts'
 import { Clients } from '../support/clients.ts'
@@ -22,11 +22,10 @@ suite.each(GATEWAY_PROFILES)('TLS [$name]', (profile) => {
 
   beforeAll(async () => {
     certificates = makeCertificates('cert-user')
-    tlsPort = await freePort()
     broker = await startWarren({
+      listen: ['amqp/ssl'],
       settings: [
         ...profile.settings,
-        `listeners.ssl.local=127.0.0.1:${tlsPort}`,
         `ssl_options.cacertfile=${certificates.caFile}`,
         `ssl_options.certfile=${certificates.serverCertFile}`,
         `ssl_options.keyfile=${certificates.serverKeyFile}`,
@@ -39,6 +38,7 @@ suite.each(GATEWAY_PROFILES)('TLS [$name]', (profile) => {
         'default_users.cert-user.password=unused',
       ],
     })
+    tlsPort = broker.portOf('amqp/ssl')
   })
 
   afterAll(async () => {

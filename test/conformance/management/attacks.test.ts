@@ -5,6 +5,7 @@ import { connect } from 'node:net'
 import { expect, it, onTestFinished } from 'vitest'
 import { addAccount, addVhost, adminOf } from '../../support/api-accounts.ts'
 import type { Broker } from '../../support/broker.ts'
+import { throughCluster } from '../../support/broker.ts'
 import type { ApiAnswer } from '../../support/http-api.ts'
 import { HttpApi } from '../../support/http-api.ts'
 import { describeBrokers } from '../../support/profiles.ts'
@@ -336,9 +337,10 @@ describeBrokers(
         readers.every(({ text }) => text.includes('events follow')),
       )
       for (const { socket } of readers) socket.pause()
-      // More than the buffers of the system take, and what the broker keeps for a reader.
+      // More than the buffers of the system take, and what the broker keeps for a reader. Through a follower,
+      // there are three connections in a row.
       const value = 'x'.repeat(1_000_000)
-      for (let round = 0; round < 12; round++) {
+      for (let round = 0; round < (throughCluster ? 36 : 12); round++) {
         await admin().put('/global-parameters/large', { value: value + round })
       }
       await admin().delete('/global-parameters/large')
