@@ -229,12 +229,19 @@ export class Leadership {
     if (!isDue) return
     this.maintainedAt = now
     const servers = [...successors.map(({ name }) => name), own.name]
-    // A node that receives a snapshot needs all that is written meanwhile, or it would have to begin again.
-    const isCatchingUp = members.some(({ role, problem }) => role === 'follower' && problem)
-    const bytesMax = loaded.config['cluster.feed_max'] * (isCatchingUp ? catchUpFactor : 1)
-    void replication.maintain(servers, bytesMax)
+    void replication.maintain(servers, feedBytesMax(members, loaded.config['cluster.feed_max']))
     void this.changes.resizeFeed(now)
   }
+}
+
+/**
+ * `forAbsent` is kept for a node that is down. One that receives a snapshot needs all that is written meanwhile,
+ * also while it applies that afterwards, or it would have to begin again.
+ */
+export function feedBytesMax(members: readonly ClusterMember[], forAbsent: number): number {
+  const isCatchingUp = members.some(({ role, problem }) => role === 'follower' && problem)
+  const isAnyDown = members.some(({ role }) => role === 'down')
+  return forAbsent * (isAnyDown && !isCatchingUp ? 1 : catchUpFactor)
 }
 
 function canSucceed({ role, problem, drained }: ClusterMember): boolean {
