@@ -45,7 +45,10 @@ export function runScenario(scenario: Scenario): Action[] {
   return done
 }
 
-/** Undefined where what is to happen depends on an order that nobody can know. */
+/** Dead letters that are tried again more often than this go round for ever. */
+const retriesMax = 100
+
+/** Undefined where what is to happen depends on an order that nobody can know, or never ends. */
 function foresee(before: Forecast['models'], action: Action): Forecast | undefined {
   const [model, reversed] = [before[0].clone(), before[1].clone()]
   const lines = play(model, action)
@@ -55,7 +58,8 @@ function foresee(before: Forecast['models'], action: Action): Forecast | undefin
   const isSame = (): boolean => !model.isUnclear && model.describe() === reversed.describe()
   if (lines.join() !== others.join() || !isSame()) return undefined
   let isRetried = false
-  while (model.isRetryDue() || reversed.isRetryDue()) {
+  for (let retries = 0; model.isRetryDue() || reversed.isRetryDue(); retries++) {
+    if (retries === retriesMax) return undefined
     isRetried = true
     model.retry()
     model.wait(longMs)
