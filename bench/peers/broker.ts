@@ -172,8 +172,17 @@ export async function attachBroker(label: string, target: Target): Promise<Broke
   return { ...facts, megabytes, lastWords, restart, stop }
 }
 
-/** A port that nobody listens on now. */
-export function freePort(): Promise<number> {
+const givenPorts = new Set<number>()
+
+/** A port that is free now, and that no earlier call has returned: the system may offer one twice. */
+export async function freePort(): Promise<number> {
+  const port = await unusedPort()
+  if (givenPorts.has(port)) return freePort()
+  givenPorts.add(port)
+  return port
+}
+
+function unusedPort(): Promise<number> {
   return new Promise((resolve, reject) => {
     const server = createServer().once('error', reject)
     server.listen(0, '127.0.0.1', () => {
