@@ -1,4 +1,7 @@
 // Shard 0's end of the channel to the thread that keeps the metadata.
+//
+// Rows are copied, not transferred. Once a thread has given away any ArrayBuffer, V8 checks at every access
+// to a typed array whether that one is gone too, which costs each message about 5 % more time.
 
 import type { MessagePort } from 'node:worker_threads'
 import { receiveMessageOnPort } from 'node:worker_threads'
@@ -63,7 +66,7 @@ export class MetadataPort implements MetadataStore {
     const { lastPosition: position, refusals, unsent } = this
     if (unsent.length === 0) return
     const write: MetadataWrite = { position, refusals, rows: new Uint8Array(Buffer.concat(unsent)) }
-    this.port.postMessage(write, [write.rows.buffer])
+    this.port.postMessage(write)
     unsent.length = 0
   }
 
@@ -76,7 +79,7 @@ export class MetadataPort implements MetadataStore {
   writeKeyed(rows: Uint8Array<ArrayBuffer>): number {
     this.lastKeyed++
     const write: KeyValueWrite = { keyValuePosition: this.lastKeyed, rows }
-    this.port.postMessage(write, [rows.buffer])
+    this.port.postMessage(write)
     return this.lastKeyed
   }
 
