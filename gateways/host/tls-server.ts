@@ -4,11 +4,11 @@
 import type { SecureContext, Server, TlsOptions } from 'node:tls'
 import type { Log } from '../../shared/log.ts'
 import type { Pace } from './admission.ts'
-import { limitHandshakes } from './handshake-limit.ts'
 import type { TlsPlan } from './listener-plan.ts'
 import { plainAddress } from './peer-address.ts'
 import type { TlsFiles } from './tls-files.ts'
 import { readTlsFiles, stampOf } from './tls-files.ts'
+import { limitHandshakes } from './tls-limits.ts'
 
 /** Files are checked at most once a second, however many clients connect. */
 const checkMs = 1000

@@ -5,7 +5,7 @@
 import type { Socket } from 'node:net'
 import type { WebSocket } from 'ws'
 import type { Pace } from './admission.ts'
-import { StrangerReads } from './stranger-reads.ts'
+import { StrangerReads } from './stepwise-reads.ts'
 import type { Transport, TransportEvents, TransportFacts } from './transport.ts'
 import { transportFactsOf } from './transport.ts'
 

@@ -2,7 +2,7 @@ import type { Socket } from 'node:net'
 import { PassThrough } from 'node:stream'
 import { setImmediate as nextRound } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { StrangerReads, strangerStepBytes } from '../../../gateways/host/stranger-reads.ts'
+import { StrangerReads, strangerStepBytes } from '../../../gateways/host/stepwise-reads.ts'
 
 /** A stranger has sent two steps and a half. */
 async function afterSending() {
