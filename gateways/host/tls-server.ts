@@ -8,7 +8,7 @@ import type { TlsPlan } from './listener-plan.ts'
 import { plainAddress } from './peer-address.ts'
 import type { TlsFiles } from './tls-files.ts'
 import { readTlsFiles, stampOf } from './tls-files.ts'
-import { limitHandshakes } from './tls-limits.ts'
+import { limitTls } from './tls-limits.ts'
 
 /** Files are checked at most once a second, however many clients connect. */
 const checkMs = 1000
@@ -53,7 +53,12 @@ export class ListenerTls {
       this.logFailure(plainAddress(socket.remoteAddress ?? ''), reason)
       socket.destroy()
     })
-    limitHandshakes(server, this.pace)
+    limitTls(server, this.pace, ({ remoteAddress = '' }) =>
+      this.log.warn('closing connection', {
+        peer: plainAddress(remoteAddress),
+        reason: 'the client changes its TLS key too often',
+      }),
+    )
     if (ocspFile) {
       server.on('OCSPRequest', (certificate, _issuer, done) => {
         const { main, ocspResponse } = this.files

@@ -6,6 +6,7 @@ import type { SocketFacts } from './client-facts.ts'
 import type { AcceptedSocket } from './read-buffer.ts'
 import { adoptSocket, descriptorOf } from './read-buffer.ts'
 import { tlsFactsOf } from './tls-facts.ts'
+import { loggedInEvent } from './tls-limits.ts'
 
 /** The events of a transport. */
 export interface TransportEvents {
@@ -47,7 +48,7 @@ export interface Transport {
   destroy(): void
   /** Called about twice a second while the connection is open. */
   onTick(now: number): void
-  /** The client has logged in, so it may send large messages. */
+  /** The client has logged in, so the limits for strangers no longer hold. */
   onLoggedIn?(): void
   describe(): TransportFacts
 }
@@ -149,6 +150,10 @@ export class SocketTransport implements Transport {
 
   onTick(): void {
     // Sockets need no regular checks.
+  }
+
+  onLoggedIn(): void {
+    this.socket.emit(loggedInEvent)
   }
 
   describe(): TransportFacts {

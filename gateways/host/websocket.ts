@@ -5,7 +5,8 @@
 import type { Socket } from 'node:net'
 import type { WebSocket } from 'ws'
 import type { Pace } from './admission.ts'
-import { StrangerReads } from './stepwise-reads.ts'
+import { StepwiseReads } from './stepwise-reads.ts'
+import { loggedInEvent } from './tls-limits.ts'
 import type { Transport, TransportEvents, TransportFacts } from './transport.ts'
 import { transportFactsOf } from './transport.ts'
 
@@ -53,8 +54,7 @@ export class WebSocketTransport implements Transport {
   private smallMessagesSize: number
   /** The peer has broken the protocol and was told so. It gets a moment to read that. */
   private broken: boolean
-  /** It is there from the start until the login. */
-  private strangerReads: StrangerReads | undefined
+  private reads: StepwiseReads | undefined
   /** Whether the connection wants no input at the moment. */
   private isPaused = false
   private unsentPongs = 0
@@ -110,7 +110,7 @@ export class WebSocketTransport implements Transport {
       events.onError(error)
     })
     web.on('close', (code) => this.onClosed(code))
-    this.strangerReads = new StrangerReads(socket, this.options.pace, () => this.isPaused)
+    this.reads = new StepwiseReads(socket, this.options.pace, () => this.isPaused)
     if (web.readyState === web.CLOSED) this.onClosed(abnormalClosure)
     else web.resume()
   }
@@ -149,14 +149,12 @@ export class WebSocketTransport implements Transport {
     this.isPaused = false
     this.web.resume()
     // A session must not get bytes while it calls the transport.
-    if (this.strangerReads !== undefined) process.nextTick(this.strangerReads.proceed)
+    if (this.reads !== undefined) process.nextTick(this.reads.proceed)
   }
 
   onLoggedIn(): void {
-    if (this.strangerReads === undefined) return
-    this.strangerReads.end()
-    this.strangerReads = undefined
-    process.nextTick(() => (this.isPaused ? this.web.pause() : this.web.resume()))
+    this.socket.emit(loggedInEvent)
+    this.reads?.onLoggedIn()
   }
 
   end(): void {

@@ -15,6 +15,7 @@ import { forgedLine } from './requests.ts'
 import {
   brokenTls,
   bursts,
+  emptyFrames,
   halfOpenSockets,
   hugeFrames,
   slowSockets,
@@ -29,6 +30,7 @@ const attacks: Readonly<Record<string, Attack>> = {
   'huge-frames': hugeFrames,
   tls: brokenTls,
   'tls-records': tlsRecords,
+  'empty-frames': emptyFrames,
   bursts,
   logins: wrongLogins,
   pipelining: pipelinedLogins,

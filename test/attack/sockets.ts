@@ -1,4 +1,4 @@
-// Attacks that need no account: sockets that never finish, frames that never end, and broken TLS.
+// Attacks below the protocols: sockets that never finish, frames that never end or are empty, and broken TLS.
 
 import assert from 'node:assert'
 import { once } from 'node:events'
@@ -6,9 +6,10 @@ import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { connect } from 'node:tls'
 import { amqp091 } from '../fuzz/seeds/amqp091.ts'
+import { stomp } from '../fuzz/seeds/stomp.ts'
 import { encodeMethod, PROTOCOL_HEADER } from '../support/amqp-wire.ts'
 import { SASL_HEADER } from '../support/amqp10-peer.ts'
-import { clientHello, lastFlight, tinyRecords } from '../support/held-handshake.ts'
+import { clientHello, keyUpdates, lastFlight, tinyRecords } from '../support/held-handshake.ts'
 import { eventually, pause } from '../support/wait.ts'
 import { httpRequest, paced, upgradeRequest } from './requests.ts'
 import type { Attack, ListenerName, Target } from './target.ts'
@@ -17,6 +18,7 @@ import { listeners } from './target.ts'
 type Opening = readonly [listener: ListenerName, ...parts: (string | Buffer)[]]
 
 const hex = (digits: string): Buffer => Buffer.from(digits.replaceAll(' ', ''), 'hex')
+const tenThousandFrames = Buffer.alloc(60_000, hex('82 80 00000000'))
 
 /** Opens sockets, and waits until the broker has closed them. With `drips`, each sends a byte every 3 s. */
 async function outwait(
@@ -147,11 +149,10 @@ export const bursts: Attack = async (target) => {
     }
     return login.subarray(PROTOCOL_HEADER.length - 1)
   }
-  const emptyFrames = Buffer.alloc(60_000, hex('82 80 00000000'))
   const beforeEmptyFrames = async (socket: Socket): Promise<Buffer> => {
     socket.write(upgradeRequest())
     await once(socket, 'data')
-    return emptyFrames
+    return tenThousandFrames
   }
   const openings: readonly [ListenerName, (socket: Socket) => Buffer | Promise<Buffer>][] = [
     ['amqp/ssl', allButLastByte(await clientHello())],
@@ -180,11 +181,36 @@ export const bursts: Attack = async (target) => {
   return `${count} at one moment of each: first and last steps of TLS, WebSocket upgrades, logins, and 10,000 empty WebSocket frames`
 }
 
-/** Sends the beginning of a frame with one byte in each TLS record. OpenSSL decrypts those as they come. */
+/** Sends the beginning of a frame with one byte in each TLS record, and then key updates. OpenSSL takes those as they come. */
 export const tlsRecords: Attack = async (target) => {
   const bytes = Buffer.concat([PROTOCOL_HEADER, hex('01 0000 00000fff'), Buffer.alloc(1000)])
-  const sockets = Array.from({ length: 20 }, () => target.dial('amqp/ssl'))
-  const records = await Promise.all(sockets.map((socket) => tinyRecords(socket, bytes)))
-  await Promise.all(sockets.map((socket, i) => once(socket.end(records[i] as Buffer), 'close')))
-  return `${sockets.length} sockets that each send ${bytes.length} TLS records at one moment`
+  const count = 100
+  for (const prepare of [
+    (socket: Socket) => tinyRecords(socket, bytes),
+    (socket: Socket) => keyUpdates(socket, 1000),
+  ]) {
+    const sockets = Array.from({ length: count }, () => target.dial('amqp/ssl'))
+    const records = await Promise.all(sockets.map(prepare))
+    await Promise.all(
+      sockets.map(
+        (socket, i) => new Promise((done) => socket.end(records[i] as Buffer).on('close', done)),
+      ),
+    )
+  }
+  return `${count} sockets that each send ${bytes.length} TLS records at one moment, and then 1000 key updates`
+}
+
+/** Logs in over many WebSockets, and then sends empty frames over all of them at once. */
+export const emptyFrames: Attack = async (target) => {
+  const sockets = await paced(200, 200, async () => {
+    const socket = target.dial('http/web-stomp')
+    socket.write(upgradeRequest())
+    await once(socket, 'data')
+    const login = Buffer.concat(stomp.login)
+    socket.write(Buffer.concat([Buffer.of(0x82, 0xfe, 0, login.length, 0, 0, 0, 0), login]))
+    assert.match(String(await once(socket, 'data')), /CONNECTED/)
+    return socket
+  })
+  await Promise.all(sockets.map((socket) => once(socket.end(tenThousandFrames), 'close')))
+  return `${sockets.length} WebSockets of a user that each send 10,000 empty frames at one moment`
 }

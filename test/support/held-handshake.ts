@@ -1,5 +1,6 @@
-// TLS clients that stop in the middle of their handshake, as an attacker's would.
+// TLS clients that stop in the middle of their handshake or hold back their records, as an attacker's would.
 
+import { createCipheriv, createHmac } from 'node:crypto'
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
@@ -44,4 +45,42 @@ export async function tinyRecords(socket: Socket, bytes: Buffer): Promise<Buffer
   secure.on('error', () => {})
   for (const byte of bytes) await new Promise((done) => secure.write(Buffer.of(byte), done))
   return Buffer.concat(held)
+}
+
+/** Completes a handshake over `socket`, and returns so many KeyUpdate messages. Node.js cannot send any. */
+export async function keyUpdates(socket: Socket, count: number): Promise<Buffer> {
+  let secret: Buffer = Buffer.of()
+  const wire = new Duplex({
+    read: () => {},
+    write: (chunk: Buffer, _encoding, done) => void socket.write(chunk, done),
+  })
+  socket.on('data', (chunk) => wire.push(chunk))
+  const ciphers = 'TLS_AES_128_GCM_SHA256'
+  const secure = connect({ socket: wire, ciphers, rejectUnauthorized: false })
+  secure.on('error', () => {}).resume()
+  secure.on('keylog', (line) => {
+    const [label, , digits = ''] = String(line).trim().split(' ')
+    if (label === 'CLIENT_TRAFFIC_SECRET_0') secret = Buffer.from(digits, 'hex')
+  })
+  await once(secure, 'session')
+  // These are the head of a record, and a KeyUpdate with its inner type (RFC 8446, 4.6.3 and 5.2).
+  const [head, message] = [Buffer.of(23, 3, 3, 0, 22), Buffer.of(24, 0, 0, 1, 0, 22)]
+  const parts: Buffer[] = []
+  for (let i = 0; i < count; i++) {
+    const cipher = createCipheriv(
+      'aes-128-gcm',
+      derive(secret, 'key', 16),
+      derive(secret, 'iv', 12),
+    )
+    parts.push(head, cipher.setAAD(head).update(message), cipher.final(), cipher.getAuthTag())
+    secret = derive(secret, 'traffic upd', 32)
+  }
+  return Buffer.concat(parts)
+}
+
+/** HKDF-Expand-Label of RFC 8446, 7.1, for up to 32 bytes. */
+function derive(secret: Buffer, name: string, size: number): Buffer {
+  const label = `tls13 ${name}`
+  const hmac = createHmac('sha256', secret).update(Buffer.of(0, size, label.length))
+  return hmac.update(label).update(Buffer.of(0, 1)).digest().subarray(0, size)
 }

@@ -1,8 +1,12 @@
 import type { Socket } from 'node:net'
 import { PassThrough } from 'node:stream'
 import { setImmediate as nextRound } from 'node:timers/promises'
-import { expect, test } from 'vitest'
-import { StrangerReads, strangerStepBytes } from '../../../gateways/host/stepwise-reads.ts'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import {
+  immediateBytesMax,
+  StepwiseReads,
+  strangerStepBytes,
+} from '../../../gateways/host/stepwise-reads.ts'
 
 /** A stranger has sent two steps and a half. */
 async function afterSending() {
@@ -12,7 +16,7 @@ async function afterSending() {
   const state = { isPaused: false }
   socket.on('data', (chunk: Buffer) => sizes.push(chunk.length / strangerStepBytes))
   const pace = (_: string, step: () => void): number => steps.push(step)
-  const reads = new StrangerReads(socket as unknown as Socket, pace, () => state.isPaused)
+  const reads = new StepwiseReads(socket as unknown as Socket, pace, () => state.isPaused)
   socket.write(Buffer.alloc(2.5 * strangerStepBytes))
   await nextRound()
   const afterStep = (): number[] => {
@@ -33,12 +37,24 @@ test('a socket is read a step at a time, and not during a pause', async () => {
   expect([afterStep(), afterStep(), afterStep()]).toEqual([[1], [0.5], []])
 })
 
-test('after the login the rest comes at once', async () => {
-  const { afterStep, reads } = await afterSending()
-  afterStep()
-  reads.end()
+test('after the login a little is read at once, and steps grow while they are quick', async () => {
+  const { afterStep, reads, sizes, socket } = await afterSending()
+  let [now, stepMs] = [0, 0]
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => now)
+  onTestFinished(() => clock.mockRestore())
+  socket.on('data', () => {
+    now += stepMs
+  })
+  reads.onLoggedIn()
+  expect(afterStep()).toEqual([1, 1.5])
+  socket.write(Buffer.alloc(immediateBytesMax))
   await nextRound()
-  expect(afterStep()).toEqual([1.5])
+  expect(sizes.splice(0)).toEqual([immediateBytesMax / strangerStepBytes])
+  socket.write(Buffer.alloc(60 * strangerStepBytes))
+  await nextRound()
+  expect([sizes.splice(0), afterStep(), afterStep()]).toEqual([[], [2], [4]])
+  stepMs = 5
+  expect([afterStep(), afterStep(), afterStep()]).toEqual([[8], [4], [2]])
 })
 
 test('what is left in a closed socket reaches nobody', async () => {

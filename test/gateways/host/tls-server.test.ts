@@ -17,10 +17,14 @@ import { openHttpListeners, openListeners } from '../../../gateways/host/accepto
 import type { Pace } from '../../../gateways/host/admission.ts'
 import type { ListenerPlan } from '../../../gateways/host/listener-plan.ts'
 import { planListeners } from '../../../gateways/host/listener-plan.ts'
-import { handshakesPerRound } from '../../../gateways/host/tls-limits.ts'
+import {
+  handshakesPerRound,
+  keyUpdatesMax,
+  recordsPerRound,
+} from '../../../gateways/host/tls-limits.ts'
 import { createLog } from '../../../shared/log.ts'
 import { makeCertificates } from '../../support/certificates.ts'
-import { clientHello, lastFlight } from '../../support/held-handshake.ts'
+import { clientHello, keyUpdates, lastFlight, tinyRecords } from '../../support/held-handshake.ts'
 import { eventually } from '../../support/wait.ts'
 
 const certificates = makeCertificates('kim')
@@ -48,6 +52,8 @@ let steps: { readonly kind: string; readonly step: () => void }[] | undefined
 const pace: Pace = (kind, step) =>
   steps && kind !== 'accept' ? steps.push({ kind, step }) : step()
 let served = 0
+let received = 0
+let areLoggedIn = false
 let listener: Listener
 
 afterEach(() => {
@@ -56,6 +62,8 @@ afterEach(() => {
   lines.length = 0
   steps = undefined
   served = 0
+  received = 0
+  areLoggedIn = false
 })
 
 afterAll(() => {
@@ -73,14 +81,17 @@ async function listen(...set: string[]): Promise<void> {
   const serve: OnTransport = (transport, peer) => {
     served++
     transport.start({
-      onData: (chunk) =>
-        transport.write([Buffer.from(`${chunk} ${peer.tls ? 'tls' : 'plain'}`)], ignore),
+      onData: (chunk) => {
+        received += chunk.length
+        transport.write([Buffer.from(`${chunk} ${peer.tls ? 'tls' : 'plain'}`)], ignore)
+      },
       onEnd: () => transport.end(),
       nextReadSize: () => 65536,
       onDataEnd: ignore,
       onError: ignore,
       onClose: ignore,
     })
+    if (areLoggedIn) setImmediate(() => transport.onLoggedIn?.())
   }
   const opened = await openListeners(planOf(set), log, serve, pace)
   listener = opened[0] as Listener
@@ -269,6 +280,56 @@ describe('the handshakes of a TLS listener', () => {
     expect(new Set(await Promise.all(clients.map((socket) => ask(socket, 'more'))))).toEqual(
       new Set(['more tls']),
     )
+  })
+})
+
+describe('the records of a TLS listener', () => {
+  const count = 16 * recordsPerRound
+
+  /** Returns when the listener has read all that it reads without a step. */
+  async function sendTinyRecords(clientCount: number): Promise<void> {
+    const clients = Array.from({ length: clientCount }, () => dial().setNoDelay())
+    sockets.push(...clients)
+    const records = await Promise.all(clients.map((each) => tinyRecords(each, Buffer.alloc(count))))
+    steps = []
+    for (const [i, socket] of clients.entries()) socket.write(records[i] as Buffer)
+    await eventually('all clients are held', () => steps?.length === clientCount)
+  }
+
+  const takeSteps = (bytes: number): Promise<unknown> =>
+    eventually('all records arrive', () => {
+      for (const { step } of steps?.splice(0) ?? []) step()
+      return received === bytes
+    })
+
+  test('wait for their steps if strangers send many tiny ones at once', async () => {
+    await listen(...tls)
+    await sendTinyRecords(4)
+    expect(received).toBeLessThan(count)
+    await takeSteps(4 * count)
+  })
+
+  test('hold up only their own client once it has logged in', async () => {
+    areLoggedIn = true
+    await listen(...tls)
+    const other = dialTls()
+    await ask(other)
+    await sendTinyRecords(1)
+    expect(await ask(other)).toBe('hi tls')
+    expect(received).toBeLessThan(count)
+    await takeSteps(count + 'hihi'.length)
+  })
+
+  test('may change the key now and then, but a flood of that closes the connection', async () => {
+    await listen(...tls)
+    const [modest, flooding] = [dial(), dial()]
+    sockets.push(modest, flooding)
+    modest.end(await keyUpdates(modest, keyUpdatesMax))
+    await once(modest, 'close')
+    expect(lines).toEqual([])
+    flooding.on('error', () => {}).write(await keyUpdates(flooding, 1000))
+    await eventually('the connection is closed', () => flooding.destroyed)
+    expect(lines).toEqual(['closing connection the client changes its TLS key too often'])
   })
 })
 
