@@ -43,7 +43,8 @@ export async function startWarrenCluster(): Promise<Cluster> {
         ...unused.map(({ key }) => `${key}=none`),
       ]
       const main = fileURLToPath(new URL('../../core/main.js', import.meta.url))
-      process.once('exit', () => signalNatsServer(natsFolder(folder), 'SIGKILL'))
+      const killNats = (): void => void signalNatsServer(natsFolder(folder), 'SIGKILL')
+      process.once('exit', killNats)
       return launchBroker({
         label: 'Warren',
         command: process.execPath,
@@ -52,7 +53,10 @@ export async function startWarrenCluster(): Promise<Cluster> {
         port,
         ports: { managementPort },
         readyTimeoutMs: 60_000,
-        cleanUp: () => rmSync(folder, { recursive: true, force: true }),
+        cleanUp: () => {
+          killNats()
+          rmSync(folder, { recursive: true, force: true })
+        },
       })
     }),
   )
