@@ -76,14 +76,16 @@ export class Leadership {
     const shouldLead = membership.shouldLead(own, now)
     if (own.leader !== undefined && own.leader !== own.name) this.chosen = undefined
     const { broker } = this
-    const problem = own.problem ?? (membership.hasLease(now) ? undefined : 'its lease has expired')
+    // A broker that stops needs no lease, but without a majority it could never commit its last writes.
+    const mayGoOn = membership.hasLease(now) || broker?.state === 'stopping'
+    const problem = own.problem ?? (mayGoOn ? undefined : 'its lease has expired')
     const unfitMs = this.unfit.observe(broker !== undefined && problem !== undefined, now)
     const stalledMs = this.stalled.observe(broker?.isWaiting === true, now)
     if (broker === undefined) {
       if (shouldLead) void this.takeOver()
       else this.prepare(now)
     } else if (own.leader !== own.name) this.stepDown('another node takes over')
-    else if (unfitMs > plan.timeoutMs && broker.state !== 'stopping') this.stepDown(`${problem}`)
+    else if (unfitMs > plan.timeoutMs) this.stepDown(`${problem}`)
     else if (stalledMs > commitTimeoutMs) this.fail('nats-server commits nothing')
     else if (broker.state === 'serving') {
       this.lead(broker, own, now)

@@ -45,6 +45,12 @@ export const processFaults: Readonly<Record<string, Fault>> = {
     await Promise.all(cluster.nodes.map((node) => node.killMachine()))
     for (const node of cluster.nodes) node.start()
   },
+  stopAll: async ({ cluster }) => {
+    const since = performance.now()
+    expect(await Promise.all(cluster.nodes.map((node) => node.end('SIGTERM')))).toEqual([0, 0, 0])
+    console.log(`  stopped after ${Math.round(performance.now() - since)} ms`)
+    for (const node of cluster.nodes) node.start()
+  },
   killDuringTakeover: async ({ victim, others }) => {
     await victim.end('SIGKILL')
     await pause(Math.random() * 1000)
