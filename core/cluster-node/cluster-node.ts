@@ -92,7 +92,7 @@ export class ClusterNode {
       hasMajority: () => membership.hasMajority(performance.now()),
       isOtherServerCurrent: () =>
         membership.alive(performance.now()).some((other) => other.isServerCurrent),
-      isDiskLow: () => this.freeSpace.isLow,
+      freeSpace: this.freeSpace,
       onLead: (leader) => this.leadership.broker?.start(leader),
       onDeposed: () => this.leadership.stepDown('another node has taken over'),
       onApplied: (id, ops) => this.leadership.onApplied(id, ops),

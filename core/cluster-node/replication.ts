@@ -22,6 +22,7 @@ import type { ClusterDirectory } from './cluster-directory.ts'
 import { readClusterFacts } from './cluster-directory.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
 import { readFrame, writeFrame } from './frames.ts'
+import type { FreeSpaceWatch } from './free-space-watch.ts'
 import { ServerWatch } from './server-watch.ts'
 
 export interface ReplicationParts extends ReplicaEvents {
@@ -32,7 +33,7 @@ export interface ReplicationParts extends ReplicaEvents {
   readonly onLead: (leader: Leader) => void
   readonly hasMajority: () => boolean
   readonly isOtherServerCurrent: () => boolean
-  readonly isDiskLow: () => boolean
+  readonly freeSpace: FreeSpaceWatch
   readonly onDeposed: () => void
   /** Connects to a node that sends its replica. */
   readonly openSnapshot: () => Promise<Socket>
@@ -75,7 +76,7 @@ export class Replication {
     const { failure } = this.replica
     if (failure instanceof Error) return `its disk refuses writes (${failure.message})`
     // As the leader, it would block all publishers, although the other nodes could go on.
-    const isFull = this.parts.isDiskLow() && !this.server.isCurrent
+    const isFull = this.parts.freeSpace.isLow && !this.server.isCurrent
     return isFull ? 'its disk is nearly full, and its nats-server is not in sync' : undefined
   }
 
@@ -131,17 +132,18 @@ export class Replication {
   }
 
   private async watchServer(feed: JetStreamFeed): Promise<void> {
-    const { nats, log, hasMajority, isOtherServerCurrent, isDiskLow } = this.parts
+    const { nats, log, hasMajority, isOtherServerCurrent, freeSpace } = this.parts
     for (;;) {
       const sample = {
         state: await feed.stateOf(nats.name),
         shouldBeHeard: feed.isConnected && hasMajority(),
         isOtherCurrent: isOtherServerCurrent(),
-        isDiskLow: isDiskLow(),
+        isDiskLow: freeSpace.isLow,
+        timesDiskFull: freeSpace.timesFull,
       }
       if (this.server.look(sample, performance.now())) {
         log.warn(
-          'nats-server takes no part in replication, so it is ended: check its log, its disk and its port',
+          'nats-server has had a full disk or takes no part in replication, so it is ended: check its log, its disk and its port',
           { address: nats.routeAddress },
         )
         signalNatsServer(nats.folder, 'SIGKILL')

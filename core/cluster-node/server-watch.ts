@@ -10,6 +10,7 @@ export interface ServerSample {
   readonly shouldBeHeard: boolean
   readonly isOtherCurrent: boolean
   readonly isDiskLow: boolean
+  readonly timesDiskFull: number
 }
 
 /** Samples are at most about so far apart. */
@@ -27,6 +28,8 @@ export class ServerWatch {
   private readonly silent: ConditionTimer = new ConditionTimer(gapMs)
   private readonly alone: ConditionTimer = new ConditionTimer(gapMs)
   private wasDiskLow = false
+  /** How often the disk had been full when the server was last started again. */
+  private timesDiskFull = 0
 
   /** `number` is that of the node, by which the nodes take turns. */
   constructor(number: number) {
@@ -35,7 +38,22 @@ export class ServerWatch {
   }
 
   /** Returns whether the server has to be started again now. */
-  look({ state, shouldBeHeard, isOtherCurrent, isDiskLow }: ServerSample, now: number): boolean {
+  look(sample: ServerSample, now: number): boolean {
+    const isSilent = this.isSilentTooLong(sample, now)
+    // A server that has failed on a full disk may go on answering as if it were in sync.
+    const mayHaveFailed = sample.timesDiskFull > this.timesDiskFull
+    if (mayHaveFailed && sample.isOtherCurrent) this.isCurrent = false
+    if (!isSilent && (!mayHaveFailed || sample.isDiskLow)) return false
+    if (!sample.isDiskLow) this.timesDiskFull = sample.timesDiskFull
+    for (const timer of [this.silent, this.alone]) timer.observe(false, now)
+    this.wasDiskLow = false
+    return true
+  }
+
+  private isSilentTooLong(
+    { state, shouldBeHeard, isOtherCurrent, isDiskLow }: ServerSample,
+    now: number,
+  ): boolean {
     // One bad answer means little: the leader of a stream may just be moving.
     if (this.behind.observe(state !== 'current', now) > 0) this.isCurrent = false
     else if (state === 'current') this.isCurrent = true
@@ -44,9 +62,6 @@ export class ServerWatch {
     const silentMs = this.silent.observe(isSilent, now)
     const aloneMs = this.alone.observe(isSilent && isOtherCurrent, now)
     const aloneMaxMs = this.wasDiskLow && !isDiskLow ? afterFullDiskMs : silenceMs
-    if (silentMs <= this.allSilentMs && aloneMs <= aloneMaxMs) return false
-    for (const timer of [this.silent, this.alone]) timer.observe(false, now)
-    this.wasDiskLow = false
-    return true
+    return silentMs > this.allSilentMs || aloneMs > aloneMaxMs
   }
 }

@@ -10,6 +10,7 @@ function restarts(sampleAt: (second: number) => Partial<ServerSample>): number[]
     shouldBeHeard: true,
     isOtherCurrent: true,
     isDiskLow: false,
+    timesDiskFull: 0,
   } as const
   return [...Array(60).keys()].filter((at) => watch.look({ ...silent, ...sampleAt(at) }, at * 1000))
 }
@@ -28,4 +29,13 @@ test('one that fell silent on a full disk is started again as soon as there is r
     ...(at < 10 && { state: 'current' as const }),
   })
   expect(restarts(survives)).toEqual([29, 49])
+})
+
+test('one whose disk was full is not trusted, and is started again once, even if it seems to be in sync', () => {
+  const sampleAt = (at: number) =>
+    ({ state: 'current', isDiskLow: at < 5, timesDiskFull: at < 30 ? 1 : 2 }) as const
+  expect(restarts(sampleAt)).toEqual([5, 30])
+  const watch = new ServerWatch(1)
+  watch.look({ ...sampleAt(0), shouldBeHeard: true, isOtherCurrent: true }, 0)
+  expect(watch.isCurrent).toBe(false)
 })
