@@ -19,12 +19,8 @@ export interface Describable {
   describe(filter: ClientFilter): ClientFacts | undefined
 }
 
-export type ClientFacts =
-  | ConnectionFacts
-  | ChannelFacts
-  | SessionFacts
-  | PublisherFacts
-  | SubscriptionFacts
+export type ClientFacts = NodeFacts &
+  (ConnectionFacts | ChannelFacts | SessionFacts | PublisherFacts | SubscriptionFacts)
 
 /** What one gateway asks another: a page of a list. */
 export interface ClientQuestion {
@@ -56,8 +52,13 @@ export interface ClientAnswer {
   readonly next: number | undefined
 }
 
+interface NodeFacts {
+  /** In a cluster, the node that the client has connected to. */
+  readonly node?: string | undefined
+}
+
 /** What the socket of a connection tells. */
-export interface SocketFacts {
+export interface SocketFacts extends NodeFacts {
   /** `host:port -> host:port`, as in RabbitMQ's logs. */
   readonly name: string
   readonly address: string
@@ -128,7 +129,7 @@ export interface OwnerFacts {
 }
 
 /** A channel of AMQP 0-9-1. */
-export interface ChannelFacts extends OwnerFacts {
+export interface ChannelFacts extends NodeFacts, OwnerFacts {
   readonly kind: 'channel'
   readonly number: number
   readonly state: 'running' | 'flow'

@@ -4,6 +4,7 @@
 import { pack, unpack } from '../../shared/bus/control.ts'
 import type { GatewayPort } from '../../shared/bus/gateway-port.ts'
 import type { SlotTable } from '../../shared/bus/slot-table.ts'
+import { nodeNameVariable } from '../../shared/node-name.ts'
 import type {
   ClientAnswer,
   ClientFacts,
@@ -17,6 +18,7 @@ import type {
 const itemsPerPage = 100
 const namesPerPage = 500
 const placesPerPage = 5000
+const clusterNode: string | undefined = process.env[nodeNameVariable]
 
 /** Lets other gateways ask for the clients of this one. */
 export function answerQuestions(port: GatewayPort): void {
@@ -53,7 +55,8 @@ function factsAt(
   filter: ClientFilter,
 ): ClientFacts | undefined {
   const entry = table.get(at)
-  return isDescribable(entry) ? entry.describe(filter) : undefined
+  const facts = isDescribable(entry) ? entry.describe(filter) : undefined
+  return facts === undefined || clusterNode === undefined ? facts : { node: clusterNode, ...facts }
 }
 
 function nameOf(facts: ClientFacts, place: number): ClientName {

@@ -100,7 +100,22 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
     await openMqtt(other, 'only')
     await cluster.until('the first is closed', () => !client.connected)
     const connections = await (await leader.api('/connections')).json()
-    expect(connections).toContainEqual(expect.objectContaining({ port: other.ports.mqtt }))
+    expect(connections).toContainEqual(
+      expect.objectContaining({ node: other.name, port: other.ports.mqtt }),
+    )
+  })
+
+  test('shows a connection and its channel on the node that its client has come to', async () => {
+    const [leader, follower] = await cluster.healthy()
+    await open(follower)
+    for (const list of ['/connections', '/channels']) {
+      expect(await (await leader.api(list)).json()).toContainEqual(
+        expect.objectContaining({
+          name: expect.stringContaining(`:${follower.ports.amqp}`),
+          node: follower.name,
+        }),
+      )
+    }
   })
 
   test('forwards TLS, and ignores garbage on the port for nodes', async () => {

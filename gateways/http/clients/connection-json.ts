@@ -26,7 +26,7 @@ export function connectionToJson(
   return {
     name: facts.name,
     ...(ownName === undefined ? {} : { user_provided_name: ownName }),
-    node: nodeName,
+    node: facts.node ?? nodeName,
     type: 'network',
     protocol: facts.protocol,
     state: facts.state,
@@ -69,7 +69,7 @@ export function channelToJson(
   return {
     name,
     number: facts.number,
-    node: nodeName,
+    node: facts.node ?? nodeName,
     user: facts.user,
     user_who_performed_action: facts.user,
     vhost: facts.vhost,
