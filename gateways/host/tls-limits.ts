@@ -60,10 +60,10 @@ export function limitTls(server: Server, pace: Pace, onAbuse: (socket: Socket) =
     }
     // Without a listener, the parser of HTTP would get the records directly.
     secure.prependListener('data', () => {})
-    secure.once(loggedInEvent, () => holds.trust(socket))
+    secure.once(loggedInEvent, () => holds.removeStranger(socket))
   }
 
-  server.on('connection', (socket: Socket) => holds.add(socket))
+  server.on('connection', (socket: Socket) => holds.addStranger(socket))
   server.on('keylog', (line, secure) => {
     onHandshakeStep(secure)
     if (line.includes('CLIENT_TRAFFIC_SECRET_N')) onKeyUpdate(secure)
@@ -113,16 +113,16 @@ class Holds {
     this.pace = pace
   }
 
-  add(socket: Socket): void {
+  addStranger(socket: Socket): void {
     this.strangers.add(socket)
-    this.strangersReading.add(socket.once('close', () => this.trust(socket)))
+    this.strangersReading.add(socket.once('close', () => this.removeStranger(socket)))
   }
 
   isStranger(socket: Socket): boolean {
     return this.strangers.has(socket)
   }
 
-  trust(socket: Socket): void {
+  removeStranger(socket: Socket): void {
     this.strangers.delete(socket)
     this.strangersReading.delete(socket)
   }
