@@ -183,7 +183,7 @@ export class ShardStore implements ShardStorage {
       const { path } = segment
       if (isUnfinished(segment, end, replay)) {
         disk.remove(path)
-        onReport('info', 'a segment was not finished: its messages are in the log', { path })
+        onReport('info', 'a segment was not finished: its messages are in other files', { path })
         continue
       }
       const salvaged = salvageSegment(disk, segment, salt)

@@ -41,6 +41,8 @@ export class Replay {
   incomplete: number
   /** Names of the segments that must exist according to the log. */
   readonly segments: Set<string>
+  /** The generations of which the log names a segment, also if that was dropped later. */
+  readonly segmentGenerations: Set<number> = new Set()
   private readonly keeper: MessageKeeper
   private readonly ids: ReadonlySet<number>
   private pending: Buffer[]
@@ -72,7 +74,7 @@ export class Replay {
       else if (type === Op.mark) this.mark(words, w)
       else if (type === Op.annotate) this.annotate(words, w)
       else if (type === Op.queueDeleted) this.deleteQueue(words[w + 1] as number)
-      else if (type === Op.segment) this.segments.add(segmentAt(words, w))
+      else if (type === Op.segment) this.noteSegment(words, w)
       else if (type === Op.segmentDropped) this.segments.delete(segmentAt(words, w))
       else if (type === Op.delivered) this.noteDelivered(words, w)
       else if (type === Op.tracking) this.isTracked = words[w + 1] === 1
@@ -93,6 +95,11 @@ export class Replay {
    */
   addStored(run: Run): void {
     this.queueAt(run.queue, run.from)?.addStored(run)
+  }
+
+  private noteSegment(words: Int32Array, w: number): void {
+    this.segments.add(segmentAt(words, w))
+    this.segmentGenerations.add(words[w + 1] as number)
   }
 
   /** Notes when messages in segments expire (see Expiries). Some of them may be settled. */

@@ -13,14 +13,17 @@ interface SegmentId {
 
 /**
  * Whether a segment without a valid footer was simply not finished when the node stopped. Then
- * nothing is lost, because its messages are still in the log. Otherwise it is damaged.
+ * nothing is lost, because its messages are still in the log, or in the segment that was being
+ * rewritten. Otherwise it is damaged.
  */
 export function isUnfinished(
   { generation, number }: SegmentId,
   end: WalEnd,
   replay: Replay,
 ): boolean {
-  return generation >= end.firstGeneration && !replay.segments.has(segmentName(generation, number))
+  if (replay.segments.has(segmentName(generation, number))) return false
+  // The first segments of a generation are named in the log together, so a further one is a rewrite.
+  return generation >= end.firstGeneration || replay.segmentGenerations.has(generation)
 }
 
 /** Names of segments that the log says are needed, and that are not in the folder. */

@@ -333,6 +333,17 @@ describe('a backlog', () => {
     expect(after.drain(30_000).map((body) => body.trimEnd())).toEqual(bodies)
   })
 
+  test('is not reported as lost if a crash has interrupted the rewriting of its segment', () => {
+    const folder = newFolder()
+    publishAll(new StoreBench(folder, [1], small), 1, numbers(10_000))
+    const rewritten = (segments(folder)[0] as string).replace('-0.seg', '-1.seg')
+    writeFileSync(join(segmentFolder(folder), rewritten), '')
+    const after = new StoreBench(folder, [1], small)
+    expect(after.reports.filter(({ level }) => level !== 'info')).toEqual([])
+    expect(segments(folder)).not.toContain(rewritten)
+    expect(after.drain(1)).toEqual(numbers(10_000))
+  })
+
   test('in an unfinished segment is still in the log', () => {
     const folder = newFolder()
     const store = new StoreBench(folder, [1], { ...small, retires: false })
@@ -341,7 +352,7 @@ describe('a backlog', () => {
     const after = new StoreBench(folder, [1], small)
     expect(after.drain(1)).toEqual(numbers(3000))
     expect(after.reports.map(({ text }) => text)).toContain(
-      'a segment was not finished: its messages are in the log',
+      'a segment was not finished: its messages are in other files',
     )
   })
 })
