@@ -127,3 +127,20 @@ function lossOf(op: ControlOp): string | undefined {
   if (op.op === 'globalPrefetch' && op.limit > 0) return 'global prefetch limits'
   return op.op === 'txCommit' ? transactionLoss : undefined
 }
+
+const changes: ReadonlySet<ControlOp['op']> = new Set([
+  'exchangeDeclare',
+  'exchangeDelete',
+  'exchangeBind',
+  'exchangeUnbind',
+  'queueDeclare',
+  'queueDelete',
+  'queueBind',
+  'queueUnbind',
+  'queuePurge',
+])
+
+/** If the last leader has carried out such an op, doing it again could undo what others have done since. */
+export function isChange(op: ControlOp): boolean {
+  return changes.has(op.op) && !('passive' in op && op.passive)
+}

@@ -5,12 +5,12 @@ import type { ControlOp, ShardEvent } from '../../shared/bus/control.ts'
 import { pack, unpack } from '../../shared/bus/control.ts'
 import { deliverEntryAt, EntryFlag, Record } from '../../shared/bus/wire.ts'
 import type { Refusal } from '../../shared/errors.ts'
-import { explanationOf } from '../../shared/errors.ts'
+import { connectionRefusal, explanationOf } from '../../shared/errors.ts'
 import { registryShard } from '../../shared/placement.ts'
 import type { ItemWriter } from './bridge-items.ts'
 import { addToWord, recordOf, wordOf } from './bridge-items.ts'
 import type { OpenChannel, OpenConsumer } from './open-sessions.ts'
-import { OpenSessions, transactionLoss } from './open-sessions.ts'
+import { isChange, OpenSessions, transactionLoss } from './open-sessions.ts'
 
 export interface JournalParts {
   readonly toLeader: ItemWriter
@@ -119,7 +119,7 @@ export class ShardJournal {
     this.parts.toGateway.record(this.shard, record)
   }
 
-  onShardReply(request: number, payload: Buffer): void {
+  onShardReply(request: number, payload: Uint8Array): void {
     const { error } = unpack<{ readonly error?: Refusal }>(payload)
     const connection = this.ownRequests.get(request)
     if (connection !== undefined) {
@@ -158,6 +158,18 @@ export class ShardJournal {
       const lost = isAsked ? 'checks of permissions' : loss
       if (lost !== undefined) this.parts.close(slot, `${lost} do not survive that`)
     }
+    for (const [request, op] of this.requests) if (isChange(op)) this.giveUp(request, op)
+  }
+
+  /** The client has to find out for itself what has become of the request. */
+  private giveUp(request: number, op: ControlOp): void {
+    const reason = 'the last request may have been carried out or not'
+    const connection = this.open.connectionOf(op)
+    if (connection !== undefined) this.parts.close(connection.op.connection, reason)
+    this.onShardReply(
+      request,
+      pack({ error: connectionRefusal('ended', 'CONNECTION_FORCED', reason) }),
+    )
   }
 
   /** The second step. The registry checks each connection again, and has to answer before the next step. */

@@ -61,14 +61,14 @@ function rig() {
   return { journal, gateway, leader, takeOver }
 }
 
-test('a new leader gets the unconfirmed publishes, and then the unanswered requests', () => {
+test('a new leader gets the unconfirmed publishes, and then the unanswered requests that change nothing', () => {
   const { journal, gateway, leader, takeOver } = rig()
   const publishes = ['one', 'two', 'three'].map((body) =>
     withEntry(Record.publish, [1, EntryFlag.confirm], body),
   )
   const request = {
     request: 2,
-    said: { op: 'queueBind', connection: 1, queue: 'q'.repeat(40_000) },
+    said: { op: 'queueDeclare', passive: true, connection: 1, queue: 'q'.repeat(40_000) },
   }
   for (const item of [...publishes, request]) gateway(item)
   leader({ record: recordOf(Record.confirm, [1, 1, 0]) })
@@ -102,6 +102,13 @@ test('a connection that the old leader has paused is read again', () => {
 test.each([
   ['an open transaction', withEntry(Record.publish, [1, EntryFlag.transactional], 'x'), {}],
   ['a global prefetch', { said: { op: 'globalPrefetch', channel: 1, limit: 5 } }, {}],
+  ['an unanswered deletion', { request: 2, said: { op: 'exchangeDelete', connection: 1 } }, {}],
+  ['an unanswered purge', { request: 2, said: { op: 'queuePurge', connection: 1 } }, {}],
+  [
+    'an unanswered declaration',
+    { request: 2, said: { op: 'queueDeclare', durable: true, connection: 1 } },
+    {},
+  ],
   [
     'a user who is refused now',
     withEntry(Record.publish, [1, EntryFlag.confirm], 'x'),
@@ -111,7 +118,9 @@ test.each([
   const { journal, gateway, takeOver } = rig()
   gateway(item)
   expect(takeOver(answer)).toEqual([])
+  const { request } = item as Item
   expect(itemsOf(journal.toGateway)).toMatchObject([
     { said: { event: 'connectionClosed', connection: 1, error: { code: 320 } } },
+    ...(request === undefined ? [] : [{ request, said: { error: { code: 320 } } }]),
   ])
 })
