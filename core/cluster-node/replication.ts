@@ -12,6 +12,7 @@ import { JetStreamFeed } from '../feed/jetstream.ts'
 import type { NatsServerParts } from '../feed/nats-server.ts'
 import { signalNatsServer } from '../feed/nats-server.ts'
 import { removeServers } from '../feed/server-removal.ts'
+import { StreamFileSync, streamFolder } from '../feed/stream-file-sync.ts'
 import type { ReplicaEvents } from '../replica/replica.ts'
 import { Replica } from '../replica/replica.ts'
 import { receiveSnapshot, sendSnapshot } from '../replica/snapshot.ts'
@@ -153,12 +154,16 @@ export class Replication {
   }
 
   private follow(feed: JetStreamFeed): void {
-    const { plan, onLead, onDeposed } = this.parts
+    const { nats, plan, onLead, onDeposed } = this.parts
+    const files = new StreamFileSync(
+      feed.streams.map(({ name }) => streamFolder(nats.folder, name)),
+    )
     this.member = new Member({
       number: this.number,
       members: () => plan.members.nodes.map(({ number }) => number),
       feed,
       log: this.replica,
+      syncEngine: (seen) => files.sync(seen),
       salt,
       pause: delay,
       random: () => randomInt(2 ** 32) | 0,

@@ -27,6 +27,8 @@ export interface MemberParts {
   readonly members: () => readonly number[]
   readonly feed: Feed
   readonly log: SyncedLog
+  /** Makes the engine's own copy of the streams durable up to `seen`, now or soon. Returns how far it is. */
+  readonly syncEngine?: (seen: readonly number[]) => readonly number[]
   /** A secret of the cluster, from which checksums start. */
   readonly salt: number
   readonly pause: (ms: number) => Promise<void>
@@ -171,11 +173,12 @@ export class Member {
   }
 
   private async beat(): Promise<void> {
-    const { log, feed, pause, number } = this.parts
+    const { log, feed, pause, number, syncEngine } = this.parts
     while (!this.stopped) {
       await pause(beatMs)
       if (this.stopped) return
-      const seen = log.sync()
+      const inLog = log.sync()
+      const seen = syncEngine?.(inLog) ?? inLog
       feed.tell({ about: 'synced', member: number, seen })
       this.onSynced(number, seen)
       if (

@@ -106,8 +106,8 @@ class Requests {
 }
 
 class JetStream implements FeedStream {
+  readonly name: string
   private readonly requests: Requests
-  private readonly name: string
   private readonly salt: number
 
   constructor(requests: Requests, name: string, salt: number) {

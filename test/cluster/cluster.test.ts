@@ -1,7 +1,7 @@
 // One real cluster, through which real clients go while its leader dies. The long forms are beside this file.
 
 import { once } from 'node:events'
-import { readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { get } from 'node:https'
 import { connect as connectSocket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
@@ -12,6 +12,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { deriveKey } from '../../core/cluster-node/cluster-plan.ts'
 import type { Issued } from '../../core/config/x509.ts'
 import { Authority } from '../../core/config/x509.ts'
+import { streamFolder } from '../../core/feed/stream-file-sync.ts'
 import { accepts, startWarren } from '../support/broker.ts'
 import { makeCertificates } from '../support/certificates.ts'
 import { announcedPorts } from '../support/listeners.ts'
@@ -160,6 +161,11 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
   test('does not let nats-server limit its storage by what is free at its start', () => {
     const log = readFileSync(`${cluster.nodes[0]?.dataDir}/nats/nats-server.log`, 'utf8')
     expect(log).toMatch(/Max Storage: +1\.00 PB/)
+  })
+
+  test('knows where nats-server keeps the files that have to be synced', async () => {
+    for (const { dataDir } of await cluster.healthy())
+      expect(readdirSync(streamFolder(`${dataDir}/nats`, 'warren-a')).join()).toMatch(/\d\.blk/)
   })
 
   test('is backed up through its leader, and restored as a single node', async () => {
