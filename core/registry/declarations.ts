@@ -293,7 +293,10 @@ export class Declarations {
   ): void {
     const decision = this.registry.decide(op, actor, stats)
     if (decision.kind === 'refused') {
-      done({ error: decision.error })
+      // A refusal can show an earlier decision too, such as a deletion that a crash would undo.
+      const refuse = (): void => done({ error: decision.error })
+      if (this.mustWait(op)) this.enter([], refuse, asked)
+      else refuse()
     } else if (decision.kind === 'needsQueueStats') {
       this.askStats(decision.queue, (found) => this.decide(op, actor, found, done, asked))
     } else if (decision.changes.length === 0 && !this.mustWait(op)) {

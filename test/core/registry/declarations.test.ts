@@ -76,11 +76,11 @@ describe('a decision', () => {
     bench.run('delete', { op: 'exchangeDelete', exchange: 'x', ifUnused: false })
     bench.run('conflict', queueDeclare('q', { autoDelete: true }))
     bench.node.settle()
-    // A refusal says nothing that a crash could make untrue for long.
-    expect(bench.answers).toEqual(['conflict: 406'])
+    // The refusal waits too, since it would show a queue that is not on disk yet.
+    expect(bench.answers).toEqual([])
     bench.disk.sync()
     bench.node.settle()
-    expect(bench.answers).toEqual(['conflict: 406', 'x', 'q', 'bind', 'again', 'delete'])
+    expect(bench.answers).toEqual(['x', 'q', 'bind', 'again', 'delete', 'conflict: 406'])
     const { topology } = bench.node.shard(2).state
     expect(describeDurable(topology)).toEqual(describeDurable(bench.disk.restored()))
   })
@@ -127,8 +127,8 @@ describe('a full disk', () => {
     bench.run('passive', queueDeclare('q', { passive: true }))
     bench.disk.refuse()
     bench.node.settle()
-    const refusals = ['q: 406', 'bind: 406', 'passive: 404', 'delete: 406']
-    expect(bench.answers).toEqual(['kept', ...refusals, 'own'])
+    const refusals = ['q: 406', 'bind: 406', 'delete: 406']
+    expect(bench.answers).toEqual(['kept', ...refusals, 'own', 'passive: 404'])
     expect(bench.queues()).toEqual(['kept own', 'kept own', 'kept own'])
     expect(describeDurable(bench.declarations.topology)).toEqual(before)
     bench.run('later', queueDeclare('later'))
