@@ -1,7 +1,7 @@
 // A broker with streams is killed under load and started again: what was confirmed is there, in order,
 // once per publishing id, and progress that was stored is known.
 
-import { readdirSync, statSync } from 'node:fs'
+import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
@@ -113,7 +113,13 @@ it('keeps to its limit under load, and all within it', { timeout: 60_000 }, asyn
     expect(most).toBeLessThanOrEqual(limit + segment)
     expect(most).toBeGreaterThan(limit)
     // A regular check deletes what the last segment has added beyond the limit. Then the count stays.
-    await eventually('the stream is within its limit', () => sizeOfSegments(dataDir) <= limit)
+    // The limit does not count the zeros that are written ahead at the end of that segment.
+    const last = readFileSync(join(dataDir, segmentsOf(dataDir).sort().at(-1) as string))
+    const zeros = last.length - 1 - last.findLastIndex((byte) => byte !== 0)
+    await eventually(
+      'the stream is within its limit',
+      () => sizeOfSegments(dataDir) - zeros <= limit,
+    )
     const first = Math.min(...segmentsOf(dataDir).map((name) => Number(basename(name, '.segment'))))
     const messageCount = count - first
     await eventually(
