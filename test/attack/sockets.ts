@@ -3,13 +3,18 @@
 import assert from 'node:assert'
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
-import { Duplex } from 'node:stream'
 import { connect } from 'node:tls'
 import { amqp091 } from '../fuzz/seeds/amqp091.ts'
 import { stomp } from '../fuzz/seeds/stomp.ts'
 import { encodeMethod, PROTOCOL_HEADER } from '../support/amqp-wire.ts'
 import { SASL_HEADER } from '../support/amqp10-peer.ts'
-import { clientHello, keyUpdates, lastFlight, tinyRecords } from '../support/held-handshake.ts'
+import {
+  clientHello,
+  keyUpdates,
+  lastFlight,
+  tapped,
+  tinyRecords,
+} from '../support/held-handshake.ts'
 import { eventually, pause } from '../support/wait.ts'
 import { httpRequest, paced, upgradeRequest } from './requests.ts'
 import type { Attack, ListenerName, Target } from './target.ts'
@@ -102,14 +107,10 @@ export const brokenTls: Attack = async (target) => {
   for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
     const sent: Buffer[] = []
     const raw = target.dial('amqp/ssl')
-    const socket = new Duplex({
-      read: () => {},
-      write: (chunk: Buffer, _encoding, done) => {
-        sent.push(chunk)
-        raw.write(chunk, done)
-      },
+    const socket = tapped(raw, (chunk, done) => {
+      sent.push(chunk)
+      raw.write(chunk, done)
     })
-    raw.on('data', (chunk) => socket.push(chunk))
     const secure = connect({ socket, maxVersion, rejectUnauthorized: false }).resume()
     await once(secure, 'secureConnect')
     secure.write(

@@ -7,6 +7,16 @@ import { Duplex } from 'node:stream'
 import type { SecureVersion } from 'node:tls'
 import { connect } from 'node:tls'
 
+/** A stream for a TLS client that reads from `socket`, and leaves to `write` what becomes of its own bytes. */
+export function tapped(
+  socket: Socket,
+  write: (chunk: Buffer, done: (error?: Error | null) => void) => void,
+): Duplex {
+  const wire = new Duplex({ read: () => {}, write: (chunk, _encoding, done) => write(chunk, done) })
+  socket.on('data', (chunk) => wire.push(chunk))
+  return wire
+}
+
 /** The bytes with which a TLS client begins. */
 export function clientHello(): Promise<Buffer> {
   return new Promise((write) => void connect({ socket: new Duplex({ read: () => {}, write }) }))
@@ -15,14 +25,10 @@ export function clientHello(): Promise<Buffer> {
 /** Sends a ClientHello over `socket`, and returns the client's reply to the server's answer instead of sending it. */
 export function lastFlight(socket: Socket, maxVersion: SecureVersion): Promise<Buffer> {
   return new Promise((resolve) => {
-    const wire = new Duplex({
-      read: () => {},
-      write: (chunk: Buffer, _encoding, done) => {
-        if (socket.bytesRead === 0) socket.write(chunk, done)
-        else resolve(chunk)
-      },
+    const wire = tapped(socket, (chunk, done) => {
+      if (socket.bytesRead === 0) socket.write(chunk, done)
+      else resolve(chunk)
     })
-    socket.on('data', (chunk) => wire.push(chunk))
     connect({ socket: wire, maxVersion, rejectUnauthorized: false })
   })
 }
@@ -30,15 +36,11 @@ export function lastFlight(socket: Socket, maxVersion: SecureVersion): Promise<B
 /** Completes a handshake over `socket`, and returns `bytes` in a record each instead of sending them. */
 export async function tinyRecords(socket: Socket, bytes: Buffer): Promise<Buffer> {
   let held: Buffer[] | undefined
-  const wire = new Duplex({
-    read: () => {},
-    write: (chunk: Buffer, _encoding, done) => {
-      if (held === undefined) socket.write(chunk)
-      else held.push(chunk)
-      done()
-    },
+  const wire = tapped(socket, (chunk, done) => {
+    if (held === undefined) socket.write(chunk)
+    else held.push(chunk)
+    done()
   })
-  socket.on('data', (chunk) => wire.push(chunk))
   const secure = connect({ socket: wire, maxVersion: 'TLSv1.2', rejectUnauthorized: false })
   await once(secure, 'secureConnect')
   held = []
@@ -50,11 +52,7 @@ export async function tinyRecords(socket: Socket, bytes: Buffer): Promise<Buffer
 /** Completes a handshake over `socket`, and returns so many KeyUpdate messages. Node.js cannot send any. */
 export async function keyUpdates(socket: Socket, count: number): Promise<Buffer> {
   let secret: Buffer = Buffer.of()
-  const wire = new Duplex({
-    read: () => {},
-    write: (chunk: Buffer, _encoding, done) => void socket.write(chunk, done),
-  })
-  socket.on('data', (chunk) => wire.push(chunk))
+  const wire = tapped(socket, (chunk, done) => void socket.write(chunk, done))
   const ciphers = 'TLS_AES_128_GCM_SHA256'
   const secure = connect({ socket: wire, ciphers, rejectUnauthorized: false })
   secure.on('error', () => {}).resume()
