@@ -21,7 +21,7 @@ export class StreamFileSync {
     this.syncPath = syncPath
   }
 
-  /** Begins a sync for the sequence numbers `seen`, and returns those for which the last one was begun. */
+  /** Begins a sync for the sequence numbers `seen`, and returns those of the last sync that has ended. */
   sync(seen: readonly number[]): readonly number[] {
     if (!this.isSyncing && seen !== this.synced) void this.syncInBackground(seen)
     return this.synced

@@ -5,7 +5,7 @@
 // or a thousand tiny records, over all of them at once. But that work shows afterwards, as a new secret, an
 // error or a decrypted record. After some of it in one round, the sockets of all clients that have not logged
 // in are no longer read, and go on when the thread has time for them. A client that has logged in is held
-// only for its own records.
+// only for its own records. One of HTTPS logs in with each request, so its socket stays that of a stranger.
 //
 // This uses `reading`, `readStop` and `readStart` of a socket's handle and `_parent` of a TLS socket. They are
 // not documented, but the same in Node.js 20 to 26.
