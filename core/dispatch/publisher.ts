@@ -10,6 +10,8 @@ import {
   publishEntryAt,
   Record,
 } from '../../shared/bus/wire.ts'
+import { copyWords } from '../../shared/bytes/copy.ts'
+import { matchesAt, viewOf } from '../../shared/bytes/view.ts'
 import type { Refusal } from '../../shared/errors.ts'
 import { channelRefusal, ReplyCode } from '../../shared/errors.ts'
 import { NativePart, routingSize, topicToRoutingKey } from '../../shared/message/native-part.ts'
@@ -30,7 +32,7 @@ import type { GatewayEnd, ShardChannel } from '../state/connections.ts'
 import type { Destinations } from '../state/destinations.ts'
 import { newDestinations } from '../state/destinations.ts'
 import type { PublishRoute } from '../state/route-cache.ts'
-import { RouteCache, sameKey } from '../state/route-cache.ts'
+import { RouteCache } from '../state/route-cache.ts'
 import type { RouteCounts } from '../state/shard-counters.ts'
 import { smallBody } from '../state/shard-counters.ts'
 import type { ShardState } from '../state/shard-state.ts'
@@ -400,14 +402,16 @@ export class Publisher {
 
   // HOT: once per publish
   private resolve(channel: ShardChannel, words: Int32Array, e: number): PublishRoute {
-    const bytes = this.context.arena.slab(words[e] as number)
+    const view = this.context.arena.slabView(words[e] as number)
+    const bytes = view.bytes as Buffer
     const at = words[e + 1] as number
     const size = routingSize(bytes, at, words[e + 2] as number, words[e + 3] as number)
     const last = channel.lastRoute
     if (
       last !== undefined &&
       last.version === this.context.topology.version &&
-      sameKey(channel.lastKey, channel.lastKeySize, bytes, at, size)
+      size === channel.lastKeySize &&
+      matchesAt(view, at, channel.lastKey, size)
     ) {
       return last
     }
@@ -446,8 +450,8 @@ export class Publisher {
       if (!this.dependsOnClient) this.cache.add(scope, bytes, at, size, found)
     }
     if (size <= keyBytesMax) {
-      if (channel.lastKey.length === 0) channel.lastKey = new Uint8Array(keyBytesMax)
-      for (let i = 0; i < size; i++) channel.lastKey[i] = bytes[at + i] as number
+      if (channel.lastKey.size === 0) channel.lastKey = viewOf(new Uint8Array(keyBytesMax))
+      copyWords(this.context.arena.slabView(words[e] as number), at, channel.lastKey, 0, size)
       channel.lastKeySize = size
       channel.lastRoute = found
     }

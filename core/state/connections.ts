@@ -6,6 +6,8 @@ import type { LinkMemory } from '../../shared/bus/link.ts'
 import { RingReader, RingWriter } from '../../shared/bus/ring.ts'
 import type { SlabReclaimer } from '../../shared/bus/slab-reclaimer.ts'
 import { noBytes } from '../../shared/bytes/empty.ts'
+import type { ByteView } from '../../shared/bytes/view.ts'
+import { viewOf } from '../../shared/bytes/view.ts'
 import type { ClientProtocol } from '../../shared/statistics/client-protocols.ts'
 import type { UserRecord, VhostRecord } from '../../shared/topology/records.ts'
 import type { Rights } from '../../shared/topology/rights.ts'
@@ -160,7 +162,7 @@ export class ShardChannel implements ConsumerChannel, Receipt {
    * Exchange name and routing key of the last publish, and its route. Most channels publish many
    * messages with the same ones, so this saves looking into the route cache.
    */
-  lastKey: Uint8Array
+  lastKey: ByteView
   lastKeySize: number
   lastRoute: PublishRoute | undefined
   readonly held: TransactedPublish[]
@@ -204,7 +206,7 @@ export class ShardChannel implements ConsumerChannel, Receipt {
     this.publishes = false
     this.publisher = undefined
     this.timedOut = false
-    this.lastKey = noBytes
+    this.lastKey = viewOf(noBytes)
     this.lastKeySize = -1
     this.lastRoute = undefined
     this.held = []

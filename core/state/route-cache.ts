@@ -72,8 +72,7 @@ export class RouteCache<Remembered> {
     for (;;) {
       const entry = this.entries[slot]
       if (entry === undefined) return undefined
-      if (entry.scope === scope && sameKey(entry.key, entry.key.length, bytes, at, size))
-        return entry.route
+      if (entry.scope === scope && sameKey(entry.key, bytes, at, size)) return entry.route
       slot = (slot + 1) & (slots - 1)
     }
   }
@@ -104,16 +103,9 @@ function emptySlots(count: number): undefined[] {
   return new Array<undefined>(count).fill(undefined)
 }
 
-// HOT: once per publish
-/** Whether `key[0, keySize)` equals `bytes[at, at + size)`. */
-export function sameKey(
-  key: Uint8Array,
-  keySize: number,
-  bytes: Uint8Array,
-  at: number,
-  size: number,
-): boolean {
-  if (keySize !== size) return false
+/** Whether `key` equals `bytes[at, at + size)`. */
+function sameKey(key: Uint8Array, bytes: Uint8Array, at: number, size: number): boolean {
+  if (key.length !== size) return false
   for (let i = 0; i < size; i++) if (key[i] !== bytes[at + i]) return false
   return true
 }

@@ -48,7 +48,7 @@ export class BlockOutbox implements Outbox {
 
   // HOT: once per delivery
   reserve(size: number): void {
-    if (this.bytes.length - this.at < size) this.takeBlock(size)
+    if (this.dataView.size - this.at < size) this.takeBlock(size)
   }
 
   view(bytes: Uint8Array, onSent: () => void): void {

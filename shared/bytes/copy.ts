@@ -4,8 +4,8 @@ import { Buffer } from 'node:buffer'
 import type { ByteView } from './view.ts'
 import { viewOf } from './view.ts'
 
-/** Up to this size, copying four bytes at a time is faster than one call for all of them. */
-export const WORD_COPY_MAX = 128
+/** Up to this size, copying word by word is faster than one call for all bytes. */
+export const WORD_COPY_MAX = 256
 
 // HOT: no allocation up to WORD_COPY_MAX, one view above; bench/micro/message-path.ts
 /** Copies `n` bytes of `src` at `from` to `dst` at `to`. The two ranges must not overlap. */
@@ -37,6 +37,28 @@ export function copyViewed(
 
 /** As copyViewed, for ranges that are known to be short. */
 export function copyWords(src: DataView, from: number, dst: DataView, to: number, n: number): void {
+  if (n < 8) {
+    copyIntegers(src, from, dst, to, n)
+    return
+  }
+  // Each step copies two doubles, since V8 checks both views again after every write. The steps go
+  // from the end to the start, and the last one may overlap the one before it.
+  const second = n < 16 ? (n - 8) | 0 : 8
+  for (let i = (n - 8 - second) | 0; ; i = i > 16 ? (i - 16) | 0 : 0) {
+    const a = src.getFloat64((from + i) | 0, true)
+    const b = src.getFloat64((from + i + second) | 0, true)
+    // A double keeps its bits on the way, unless they mean "not a number".
+    if (Number.isNaN(a) || Number.isNaN(b)) {
+      copyIntegers(src, from, dst, to, n)
+      return
+    }
+    dst.setFloat64((to + i) | 0, a, true)
+    dst.setFloat64((to + i + second) | 0, b, true)
+    if (i === 0) return
+  }
+}
+
+function copyIntegers(src: DataView, from: number, dst: DataView, to: number, n: number): void {
   if (n < 4) {
     for (let i = 0; i < n; i++) dst.setUint8(to + i, src.getUint8(from + i))
     return

@@ -13,6 +13,8 @@ export interface ByteView extends DataView {
   readonly bytes: Uint8Array
   /** The same as `buffer`, whose getter is a call into V8's runtime. */
   readonly memory: ArrayBufferLike
+  /** The same as `byteLength`, whose getter is a call too. */
+  readonly size: number
   readonly isShared: boolean
 }
 
@@ -36,6 +38,7 @@ function attachView(bytes: Uint8Array): ByteView {
   }
   view.bytes = bytes
   view.memory = buffer
+  view.size = bytes.length
   view.isShared = buffer instanceof SharedArrayBuffer
   // The property is not enumerable, so that tests which compare arrays compare only their bytes.
   Object.defineProperty(bytes, 'dataView', { value: view })
@@ -45,10 +48,13 @@ function attachView(bytes: Uint8Array): ByteView {
 // HOT: once or twice per message
 /** Whether the `size` bytes of `view` at `at` equal the first `size` bytes of `other`. */
 export function matchesAt(view: DataView, at: number, other: DataView, size: number): boolean {
-  let i = 0
-  for (; i + 4 <= size; i += 4) {
-    if (view.getInt32(at + i, true) !== other.getInt32(i, true)) return false
+  if (size < 4) {
+    for (let i = 0; i < size; i++) if (view.getUint8(at + i) !== other.getUint8(i)) return false
+    return true
   }
-  for (; i < size; i++) if (view.getUint8(at + i) !== other.getUint8(i)) return false
-  return true
+  // Keys mostly differ at their ends, so that is where this begins.
+  for (let i = (size - 4) | 0; i > 0; i = (i - 4) | 0) {
+    if (view.getInt32((at + i) | 0, true) !== other.getInt32(i, true)) return false
+  }
+  return view.getInt32(at, true) === other.getInt32(0, true)
 }

@@ -80,7 +80,7 @@ export function encodeDelivery(
 ): number {
   // This does not use the put functions below, since V8 would not inline all of them here. The
   // remaining calls would take a third of the time.
-  const tagSize = consumerTag.byteLength
+  const tagSize = consumerTag.size
   view.setInt32(outAt, (FrameType.method << 24) | (channel << 8))
   view.setInt32(outAt + 3, DELIVER_FIXED_SIZE - FRAME_OVERHEAD + tagSize + exchangeAndKeySize)
   view.setInt32(outAt + 7, BASIC_DELIVER)

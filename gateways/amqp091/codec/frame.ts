@@ -200,7 +200,8 @@ export class FrameDecoder {
     this.source = Source.chunk
     this.frameAt = at
     this.at = payloadAt + size + 1
-    this.bytes = this.chunk
+    // Storing an object in a field costs a call into the garbage collector.
+    if (this.bytes !== this.chunk) this.bytes = this.chunk
     this.channel = view.getUint16(at + 1)
     return this.parse(type, view, payloadAt, size)
   }

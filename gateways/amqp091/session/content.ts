@@ -121,13 +121,20 @@ export class ContentAssembly {
       return messageTooLarge(bodySize, client.settings.messageSizeMax)
     }
     scan.scanView(view, decoder.propsAt, decoder.propsSize)
-    const error = this.prepareProperties(decoder)
-    if (error !== undefined) return error
+    let props = view
+    let { propsAt, propsSize } = decoder
+    let extraSize = 0
+    if (needsCheck(scan)) {
+      const error = this.prepareProperties(decoder)
+      if (error !== undefined) return error
+      props = viewOf(stored.props)
+      propsAt = stored.propsAt
+      propsSize = stored.propsSize
+      extraSize = stored.extra.length
+    }
     const { exchangeAndKeyAt, exchangeSize, routingKeySize } = decoder
     const link =
       channel.bus.link ?? this.chooseLink(bytes, exchangeAndKeyAt, exchangeSize, routingKeySize)
-    const { props, propsSize } = stored
-    const extraSize = stored.extra.length
     const { slabs } = link
     if (!slabs.take(exchangeAndKeySize + extraSize + propsSize + bodySize)) {
       return this.waitForMemory()
@@ -137,8 +144,7 @@ export class ContentAssembly {
     copyViewed(view, exchangeAndKeyAt, to, at, exchangeAndKeySize)
     const propsTo = at + exchangeAndKeySize + extraSize
     if (extraSize > 0) copyViewed(viewOf(stored.extra), 0, to, at + exchangeAndKeySize, extraSize)
-    const propsView = props === bytes ? view : viewOf(props)
-    copyViewed(propsView, stored.propsAt, to, propsTo, propsSize)
+    copyViewed(props, propsAt, to, propsTo, propsSize)
     copyViewed(view, decoder.bodyAt, to, propsTo + propsSize, bodySize)
     const flags = (decoder.mandatory ? EntryFlag.mandatory : 0) | this.scannedFlags()
     channel.bus.announce(flags, slab, at, exchangeAndKeySize, extraSize, propsSize, bodySize)

@@ -41,7 +41,7 @@ export function writeDelivery(
   const bodySize = words[at + 5] as number
   const entryAt = words[at + 1] as number
   const out = client.out
-  const headSize = deliverFrameSize(consumerTag.byteLength, exchangeAndKeySize)
+  const headSize = deliverFrameSize(consumerTag.size, exchangeAndKeySize)
   if (isPlain(client, propsSize, bodySize, words[at + 6] as number)) {
     const tailSize = bodySize === 0 ? 0 : bodySize + FRAME_OVERHEAD
     out.reserve(headSize + headerFrameSize(propsSize) + tailSize)

@@ -21,7 +21,7 @@ function bytesPerOp(micro: Micro): number {
 }
 
 const micros = [...codecMicros(), ...ringMicros(), ...queueMicros(), ...topicTrieMicros(true)]
-// Copying more than 128 bytes takes a view, once per large body.
+// Copying more than 256 bytes takes a view, once per large body.
 const small = micros.filter(({ name }) => !name.includes('encode deliver 1 KiB'))
 
 test.each(small)('$name makes no object per message', (micro) => {

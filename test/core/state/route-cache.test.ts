@@ -3,7 +3,7 @@
 import { describe, expect, test } from 'vitest'
 import type { Destinations } from '../../../core/state/destinations.ts'
 import { newDestinations } from '../../../core/state/destinations.ts'
-import { RouteCache, sameKey } from '../../../core/state/route-cache.ts'
+import { RouteCache } from '../../../core/state/route-cache.ts'
 
 const version = 7
 
@@ -78,15 +78,4 @@ describe('the route cache', () => {
     // It holds 32768 at most, so it was emptied once; what came after that is there.
     expect(kept).toBe(count - 32_768)
   })
-})
-
-test('keys are the same when their sizes and all their bytes are', () => {
-  const key = Buffer.from('abcd')
-  const bytes = Buffer.from('xabcdx')
-  expect(sameKey(key, 4, bytes, 1, 4)).toBe(true)
-  expect(sameKey(key, 3, bytes, 1, 3)).toBe(true)
-  expect(sameKey(key, 4, bytes, 1, 3)).toBe(false)
-  expect(sameKey(key, 4, bytes, 0, 4)).toBe(false)
-  expect(sameKey(key, 0, bytes, 5, 0)).toBe(true)
-  expect(sameKey(key, -1, bytes, 5, 0)).toBe(false)
 })

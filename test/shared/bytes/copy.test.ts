@@ -18,7 +18,9 @@ describe('copyBytes', () => {
   ]
   for (const [name, src] of sources) {
     test(`copies any size from ${name} memory and touches nothing else`, () => {
-      const sizes = [0, 1, 7, 8, 9, 31, 64, 127, 128, 129, 255, 256, 257, 1000, 4096, 5000]
+      const sizes = [
+        0, 1, 7, 8, 9, 15, 16, 17, 31, 33, 64, 127, 128, 129, 255, 256, 257, 1000, 4096, 5000,
+      ]
       for (const shared of [false, true]) {
         for (const size of sizes) {
           for (const [from, to] of [
@@ -39,4 +41,23 @@ describe('copyBytes', () => {
       }
     })
   }
+
+  // A processor may change such bits when it loads them as a number.
+  test.each([
+    ['a signalling NaN', '010000000000f07f'],
+    ['a quiet NaN with a payload', 'efbeadde0000f8ff'],
+    ['the NaN that V8 uses for holes in arrays', 'fffff7fffffff7ff'],
+    ['minus zero', '0000000000000080'],
+    ['a subnormal number', '0100000000000000'],
+  ])('keeps the bytes of %s, wherever they are', (_, hex) => {
+    for (let size = 8; size <= 70; size++) {
+      for (let at = 0; at + 8 <= size; at++) {
+        const src = Buffer.from(source.subarray(0, size))
+        src.write(hex, at, 'hex')
+        const dst = Buffer.alloc(size)
+        copyBytes(src, 0, dst, 0, size)
+        if (!dst.equals(src)) expect(dst).toEqual(src)
+      }
+    }
+  })
 })

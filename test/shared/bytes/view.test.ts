@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { viewOf } from '../../../shared/bytes/view.ts'
+import { matchesAt, viewOf } from '../../../shared/bytes/view.ts'
 
 describe('viewOf', () => {
   test('covers exactly the memory of the array and is made once', () => {
@@ -19,4 +19,16 @@ describe('viewOf', () => {
     expect(bytes).toEqual(Uint8Array.of(1, 2))
     expect(Object.keys(bytes)).toEqual(['0', '1'])
   })
+})
+
+test('matchesAt finds a difference in any byte, and looks at no others', () => {
+  for (let size = 0; size <= 13; size++) {
+    const key = Uint8Array.from({ length: 16 }, (_, i) => i + 1)
+    for (let changed = 0; changed < 19; changed++) {
+      const bytes = Uint8Array.of(0, 0, 0, ...key)
+      bytes[changed] = 0xff
+      const isOutside = changed < 3 || changed >= 3 + size
+      expect(matchesAt(viewOf(bytes), 3, viewOf(key), size)).toBe(isOutside)
+    }
+  }
 })
