@@ -1,6 +1,8 @@
 // MQTT sessions: what outlives a connection, and who gets what of a shared subscription.
 
 import { connect as amqpConnect } from 'amqplib'
+import type { Packet } from 'mqtt-packet'
+import { generate } from 'mqtt-packet'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { receivedQueue, receivedQueues } from '../../gateways/mqtt/mapping/topic.ts'
 import type { Broker } from '../support/broker.ts'
@@ -104,6 +106,32 @@ describe.each(mqttProfiles)('MQTT sessions [$title]', ({ settings, shards }) => 
     await third.packet('pingresp')
     // A PUBREL may come once more than is needed, never a message.
     expect(third.packets.filter(({ cmd }) => cmd === 'publish')).toEqual([])
+  })
+
+  test('get no message of QoS 2 again that they completed right before they left', async () => {
+    const topic = name('t')
+    const session = { clientId: name('session'), clean: false }
+    const first = await clients.login(4, session)
+    first.send({ cmd: 'subscribe', messageId: 1, subscriptions: [{ topic, qos: 2 }] })
+    await first.packet('suback')
+    const { client } = await clients.connect()
+    await client.publishAsync(topic, 'once', { qos: 2 })
+    const { messageId = 0 } = await first.packet('publish')
+    first.send({ cmd: 'pubrec', messageId })
+    await first.packet('pubrel')
+    first.close()
+    // The broker reads all this before the queue has delivered the message to the new connection.
+    const second = await clients.raw()
+    const packets: Packet[] = [
+      connectPacket(4, session),
+      { cmd: 'pubcomp', messageId },
+      { cmd: 'disconnect' },
+    ]
+    second.write(Buffer.concat(packets.map((packet) => generate(packet))))
+    await second.untilClosed()
+    const third = await clients.login(4, session)
+    await client.publishAsync(topic, 'next', { qos: 2 })
+    expect(String((await third.packet('publish')).payload)).toBe('next')
   })
 
   test('are sent retained messages again that they have not acknowledged', async () => {

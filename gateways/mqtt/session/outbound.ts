@@ -51,9 +51,11 @@ export class ConsumedQueue implements DeliveryEvents {
   arrivedTo: number
   syncedTo: number
   isSyncing: boolean
+  /** Its shard is being asked whether messages wait in it. */
+  isAsked = false
   /**
    * Packet ids, by position, of messages that the client has received on an earlier connection and
-   * whose delivery has not come again yet.
+   * whose delivery has not come again yet. An id is negated once the client has completed it.
    */
   readonly released: Map<number, number>
   private readonly outbound: Outbound
@@ -174,6 +176,7 @@ export class Outbound {
     } as const
     bus.requestMeanwhile(shard, op, (reply) => {
       if (reply.error !== undefined) this.drop(consumed)
+      else this.forgetCompleted(consumed)
       done(reply.error === undefined)
     })
   }
@@ -304,13 +307,13 @@ export class Outbound {
     const deliveryId = inflight.deliveryIds[slot] as number
     const shard = this.shardOf(slot)
     if (!client.durable || position === 0) {
+      if (deliveryId !== 0) this.hasUnsyncedQos2 = true
       this.settleAndForget(slot, Outcome.complete)
     } else if (deliveryId === 0) {
-      // The delivery of this message may still come again. It is settled then (see `takePacketId`).
+      // The delivery of this message may still come again, so its note stays (see `forgetCompleted`).
       inflight.remove(slot)
       const givenShard = givenShardOf(packetId, client.bus.port.shardCount)
-      this.releasedIn(givenShard).set(position, completed)
-      this.store.removeReleased(packetId)
+      this.releasedIn(givenShard).set(position, -packetId)
     } else {
       this.settleAndForget(slot, Outcome.complete)
       this.settled.push({ shard, packetId })
@@ -461,8 +464,10 @@ export class Outbound {
     deliveryId: number,
     link: GatewayLink,
   ): void {
-    if (packetId === completed) {
+    if (packetId < 0) {
       this.client.settle(link.shard, deliveryId, Outcome.complete)
+      this.settled.push({ shard: link.shard, packetId: -packetId })
+      this.sync()
       return
     }
     const slot = this.inflight.find(packetId)
@@ -495,6 +500,7 @@ export class Outbound {
       if (!this.deliver(consumed, link, words, at + waitingHead, deliveryId, flags)) return
       waiting.shift()
     }
+    for (const consumed of this.consumedQueues) this.forgetCompleted(consumed)
     this.onAcknowledged()
   }
 
@@ -517,6 +523,25 @@ export class Outbound {
     if (this.isRetained(slot)) this.store.removeSent(this.inflight.idAt(slot))
     this.inflight.remove(slot)
     if (consumed !== undefined && consumed.givenShard >= 0) this.sharedQos2?.onCompleted()
+  }
+
+  /** Removes the notes of completed messages that will not come again, since the queue is past them or empty. */
+  private forgetCompleted(consumed: ConsumedQueue): void {
+    const { released, queue, shard } = consumed
+    if (released.size === 0 || consumed.isAsked || ![...released.values()].some((id) => id < 0))
+      return
+    const { bus } = this.client
+    consumed.isAsked = true
+    bus.requestMeanwhile(shard, { op: 'describeQueue', connection: bus.slot, queue }, (reply) => {
+      consumed.isAsked = false
+      if (reply.error !== undefined || this.waiting.count > 0) return
+      for (const [position, packetId] of released) {
+        if (packetId > 0 || (reply.messages > 0 && position >= consumed.arrivedTo)) continue
+        released.delete(position)
+        this.settled.push({ shard, packetId: -packetId })
+      }
+      this.sync()
+    })
   }
 
   /**
@@ -607,8 +632,6 @@ const sharedMax = 20
 /** How many messages are fetched in addition to twice the number that the client takes. */
 const aheadMin = 32
 const noQueue = 65535
-/** Stands in `released` for a packet id whose message the client has completed. */
-const completed = 0
 const form: PublishForm = {
   version: 4,
   qos: 0,
