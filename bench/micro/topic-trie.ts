@@ -66,6 +66,7 @@ function makeQueue(vhost: VhostRecord, id: number): QueueRecord {
     durable: true,
     autoDelete: false,
     owner: undefined,
+    declarer: undefined,
     arguments: EMPTY_TABLE,
     policy: undefined,
     operatorPolicy: undefined,

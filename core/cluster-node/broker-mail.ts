@@ -19,7 +19,7 @@ export interface BrokerStart {
 
 export type BrokerMail =
   /** The replica has all that was ever committed, and writes are taken. This is the first mail. */
-  | { readonly mail: 'start' }
+  | { readonly mail: 'start'; readonly gateways: number }
   | { readonly mail: 'members'; readonly members: readonly ClusterMember[] }
   | { readonly mail: 'commitMembers'; readonly list: MemberList }
   /** An operator's command, whose answer goes to `port`. */

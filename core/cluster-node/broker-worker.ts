@@ -40,7 +40,7 @@ setEnvironmentData(replicationKey, replication)
 const disk = openReplicatedDisk(replication)
 const signal = new StartSignal(replication.signal)
 const log = createLog((level, msg, fields) => report({ about: 'log', level, msg, fields }))
-void start(once(main, 'message').then(takeFiles))
+void start(once(main, 'message').then(([mail]) => takeFiles(mail)))
 
 /** The threads are started at once, unless the cluster is new. They wait until `takeFiles` lets them go. */
 async function start(taken: Promise<ClusterFacts>): Promise<void> {
@@ -58,7 +58,7 @@ async function start(taken: Promise<ClusterFacts>): Promise<void> {
 }
 
 /** The node leads now. */
-function takeFiles(): ClusterFacts {
+function takeFiles({ gateways }: Extract<BrokerMail, { mail: 'start' }>): ClusterFacts {
   // The last leader may have died between committing a list and telling the others.
   const list = readCommittedMembers(replica)
   if (list !== undefined) report({ about: 'members', list })
@@ -68,7 +68,7 @@ function takeFiles(): ClusterFacts {
     replaceFile(disk, factsFile(replica), Buffer.from(JSON.stringify(facts)))
   const stoppedCleanly = hasCleanStop(replication.folder)
   if (stoppedCleanly) disk.remove(join(replication.folder, cleanStop))
-  signal.give(stoppedCleanly)
+  signal.give({ stoppedCleanly, gateways })
   reportDirectory(log, { ...directoryWith(facts), existed: stored !== undefined, stoppedCleanly })
   return facts
 }

@@ -93,7 +93,7 @@ export class ClusterNode {
       isOtherServerCurrent: () =>
         membership.alive(performance.now()).some((other) => other.isServerCurrent),
       freeSpace: this.freeSpace,
-      onLead: (leader) => this.leadership.broker?.start(leader),
+      onLead: (leader) => this.leadership.broker?.start(leader, this.nodesInService()),
       onDeposed: () => this.leadership.stepDown('another node has taken over'),
       onApplied: (id, ops) => this.leadership.onApplied(id, ops),
       onBroken: (error) => onFatal(`the replica cannot be synced to disk: ${String(error)}`),
@@ -218,6 +218,11 @@ export class ClusterNode {
     } catch (error) {
       onFatal(`the list of members cannot be stored: ${(error as Error).message}`)
     }
+  }
+
+  private nodesInService(): number {
+    const now = performance.now()
+    return [this.status(now), ...this.membership.alive(now)].filter((node) => node.inService).length
   }
 
   private hasLease(): boolean {

@@ -92,10 +92,11 @@ export class LeaderBroker {
     return this.state === 'waiting' || this.writes.isWaiting
   }
 
-  start(leader: Leader): void {
+  /** `gateways`: how many nodes serve clients, which the broker has to wait for. */
+  start(leader: Leader, gateways: number): void {
     this.leader = leader
     this.state = 'starting'
-    this.post({ mail: 'start' })
+    this.post({ mail: 'start', gateways })
   }
 
   onApplied({ epoch }: BlockId, ops: number): void {

@@ -1,4 +1,4 @@
-// The gateway that serves AMQP and STOMP on a cluster node. It is a process of its own, as with
+// The gateway that serves AMQP, MQTT and STOMP on a cluster node. It is a process of its own, as with
 // `gateways.amqp.isolation = process`, whose bridge leads to the leader. So it outlives any leader.
 
 import type { ChildProcess } from 'node:child_process'
@@ -16,7 +16,7 @@ import { arenaBytes, availableBytes, highWatermarkBytes } from '../supervisor/me
 import { readWhile } from './relay.ts'
 
 /** Clients of the other services are forwarded to the leader byte by byte (client-listeners.ts). */
-export const localServices = ['amqp', 'stomp'] as const
+export const localServices = ['amqp', 'mqtt', 'stomp'] as const
 
 /** A connection to the shards of the leader. */
 export interface Uplink {

@@ -27,6 +27,7 @@ export class RemoteGateways {
   private readonly bridges: Map<string, () => void> = new Map()
   /** Far above the numbers that the supervisor gives to its own links. */
   private lastLink = 1_000_000
+  private isHandingOver = false
 
   constructor(supervisor: Supervisor, token: Uint8Array) {
     this.supervisor = supervisor
@@ -44,6 +45,7 @@ export class RemoteGateways {
   }
 
   async close(): Promise<void> {
+    this.isHandingOver = true
     this.server.close()
     const deadline = performance.now() + handOverMs
     while (this.bridges.size > 0 && performance.now() < deadline) await delay(2)
@@ -69,7 +71,7 @@ export class RemoteGateways {
       bridge.close()
       socket.removeAllListeners('data').destroySoon()
       for (const [shard, { id }] of start.links.entries()) {
-        supervisor.tellShard(shard, { mail: 'gatewayLost', link: id })
+        supervisor.tellShard(shard, { mail: 'gatewayLost', link: id, isMoving: this.isHandingOver })
       }
     }
     bridges.set(node, end)

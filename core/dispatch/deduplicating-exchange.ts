@@ -4,6 +4,7 @@
 
 import type { DeduplicationSettings } from '../../shared/queue-settings.ts'
 import type { ExchangeRecord } from '../../shared/topology/records.ts'
+import { isStored } from '../../shared/topology/records.ts'
 import type { JournalContext, JournalOwner } from '../dedup/id-journal.ts'
 import { IdJournal } from '../dedup/id-journal.ts'
 import type { SeenId } from '../dedup/id-window.ts'
@@ -48,7 +49,7 @@ export class DeduplicatingExchange implements JournalOwner {
     this.open = new Map()
     this.settings = settings
     this.journal =
-      record.durable && settings.durable ? new IdJournal(-record.id, context, this) : undefined
+      isStored(record) && settings.durable ? new IdJournal(-record.id, context, this) : undefined
   }
 
   configure(settings: DeduplicationSettings): void {

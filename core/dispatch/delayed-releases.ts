@@ -4,6 +4,7 @@
 
 import { entryWords, extentsMax } from '../../shared/bus/wire.ts'
 import type { ExchangeRecord } from '../../shared/topology/records.ts'
+import { isStored } from '../../shared/topology/records.ts'
 import type { DelayContext } from '../delay/delayed-messages.ts'
 import { DelayedMessages, dueBytes } from '../delay/delayed-messages.ts'
 import { EntryCopier } from '../message/entry-copier.ts'
@@ -57,7 +58,7 @@ export class DelayedReleases {
       return
     }
     if (!exchange.delayed) return
-    const messages = new DelayedMessages(exchange.id, exchange.durable, this.contextOf(exchange))
+    const messages = new DelayedMessages(exchange.id, isStored(exchange), this.contextOf(exchange))
     this.exchanges.set(exchange.id, exchange)
     this.state.delayed.set(exchange.id, messages)
   }

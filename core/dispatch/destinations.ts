@@ -28,7 +28,8 @@ export function destinationsOf(state: ShardState, route: Route): Destinations {
 
 export function addQueue(state: ShardState, to: Destinations, queue: RoutedQueue): void {
   const { shard, id } = queue
-  if (queue.type === 'quorum') to.persists = true
+  const isDeclaredClassic = queue.type === 'classic' && id > 0
+  if (queue.type === 'quorum' || (state.persistsAll && isDeclaredClassic)) to.persists = true
   if (shard !== state.shard) return addRemoteQueue(state, to, shard, id)
   const found = state.queues.get(id)
   if (found !== undefined) addLocal(to, found)
@@ -38,6 +39,7 @@ export function addQueue(state: ShardState, to: Destinations, queue: RoutedQueue
 function addDelaying(state: ShardState, to: Destinations, exchange: ExchangeRecord): void {
   const delayed = state.delayed.get(exchange.id)
   if (delayed === undefined) return
+  if (state.persistsAll) to.persists = true
   to.delays = true
   to.needsRoom = true
   to.isOpen = true

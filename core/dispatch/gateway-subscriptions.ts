@@ -210,6 +210,7 @@ function recordOf(id: number, vhost: VhostRecord, shard: number): QueueRecord {
     durable: false,
     autoDelete: false,
     owner: undefined,
+    declarer: undefined,
     arguments: EMPTY_TABLE,
     policy: undefined,
     operatorPolicy: undefined,

@@ -1,12 +1,16 @@
-// What a gateway has open on one shard of the leader: connections, their channels, and their consumers.
+// What a gateway has open on one shard of the leader: connections, their channels and consumers, and the
+// subscriptions that its MQTT clients of QoS 0 share.
 
 import type { ControlOp, OpOf } from '../../shared/bus/control.ts'
+import type { Replies } from '../../shared/bus/replies.ts'
 
 export interface OpenConnection {
   op: OpOf<'openConnection'>
   readonly channels: Set<OpenChannel>
-  /** What the connection has that is lost with its leader, if anything. */
-  loss: string | undefined
+  /** Some of its exclusive queues, each with whether it is auto-delete. The next leader checks that it has them. */
+  readonly exclusiveQueues: Map<string, boolean>
+  /** The MQTT client id, once no other connection has it. */
+  clientId: string | undefined
   /** The shard waits for the gateway to say what the user may do. */
   isAsked: boolean
   /** The shard has told the gateway not to read from it. */
@@ -20,6 +24,11 @@ export interface OpenChannel {
   readonly consumers: Set<OpenConsumer>
   /** The records of publishes that wait for a confirm, oldest first. */
   readonly unconfirmed: Buffer[]
+  /** The same for those of a transaction that is not committed. */
+  readonly uncommitted: Buffer[]
+  /** The global prefetch, and how many tokens for it the shard has. */
+  limit: number
+  tokens: number
   confirmed: number
   confirmedBase: number
   lastDelivery: number
@@ -29,39 +38,59 @@ export interface OpenChannel {
 }
 
 export interface OpenConsumer {
-  readonly op: OpOf<'consume'>
+  op: OpOf<'consume'>
   readonly channel: OpenChannel
+  /** The answer to `op`, if it has come. */
+  reply: Replies['consume'] | undefined
+  /** In a stream, the offset behind the last delivery, if there was one. */
+  nextOffset: number | undefined
   /** The delivery-count of AMQP 1.0, and the last credit that the receiver has given. */
   count: number
   countBase: number
   credit: { readonly count: number; readonly credit: number; flags: number } | undefined
 }
 
+export interface OpenSubscription {
+  readonly op: OpOf<'openSubscription'>
+  /** By their filters. All have the same exchange. */
+  readonly bindings: Map<string, OpOf<'bindSubscription'>>
+}
+
+/** A leader deletes the oldest exclusive queues of a connection first, so it is enough to check some. */
+const checkedQueuesMax = 100
+
 export class OpenSessions {
   readonly connections: Map<number, OpenConnection> = new Map()
   readonly channels: Map<number, OpenChannel> = new Map()
   readonly consumers: Map<number, OpenConsumer> = new Map()
+  /** Their numbers are those of consumers. */
+  readonly subscriptions: Map<number, OpenSubscription> = new Map()
 
-  /** Notes an op that the shard has carried out. */
-  apply(op: ControlOp): void {
-    if (op.op === 'openConnection') {
-      this.connections.set(op.connection, {
-        op,
-        channels: new Set(),
-        loss: undefined,
-        isAsked: false,
-        isPaused: false,
-      })
-    } else if (op.op === 'closeConnection') this.removeConnection(op.connection)
-    else if (op.op === 'openChannel') this.addChannel(op)
-    else if (op.op === 'closeChannel') this.removeChannel(op.channel)
-    else if (op.op === 'cancel') this.removeConsumer(op.consumer)
-    const connection = this.connectionOf(op)
-    if (connection === undefined) return
-    connection.loss ??= lossOf(op)
-    if (op.op === 'permissionsAnswered') connection.isAsked = false
-    else if (op.op === 'recheckAccess')
-      connection.op = { ...connection.op, ...op, op: 'openConnection' }
+  /** Notes an op that the shard has carried out. A notice has an empty reply. */
+  apply(op: ControlOp, reply: object): void {
+    switch (op.op) {
+      case 'openConnection':
+        return this.addConnection(op)
+      case 'closeConnection':
+        return this.removeConnection(op.connection)
+      case 'openChannel':
+        return this.addChannel(op)
+      case 'closeChannel':
+        return this.removeChannel(op.channel)
+      case 'cancel':
+        return this.removeConsumer(op.consumer)
+      case 'consume':
+      case 'setPrefetch':
+        return this.changeConsumer(op, reply)
+      case 'globalPrefetch':
+        return this.setLimit(op)
+      case 'openSubscription':
+      case 'bindSubscription':
+      case 'unbindSubscription':
+        return this.changeSubscription(op)
+      default:
+        return this.changeConnection(op, reply)
+    }
   }
 
   connectionOf(op: ControlOp): OpenConnection | undefined {
@@ -73,20 +102,84 @@ export class OpenSessions {
   addConsumer(op: OpOf<'consume'>): void {
     const channel = this.channels.get(op.channel)
     if (channel === undefined) return
-    const consumer = { op, channel, count: 0, countBase: 0, credit: undefined }
+    const consumer = {
+      op,
+      channel,
+      reply: undefined,
+      nextOffset: undefined,
+      count: 0,
+      countBase: 0,
+      credit: undefined,
+    }
     channel.consumers.add(consumer)
     this.consumers.set(op.consumer, consumer)
   }
 
   removeConsumer(slot: number): void {
     const consumer = this.consumers.get(slot)
-    consumer?.channel.consumers.delete(consumer)
     this.consumers.delete(slot)
+    this.subscriptions.delete(slot)
+    if (consumer === undefined) return
+    const { channel, op } = consumer
+    channel.consumers.delete(consumer)
+    const { exclusiveQueues } = channel.connection
+    if (exclusiveQueues.get(op.queue) === true) exclusiveQueues.delete(op.queue)
   }
 
   removeConnection(slot: number): void {
     for (const { op } of this.connections.get(slot)?.channels ?? []) this.removeChannel(op.channel)
     this.connections.delete(slot)
+  }
+
+  private addConnection(op: OpOf<'openConnection'>): void {
+    this.connections.set(op.connection, {
+      op,
+      channels: new Set(),
+      exclusiveQueues: new Map(),
+      clientId: undefined,
+      isAsked: false,
+      isPaused: false,
+    })
+  }
+
+  private changeConnection(op: ControlOp, reply: object): void {
+    const connection = this.connectionOf(op)
+    if (connection === undefined) return
+    const { exclusiveQueues } = connection
+    if (op.op === 'permissionsAnswered') connection.isAsked = false
+    else if (op.op === 'recheckAccess')
+      connection.op = { ...connection.op, ...op, op: 'openConnection' }
+    else if (op.op === 'takeClientId' && (reply as Replies['takeClientId']).taken)
+      connection.clientId = op.name
+    else if (op.op === 'queueDelete') exclusiveQueues.delete(op.queue)
+    else if (op.op === 'queueDeclare' && op.exclusive && !op.passive) {
+      if (exclusiveQueues.size < checkedQueuesMax)
+        exclusiveQueues.set((reply as Replies['queueDeclare']).queue, op.autoDelete)
+    }
+  }
+
+  private changeConsumer(op: OpOf<'consume' | 'setPrefetch'>, reply: object): void {
+    const consumer = this.consumers.get(op.consumer)
+    if (consumer === undefined) return
+    if (op.op === 'consume') consumer.reply = reply
+    else consumer.op = { ...consumer.op, prefetch: op.prefetch }
+  }
+
+  private setLimit(op: OpOf<'globalPrefetch'>): void {
+    const channel = this.channels.get(op.channel)
+    if (channel === undefined) return
+    channel.limit = op.limit
+    if (op.limit === 0) channel.tokens = 0
+  }
+
+  private changeSubscription(
+    op: OpOf<'openSubscription' | 'bindSubscription' | 'unbindSubscription'>,
+  ): void {
+    const bindings = this.subscriptions.get(op.subscription)?.bindings
+    if (op.op === 'openSubscription')
+      this.subscriptions.set(op.subscription, { op, bindings: new Map() })
+    else if (op.op === 'unbindSubscription') bindings?.delete(op.filter)
+    else bindings?.set(op.filter, { ...op, op: 'bindSubscription' })
   }
 
   private addChannel(op: OpOf<'openChannel'>): void {
@@ -97,6 +190,9 @@ export class OpenSessions {
       connection,
       consumers: new Set(),
       unconfirmed: [],
+      uncommitted: [],
+      limit: 0,
+      tokens: 0,
       confirmed: 0,
       confirmedBase: 0,
       lastDelivery: 0,
@@ -109,23 +205,10 @@ export class OpenSessions {
 
   private removeChannel(slot: number): void {
     const channel = this.channels.get(slot)
-    for (const { op } of channel?.consumers ?? []) this.consumers.delete(op.consumer)
+    for (const { op } of channel?.consumers ?? []) this.removeConsumer(op.consumer)
     channel?.connection.channels.delete(channel)
     this.channels.delete(slot)
   }
-}
-
-export const transactionLoss = 'transactions'
-
-/** What the op creates that lives only in the memory of the leader. */
-function lossOf(op: ControlOp): string | undefined {
-  if (op.op === 'queueDeclare' && !op.passive && (op.exclusive || !op.durable)) {
-    return 'exclusive and non-durable queues'
-  }
-  if (op.op === 'exchangeDeclare' && !op.passive && !op.durable) return 'non-durable exchanges'
-  if (op.op === 'consume' && op.queue === 'amq.rabbitmq.reply-to') return 'direct replies'
-  if (op.op === 'globalPrefetch' && op.limit > 0) return 'global prefetch limits'
-  return op.op === 'txCommit' ? transactionLoss : undefined
 }
 
 const changes: ReadonlySet<ControlOp['op']> = new Set([
@@ -138,6 +221,7 @@ const changes: ReadonlySet<ControlOp['op']> = new Set([
   'queueBind',
   'queueUnbind',
   'queuePurge',
+  'txCommit',
 ])
 
 /** If the last leader has carried out such an op, doing it again could undo what others have done since. */

@@ -13,8 +13,10 @@ export class SessionJournal {
   readonly toGateway: ItemWriter = new ItemWriter()
   /** Must get nothing while there is no leader, or while `isRestoring`. */
   readonly fromGateway: ItemReader
-  isRestoring = false
   private readonly shards: readonly ShardJournal[]
+  /** What remains to be done with a new leader. Each step begins when all shards have answered the one before. */
+  private steps: ((shard: ShardJournal) => void)[] = []
+  private isNew = true
 
   constructor(shardCount: number, onReport: (report: ThreadReport) => void) {
     const { toLeader, toGateway } = this
@@ -28,37 +30,47 @@ export class SessionJournal {
     })
   }
 
+  get isRestoring(): boolean {
+    return this.steps.length > 0
+  }
+
   isSettled(): boolean {
     return this.shards.every((shard) => shard.isSettled())
   }
 
   /** Begins to restore all sessions on a leader that knows none. Returns the reader for what it sends. */
   attach(): ItemReader {
-    const { shards, toGateway } = this
+    const { shards, toGateway, isNew } = this
     toGateway.meta({ meta: 'alarms', alarms: 0 })
-    this.isRestoring = true
+    this.isNew = false
     for (const shard of shards) shard.closeIncomplete()
-    for (const shard of shards) shard.restoreConnections()
-    this.restoreChannels()
+    this.steps = [
+      (shard) => shard.restoreConnections(),
+      (shard) => shard.restoreConsumers(isNew),
+      (shard) => shard.repeatUnanswered(),
+    ]
+    this.proceed()
     return new ItemReader({
       onRecord: (shard, type, record) => shards[shard]?.onShardRecord(type, record),
       onControl: (shard, type, request, payload) => {
         if (type === Record.control) shards[shard]?.onShardEvent(payload)
         else shards[shard]?.onShardReply(request, payload)
-        this.restoreChannels()
+        this.proceed()
       },
       onMeta: (meta) => toGateway.meta(meta),
     })
   }
 
-  private restoreChannels(): void {
-    if (!this.isRestoring || this.shards.some((shard) => shard.isRestoring)) return
-    this.isRestoring = false
-    for (const shard of this.shards) shard.restoreChannels()
+  private proceed(): void {
+    while (this.isRestoring && !this.shards.some((shard) => shard.isWaiting)) {
+      const step = this.steps.shift()
+      for (const shard of this.shards) step?.(shard)
+    }
   }
 
   /** The gateway ignores all later answers for the connection, and closes it on the shards. */
   private close(connection: number, reason: string): void {
+    if (this.shards.every(({ open }) => !open.connections.has(connection))) return
     for (const { open } of this.shards) open.removeConnection(connection)
     const error = connectionRefusal(
       'ended',

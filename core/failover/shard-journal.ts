@@ -3,14 +3,14 @@
 
 import type { ControlOp, ShardEvent } from '../../shared/bus/control.ts'
 import { pack, unpack } from '../../shared/bus/control.ts'
-import { deliverEntryAt, EntryFlag, Record } from '../../shared/bus/wire.ts'
+import { deliverEntryAt, deliverWords, EntryFlag, Record } from '../../shared/bus/wire.ts'
 import type { Refusal } from '../../shared/errors.ts'
 import { connectionRefusal, explanationOf } from '../../shared/errors.ts'
 import { registryShard } from '../../shared/placement.ts'
 import type { ItemWriter } from './bridge-items.ts'
 import { addToWord, recordOf, wordOf } from './bridge-items.ts'
-import type { OpenChannel, OpenConsumer } from './open-sessions.ts'
-import { isChange, OpenSessions, transactionLoss } from './open-sessions.ts'
+import type { OpenChannel, OpenConnection, OpenConsumer } from './open-sessions.ts'
+import { isChange, OpenSessions } from './open-sessions.ts'
 
 export interface JournalParts {
   readonly toLeader: ItemWriter
@@ -28,8 +28,10 @@ export class ShardJournal {
   private readonly parts: JournalParts
   /** Requests of the gateway that have no answer yet, oldest first. */
   private readonly requests: Map<number, ControlOp> = new Map()
-  /** The same for those of the journal, with the connection that each is for. */
+  /** The same for those of the journal, with the connection that cannot go on if one is refused. */
   private readonly ownRequests: Map<number, number> = new Map()
+  /** Those of the journal that have to be answered before the next step. */
+  private readonly awaited: Set<number> = new Set()
   private nextRequest = firstOwnRequest
 
   constructor(shard: number, parts: JournalParts) {
@@ -37,8 +39,9 @@ export class ShardJournal {
     this.parts = parts
   }
 
-  get isRestoring(): boolean {
-    return this.ownRequests.size > 0
+  /** Whether the last step with a new leader waits for answers. */
+  get isWaiting(): boolean {
+    return this.awaited.size > 0
   }
 
   /** Whether nothing would have to be repeated to the next leader. */
@@ -57,12 +60,13 @@ export class ShardJournal {
       const channel = this.open.channels.get(slot)
       if (channel === undefined || channel.hasFailed) return
       const flags = wordOf(record, 2)
-      if ((flags & EntryFlag.transactional) !== 0) channel.connection.loss = transactionLoss
+      if ((flags & EntryFlag.transactional) !== 0) channel.uncommitted.push(record)
       else if ((flags & EntryFlag.confirm) !== 0) channel.unconfirmed.push(record)
     } else if (type === Record.settle) {
       // The id of a delivery from an earlier leader ends up below the first one of this leader, which ignores it.
       addToWord(record, 2, -(this.open.channels.get(slot)?.deliveryBase ?? 0))
-    } else if (type === Record.linkCredit) {
+    } else if (type === Record.grant) addTokens(this.open.channels.get(slot), wordOf(record, 2))
+    else if (type === Record.linkCredit) {
       const consumer = this.open.consumers.get(slot)
       if (consumer === undefined) return
       consumer.credit = {
@@ -77,14 +81,17 @@ export class ShardJournal {
 
   onGatewayRequest(request: number, payload: Buffer): void {
     const op = unpack<ControlOp>(payload)
-    if (op.op === 'modify') {
-      const base = this.open.channels.get(op.channel)?.deliveryBase ?? 0
-      return this.send(request, { ...op, delivery: (op.delivery - base) | 0 })
+    if (op.op === 'consume') {
+      const resumable = { ...op, resumable: true }
+      this.open.addConsumer(resumable)
+      this.requests.set(request, resumable)
+      return this.send(request, resumable)
     }
-    if (op.op === 'consume') this.open.addConsumer(op)
-    if (request === 0 || op.op === 'txCommit') this.open.apply(op)
-    if (request !== 0) this.requests.set(request, op)
-    this.parts.toLeader.control(this.shard, Record.control, request, payload)
+    if (op.op === 'txCommit' || op.op === 'txRollback')
+      this.open.channels.get(op.channel)?.uncommitted.splice(0)
+    if (request === 0) this.open.apply(op, {})
+    else this.requests.set(request, op)
+    this.send(request, this.withLeadersIds(op))
   }
 
   // HOT: once per delivery and confirm
@@ -93,9 +100,8 @@ export class ShardJournal {
     const slot = wordOf(record, 1)
     if (type === Record.deliver) {
       const consumer = consumers.get(slot)
-      if (consumer === undefined) return
-      consumer.count = (consumer.count + 1) | 0
-      numberDelivery(consumer.channel, record)
+      if (consumer !== undefined) countDelivery(consumer, record)
+      else if (!this.open.subscriptions.has(slot)) return
     } else if (type === Record.confirm) {
       const channel = channels.get(slot)
       if (channel === undefined) return
@@ -110,6 +116,7 @@ export class ShardJournal {
         numberDelivery(channel, record)
     } else if (type === Record.returned)
       addToWord(record, 3, channels.get(slot)?.confirmedBase ?? 0)
+    else if (type === Record.unused) addTokens(channels.get(slot), -wordOf(record, 2))
     else if (type === Record.linkState) {
       const consumer = consumers.get(slot)
       if (consumer === undefined) return
@@ -120,16 +127,20 @@ export class ShardJournal {
   }
 
   onShardReply(request: number, payload: Uint8Array): void {
-    const { error } = unpack<{ readonly error?: Refusal }>(payload)
-    const connection = this.ownRequests.get(request)
-    if (connection !== undefined) {
+    const reply = unpack<{ readonly error?: Refusal; readonly taken?: boolean }>(payload)
+    const { error } = reply
+    if (request > firstOwnRequest) {
+      const connection = this.ownRequests.get(request)
       this.ownRequests.delete(request)
+      this.awaited.delete(request)
+      if (connection === undefined) return
       if (error !== undefined) this.parts.close(connection, explanationOf(error))
+      else if (reply.taken === false) this.parts.close(connection, 'the session is taken over')
       return
     }
     const op = this.requests.get(request)
     this.requests.delete(request)
-    if (op !== undefined && error === undefined) this.open.apply(op)
+    if (op !== undefined && error === undefined) this.open.apply(op, reply)
     else if (op?.op === 'consume') this.open.removeConsumer(op.consumer)
     this.parts.toGateway.control(this.shard, Record.reply, request, payload)
   }
@@ -151,12 +162,13 @@ export class ShardJournal {
     this.parts.toGateway.control(this.shard, Record.control, 0, pack(event))
   }
 
-  /** The first step with a new leader: connections are closed that have lost something with the old one. */
+  /** The first step with a new leader: connections are closed of which it is not known what the old one has done. */
   closeIncomplete(): void {
     this.ownRequests.clear()
-    for (const [slot, { loss, isAsked }] of this.open.connections) {
-      const lost = isAsked ? 'checks of permissions' : loss
-      if (lost !== undefined) this.parts.close(slot, `${lost} do not survive that`)
+    this.awaited.clear()
+    for (const [slot, connection] of this.open.connections) {
+      const reason = whyIncomplete(connection)
+      if (reason !== undefined) this.parts.close(slot, reason)
     }
     for (const [request, op] of this.requests) if (isChange(op)) this.giveUp(request, op)
   }
@@ -172,38 +184,75 @@ export class ShardJournal {
     )
   }
 
-  /** The second step. The registry checks each connection again, and has to answer before the next step. */
+  /** The second step. The registry checks each connection again. */
   restoreConnections(): void {
     for (const [slot, connection] of this.open.connections) {
-      const { op, isPaused } = connection
+      const { op, isPaused, exclusiveQueues, clientId } = connection
       if (isPaused)
         this.tellGateway({ event: 'connectionPaused', connection: slot, isPaused: false })
       connection.isPaused = false
-      this.send(this.shard === registryShard ? this.ownRequest(slot) : 0, op)
+      if (this.shard !== registryShard) continue
+      this.awaited.add(this.ask(slot, { ...op, exclusiveQueues: [...exclusiveQueues.keys()] }))
+      if (clientId === undefined) continue
+      this.tellGateway({ event: 'leaderChanged', connection: slot })
+      this.awaited.add(
+        this.ask(slot, { op: 'takeClientId', connection: slot, name: clientId, ifFree: true }),
+      )
     }
   }
 
-  /** The third step. A channel sends nothing while it waits for an answer, so its requests come last. */
-  restoreChannels(): void {
-    const { channels, consumers } = this.open
-    const unanswered = new Set(this.requests.values())
-    for (const channel of channels.values()) {
-      channel.deliveryBase = channel.lastDelivery
-      channel.confirmedBase = channel.confirmed
-      this.send(0, channel.op)
-    }
+  /** The third step. It ends when all gateways have got so far (core/requests/takeover.ts). */
+  restoreConsumers(isNew: boolean): void {
+    const { channels, connections, consumers, subscriptions } = this.open
+    if (this.shard !== registryShard) for (const { op } of connections.values()) this.send(0, op)
+    for (const channel of channels.values()) this.restoreChannel(channel)
     for (const consumer of consumers.values()) {
-      const { op, channel } = consumer
+      const { op, channel, reply, nextOffset } = consumer
       consumer.countBase = consumer.count
-      if (!unanswered.has(op))
-        this.send(this.ownRequest(channel.op.connection), { ...op, resumed: true })
+      if (reply === undefined) continue
+      const streamFrom =
+        nextOffset === undefined ? reply.streamFrom : { kind: 'offset' as const, value: nextOffset }
+      this.ask(channel.op.connection, {
+        ...op,
+        resumed: { ...reply, ...(streamFrom && { streamFrom }) },
+      })
     }
-    for (const { unconfirmed, hasFailed } of channels.values()) {
-      if (!hasFailed)
-        for (const record of unconfirmed) this.parts.toLeader.record(this.shard, record)
+    for (const { op, bindings } of subscriptions.values()) {
+      this.send(0, op)
+      for (const binding of bindings.values()) this.ask(undefined, binding)
     }
-    for (const [request, op] of this.requests) this.send(request, op)
+    this.awaited.add(this.ask(undefined, { op: 'restored', isNew }))
+  }
+
+  private restoreChannel(channel: OpenChannel): void {
+    const { op, limit, tokens } = channel
+    channel.deliveryBase = channel.lastDelivery
+    channel.confirmedBase = channel.confirmed
+    channel.tokens = 0
+    this.send(0, op)
+    if (limit > 0) this.send(0, { op: 'globalPrefetch', channel: op.channel, limit })
+    if (tokens > 0)
+      this.parts.toGateway.record(this.shard, recordOf(Record.unused, [op.channel, tokens]))
+  }
+
+  /** The last step. A channel sends nothing while it waits for an answer, so its requests come last. */
+  repeatUnanswered(): void {
+    const { channels, consumers } = this.open
+    for (const { unconfirmed, uncommitted, hasFailed } of channels.values()) {
+      if (hasFailed) continue
+      for (const record of [...unconfirmed, ...uncommitted])
+        this.parts.toLeader.record(this.shard, record)
+    }
+    for (const [request, op] of this.requests) this.send(request, this.withLeadersIds(op))
     for (const consumer of consumers.values()) this.sendCredit(consumer)
+  }
+
+  /** As in the record `settle`, the id of a delivery from an earlier leader becomes one that means nothing. */
+  private withLeadersIds(op: ControlOp): ControlOp {
+    if (op.op !== 'modify' && op.op !== 'transfer') return op
+    const base = this.open.channels.get(op.channel)?.deliveryBase ?? 0
+    if (op.op === 'modify') return { ...op, delivery: (op.delivery - base) | 0 }
+    return { ...op, deliveryId: (op.deliveryId - base) | 0 }
   }
 
   private sendCredit({ op, credit, countBase }: OpenConsumer): void {
@@ -212,14 +261,41 @@ export class ShardJournal {
     this.parts.toLeader.record(this.shard, recordOf(Record.linkCredit, fields))
   }
 
-  private ownRequest(connection: number): number {
-    this.ownRequests.set(++this.nextRequest, connection)
-    return this.nextRequest
+  /** Sends a request of the journal, and returns its number. */
+  private ask(connection: number | undefined, op: ControlOp): number {
+    const request = ++this.nextRequest
+    if (connection !== undefined) this.ownRequests.set(request, connection)
+    this.send(request, op)
+    return request
   }
 
   private send(request: number, op: ControlOp): void {
     this.parts.toLeader.control(this.shard, Record.control, request, pack(op))
   }
+}
+
+function whyIncomplete({ isAsked, channels }: OpenConnection): string | undefined {
+  if (isAsked) return 'a check of permissions was under way'
+  const isOnce = (record: Buffer): boolean => (wordOf(record, 2) & EntryFlag.once) !== 0
+  for (const { unconfirmed } of channels)
+    if (unconfirmed.some(isOnce)) return 'messages of QoS 2 were under way'
+  return undefined
+}
+
+// HOT: once per delivery
+function countDelivery(consumer: OpenConsumer, record: Buffer): void {
+  const { channel, op, reply } = consumer
+  consumer.count = (consumer.count + 1) | 0
+  numberDelivery(channel, record)
+  if (!op.noAck) addTokens(channel, -1)
+  if (reply?.hasOffsets === true) {
+    const [low, high] = [wordOf(record, deliverWords), wordOf(record, deliverWords + 1)]
+    consumer.nextOffset = (low >>> 0) + high * 2 ** 32 + 1
+  }
+}
+
+function addTokens(channel: OpenChannel | undefined, count: number): void {
+  if (channel !== undefined) channel.tokens = Math.max(0, channel.tokens + count)
 }
 
 /** Makes the delivery ids of a channel go on from those of the leaders before. */

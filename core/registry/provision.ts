@@ -1,5 +1,6 @@
 // Applies the configuration to a node: settings of the registry, default vhosts and default users.
 
+import { isClustered } from '../../shared/config/cluster-settings.ts'
 import { loadsDefinitions } from '../../shared/config/definitions-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import { compilePattern } from '../../shared/topology/name-matcher.ts'
@@ -19,6 +20,7 @@ export function registrySettings(
   const algorithm = config.password_hashing_module
   return {
     shards: config.shards,
+    isClustered: isClustered(config),
     randomBytes,
     permitTransientNonexclusiveQueues:
       config['deprecated_features.permit.transient_nonexcl_queues'],

@@ -11,9 +11,9 @@ import { WriteBuffer } from './write-buffer.ts'
 
 export function openReplicatedStorage(start: ReplicationStart): ThreadStorage {
   const disk = openReplicatedDisk(start)
-  const stoppedCleanly = new StartSignal(start.signal).wait()
+  const handover = new StartSignal(start.signal).wait()
   const open = (name: string): RowFile => new RowFile(disk, join(start.folder, `${name}.rows`))
-  return { disk, tables: { folder: start.scratch, open }, stoppedCleanly }
+  return { disk, tables: { folder: start.scratch, open }, handover }
 }
 
 export function openReplicatedDisk(start: ReplicationStart): Disk {

@@ -23,7 +23,12 @@ import {
 } from '../topology/refusals.ts'
 import type { RequestParts } from './request-parts.ts'
 import { transfer } from './settlement.ts'
-import { streamGetRefusal, streamPurgeRefusal, streamReadOptions } from './stream-consume.ts'
+import {
+  resumption,
+  streamGetRefusal,
+  streamPurgeRefusal,
+  streamReadOptions,
+} from './stream-consume.ts'
 
 type Op<K extends ControlOp['op']> = Extract<ControlOp, { op: K }>
 
@@ -85,13 +90,7 @@ export function consume(
     state.refuse(end, request, closed('channel'))
     return
   }
-  if (op.queue === replies.pseudoName) {
-    const { name, queue } = replies.open(channel)
-    const options = { ...op, priority: 0 }
-    addConsumer(parts, end, queue, new Consumer(op.consumer, channel, queue, options))
-    state.reply(end, request, { replyTo: name })
-    return
-  }
+  if (op.queue === replies.pseudoName) return consumeReplies(parts, channel, request, op)
   const found = readable(state, channel.connection, op.queue)
   if ('code' in found) {
     state.refuse(end, request, found)
@@ -109,7 +108,12 @@ export function consume(
     state.refuse(end, request, refused)
     return
   }
-  const consumer = new Consumer(op.consumer, channel, found.queue, {
+  const { queue, record } = found
+  const stream = queue instanceof StreamQueue ? queue : undefined
+  const options = stream && streamReadOptions(record, op, channel.tokenMode, state.clock.wall)
+  if (options !== undefined && 'code' in options) return state.refuse(end, request, options)
+  const reply = stream && options && op.resumable === true ? resumption(stream, options) : {}
+  const consumer = new Consumer(op.consumer, channel, queue, {
     tag: op.tag,
     noAck: op.noAck,
     exclusive,
@@ -117,20 +121,29 @@ export function consume(
     priority: priority as number,
     timeoutMs: timeoutOf(op.arguments),
     credited: op.credited === true,
-    positions: op.positions === true,
+    positions: op.positions === true || reply.hasOffsets === true,
     arguments: op.arguments,
   })
-  if (found.queue instanceof StreamQueue) {
-    const { tokenMode } = channel
-    const options = streamReadOptions(found.record, op, tokenMode, state.clock.wall)
-    if ('code' in options) {
-      state.refuse(end, request, options)
-      return
-    }
-    found.queue.prepare(consumer, options)
-  }
-  state.reply(end, request, {})
-  addConsumer(parts, end, found.queue, consumer)
+  if (options !== undefined) stream?.prepare(consumer, options)
+  state.reply(end, request, reply)
+  addConsumer(parts, end, queue, consumer)
+}
+
+function consumeReplies(
+  parts: RequestParts,
+  channel: ShardChannel,
+  request: RequestId<'consume'>,
+  op: Op<'consume'>,
+): void {
+  const { state, replies } = parts
+  const end = channel.outlet
+  const earlier = op.resumed?.replyTo
+  const opened = earlier === undefined ? replies.open(channel) : replies.reopen(channel, earlier)
+  if (opened === undefined)
+    return state.refuse(end, request, preconditionFailed('the address for direct replies is taken'))
+  const { name, queue } = opened
+  addConsumer(parts, end, queue, new Consumer(op.consumer, channel, queue, { ...op, priority: 0 }))
+  state.reply(end, request, { replyTo: name })
 }
 
 function addConsumer(

@@ -12,6 +12,11 @@ import type { ShardChannel } from '../state/connections.ts'
 
 const pseudoName = 'amq.rabbitmq.reply-to'
 
+interface ReplyQueue {
+  readonly name: string
+  readonly queue: Queue
+}
+
 /** The reply queues of one shard. Their ids are negative, unlike those of declared queues. */
 export class ReplyQueues {
   readonly pseudoName: string = pseudoName
@@ -41,10 +46,21 @@ export class ReplyQueues {
   }
 
   /** Opens a reply queue for a channel. `name` is the address that the client's requests carry. */
-  open(channel: ShardChannel): { readonly name: string; readonly queue: Queue } {
-    const id = --this.last
-    const queue = new MessageQueue(id, false, replySettings, this.context)
+  open(channel: ShardChannel): ReplyQueue {
     const secret = `${this.random().toString(36)}${this.random().toString(36)}`
+    return this.add(channel, this.last - 1, secret)
+  }
+
+  /** Opens a queue under the name that an earlier leader of a cluster has given it, unless its id is taken. */
+  reopen(channel: ShardChannel, name: string): ReplyQueue | undefined {
+    const target = replyTarget(name)
+    if (target === undefined || this.queues.has(target.id)) return undefined
+    return this.add(channel, target.id, Buffer.from(target.secret, 'base64url').toString())
+  }
+
+  private add(channel: ShardChannel, id: number, secret: string): ReplyQueue {
+    const queue = new MessageQueue(id, false, replySettings, this.context)
+    this.last = Math.min(this.last, id)
     this.queues.set(id, queue)
     this.secrets.set(id, secret)
     const own = this.channels.get(channel)

@@ -7,11 +7,9 @@ import { pack, unpack } from '../../shared/bus/control.ts'
 import type { Answer, RequestName } from '../../shared/bus/replies.ts'
 import { Record } from '../../shared/bus/wire.ts'
 import type { Refusal } from '../../shared/errors.ts'
-import { connectionRefusal } from '../../shared/errors.ts'
 import { NodeColumn } from '../../shared/statistics/columns.ts'
 import { noBindingTables } from '../../shared/topology/no-binding-tables.ts'
 import type { QueueRecord } from '../../shared/topology/records.ts'
-import type { TopologyEffect } from '../../shared/topology/topology.ts'
 import { Topology } from '../../shared/topology/topology.ts'
 import type { TopologyChange } from '../../shared/topology/topology-change.ts'
 import type { Publisher } from '../dispatch/publisher.ts'
@@ -26,7 +24,6 @@ import { ShardRequests } from '../state/shard-requests.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import type { ShardStorage } from '../state/storage.ts'
 import type { MetadataStore } from '../store/metadata/metadata-store.ts'
-import { StreamQueue } from '../stream/stream-queue.ts'
 import type { QueueStats, RegistrySettings } from '../topology/decision.ts'
 import { closed, noQueue, preconditionFailed } from '../topology/refusals.ts'
 import { Registry } from '../topology/registry.ts'
@@ -34,7 +31,6 @@ import type { Actor, DeclareOp, RegistryOpName, RegistryOpOf } from '../topology
 import { answerAccess, findUser } from './access-requests.ts'
 import { ClientIds } from './client-ids.ts'
 import {
-  cancelConsumers,
   closeChannel,
   closeConnection,
   globalPrefetch,
@@ -53,11 +49,15 @@ import { isReplyName, replyTarget } from './reply-queues.ts'
 import type { RequestParts } from './request-parts.ts'
 import { modify, setPrefetch } from './settlement.ts'
 import { isStreamOp } from './stream-clients.ts'
+import type { TakeoverPlan } from './takeover.ts'
+import { Takeover } from './takeover.ts'
+import { applyEffect } from './topology-effects.ts'
 
 type Op<K extends ControlOp['op']> = Extract<ControlOp, { op: K }>
 
 type Inquiry = Op<
   | LookUpName
+  | 'watchClients'
   | 'findUser'
   | 'permissionsAnswered'
   | 'readTopology'
@@ -88,6 +88,7 @@ export interface RequestHandlerOptions {
   readonly registry: RegistrySettings
   readonly storage: ShardStorage
   readonly metadata: MetadataStore
+  readonly takeover?: TakeoverPlan
 }
 
 export class RequestHandler {
@@ -105,8 +106,12 @@ export class RequestHandler {
   private syncs: PendingSync[]
   private readonly feed: TopologyFeed
   private readonly questions: GatewayQuestions
+  private readonly takeover: Takeover
 
-  constructor(parts: RequestParts, { registry, storage, metadata }: RequestHandlerOptions) {
+  constructor(
+    parts: RequestParts,
+    { registry, storage, metadata, takeover }: RequestHandlerOptions,
+  ) {
     const { state } = parts
     this.parts = parts
     this.state = state
@@ -121,6 +126,9 @@ export class RequestHandler {
     this.syncs = []
     this.feed = new TopologyFeed(state)
     this.questions = new GatewayQuestions(state)
+    this.takeover = new Takeover(state, takeover, (queues, done) =>
+      this.deleteAllUnused(queues, done),
+    )
   }
 
   /** Goes on with requests that wait for room or for the disk. True if anything was done. */
@@ -211,6 +219,8 @@ export class RequestHandler {
         return this.onOpenConnection(end, request, op)
       case 'closeConnection':
         return this.onCloseConnection(end, request, op)
+      case 'restored':
+        return this.takeover.onRestored(end, request, op)
       case 'recheckAccess':
         return this.state.reply<'recheckAccess'>(end, request, recheckAccess(this.parts, end, op))
       case 'openChannel':
@@ -233,8 +243,7 @@ export class RequestHandler {
       case 'cancel':
         return this.onCancel(end, request, op)
       case 'get':
-        this.tryGet({ end, request, op })
-        return
+        return void this.tryGet({ end, request, op })
       case 'sync':
         return this.onSync(end, request)
       case 'takeClientId':
@@ -258,7 +267,6 @@ export class RequestHandler {
       case 'transfer':
         return transferTo(this.state, end, request, op)
       case 'watchClients':
-        return this.state.clients.set(end, op.isWatching)
       case 'findUser':
       case 'permissionsAnswered':
       case 'checkTarget':
@@ -278,6 +286,8 @@ export class RequestHandler {
   /** What tells about the node, and commands of operators. */
   private onInquiry(end: GatewayEnd, request: number, op: Inquiry): void {
     switch (op.op) {
+      case 'watchClients':
+        return this.state.clients.set(end, op.isWatching)
       case 'findUser':
         return this.state.reply<'findUser'>(end, request, findUser(this.state, op.user))
       case 'permissionsAnswered':
@@ -346,17 +356,20 @@ export class RequestHandler {
     channel.commitRefused = false
   }
 
-  /** The gateway died: its connections end. */
-  loseGateway(end: GatewayEnd): void {
+  /** See Shard.loseGateway. */
+  loseGateway(end: GatewayEnd, isMoving: boolean): void {
     for (const connection of end.connections) {
-      if (connection !== undefined) this.endConnection(end, connection, () => {})
+      if (connection === undefined) continue
+      if (isMoving) this.close(end, connection)
+      else this.endConnection(end, connection, () => {})
     }
+    this.takeover.onGatewayLost(end)
     this.questions.onLost(end)
   }
 
   applyChanges(changes: readonly TopologyChange[]): void {
     for (const change of changes) {
-      for (const effect of this.state.topology.apply(change)) this.onEffect(effect)
+      for (const effect of this.state.topology.apply(change)) applyEffect(this.parts, effect)
     }
     this.feed.tell(changes)
   }
@@ -370,74 +383,6 @@ export class RequestHandler {
       applyChanges: (changes) => this.applyChanges(changes),
       statsOf: (queue) => this.statsOf(queue),
     })
-  }
-
-  private onEffect(effect: TopologyEffect): void {
-    const { state } = this
-    if (effect.effect === 'queueCreated') {
-      const { queue } = effect
-      state.counters.onNode(NodeColumn.queuesCreated)
-      if (queue.shard !== state.shard) return
-      this.parts.queues.declare(queue)
-    } else if (effect.effect === 'exchangeDeclared' || effect.effect === 'exchangeConfigured') {
-      this.parts.delayed.configure(effect.exchange)
-      this.parts.deduplicating.configure(effect.exchange)
-    } else if (effect.effect === 'exchangeDeleted') {
-      this.parts.delayed.remove(effect.exchange)
-      this.parts.deduplicating.remove(effect.exchange)
-      state.counters.closeExchange(effect.exchange.id)
-    } else if (effect.effect === 'queueConfigured') {
-      this.parts.queues.configure(effect.queue)
-    } else if (effect.effect === 'queueControlled') {
-      const queue = state.queues.loaded.get(effect.queue.id)
-      if (queue === undefined) return
-      queue.consumers.paused = effect.queue.paused
-      queue.consumers.tap = this.parts.taps.tapFor(effect.queue)
-      state.wake(queue)
-    } else if (effect.effect === 'queueDeleted') {
-      state.counters.onNode(NodeColumn.queuesDeleted)
-      this.destroyQueue(effect.queue)
-    } else if (effect.effect === 'vhostDeleted') {
-      this.parts.subscriptions.dropVhost(effect.vhost)
-      this.closeConnections(
-        (c) => c.vhost === effect.vhost,
-        `vhost '${effect.vhost.name}' is deleted`,
-      )
-    } else if (effect.effect === 'userDeleted') {
-      this.closeConnections((c) => c.user === effect.user, `user '${effect.user}' is deleted`)
-    }
-  }
-
-  private destroyQueue(record: QueueRecord): void {
-    const { state } = this
-    const queue = this.parts.queues.remove(record.id)
-    if (queue === undefined) return
-    queue.destroy()
-    state.counters.close(queue)
-    state.latencies.close(record.id)
-    if (queue instanceof StreamQueue) this.parts.streamClients.dropStream(queue)
-    this.parts.redrives.forget(record)
-    cancelConsumers(state, queue.consumers.all)
-    const getter = state.getters.get(queue)
-    if (getter === undefined) return
-    getter.ended = true
-    if (getter.unacked === 0) state.holders.remove(getter.slot)
-    state.getters.delete(queue)
-  }
-
-  /**
-   * Tells gateways to close connections. Only the registry's shard does this, so that each gateway
-   * is told once.
-   */
-  private closeConnections(which: (connection: ShardConnection) => boolean, reason: string): void {
-    if (this.declarations === undefined) return
-    const error = connectionRefusal('ended', 'CONNECTION_FORCED', reason)
-    for (const end of this.state.ends) {
-      for (const connection of end.connections) {
-        if (connection === undefined || !which(connection)) continue
-        this.state.event(end, { event: 'connectionClosed', connection: connection.id, error })
-      }
-    }
   }
 
   private statsOf(id: number): QueueStats {
@@ -463,6 +408,8 @@ export class RequestHandler {
       openConnection(state, end, op)
       return
     }
+    const gone = this.takeover.checkResumed(end, op)
+    if (gone !== undefined) return state.refuse(end, request, gone)
     const { vhostConnections, userConnections } = state.openCounts
     const asked = {
       ...op,
@@ -556,10 +503,16 @@ export class RequestHandler {
     return count
   }
 
-  private endConnection(end: GatewayEnd, connection: ShardConnection, done: () => void): void {
+  /** Returns the auto-delete queues that have lost their last consumer. */
+  private close(end: GatewayEnd, connection: ShardConnection): QueueRecord[] {
     const channels = [...connection.channels]
     const unused = closeConnection(this.parts, end, connection)
     for (const channel of channels) this.dropCommit(channel)
+    return unused
+  }
+
+  private endConnection(end: GatewayEnd, connection: ShardConnection, done: () => void): void {
+    const unused = this.close(end, connection)
     const gone = (): void => {
       // The client id is freed last, so that its next owner finds the exclusive queues deleted.
       this.clientIds.release(connection)

@@ -1,12 +1,16 @@
 // Checks what the consumer of a stream asks for. Refusals have the texts of RabbitMQ.
 
 import type { ControlOp } from '../../shared/bus/control.ts'
+import type { Replies } from '../../shared/bus/replies.ts'
 import type { Refusal } from '../../shared/errors.ts'
 import { resourceText } from '../../shared/errors.ts'
 import type { FieldTable } from '../../shared/message/value.ts'
 import { fieldOf, textOf } from '../../shared/message/value.ts'
+import type { StreamEnd } from '../../shared/stream/chunk.ts'
+import type { OffsetSpec } from '../../shared/stream/log-cursor.ts'
 import type { QueueRecord } from '../../shared/topology/records.ts'
 import { offsetSpecOf } from '../stream/offset-argument.ts'
+import type { StreamQueue } from '../stream/stream-queue.ts'
 import type { ReadOptions } from '../stream/stream-reader.ts'
 import { checkConsumerArguments } from '../topology/arguments.ts'
 import { notSupported, preconditionFailed } from '../topology/refusals.ts'
@@ -25,8 +29,6 @@ export function streamReadOptions(
 ): ReadOptions | Refusal {
   const { name, vhost } = record
   const resource = resourceText('queue', name, vhost.name)
-  // It would begin at the offset of its arguments again, and skip or repeat messages.
-  if (op.resumed === true) return preconditionFailed(`the position in stream ${resource} is lost`)
   const credited = op.credited === true
   if (!credited && op.noAck) {
     const text = `automatic acknowledgement not supported by stream ${resource}`
@@ -40,7 +42,7 @@ export function streamReadOptions(
   }
   const wrong = checkConsumerArguments(name, vhost.name, 'stream', op.arguments)
   if (wrong !== undefined) return wrong
-  const from = offsetSpecOf(op.arguments, now)
+  const from = op.resumed?.streamFrom ?? offsetSpecOf(op.arguments, now)
   if (typeof from === 'string') {
     return preconditionFailed(`failed consuming from stream ${resource}: ${from}`)
   }
@@ -51,6 +53,21 @@ export function streamReadOptions(
     name: textOf(fieldOf(op.arguments, 'x-stream-consumer-name')),
     singleActive: fieldOf(op.arguments, 'x-single-active-consumer')?.value === true,
   }
+}
+
+/**
+ * How the consumer goes on under the next leader of a cluster: behind its last delivery, or where it begins now. One
+ * with a name goes on behind what it has acknowledged, which the stream stores.
+ */
+export function resumption({ end }: StreamQueue, { from, name }: ReadOptions): Replies['consume'] {
+  return { streamFrom: fixedStart(from, end), hasOffsets: name === undefined }
+}
+
+/** The same start, in a form that does not move when the stream grows. */
+function fixedStart(from: OffsetSpec, { next, lastChunk }: StreamEnd): OffsetSpec {
+  if (from.kind === 'next') return { kind: 'offset', value: next }
+  if (from.kind === 'last') return { kind: 'offset', value: lastChunk < 0 ? next : lastChunk }
+  return from.kind === 'fromEnd' ? { kind: 'offset', value: Math.max(0, next - from.value) } : from
 }
 
 export function streamGetRefusal(record: QueueRecord): Refusal {

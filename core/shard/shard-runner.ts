@@ -10,11 +10,13 @@ import type { CommandName, OperatorCommand } from '../../shared/bus/commands.ts'
 import { Doorbell } from '../../shared/bus/doorbell.ts'
 import type { ShardMail, ShardStart, ThreadReport } from '../../shared/bus/mail.ts'
 import { monotonicNow } from '../../shared/clock.ts'
+import { isClustered } from '../../shared/config/cluster-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import { nodeNameOn } from '../../shared/node-name.ts'
 import type { Declarations } from '../registry/declarations.ts'
 import type { LoadedMetadata } from '../registry/metadata-port.ts'
 import { MetadataPort } from '../registry/metadata-port.ts'
+import { deleteNonDurable } from '../registry/non-durable.ts'
 import { provision, registrySettings } from '../registry/provision.ts'
 import { shardFolder } from '../store/files/layout.ts'
 import { openThreadStorage } from '../store/files/thread-storage.ts'
@@ -38,6 +40,8 @@ export class ShardRunner {
   private readonly storage: ShardStore
   private readonly metadata: MetadataPort | undefined
   private readonly shard: Shard
+  /** See TakeoverPlan. With none, this start is a restart. */
+  private readonly survivingGateways: number
   private slabsWait: boolean
   private hasFinished: boolean
   private hasAskedForLinks = false
@@ -50,14 +54,15 @@ export class ShardRunner {
     this.running = true
     this.port = port
     this.config = config
-    const { disk, tables, stoppedCleanly = start.stoppedCleanly } = openThreadStorage()
+    const { disk, tables, handover } = openThreadStorage()
+    this.survivingGateways = handover?.gateways ?? 0
     this.storage = new ShardStore({
       disk,
       tracksDeliveries: tables !== undefined,
       folder: shardFolder(config.data_dir, start.shard),
       ...start.log,
       generationBytes,
-      stoppedCleanly,
+      stoppedCleanly: handover?.stoppedCleanly ?? start.stoppedCleanly,
       memoryBudget: start.memoryBudget,
       queueMemoryBudget: config.queue_memory_budget,
       shardBell: bell,
@@ -123,6 +128,11 @@ export class ShardRunner {
       // Names of direct reply-to queues are made of these numbers, and no client may guess those.
       random: () => randomInt(0x100000000),
       deliveryTimeoutMs: this.config.consumer_timeout,
+      persistsAll: isClustered(this.config) && this.config['cluster.replicate_transient'],
+      takeover: {
+        gateways: this.survivingGateways,
+        waitMs: this.config['cluster.failure_timeout'],
+      },
       rates: start.rates,
       counters: start.counters,
       loginRules: this.config,
@@ -148,9 +158,13 @@ export class ShardRunner {
   private onMetadata(loaded: LoadedMetadata): void {
     const declarations = this.declarations()
     const { changes, lastId, provisioned } = loaded
+    const ready = (): void => this.report({ report: 'ready' })
     declarations.restore(changes, lastId, () => {
       provision(declarations, this.config, provisioned, () => {
-        this.shard.requests.recover(() => this.report({ report: 'ready' }))
+        this.shard.requests.recover(() => {
+          if (this.survivingGateways > 0) ready()
+          else deleteNonDurable(declarations, ready)
+        })
       })
     })
   }
@@ -176,7 +190,7 @@ export class ShardRunner {
       if (mail.mail === 'finish') shard.finish()
       else if (mail.mail === 'admin') this.answer(mail.request, mail.command)
       else if (mail.mail === 'gateway') shard.addGateway(mail.link, mail.bell, mail.name)
-      else shard.loseGateway(mail.link)
+      else shard.loseGateway(mail.link, mail.isMoving)
     }
     return true
   }

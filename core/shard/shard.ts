@@ -40,6 +40,7 @@ import { RequestHandler } from '../requests/request-handler.ts'
 import type { RequestParts } from '../requests/request-parts.ts'
 import { credit, grant, linkCredit, release, settle } from '../requests/settlement.ts'
 import { StreamClients } from '../requests/stream-clients.ts'
+import type { TakeoverPlan } from '../requests/takeover.ts'
 import type { ShardChannel } from '../state/connections.ts'
 import { GatewayEnd } from '../state/connections.ts'
 import { PeerLink } from '../state/peer-link.ts'
@@ -78,6 +79,10 @@ export interface ShardOptions {
   /** Writes to the audit log, if the node has one. */
   readonly audit?: Audit | undefined
   readonly interceptor?: MessageInterceptor
+  /** See ShardState. */
+  readonly persistsAll?: boolean
+  /** Only on the leader of a cluster. */
+  readonly takeover?: TakeoverPlan
 }
 
 /**
@@ -202,16 +207,17 @@ export class Shard {
 
   /**
    * The gateway has crashed. Its connections are closed, and the slabs that it was writing are sealed, so
-   * that they can be used again when their messages are gone.
+   * that they can be used again when their messages are gone. `isMoving`: it has left for the next leader of a
+   * cluster, so its exclusive and auto-delete queues stay.
    */
-  loseGateway(link: number): void {
+  loseGateway(link: number, isMoving = false): void {
     const { ends, reclaimer, arena } = this.state
     const index = ends.findIndex((end) => end.id === link)
     const end = ends[index]
     if (end === undefined) return
     end.lost = true
     ends.splice(index, 1)
-    this.requests.loseGateway(end)
+    this.requests.loseGateway(end, isMoving)
     this.parts.subscriptions.dropEnd(end)
     reclaimer.unwatch(link)
     for (let slab = 0; slab < arena.slabCount; slab++) {

@@ -4,6 +4,7 @@ import { Record } from '../../shared/bus/wire.ts'
 import type { FieldTable } from '../../shared/message/value.ts'
 import type { DeduplicationSettings, QueueSettings } from '../../shared/queue-settings.ts'
 import type { QueueRecord } from '../../shared/topology/records.ts'
+import { isStored } from '../../shared/topology/records.ts'
 import { QueueIds } from '../dedup/queue-ids.ts'
 import type { Log } from '../log/log.ts'
 import { copyWithHeaders } from '../message/header-copy.ts'
@@ -70,7 +71,7 @@ export class QueueFactory implements QueueContext, StreamContext, UnloadedQueues
   /** See UnloadedQueues. */
   durableIds(): number[] {
     const { queuesById } = this.state.topology
-    return [...this.unloaded.keys()].filter((id) => queuesById.get(id)?.durable)
+    return [...this.unloaded.keys()].filter((id) => isStored(queuesById.get(id)))
   }
 
   load(id: number): Queue | undefined {
@@ -91,11 +92,11 @@ export class QueueFactory implements QueueContext, StreamContext, UnloadedQueues
 
   /** Loads a declared queue. */
   create(record: QueueRecord): Queue {
-    const { id, name, durable, settings } = record
+    const { id, name, settings } = record
     const queue =
       record.type === 'stream'
         ? new StreamQueue(id, name, settings, this)
-        : new MessageQueue(id, durable, settings, this)
+        : new MessageQueue(id, isStored(record), settings, this)
     queue.consumers.paused = record.paused
     queue.consumers.tap = this.tapFor?.(record)
     this.state.queues.loaded.set(id, queue)

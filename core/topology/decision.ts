@@ -33,6 +33,8 @@ export interface RegistrySettings {
   readonly randomBytes: (size: number) => Uint8Array
   /** The setting `deprecated_features.permit.transient_nonexcl_queues`. */
   readonly permitTransientNonexclusiveQueues: boolean
+  /** In a cluster, queues and exchanges are stored even if they are not durable. */
+  readonly isClustered?: boolean
   /** Users who can log in only from this machine. */
   readonly loopbackUsers: ReadonlySet<string>
   /** Whether a direct reply-to queue, `amq.rabbitmq.reply-to.<suffix>`, has a consumer. */
@@ -59,6 +61,15 @@ export interface RegistryContext {
   readonly settings: RegistrySettings
   /** Returns a new id for a vhost, exchange or queue. */
   readonly nextId: () => number
+}
+
+/** The field `declarer` for the declaration of a queue or an exchange (see QueueRecord). */
+export function declarerFor(
+  { settings }: RegistryContext,
+  durable: boolean,
+  connection: string,
+): { readonly declarer?: string } {
+  return settings.isClustered === true && !durable ? { declarer: connection } : {}
 }
 
 export function refused(error: Refusal): Decision<never> {

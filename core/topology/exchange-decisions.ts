@@ -9,7 +9,7 @@ import { exchangeTypeOf } from '../routing/exchange-types.ts'
 import { checkSameArgument, inequivalent } from './arguments.ts'
 import { exchangesLeftUnused } from './cascade.ts'
 import type { Decision, RegistryContext } from './decision.ts'
-import { decided, refused, unchanged } from './decision.ts'
+import { decided, declarerFor, refused, unchanged } from './decision.ts'
 import { reservedName, stripLineBreaks } from './names.ts'
 import {
   defaultExchangeRefusal,
@@ -127,6 +127,7 @@ function createExchange(
       autoDelete: op.autoDelete,
       internal: op.internal,
       arguments: op.arguments,
+      ...declarerFor(context, op.durable, actor.owner),
     },
   ])
 }

@@ -20,7 +20,7 @@ import {
 } from './arguments.ts'
 import { exchangesLeftUnused } from './cascade.ts'
 import type { Decision, QueueStats, RegistryContext } from './decision.ts'
-import { answered, decided, decidedWith, refused, unchanged } from './decision.ts'
+import { answered, decided, decidedWith, declarerFor, refused, unchanged } from './decision.ts'
 import { checkVhostQueues } from './limits.ts'
 import { DIRECT_REPLY_TO, generatedName, reservedName, stripLineBreaks } from './names.ts'
 import {
@@ -190,17 +190,19 @@ function createQueue(
     checkQueueArguments(name, vhost.name, type, op.arguments) ??
     checkFlags(context, vhost, name, type, op)
   if (refusal !== undefined) return refused(refusal)
+  const durable = op.durable && !op.exclusive
   const change: TopologyChange = {
     change: 'queueDeclared',
     vhost: vhost.id,
     id: context.nextId(),
     name,
     type,
-    durable: op.durable && !op.exclusive,
+    durable,
     autoDelete: op.autoDelete,
     owner: op.exclusive ? actor.owner : undefined,
     arguments: withType(op.arguments, type),
     shard: placeQueue(vhost.name, name, context.settings.shards),
+    ...declarerFor(context, durable, actor.owner),
   }
   return decidedWith([change], { queue: name, messages: 0, consumers: 0 })
 }

@@ -76,6 +76,8 @@ export interface ConnectionEvents {
    * closed.
    */
   onClientIdWanted?(): void
+  /** A cluster has a new leader, which delivers again all that was not settled. Only told with a client id. */
+  onLeaderChanged?(): void
   /** What operators are told of the connection. Undefined as long as it is not open. */
   describe?(): ProtocolFacts | undefined
 }
@@ -589,6 +591,11 @@ export class BusConnection implements ConnectionListener, Describable {
   /** For ConnectionListener. */
   onClientIdWanted(): void {
     if (!this.closed) this.guard(() => this.events.onClientIdWanted?.())
+  }
+
+  /** For ConnectionListener. */
+  onLeaderChanged(): void {
+    if (!this.closed) this.guard(() => this.events.onLeaderChanged?.())
   }
 
   /** For ConnectionListener. A closed connection answers too, since its last messages still wait. */

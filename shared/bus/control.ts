@@ -10,7 +10,7 @@ import type { Grant, Permission } from '../topology/rights.ts'
 import type { TopologyChange } from '../topology/topology-change.ts'
 import type { ClientChange } from './client-change.ts'
 import type { OperatorCommand } from './commands.ts'
-import type { RequestName } from './replies.ts'
+import type { Replies, RequestName } from './replies.ts'
 import type { StreamOp } from './stream-op.ts'
 
 /** Arguments travel as field tables, with their wire types. */
@@ -68,7 +68,14 @@ export type ControlOp =
       readonly protocol?: ClientProtocol | undefined
       /** Bytes that may be on their way to this connection's socket, per shard. */
       readonly window: number
+      /** In a cluster: queues that the connection has declared under an earlier leader, and must still have. */
+      readonly exclusiveQueues?: readonly string[]
     })
+  /**
+   * [all] In a cluster: the gateway has opened again what it had under the last leader, which is nothing if it
+   * `isNew`. Reply when the other gateways have done so too.
+   */
+  | { readonly op: 'restored'; readonly isNew: boolean }
   /** [all] Reply when its unacknowledged messages are back, its consumers gone and (registry) its exclusive queues deleted. */
   | { readonly op: 'closeConnection'; readonly connection: number }
   /**
@@ -181,8 +188,10 @@ export type ControlOp =
       readonly credited?: boolean
       /** Deliveries say where in the queue their message is: the same place as long as it is there. */
       readonly positions?: boolean
-      /** In a cluster: the consumer has begun under an earlier leader. */
-      readonly resumed?: boolean
+      /** In a cluster: the reply is to say how a consumer of a stream can go on under the next leader. */
+      readonly resumable?: boolean
+      /** In a cluster: the consumer has begun under an earlier leader, and goes on with this. */
+      readonly resumed?: Replies['consume']
       readonly arguments: WireArguments
     }
   /** [owner] Reply after the last delivery. */
@@ -359,6 +368,8 @@ export type ShardEvent =
     }
   /** Another connection wants the client id that this one has. */
   | { readonly event: 'clientIdWanted'; readonly connection: number }
+  /** In a cluster, for a connection with a client id: all that it has not settled will be delivered again. */
+  | { readonly event: 'leaderChanged'; readonly connection: number }
   /** A delivery of the channel was not settled in time: the channel is to be closed. */
   | { readonly event: 'deliveryTimeout'; readonly channel: number; readonly timeoutMs: number }
   /** The connection publishes faster than it may: nothing of it is to be read for so long. */

@@ -139,7 +139,8 @@ export type ShardMail =
       readonly bell: SharedArrayBuffer
       readonly name: string
     }
-  | { readonly mail: 'gatewayLost'; readonly link: number }
+  /** `isMoving`: the gateway has left for the next leader of a cluster. */
+  | { readonly mail: 'gatewayLost'; readonly link: number; readonly isMoving?: boolean }
   /** To shard 0: an operator's command, as in the request `admin` of the bus. An `answer` follows. */
   | {
       readonly mail: 'admin'

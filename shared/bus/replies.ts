@@ -2,6 +2,7 @@
 
 import type { Refusal } from '../errors.ts'
 import type { FieldTable } from '../message/value.ts'
+import type { OffsetSpec } from '../stream/log-cursor.ts'
 import type { StoredPassword } from '../topology/passwords.ts'
 import type { TopologyChange } from '../topology/topology-change.ts'
 import type { Answered, Done } from './answered.ts'
@@ -20,6 +21,7 @@ export interface Replies {
   }
   readonly openConnection: { readonly vhostId: number }
   readonly closeConnection: Done
+  readonly restored: Done
   readonly recheckAccess: Done
   readonly openChannel: Done
   readonly closeChannel: Done
@@ -43,9 +45,14 @@ export interface Replies {
   readonly queuePurge: { readonly messages: number }
   /**
    * Comes before the first delivery. `replyTo`: of a consumer of `amq.rabbitmq.reply-to` alone, the
-   * full name that requests carry in place of that one.
+   * full name that requests carry in place of that one. `streamFrom`: of a `resumable` consumer of a stream, where
+   * it begins. With `hasOffsets`, each delivery ends with its offset, as with `positions`.
    */
-  readonly consume: { readonly replyTo?: string }
+  readonly consume: {
+    readonly replyTo?: string
+    readonly streamFrom?: OffsetSpec
+    readonly hasOffsets?: boolean
+  }
   readonly cancel: Done
   /** Only refusals come as a reply. A message, or that there is none, comes as a `got` record. */
   readonly get: never

@@ -153,6 +153,8 @@ export const EntryFlag = {
    * crash, and all others had it before.
    */
   here: 1024,
+  /** In `publish`, in a cluster: the message must not be sent to the next leader again, since it could arrive twice. */
+  once: 2048,
 } as const
 
 /**

@@ -69,6 +69,11 @@ export const clusterSettings = {
     max: 60000,
     doc: 'A node that is silent for this long counts as down.',
   },
+  'cluster.replicate_transient': {
+    type: 'boolean',
+    default: true,
+    doc: 'Transient messages are replicated like persistent ones before they are confirmed. `false` makes them faster, but those in classic queues are then lost when the leader changes, and their consumers are not told.',
+  },
   'cluster.feed_max': {
     type: 'bytes',
     default: 1073741824,

@@ -46,6 +46,11 @@ export interface QueueRecord {
   readonly autoDelete: boolean
   /** The connection that owns an exclusive queue; undefined: the queue is not exclusive. */
   readonly owner: string | undefined
+  /**
+   * Only in a cluster, for a queue that is not durable: the connection that has declared it. Such a queue is
+   * stored like a durable one, so that it outlives the leader.
+   */
+  readonly declarer: string | undefined
   readonly arguments: FieldTable
   policy: Policy | undefined
   operatorPolicy: Policy | undefined
@@ -73,6 +78,8 @@ export interface ExchangeRecord {
   readonly autoDelete: boolean
   readonly internal: boolean
   readonly arguments: FieldTable
+  /** See QueueRecord. */
+  readonly declarer: string | undefined
   policy: Policy | undefined
   operatorPolicy: Policy | undefined
   /** The exchange delays messages that have a positive header x-delay. */
@@ -91,6 +98,13 @@ export interface ExchangeRecord {
   readonly table: BindingTable
   deleted: boolean
   routeMark: number
+}
+
+/** Whether a queue or an exchange is on disk, with the persistent messages that it keeps. */
+export function isStored(
+  declared: { readonly durable: boolean; readonly declarer?: string | undefined } | undefined,
+): boolean {
+  return declared !== undefined && (declared.durable || declared.declarer !== undefined)
 }
 
 /** The destination of a binding. */

@@ -42,6 +42,8 @@ export type TopologyChange =
       readonly autoDelete: boolean
       readonly internal: boolean
       readonly arguments: FieldTable
+      /** See QueueRecord. */
+      readonly declarer?: string | undefined
     }
   /** Deletes the bindings from the exchange and to it, too. */
   | { readonly change: 'exchangeDeleted'; readonly vhost: number; readonly name: string }
@@ -54,6 +56,7 @@ export type TopologyChange =
       readonly durable: boolean
       readonly autoDelete: boolean
       readonly owner: string | undefined
+      readonly declarer?: string | undefined
       readonly arguments: FieldTable
       readonly shard: number
     }

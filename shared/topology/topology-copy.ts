@@ -67,15 +67,19 @@ function* userChanges(user: UserRecord): Generator<TopologyChange> {
 function exchangeDeclared(exchange: ExchangeRecord): TopologyChange {
   const { id, name, type, durable, autoDelete, internal } = exchange
   const facts = { id, name, type, durable, autoDelete, internal, arguments: exchange.arguments }
-  return { change: 'exchangeDeclared', vhost: exchange.vhost.id, ...facts }
+  return { change: 'exchangeDeclared', vhost: exchange.vhost.id, ...facts, ...declarerOf(exchange) }
 }
 
 function* queueChanges(queue: QueueRecord): Generator<TopologyChange> {
   const { id, name, type, durable, autoDelete, owner, shard } = queue
   const facts = { id, name, type, durable, autoDelete, owner, shard, arguments: queue.arguments }
-  yield { change: 'queueDeclared', vhost: queue.vhost.id, ...facts }
+  yield { change: 'queueDeclared', vhost: queue.vhost.id, ...facts, ...declarerOf(queue) }
   if (queue.paused && !queue.deleted)
     yield { change: 'queuePaused', vhost: queue.vhost.id, name, paused: true }
+}
+
+function declarerOf({ declarer }: ExchangeRecord | QueueRecord): { readonly declarer?: string } {
+  return declarer === undefined ? {} : { declarer }
 }
 
 function* bindingChanges(exchange: ExchangeRecord): Generator<TopologyChange> {

@@ -304,6 +304,7 @@ export class Topology {
       durable: change.durable,
       autoDelete: change.autoDelete,
       owner: change.owner,
+      declarer: change.declarer,
       arguments: table,
       policy: undefined,
       operatorPolicy: undefined,
@@ -432,6 +433,7 @@ interface ExchangeFlags {
   readonly autoDelete: boolean
   readonly internal: boolean
   readonly arguments: FieldTable
+  readonly declarer?: string | undefined
 }
 
 const predeclared: ExchangeFlags = {
@@ -459,6 +461,7 @@ function addExchange(
     autoDelete: flags.autoDelete,
     internal: flags.internal,
     arguments: flags.arguments,
+    declarer: flags.declarer,
     policy: undefined,
     operatorPolicy: undefined,
     delayed: false,

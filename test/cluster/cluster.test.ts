@@ -6,7 +6,6 @@ import { get } from 'node:https'
 import { connect as connectSocket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import type { ConsumeMessage } from 'amqplib'
-import mqtt from 'mqtt'
 import rhea from 'rhea'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { deriveKey } from '../../core/cluster-node/cluster-plan.ts'
@@ -20,7 +19,8 @@ import { runWarren } from '../support/run-warren.ts'
 import type { TestNode } from './cluster.ts'
 import { CLUSTER_PATIENCE_MS, hasNatsServer, secret, TestCluster } from './cluster.ts'
 import { Load } from './load.ts'
-import { connectAmqp } from './publishers.ts'
+import { connectAmqp, connectMqtt } from './publishers.ts'
+import { connectSurvivors } from './survivors.ts'
 
 const timeout = 2 * CLUSTER_PATIENCE_MS
 const quorum = { arguments: { 'x-queue-type': 'quorum' } }
@@ -36,22 +36,13 @@ async function open({ url }: TestNode) {
   return { channel: await connection.createConfirmChannel(), closed }
 }
 
-async function openMqtt(
-  { host, ports }: TestNode,
-  clientId: string,
-): Promise<{ client: mqtt.MqttClient; got: string[] }> {
-  const client = mqtt.connect({
-    host,
-    port: ports.mqtt,
-    ...guest,
-    clientId,
-    clean: false,
-    reconnectPeriod: 0,
-  })
+async function openMqtt(node: TestNode, clientId: string) {
+  const life = new AbortController()
+  onTestFinished(() => life.abort())
   const got: string[] = []
-  onTestFinished(() => void client.end(true))
-  client.on('error', () => {}).on('message', (topic) => got.push(topic))
-  await new Promise((resolve) => client.once('connect', resolve))
+  const client = await connectMqtt(node, life, { clientId, clean: false }, (topic) =>
+    got.push(topic),
+  )
   return { client, got }
 }
 
@@ -172,7 +163,10 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
     const [leader, follower] = await cluster.healthy()
     const { channel } = await open(follower)
     await channel.assertQueue('backed-up', quorum)
-    channel.sendToQueue('backed-up', Buffer.from('kept'))
+    await channel.assertExchange('passing', 'fanout', { durable: false })
+    await channel.assertQueue('passing', { durable: false })
+    await channel.bindQueue('passing', 'passing', '')
+    for (const queue of ['backed-up', 'passing']) channel.sendToQueue(queue, Buffer.from('kept'))
     await channel.waitForConfirms()
     const { client } = await openMqtt(follower, 'backed-up')
     await client.publishAsync('backed-up', 'kept', { qos: 1, retain: true })
@@ -187,6 +181,8 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
     expect(out).toMatch(
       /'backed-up' in vhost '\/': 1 messages.* 1 in 'mqtt.retained'.*everything can be read/s,
     )
+    // What is not durable outlives a leader, but no restart.
+    expect(out).not.toContain('passing')
   })
 
   test('loses nothing when its leader is killed, and the clients of other nodes go on', async () => {
@@ -217,10 +213,11 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
     receiver.add_credit(2)
     await cluster.until('both have a message', () => deliveries.length + received.length === 2)
 
-    const [exclusive, reader] = [await open(third), await open(third)]
-    await exclusive.channel.assertQueue('', { exclusive: true })
-    await reader.channel.prefetch(1)
-    await reader.channel.consume('log', () => {})
+    const checkSurvivors = await connectSurvivors(cluster, third)
+    const { channel: dying } = await open(leader)
+    await dying.assertQueue('owned', { exclusive: true })
+    await dying.assertQueue('consumed', { durable: false, autoDelete: true })
+    await dying.consume('consumed', () => {})
     const device = await openMqtt(leader, 'device')
     await device.client.publishAsync('retained', 'x', { qos: 1, retain: true })
     await device.client.subscribeAsync('missed', { qos: 1 })
@@ -244,8 +241,9 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
     await channel.close()
     const left = await (await open(third)).channel.get('held')
     expect(left && [String(left.content), left.fields.messageCount]).toEqual(['before', 0])
-    expect(await exclusive.closed).toMatch(/320.*new leader: exclusive/)
-    expect(await reader.closed).toMatch(/320.*position in stream/)
+    await checkSurvivors()
+    for (const queue of ['owned', 'consumed'])
+      expect((await third.api(`/queues/%2F/${queue}`)).status).toBe(404)
 
     const { client, got } = await openMqtt(third, 'device')
     await client.subscribeAsync('retained')
@@ -267,6 +265,7 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
     await channel.assertQueue('handed-over')
     channel.sendToQueue('handed-over', Buffer.from('x'), { persistent: true })
     await channel.waitForConfirms()
+    const checkSurvivors = await connectSurvivors(cluster, others[1])
     const ready = async (node: TestNode) =>
       (await node.api('/health/checks/ready-to-serve-clients')).status
     // It is refused at a moment when both others lag.
@@ -281,6 +280,7 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
     expect(await channel.get('handed-over')).toMatchObject({
       fields: { redelivered: ending?.includes('not') },
     })
+    await checkSurvivors()
     await cluster.until('another is ready', async () => (await ready(others[0])) === 200)
     expect(await ready(leader)).toBe(503)
     await leader.api(`/nodes/${leader.name}/drain`, 'DELETE')

@@ -10,7 +10,8 @@ import type { TestCluster, TestNode } from './cluster.ts'
 import type { Operation } from './linearizability.ts'
 import { isLinearizable } from './linearizability.ts'
 import type { OpenPublisher } from './publishers.ts'
-import { connectAmqp, publishers, routingKey } from './publishers.ts'
+import { connectAmqp, idOf, publishers, routingKey } from './publishers.ts'
+import { subscribers } from './subscribers.ts'
 
 /** Each message goes to all of these. Only `work` is consumed while faults happen. */
 const queueTypes = { kept: 'quorum', work: 'quorum', classic: 'classic', log: 'stream' } as const
@@ -18,7 +19,6 @@ const queues = Object.keys(queueTypes)
 /** The search for an order takes long if a history is much longer. */
 const operationsPerExchange = 30
 const unconfirmedMax = 20
-const idOf = (body: Buffer): string => body.toString('latin1', 0, 80).split(':', 2).join(':')
 
 export class Load {
   readonly ledger: Ledger = new Ledger()
@@ -73,6 +73,13 @@ export class Load {
       this.keep((life) => this.declare(node, life)),
       this.keep((life) => this.contend(node, life)),
       this.keep((life) => this.retry(node, life)),
+      ...Object.entries(subscribers).map(([kind, subscribe]) =>
+        this.keep((life) =>
+          subscribe(node, life, (problem) =>
+            this.ledger.problems.push(`${kind} on ${node.name}: ${problem}`),
+          ),
+        ),
+      ),
     ])
     await this.flows(entrances)
   }
@@ -118,6 +125,11 @@ export class Load {
     await this.cluster.until(
       'all clients are gone',
       async () => (await namesAt('/connections'))?.length === 0,
+    )
+    await this.cluster.until('no exclusive queue is left', async () =>
+      (await namesAt('/queues'))?.every(
+        (name) => !/^(amq.gen|mqtt-subscription-mqttjs)/.test(name),
+      ),
     )
     for (const queue of queues) await this.checkQueue(queue)
     const exchanges = new Set(
@@ -192,8 +204,6 @@ export class Load {
       this.attempt(async (life) => {
         const connection = await connectAmqp((this.cluster.nodes[1] as TestNode).url, life)
         const channel = await connection.createConfirmChannel()
-        // With an exclusive queue, the connection ends at a takeover, and the work begins anew.
-        await channel.assertQueue('', { exclusive: true })
         return [await work(channel)] as const
       }),
     )
@@ -228,14 +238,14 @@ export class Load {
     const name = `${protocol}-${this.names++}`
     const targets = protocol === 'stream' ? ['log'] : queues
     let unconfirmed = 0
-    for (let place = 0; !life.signal.aborted; place++, await pause(this.pauseMs)) {
+    for (let place = 0; !life.signal.aborted; await pause(this.pauseMs)) {
       if (unconfirmed >= unconfirmedMax) continue
       const sentAt = performance.now()
       const id = `${name}:${place}`
       unconfirmed++
       for (const queue of targets) this.ledger.sent(queue, id)
       // Some are larger than a block of the feed.
-      send(bodyOf(name, place, Math.random() < 0.01 ? 400_000 : 500), () => {
+      send(bodyOf(name, place++, Math.random() < 0.01 ? 400_000 : 500), () => {
         unconfirmed--
         this.confirmed++
         this.progress.set(`${protocol} on ${node.name}`, sentAt)

@@ -13,6 +13,9 @@ import type { TestNode } from './cluster.ts'
 
 export const routingKey = 'load'
 
+/** The publisher of a message and its place, as `bodyOf` has written them. */
+export const idOf = (body: Buffer): string => body.toString('latin1', 0, 80).split(':', 2).join(':')
+
 export type Publish = (body: Buffer, onConfirm: () => void) => void
 
 /** The client aborts `life` when its connection ends, and drops the connection when `life` is aborted. */
@@ -23,6 +26,21 @@ export async function connectAmqp(url: string, life: AbortController): Promise<C
   const connection = await connect(url, options)
   connection.on('error', () => {}).on('close', () => life.abort())
   return connection
+}
+
+export async function connectMqtt(
+  { host, ports }: TestNode,
+  life: AbortController,
+  options: mqtt.IClientOptions = {},
+  onMessage: mqtt.OnMessageCallback = () => {},
+): Promise<mqtt.MqttClient> {
+  const login = { username: 'guest', password: 'guest' }
+  const client = mqtt.connect({ host, port: ports.mqtt, ...login, reconnectPeriod: 0, ...options })
+  client.on('error', () => {}).on('close', () => life.abort())
+  client.on('message', onMessage)
+  life.signal.addEventListener('abort', () => client.end(true))
+  await new Promise((resolve) => client.once('connect', resolve))
+  return client
 }
 
 export const publishers: Readonly<Record<string, OpenPublisher>> = {
@@ -55,17 +73,8 @@ export const publishers: Readonly<Record<string, OpenPublisher>> = {
       waiting.set(sender.send({ durable: true, body: rhea.message.data_section(body) }), onConfirm)
     }
   },
-  mqtt: async ({ host, ports }, life) => {
-    const client = mqtt.connect({
-      host,
-      port: ports.mqtt,
-      username: 'guest',
-      password: 'guest',
-      reconnectPeriod: 0,
-    })
-    client.on('error', () => {}).on('close', () => life.abort())
-    life.signal.addEventListener('abort', () => client.end(true))
-    await new Promise((resolve) => client.once('connect', resolve))
+  mqtt: async (node, life) => {
+    const client = await connectMqtt(node, life)
     return (body, onConfirm) => {
       client.publish(routingKey, body, { qos: 1 }, (error) => (error ? life.abort() : onConfirm()))
     }

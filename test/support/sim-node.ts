@@ -1,6 +1,7 @@
 // A node in one thread: shards and gateway ports with real rings between them, driven by hand. Nothing
 // moves unless it is told to, so a test decides who runs when.
 
+import type { TakeoverPlan } from '../../core/requests/takeover.ts'
 import { Shard } from '../../core/shard/shard.ts'
 import { createRateMemory } from '../../core/state/publish-rates.ts'
 import { noStorage } from '../../core/state/storage.ts'
@@ -25,6 +26,8 @@ export interface SimNodeOptions {
   readonly random?: () => number
   /** Where the registry's decisions are kept; without it, nowhere. */
   readonly metadata?: MetadataStore
+  /** Makes it the new leader of a cluster. */
+  readonly takeover?: TakeoverPlan
 }
 
 /** A gateway thread's memory and its end of the bus. */
@@ -69,7 +72,9 @@ export class SimNode {
     this.peerRings = Array.from({ length: shards }, () =>
       Array.from({ length: shards }, () => createRing(ringWords)),
     )
-    this.shards = Array.from({ length: shards }, (_, shard) => this.newShard(shard, random))
+    this.shards = Array.from({ length: shards }, (_, shard) =>
+      this.newShard(shard, random, options.takeover),
+    )
     if (options.metadata === undefined) this.provision()
   }
 
@@ -151,7 +156,7 @@ export class SimNode {
     return this.shards.reduce((sum, shard) => sum + shard.state.messages.count, 0)
   }
 
-  private newShard(shard: number, random: () => number): Shard {
+  private newShard(shard: number, random: () => number, takeover?: TakeoverPlan): Shard {
     const shards = this.bellMemories.length
     const made = new Shard({
       shard,
@@ -166,7 +171,9 @@ export class SimNode {
         queueCountMax: undefined,
         exchangeCountMax: undefined,
         replyQueueExists: () => false,
+        isClustered: takeover !== undefined,
       },
+      ...(takeover && { takeover }),
       storage: noStorage,
       metadata: this.metadata,
       random,

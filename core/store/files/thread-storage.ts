@@ -36,7 +36,14 @@ export interface ThreadStorage {
   /** Only in a cluster: the folder for LMDB's tables, and the logs from which they are built. */
   readonly tables?: { readonly folder: string; open(name: string): RowLog }
   /** Only in a cluster, where it is not known yet when the thread is started. */
-  readonly stoppedCleanly?: boolean
+  readonly handover?: Handover
+}
+
+/** What the last leader of a cluster has left behind. */
+export interface Handover {
+  readonly stoppedCleanly: boolean
+  /** How many nodes still have clients from that time. */
+  readonly gateways: number
 }
 
 /** In a cluster, this returns only when the node leads. No file may be read before. */

@@ -22,6 +22,7 @@ import type {
   QueueRecord,
   VhostRecord,
 } from '../../../shared/topology/records.ts'
+import { isStored } from '../../../shared/topology/records.ts'
 import type { Topology } from '../../../shared/topology/topology.ts'
 import type {
   BindingChange,
@@ -79,22 +80,22 @@ export function collectRows(topology: Topology, change: TopologyChange, batch: R
     case 'vhostDeleted':
       return removeVhost(topology, vhostOf(topology, change.id), batch)
     case 'exchangeDeclared':
-      if (change.durable) put(batch, key(Kind.exchange, change.vhost, change.name), change)
+      if (isStored(change)) put(batch, key(Kind.exchange, change.vhost, change.name), change)
       return
     case 'exchangeDeleted':
       return removeExchange(vhostOf(topology, change.vhost).exchanges.get(change.name), batch)
     case 'queueDeclared':
-      if (change.durable) put(batch, key(Kind.queue, change.vhost, change.name), change)
+      if (isStored(change)) put(batch, key(Kind.queue, change.vhost, change.name), change)
       return
     case 'queuePaused':
       return collectPauseRow(topology, change, batch)
     case 'queueDeleted':
       return removeQueue(vhostOf(topology, change.vhost).queues.get(change.name), batch)
     case 'bound':
-      if (isDurableBinding(topology, change)) put(batch, bindingKey(change), change)
+      if (isStoredBinding(topology, change)) put(batch, bindingKey(change), change)
       return
     case 'unbound':
-      if (isDurableBinding(topology, change)) batch.remove(bindingKey(change))
+      if (isStoredBinding(topology, change)) batch.remove(bindingKey(change))
       return
     case 'policySet':
     case 'policyCleared':
@@ -115,7 +116,7 @@ function collectPauseRow(
   batch: RowBatch,
 ): void {
   const { vhost, name, paused } = change
-  if (vhostOf(topology, vhost).queues.get(name)?.durable !== true) return
+  if (!isStored(vhostOf(topology, vhost).queues.get(name))) return
   const rowKey = key(Kind.queue, vhost, name, 'paused')
   if (paused) put(batch, rowKey, change)
   else batch.remove(rowKey)
@@ -239,14 +240,14 @@ function removeVhost(topology: Topology, vhost: VhostRecord, batch: RowBatch): v
 }
 
 function removeExchange(exchange: ExchangeRecord | undefined, batch: RowBatch): void {
-  if (exchange === undefined || !exchange.durable) return
+  if (exchange === undefined || !isStored(exchange)) return
   batch.remove(key(Kind.exchange, exchange.vhost.id, exchange.name))
   for (const binding of exchange.outbound.values()) removeBinding(binding, batch)
   for (const binding of exchange.inbound) removeBinding(binding, batch)
 }
 
 function removeQueue(queue: QueueRecord | undefined, batch: RowBatch): void {
-  if (queue === undefined || !queue.durable) return
+  if (queue === undefined || !isStored(queue)) return
   batch.remove(key(Kind.queue, queue.vhost.id, queue.name))
   if (queue.paused) batch.remove(key(Kind.queue, queue.vhost.id, queue.name, 'paused'))
   for (const binding of queue.inbound) removeBinding(binding, batch)
@@ -254,7 +255,7 @@ function removeQueue(queue: QueueRecord | undefined, batch: RowBatch): void {
 
 function removeBinding(binding: BindingRecord, batch: RowBatch): void {
   const { source, destination, routingKey } = binding
-  if (!source.durable || !destination.durable) return
+  if (!isStored(source) || !isStored(destination)) return
   batch.remove(
     bindingKey({
       vhost: source.vhost.id,
@@ -267,12 +268,12 @@ function removeBinding(binding: BindingRecord, batch: RowBatch): void {
   )
 }
 
-/** Whether a binding survives a restart, for which both of its ends must be durable. */
-function isDurableBinding(topology: Topology, change: BindingChange): boolean {
+/** A binding is stored if both of its ends are. */
+function isStoredBinding(topology: Topology, change: BindingChange): boolean {
   const vhost = vhostOf(topology, change.vhost)
   const ends = change.destinationKind === 'queue' ? vhost.queues : vhost.exchanges
   const source = vhost.exchanges.get(change.source)
-  return source?.durable === true && ends.get(change.destination)?.durable === true
+  return isStored(source) && isStored(ends.get(change.destination))
 }
 
 function vhostOf(topology: Topology, id: number): VhostRecord {

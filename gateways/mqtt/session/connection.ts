@@ -8,7 +8,7 @@
 import type { GatewayLink } from '../../../shared/bus/gateway-link.ts'
 import { DecodeError } from '../../../shared/bytes/decode-error.ts'
 import type { Refusal } from '../../../shared/errors.ts'
-import { deliveryTimedOut } from '../../../shared/errors.ts'
+import { connectionRefusal, deliveryTimedOut } from '../../../shared/errors.ts'
 import type { ConnectionEvents } from '../../bus/bus-connection.ts'
 import { BusConnection, Wait } from '../../bus/bus-connection.ts'
 import type { ProtocolFacts } from '../../host/client-facts.ts'
@@ -239,6 +239,19 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
       this.enter('ended')
       this.host.end()
     }
+  }
+
+  /**
+   * For ConnectionEvents. Messages of QoS 2 that are under way could now arrive twice. A client that connects
+   * again resumes them exactly once, as after a restart.
+   */
+  onLeaderChanged(): void {
+    const { parts } = this
+    if (parts === undefined) return
+    if (!parts.received.hasOpenIds() && !parts.outbound.hasOpenQos2())
+      return parts.outbound.restart()
+    const reason = 'the cluster has a new leader: messages of QoS 2 were under way'
+    this.onForced(connectionRefusal('ended', 'CONNECTION_FORCED', reason))
   }
 
   /** For ConnectionEvents. */

@@ -111,6 +111,8 @@ export class Outbound {
   /** Completed messages whose note can be removed once their settlement is on disk. */
   private settled: { readonly shard: number; readonly packetId: number }[]
   private syncing: boolean
+  /** A message of QoS 2 was settled, and nobody waits until that is on disk. */
+  private hasUnsyncedQos2 = false
   /** Called when the client has acknowledged something. */
   onAcknowledged: () => void
   /** Takes over the QoS 2 messages of shared subscriptions before they are sent. */
@@ -347,6 +349,29 @@ export class Outbound {
     if (slot >= 0) this.inflight.remove(slot)
   }
 
+  /** Whether a new leader of a cluster could deliver a message of QoS 2 that the client was sent already. */
+  hasOpenQos2(): boolean {
+    let isOpen = this.syncing || this.hasUnsyncedQos2 || this.sharedQos2?.isInUse === true
+    this.inflight.forEach((_, slot) => {
+      if (this.inflight.qos[slot] === 2) isOpen = true
+    })
+    return (
+      isOpen ||
+      this.consumedQueues.some(({ isSyncing }) => isSyncing) ||
+      [...this.released.values()].some(({ size }) => size > 0)
+    )
+  }
+
+  /** A new leader delivers the waiting messages again, and may give positions that were not on disk to others. */
+  restart(): void {
+    this.waiting.clear()
+    this.sentBefore = Number.POSITIVE_INFINITY
+    for (const consumed of this.consumedQueues) {
+      consumed.arrivedTo = 0
+      consumed.syncedTo = 0
+    }
+  }
+
   /** The connection ends. `isSessionOver` says that the session ends with it. */
   close(isSessionOver: boolean): void {
     this.waiting.clear()
@@ -504,6 +529,25 @@ export class Outbound {
     this.onAcknowledged()
   }
 
+  /** Removes the notes of completed messages that will not come again, since the queue is past them or empty. */
+  private forgetCompleted(consumed: ConsumedQueue): void {
+    const { released, queue, shard } = consumed
+    if (released.size === 0 || consumed.isAsked || ![...released.values()].some((id) => id < 0))
+      return
+    const { bus } = this.client
+    consumed.isAsked = true
+    bus.requestMeanwhile(shard, { op: 'describeQueue', connection: bus.slot, queue }, (reply) => {
+      consumed.isAsked = false
+      if (reply.error !== undefined || this.waiting.count > 0) return
+      for (const [position, packetId] of released) {
+        if (packetId > 0 || (reply.messages > 0 && position >= consumed.arrivedTo)) continue
+        released.delete(position)
+        this.settled.push({ shard, packetId: -packetId })
+      }
+      this.sync()
+    })
+  }
+
   /**
    * A QoS 2 message that was sent to one member of a shared subscription must not go to another
    * [MQTT-4.8.2-5].
@@ -523,25 +567,6 @@ export class Outbound {
     if (this.isRetained(slot)) this.store.removeSent(this.inflight.idAt(slot))
     this.inflight.remove(slot)
     if (consumed !== undefined && consumed.givenShard >= 0) this.sharedQos2?.onCompleted()
-  }
-
-  /** Removes the notes of completed messages that will not come again, since the queue is past them or empty. */
-  private forgetCompleted(consumed: ConsumedQueue): void {
-    const { released, queue, shard } = consumed
-    if (released.size === 0 || consumed.isAsked || ![...released.values()].some((id) => id < 0))
-      return
-    const { bus } = this.client
-    consumed.isAsked = true
-    bus.requestMeanwhile(shard, { op: 'describeQueue', connection: bus.slot, queue }, (reply) => {
-      consumed.isAsked = false
-      if (reply.error !== undefined || this.waiting.count > 0) return
-      for (const [position, packetId] of released) {
-        if (packetId > 0 || (reply.messages > 0 && position >= consumed.arrivedTo)) continue
-        released.delete(position)
-        this.settled.push({ shard, packetId: -packetId })
-      }
-      this.sync()
-    })
   }
 
   /**

@@ -87,7 +87,8 @@ export class Publishing {
     }
     let basic: Uint8Array = qos === 0 ? transientBasic : persistentBasic
     let entryFlags = qos === 0 ? 0 : EntryFlag.persistent
-    if (isConfirmed) entryFlags |= EntryFlag.confirm
+    if (isConfirmed)
+      entryFlags |= qos === 2 ? EntryFlag.confirm | EntryFlag.once : EntryFlag.confirm
     if (onlyShard >= 0) entryFlags |= EntryFlag.here
     if (propsSize > 0) {
       const { bytes, propsAt } = publish

@@ -79,6 +79,8 @@ export class ReceivedIds {
   private opening: boolean
   /** The queues could not be declared, so ids are kept in memory only. */
   private failed: boolean
+  /** An id was removed from the queues without waiting for the disk. */
+  private hasForgotten = false
   /** When a session is resumed: called once all its old ids are known. */
   private whenComplete: (() => void) | undefined
 
@@ -120,6 +122,12 @@ export class ReceivedIds {
     return false
   }
 
+  /** Whether the queues may have ids, which a new leader of a cluster would deliver again. */
+  hasOpenIds(): boolean {
+    if (this.opening || this.whenComplete !== undefined) return true
+    return this.queued && (this.entries.size > 0 || this.hasForgotten)
+  }
+
   /** Reads the ids of an earlier connection. `done` is called when all are known. */
   resume(done: () => void): void {
     const { client } = this
@@ -146,6 +154,7 @@ export class ReceivedIds {
   forget(packetId: number): void {
     const entry = this.entries.get(packetId)
     if (entry === undefined) return
+    this.hasForgotten = true
     for (const { shard } of this.queues) {
       const deliveryId = entry.deliveryIds[shard] as number
       if (deliveryId !== 0) this.client.settle(shard, deliveryId, Outcome.complete)

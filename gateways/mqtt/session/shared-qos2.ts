@@ -48,6 +48,10 @@ export class SharedQos2 {
     this.uncompleted = 0
   }
 
+  get isInUse(): boolean {
+    return this.queues.length > 0
+  }
+
   /** Declares the session's queue on `shard`, for a shared subscription whose queue is there. */
   prepare(shard: number, done: (error: Refusal | undefined) => void): void {
     const { client } = this

@@ -43,22 +43,35 @@ function withEntry(type: number, fields: number[], body: string): Item {
 /** A journal that knows connection 1 with channel 1. */
 function rig() {
   const journal = new SessionJournal(1, () => {})
-  let reader = journal.attach()
+  let reader: ItemReader
   const gateway = (item: Item): void => send(journal.fromGateway, Record.control, item)
   const leader = (item: Item): void =>
     send(reader, item.request ? Record.reply : Record.control, item)
-  gateway({ request: 1, said: { op: 'openConnection', connection: 1 } })
-  leader({ request: 1, said: {} })
-  gateway({ said: { op: 'openChannel', connection: 1, channel: 1 } })
-  /** Returns what the new leader gets after it has given this answer about the connection. */
+  /** The gateway asks, and the leader answers. */
+  const call = (said: object, answer: object = {}): void => {
+    gateway({ request: 9, said })
+    leader({ request: 9, said: answer })
+  }
+  /** What the last leader got before the gateway was allowed to go on. */
+  const restored: object[] = []
+  /** Returns what the new leader gets after it has given this answer to each request of the journal. */
   const takeOver = (answer: object = {}): Item[] => {
     journal.toLeader.take()
     journal.toGateway.take()
+    restored.length = 0
     reader = journal.attach()
-    for (const item of itemsOf(journal.toLeader)) leader({ ...item, said: answer })
+    while (journal.isRestoring) {
+      for (const item of itemsOf(journal.toLeader)) {
+        restored.push(item.said as object)
+        if (item.request !== 0) leader({ ...item, said: answer })
+      }
+    }
     return itemsOf(journal.toLeader)
   }
-  return { journal, gateway, leader, takeOver }
+  takeOver()
+  call({ op: 'openConnection', connection: 1 })
+  gateway({ said: { op: 'openChannel', connection: 1, channel: 1 } })
+  return { journal, gateway, leader, call, takeOver, restored }
 }
 
 test('a new leader gets the unconfirmed publishes, and then the unanswered requests that change nothing', () => {
@@ -72,7 +85,7 @@ test('a new leader gets the unconfirmed publishes, and then the unanswered reque
   }
   for (const item of [...publishes, request]) gateway(item)
   leader({ record: recordOf(Record.confirm, [1, 1, 0]) })
-  expect(takeOver().slice(1)).toEqual([...publishes.slice(1), request])
+  expect(takeOver()).toEqual([...publishes.slice(1), request])
   // What is the first message to the new leader is the second one of the channel.
   leader(withEntry(Record.returned, [1, 312, 0], 'two'))
   expect(wordOf(itemsOf(journal.toGateway)[0]?.record as Buffer, 3)).toBe(1)
@@ -99,9 +112,69 @@ test('a connection that the old leader has paused is read again', () => {
   expect(itemsOf(journal.toGateway)).toMatchObject([{ said: { connection: 1, isPaused: false } }])
 })
 
+test('only the messages of the open transaction are sent again', () => {
+  const { gateway, call, takeOver } = rig()
+  const publish = (body: string) => withEntry(Record.publish, [1, EntryFlag.transactional], body)
+  for (const op of ['txCommit', 'txRollback']) {
+    gateway(publish(op))
+    call({ op, channel: 1 })
+  }
+  gateway(publish('open'))
+  expect(takeOver()).toEqual([publish('open')])
+})
+
+test('the tokens of a global prefetch that the old leader had are given back', () => {
+  const { journal, gateway, leader, call, takeOver, restored } = rig()
+  gateway({ said: { op: 'globalPrefetch', channel: 1, limit: 5 } })
+  call({ op: 'consume', channel: 1, consumer: 1, noAck: false })
+  gateway({ record: recordOf(Record.grant, [1, 5]) })
+  leader(withEntry(Record.deliver, [1, 1, 0], 'x'))
+  leader({ record: recordOf(Record.unused, [1, 1]) })
+  takeOver()
+  expect(restored).toContainEqual({ op: 'globalPrefetch', channel: 1, limit: 5 })
+  expect(itemsOf(journal.toGateway)).toEqual([{ record: recordOf(Record.unused, [1, 3]) }])
+})
+
+test('the new leader is asked for the exclusive queues that were not deleted', () => {
+  const { call, takeOver, restored } = rig()
+  for (const queue of ['kept', 'deleted', 'used']) {
+    const autoDelete = queue === 'used'
+    call({ op: 'queueDeclare', connection: 1, queue: '', exclusive: true, autoDelete }, { queue })
+  }
+  call({ op: 'queueDelete', connection: 1, queue: 'deleted' })
+  call({ op: 'consume', channel: 1, consumer: 1, queue: 'used' })
+  call({ op: 'cancel', channel: 1, consumer: 1 })
+  takeOver()
+  expect(restored[0]).toMatchObject({ op: 'openConnection', exclusiveQueues: ['kept'] })
+})
+
+test('an MQTT client gets its subscriptions again, unless another has its client id now', () => {
+  const { journal, gateway, call, takeOver, restored } = rig()
+  call({ op: 'takeClientId', connection: 1, name: 'device' }, { taken: true })
+  gateway({ said: { op: 'openSubscription', subscription: 2 } })
+  for (const filter of ['a', 'b']) call({ op: 'bindSubscription', subscription: 2, filter })
+  call({ op: 'unbindSubscription', subscription: 2, filter: 'a' })
+  takeOver({ taken: true })
+  expect(restored).toMatchObject([
+    { op: 'openConnection' },
+    { op: 'takeClientId', name: 'device', ifFree: true },
+    { op: 'openChannel' },
+    { op: 'openSubscription' },
+    { op: 'bindSubscription', filter: 'b' },
+    { op: 'restored', isNew: false },
+  ])
+  expect(itemsOf(journal.toGateway)).toMatchObject([{ said: { event: 'leaderChanged' } }])
+  takeOver({ taken: false })
+  expect(itemsOf(journal.toGateway).at(-1)).toMatchObject({ said: { event: 'connectionClosed' } })
+})
+
 test.each([
-  ['an open transaction', withEntry(Record.publish, [1, EntryFlag.transactional], 'x'), {}],
-  ['a global prefetch', { said: { op: 'globalPrefetch', channel: 1, limit: 5 } }, {}],
+  ['an unanswered commit', { request: 2, said: { op: 'txCommit', channel: 1 } }, {}],
+  [
+    'an unconfirmed message of QoS 2',
+    withEntry(Record.publish, [1, EntryFlag.confirm | EntryFlag.once], 'x'),
+    {},
+  ],
   ['an unanswered deletion', { request: 2, said: { op: 'exchangeDelete', connection: 1 } }, {}],
   ['an unanswered purge', { request: 2, said: { op: 'queuePurge', connection: 1 } }, {}],
   [

@@ -1,0 +1,99 @@
+// The first moments of a shard on a new leader of a cluster. The gateways of the surviving nodes open their
+// connections, consumers and subscriptions again, and then wait here for each other. So no message passes a
+// subscriber whose node was slower, and the queues of clients that have died with their node are deleted before
+// those clients can come back and declare them again.
+
+import type { OpOf, RequestId } from '../../shared/bus/control.ts'
+import type { Refusal } from '../../shared/errors.ts'
+import { connectionRefusal } from '../../shared/errors.ts'
+import type { QueueRecord } from '../../shared/topology/records.ts'
+import type { GatewayEnd } from '../state/connections.ts'
+import type { ShardState } from '../state/shard-state.ts'
+import type { TimerOwner } from '../time/timer-wheel.ts'
+
+export interface TakeoverPlan {
+  /** How many gateways have served clients under the last leader, and are still alive. */
+  readonly gateways: number
+  /** How long the first of them waits for the others. */
+  readonly waitMs: number
+}
+
+/** Deletes the queues, and then calls `done`. */
+type DeleteQueues = (queues: readonly QueueRecord[], done: () => void) => void
+
+export class Takeover implements TimerOwner {
+  private readonly state: ShardState
+  private readonly plan: TakeoverPlan
+  private readonly deleteQueues: DeleteQueues
+  private phase: 'waiting' | 'deleting' | 'over'
+  /** The names of the gateways that have restored their clients. */
+  private readonly restored: Set<string> = new Set()
+  /** The same for those whose link has broken, so that their exclusive queues are deleted. */
+  private readonly lost: Set<string> = new Set()
+  private readonly answers: (() => void)[] = []
+
+  /** Without a plan, there is nothing to wait for. */
+  constructor(state: ShardState, plan: TakeoverPlan | undefined, deleteQueues: DeleteQueues) {
+    this.state = state
+    this.plan = plan ?? { gateways: 0, waitMs: 0 }
+    this.deleteQueues = deleteQueues
+    this.phase = this.plan.gateways > 0 ? 'waiting' : 'over'
+  }
+
+  /** A connection can go on only if it still has all its exclusive queues, and will keep them. */
+  checkResumed(end: GatewayEnd, op: OpOf<'openConnection'>): Refusal | undefined {
+    const queues = this.state.topology.vhosts.get(op.vhost)?.queues
+    const isInTime = this.phase === 'waiting' && !this.lost.has(end.name)
+    const gone = op.exclusiveQueues?.find(
+      (name) => !isInTime || queues?.get(name)?.owner !== op.owner,
+    )
+    if (gone === undefined) return undefined
+    return connectionRefusal('ended', 'CONNECTION_FORCED', `the exclusive queue '${gone}' is gone`)
+  }
+
+  onRestored(end: GatewayEnd, request: RequestId<'restored'>, op: OpOf<'restored'>): void {
+    const { state, plan } = this
+    const answer = (): void => state.reply(end, request, {})
+    if (this.phase === 'over') return answer()
+    if (this.answers.push(answer) === 1) state.timers.add(state.clock.now + plan.waitMs, this, 0)
+    if (!op.isNew) this.restored.add(end.name)
+    if (this.restored.size >= plan.gateways) this.finish()
+  }
+
+  onGatewayLost(end: GatewayEnd): void {
+    if (this.phase === 'waiting') this.lost.add(end.name)
+  }
+
+  onTimer(): number {
+    if (this.phase === 'waiting') {
+      const fields = { expected: this.plan.gateways, restored: this.restored.size }
+      this.state.report('warn', 'the takeover goes on without the clients of a node', fields)
+    }
+    this.finish()
+    return 1
+  }
+
+  private finish(): void {
+    if (this.phase !== 'waiting') return
+    this.phase = 'deleting'
+    this.deleteQueues(this.abandonedQueues(), () => {
+      this.phase = 'over'
+      for (const answer of this.answers.splice(0)) answer()
+    })
+  }
+
+  /**
+   * Nobody knows whether an auto-delete queue had a consumer under the last leader. One that has none now is kept
+   * only for the connection that has declared it, which may be about to consume.
+   */
+  private abandonedQueues(): QueueRecord[] {
+    const { ends, queues, shard, topology } = this.state
+    const open = new Set(ends.flatMap((end) => end.connections.map((each) => each?.owner)))
+    return [...topology.queuesById.values()].filter((queue) => {
+      const { declarer, owner, autoDelete, id } = queue
+      if (queue.shard !== shard || declarer === undefined || open.has(declarer)) return false
+      const consumers = queues.loaded.get(id)?.consumers.all.size ?? 0
+      return owner !== undefined || (autoDelete && consumers === 0)
+    })
+  }
+}

@@ -1,0 +1,82 @@
+// Clients whose queue or position lives only as long as their connection. Whatever happens to the leader, one that
+// stays connected must not miss a message. Each reports what it finds wrong.
+
+import { once } from 'node:events'
+import mqtt from 'mqtt'
+import { pause } from '../support/wait.ts'
+import type { TestNode } from './cluster.ts'
+import { connectAmqp, connectMqtt, idOf, routingKey } from './publishers.ts'
+
+type Report = (problem: string) => void
+type Subscriber = (node: TestNode, life: AbortController, report: Report) => Promise<unknown>
+
+/** Messages may come again, but each new one has to be the next of its publisher. */
+function gapFinder(report: Report): (body: Buffer) => void {
+  const lastPlaces = new Map<string, number>()
+  return (body) => {
+    const [publisher = '', text] = idOf(body).split(':')
+    const [place, last] = [Number(text), lastPlaces.get(publisher)]
+    if (last !== undefined && place > last + 1) report(`${publisher}:${last + 1} was left out`)
+    lastPlaces.set(publisher, Math.max(place, last ?? 0))
+  }
+}
+
+export const subscribers: Readonly<Record<string, Subscriber>> = {
+  'exclusive queue': async ({ url }, life, report) => {
+    const channel = await (await connectAmqp(url, life)).createChannel()
+    channel.on('close', () => life.abort())
+    const { queue } = await channel.assertQueue('', { exclusive: true })
+    await channel.bindQueue(queue, 'amq.topic', routingKey)
+    const take = gapFinder(report)
+    await channel.consume(queue, (message) => {
+      if (message === null) return report('its queue was deleted')
+      take(message.content)
+      if (!life.signal.aborted) channel.ack(message)
+    })
+    await once(life.signal, 'abort')
+  },
+  'clean MQTT session': async (node, life, report) => {
+    const take = gapFinder(report)
+    const client = await connectMqtt(node, life)
+    await client.on('message', (_, body) => take(body)).subscribeAsync(routingKey, { qos: 1 })
+    await once(life.signal, 'abort')
+  },
+  'stream consumer': async ({ url }, life, report) => {
+    const channel = await (await connectAmqp(url, life)).createChannel()
+    channel.on('close', () => life.abort())
+    await channel.prefetch(100)
+    let last: number | undefined
+    await channel.consume('log', (message) => {
+      const offset = Number(message?.properties.headers?.['x-stream-offset'])
+      if (last !== undefined && offset !== last + 1) report(`offset ${offset} came after ${last}`)
+      last = offset
+      if (message !== null && !life.signal.aborted) channel.ack(message)
+    })
+    await once(life.signal, 'abort')
+  },
+  // A durable MQTT session that sends itself numbers with QoS 2, and connects again by itself. Each must come once.
+  'QoS 2': async ({ host, ports }, life, report) => {
+    const clientId = `once-${crypto.randomUUID()}`
+    const login = { username: 'guest', password: 'guest', clientId, clean: false }
+    const retries = { reconnectPeriod: 200, connectTimeout: 5000, reconnectOnConnackError: true }
+    const client = mqtt.connect({
+      host,
+      port: ports.mqtt,
+      ...login,
+      ...retries,
+      resubscribe: false,
+    })
+    life.signal.addEventListener('abort', () => client.end(true))
+    let expected = 0
+    client.on('error', () => {})
+    client.on('message', (_, body) => {
+      if (Number(body) !== expected) report(`${body} came instead of ${expected}`)
+      expected = Number(body) + 1
+    })
+    await client.subscribeAsync(clientId, { qos: 2 })
+    for (let number = 0; !life.signal.aborted; number++) {
+      await client.publishAsync(clientId, String(number), { qos: 2 })
+      await pause(Math.random() * 300)
+    }
+  },
+}

@@ -1,0 +1,166 @@
+// Clients that have things which a single node keeps only in memory. A change of the leader must not disturb them.
+
+import { once } from 'node:events'
+import type { ChannelModel, ConsumeMessage, GetMessage } from 'amqplib'
+import { expect, onTestFinished } from 'vitest'
+import { RawClient } from '../support/raw-client.ts'
+import { StompClient } from '../support/stomp-client.ts'
+import type { TestCluster, TestNode } from './cluster.ts'
+import { connectAmqp, connectMqtt } from './publishers.ts'
+
+interface Place {
+  readonly cluster: TestCluster
+  readonly node: TestNode
+  readonly connection: ChannelModel
+  readonly life: AbortController
+  /** A name that nobody else uses. */
+  readonly name: string
+}
+
+/** Sets something up, and returns the check that it still works. */
+type Survivor = (place: Place) => Promise<() => Promise<unknown>>
+
+const text = (message: ConsumeMessage | null): string => String(message?.content)
+
+const survivors: Readonly<Record<string, Survivor>> = {
+  exclusive: async ({ connection, name }) => {
+    const channel = await connection.createConfirmChannel()
+    await channel.assertExchange(name, 'fanout', { durable: false })
+    const { queue } = await channel.assertQueue('', { exclusive: true })
+    await channel.bindQueue(queue, name, '')
+    channel.publish(name, '', Buffer.from('transient'))
+    await channel.waitForConfirms()
+    return async () => {
+      channel.publish(name, '', Buffer.from('later'))
+      await channel.waitForConfirms()
+      for (const body of ['transient', 'later'])
+        expect(await channel.get(queue)).toMatchObject({ content: Buffer.from(body) })
+    }
+  },
+  autoDelete: async ({ connection, name }) => {
+    const channel = await connection.createChannel()
+    await channel.assertQueue(name, { autoDelete: true })
+    const { consumerTag } = await channel.consume(name, () => {})
+    return async () => {
+      expect((await channel.checkQueue(name)).consumerCount).toBe(1)
+      await channel.cancel(consumerTag)
+      await expect(channel.on('error', () => {}).checkQueue(name)).rejects.toThrow(/404/)
+    }
+  },
+  directReply: async ({ cluster, connection, name }) => {
+    const channel = await connection.createConfirmChannel()
+    const replies: string[] = []
+    await channel.assertQueue(name)
+    await channel.consume('amq.rabbitmq.reply-to', (m) => replies.push(text(m)), { noAck: true })
+    channel.sendToQueue(name, Buffer.from('request'), { replyTo: 'amq.rabbitmq.reply-to' })
+    await channel.waitForConfirms()
+    return async () => {
+      const request = (await channel.get(name)) as GetMessage
+      channel.sendToQueue(request.properties.replyTo, Buffer.from('reply'))
+      await cluster.until('the reply comes', () => replies.includes('reply'))
+    }
+  },
+  globalPrefetch: async ({ cluster, connection, name }) => {
+    const channel = await connection.createChannel()
+    const got: ConsumeMessage[] = []
+    await channel.assertQueue(name)
+    await channel.prefetch(1, true)
+    await channel.consume(name, (message) => message && got.push(message))
+    return async () => {
+      for (const body of ['one', 'two']) channel.sendToQueue(name, Buffer.from(body))
+      await cluster.until('the first comes', () => got.length === 1)
+      expect((await channel.checkQueue(name)).messageCount).toBe(1)
+      channel.ackAll()
+      await cluster.until('the second comes', () => got.length === 2)
+    }
+  },
+  stream: async ({ cluster, connection, name }) => {
+    const channel = await connection.createConfirmChannel()
+    const [fromFirst, fromNext]: [string[], string[]] = [[], []]
+    await channel.assertQueue(name, { arguments: { 'x-queue-type': 'stream' } })
+    await channel.prefetch(10)
+    channel.sendToQueue(name, Buffer.from('one'))
+    await channel.waitForConfirms()
+    const first = { arguments: { 'x-stream-offset': 'first' } }
+    await channel.consume(name, (message) => fromFirst.push(text(message)), first)
+    await channel.consume(name, (message) => fromNext.push(text(message)))
+    await cluster.until('the stream is read', () => fromFirst.length === 1)
+    return async () => {
+      channel.sendToQueue(name, Buffer.from('two'))
+      await cluster.until('both go on', () => fromFirst.length > 1 && fromNext.length > 0)
+      expect([fromFirst, fromNext]).toEqual([['one', 'two'], ['two']])
+    }
+  },
+  transaction: async ({ node, life, name }) => {
+    const raw = await RawClient.connect(node.ports.amqp)
+    life.signal.addEventListener('abort', () => raw.destroy())
+    await raw.login()
+    await raw.openChannel(1)
+    await raw.call(1, 'queue.declare', { queue: name })
+    await raw.call(1, 'tx.select')
+    raw.publish(1, { routingKey: name, body: Buffer.from('kept') })
+    const count = async () =>
+      (await raw.call(1, 'queue.declare', { queue: name, passive: true })).fields
+    expect(await count()).toMatchObject({ messageCount: 0 })
+    return async () => {
+      await raw.call(1, 'tx.commit')
+      expect(await count()).toMatchObject({ messageCount: 1 })
+    }
+  },
+  stomp: async ({ node, life, name }) => {
+    const client = await StompClient.login(node.ports.stomp)
+    life.signal.addEventListener('abort', () => client.socket.destroy())
+    client.send('SUBSCRIBE', { id: '1', destination: `/topic/${name}`, receipt: 'r' })
+    await client.next()
+    return async () => {
+      client.send('SEND', { destination: `/topic/${name}` }, 'later')
+      expect(String((await client.next()).body)).toBe('later')
+    }
+  },
+  mqtt: async ({ cluster, node, life, name }) => {
+    const client = await connectMqtt(node, life, { clientId: name })
+    const got: string[] = []
+    client.on('message', (topic) => got.push(topic))
+    await client.subscribeAsync({ [`${name}/0`]: { qos: 0 }, [`${name}/1`]: { qos: 1 } })
+    return async () => {
+      for (const qos of [0, 1] as const) await client.publishAsync(`${name}/${qos}`, 'x', { qos })
+      await cluster.until('both subscriptions deliver', () => got.length === 2)
+      expect(client.connected).toBe(true)
+    }
+  },
+  mqttClientId: async ({ node, name }) => {
+    const [first, second] = [new AbortController(), new AbortController()]
+    onTestFinished(() => second.abort())
+    await connectMqtt(node, first, { clientId: name })
+    return async () => {
+      expect(first.signal.aborted).toBe(false)
+      await Promise.all([
+        once(first.signal, 'abort'),
+        connectMqtt(node, second, { clientId: name }),
+      ])
+    }
+  },
+}
+
+let rounds = 0
+
+/** Connects all of them to `node`. Returns the check to run when another node leads. */
+export async function connectSurvivors(
+  cluster: TestCluster,
+  node: TestNode,
+): Promise<() => Promise<void>> {
+  const life = new AbortController()
+  onTestFinished(() => life.abort())
+  const connection = await connectAmqp(node.url, life)
+  const round = ++rounds
+  const checks = await Promise.all(
+    Object.entries(survivors).map(([kind, setUp]) =>
+      setUp({ cluster, node, connection, life, name: `${kind}-${round}` }),
+    ),
+  )
+  return async () => {
+    await Promise.all(checks.map((check) => check()))
+    expect(life.signal.aborted).toBe(false)
+    life.abort()
+  }
+}

@@ -1,0 +1,100 @@
+// The shards of a new leader wait for the gateways of all nodes, and then delete what belongs to none of them.
+
+import { expect, test } from 'vitest'
+import type { SimGateway } from '../../support/sim-node.ts'
+import { SimNode } from '../../support/sim-node.ts'
+import { SimConnection } from '../../support/sim-session.ts'
+
+const waitMs = 1500
+
+/** Two shards that expect two gateways, with the queues that the connections `alive` and `dead` have left. */
+function newLeader() {
+  const node = new SimNode({ shards: 2, takeover: { gateways: 2, waitMs } })
+  const earlier = node.startGateway()
+  for (const owner of ['alive', 'dead']) {
+    const connection = new SimConnection(earlier.port, owner)
+    for (const kind of ['exclusive', 'autoDelete', 'plain']) {
+      connection.request(0, {
+        op: 'queueDeclare',
+        connection: connection.slot,
+        queue: `${owner} ${kind}`,
+        passive: false,
+        durable: false,
+        exclusive: kind === 'exclusive',
+        autoDelete: kind === 'autoDelete',
+        arguments: [],
+      })
+    }
+  }
+  node.settle()
+  const lose = ({ links }: SimGateway, isMoving: boolean): void => {
+    for (const [shard, { id }] of links.entries()) node.shard(shard).loseGateway(id, isMoving)
+    node.settle()
+  }
+  lose(earlier, true)
+  const queues = (): string[] => [
+    ...(node.shard(0).state.topology.vhosts.get('/')?.queues.keys() ?? []),
+  ]
+  /** Returns whether the gateway may go on. */
+  const restore = ({ port }: SimGateway, isNew = false): (() => boolean) => {
+    let isAnswered = false
+    port.requestAll({ op: 'restored', isNew }, () => {
+      isAnswered = true
+    })
+    node.settle()
+    return () => isAnswered
+  }
+  /** Returns the refusal, if there is one. */
+  const resume = ({ port }: SimGateway, owner: string, queue: string): string | undefined => {
+    const connection = port.connections.add({ onClosed: () => {} })
+    const login = { connection, owner, user: 'guest', vhost: '/', window: 1 }
+    const refusals: (string | undefined)[] = []
+    const op = { op: 'openConnection', ...login, exclusiveQueues: [queue] } as const
+    port.request(0, op, { onReply: ({ error }) => refusals.push(error?.text) })
+    node.settle()
+    expect(refusals).toHaveLength(1)
+    return refusals[0]
+  }
+  return { node, lose, queues, restore, resume }
+}
+
+test('the gateways go on together, when the queues of dead connections are gone', () => {
+  const { node, queues, restore } = newLeader()
+  const [one, fresh, two] = [node.startGateway(), node.startGateway(), node.startGateway()]
+  new SimConnection(two.port, 'alive')
+  node.settle()
+  const early = [restore(one), restore(fresh, true)]
+  expect([early.map((goesOn) => goesOn()), queues().length]).toEqual([[false, false], 6])
+  expect([restore(two), ...early].map((goesOn) => goesOn())).toEqual([true, true, true])
+  expect(queues()).toEqual(['alive exclusive', 'alive autoDelete', 'alive plain', 'dead plain'])
+})
+
+test('a gateway that is late holds up the others only for a while, and loses its exclusive queues', () => {
+  const { node, queues, restore, resume } = newLeader()
+  const goesOn = restore(node.startGateway())
+  node.pass(waitMs - 100)
+  expect(goesOn()).toBe(false)
+  node.pass(200)
+  expect([goesOn(), queues()]).toEqual([true, ['alive plain', 'dead plain']])
+  const late = node.startGateway()
+  expect(resume(late, 'alive', 'alive exclusive')).toMatch(/'alive exclusive' is gone/)
+  expect(restore(late)()).toBe(true)
+})
+
+test('a connection goes on only with exclusive queues that are still its own', () => {
+  const { node, resume } = newLeader()
+  const gateway = node.startGateway()
+  expect(resume(gateway, 'alive', 'deleted')).toMatch(/is gone/)
+  expect(resume(gateway, 'alive', 'dead exclusive')).toMatch(/is gone/)
+  expect(resume(gateway, 'alive', 'alive exclusive')).toBeUndefined()
+})
+
+test('a gateway whose link breaks loses its queues, unless it moves to the next leader', () => {
+  const { node, lose, queues } = newLeader()
+  const gateway = node.startGateway()
+  new SimConnection(gateway.port, 'alive')
+  node.settle()
+  expect(queues()).toContain('alive exclusive')
+  lose(gateway, false)
+  expect(queues()).not.toContain('alive exclusive')
+})
