@@ -23,7 +23,7 @@ export type Cluster = {
 
 const hosts = ['127.0.0.1', '127.0.0.2', '127.0.0.3']
 
-export async function startWarrenCluster(): Promise<Cluster> {
+export async function startWarrenCluster(more: readonly string[]): Promise<Cluster> {
   const folders = hosts.map(() => mkdtempSync(join(tmpdir(), 'warren-bench-cluster-')))
   const names = hosts.map((host) => `bench@${host}`)
   const unused = Object.values(serviceListeners)
@@ -41,6 +41,7 @@ export async function startWarrenCluster(): Promise<Cluster> {
         `listeners.tcp.local=127.0.0.1:${port}`,
         `management.tcp.local=127.0.0.1:${managementPort}`,
         ...unused.map(({ key }) => `${key}=none`),
+        ...more,
       ]
       const main = fileURLToPath(new URL('../../core/main.js', import.meta.url))
       const killNats = (): void => void signalNatsServer(natsFolder(folder), 'SIGKILL')

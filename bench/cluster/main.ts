@@ -1,7 +1,7 @@
 /**
  * Three nodes of Warren beside three of RabbitMQ, if it is found (see peers/rabbitmq.ts):
  *
- *   node dist/bench/cluster/main.js [--only PATTERN] [--rounds 3] [--seconds 3] [--alone]
+ *   node dist/bench/cluster/main.js [--only PATTERN] [--rounds 3] [--seconds 3] [--alone] [--set key=value]
  */
 
 import { parseArgs } from 'node:util'
@@ -19,6 +19,7 @@ const { values } = parseArgs({
     only: { type: 'string', default: '' },
     rounds: { type: 'string', default: '3' },
     seconds: { type: 'string', default: '3' },
+    set: { type: 'string', multiple: true, default: [] },
     alone: { type: 'boolean', default: false },
   },
 })
@@ -36,12 +37,18 @@ async function load(cluster: Cluster, options: Partial<LoadOptions>): Promise<Lo
   })
 }
 
+const transient = { queueType: 'classic', persistent: false, size: 1024 }
+
 const rows: Readonly<Record<string, (cluster: Cluster) => Promise<number>>> = {
   'throughput, 16 B, msg/s': async (cluster) => (await load(cluster, { size: 16 })).deliveredPerS,
   'throughput, 1 KiB, msg/s': async (cluster) =>
     (await load(cluster, { size: 1024 })).deliveredPerS,
   'single confirm, p50, µs': async (cluster) =>
     (await load(cluster, { size: 1024, confirm: 1 })).confirmUs?.p50 ?? Number.NaN,
+  'transient 1 KiB in a classic queue, msg/s': async (cluster) =>
+    (await load(cluster, transient)).deliveredPerS,
+  'transient 1 KiB in a classic queue, one confirm, p50, µs': async (cluster) =>
+    (await load(cluster, { ...transient, confirm: 1 })).confirmUs?.p50 ?? Number.NaN,
   'failover, process killed, ms': (cluster) => measureFailover(cluster, { signal: 'SIGKILL' }),
   'failover, machine frozen, ms': (cluster) =>
     measureFailover(cluster, { signal: 'SIGSTOP', machine: true }),
@@ -55,7 +62,7 @@ process.setMaxListeners(30)
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1))
 const rabbitmq = values.alone ? undefined : findRabbitmq(process.env)
 const clusters = await Promise.all([
-  startWarrenCluster(),
+  startWarrenCluster(values.set),
   ...(rabbitmq ? [startRabbitmqCluster(rabbitmq)] : []),
 ])
 console.log(`| | ${clusters.map(({ nodes }) => nodes[0]?.label).join(' | ')} | ratio |`)

@@ -14,6 +14,7 @@ interface RoutedQueue {
   readonly id: number
   /** Undefined for a reply queue. */
   readonly type?: string
+  readonly declarer?: string | undefined
 }
 
 /**
@@ -28,18 +29,24 @@ export function destinationsOf(state: ShardState, route: Route): Destinations {
 
 export function addQueue(state: ShardState, to: Destinations, queue: RoutedQueue): void {
   const { shard, id } = queue
-  const isDeclaredClassic = queue.type === 'classic' && id > 0
-  if (queue.type === 'quorum' || (state.persistsAll && isDeclaredClassic)) to.persists = true
+  if (persistsTransient(state, queue)) to.persists = true
   if (shard !== state.shard) return addRemoteQueue(state, to, shard, id)
   const found = state.queues.get(id)
   if (found !== undefined) addLocal(to, found)
+}
+
+function persistsTransient({ replicatesTransient }: ShardState, queue: RoutedQueue): boolean {
+  if (queue.type !== 'classic') return queue.type === 'quorum'
+  // Subscriptions of gateways have negative ids, and are never stored.
+  if (replicatesTransient === 'all') return queue.id > 0
+  return replicatesTransient === 'non_durable' && queue.declarer !== undefined
 }
 
 /** A delaying exchange keeps each message on the shard that the message is on. */
 function addDelaying(state: ShardState, to: Destinations, exchange: ExchangeRecord): void {
   const delayed = state.delayed.get(exchange.id)
   if (delayed === undefined) return
-  if (state.persistsAll) to.persists = true
+  if (state.replicatesTransient === 'all') to.persists = true
   to.delays = true
   to.needsRoom = true
   to.isOpen = true

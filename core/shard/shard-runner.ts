@@ -128,7 +128,9 @@ export class ShardRunner {
       // Names of direct reply-to queues are made of these numbers, and no client may guess those.
       random: () => randomInt(0x100000000),
       deliveryTimeoutMs: this.config.consumer_timeout,
-      persistsAll: isClustered(this.config) && this.config['cluster.replicate_transient'],
+      replicatesTransient: isClustered(this.config)
+        ? this.config['cluster.replicate_transient']
+        : 'none',
       takeover: {
         gateways: this.survivingGateways,
         waitMs: this.config['cluster.failure_timeout'],

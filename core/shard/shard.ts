@@ -80,7 +80,7 @@ export interface ShardOptions {
   readonly audit?: Audit | undefined
   readonly interceptor?: MessageInterceptor
   /** See ShardState. */
-  readonly persistsAll?: boolean
+  readonly replicatesTransient?: Config['cluster.replicate_transient']
   /** Only on the leader of a cluster. */
   readonly takeover?: TakeoverPlan
 }

@@ -49,8 +49,8 @@ export interface ShardStateOptions {
   readonly log: Log
   /** Bytes of messages that each queue may keep in memory although they are on disk too. */
   readonly queueMemoryBudget: number
-  /** Every message in a declared queue is treated as persistent (`cluster.replicate_transient`). */
-  readonly persistsAll?: boolean
+  /** The classic queues that treat every message as persistent. Without it, there are none. */
+  readonly replicatesTransient?: Config['cluster.replicate_transient']
   /** As the HTTP API tells it. */
   readonly nodeName?: string | undefined
   /** Returns the next random number, from 0 to 2^32 - 1. */
@@ -77,7 +77,7 @@ export class ShardState implements ShardMemory {
   readonly messages: MessageTable
   readonly log: Log
   readonly queueMemoryBudget: number
-  readonly persistsAll: boolean
+  readonly replicatesTransient: Config['cluster.replicate_transient']
   readonly clock: ShardClock
   readonly timers: TimerWheel
   readonly copier: EntryCopier
@@ -136,7 +136,7 @@ export class ShardState implements ShardMemory {
     this.messages = memory.messages
     this.log = log
     this.queueMemoryBudget = options.queueMemoryBudget
-    this.persistsAll = options.persistsAll === true
+    this.replicatesTransient = options.replicatesTransient ?? 'none'
     this.clock = new ShardClock()
     this.timers = new TimerWheel()
     this.copier = new EntryCopier(this.arena, this.slabs)

@@ -70,9 +70,10 @@ export const clusterSettings = {
     doc: 'A node that is silent for this long counts as down.',
   },
   'cluster.replicate_transient': {
-    type: 'boolean',
-    default: true,
-    doc: 'Transient messages are replicated like persistent ones before they are confirmed. `false` makes them faster, but those in classic queues are then lost when the leader changes, and their consumers are not told.',
+    type: 'enum',
+    values: ['non_durable', 'all', 'none'],
+    default: 'non_durable',
+    doc: 'In which classic queues transient messages are replicated like persistent ones, which makes them slower. Elsewhere they are lost when the leader changes. `non_durable` includes exclusive queues.',
   },
   'cluster.feed_max': {
     type: 'bytes',

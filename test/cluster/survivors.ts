@@ -52,7 +52,10 @@ const survivors: Readonly<Record<string, Survivor>> = {
     const replies: string[] = []
     await channel.assertQueue(name)
     await channel.consume('amq.rabbitmq.reply-to', (m) => replies.push(text(m)), { noAck: true })
-    channel.sendToQueue(name, Buffer.from('request'), { replyTo: 'amq.rabbitmq.reply-to' })
+    channel.sendToQueue(name, Buffer.from('request'), {
+      replyTo: 'amq.rabbitmq.reply-to',
+      persistent: true,
+    })
     await channel.waitForConfirms()
     return async () => {
       const request = (await channel.get(name)) as GetMessage
