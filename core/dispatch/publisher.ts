@@ -63,6 +63,8 @@ const replyPrefix = 'amq.rabbitmq.reply-to.'
 const undecided = channelRefusal('unavailable', 'ACCESS_REFUSED', 'a backend is being asked')
 
 export class Publisher {
+  /** Counts the queues that get a published message, unless FanOutScheduler does. The shard sets it back. */
+  copies = 0
   private readonly context: ShardState
   private readonly dispatcher: Dispatcher
   private readonly deduplicated: DeduplicatedMessages
@@ -215,6 +217,7 @@ export class Publisher {
     if (counts.published++ === 0) this.context.counters.onRouteUsed(counts)
     counts.bytes += bodySize
     if (counts.copies >= wideRouteMin) this.fanOuts.charge(counts.copies)
+    else this.copies += counts.copies
     if (bodySize > smallBody) this.context.counters.onLargeBody(counts, bodySize)
     if ((flags & EntryFlag.confirm) !== 0) counts.confirmed++
   }

@@ -95,6 +95,12 @@ const recordsPerFlush = 512
  * depends on reading all of its records in one turn.
  */
 export const httpRequestsPerTurn = 4
+/**
+ * A turn takes no further publishes from a gateway when they have made so many copies. The ring back to it holds
+ * more deliveries than that, so consumers keep up with a publisher whose messages go to several queues. Only a single
+ * shard may stop early: with more, the order of publishes and declarations depends on reading all (see `turn`).
+ */
+export const copiesPerDrain = 4096
 /** How many messages timers may handle in one turn. That takes about half a millisecond. */
 const timerBudget = 1000
 /** The counters are written once in so many milliseconds, and when somebody asks for them. */
@@ -121,6 +127,7 @@ export class Shard {
   /** Channels whose confirms wait for the log. */
   private waitingForLog: ShardChannel[]
   private readonly deliveryGate: DeliveryGate | undefined
+  private readonly copiesMax: number
   private lastCommitted: number
   /** Before this time the counters are not written again. */
   private countersDue: number
@@ -183,6 +190,7 @@ export class Shard {
     const { reclaimer, messages, slabs } = state
     this.compactor = new Compactor(state.arena, messages, reclaimer, slabs)
     this.waitingForLog = []
+    this.copiesMax = options.shards === 1 ? copiesPerDrain : 2 ** 30
     this.lastCommitted = 0
     this.deliveryGate = state.log.tracksDeliveries ? new DeliveryGate(state.log) : undefined
     this.countersDue = 0
@@ -326,15 +334,17 @@ export class Shard {
   // HOT: the loop over a gateway's records
   /** Returns how many records it has handled: it stops at one for which there is no room. */
   private drainGateway(end: GatewayEnd): number {
-    const { state } = this
+    const { state, publisher } = this
     const { words } = end.in
+    const { copiesMax } = this
+    publisher.copies = 0
     let count = 0
     let requestsLeft = end.name === 'http' ? httpRequestsPerTurn : -1
     if (end.arrival !== 0) state.messages.arrival = end.arrival
     for (let i = end.in.next(); i >= 0; i = end.in.next()) {
       const type = (words[i] as number) & 255
       let done = true
-      if (type === Record.publish) done = this.publisher.publish(end, i)
+      if (type === Record.publish) done = publisher.copies < copiesMax && publisher.publish(end, i)
       else if (type === Record.streamPublish) done = this.parts.streamClients.publish(end, i)
       else if (type === Record.control) done = this.onControl(end, i)
       else this.onBookkeeping(end, type, i)

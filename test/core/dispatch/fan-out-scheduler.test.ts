@@ -2,15 +2,16 @@
 
 import { describe, expect, test } from 'vitest'
 import { backlogMax, copiesPerTurn } from '../../../core/dispatch/fan-out-scheduler.ts'
+import { copiesPerDrain } from '../../../core/shard/shard.ts'
 import { EntryFlag } from '../../../shared/bus/wire.ts'
 import { SimNode } from '../../support/sim-node.ts'
 import { SimChannel, SimConnection } from '../../support/sim-session.ts'
 
-const width = 100
+const wideRoute = 100
 const burst = backlogMax * 3
 
 /** A node whose first client has just published a burst to `width` queues. */
-function afterBurst(shards: number) {
+function afterBurst(shards: number, width = wideRoute) {
   const node = new SimNode({ shards, ringWords: 16 * 1024 })
   const gateway = node.startGateway()
   const { port } = gateway
@@ -47,7 +48,7 @@ function afterBurst(shards: number) {
   return { node, gateway, wide, other, pauses, turn, bodiesOf }
 }
 
-const perTurn = Math.ceil(copiesPerTurn / width)
+const perTurn = Math.ceil(copiesPerTurn / wideRoute)
 
 test('a turn does a bounded part of a burst, and serves the client behind it', () => {
   const { node, wide, other, pauses, turn } = afterBurst(1)
@@ -56,6 +57,14 @@ test('a turn does a bounded part of a burst, and serves the client behind it', (
   expect([wide.confirmed, other.confirmed, pauses]).toEqual([perTurn, 1, [true]])
   node.settle()
   expect([wide.confirmed, pauses]).toEqual([burst, [true, false]])
+})
+
+test('a turn makes no more copies for a few queues than a ring of deliveries holds', () => {
+  const { node, wide, turn } = afterBurst(1, 16)
+  turn()
+  expect(wide.confirmed).toBe(copiesPerDrain / 16)
+  node.settle()
+  expect(wide.confirmed).toBe(burst)
 })
 
 test('turns are larger when no other client has been at work for a while', () => {
