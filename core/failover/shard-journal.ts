@@ -196,7 +196,13 @@ export class ShardJournal {
       if (clientId === undefined) continue
       this.tellGateway({ event: 'leaderChanged', connection: slot })
       this.awaited.add(
-        this.ask(slot, { op: 'takeClientId', connection: slot, name: clientId, ifFree: true }),
+        this.ask(slot, {
+          op: 'takeClientId',
+          connection: slot,
+          name: clientId,
+          ifFree: true,
+          resumed: true,
+        }),
       )
     }
   }

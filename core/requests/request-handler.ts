@@ -445,12 +445,16 @@ export class RequestHandler {
     op: Op<'takeClientId'>,
   ): void {
     const connection = end.connections[op.connection]
-    if (connection === undefined) return this.state.refuse(end, request, closed('connection'))
-    if (op.ifFree === true) {
-      const taken = this.clientIds.takeIfFree(connection, op.name)
-      return this.state.reply(end, request, { taken })
+    const answer = (taken: boolean): void => this.state.reply(end, request, { taken })
+    const take = (): void => {
+      if (connection === undefined || end.connections[op.connection] !== connection)
+        this.state.refuse(end, request, closed('connection'))
+      else if (op.ifFree === true) answer(this.clientIds.takeIfFree(connection, op.name))
+      else this.clientIds.take(connection, op.name, () => answer(true))
     }
-    this.clientIds.take(connection, op.name, () => this.state.reply(end, request, { taken: true }))
+    // During a takeover, the id of a client that is still connected to another node looks free.
+    if (op.resumed === true) take()
+    else this.takeover.whenOver(take)
   }
 
   /** Whether a `sync` waits for a commit of the log. */

@@ -30,7 +30,8 @@ export class Takeover implements TimerOwner {
   private readonly restored: Set<string> = new Set()
   /** The same for those whose link has broken, so that their exclusive queues are deleted. */
   private readonly lost: Set<string> = new Set()
-  private readonly answers: (() => void)[] = []
+  private readonly waiting: (() => void)[] = []
+  private hasTimer = false
 
   /** Without a plan, there is nothing to wait for. */
   constructor(state: ShardState, plan: TakeoverPlan | undefined, deleteQueues: DeleteQueues) {
@@ -53,11 +54,17 @@ export class Takeover implements TimerOwner {
 
   onRestored(end: GatewayEnd, request: RequestId<'restored'>, op: OpOf<'restored'>): void {
     const { state, plan } = this
-    const answer = (): void => state.reply(end, request, {})
-    if (this.phase === 'over') return answer()
-    if (this.answers.push(answer) === 1) state.timers.add(state.clock.now + plan.waitMs, this, 0)
+    this.whenOver(() => state.reply(end, request, {}))
+    if (this.phase !== 'waiting') return
+    if (!this.hasTimer) state.timers.add(state.clock.now + plan.waitMs, this, 0)
+    this.hasTimer = true
     if (!op.isNew) this.restored.add(end.name)
     if (this.restored.size >= plan.gateways) this.finish()
+  }
+
+  whenOver(work: () => void): void {
+    if (this.phase === 'over') work()
+    else this.waiting.push(work)
   }
 
   onGatewayLost(end: GatewayEnd): void {
@@ -78,7 +85,7 @@ export class Takeover implements TimerOwner {
     this.phase = 'deleting'
     this.deleteQueues(this.abandonedQueues(), () => {
       this.phase = 'over'
-      for (const answer of this.answers.splice(0)) answer()
+      for (const work of this.waiting.splice(0)) work()
     })
   }
 

@@ -213,6 +213,8 @@ export type ControlOp =
       readonly connection: number
       readonly name: string
       readonly ifFree?: boolean
+      /** In a cluster: the connection had the name under the last leader. */
+      readonly resumed?: boolean
     }
   /** [any shard] */
   | {

@@ -89,6 +89,30 @@ test('a connection goes on only with exclusive queues that are still its own', (
   expect(resume(gateway, 'alive', 'alive exclusive')).toBeUndefined()
 })
 
+test('a client id is kept for the connection that had it', () => {
+  const { node, restore } = newLeader()
+  const [one, two] = [node.startGateway(), node.startGateway()]
+  const answers: string[] = []
+  for (const [{ port }, resumed] of [
+    [one, false],
+    [two, true],
+  ] as const) {
+    const connection = new SimConnection(port, `${resumed}`)
+    const op = {
+      op: 'takeClientId',
+      connection: connection.slot,
+      name: 'id',
+      ifFree: true,
+    } as const
+    connection.request(0, { ...op, resumed }, (answer) =>
+      answers.push(`${resumed ? 'old' : 'new'} ${answer.error ?? answer.taken}`),
+    )
+    node.settle()
+  }
+  for (const gateway of [one, two]) restore(gateway)
+  expect(answers).toEqual(['old true', 'new false'])
+})
+
 test('a gateway whose link breaks loses its queues, unless it moves to the next leader', () => {
   const { node, lose, queues } = newLeader()
   const gateway = node.startGateway()
