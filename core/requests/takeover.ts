@@ -6,6 +6,7 @@
 import type { OpOf, RequestId } from '../../shared/bus/control.ts'
 import type { Refusal } from '../../shared/errors.ts'
 import { connectionRefusal } from '../../shared/errors.ts'
+import { registryShard } from '../../shared/placement.ts'
 import type { QueueRecord } from '../../shared/topology/records.ts'
 import type { GatewayEnd } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
@@ -14,7 +15,7 @@ import type { TimerOwner } from '../time/timer-wheel.ts'
 export interface TakeoverPlan {
   /** How many gateways have served clients under the last leader, and are still alive. */
   readonly gateways: number
-  /** How long the first of them waits for the others. */
+  /** How long the first of them waits for the others, or longer while their connections keep coming. */
   readonly waitMs: number
 }
 
@@ -32,6 +33,8 @@ export class Takeover implements TimerOwner {
   private readonly lost: Set<string> = new Set()
   private readonly waiting: (() => void)[] = []
   private hasTimer = false
+  /** A connection has come back since the timer was set. */
+  private hasProgressed = false
 
   /** Without a plan, there is nothing to wait for. */
   constructor(state: ShardState, plan: TakeoverPlan | undefined, deleteQueues: DeleteQueues) {
@@ -43,9 +46,11 @@ export class Takeover implements TimerOwner {
 
   /** A connection can go on only if it still has all its exclusive queues, and will keep them. */
   checkResumed(end: GatewayEnd, op: OpOf<'openConnection'>): Refusal | undefined {
+    if (op.exclusiveQueues === undefined) return undefined
+    this.hasProgressed = true
     const queues = this.state.topology.vhosts.get(op.vhost)?.queues
     const isInTime = this.phase === 'waiting' && !this.lost.has(end.name)
-    const gone = op.exclusiveQueues?.find(
+    const gone = op.exclusiveQueues.find(
       (name) => !isInTime || queues?.get(name)?.owner !== op.owner,
     )
     if (gone === undefined) return undefined
@@ -56,8 +61,7 @@ export class Takeover implements TimerOwner {
     const { state, plan } = this
     this.whenOver(() => state.reply(end, request, {}))
     if (this.phase !== 'waiting') return
-    if (!this.hasTimer) state.timers.add(state.clock.now + plan.waitMs, this, 0)
-    this.hasTimer = true
+    if (!this.hasTimer) this.setTimer()
     if (!op.isNew) this.restored.add(end.name)
     if (this.restored.size >= plan.gateways) this.finish()
   }
@@ -72,16 +76,24 @@ export class Takeover implements TimerOwner {
   }
 
   onTimer(): number {
-    if (this.phase === 'waiting') {
+    if (this.phase !== 'waiting') return 1
+    if (this.hasProgressed) this.setTimer()
+    else {
       const fields = { expected: this.plan.gateways, restored: this.restored.size }
       this.state.report('warn', 'the takeover goes on without the clients of a node', fields)
+      this.finish()
     }
-    this.finish()
     return 1
   }
 
+  private setTimer(): void {
+    const { clock, timers } = this.state
+    this.hasTimer = true
+    this.hasProgressed = false
+    timers.add(clock.now + this.plan.waitMs, this, 0)
+  }
+
   private finish(): void {
-    if (this.phase !== 'waiting') return
     this.phase = 'deleting'
     this.deleteQueues(this.abandonedQueues(), () => {
       this.phase = 'over'
@@ -98,9 +110,11 @@ export class Takeover implements TimerOwner {
     const open = new Set(ends.flatMap((end) => end.connections.map((each) => each?.owner)))
     return [...topology.queuesById.values()].filter((queue) => {
       const { declarer, owner, autoDelete, id } = queue
-      if (queue.shard !== shard || declarer === undefined || open.has(declarer)) return false
+      if (declarer === undefined || open.has(declarer)) return false
+      // The other shards hear of a connection only after the registry has let it keep its queues.
+      if (owner !== undefined) return shard === registryShard
       const consumers = queues.loaded.get(id)?.consumers.all.size ?? 0
-      return owner !== undefined || (autoDelete && consumers === 0)
+      return queue.shard === shard && autoDelete && consumers === 0
     })
   }
 }

@@ -81,6 +81,20 @@ test('a gateway that is late holds up the others only for a while, and loses its
   expect(restore(late)()).toBe(true)
 })
 
+test('a slow gateway is waited for while its connections come, and those keep their queues', () => {
+  const { node, queues, restore, resume } = newLeader()
+  const goesOn = restore(node.startGateway())
+  const slow = node.startGateway()
+  for (const owner of ['alive', 'dead']) {
+    expect(resume(slow, owner, `${owner} exclusive`)).toBeUndefined()
+    node.pass(waitMs + 100)
+    expect(goesOn()).toBe(false)
+  }
+  node.pass(waitMs + 100)
+  expect(goesOn()).toBe(true)
+  expect(queues()).toEqual(expect.arrayContaining(['alive exclusive', 'dead exclusive']))
+})
+
 test('a connection goes on only with exclusive queues that are still its own', () => {
   const { node, resume } = newLeader()
   const gateway = node.startGateway()
