@@ -9,7 +9,7 @@ import { TestCluster, TestNode } from './cluster.ts'
 import { Load } from './load.ts'
 
 const { CLUSTER_LONG } = process.env
-const protocols = ['amqp', 'mqtt', 'stomp'] as const
+const protocols = ['amqp', 'mqtt', 'stomp', 'stream'] as const
 
 function configFor(nodes: readonly TestNode[], proxy: TestNode): string {
   const page = readFileSync(new URL('../../core/cluster/DEPLOYMENT.md', import.meta.url), 'utf8')
