@@ -1,7 +1,10 @@
 // A cache of routes: for the exchange and routing key of a message, the queues that it goes to.
 
+import { copyBytes } from '../../shared/bytes/copy.ts'
+import type { ByteView } from '../../shared/bytes/view.ts'
+import { matchesAt, viewOf } from '../../shared/bytes/view.ts'
 import type { Refusal } from '../../shared/errors.ts'
-import { hashBytes } from '../../shared/placement.ts'
+import { mixHash } from '../../shared/placement.ts'
 import type { Outlet } from '../queue/consumer.ts'
 import type { Destinations } from './destinations.ts'
 import type { RateLimit } from './publish-rates.ts'
@@ -26,32 +29,31 @@ export interface PublishRoute {
   readonly traced: readonly string[] | undefined
 }
 
-interface Entry<Remembered> {
-  readonly scope: number
-  readonly key: Uint8Array
-  readonly route: Remembered
-}
-
 /** Every declaration empties the cache, so it begins small. It grows when half of its slots are used. */
 const firstSlots = 16
+const firstKeyBytes = 256
 /** A cache that cannot grow is emptied; then each key that is in use has to be routed once more. */
 const slotsMax = 1 << 16
+const keyBytesMax = 16 * 1024 * 1024
+
+/** The words of a slot. */
+const Word = { hash: 0, scope: 1, keyAt: 2, keySize: 3 } as const
+const slotWords = 4
 
 /**
  * A hash table with open addressing. The key has two parts: the scope, which stands for user and vhost,
  * and the bytes of exchange name, routing key, further keys (CC, BCC) and MQTT topic. Routes of an older
- * version of the topology are never found.
+ * version of the topology are never found. Slots and keys lie in two arrays, since an object for each would
+ * cost a miss in the processor's cache.
  */
 export class RouteCache<Remembered> {
-  private entries: (Entry<Remembered> | undefined)[]
-  private count: number
-  private version: number
-
-  constructor() {
-    this.entries = emptySlots(firstSlots)
-    this.count = 0
-    this.version = -1
-  }
+  /** By slot; undefined where it is free. */
+  private routes: (Remembered | undefined)[] = freeSlots(firstSlots)
+  private words: Int32Array = new Int32Array(firstSlots * slotWords)
+  private keys: ByteView = viewOf(new Uint8Array(firstKeyBytes))
+  private keysEnd = 0
+  private count = 0
+  private version = -1
 
   // HOT: on every change of key of a channel
   find(
@@ -62,50 +64,83 @@ export class RouteCache<Remembered> {
     size: number,
   ): Remembered | undefined {
     if (this.version !== version) {
-      if (this.count > 0) this.entries = emptySlots(firstSlots)
-      this.count = 0
+      if (this.count > 0) this.clear()
       this.version = version
       return undefined
     }
-    const slots = this.entries.length
-    let slot = hashBytes(bytes, at, at + size, scope) & (slots - 1)
-    for (;;) {
-      const entry = this.entries[slot]
-      if (entry === undefined) return undefined
-      if (entry.scope === scope && sameKey(entry.key, bytes, at, size)) return entry.route
-      slot = (slot + 1) & (slots - 1)
+    const { keys, routes, words } = this
+    const view = viewOf(bytes)
+    const hash = hashKey(scope, view, at, size)
+    const mask = routes.length - 1
+    for (let slot = hash & mask; ; slot = (slot + 1) & mask) {
+      const route = routes[slot]
+      const from = slot * slotWords
+      if (
+        route === undefined ||
+        (words[from + Word.hash] === hash &&
+          words[from + Word.scope] === scope &&
+          words[from + Word.keySize] === size &&
+          matchesAt(view, at, keys, size, words[from + Word.keyAt]))
+      )
+        return route
     }
   }
 
   add(scope: number, bytes: Uint8Array, at: number, size: number, route: Remembered): void {
-    if (this.count * 2 >= this.entries.length) this.makeRoom()
-    this.insert({ scope, key: Uint8Array.prototype.slice.call(bytes, at, at + size), route })
-  }
-
-  private makeRoom(): void {
-    const old = this.entries
-    this.entries = emptySlots(Math.min(slotsMax, old.length * 4))
-    this.count = 0
-    if (old.length === slotsMax) return
-    for (const entry of old) if (entry !== undefined) this.insert(entry)
-  }
-
-  private insert(entry: Entry<Remembered>): void {
-    const mask = this.entries.length - 1
-    let slot = hashBytes(entry.key, 0, entry.key.length, entry.scope) & mask
-    while (this.entries[slot] !== undefined) slot = (slot + 1) & mask
-    this.entries[slot] = entry
+    if (this.count * 2 >= slotsMax || this.keysEnd + size > keyBytesMax) this.clear()
+    else if (this.count * 2 >= this.routes.length) this.grow()
+    const keyAt = this.keysEnd
+    this.keysEnd += size
+    if (this.keysEnd > this.keys.size) {
+      const larger = new Uint8Array(2 * this.keysEnd)
+      larger.set(this.keys.bytes)
+      this.keys = viewOf(larger)
+    }
+    copyBytes(bytes, at, this.keys.bytes, keyAt, size)
+    this.insert([hashKey(scope, this.keys, keyAt, size), scope, keyAt, size], route)
     this.count++
+  }
+
+  private clear(): void {
+    if (this.routes.length > firstSlots) this.words = new Int32Array(firstSlots * slotWords)
+    if (this.keys.size > firstKeyBytes) this.keys = viewOf(new Uint8Array(firstKeyBytes))
+    this.routes = freeSlots(firstSlots)
+    this.keysEnd = 0
+    this.count = 0
+  }
+
+  private grow(): void {
+    const { routes, words } = this
+    this.routes = freeSlots(routes.length * 4)
+    this.words = new Int32Array(words.length * 4)
+    for (const [slot, route] of routes.entries()) {
+      if (route !== undefined)
+        this.insert(words.subarray(slot * slotWords, (slot + 1) * slotWords), route)
+    }
+  }
+
+  private insert(words: ArrayLike<number>, route: Remembered): void {
+    const mask = this.routes.length - 1
+    let slot = (words[Word.hash] as number) & mask
+    while (this.routes[slot] !== undefined) slot = (slot + 1) & mask
+    this.routes[slot] = route
+    this.words.set(words, slot * slotWords)
   }
 }
 
-function emptySlots(count: number): undefined[] {
+function freeSlots(count: number): undefined[] {
   return new Array<undefined>(count).fill(undefined)
 }
 
-/** Whether `key` equals `bytes[at, at + size)`. */
-function sameKey(key: Uint8Array, bytes: Uint8Array, at: number, size: number): boolean {
-  if (key.length !== size) return false
-  for (let i = 0; i < size; i++) if (key[i] !== bytes[at + i]) return false
-  return true
+// HOT: four bytes at a time
+function hashKey(scope: number, view: DataView, at: number, size: number): number {
+  const end = at + size
+  let hash = Math.imul(scope, 0x9e3779b1)
+  let i = at
+  for (; i + 4 <= end; i += 4) {
+    hash = Math.imul(hash ^ view.getInt32(i, true), 0x9e3779b1)
+    hash ^= hash >>> 15
+  }
+  for (; i < end; i++) hash = Math.imul(hash ^ view.getUint8(i), 0x9e3779b1)
+  return mixHash(hash) | 0
 }

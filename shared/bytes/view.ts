@@ -46,15 +46,22 @@ function attachView(bytes: Uint8Array): ByteView {
 }
 
 // HOT: once or twice per message
-/** Whether the `size` bytes of `view` at `at` equal the first `size` bytes of `other`. */
-export function matchesAt(view: DataView, at: number, other: DataView, size: number): boolean {
+/** Whether the `size` bytes of `view` at `at` equal those of `other` at `otherAt`. */
+export function matchesAt(
+  view: DataView,
+  at: number,
+  other: DataView,
+  size: number,
+  otherAt = 0,
+): boolean {
   if (size < 4) {
-    for (let i = 0; i < size; i++) if (view.getUint8(at + i) !== other.getUint8(i)) return false
+    for (let i = 0; i < size; i++)
+      if (view.getUint8(at + i) !== other.getUint8(otherAt + i)) return false
     return true
   }
   // Keys mostly differ at their ends, so that is where this begins.
   for (let i = (size - 4) | 0; i > 0; i = (i - 4) | 0) {
-    if (view.getInt32((at + i) | 0, true) !== other.getInt32(i, true)) return false
+    if (view.getInt32((at + i) | 0, true) !== other.getInt32((otherAt + i) | 0, true)) return false
   }
-  return view.getInt32(at, true) === other.getInt32(0, true)
+  return view.getInt32(at, true) === other.getInt32(otherAt, true)
 }
