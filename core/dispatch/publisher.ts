@@ -36,6 +36,7 @@ import { RouteCache } from '../state/route-cache.ts'
 import type { RouteCounts } from '../state/shard-counters.ts'
 import { smallBody } from '../state/shard-counters.ts'
 import type { ShardState } from '../state/shard-state.ts'
+import { SharedRoutes } from '../state/shared-routes.ts'
 import { internalExchange, noExchange } from '../topology/refusals.ts'
 import type { BackendQuestions } from './backend-questions.ts'
 import type { DeduplicatedMessages } from './deduplicated-messages.ts'
@@ -65,6 +66,7 @@ const undecided = channelRefusal('unavailable', 'ACCESS_REFUSED', 'a backend is 
 export class Publisher {
   /** Counts the queues that get a published message, unless FanOutScheduler does. The shard sets it back. */
   copies = 0
+  private readonly shared: SharedRoutes = new SharedRoutes()
   private readonly context: ShardState
   private readonly dispatcher: Dispatcher
   private readonly deduplicated: DeduplicatedMessages
@@ -450,7 +452,10 @@ export class Publisher {
       if (!this.route.cacheable || !cacheable || this.isPermitted) return found
       if (found.refusal !== undefined && channel.connection.rights !== undefined) return found
       // Another client of the same user may have other permissions.
-      if (!this.dependsOnClient) this.cache.add(scope, bytes, at, size, found)
+      if (!this.dependsOnClient) {
+        if (!isOpen) found = this.shared.oneFor(scope, found)
+        this.cache.add(scope, bytes, at, size, found)
+      }
     }
     if (size <= keyBytesMax) {
       if (channel.lastKey.size === 0) channel.lastKey = viewOf(new Uint8Array(keyBytesMax))
