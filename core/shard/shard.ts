@@ -81,7 +81,7 @@ export interface ShardOptions {
   readonly interceptor?: MessageInterceptor
   /** See ShardState. */
   readonly replicatesTransient?: Config['cluster.replicate_transient']
-  /** Only on the leader of a cluster. */
+  /** A single node gets a plan too, with no gateways to wait for. */
   readonly takeover?: TakeoverPlan
 }
 
