@@ -4,6 +4,7 @@
 import type { ControlOp, ShardEvent } from '../../shared/bus/control.ts'
 import { pack, unpack } from '../../shared/bus/control.ts'
 import { deliverEntryAt, deliverWords, EntryFlag, Record } from '../../shared/bus/wire.ts'
+import { joinWords } from '../../shared/bytes/words.ts'
 import type { Refusal } from '../../shared/errors.ts'
 import { connectionRefusal, explanationOf } from '../../shared/errors.ts'
 import { registryShard } from '../../shared/placement.ts'
@@ -295,8 +296,8 @@ function countDelivery(consumer: OpenConsumer, record: Buffer): void {
   numberDelivery(channel, record)
   if (!op.noAck) addTokens(channel, -1)
   if (reply?.hasOffsets === true) {
-    const [low, high] = [wordOf(record, deliverWords), wordOf(record, deliverWords + 1)]
-    consumer.nextOffset = (low >>> 0) + high * 2 ** 32 + 1
+    consumer.nextOffset =
+      joinWords(wordOf(record, deliverWords), wordOf(record, deliverWords + 1)) + 1
   }
 }
 

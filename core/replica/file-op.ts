@@ -2,7 +2,7 @@
 //
 //   words << 8 | kind, bytes of the path, size, position (2 words), then the path and the data
 
-import { highWord, joinWords, lowWord } from '../store/format/wal-format.ts'
+import { highWord, joinWords, lowWord } from '../../shared/bytes/words.ts'
 
 export const FileOpKind = {
   create: 1,

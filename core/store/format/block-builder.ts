@@ -3,6 +3,7 @@
 import { crc32 } from 'node:zlib'
 import type { ByteView } from '../../../shared/bytes/view.ts'
 import { viewOf } from '../../../shared/bytes/view.ts'
+import { highWord, lowWord } from '../../../shared/bytes/words.ts'
 import {
   BlockWord,
   blockAlign,
@@ -10,8 +11,6 @@ import {
   blockHeaderBytes,
   blockMagic,
   crcFrom,
-  highWord,
-  lowWord,
   paddedSize,
 } from './wal-format.ts'
 

@@ -1,6 +1,7 @@
 // Finds the blocks of one file in its bytes, and says what lies between them.
 
 import { crc32 } from 'node:zlib'
+import { joinWords } from '../../../shared/bytes/words.ts'
 import {
   BlockWord,
   blockAlign,
@@ -8,7 +9,6 @@ import {
   blockHeaderBytes,
   blockMagic,
   crcFrom,
-  joinWords,
   paddedSize,
 } from './wal-format.ts'
 

@@ -1,8 +1,9 @@
 // Collects what a checkpoint says: which queues there are, and which of their messages are settled.
 // So the log thread knows which messages of an old generation must be kept.
 
+import { joinWords } from '../../../shared/bytes/words.ts'
 import { PositionRanges } from './position-ranges.ts'
-import { joinWords, Op, settleBitsPositions } from './wal-format.ts'
+import { Op, settleBitsPositions } from './wal-format.ts'
 
 export class DeadPositions {
   private readonly queues: Map<number, PositionRanges>

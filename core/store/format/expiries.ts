@@ -1,8 +1,9 @@
 // When the messages in a segment expire. This is in the index of the segment, so that a start need
 // not read the messages.
 
+import { highWord, joinWords, lowWord } from '../../../shared/bytes/words.ts'
 import type { BlockBuilder } from './block-builder.ts'
-import { expiriesHeadWords, highWord, joinWords, lowWord, Op } from './wal-format.ts'
+import { expiriesHeadWords, Op } from './wal-format.ts'
 
 /**
  * Expiry times of messages of one queue, in the order in which the messages are stored. They are

@@ -11,15 +11,8 @@
 // too.
 
 import { crc32 } from 'node:zlib'
-import {
-  blockBytesMax,
-  blockHeaderBytes,
-  crcFrom,
-  highWord,
-  joinWords,
-  lowWord,
-  Op,
-} from './wal-format.ts'
+import { highWord, joinWords, lowWord } from '../../../shared/bytes/words.ts'
+import { blockBytesMax, blockHeaderBytes, crcFrom, Op } from './wal-format.ts'
 
 const feedMagic = 0x31465257
 const version = 1

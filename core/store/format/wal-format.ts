@@ -60,6 +60,8 @@
 //   footer  +0 magic "WRNF"   +4 generation   +8 offset of the run blocks (2 words)
 //           +16 their bytes   +20 CRC-32 of the bytes before it
 
+import { highWord, lowWord } from '../../../shared/bytes/words.ts'
+
 export const blockMagic = 0x314e5257
 export const blockHeaderBytes = 48
 export const blockAlign = 512
@@ -169,28 +171,11 @@ export function annotationAt(words: Int32Array, w: number): Uint8Array {
   return new Uint8Array(words.buffer, at, words[w + annotateHeadWords - 1] as number).slice()
 }
 
-const wordRange = 0x100000000
-
 /** Bytes of the entry of the enqueue op at `words[w..]`. */
 export function entryBytes(words: Int32Array, w: number): number {
   let bytes = 0
   for (let i = 2; i < enqueueHeadWords; i++) bytes += words[w + i] as number
   return bytes
-}
-
-export function lowWord(value: number): number {
-  return value | 0
-}
-
-export function highWord(value: number): number {
-  return Math.floor(value / wordRange)
-}
-
-/**
- * Joins what `lowWord` and `highWord` have split. The words are as they come from an Int32Array.
- */
-export function joinWords(low: number, high: number): number {
-  return (low >>> 0) + high * wordRange
 }
 
 /** Bytes that a block of `size` bytes takes in its file. */

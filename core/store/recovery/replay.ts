@@ -1,6 +1,7 @@
 // Replays the ops of a log, to find out which messages are in which queues. Ops come in the order
 // in which they were written. Messages of queues that no longer exist are counted and left out.
 
+import { joinWords } from '../../../shared/bytes/words.ts'
 import { levelOf, levelSpan } from '../../log/log.ts'
 import type { MessageKeeper } from '../format/entry-keeper.ts'
 import type { Expiries } from '../format/expiries.ts'
@@ -9,7 +10,6 @@ import {
   enqueueHeadWords,
   entryBytes,
   inParts,
-  joinWords,
   Op,
   partHeadWords,
   segmentName,

@@ -4,6 +4,7 @@
 // are settled by then are never written a second time.
 
 import { join } from 'node:path'
+import { joinWords } from '../../../shared/bytes/words.ts'
 import type { Disk } from '../files/disk.ts'
 import { BlockReader } from '../format/block-reader.ts'
 import type { DeadPositions } from '../format/dead-positions.ts'
@@ -12,7 +13,6 @@ import {
   blockBytesMax,
   entryBytes,
   inParts,
-  joinWords,
   Op,
   partHeadWords,
   segmentId,

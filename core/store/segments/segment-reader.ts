@@ -4,6 +4,7 @@
 
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
+import { joinWords } from '../../../shared/bytes/words.ts'
 import type { Disk } from '../files/disk.ts'
 import { BlockReader } from '../format/block-reader.ts'
 import type { Expiries } from '../format/expiries.ts'
@@ -13,7 +14,6 @@ import {
   footerBytes,
   footerCrcAt,
   footerMagic,
-  joinWords,
   Op,
   paddedSize,
   segmentBlockBytes,

@@ -2,6 +2,7 @@
 // queues they are (the runs), then the footer.
 
 import { crc32 } from 'node:zlib'
+import { highWord, joinWords, lowWord } from '../../../shared/bytes/words.ts'
 import type { Disk } from '../files/disk.ts'
 import { BlockBuilder } from '../format/block-builder.ts'
 import type { Expiries } from '../format/expiries.ts'
@@ -12,10 +13,7 @@ import {
   footerBytes,
   footerCrcAt,
   footerMagic,
-  highWord,
   inParts,
-  joinWords,
-  lowWord,
   Op,
   partHeadWords,
   runWords,

@@ -8,6 +8,7 @@ import type { Doorbell } from '../../../shared/bus/doorbell.ts'
 import type { RingReader, RingWriter } from '../../../shared/bus/ring.ts'
 import type { SlabWriter } from '../../../shared/bus/slab-writer.ts'
 import { SlotTable } from '../../../shared/bus/slot-table.ts'
+import { highWord, joinWords, lowWord } from '../../../shared/bytes/words.ts'
 import type { AliveSet } from '../../log/alive-set.ts'
 import type { SomeSink } from '../../log/log.ts'
 import { levelOf } from '../../log/log.ts'
@@ -19,7 +20,7 @@ import {
   ReadFailure,
   readRequestWords,
 } from '../format/log-wire.ts'
-import { highWord, joinWords, lowWord, segmentBlockBytes } from '../format/wal-format.ts'
+import { segmentBlockBytes } from '../format/wal-format.ts'
 import type { StoredRun } from '../format/wal-queue.ts'
 import { levelKey, WalQueue } from '../format/wal-queue.ts'
 import { ChunkReader } from './chunk-reader.ts'

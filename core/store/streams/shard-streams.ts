@@ -10,6 +10,7 @@ import type { RingReader } from '../../../shared/bus/ring.ts'
 import type { SlabReclaimer } from '../../../shared/bus/slab-reclaimer.ts'
 import { SlotTable } from '../../../shared/bus/slot-table.ts'
 import { entryWords, extentWords } from '../../../shared/bus/wire.ts'
+import { highWord, joinWords, lowWord } from '../../../shared/bytes/words.ts'
 import type { StreamEnd } from '../../../shared/stream/chunk.ts'
 import type { OffsetSpec } from '../../../shared/stream/log-cursor.ts'
 import type {
@@ -22,7 +23,6 @@ import type {
 } from '../../log/stream-log.ts'
 import { streamFolder } from '../files/layout.ts'
 import { StreamRecord, streamBatchEntryAt, streamEntryAt } from '../format/log-wire.ts'
-import { highWord, joinWords, lowWord } from '../format/wal-format.ts'
 import type { OpenCursor } from './stream-reader-wire.ts'
 import {
   advancedWords,

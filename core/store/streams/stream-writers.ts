@@ -3,6 +3,7 @@
 
 import type { Arena } from '../../../shared/bus/arena.ts'
 import type { RingWriter } from '../../../shared/bus/ring.ts'
+import { highWord, joinWords, lowWord } from '../../../shared/bytes/words.ts'
 import { TrackingType } from '../../../shared/stream/chunk.ts'
 import type { StreamSettings } from '../../log/stream-log.ts'
 import type { Disk } from '../files/disk.ts'
@@ -14,7 +15,6 @@ import {
   streamBatchEntryAt,
   streamEntryAt,
 } from '../format/log-wire.ts'
-import { highWord, joinWords, lowWord } from '../format/wal-format.ts'
 import { ChunkBuilder } from './chunk-builder.ts'
 import { trackingRecord } from './stream-tracking.ts'
 import { StreamWriter } from './stream-writer.ts'

@@ -6,12 +6,11 @@
 // That does no harm: to settle a message twice has no effect, and a history is written as it is at
 // that moment.
 
+import { highWord, lowWord } from '../../../shared/bytes/words.ts'
 import type { AliveSet } from '../../log/alive-set.ts'
 import type { DeliveryHistory } from '../../log/delivery-history.ts'
 import {
   annotateRecord,
-  highWord,
-  lowWord,
   markWords,
   Op,
   segmentWords,

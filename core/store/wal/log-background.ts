@@ -5,6 +5,7 @@
 import { join } from 'node:path'
 import type { Arena } from '../../../shared/bus/arena.ts'
 import type { RingReader, RingWriter } from '../../../shared/bus/ring.ts'
+import { highWord, joinWords, lowWord } from '../../../shared/bytes/words.ts'
 import type { Disk } from '../files/disk.ts'
 import type { DeadPositions } from '../format/dead-positions.ts'
 import {
@@ -17,14 +18,7 @@ import {
   retiredReplyWords,
   segmentReplyWords,
 } from '../format/log-wire.ts'
-import {
-  highWord,
-  joinWords,
-  lowWord,
-  runWords,
-  segmentName,
-  walFileName,
-} from '../format/wal-format.ts'
+import { runWords, segmentName, walFileName } from '../format/wal-format.ts'
 import type { FinishedSegment, StoreFolders } from '../segments/log-compaction.ts'
 import { LogCompaction } from '../segments/log-compaction.ts'
 import type { WalFiles } from './wal-files.ts'

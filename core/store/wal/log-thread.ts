@@ -7,6 +7,7 @@ import { assert } from '../../../shared/assert.ts'
 import type { Arena } from '../../../shared/bus/arena.ts'
 import type { Doorbell } from '../../../shared/bus/doorbell.ts'
 import type { RingReader } from '../../../shared/bus/ring.ts'
+import { joinWords } from '../../../shared/bytes/words.ts'
 import { EntrySource } from '../../message/entry-source.ts'
 import { BlockBuilder } from '../format/block-builder.ts'
 import { DeadPositions } from '../format/dead-positions.ts'
@@ -17,7 +18,6 @@ import {
   enqueueHeadWords,
   inlineBytesMax,
   inParts,
-  joinWords,
   Op,
   partHeadWords,
   targetCountOf,

@@ -12,6 +12,7 @@ import type { RingReader, RingWriter } from '../../../shared/bus/ring.ts'
 import type { SlabReclaimer } from '../../../shared/bus/slab-reclaimer.ts'
 import type { SlabWriter } from '../../../shared/bus/slab-writer.ts'
 import { EntryFlag, entryWords, extentWords } from '../../../shared/bus/wire.ts'
+import { highWord, lowWord } from '../../../shared/bytes/words.ts'
 import type { AliveSet } from '../../log/alive-set.ts'
 import type { BacklogOwner, Log, QueueLog, SomeSink } from '../../log/log.ts'
 import type { StreamLog, StreamOwner, StreamSettings } from '../../log/stream-log.ts'
@@ -29,8 +30,6 @@ import {
   annotateRecord,
   deliveredWords,
   enqueueHeadWords,
-  highWord,
-  lowWord,
   markWords,
   queueDeletedWords,
   segmentWords,

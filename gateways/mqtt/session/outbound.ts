@@ -15,6 +15,7 @@
 import type { GatewayLink } from '../../../shared/bus/gateway-link.ts'
 import type { DeliveryEvents } from '../../../shared/bus/gateway-port.ts'
 import { EntryFlag, entryWords, extentWords, Outcome } from '../../../shared/bus/wire.ts'
+import { numberAt } from '../../../shared/bytes/words.ts'
 import { EMPTY_TABLE } from '../../../shared/message/value.ts'
 import { PacketType, Reason } from '../codec/constants.ts'
 import type { Client } from './client.ts'
@@ -645,8 +646,7 @@ function prefetchFor(window: number): number {
  * message.
  */
 function positionIn(words: Int32Array, at: number): number {
-  const from = at + entryWords + (words[at + 6] as number) * extentWords
-  return ((words[from] as number) >>> 0) + (words[from + 1] as number) * 0x1_0000_0000 + 1
+  return numberAt(words, at + entryWords + (words[at + 6] as number) * extentWords) + 1
 }
 
 /**
