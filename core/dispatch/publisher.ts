@@ -453,7 +453,7 @@ export class Publisher {
       if (found.refusal !== undefined && channel.connection.rights !== undefined) return found
       // Another client of the same user may have other permissions.
       if (!this.dependsOnClient) {
-        if (!isOpen) found = this.shared.oneFor(scope, found)
+        found = this.shared.oneFor(scope, found)
         this.cache.add(scope, bytes, at, size, found)
       }
     }

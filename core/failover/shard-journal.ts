@@ -92,7 +92,8 @@ export class ShardJournal {
       this.open.channels.get(op.channel)?.uncommitted.splice(0)
     if (request === 0) this.open.apply(op, {})
     else this.requests.set(request, op)
-    this.send(request, this.withLeadersIds(op))
+    const sent = this.withLeadersIds(op)
+    this.send(request, sent, sent === op ? payload : undefined)
   }
 
   // HOT: once per delivery and confirm
@@ -276,8 +277,8 @@ export class ShardJournal {
     return request
   }
 
-  private send(request: number, op: ControlOp): void {
-    this.parts.toLeader.control(this.shard, Record.control, request, pack(op))
+  private send(request: number, op: ControlOp, payload: Uint8Array = pack(op)): void {
+    this.parts.toLeader.control(this.shard, Record.control, request, payload)
   }
 }
 

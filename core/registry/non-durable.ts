@@ -2,27 +2,26 @@
 // restart has to end them, and so has a start from a backup of the cluster.
 
 import { nodeUser } from '../../shared/topology/permissions.ts'
+import { forAll } from '../state/countdown.ts'
 import type { Declarations } from './declarations.ts'
 
 /** Calls `done` when they are gone. It is called before clients can declare any. */
 export function deleteNonDurable(declarations: Declarations, done: () => void): void {
   const { queuesById, vhosts } = declarations.topology
-  let open = 1
-  const one = (): void => {
-    if (--open === 0) done()
-  }
-  for (const { durable, id } of [...queuesById.values()]) {
-    if (durable) continue
-    open++
-    declarations.run({ op: 'queueGone', queueId: id }, undefined, one)
+  const deletions: ((deleted: () => void) => void)[] = []
+  for (const { durable, id } of queuesById.values()) {
+    if (!durable)
+      deletions.push((deleted) =>
+        declarations.run({ op: 'queueGone', queueId: id }, undefined, deleted),
+      )
   }
   for (const vhost of vhosts.values()) {
     const actor = { user: nodeUser, vhost: vhost.name, owner: '' }
-    for (const { durable, name } of [...vhost.exchanges.values()]) {
+    for (const { durable, name } of vhost.exchanges.values()) {
       if (durable) continue
-      open++
-      declarations.run({ op: 'exchangeDelete', exchange: name, ifUnused: false }, actor, one)
+      const op = { op: 'exchangeDelete', exchange: name, ifUnused: false } as const
+      deletions.push((deleted) => declarations.run(op, actor, deleted))
     }
   }
-  one()
+  forAll(deletions, (deletion, deleted) => deletion(deleted), done)
 }

@@ -18,6 +18,7 @@ import type { RegistryAnswer } from '../registry/declarations.ts'
 import { Declarations } from '../registry/declarations.ts'
 import { TopologyFeed } from '../registry/topology-feed.ts'
 import type { GatewayEnd, ShardChannel, ShardConnection } from '../state/connections.ts'
+import { forAll } from '../state/countdown.ts'
 import type { PeerLink } from '../state/peer-link.ts'
 import type { PeerOp, PeerReply } from '../state/shard-requests.ts'
 import { ShardRequests } from '../state/shard-requests.ts'
@@ -631,18 +632,12 @@ export class RequestHandler {
   }
 
   private deleteAllUnused(queues: readonly { readonly id: number }[], done: () => void): void {
-    let open = 1
-    const one = (): void => {
-      open--
-      if (open === 0) done()
+    const registry = this.state.peers[0]
+    const deleteOne = ({ id }: { readonly id: number }, deleted: () => void): void => {
+      if (registry === undefined) this.deleteUnused(id, deleted)
+      else this.peers.ask(registry, { peer: 'queueUnused', queue: id }, deleted)
     }
-    for (const queue of queues) {
-      open++
-      const registry = this.state.peers[0]
-      if (registry === undefined) this.deleteUnused(queue.id, one)
-      else this.peers.ask(registry, { peer: 'queueUnused', queue: queue.id }, one)
-    }
-    one()
+    forAll(queues, deleteOne, done)
   }
 
   private deleteUnused(queue: number, done: () => void): void {

@@ -6,8 +6,7 @@ import type { Refusal } from '../../shared/errors.ts'
 import { resourceText } from '../../shared/errors.ts'
 import type { FieldTable } from '../../shared/message/value.ts'
 import { fieldOf, textOf } from '../../shared/message/value.ts'
-import type { StreamEnd } from '../../shared/stream/chunk.ts'
-import type { OffsetSpec } from '../../shared/stream/log-cursor.ts'
+import { fixedStart } from '../../shared/stream/log-cursor.ts'
 import type { QueueRecord } from '../../shared/topology/records.ts'
 import { offsetSpecOf } from '../stream/offset-argument.ts'
 import type { StreamQueue } from '../stream/stream-queue.ts'
@@ -61,13 +60,6 @@ export function streamReadOptions(
  */
 export function resumption({ end }: StreamQueue, { from, name }: ReadOptions): Replies['consume'] {
   return { streamFrom: fixedStart(from, end), hasOffsets: name === undefined }
-}
-
-/** The same start, in a form that does not move when the stream grows. */
-function fixedStart(from: OffsetSpec, { next, lastChunk }: StreamEnd): OffsetSpec {
-  if (from.kind === 'next') return { kind: 'offset', value: next }
-  if (from.kind === 'last') return { kind: 'offset', value: lastChunk < 0 ? next : lastChunk }
-  return from.kind === 'fromEnd' ? { kind: 'offset', value: Math.max(0, next - from.value) } : from
 }
 
 export function streamGetRefusal(record: QueueRecord): Refusal {

@@ -11,6 +11,7 @@ import { SlotTable } from '../../shared/bus/slot-table.ts'
 import { Record } from '../../shared/bus/wire.ts'
 import type { TopologyChange } from '../../shared/topology/topology-change.ts'
 import type { QueueStats } from '../topology/decision.ts'
+import { forAll } from './countdown.ts'
 import type { PeerLink } from './peer-link.ts'
 
 export type PeerOp =
@@ -63,17 +64,7 @@ export class ShardRequests {
 
   /** Asks all `peers`, and calls `onAll` when the last one has answered, or at once if there are none. */
   askAll(peers: readonly (PeerLink | undefined)[], op: PeerOp, onAll: () => void): void {
-    let open = 1
-    const done = (): void => {
-      open--
-      if (open === 0) onAll()
-    }
-    for (const peer of peers) {
-      if (peer === undefined) continue
-      open++
-      this.ask(peer, op, done)
-    }
-    done()
+    forAll(peers, (peer, done) => (peer === undefined ? done() : this.ask(peer, op, done)), onAll)
   }
 
   onReply(request: number, payload: Uint8Array): void {

@@ -34,6 +34,25 @@ export type OffsetSpec =
   | { readonly kind: 'first' | 'last' | 'next' }
   | { readonly kind: 'offset' | 'fromEnd' | 'timestamp'; readonly value: number }
 
+/** The same start, in a form that does not move when the stream grows. */
+export function fixedStart(
+  spec: OffsetSpec,
+  { lastChunk, next }: StreamEnd,
+): { readonly kind: 'offset' | 'timestamp'; readonly value: number } {
+  switch (spec.kind) {
+    case 'first':
+      return { kind: 'offset', value: 0 }
+    case 'last':
+      return { kind: 'offset', value: lastChunk < 0 ? next : lastChunk }
+    case 'next':
+      return { kind: 'offset', value: next }
+    case 'fromEnd':
+      return { kind: 'offset', value: Math.max(0, next - spec.value) }
+    default:
+      return { kind: spec.kind, value: spec.value }
+  }
+}
+
 /**
  * What is at a cursor: a chunk (its header is in `header`), nothing yet, or bytes that are no
  * chunk.
@@ -75,20 +94,9 @@ export class LogCursor {
     const bases = end.base < 0 ? [] : this.bases().filter((base) => base <= end.base)
     const first = bases[0]
     if (first === undefined) return this.toEnd(end)
-    switch (spec.kind) {
-      case 'next':
-        return this.toEnd(end)
-      case 'first':
-        return this.toOffset(bases, end, first)
-      case 'last':
-        return end.lastChunk < 0 ? this.toEnd(end) : this.toOffset(bases, end, end.lastChunk)
-      case 'offset':
-        return this.toOffset(bases, end, Math.max(first, spec.value))
-      case 'fromEnd':
-        return this.toOffset(bases, end, Math.max(first, end.next - spec.value))
-      case 'timestamp':
-        return this.toTimestamp(bases, end, spec.value)
-    }
+    const start = fixedStart(spec, end)
+    if (start.kind === 'timestamp') this.toTimestamp(bases, end, start.value)
+    else this.toOffset(bases, end, Math.max(first, start.value))
   }
 
   // HOT: once per chunk
