@@ -3,7 +3,7 @@
 import { expect, it } from 'vitest'
 import { memberJson } from '../../gateways/http/cluster.ts'
 import { describePage } from '../support/page.ts'
-import { eventually } from '../support/wait.ts'
+import { eventually, PATIENCE_MS } from '../support/wait.ts'
 
 describePage('the overview on the management page', (use) => {
   it('says what is wrong, and does what helps', async () => {
@@ -23,7 +23,22 @@ describePage('the overview on the management page', (use) => {
     await eventually('the queue runs', async () => {
       return (await api.get(`/queues/%2F/${name}`)).body.state === 'running'
     })
-    await problem.waitFor({ state: 'detached' })
+    await expect
+      .poll(() => page.textContent('body'), { timeout: PATIENCE_MS })
+      .not.toContain(`'${name}' is paused`)
+  })
+
+  it('says so when the broker leaves a request unanswered', async () => {
+    const page = await use().open('queues')
+    await page.getByRole('heading', { name: 'Queues' }).waitFor()
+    // This shortens the ten seconds for which the page waits.
+    await page.evaluate(`{
+      const real = setTimeout
+      setTimeout = (call, ms) => real(call, ms === 10000 ? 500 : ms)
+    }`)
+    await page.route('**/api/problems', () => undefined)
+    await use().go(page, '')
+    await page.locator('main').getByText('The broker does not answer.').first().waitFor()
   })
 
   it('lists the nodes of a cluster', async () => {

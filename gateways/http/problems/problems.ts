@@ -1,6 +1,7 @@
 // All that is wrong now. It is looked for when somebody asks, and not again for the next few seconds.
 
 import type { Api } from '../api.ts'
+import { nodeName } from '../node-name.ts'
 import { findAlarms } from './alarms.ts'
 import { findExpiringCertificates } from './certificates.ts'
 import { findUnfitNodes } from './cluster-nodes.ts'
@@ -40,6 +41,8 @@ const kinds: readonly ProblemKind[] = [
 
 export const severities: readonly Severity[] = ['critical', 'warning', 'info']
 const freshMs = 2000
+/** Some kinds ask the shards or the other gateways. One that hangs must not hide all other problems. */
+const answerMs = 5000
 
 const ofApis = new WeakMap<Api, Problems>()
 
@@ -65,9 +68,14 @@ export class Problems {
     this.watch.close()
   }
 
+  /** Something was changed, perhaps to end a problem. So the next answer is not an earlier one. */
+  forget(): void {
+    this.found = undefined
+  }
+
   /** The worst come first. */
   find(): Promise<readonly Problem[]> {
-    const { now } = this.watch
+    const now = this.watch.api.host.now()
     if (this.found === undefined || now - this.foundAt >= freshMs) {
       this.foundAt = now
       this.found = this.look()
@@ -76,10 +84,19 @@ export class Problems {
   }
 
   private async look(): Promise<readonly Problem[]> {
-    this.watch.look()
-    const lists = await Promise.all(kinds.map((find) => this.findKind(find)))
+    const { watch } = this
+    watch.look()
+    const since = watch.now
+    let timer: NodeJS.Timeout | undefined
+    const late = new Promise<undefined>((resolve) => {
+      timer = setTimeout(resolve, answerMs, undefined)
+    })
+    const lists = await Promise.all(kinds.map((find) => Promise.race([this.findKind(find), late])))
+    clearTimeout(timer)
+    const found = lists.flatMap((list) => list ?? [])
+    if (lists.includes(undefined)) found.unshift(unresponsive(since))
     const rank = ({ severity }: Problem): number => severities.indexOf(severity)
-    return lists.flat().sort((one, other) => rank(one) - rank(other))
+    return found.sort((one, other) => rank(one) - rank(other))
   }
 
   private async findKind(find: ProblemKind): Promise<readonly Problem[]> {
@@ -93,5 +110,18 @@ export class Problems {
       })
       return []
     }
+  }
+}
+
+function unresponsive(since: number): Problem {
+  return {
+    code: 'node_unresponsive',
+    severity: 'critical',
+    text: `A shard, a gateway or the disk has not answered for ${answerMs / 1000} seconds, so this list may be incomplete.`,
+    object: { type: 'node', name: nodeName },
+    since,
+    remedy: {
+      text: 'See whether the machine is overloaded, or a process of the broker is stopped. If this lasts, restart the node.',
+    },
   }
 }

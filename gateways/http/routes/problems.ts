@@ -9,6 +9,9 @@ import { problemsOf } from '../problems/problems.ts'
 export function addProblemRoutes(server: FastifyInstance, api: Api): void {
   const problems = problemsOf(api)
   server.addHook('onClose', async () => problems.close())
+  server.addHook('onSend', async ({ method }, { statusCode }) => {
+    if (method !== 'GET' && method !== 'HEAD' && statusCode < 300) problems.forget()
+  })
   server.get('/api/problems', { config: { access: 'management' } }, async (request) => {
     const { topology } = api
     const found = await problems.find()

@@ -46,11 +46,7 @@ describeBrokers(
 
       const { method = '', path = '' } = problem.remedy.request ?? {}
       expect((await api.send(method, path.replace('/api', ''))).status).toBe(204)
-      // Nobody consumes, which may be told by now.
-      await eventually(
-        'it is over',
-        async () => (await problemOf(api, queue))?.text !== problem.text,
-      )
+      expect(await problemOf(api, queue)).toBeUndefined()
     })
 
     it('tells of a queue that refuses, and of messages that no queue gets', async () => {

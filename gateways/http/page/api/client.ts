@@ -45,6 +45,10 @@ export class RequestError extends Error {
   }
 }
 
+export function noAnswer(): RequestError {
+  return new RequestError(0, 'no_answer', 'The broker does not answer.')
+}
+
 const storageKey = 'warren.session'
 const base = new URL('api/', document.baseURI)
 
@@ -160,7 +164,7 @@ async function ask(path: string, options: RequestInit): Promise<Response> {
     return await fetch(new URL(path, base), options)
   } catch (error) {
     if (options.signal?.aborted === true) throw error
-    throw new RequestError(0, 'no_answer', 'The broker does not answer.')
+    throw noAnswer()
   }
 }
 

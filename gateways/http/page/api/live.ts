@@ -5,7 +5,7 @@ import type { Signal } from '@preact/signals'
 import { signal } from '@preact/signals'
 import { useLayoutEffect, useMemo } from 'preact/hooks'
 import type { Headers, Method } from './client.ts'
-import { RequestError, request, requestText, session } from './client.ts'
+import { noAnswer, RequestError, request, requestText, session } from './client.ts'
 
 export interface Live<T> {
   /** Undefined until the first answer. It stays when a later request fails. */
@@ -16,6 +16,11 @@ export interface Live<T> {
 
 /** For how long data is kept that nobody shows, so that going back shows it at once. */
 const keptMs = 30_000
+
+/** After so long without an answer, the page says that what it shows is old. */
+const answerMs = 10_000
+/** A long list on a slow line gets so much longer, before it is asked for again. */
+const retryMs = 50_000
 
 /** Characters. */
 const longText = 500_000
@@ -58,6 +63,11 @@ class Poller {
     if (this.isIdle || session.value === undefined) return
     const running = new AbortController()
     this.running = running
+    this.timer = setTimeout(() => {
+      const error = noAnswer()
+      this.state.value = { data: this.state.value.data, error }
+      this.timer = setTimeout(() => void this.ask(), retryMs)
+    }, answerMs)
     try {
       const text = await requestText('GET', this.path, undefined, running.signal)
       if (running.signal.aborted) return
@@ -79,6 +89,7 @@ class Poller {
       this.state.value = { data, error }
     }
     this.running = undefined
+    clearTimeout(this.timer)
     if (!isResting()) this.timer = setTimeout(() => void this.ask(), Math.min(...this.periods))
   }
 

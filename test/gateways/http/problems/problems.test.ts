@@ -1,6 +1,6 @@
 // What counts as a problem, and what only looks like one.
 
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { Alarm, NodeWord } from '../../../../shared/bus/link.ts'
 import type { FieldTable } from '../../../../shared/message/value.ts'
 import { longField, textField } from '../../../../shared/message/value.ts'
@@ -33,6 +33,26 @@ test('an alarm tells since when it is on', async () => {
   node.nodeWords[NodeWord.alarms] = 0
   await node.pass(5)
   expect(await node.look()).toEqual([])
+})
+
+test('a gateway that does not answer is a problem, and hides no other', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout'] })
+  onTestFinished(() => void vi.useRealTimers())
+  const node = nodeWith()
+  node.held = new Promise(() => {})
+  node.nodeWords[NodeWord.alarms] = Alarm.disk
+  const codes = node.codes()
+  await vi.advanceTimersByTimeAsync(5000)
+  expect(await codes).toEqual(['node_unresponsive', 'disk_alarm'])
+})
+
+test('problems are still looked for after the clock was set back', async () => {
+  const node = nodeWith()
+  await node.look()
+  node.clockShift = -3_600_000
+  node.nodeWords[NodeWord.alarms] = Alarm.disk
+  await node.pass(5)
+  expect(await node.codes()).toEqual(['disk_alarm'])
 })
 
 test('a queue that grows while nobody consumes is a problem', async () => {

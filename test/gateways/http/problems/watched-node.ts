@@ -23,7 +23,7 @@ const stepMs = 5000
 export class WatchedNode {
   readonly nodeWords: Int32Array = new Int32Array(createNodeWords())
   /** What gateways would tell of their connections. */
-  held: readonly object[] = []
+  held: readonly object[] | Promise<never> = []
   private readonly topology: Topology = new Topology(noBindingTables)
   private readonly counters: ReturnType<typeof createShardCounters>
   private readonly queues: CounterTable
@@ -31,6 +31,8 @@ export class WatchedNode {
   private readonly rows: Map<string, number> = new Map()
   private lastId: number = 1
   now: number = Date.now()
+  /** How far the clock of the calendar is ahead of `now`. */
+  clockShift = 0
   private problems: Problems | undefined
 
   constructor(rows: number = 1000) {
@@ -133,7 +135,7 @@ export class WatchedNode {
       now: () => this.now,
       port: { nodeWords: this.nodeWords },
       settings: loadConfig({ env: {}, set: [], dataDir: tmpdir() }).config,
-      wall: () => this.now,
+      wall: () => this.now + this.clockShift,
     } as unknown as HttpHost
     const derived = { derive: (_source: object, make: () => unknown) => make() }
     return {

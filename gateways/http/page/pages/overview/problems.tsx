@@ -21,7 +21,7 @@ const severities: Readonly<Record<Problem['severity'], readonly [Tone, string]>>
 
 export function Problems(): VNode | null {
   const { data, error } = useLive<readonly Problem[]>('problems')
-  if (data === undefined) return <ErrorNotice error={error} />
+  if (data === undefined || (data.length === 0 && error !== undefined)) return <ErrorNotice error={error} />
   if (data.length === 0) {
     return (
       <p class="all-well">
@@ -31,6 +31,7 @@ export function Problems(): VNode | null {
   }
   return (
     <Section title="What is wrong now" beside={count(data.length)}>
+      <ErrorNotice error={error} />
       <ul class="problems">
         {data.map((problem) => (
           <li key={`${problem.code} ${problem.object.vhost} ${problem.object.name}`}>
