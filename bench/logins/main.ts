@@ -1,17 +1,17 @@
 /**
  * The login storm: the latency of a steady flow of messages while 2,000 clients log in at once, against
- * that of the second before. `sha256` needs no backend, so it shows what new connections cost anyway.
- * `control` is that storm at a second broker, so it shows what it costs to share only the machine.
+ * that of the seconds before. `sha256` needs no backend, so it shows what new connections cost anyway.
+ * A second flow goes through a broker that no storm reaches, so it shows what the machine does meanwhile.
  * `rabbitmq` runs only when it is named.
  *
  *   node dist/bench/logins/main.js [--rounds 3] [--clients 2000] [--set key=value] [BACKEND ...]
  */
 
+import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { extname } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
-import { Worker } from 'node:worker_threads'
 import { connect } from 'amqplib'
 import { scryptAlgorithm, sha256Algorithm } from '../../shared/topology/passwords.ts'
 import type { Target } from '../load/connection.ts'
@@ -20,7 +20,7 @@ import { findRabbitmq, startRabbitmq } from '../peers/rabbitmq.ts'
 import { startWarren } from '../peers/warren.ts'
 import { median, medianRatio } from '../runner/statistics.ts'
 
-const backends = ['control', 'sha256', 'scrypt', 'ldap', 'http', 'oauth2']
+const backends = ['sha256', 'scrypt', 'ldap', 'http', 'oauth2']
 const { positionals, values: options } = parseArgs({
   allowPositionals: true,
   options: {
@@ -31,8 +31,8 @@ const { positionals, values: options } = parseArgs({
 })
 
 interface Flow {
-  /** The median and p99 of latencies since the last call, in milliseconds. */
-  take(): readonly [p50: number, p99: number]
+  /** The latencies since the last call, in milliseconds. */
+  take(): number[]
   stop(): Promise<void>
 }
 
@@ -52,10 +52,7 @@ async function startFlow({ port }: Target): Promise<Flow> {
     1,
   )
   return {
-    take: () => {
-      const sorted = latencies.splice(0).sort((a, b) => a - b)
-      return [median(sorted), sorted[Math.floor(sorted.length * 0.99)] ?? Number.NaN]
-    },
+    take: () => latencies.splice(0),
     stop: () => {
       clearInterval(timer)
       return connection.close()
@@ -84,38 +81,47 @@ function startBroker(backend: string, args: readonly string[]): Promise<Broker> 
   return startRabbitmq(installation)
 }
 
+function p99(latencies: readonly number[]): number {
+  return latencies.toSorted((a, b) => a - b)[Math.floor(latencies.length * 0.99)] ?? Number.NaN
+}
+
 async function measure(backend: string): Promise<string> {
-  const storm = new Worker(new URL(`./storm${extname(import.meta.url)}`, import.meta.url), {
-    workerData: { backend, count: Number(options.clients) },
-  })
-  const ask = async (message: unknown): Promise<unknown> => {
-    storm.postMessage(message)
+  const url = new URL(`./storm${extname(import.meta.url)}`, import.meta.url)
+  const storm = fork(url, [backend, options.clients])
+  const ask = async (message: object | string): Promise<unknown> => {
+    storm.send(message)
     return (await once(storm, 'message'))[0]
   }
   const [settings] = await once(storm, 'message')
   const args = [...settings, ...options.set].flatMap((setting) => ['--set', setting])
-  const broker = await startBroker(backend, args)
-  const second = backend === 'control' ? await startWarren('second', args) : undefined
-  const flow = await startFlow((second ?? broker).target)
-  const rounds: number[][] = []
+  const [broker, spared] = [await startBroker(backend, args), await startWarren('spared', [])]
+  const [flow, control] = [await startFlow(broker.target), await startFlow(spared.target)]
+  const rounds: { seconds: number; before: number[]; during: number[]; apart: number[] }[] = []
   let refused = 0
   for (let round = 0; round < Number(options.rounds); round++) {
     if (backend !== 'rabbitmq') await setUser(broker.target, backend)
-    await sleep(300)
-    flow.take()
     await sleep(1000)
+    flow.take()
+    await sleep(2000)
     const before = flow.take()
+    control.take()
     const startedAt = performance.now()
     refused += Number(await ask(broker.target))
-    rounds.push([(performance.now() - startedAt) / 1000, ...before, ...flow.take()])
+    const seconds = (performance.now() - startedAt) / 1000
+    rounds.push({ seconds, before, during: flow.take(), apart: control.take() })
     await ask('close')
   }
-  await flow.stop()
-  await Promise.all([broker.stop(), second?.stop(), storm.terminate()])
-  const column = (i: number): number[] => rounds.map((round) => round[i] as number)
+  storm.disconnect()
+  await Promise.all([flow.stop(), control.stop()])
+  await Promise.all([broker.stop(), spared.stop()])
+  const column = (name: 'before' | 'during' | 'apart', figure = p99): number[] =>
+    rounds.map((round) => figure(round[name]))
   const figures = [
-    ...[0, 1, 3, 2, 4].map((i) => median(column(i))),
-    medianRatio(column(4), column(2)),
+    median(rounds.map(({ seconds }) => seconds)),
+    ...[column('before', median), column('during', median)].map(median),
+    ...[column('before'), column('during'), column('apart')].map(median),
+    medianRatio(column('during'), column('before')),
+    medianRatio(column('during'), column('apart')),
   ]
   return `| ${backend} | ${refused} | ${figures.map((figure) => figure.toFixed(2)).join(' | ')} |\n`
 }
@@ -123,8 +129,8 @@ async function measure(backend: string): Promise<string> {
 const unknown = positionals.find((name) => name !== 'rabbitmq' && !backends.includes(name))
 if (unknown !== undefined) throw new Error(`${unknown} is none of ${backends.join(', ')}`)
 process.stdout.write(
-  '| backend | refused | storm, s | p50 before, ms | p50 during | p99 before | p99 during | ratio of p99 |\n',
+  '| backend | refused | storm, s | p50 before, ms | p50 during | p99 before | p99 during | p99 of the control | to before | to the control |\n',
 )
-process.stdout.write(`${'|---'.repeat(8)}|\n`)
+process.stdout.write(`${'|---'.repeat(10)}|\n`)
 for (const backend of positionals.length > 0 ? positionals : backends)
   process.stdout.write(await measure(backend))

@@ -1,12 +1,11 @@
 /**
- * The thread of the clients that log in all at once, and of the servers that the broker asks about them.
- * In real life both are on other machines, so here they get the lowest priority.
+ * The process of the clients that log in all at once, and of the servers that the broker asks about them.
+ * In real life both are on other machines, so here they get only processor time that nobody else wants.
  */
 
+import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { setPriority } from 'node:os'
-import type { MessagePort } from 'node:worker_threads'
-import { parentPort, workerData } from 'node:worker_threads'
 import type { Target } from '../load/connection.ts'
 import { openConnection } from '../load/connection.ts'
 import { startDirectory } from './directory.ts'
@@ -18,7 +17,8 @@ interface Setup {
   readonly logins: readonly Partial<Target>[]
 }
 
-const { backend, count } = workerData as { readonly backend: string; readonly count: number }
+const [backend = '', clients] = process.argv.slice(2)
+const count = Number(clients)
 const users = Array.from({ length: count }, (_, i) => `cn=user${i}`)
 const logins = users.map((user) => ({ user, password: 'secret' }))
 
@@ -50,18 +50,20 @@ async function setUp(): Promise<Setup> {
   return { logins: users.map(() => ({ user: 'app', password: 'secret' })), settings: [] }
 }
 
-const main = parentPort as MessagePort
 const setup = await setUp()
-if (process.platform === 'linux') setPriority(19)
-main.postMessage(setup.settings)
+// Only Linux has a class of scheduling that gives way at once.
+if (spawnSync('chrt', ['--idle', '--all-tasks', '--pid', '0', String(process.pid)]).status !== 0)
+  setPriority(19)
+process.once('disconnect', () => process.exit())
+process.send?.(setup.settings)
 for (;;) {
-  const [target] = await once(main, 'message')
+  const [target] = await once(process, 'message')
   const results = await Promise.allSettled(
     setup.logins.map((login) => openConnection({ ...target, ...login })),
   )
   const opened = results.flatMap((result) => (result.status === 'fulfilled' ? result.value : []))
-  main.postMessage(count - opened.length)
-  await once(main, 'message')
+  process.send?.(count - opened.length)
+  await once(process, 'message')
   await Promise.all(opened.map((connection) => connection.close(10_000)))
-  main.postMessage('closed')
+  process.send?.('closed')
 }

@@ -251,7 +251,8 @@ function httpServer(plan: ListenerPlan, tls: ListenerTls | undefined): HttpServe
     ...socketOptions(plan),
     headersTimeout: requestMs,
     requestTimeout: requestMs * 30,
-    connectionsCheckingInterval: Math.min(requestMs, 5000),
+    // Each check closes all sockets that are overdue in one piece, so it must not let many gather.
+    connectionsCheckingInterval: Math.min(requestMs, 250),
   }
   return tls === undefined
     ? new HttpServer(options)

@@ -22,6 +22,7 @@ import { HttpRequests } from './http-requests.ts'
 import { createLimitedLog } from './limited-log.ts'
 import type { ListenerPlan } from './listener-plan.ts'
 import type { BackgroundWork, GatewayHost, Peer, Protocol } from './protocol.ts'
+import { StormGate } from './storm-gate.ts'
 import { logFiles } from './stream-files.ts'
 import type { TimeSource } from './time-source.ts'
 import { systemTime } from './time-source.ts'
@@ -68,6 +69,7 @@ export class Gateway implements ConnectionOwner {
   readonly host: GatewayHost
   readonly pool: BlockPool
   readonly busyPoll: BusyPoll
+  readonly stormGate: StormGate
   readonly files: LogFiles
   readonly log: Log
   readonly settings: Readonly<Record<string, unknown>>
@@ -109,6 +111,8 @@ export class Gateway implements ConnectionOwner {
     this.settings = start.settings as Readonly<Record<string, unknown>>
     const pollMs = Number(this.settings['gateways.busy_poll_us'] ?? 0) / 1000
     this.busyPoll = new BusyPoll(time, pollMs, () => this.loop.pollBus())
+    const spreadMs = Number(this.settings['gateways.connection_storm_spread'] ?? 0)
+    this.stormGate = new StormGate(time, spreadMs, (step) => this.loop.slices.pace('accept', step))
     this.host = {
       port: this.loop.port,
       log: this.log,
@@ -155,12 +159,15 @@ export class Gateway implements ConnectionOwner {
 
   private async listen(): Promise<void> {
     const pace: Pace = (kind, step) => this.loop.slices.pace(kind, step)
+    // Operators and health checks come by HTTP, and do not wait for a storm to pass.
+    const paceClients: Pace = (kind, step) =>
+      kind === 'accept' ? this.stormGate.admit(step) : pace(kind, step)
     try {
       for (const service of this.services) {
         for (const plan of service.listeners) {
           const accept = (transport: Transport, peer: Peer): void =>
             this.accept(transport, peer, service)
-          this.onListening(await openListeners(plan, this.log, accept, pace))
+          this.onListening(await openListeners(plan, this.log, accept, paceClients))
         }
       }
       for (const plan of this.http?.listeners ?? []) {

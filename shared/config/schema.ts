@@ -422,6 +422,13 @@ const ownSettings = {
     derived: '0 on one core',
     doc: 'While clients send their next request within so many microseconds of an answer, a gateway polls for it instead of sleeping. It also polls for a disk that syncs within three times as long. That shortens their round trips and costs processor time. 0 turns it off.',
   },
+  'gateways.connection_storm_spread': {
+    type: 'duration',
+    default: 4000,
+    min: 0,
+    max: 60000,
+    doc: 'When hundreds of clients connect at once while others are waiting for answers, the new ones are admitted evenly, at 600 a second or more, so that the others keep their latency. Nobody is held back for longer than this, and the Java client of RabbitMQ gives up after 5 s. 0 turns it off.',
+  },
   'gateways.amqp.workers': {
     type: 'integer',
     default: 1,

@@ -47,6 +47,7 @@ const roundsMax = 5000
 
 export class FuzzNode implements ConnectionOwner {
   readonly busyPoll: BusyPoll = new BusyPoll(performance, 0, () => {})
+  readonly stormGate: ConnectionOwner['stormGate'] = { onInteractive: () => {} }
   readonly loop: TurnLoop
   readonly pool: BlockPool = new BlockPool()
   /** What sessions have logged as warnings and errors since the last `reset`. */

@@ -125,6 +125,7 @@ describe('a large read beside an interactive client', () => {
     const owner: Partial<ConnectionOwner> = {
       loop,
       busyPoll: new BusyPoll(loop.time, 0, () => {}),
+      stormGate: { onInteractive: () => {} },
       pool: new BlockPool(),
       onGone: () => {},
     }
