@@ -14,6 +14,7 @@ import type { NodeStatus } from '../cluster/membership.ts'
 import { Membership } from '../cluster/membership.ts'
 import type { LoadedConfig } from '../config/load.ts'
 import type { NatsServerParts } from '../feed/nats-server.ts'
+import { countPassedBytes } from './buffer-garbage.ts'
 import type { ClientService } from './client-service.ts'
 import type { ClusterDirectory } from './cluster-directory.ts'
 import { writeIdentity } from './cluster-directory.ts'
@@ -95,7 +96,10 @@ export class ClusterNode {
       freeSpace: this.freeSpace,
       onLead: (leader) => this.leadership.broker?.start(leader, this.nodesInService()),
       onDeposed: () => this.leadership.stepDown('another node has taken over'),
-      onApplied: (id, ops) => this.leadership.onApplied(id, ops),
+      onApplied: (id, ops, bytes) => {
+        countPassedBytes(bytes)
+        this.leadership.onApplied(id, ops)
+      },
       onBroken: (error) => onFatal(`the replica cannot be synced to disk: ${String(error)}`),
       openSnapshot: async () =>
         parts.links.open(this.addressOf(await this.awaitLeader()), { purpose: 'snapshot' }),

@@ -13,6 +13,7 @@ import { nodeNameVariable } from '../../shared/node-name.ts'
 import { SessionJournal } from '../failover/session-journal.ts'
 import { spawnGateway } from '../supervisor/gateway-process.ts'
 import { arenaBytes, availableBytes, highWatermarkBytes } from '../supervisor/memory-plan.ts'
+import { countPassedBytes } from './buffer-garbage.ts'
 import { readWhile } from './relay.ts'
 
 /** Clients of the other services are forwarded to the leader byte by byte (client-listeners.ts). */
@@ -62,6 +63,7 @@ export class NodeGateway {
     this.socket = socket.pause()
     socket.on('error', () => {}).on('drain', () => this.flush())
     socket.on('data', (chunk: Buffer) => {
+      countPassedBytes(chunk.length)
       this.journal?.fromGateway.push(chunk)
       this.flush()
     })

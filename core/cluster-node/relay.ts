@@ -1,6 +1,7 @@
 // Copies bytes between the socket of a client and the one that leads to the broker, with backpressure.
 
 import type { Socket } from 'node:net'
+import { countPassedBytes } from './buffer-garbage.ts'
 
 /** How long a socket may take to accept the last bytes when the other one is done. */
 const lingerMs = 10_000
@@ -35,6 +36,7 @@ export function readWhile(
   onChunk: (chunk: Buffer) => void,
 ): void {
   socket.on('data', (chunk: Buffer) => {
+    countPassedBytes(chunk.length)
     if (mayRead()) return onChunk(chunk)
     socket.pause().unshift(chunk)
     setTimeout(() => socket.destroyed || socket.resume(), retryMs)

@@ -24,8 +24,8 @@ export interface ReplicaPosition {
 }
 
 export interface ReplicaEvents {
-  /** A block with so many file ops is in the files. */
-  onApplied(id: BlockId, ops: number): void
+  /** A block with so many file ops and bytes is in the files. */
+  onApplied(id: BlockId, ops: number, bytes: number): void
   /** A sync has failed, so the files may lack anything since the checkpoint. The node has to start again. */
   onBroken(error: unknown): void
 }
@@ -75,7 +75,7 @@ export class Replica implements SyncedLog {
     }
     this.failure = undefined
     this.position = { id, seen, ops: 0 }
-    this.events.onApplied(id, ops.length)
+    this.events.onApplied(id, ops.length, words.byteLength)
   }
 
   /** Begins a checkpoint, and returns what the last one covers. Commits and pings do not wait for the disk. */

@@ -1,0 +1,35 @@
+// The main thread of a cluster node passes on many bytes in short-lived buffers, and makes few other objects.
+// V8 would let tens of megabytes of them gather, and then collect its whole heap, several times a second.
+// Collecting only the young objects early takes a fraction of that time and memory.
+
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
+
+type Collect = (options: { readonly type: 'minor' }) => void
+
+/** These bytes are in three to five buffers each by the time they are passed on, and V8 waits for about 8 MB. */
+const bytesMax: number = 1024 * 1024
+
+let bytes = 0
+let collect: Collect | undefined
+
+/** So many bytes have passed through this thread. */
+export function countPassedBytes(count: number): void {
+  if (bytes >= bytesMax) return
+  bytes += count
+  if (bytes >= bytesMax) setImmediate(collectYoungObjects)
+}
+
+function collectYoungObjects(): void {
+  bytes = 0
+  collect ??= (globalThis.gc as Collect | undefined) ?? exposeCollector()
+  collect({ type: 'minor' })
+}
+
+function exposeCollector(): Collect {
+  setFlagsFromString('--expose-gc')
+  const exposed = runInNewContext('gc')
+  // Cached code of threads that start later is accepted only with the flags that it was compiled with.
+  setFlagsFromString('--no-expose-gc')
+  return exposed
+}

@@ -1,0 +1,28 @@
+// The buffers that pass through the main thread of a cluster node are freed before they pile up.
+
+import { execFileSync } from 'node:child_process'
+import { expect, test } from 'vitest'
+
+const module = new URL('../../../core/cluster-node/buffer-garbage.ts', import.meta.url).href
+const register = new URL('../../support/register-typescript.js', import.meta.url).href
+
+/** The most megabytes of buffers that a new process has at one time while 100 MB pass through it. */
+function peakMegabytes(isCounted: boolean): number {
+  const script = `
+    const { countPassedBytes } = await import('${module}')
+    const before = process.memoryUsage().arrayBuffers
+    let peak = 0
+    for (let i = 0; i < 400; i++) {
+      const { length } = Buffer.allocUnsafeSlow(256 * 1024)
+      if (${isCounted}) countPassedBytes(length)
+      await new Promise(setImmediate)
+      peak = Math.max(peak, process.memoryUsage().arrayBuffers - before)
+    }
+    console.log(peak / 2 ** 20)`
+  const args = ['--import', register, '--input-type=module', '--eval', script]
+  return Number(execFileSync(process.execPath, args, { encoding: 'utf8' }))
+}
+
+test('counted buffers take a fraction of the memory that V8 would let them have', () => {
+  expect(peakMegabytes(true)).toBeLessThan(peakMegabytes(false) / 3)
+})
