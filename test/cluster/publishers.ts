@@ -43,6 +43,29 @@ export async function connectMqtt(
   return client
 }
 
+export function connectStomp(
+  { host, ports }: TestNode,
+  life: AbortController,
+): Promise<stompit.Client> {
+  const address = { host, port: ports.stomp, signal: life.signal }
+  const options = {
+    connectHeaders: { host: '/', login: 'guest', passcode: 'guest' },
+    connect: (_: unknown, onConnect: () => void) =>
+      connectSocket(address, onConnect)
+        .on('error', () => {})
+        .on('close', () => life.abort()),
+  }
+  return new Promise((resolve, reject) => {
+    stompit.connect(options, (error, client) => {
+      if (error) return reject(error)
+      client.on('error', () => life.abort())
+      // The library's own handler throws where nobody can catch it.
+      client.setCommandHandler('ERROR', () => life.abort())
+      resolve(client)
+    })
+  })
+}
+
 export const publishers: Readonly<Record<string, OpenPublisher>> = {
   amqp091: async ({ url }, life) => {
     const channel = await (await connectAmqp(url, life)).createConfirmChannel()
@@ -93,28 +116,13 @@ export const publishers: Readonly<Record<string, OpenPublisher>> = {
     return (body, onConfirm) =>
       peer.send(Command.publish, oneMessage(1, waiting.push(onConfirm) - 1, String(body)))
   },
-  stomp: ({ host, ports }, life) =>
-    new Promise((resolve, reject) => {
-      const address = { host, port: ports.stomp, signal: life.signal }
-      const options = {
-        connectHeaders: { host: '/', login: 'guest', passcode: 'guest' },
-        connect: (_: unknown, onConnect: () => void) =>
-          connectSocket(address, onConnect)
-            .on('error', () => {})
-            .on('close', () => life.abort()),
-      }
-      stompit.connect(options, (error, client) => {
-        if (error) return reject(error)
-        client.on('error', () => life.abort())
-        // The library's own handler throws where nobody can catch it.
-        client.setCommandHandler('ERROR', () => life.abort())
-        const headers = { destination: `/topic/${routingKey}`, persistent: 'true' }
-        resolve((body, onReceipt) =>
-          client
-            .send({ ...headers }, { onReceipt })
-            .on('error', () => {})
-            .end(body),
-        )
-      })
-    }),
+  stomp: async (node, life) => {
+    const client = await connectStomp(node, life)
+    const headers = { destination: `/topic/${routingKey}`, persistent: 'true' }
+    return (body, onReceipt) =>
+      client
+        .send({ ...headers }, { onReceipt })
+        .on('error', () => {})
+        .end(body)
+  },
 }

@@ -1,12 +1,11 @@
 // Clients that have things which a single node keeps only in memory. A change of the leader must not disturb them.
 
 import { once } from 'node:events'
+import { AMQPClient } from '@cloudamqp/amqp-client'
 import type { ChannelModel, ConsumeMessage, GetMessage } from 'amqplib'
 import { expect, onTestFinished } from 'vitest'
-import { RawClient } from '../support/raw-client.ts'
-import { StompClient } from '../support/stomp-client.ts'
 import type { TestCluster, TestNode } from './cluster.ts'
-import { connectAmqp, connectMqtt } from './publishers.ts'
+import { connectAmqp, connectMqtt, connectStomp } from './publishers.ts'
 
 interface Place {
   readonly cluster: TestCluster
@@ -95,30 +94,32 @@ const survivors: Readonly<Record<string, Survivor>> = {
     }
   },
   transaction: async ({ node, life, name }) => {
-    const raw = await RawClient.connect(node.ports.amqp)
-    life.signal.addEventListener('abort', () => raw.destroy())
-    await raw.login()
-    await raw.openChannel(1)
-    await raw.call(1, 'queue.declare', { queue: name })
-    await raw.call(1, 'tx.select')
-    raw.publish(1, { routingKey: name, body: Buffer.from('kept') })
-    const count = async () =>
-      (await raw.call(1, 'queue.declare', { queue: name, passive: true })).fields
-    expect(await count()).toMatchObject({ messageCount: 0 })
+    const client = await new AMQPClient(node.url).connect()
+    life.signal.addEventListener('abort', () => void client.close().catch(() => {}))
+    const channel = await client.channel()
+    await channel.queueDeclare(name)
+    await channel.txSelect()
+    await channel.basicPublish('', name, 'kept')
+    const count = async () => (await channel.queueDeclare(name, { passive: true })).messageCount
+    expect(await count()).toBe(0)
     return async () => {
-      await raw.call(1, 'tx.commit')
-      expect(await count()).toMatchObject({ messageCount: 1 })
+      await channel.txCommit()
+      expect(await count()).toBe(1)
     }
   },
-  stomp: async ({ node, life, name }) => {
-    const client = await StompClient.login(node.ports.stomp)
-    life.signal.addEventListener('abort', () => client.socket.destroy())
-    client.send('SUBSCRIBE', { id: '1', destination: `/topic/${name}`, receipt: 'r' })
-    await client.next()
-    return async () => {
-      client.send('SEND', { destination: `/topic/${name}` }, 'later')
-      expect(String((await client.next()).body)).toBe('later')
+  stomp: async ({ cluster, node, life, name }) => {
+    const client = await connectStomp(node, life)
+    const destination = `/topic/${name}`
+    const got: unknown[] = []
+    client.subscribe({ destination }, (_, message) =>
+      message?.readString('utf8', (_, body) => got.push(body)),
+    )
+    const send = async (body: string): Promise<void> => {
+      client.send({ destination }).end(body)
+      await cluster.until('the subscription delivers', () => got.includes(body))
     }
+    await send('before')
+    return () => send('later')
   },
   mqtt: async ({ cluster, node, life, name }) => {
     const client = await connectMqtt(node, life, { clientId: name })
