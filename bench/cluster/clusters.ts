@@ -28,10 +28,14 @@ export async function startWarrenCluster(more: readonly string[]): Promise<Clust
   const names = hosts.map((host) => `bench@${host}`)
   const unused = Object.values(serviceListeners)
     .flat()
-    .filter(({ protocol }) => protocol !== 'amqp' && protocol !== 'http')
+    .filter(({ protocol }) => !['amqp', 'http', 'mqtt'].includes(protocol))
   const nodes = await Promise.all(
     folders.map(async (folder, index) => {
-      const [port, managementPort] = [await freePort(), await freePort()]
+      const [port, managementPort, mqttPort] = [
+        await freePort(),
+        await freePort(),
+        await freePort(),
+      ]
       const settings = [
         `cluster.nodes=${names}`,
         `cluster.node=${names[index]}`,
@@ -40,6 +44,7 @@ export async function startWarrenCluster(more: readonly string[]): Promise<Clust
         `cluster.nats_server=${process.env['NATS_SERVER'] ?? 'nats-server'}`,
         `listeners.tcp.local=127.0.0.1:${port}`,
         `management.tcp.local=127.0.0.1:${managementPort}`,
+        `mqtt.listeners.tcp.local=127.0.0.1:${mqttPort}`,
         ...unused.map(({ key }) => `${key}=none`),
         ...more,
       ]
@@ -52,7 +57,7 @@ export async function startWarrenCluster(more: readonly string[]): Promise<Clust
         args: [main, 'start', '--data-dir', folder, ...settings.flatMap((each) => ['--set', each])],
         env: process.env,
         port,
-        ports: { managementPort },
+        ports: { managementPort, mqttPort },
         readyTimeoutMs: 60_000,
         cleanUp: () => {
           killNats()

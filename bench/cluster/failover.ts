@@ -2,6 +2,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect } from 'amqplib'
+import type { MqttClient } from 'mqtt'
+import mqtt from 'mqtt'
 import { signalProcess } from '../../core/feed/nats-server.ts'
 import type { Broker } from '../peers/broker.ts'
 import type { Cluster } from './clusters.ts'
@@ -10,14 +12,17 @@ export type Fault = {
   readonly signal: NodeJS.Signals
   readonly machine?: true
   readonly backlog?: number
+  /** So many MQTT clients are on the other nodes, and have to stay connected. */
+  readonly subscribers?: number
 }
 
 /** Returns the longest wait for a confirm in milliseconds, with a backlog also for a delivery. The publisher keeps its connection. */
 export async function measureFailover(
   cluster: Cluster,
-  { signal, machine, backlog = 0 }: Fault,
+  { signal, machine, backlog = 0, subscribers = 0 }: Fault,
 ): Promise<number> {
-  const [leader, other] = (await cluster.leaderFirst()) as [Broker, Broker]
+  const [leader, other, third] = (await cluster.leaderFirst()) as [Broker, Broker, Broker]
+  const clients = await subscribe([other, third], subscribers)
   const queue = `failover-${Date.now()}`
   const declarer = await connect({ hostname: '127.0.0.1', port: leader.target.port })
   await (await declarer.createChannel()).assertQueue(queue, {
@@ -53,11 +58,31 @@ export async function measureFailover(
     if (backlog > 0) await channel.get(queue, { noAck: true })
     longest = Math.max(longest, performance.now() - since)
   }
+  const closed = clients.filter(({ connected }) => !connected).length
+  if (closed > 0) throw new Error(`${closed} MQTT clients have lost their connection`)
+  await Promise.all(clients.map((client) => client.endAsync()))
   if (signal === 'SIGSTOP') cluster.signalMachine(leader, 'SIGCONT')
   else await leader.restart()
   await channel.deleteQueue(queue)
   await connection.close()
   return longest
+}
+
+/** Half of them subscribe with QoS 0, and half with QoS 1. */
+async function subscribe(nodes: readonly Broker[], count: number): Promise<MqttClient[]> {
+  const clients: MqttClient[] = []
+  const add = async (index: number): Promise<MqttClient> => {
+    const { host, mqttPort, user, password } = (nodes[index % nodes.length] as Broker).target
+    const options = { username: user, password, reconnectPeriod: 0 }
+    const client = await mqtt.connectAsync(`mqtt://${host}:${mqttPort}`, options)
+    await client.on('error', () => {}).subscribeAsync('all', { qos: index % 4 < 2 ? 1 : 0 })
+    return client
+  }
+  while (clients.length < count) {
+    const some = Array.from({ length: Math.min(100, count - clients.length) }, (_, i) => add(i))
+    clients.push(...(await Promise.all(some)))
+  }
+  return clients
 }
 
 const body = Buffer.alloc(16, 'x')

@@ -1,7 +1,7 @@
 /**
  * Three nodes of Warren beside three of RabbitMQ, if it is found (see peers/rabbitmq.ts):
  *
- *   node dist/bench/cluster/main.js [--only PATTERN] [--rounds 3] [--seconds 3] [--alone] [--set key=value]
+ *   node dist/bench/cluster/main.js [--only PATTERN] [--rounds 3] [--seconds 3] [--warmup 15] [--alone] [--set key=value]
  */
 
 import { parseArgs } from 'node:util'
@@ -19,6 +19,7 @@ const { values } = parseArgs({
     only: { type: 'string', default: '' },
     rounds: { type: 'string', default: '3' },
     seconds: { type: 'string', default: '3' },
+    warmup: { type: 'string', default: '15' },
     set: { type: 'string', multiple: true, default: [] },
     alone: { type: 'boolean', default: false },
   },
@@ -55,6 +56,11 @@ const rows: Readonly<Record<string, (cluster: Cluster) => Promise<number>>> = {
   'failover, orderly stop, ms': (cluster) => measureFailover(cluster, { signal: 'SIGTERM' }),
   'process killed with a million messages, ms': (cluster) =>
     measureFailover(cluster, { signal: 'SIGKILL', backlog: 1_000_000 }),
+  // The nodes of RabbitMQ run without its plugin for MQTT here.
+  'process killed beside 5000 MQTT subscribers, ms': async (cluster) =>
+    cluster.nodes[0]?.target.mqttPort
+      ? measureFailover(cluster, { signal: 'SIGKILL', subscribers: 5000 })
+      : Number.NaN,
 }
 
 // Each node has handlers that end it with this process.
@@ -65,6 +71,10 @@ const clusters = await Promise.all([
   startWarrenCluster(values.set),
   ...(rabbitmq ? [startRabbitmqCluster(rabbitmq)] : []),
 ])
+// On two cores, it takes V8 some ten seconds of load to compile the code of all threads of three nodes.
+if (Number(values.warmup) > 0)
+  for (const cluster of clusters)
+    await load(cluster, { size: 1024, seconds: Number(values.warmup) })
 console.log(`| | ${clusters.map(({ nodes }) => nodes[0]?.label).join(' | ')} | ratio |`)
 for (const [name, measure] of Object.entries(rows)) {
   if (!new RegExp(values.only).test(name)) continue
