@@ -5,17 +5,19 @@ import { timingSafeEqual } from 'node:crypto'
 import { once } from 'node:events'
 import type { AddressInfo, Server, Socket } from 'node:net'
 import { createServer } from 'node:net'
-import { setTimeout as delay } from 'node:timers/promises'
 import { Arena } from '../../shared/bus/arena.ts'
 import { Bridge } from '../../shared/bus/bridge.ts'
 import { createDoorbell } from '../../shared/bus/doorbell.ts'
 import { createLink } from '../../shared/bus/link.ts'
 import type { GatewayStart, ShardStart } from '../../shared/bus/mail.ts'
+import { isRingEmpty } from '../../shared/bus/ring.ts'
 import type { Supervisor } from '../supervisor/supervisor.ts'
+import { until } from '../supervisor/until.ts'
 import { readBytes, readFrame, writeFrame } from './frames.ts'
 
 /** How long a leader that hands over waits for the gateways to have all their answers. */
 const handOverMs = 2000
+const lastRecordsMs = 200
 /** The supervisor wakes only its own gateways when an alarm changes. */
 const alarmLookMs = 100
 
@@ -47,8 +49,7 @@ export class RemoteGateways {
   async close(): Promise<void> {
     this.isHandingOver = true
     this.server.close()
-    const deadline = performance.now() + handOverMs
-    while (this.bridges.size > 0 && performance.now() < deadline) await delay(2)
+    await until(() => this.bridges.size === 0, handOverMs)
     for (const end of this.bridges.values()) end()
   }
 
@@ -76,8 +77,9 @@ export class RemoteGateways {
     }
     bridges.set(node, end)
     socket.on('data', (chunk: Buffer) => bridge.onBytes(chunk))
-    // The shards get a moment for the last acknowledgements in their rings.
-    socket.once('end', () => setTimeout(end, 10)).once('close', end)
+    // The shards have to take the last acknowledgements, or those messages would be delivered again.
+    const isTaken = (): boolean => start.links.every(({ toShard }) => isRingEmpty(toShard))
+    socket.once('end', () => void until(isTaken, lastRecordsMs).then(end)).once('close', end)
     bridge.start()
   }
 

@@ -1,7 +1,6 @@
 // The supervisor runs in the main thread. It starts the threads of the node, connects gateways with shards,
 // starts a crashed gateway again, raises alarms, and stops everything in order. It never sees a message.
 
-import { setTimeout as delay } from 'node:timers/promises'
 import type { MessagePort } from 'node:worker_threads'
 import { MessageChannel } from 'node:worker_threads'
 import type { ArenaMemory } from '../../shared/bus/arena.ts'
@@ -39,6 +38,7 @@ import type { DiskFacts } from './shard-starts.ts'
 import { shardStarts } from './shard-starts.ts'
 import type { Thread, ThreadEvents } from './thread.ts'
 import { startThread } from './thread.ts'
+import { until } from './until.ts'
 
 /** Exit code after a crash of a shard (EX_SOFTWARE of sysexits.h). */
 export const shardCrashExitCode = 70
@@ -675,10 +675,4 @@ function portsOf(start: ShardStart): MessagePort[] {
 
 export function formatAddress(address: string, port: number): string {
   return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`
-}
-
-/** Waits until `isDone` returns true, but not longer than `limitMs`. */
-async function until(isDone: () => boolean, limitMs: number): Promise<void> {
-  const deadline = performance.now() + limitMs
-  while (!isDone() && performance.now() < deadline) await delay(5)
 }

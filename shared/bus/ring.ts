@@ -26,6 +26,12 @@ export function createRing(capacityWords: number): SharedArrayBuffer {
   return new SharedArrayBuffer((controlWords + capacityWords) * 4)
 }
 
+/** Whether the reader has released all that the writer has published. */
+export function isRingEmpty(memory: SharedArrayBuffer): boolean {
+  const control = new Int32Array(memory, 0, controlWords)
+  return Atomics.load(control, head) === Atomics.load(control, tail)
+}
+
 /** The one writing end of a ring. */
 export class RingWriter {
   readonly words: Int32Array

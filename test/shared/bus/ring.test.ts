@@ -1,6 +1,12 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { createRing, RingReader, RingWriter, recordWordsMax } from '../../../shared/bus/ring.ts'
+import {
+  createRing,
+  isRingEmpty,
+  RingReader,
+  RingWriter,
+  recordWordsMax,
+} from '../../../shared/bus/ring.ts'
 
 const capacity = 64
 
@@ -32,6 +38,16 @@ function readAll(reader: RingReader): [number, number][] {
 }
 
 describe('a ring', () => {
+  test('is empty only when the reader has released all that was published', () => {
+    const { memory, reader, writer } = makeRing()
+    write(writer, 2, 7)
+    writer.publish()
+    readAll(reader)
+    expect(isRingEmpty(memory)).toBe(false)
+    reader.release()
+    expect(isRingEmpty(memory)).toBe(true)
+  })
+
   test('shows records only after publish, in order', () => {
     const { writer, reader } = makeRing()
     write(writer, 2, 7)
