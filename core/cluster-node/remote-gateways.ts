@@ -17,6 +17,7 @@ import { readBytes, readFrame, writeFrame } from './frames.ts'
 
 /** How long a leader that hands over waits for the gateways to have all their answers. */
 const handOverMs = 2000
+/** How long the shards may take for the records that a gateway has sent last. */
 const lastRecordsMs = 200
 /** The supervisor wakes only its own gateways when an alarm changes. */
 const alarmLookMs = 100

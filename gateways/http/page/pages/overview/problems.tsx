@@ -21,7 +21,8 @@ const severities: Readonly<Record<Problem['severity'], readonly [Tone, string]>>
 
 export function Problems(): VNode | null {
   const { data, error } = useLive<readonly Problem[]>('problems')
-  if (data === undefined || (data.length === 0 && error !== undefined)) return <ErrorNotice error={error} />
+  if (data === undefined || (data.length === 0 && error !== undefined))
+    return <ErrorNotice error={error} />
   if (data.length === 0) {
     return (
       <p class="all-well">
