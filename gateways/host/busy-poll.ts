@@ -5,7 +5,9 @@
 // all reads are small and quickly follow a write to the same client. Idle, distant and bulk clients never
 // cause it, and it stops when clients are slow because processors are short.
 //
-// After a read from such a client it polls the bus in the same way, while nearly all answers come soon. They
+// It also polls while bulk work is paused for a quick client (see SliceScheduler), whatever the other reads were.
+//
+// After a read from a quick client it polls the bus in the same way, while nearly all answers come soon. They
 // do if the client waits for a fast disk.
 
 import type { TimeSource } from './time-source.ts'
@@ -59,14 +61,15 @@ export class BusyPoll {
   }
 
   // HOT: once per write
-  onWrite(now: number): void {
+  /** `isAwaited`: other work is paused until the next request, so the thread polls for it in any case. */
+  onWrite(now: number, isAwaited = false): void {
     if (this.answerDueAt !== 0) this.answers.count(now < this.answerDueAt)
     this.answerDueAt = 0
-    this.pollFor(this.requests, now + this.windowMs)
+    this.pollFor(this.requests, now + this.windowMs, isAwaited && this.windowMs > 0)
   }
 
-  private pollFor(what: Punctuality, until: number): void {
-    this.awaited = this.requests.isHigh && what.isHigh ? what : undefined
+  private pollFor(what: Punctuality, until: number, isForced = false): void {
+    this.awaited = isForced || (this.requests.isHigh && what.isHigh) ? what : undefined
     this.until = until
     if (this.awaited === undefined || this.isPlanned) return
     this.isPlanned = true

@@ -86,6 +86,11 @@ export class SliceScheduler {
     this.checkPause(now)
   }
 
+  /** Whether steps wait so that eager clients have the thread to themselves. */
+  get isPaused(): boolean {
+    return this.state === 'paused'
+  }
+
   /** Whether traffic in bulk has to be divided into steps. */
   isSlicing(now: number): boolean {
     return now < this.slicingUntil

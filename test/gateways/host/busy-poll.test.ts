@@ -42,6 +42,16 @@ test.each([
   expect(await isPolling()).toBe(false)
 })
 
+test('beside bulk clients it polls while their work is paused, unless polling is turned off', async () => {
+  for (const windowMs of [0.2, 0]) {
+    const { now, poll, isPolling } = after(65_536, 0.05, windowMs)
+    poll.onWrite(1, true)
+    expect(await isPolling()).toBe(windowMs > 0)
+    now.mockReturnValue(2)
+    expect(await isPolling()).toBe(false)
+  }
+})
+
 test('with quick answers, it polls the bus from a read until the write', async () => {
   const { now, poll, pollBus, isPolling } = after(50, 0.05, 0.2, 0.4)
   poll.onRead(1, 50, 0.05)
