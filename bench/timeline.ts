@@ -83,6 +83,8 @@ const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(load
 const unknown = names.find((name) => !(name in loads))
 if (unknown !== undefined) throw new Error(`${unknown} is none of ${Object.keys(loads).join(', ')}`)
 
+// The brokers are ended by handlers that run when this process exits.
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1))
 const folder = mkdtempSync(join(tmpdir(), 'warren-timeline-'))
 const brokers: Broker[] = []
 try {
