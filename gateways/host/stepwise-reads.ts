@@ -38,7 +38,7 @@ export class StepwiseReads {
   readonly proceed = (): void => {
     if (this.hasStep) return
     if (this.isLoggedIn && this.socket.readableLength <= immediateBytesMax) {
-      if (!this.isPaused()) this.socket.read()
+      if (!this.isPaused()) readAll(this.socket)
       return
     }
     this.hasStep = true
@@ -60,7 +60,8 @@ export class StepwiseReads {
     const start = performance.now()
     const isLast = socket.readableLength <= stepBytes
     this.bytesLeft -= Math.min(socket.readableLength, stepBytes)
-    socket.read(isLast ? undefined : stepBytes)
+    if (isLast) readAll(socket)
+    else socket.read(stepBytes)
     if (this.isLoggedIn) this.resize(performance.now() - start, isLast)
     if (!isLast) this.proceed()
   }
@@ -73,6 +74,13 @@ export class StepwiseReads {
 
   /** `ws` would parse all that is left in a closed socket. */
   private readonly discard = (): void => {
-    this.socket.removeAllListeners('data').read()
+    readAll(this.socket.removeAllListeners('data'))
   }
+}
+
+/** Takes all that waits in the socket now. From Node.js 26 on, one call of `read` takes only the first chunk. */
+function readAll(socket: Socket): void {
+  let left = socket.readableLength
+  do left -= (socket.read() as Buffer | null)?.length ?? left
+  while (left > 0)
 }

@@ -57,6 +57,16 @@ test('after the login a little is read at once, and steps grow while they are qu
   expect([afterStep(), afterStep(), afterStep()]).toEqual([[8], [4], [2]])
 })
 
+test('the last step takes all chunks that wait', async () => {
+  const { afterStep, socket } = await afterSending()
+  socket.write(Buffer.alloc(strangerStepBytes / 4))
+  await nextRound()
+  afterStep()
+  afterStep()
+  afterStep()
+  expect(socket.readableLength).toBe(0)
+})
+
 test('what is left in a closed socket reaches nobody', async () => {
   const { afterStep, socket } = await afterSending()
   socket.emit('close')
