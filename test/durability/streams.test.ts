@@ -9,6 +9,7 @@ import { basename, join } from 'node:path'
 import { connect as connectAmqp } from 'amqplib'
 import type * as Streams from 'rabbitmq-stream-js-client'
 import { expect, it } from 'vitest'
+import { fileHeaderBytes } from '../../shared/stream/chunk.ts'
 import type { Broker } from '../support/broker.ts'
 import { printed, startWarren } from '../support/broker.ts'
 import { eventually } from '../support/wait.ts'
@@ -61,8 +62,10 @@ it('leaves out what is damaged, says so, and gives all the rest', async () => {
     const path = await segmentOf(dataDir)
     const bytes = await readFile(path)
     bytes[bytes.indexOf('message 1')] = 0
-    // The magic number of the chunk with the third message.
-    bytes[bytes.lastIndexOf(0x50, bytes.indexOf('message 2') - 100)] = 0xff
+    // The magic number of the third chunk. Its value may also be a byte of a checksum or a time.
+    const magicAt = fileHeaderBytes + 2 * (bytes.indexOf('message 3') - bytes.indexOf('message 2'))
+    expect(bytes[magicAt]).toBe(0x50)
+    bytes[magicAt] = 0xff
     await writeFile(path, bytes)
     const second = await start(dataDir, 0)
     try {
