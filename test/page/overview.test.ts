@@ -23,9 +23,7 @@ describePage('the overview on the management page', (use) => {
     await eventually('the queue runs', async () => {
       return (await api.get(`/queues/%2F/${name}`)).body.state === 'running'
     })
-    await expect
-      .poll(() => page.textContent('body'), { timeout: PATIENCE_MS })
-      .not.toContain(`'${name}' is paused`)
+    await expect.poll(() => problem.allTextContents(), { timeout: PATIENCE_MS }).toEqual([])
   })
 
   it('says so when the broker leaves a request unanswered', async () => {
