@@ -9,6 +9,7 @@ import {
   extentWords,
   Record,
 } from '../../shared/bus/wire.ts'
+import { highWord, lowWord } from '../../shared/bytes/words.ts'
 import type { MessageTable } from '../message/message-table.ts'
 import type { Consumer, ConsumerChannel, ConsumerRing } from './consumer.ts'
 import { Block } from './consumer.ts'
@@ -114,8 +115,8 @@ export class Sender {
     const index = outlet.lane.reserve(size)
     const words = outlet.lane.ring.words
     if (c.positions) {
-      words[index + size - 2] = position | 0
-      words[index + size - 1] = Math.floor(position / 0x1_0000_0000)
+      words[index + size - 2] = lowWord(position)
+      words[index + size - 1] = highWord(position)
     }
     words[index] = (size << 8) | Record.deliver
     words[index + 1] = c.id

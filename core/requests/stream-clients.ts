@@ -6,6 +6,7 @@ import type { Replies } from '../../shared/bus/replies.ts'
 import type { StreamOp } from '../../shared/bus/stream-op.ts'
 import { Record, streamPublishEntryAt } from '../../shared/bus/wire.ts'
 import { viewOf } from '../../shared/bytes/view.ts'
+import { highWord, lowWord } from '../../shared/bytes/words.ts'
 import type { Refusal } from '../../shared/errors.ts'
 import { fieldOf, integerOf } from '../../shared/message/value.ts'
 import { ProtocolColumn } from '../../shared/statistics/columns.ts'
@@ -453,7 +454,7 @@ function tell(
   if (end.lost) return
   const fields = [id]
   for (const value of [next, lastChunk, base, position]) {
-    fields.push(value | 0, Math.floor(value / 0x100000000))
+    fields.push(lowWord(value), highWord(value))
   }
   end.lane.short(Record.streamAdvanced, ...fields)
 }

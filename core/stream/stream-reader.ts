@@ -11,6 +11,7 @@ import {
   LinkFlag,
   Record,
 } from '../../shared/bus/wire.ts'
+import { highWord, lowWord } from '../../shared/bytes/words.ts'
 import type { StreamEnd } from '../../shared/stream/chunk.ts'
 import type { OffsetSpec } from '../../shared/stream/log-cursor.ts'
 import type { CursorOwner, StreamCursor, StreamLog } from '../log/stream-log.ts'
@@ -331,8 +332,8 @@ export class StreamReader implements CursorOwner, GroupMember {
     lastReference[to[index + 4] as number] = total
     const end = index + size - this.extraWords
     if (c.positions) {
-      to[end] = offset | 0
-      to[end + 1] = Math.floor(offset / 0x100000000)
+      to[end] = lowWord(offset)
+      to[end + 1] = highWord(offset)
     }
     for (let i = index + deliverWords; i < end; i += extentWords) {
       lastReference[to[i] as number] = total
