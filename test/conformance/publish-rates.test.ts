@@ -1,16 +1,12 @@
 // Publishers that are held to a rate: nothing is lost, nothing is refused, it takes its time.
 
-import { createRequire } from 'node:module'
 import mqtt from 'mqtt'
-import type * as Streams from 'rabbitmq-stream-js-client'
 import { Connection } from 'rhea-promise'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import type { Broker } from '../support/broker.ts'
 import { startWarren } from '../support/broker.ts'
 import { Clients } from '../support/clients.ts'
-
-// The package's types say ESM, its code is CommonJS.
-const streams = createRequire(import.meta.url)('rabbitmq-stream-js-client') as typeof Streams
+import { streams } from '../support/stream-library.ts'
 
 describe.each([1, 3])('publish rates with %i shards', (shards) => {
   let broker: Broker

@@ -1,13 +1,12 @@
 // Who may do what by the stream protocol, also when that changes while they do it; TLS; and where
 // clients are told to come to.
 
-import { createRequire } from 'node:module'
-import type * as Streams from 'rabbitmq-stream-js-client'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import type { Broker } from '../support/broker.ts'
 import { externalBroker, startWarren } from '../support/broker.ts'
 import type { Certificates } from '../support/certificates.ts'
 import { makeCertificates } from '../support/certificates.ts'
+import { streams } from '../support/stream-library.ts'
 import {
   Command,
   oneMessage,
@@ -20,9 +19,7 @@ import {
 } from '../support/stream-peer.ts'
 import { eventually } from '../support/wait.ts'
 
-const { connect, Offset } = createRequire(import.meta.url)(
-  'rabbitmq-stream-js-client',
-) as typeof Streams
+const { connect, Offset } = streams
 
 const ok = 1
 const streamUnavailable = 6

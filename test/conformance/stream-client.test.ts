@@ -2,17 +2,15 @@
 // deduplication, consuming at every kind of offset, batches, filters, super streams, single active
 // consumer; and what the same streams look like to AMQP.
 
-import { createRequire } from 'node:module'
 import type * as Streams from 'rabbitmq-stream-js-client'
 import { afterEach, expect, it } from 'vitest'
 import type { Clients } from '../support/clients.ts'
 import { consume } from '../support/clients.ts'
 import { describeBrokers, PROFILES } from '../support/profiles.ts'
+import { connectAsGuest, streams } from '../support/stream-library.ts'
 import { eventually } from '../support/wait.ts'
 
-// The package's types say ESM, its code is CommonJS.
-const streams = createRequire(import.meta.url)('rabbitmq-stream-js-client') as typeof Streams
-const { connect, Offset } = streams
+const { Offset } = streams
 
 const open: Streams.Client[] = []
 
@@ -21,13 +19,7 @@ afterEach(async () => {
 })
 
 async function streamClient(use: () => Clients): Promise<Streams.Client> {
-  const client = await connect({
-    hostname: '127.0.0.1',
-    port: use().broker.portOf('stream'),
-    username: 'guest',
-    password: 'guest',
-    vhost: '/',
-  })
+  const client = await connectAsGuest(use().broker.portOf('stream'))
   open.push(client)
   return client
 }

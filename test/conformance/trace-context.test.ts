@@ -2,7 +2,6 @@
 // every other, whatever way the message takes. Each protocol has it where its clients look for it: in
 // headers, application properties or user properties.
 
-import { createRequire } from 'node:module'
 import type { ConsumeMessage } from 'amqplib'
 import type * as Streams from 'rabbitmq-stream-js-client'
 import type { Connection as RheaConnection, Message as RheaMessage } from 'rhea'
@@ -14,9 +13,8 @@ import { Clients } from '../support/clients.ts'
 import { HttpApi } from '../support/http-api.ts'
 import { MqttClients } from '../support/mqtt-clients.ts'
 import { StompClient } from '../support/stomp-client.ts'
+import { streams } from '../support/stream-library.ts'
 import { eventually } from '../support/wait.ts'
-
-const streams = createRequire(import.meta.url)('rabbitmq-stream-js-client') as typeof Streams
 
 const context = {
   traceparent: '00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01',

@@ -3,7 +3,6 @@
 
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
-import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { connect as connectAmqp } from 'amqplib'
@@ -12,11 +11,10 @@ import { expect, it } from 'vitest'
 import { fileHeaderBytes } from '../../shared/stream/chunk.ts'
 import type { Broker } from '../support/broker.ts'
 import { printed, startWarren } from '../support/broker.ts'
+import { connectAsGuest, streams } from '../support/stream-library.ts'
 import { eventually } from '../support/wait.ts'
 
-const { connect, Offset } = createRequire(import.meta.url)(
-  'rabbitmq-stream-js-client',
-) as typeof Streams
+const { Offset } = streams
 
 const stream = 'kept'
 const rounds = 3
@@ -172,13 +170,7 @@ function start(dataDir: string, round: number): Promise<Broker> {
 }
 
 function client(broker: Broker): Promise<Streams.Client> {
-  return connect({
-    hostname: '127.0.0.1',
-    port: broker.portOf('stream'),
-    username: 'guest',
-    password: 'guest',
-    vhost: '/',
-  })
+  return connectAsGuest(broker.portOf('stream'))
 }
 
 /** Publishes ids from the last confirmed one on, as a client does that does not know what came through. */

@@ -2,7 +2,6 @@
 
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
-import { createRequire } from 'node:module'
 import { Client as StompClient } from '@stomp/stompjs'
 import type { ChannelModel, ConfirmChannel } from 'amqplib'
 import { connect } from 'amqplib'
@@ -14,9 +13,7 @@ import rhea from 'rhea'
 import { WebSocket } from 'ws'
 import type { Broker } from '../../support/broker.ts'
 import { HttpApi } from '../../support/http-api.ts'
-
-// The package's types say ESM, its code is CommonJS.
-const streams = createRequire(import.meta.url)('rabbitmq-stream-js-client') as typeof Streams
+import { streams } from '../../support/stream-library.ts'
 
 export const permissions = [
   'vhost',

@@ -1,16 +1,12 @@
 // Connections, publishers and consumers of the stream protocol, and sessions of AMQP 1.0, as the HTTP API
 // shows them.
 
-import { createRequire } from 'node:module'
-import type * as Streams from 'rabbitmq-stream-js-client'
 import rhea from 'rhea'
 import { expect, it } from 'vitest'
 import { HttpApi } from '../../support/http-api.ts'
 import { CORE_PROFILES, describeBrokers } from '../../support/profiles.ts'
+import { connectAsGuest, streams } from '../../support/stream-library.ts'
 import { eventually } from '../../support/wait.ts'
-
-// The package's types say ESM, its code is CommonJS.
-const streams = createRequire(import.meta.url)('rabbitmq-stream-js-client') as typeof Streams
 
 type Fields = Readonly<Record<string, unknown>>
 
@@ -19,13 +15,7 @@ describeBrokers(
   (use) => {
     it('are shown with what they have published and consumed', async () => {
       const api = new HttpApi(use().broker)
-      const client = await streams.connect({
-        hostname: '127.0.0.1',
-        port: use().broker.portOf('stream'),
-        username: 'guest',
-        password: 'guest',
-        vhost: '/',
-      })
+      const client = await connectAsGuest(use().broker.portOf('stream'))
       const stream = use().name('stream')
       await client.createStream({ stream, arguments: {} })
       const publisher = await client.declarePublisher({ stream, publisherRef: 'writer' })

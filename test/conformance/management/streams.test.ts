@@ -1,16 +1,12 @@
 // Super streams by the HTTP API, and what streams remember of their clients.
 
-import { createRequire } from 'node:module'
-import type * as Streams from 'rabbitmq-stream-js-client'
 import { expect, it } from 'vitest'
 import { HttpApi } from '../../support/http-api.ts'
 import { CORE_PROFILES, describeBrokers } from '../../support/profiles.ts'
+import { streams } from '../../support/stream-library.ts'
 import { eventually } from '../../support/wait.ts'
 
-// The package's types say ESM, its code is CommonJS.
-const { connect, Offset } = createRequire(import.meta.url)(
-  'rabbitmq-stream-js-client',
-) as typeof Streams
+const { connect, Offset } = streams
 
 describeBrokers(
   'streams by the HTTP API',
