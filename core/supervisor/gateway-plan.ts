@@ -2,7 +2,7 @@
 
 import type { Config } from '../../shared/config/schema.ts'
 import type { ServiceName } from '../../shared/config/services.ts'
-import { countListeners } from '../../shared/config/services.ts'
+import { countListeners, protocolNames } from '../../shared/config/services.ts'
 import { linksGateway } from '../../shared/links/status.ts'
 
 /** One gateway. It is a thread, or a process that a thread of the node represents (bridge-worker.ts). */
@@ -29,7 +29,7 @@ export const linksPlan: GatewayPlan = {
 export function planGateways(config: Config): GatewayPlan[] {
   const plans: GatewayPlan[] = []
   const shared: ServiceName[] = []
-  for (const service of ['amqp', 'mqtt', 'stomp', 'stream'] as const) {
+  for (const service of protocolNames) {
     if (countListeners(config, service) === 0) continue
     const isolation = config[`gateways.${service}.isolation`]
     const asked = config[`gateways.${service}.workers`]

@@ -3,13 +3,13 @@
 
 import { accessSync, constants } from 'node:fs'
 import type { Config } from '../../shared/config/schema.ts'
-import { tlsListenerKeys } from '../../shared/config/services.ts'
+import { protocolNames, tlsListenerKeys } from '../../shared/config/services.ts'
 import { staticShovelProblems } from '../../shared/links/static-shovels.ts'
 
 /** The requirements that are not met, one sentence for each. */
 export function unmetRequirements(config: Config, nodeVersion: string): string[] {
   const problems = staticShovelProblems(config)
-  for (const service of ['amqp', 'mqtt', 'stomp', 'stream'] as const) {
+  for (const service of protocolNames) {
     const key = `gateways.${service}.workers` as const
     if (config[key] > 1 && !hasReusePort(nodeVersion))
       problems.push(`${key} above 1 needs Node.js 22.12 or newer, this is ${nodeVersion}`)

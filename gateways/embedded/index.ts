@@ -3,6 +3,7 @@
 
 import type { EmbeddedListeners } from '../../shared/bus/embedded-gateway.ts'
 import type { Config } from '../../shared/config/schema.ts'
+import { protocolNames } from '../../shared/config/services.ts'
 import type { Log } from '../../shared/log.ts'
 import type { Listener, OnTransport } from '../host/acceptor.ts'
 import { openHttpListeners, openListeners } from '../host/acceptor.ts'
@@ -16,7 +17,7 @@ export async function listen(config: Config, log: Log): Promise<EmbeddedListener
   const http = planHttp(config)
   let current: NodeGateways | undefined
   try {
-    for (const name of ['amqp', 'mqtt', 'stomp', 'stream'] as const) {
+    for (const name of protocolNames) {
       for (const service of planServices([name], config)) {
         const accept: OnTransport = (transport, peer) => {
           if (current === undefined) transport.destroy()

@@ -42,8 +42,9 @@ export interface ListenerRow {
     | 'stream.proxy_protocol'
 }
 
-/** A protocol of messages, with its listeners. */
-export type ProtocolName = 'amqp' | 'mqtt' | 'stomp' | 'stream'
+/** The protocols of messages. Each has listeners of its own. */
+export const protocolNames = ['amqp', 'mqtt', 'stomp', 'stream'] as const
+export type ProtocolName = (typeof protocolNames)[number]
 
 /** What a node serves. `http` is the HTTP API, and the metrics for Prometheus. */
 export type ServiceName = ProtocolName | 'http'
