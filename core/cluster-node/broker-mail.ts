@@ -14,6 +14,8 @@ export interface BrokerStart {
   readonly replica: string
   /** See remote-gateways.ts. */
   readonly token: Uint8Array
+  /** The memory of a SharedPosition. */
+  readonly applied: SharedArrayBuffer
   readonly replication: ReplicationStart
 }
 

@@ -34,7 +34,7 @@ import { RemoteGateways } from './remote-gateways.ts'
 
 assert(parentPort !== null, 'the broker of a leader runs in a worker thread')
 const main = parentPort
-const { loaded, replica, replication, token } = workerData as BrokerStart
+const { loaded, replica, replication } = workerData as BrokerStart
 
 setEnvironmentData(replicationKey, replication)
 const disk = openReplicatedDisk(replication)
@@ -74,7 +74,7 @@ function takeFiles({ gateways }: Extract<BrokerMail, { mail: 'start' }>): Cluste
 }
 
 async function serve(supervisor: Supervisor): Promise<void> {
-  const gateways = new RemoteGateways(supervisor, token)
+  const gateways = new RemoteGateways(supervisor, workerData as BrokerStart)
   main.on('message', (mail: BrokerMail) => {
     if (mail.mail === 'stop') void gateways.close().then(() => supervisor.stop(mail.reason))
     else if (mail.mail === 'reload') supervisor.reload()

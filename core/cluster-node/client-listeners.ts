@@ -1,4 +1,4 @@
-// The ports of a cluster node whose clients are forwarded to the leader byte by byte, TLS included.
+// The HTTP ports of a cluster node, whose clients are forwarded to the leader byte by byte, TLS included.
 
 import { once } from 'node:events'
 import { createServer as createHttpServer } from 'node:http'
@@ -10,7 +10,6 @@ import { listenerHost, serviceListeners } from '../../shared/config/services.ts'
 import type { ListenerAddress } from '../../shared/config/setting.ts'
 import type { Log } from '../../shared/log.ts'
 import { formatAddress } from '../supervisor/supervisor.ts'
-import { localServices } from './node-gateway.ts'
 
 export interface ListenerParts {
   readonly config: Config
@@ -24,7 +23,6 @@ interface Listener {
   /** With the port that the system has chosen, once it was opened. */
   address: ListenerAddress
   readonly server: Server
-  readonly sockets: Set<Socket>
 }
 
 export class ClientListeners {
@@ -38,54 +36,32 @@ export class ClientListeners {
   }
 
   /**
-   * Opens every port once, to fail early if one is in use, and leaves those for HTTP open. Returns the
-   * configuration with the ports that the system has chosen.
+   * Opens every port once, to fail early if one is in use, and leaves those for HTTP open. The others belong to
+   * the node's gateway. Returns the configuration with the ports that the system has chosen.
    */
   async start(): Promise<Config> {
-    await this.listen(this.listeners)
+    const { config, log } = this.parts
     const chosen: Record<string, ListenerAddress[]> = {}
-    for (const { row, address, server } of this.listeners) {
-      const bound = (server.address() as AddressInfo).address
-      this.parts.log.info(`listening: ${row.protocol} on ${formatAddress(bound, address.port)}`)
-      chosen[row.key] = [...(chosen[row.key] ?? []), address]
+    for (const listener of this.listeners) {
+      const { row, server } = listener
+      const host = listenerHost(config, row.key, listener.address) || undefined
+      const backlog = config['tcp_listen_options.backlog']
+      await once(server.listen({ host, port: listener.address.port, backlog }), 'listening')
+      const { address, port } = server.address() as AddressInfo
+      listener.address = { ...listener.address, port }
+      log.info(`listening: ${row.protocol} on ${formatAddress(address, port)}`)
+      chosen[row.key] = [...(chosen[row.key] ?? []), listener.address]
     }
-    this.close()
-    return { ...this.parts.config, ...chosen }
+    for (const { row, server } of this.listeners) if (!isHttp(row)) server.close()
+    return { ...config, ...chosen }
   }
 
   ports(): number[] {
     return this.listeners.map(({ address }) => address.port)
   }
 
-  open(): Promise<void> {
-    const local = localServices.flatMap((service) => serviceListeners[service])
-    return this.listen(this.listeners.filter(({ row }) => !local.includes(row)))
-  }
-
-  private async listen(listeners: readonly Listener[]): Promise<void> {
-    const { config } = this.parts
-    for (const listener of listeners) {
-      const { row, address, server } = listener
-      if (server.listening) continue
-      const host = listenerHost(config, row.key, address) || undefined
-      const backlog = config['tcp_listen_options.backlog']
-      await once(server.listen({ host, port: address.port, backlog }), 'listening')
-      listener.address = { ...address, port: (server.address() as AddressInfo).port }
-    }
-  }
-
-  /** Closes the ports for messaging, and their clients. HTTP stays open, for health checks and operators. */
-  close(): void {
-    for (const { row, server, sockets } of this.listeners) {
-      if (serviceListeners.http.includes(row)) continue
-      server.close()
-      for (const socket of sockets) socket.destroy()
-    }
-  }
-
   private create(row: ListenerRow, address: ListenerAddress): Listener {
     const { config, forward } = this.parts
-    const sockets = new Set<Socket>()
     const options = {
       allowHalfOpen: true,
       pauseOnConnect: true,
@@ -93,17 +69,21 @@ export class ClientListeners {
       keepAlive: config['tcp_listen_options.keepalive'],
     }
     const server = createServer(options, (socket) => {
-      sockets.add(socket)
-      socket.on('error', () => {}).once('close', () => sockets.delete(socket))
+      socket.on('error', () => {})
+      if (!isHttp(row)) return void socket.destroy()
       forward(row.protocol, socket).catch(({ message }: Error) => {
-        if (serviceListeners.http.includes(row) && !row.tls) answerUnavailable(socket, message)
-        else socket.destroy()
+        if (row.tls) socket.destroy()
+        else answerUnavailable(socket, message)
       })
     })
-    // `open` reports a failure to listen. Later only accept() can fail, and the listener goes on.
+    // `start` reports a failure to listen. Later only accept() can fail, and the listener goes on.
     server.on('error', () => {})
-    return { row, address, server, sockets }
+    return { row, address, server }
   }
+}
+
+function isHttp(row: ListenerRow): boolean {
+  return serviceListeners.http.includes(row)
 }
 
 const requestMs = 5000

@@ -1,13 +1,10 @@
-// Starts and stops all that serves the clients of a node, as the node joins the majority, pauses or is drained.
+// Starts and stops the gateway that serves the clients of a node, as the node joins the majority, pauses or is drained.
 
 import { logReady } from '../supervisor/node.ts'
-import type { ClientListeners } from './client-listeners.ts'
 import type { GatewayParts } from './node-gateway.ts'
 import { NodeGateway } from './node-gateway.ts'
 
-export interface ServiceParts extends Omit<GatewayParts, 'onServing'> {
-  readonly listeners: ClientListeners
-}
+export type ServiceParts = Omit<GatewayParts, 'onServing'>
 
 const restartMs = 500
 
@@ -25,10 +22,7 @@ export class ClientService {
   }
 
   open(): Promise<void> {
-    return this.change(async () => {
-      await this.parts.listeners.open()
-      this.startGateway()
-    })
+    return this.change(() => this.startGateway())
   }
 
   close(reason: string): Promise<void> {
@@ -36,12 +30,11 @@ export class ClientService {
       const { gateway } = this
       this.gateway = undefined
       this.isOpen = false
-      this.parts.listeners.close()
       await gateway?.stop(reason)
     })
   }
 
-  private change(work: () => Promise<void>): Promise<void> {
+  private change(work: () => Promise<void> | void): Promise<void> {
     this.changes = this.changes
       .then(work)
       .catch(({ message }: Error) => this.parts.onFatal(message))

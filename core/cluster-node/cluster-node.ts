@@ -2,6 +2,7 @@
 
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
+import { join, relative } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { MessageChannel } from 'node:worker_threads'
 import type { CommandAnswer, CommandName, CommandOf } from '../../shared/bus/commands.ts'
@@ -14,6 +15,7 @@ import type { NodeStatus } from '../cluster/membership.ts'
 import { Membership } from '../cluster/membership.ts'
 import type { LoadedConfig } from '../config/load.ts'
 import type { NatsServerParts } from '../feed/nats-server.ts'
+import type { BlockId } from '../store/format/feed-record.ts'
 import { countPassedBytes } from './buffer-garbage.ts'
 import type { ClientService } from './client-service.ts'
 import type { ClusterDirectory } from './cluster-directory.ts'
@@ -28,6 +30,7 @@ import type { Uplink } from './node-gateway.ts'
 import type { LinkRequest, NodeLinks } from './node-links.ts'
 import { Pings } from './pings.ts'
 import { relay } from './relay.ts'
+import type { BridgeGreeting } from './remote-gateways.ts'
 import { Replication } from './replication.ts'
 
 export interface ClusterNodeParts {
@@ -99,7 +102,10 @@ export class ClusterNode {
       onApplied: (id, ops, bytes) => {
         countPassedBytes(bytes)
         this.leadership.onApplied(id, ops)
+        parts.service.gateway?.onReplicaAdvanced()
       },
+      onCopying: () =>
+        parts.service.gateway?.closeStreamReaders('it copies the data from the leader'),
       onBroken: (error) => onFatal(`the replica cannot be synced to disk: ${String(error)}`),
       openSnapshot: async () =>
         parts.links.open(this.addressOf(await this.awaitLeader()), { purpose: 'snapshot' }),
@@ -112,6 +118,10 @@ export class ClusterNode {
       onCommittedMembers: (members) => this.adopt(members),
       onDrain: (name, drained) => this.drain(name, drained),
     })
+  }
+
+  get position(): BlockId {
+    return this.replication.position
   }
 
   /** Resolves when the node follows the feed, which may take until the other nodes are started. */
@@ -160,7 +170,7 @@ export class ClusterNode {
     return (await once(port1, 'message').finally(() => port1.close()))[0]
   }
 
-  /** Connects a client of this node with the leader. Throws with the reason if there is none. */
+  /** Connects an HTTP client of this node with the leader. Throws with the reason if there is none. */
   async forward(protocol: string, client: Socket): Promise<void> {
     const { remoteAddress, remotePort = 0, localAddress = '', localPort = 0 } = client
     if (remoteAddress === undefined) throw new Error('the client has gone')
@@ -186,9 +196,11 @@ export class ClusterNode {
     const { route } = this
     const socket = await (broker?.openBridge(node) ??
       this.openToLeader(leader, { purpose: 'bridge', node }))
+    const { shards, replica } = await readFrame<BridgeGreeting>(socket)
     return {
       socket,
-      shards: await readFrame<number>(socket),
+      shards,
+      localPath: (path) => join(this.parts.directory.replica, relative(replica, path)),
       hasLease: () => broker === undefined || this.hasLease(),
       isServing: () => route?.isEnding === false,
     }

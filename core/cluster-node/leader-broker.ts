@@ -23,6 +23,7 @@ import type { BrokerMail, BrokerReport, BrokerStart } from './broker-mail.ts'
 import type { ClusterDirectory } from './cluster-directory.ts'
 import { writeFrame } from './frames.ts'
 import { relay } from './relay.ts'
+import { SharedPosition } from './shared-position.ts'
 
 export interface BrokerParts {
   readonly name: string
@@ -51,6 +52,7 @@ export class LeaderBroker {
   private readonly sockets: Set<Socket> = new Set()
   private readonly token: Buffer = randomBytes(32)
   private readonly gate: TransactionGate = TransactionGate.create()
+  private readonly applied: SharedPosition = new SharedPosition()
   private bridgePort = 0
   private leader: Leader | undefined
 
@@ -72,6 +74,7 @@ export class LeaderBroker {
         replica,
         replication,
         token: this.token,
+        applied: this.applied.memory,
       } satisfies BrokerStart,
       env: { ...process.env, [nodeNameVariable]: parts.name },
     })
@@ -96,11 +99,15 @@ export class LeaderBroker {
   start(leader: Leader, gateways: number): void {
     this.leader = leader
     this.state = 'starting'
+    this.applied.write({ epoch: leader.lead.epoch, number: 1 })
     this.post({ mail: 'start', gateways })
   }
 
-  onApplied({ epoch }: BlockId, ops: number): void {
-    if (epoch === this.leader?.lead.epoch) this.writes.onApplied(ops)
+  onApplied(id: BlockId, ops: number): void {
+    if (id.epoch !== this.leader?.lead.epoch) return
+    // This comes first, since the broker tells of its writes as soon as it is woken.
+    this.applied.write(id)
+    this.writes.onApplied(ops)
   }
 
   post(mail: BrokerMail): void {
@@ -121,7 +128,7 @@ export class LeaderBroker {
     relay(client, socket, this.parts.hasLease)
   }
 
-  /** Opens a bridge to the shards for the gateway of `node`. A frame with their number comes first. */
+  /** Opens a bridge to the shards for the gateway of `node`. A BridgeGreeting comes first. */
   async openBridge(node: string): Promise<Socket> {
     const socket = this.connect(this.bridgePort)
     socket.write(this.token)

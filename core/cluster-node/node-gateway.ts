@@ -1,4 +1,4 @@
-// The gateway that serves AMQP, MQTT and STOMP on a cluster node. It is a process of its own, as with
+// The gateway that serves all protocols of messages on a cluster node. It is a process of its own, as with
 // `gateways.amqp.isolation = process`, whose bridge leads to the leader. So it outlives any leader.
 
 import type { ChildProcess } from 'node:child_process'
@@ -8,21 +8,23 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { encodeBridgeStart } from '../../shared/bus/bridge-wire.ts'
 import type { GatewayMail, ThreadReport } from '../../shared/bus/mail.ts'
 import type { Config } from '../../shared/config/schema.ts'
+import { protocolNames } from '../../shared/config/services.ts'
 import type { ErrorFields, Log } from '../../shared/log.ts'
 import { nodeNameVariable } from '../../shared/node-name.ts'
 import { SessionJournal } from '../failover/session-journal.ts'
+import type { BlockId } from '../store/format/feed-record.ts'
 import { spawnGateway } from '../supervisor/gateway-process.ts'
 import { arenaBytes, availableBytes, highWatermarkBytes } from '../supervisor/memory-plan.ts'
 import { countPassedBytes } from './buffer-garbage.ts'
+import { ConditionTimer } from './condition-timer.ts'
 import { readWhile } from './relay.ts'
-
-/** Clients of the other services are forwarded to the leader byte by byte (client-listeners.ts). */
-export const localServices = ['amqp', 'mqtt', 'stomp'] as const
 
 /** A connection to the shards of the leader. */
 export interface Uplink {
   readonly socket: Socket
   readonly shards: number
+  /** Turns a path in the replica of the leader into that of the same file on this node. */
+  readonly localPath: (path: string) => string
   /** What the leader has sent is used only while this holds. */
   readonly hasLease: () => boolean
   /** False once the leader has begun to hand over. */
@@ -35,6 +37,8 @@ export interface GatewayParts {
   readonly log: Log
   /** Throws if there is no leader for now. */
   readonly connect: () => Promise<Uplink>
+  /** How much of the feed is in the replica of this node. */
+  readonly position: () => BlockId
   readonly onServing: () => void
   readonly onFatal: (text: string) => void
 }
@@ -45,6 +49,8 @@ const queuedBytesMax = 512 * 1024
 const silentTimeouts = 4
 /** The gateway gives its clients 3 s to answer that it closes their connections. */
 const stopMs = 3600
+/** Readers of streams wait for so long for a replica that does not advance. An election in JetStream takes up to 9 s. */
+const replicaWaitMs = 15_000
 
 export class NodeGateway {
   /** Resolves when the process has ended. */
@@ -52,6 +58,7 @@ export class NodeGateway {
   private readonly parts: GatewayParts
   private readonly child: ChildProcess
   private readonly socket: Socket
+  private readonly replicaStalled: ConditionTimer = new ConditionTimer()
   private journal: SessionJournal | undefined
   private uplink: Uplink | undefined
   private stopping = false
@@ -67,7 +74,7 @@ export class NodeGateway {
       this.journal?.fromGateway.push(chunk)
       this.flush()
     })
-    const timer = setInterval(() => this.flush(), lookMs)
+    const timer = setInterval(() => this.look(), lookMs)
     const ms = silentTimeouts * parts.config['cluster.failure_timeout']
     const heartbeats = setInterval(
       () => this.journal?.toGateway.meta({ meta: 'heartbeat', ms }),
@@ -85,6 +92,17 @@ export class NodeGateway {
 
   post(mail: GatewayMail): void {
     this.journal?.toGateway.meta({ meta: 'mail', mail })
+    this.flush()
+  }
+
+  onReplicaAdvanced(): void {
+    this.replicaStalled.observe(false, 0)
+    if (this.journal?.replica.awaited !== undefined) this.flush()
+  }
+
+  /** The replica of this node cannot be read for now, so clients that read streams have to try another node. */
+  closeStreamReaders(why: string): void {
+    this.journal?.closeStreamReaders(`node ${this.parts.name} cannot serve streams: ${why}`)
     this.flush()
   }
 
@@ -112,7 +130,7 @@ export class NodeGateway {
     const { socket } = uplink
     this.journal ??= this.start(uplink.shards)
     this.uplink = uplink
-    const reader = this.journal.attach()
+    const reader = this.journal.attach(uplink.localPath)
     // The shards send no more than the windows of the connections allow, so this needs no backpressure.
     readWhile(socket, uplink.hasLease, (chunk) => {
       reader.push(chunk)
@@ -140,7 +158,7 @@ export class NodeGateway {
       encodeBridgeStart({
         gateway: 0,
         name,
-        protocols: localServices,
+        protocols: protocolNames,
         shards,
         arenaBytes: bytes,
         settings,
@@ -151,12 +169,22 @@ export class NodeGateway {
     return journal
   }
 
+  private look(): void {
+    const isWaiting = this.journal?.replica.awaited !== undefined
+    if (this.replicaStalled.observe(isWaiting, performance.now()) <= replicaWaitMs)
+      return this.flush()
+    const why = 'its copy of the data is behind and does not advance'
+    this.parts.log.warn(`clients that read streams are disconnected: ${why}`)
+    this.closeStreamReaders(why)
+  }
+
   /** Sends what the journal has written, and reads from the gateway only while the leader takes more. */
   private flush(): void {
     const { journal, socket, uplink } = this
     if (journal === undefined) return
+    journal.replica.onReplicaAt(this.parts.position())
     const [toLeader, toGateway] = [journal.toLeader.take(), journal.toGateway.take()]
-    if (toLeader !== undefined) uplink?.socket.write(toLeader)
+    if (toLeader !== undefined && uplink?.socket.writable) uplink.socket.write(toLeader)
     if (toGateway !== undefined && socket.writable) socket.write(toGateway)
     const isServing = uplink?.isServing() === true && uplink.socket.writable
     // A leader that hands over waits for this, so that no message has to be sent twice.

@@ -13,7 +13,15 @@ import type { GatewayStart, ShardStart } from '../../shared/bus/mail.ts'
 import { isRingEmpty } from '../../shared/bus/ring.ts'
 import type { Supervisor } from '../supervisor/supervisor.ts'
 import { until } from '../supervisor/until.ts'
+import type { BrokerStart } from './broker-mail.ts'
 import { readBytes, readFrame, writeFrame } from './frames.ts'
+import { SharedPosition } from './shared-position.ts'
+
+/** The first frame from the leader. `replica` is the path of its replica. */
+export interface BridgeGreeting {
+  readonly shards: number
+  readonly replica: string
+}
 
 /** How long a leader that hands over waits for the gateways to have all their answers. */
 const handOverMs = 2000
@@ -24,7 +32,7 @@ const alarmLookMs = 100
 
 export class RemoteGateways {
   private readonly supervisor: Supervisor
-  private readonly token: Uint8Array
+  private readonly start: BrokerStart
   private readonly server: Server
   /** What ends the bridge of each node. */
   private readonly bridges: Map<string, () => void> = new Map()
@@ -32,9 +40,9 @@ export class RemoteGateways {
   private lastLink = 1_000_000
   private isHandingOver = false
 
-  constructor(supervisor: Supervisor, token: Uint8Array) {
+  constructor(supervisor: Supervisor, start: BrokerStart) {
     this.supervisor = supervisor
-    this.token = token
+    this.start = start
     this.server = createServer({ noDelay: true, allowHalfOpen: true }, (socket) => {
       socket.on('error', () => {})
       this.accept(socket).catch(() => socket.destroy())
@@ -55,16 +63,23 @@ export class RemoteGateways {
   }
 
   private async accept(socket: Socket): Promise<void> {
-    const { token, supervisor, bridges } = this
+    const { supervisor, bridges } = this
+    const { token, replica } = this.start
+    const applied = new SharedPosition(this.start.applied)
     if (!timingSafeEqual(await readBytes(socket, token.length), token))
       throw new Error('wrong token')
     const node = await readFrame<string>(socket)
     // The node has given up its earlier bridge, whose consumers must be gone before they come again.
     bridges.get(node)?.()
     // Its failure shows as the end of the socket.
-    writeFrame(socket, supervisor.shardStarts.length).catch(() => {})
+    writeFrame(socket, {
+      shards: supervisor.shardStarts.length,
+      replica,
+    } satisfies BridgeGreeting).catch(() => {})
     const start = this.attach(node)
-    const bridge = Bridge.forCore(socket, start, () => {})
+    const bridge = Bridge.forCore(socket, start, ({ meta }) => {
+      if (meta === 'askPosition') bridge.send({ meta: 'position', ...applied.read() })
+    })
     const timer = setInterval(() => bridge.turn(), alarmLookMs)
     const end = (): void => {
       if (bridges.get(node) !== end) return

@@ -36,6 +36,8 @@ export interface ReplicationParts extends ReplicaEvents {
   readonly isOtherServerCurrent: () => boolean
   readonly freeSpace: FreeSpaceWatch
   readonly onDeposed: () => void
+  /** The files of the replica are about to be replaced. */
+  readonly onCopying: () => void
   /** Connects to a node that sends its replica. */
   readonly openSnapshot: () => Promise<Socket>
 }
@@ -178,6 +180,7 @@ export class Replication {
   private async copyFromLeader(feed: JetStreamFeed): Promise<void> {
     const { directory, log } = this.parts
     this.stop()
+    this.parts.onCopying()
     log.info('this node has missed too much, so it copies the data from the leader')
     while (!(await this.tryCopy())) await delay(retryMs)
     this.replica = new Replica(nodeDisk, directory.replica, this.parts)

@@ -106,8 +106,8 @@ function createMember(
     name: plan.own.name,
     config,
     log,
-    listeners,
     connect,
+    position: () => node.position,
     onFatal: fail,
   })
   const node: ClusterNode = new ClusterNode({

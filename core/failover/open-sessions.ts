@@ -1,5 +1,5 @@
-// What a gateway has open on one shard of the leader: connections, their channels and consumers, and the
-// subscriptions that its MQTT clients of QoS 0 share.
+// What a gateway has open on one shard of the leader: connections, their channels and consumers, the
+// subscriptions that its MQTT clients of QoS 0 share, and those of the stream protocol.
 
 import type { ControlOp, OpOf } from '../../shared/bus/control.ts'
 import type { Replies } from '../../shared/bus/replies.ts'
@@ -7,6 +7,7 @@ import type { Replies } from '../../shared/bus/replies.ts'
 export interface OpenConnection {
   op: OpOf<'openConnection'>
   readonly channels: Set<OpenChannel>
+  readonly streamSubscriptions: Set<StreamSubscription>
   /** Some of its exclusive queues, each with whether it is auto-delete. The next leader checks that it has them. */
   readonly exclusiveQueues: Map<string, boolean>
   /** The MQTT client id, once no other connection has it. */
@@ -22,6 +23,8 @@ export interface OpenChannel {
   readonly op: OpOf<'openChannel'>
   readonly connection: OpenConnection
   readonly consumers: Set<OpenConsumer>
+  /** If it is a publisher of the stream protocol. */
+  publisher: OpOf<'declarePublisher'> | undefined
   /** The records of publishes that wait for a confirm, oldest first. */
   readonly unconfirmed: Buffer[]
   /** The same for those of a transaction that is not committed. */
@@ -56,6 +59,15 @@ export interface OpenSubscription {
   readonly bindings: Map<string, OpOf<'bindSubscription'>>
 }
 
+export interface StreamSubscription {
+  readonly op: OpOf<'streamSubscribe'>
+  /** The id of the stream, and when the subscription began, in milliseconds since 1970. */
+  readonly stream: number
+  readonly since: number
+  /** Whether it is the single active consumer of a group. */
+  isActive: boolean
+}
+
 /** A leader deletes the oldest exclusive queues of a connection first, so it is enough to check some. */
 const checkedQueuesMax = 100
 
@@ -65,6 +77,7 @@ export class OpenSessions {
   readonly consumers: Map<number, OpenConsumer> = new Map()
   /** Their numbers are those of consumers. */
   readonly subscriptions: Map<number, OpenSubscription> = new Map()
+  readonly streamSubscriptions: Map<number, StreamSubscription> = new Map()
 
   /** Notes an op that the shard has carried out. A notice has an empty reply. */
   apply(op: ControlOp, reply: object): void {
@@ -88,6 +101,12 @@ export class OpenSessions {
       case 'bindSubscription':
       case 'unbindSubscription':
         return this.changeSubscription(op)
+      case 'declarePublisher':
+        return this.addPublisher(op)
+      case 'streamSubscribe':
+        return this.addStreamSubscription(op, reply as Replies['streamSubscribe'])
+      case 'streamUnsubscribe':
+        return this.removeConsumer(op.subscription)
       default:
         return this.changeConnection(op, reply)
     }
@@ -119,6 +138,7 @@ export class OpenSessions {
     const consumer = this.consumers.get(slot)
     this.consumers.delete(slot)
     this.subscriptions.delete(slot)
+    this.removeStreamSubscription(slot)
     if (consumer === undefined) return
     const { channel, op } = consumer
     channel.consumers.delete(consumer)
@@ -127,7 +147,9 @@ export class OpenSessions {
   }
 
   removeConnection(slot: number): void {
-    for (const { op } of this.connections.get(slot)?.channels ?? []) this.removeChannel(op.channel)
+    const connection = this.connections.get(slot)
+    for (const { op } of connection?.channels ?? []) this.removeChannel(op.channel)
+    for (const { op } of connection?.streamSubscriptions ?? []) this.removeConsumer(op.subscription)
     this.connections.delete(slot)
   }
 
@@ -135,6 +157,7 @@ export class OpenSessions {
     this.connections.set(op.connection, {
       op,
       channels: new Set(),
+      streamSubscriptions: new Set(),
       exclusiveQueues: new Map(),
       clientId: undefined,
       isAsked: false,
@@ -182,6 +205,29 @@ export class OpenSessions {
     else bindings?.set(op.filter, { ...op, op: 'bindSubscription' })
   }
 
+  private addPublisher(op: OpOf<'declarePublisher'>): void {
+    const channel = this.channels.get(op.channel)
+    if (channel !== undefined) channel.publisher = op
+  }
+
+  private addStreamSubscription(
+    op: OpOf<'streamSubscribe'>,
+    { id }: Replies['streamSubscribe'],
+  ): void {
+    const connection = this.connectionOf(op)
+    if (connection === undefined) return
+    const subscription = { op, stream: id, since: Date.now(), isActive: false }
+    connection.streamSubscriptions.add(subscription)
+    this.streamSubscriptions.set(op.subscription, subscription)
+  }
+
+  private removeStreamSubscription(slot: number): void {
+    const subscription = this.streamSubscriptions.get(slot)
+    if (subscription === undefined) return
+    this.streamSubscriptions.delete(slot)
+    this.connectionOf(subscription.op)?.streamSubscriptions.delete(subscription)
+  }
+
   private addChannel(op: OpOf<'openChannel'>): void {
     const connection = this.connections.get(op.connection)
     if (connection === undefined) return
@@ -189,6 +235,7 @@ export class OpenSessions {
       op,
       connection,
       consumers: new Set(),
+      publisher: undefined,
       unconfirmed: [],
       uncommitted: [],
       limit: 0,

@@ -12,8 +12,10 @@ import type { ItemWriter } from './bridge-items.ts'
 import { addToWord, recordOf, wordOf } from './bridge-items.ts'
 import type { OpenChannel, OpenConnection, OpenConsumer } from './open-sessions.ts'
 import { isChange, OpenSessions } from './open-sessions.ts'
+import type { StreamJournalParts } from './stream-journal.ts'
+import { leadsToFiles, StreamJournal } from './stream-journal.ts'
 
-export interface JournalParts {
+export interface JournalParts extends Pick<StreamJournalParts, 'replica' | 'localPath'> {
   readonly toLeader: ItemWriter
   readonly toGateway: ItemWriter
   /** The connection cannot go on with the new leader. */
@@ -27,6 +29,7 @@ export class ShardJournal {
   readonly open: OpenSessions = new OpenSessions()
   private readonly shard: number
   private readonly parts: JournalParts
+  private readonly streams: StreamJournal
   /** Requests of the gateway that have no answer yet, oldest first. */
   private readonly requests: Map<number, ControlOp> = new Map()
   /** The same for those of the journal, with the connection that cannot go on if one is refused. */
@@ -38,6 +41,12 @@ export class ShardJournal {
   constructor(shard: number, parts: JournalParts) {
     this.shard = shard
     this.parts = parts
+    this.streams = new StreamJournal({
+      ...parts,
+      open: this.open,
+      tellGateway: (event) => this.tellGateway(event),
+      ask: (connection, op) => this.ask(connection, op),
+    })
   }
 
   /** Whether the last step with a new leader waits for answers. */
@@ -63,6 +72,10 @@ export class ShardJournal {
       const flags = wordOf(record, 2)
       if ((flags & EntryFlag.transactional) !== 0) channel.uncommitted.push(record)
       else if ((flags & EntryFlag.confirm) !== 0) channel.unconfirmed.push(record)
+    } else if (type === Record.streamPublish) {
+      const channel = this.open.channels.get(slot)
+      if (channel === undefined) return
+      channel.unconfirmed.push(record)
     } else if (type === Record.settle) {
       // The id of a delivery from an earlier leader ends up below the first one of this leader, which ignores it.
       addToWord(record, 2, -(this.open.channels.get(slot)?.deliveryBase ?? 0))
@@ -124,6 +137,10 @@ export class ShardJournal {
       if (consumer === undefined) return
       consumer.count = addToWord(record, 2, consumer.countBase)
       if (consumer.credit !== undefined) consumer.credit.flags = 0
+    } else if (type === Record.streamAdvanced) {
+      // The record is a part of a large chunk, which must not be kept for its sake.
+      const copy = Buffer.from(record)
+      return this.parts.replica.hold({ pass: () => this.parts.toGateway.record(this.shard, copy) })
     }
     this.parts.toGateway.record(this.shard, record)
   }
@@ -144,11 +161,15 @@ export class ShardJournal {
     this.requests.delete(request)
     if (op !== undefined && error === undefined) this.open.apply(op, reply)
     else if (op?.op === 'consume') this.open.removeConsumer(op.consumer)
-    this.parts.toGateway.control(this.shard, Record.reply, request, payload)
+    const answer = (bytes: Uint8Array): void =>
+      this.parts.toGateway.control(this.shard, Record.reply, request, bytes)
+    if (op === undefined || error !== undefined || !leadsToFiles(op)) answer(payload)
+    else this.streams.holdReply(op, unpack(payload), (local) => answer(pack(local)))
   }
 
   onShardEvent(payload: Buffer): void {
     let event = unpack<ShardEvent>(payload)
+    if (this.streams.takesEvent(event)) return
     const channel = 'channel' in event ? this.open.channels.get(event.channel) : undefined
     const connection = 'connection' in event && this.open.connections.get(event.connection)
     if (event.event === 'consumerCancelled') this.open.removeConsumer(event.consumer)
@@ -229,15 +250,17 @@ export class ShardJournal {
       this.send(0, op)
       for (const binding of bindings.values()) this.ask(undefined, binding)
     }
+    this.streams.restoreActive()
     this.awaited.add(this.ask(undefined, { op: 'restored', isNew }))
   }
 
   private restoreChannel(channel: OpenChannel): void {
-    const { op, limit, tokens } = channel
+    const { op, limit, publisher, tokens } = channel
     channel.deliveryBase = channel.lastDelivery
     channel.confirmedBase = channel.confirmed
     channel.tokens = 0
     this.send(0, op)
+    if (publisher !== undefined) this.ask(op.connection, { ...publisher, resumed: true })
     if (limit > 0) this.send(0, { op: 'globalPrefetch', channel: op.channel, limit })
     if (tokens > 0)
       this.parts.toGateway.record(this.shard, recordOf(Record.unused, [op.channel, tokens]))
@@ -246,6 +269,7 @@ export class ShardJournal {
   /** The last step. A channel sends nothing while it waits for an answer, so its requests come last. */
   repeatUnanswered(): void {
     const { channels, consumers } = this.open
+    this.streams.restoreWaiting()
     for (const { unconfirmed, uncommitted, hasFailed } of channels.values()) {
       if (hasFailed) continue
       for (const record of [...unconfirmed, ...uncommitted])
@@ -285,8 +309,9 @@ export class ShardJournal {
 function whyIncomplete({ isAsked, channels }: OpenConnection): string | undefined {
   if (isAsked) return 'a check of permissions was under way'
   const isOnce = (record: Buffer): boolean => (wordOf(record, 2) & EntryFlag.once) !== 0
-  for (const { unconfirmed } of channels)
-    if (unconfirmed.some(isOnce)) return 'messages of QoS 2 were under way'
+  for (const { unconfirmed, publisher } of channels)
+    if (publisher === undefined && unconfirmed.some(isOnce))
+      return 'messages of QoS 2 were under way'
   return undefined
 }
 

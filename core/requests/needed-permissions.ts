@@ -35,10 +35,13 @@ export function neededPermissions(op: ControlOp, vhost: VhostRecord): Permission
       return on('exchange', op.exchange, 'write')
     case 'checkAccess':
       return op.questions.flatMap(toAnswer)
+    // A backend was asked under the last leader, and messages follow before it could answer again.
     case 'declarePublisher':
+      return op.resumed ? [] : on('queue', op.stream, 'write')
+    case 'streamSubscribe':
+      return op.resumed ? [] : on('queue', op.stream, 'read')
     case 'publisherSequence':
       return on('queue', op.stream, 'write')
-    case 'streamSubscribe':
     case 'streamStoreOffset':
     case 'streamQueryOffset':
     case 'streamTracking':

@@ -255,7 +255,7 @@ export class StreamClients {
     const { state } = this
     const channel = end.channels[op.channel]
     if (channel === undefined) return state.refuse(end, request, closed('channel'))
-    const found = this.find(channel.connection, op.stream, 'write')
+    const found = this.findToOpen(channel.connection, op, 'write')
     if ('code' in found) return state.refuse(end, request, found)
     channel.publisher = {
       stream: found,
@@ -278,8 +278,10 @@ export class StreamClients {
     const { state } = this
     const connection = end.connections[op.connection]
     if (connection === undefined) return
-    const stream = this.find(connection, op.stream, 'read')
+    const stream = this.findToOpen(connection, op, 'read')
     if ('code' in stream) return state.refuse(end, request, stream)
+    if (op.resumed !== undefined && op.resumed.stream !== stream.id)
+      return state.refuse(end, request, noQueue(op.stream, connection.vhost.name))
     const subscription = new Subscription(end, op.subscription, stream, connection, this.onTurn)
     const open = this.subscriptions.get(end) ?? new Map<number, Subscription>()
     open.set(op.subscription, subscription)
@@ -287,10 +289,12 @@ export class StreamClients {
     stream.followers.set(end, (stream.followers.get(end) ?? 0) + 1)
     const { id, end: streamEnd, log } = stream
     state.reply(end, request, { id, folder: log.folder, end: streamEnd })
+    // The last leader may have committed more than it has told.
+    if (op.resumed !== undefined) tell(end, stream)
     if (!op.singleActive) return
     const partition = partitionOf(connection, op.superStream, op.stream)
     subscription.group = stream.group(op.name, partition)
-    subscription.group.add(subscription)
+    subscription.group.add(subscription, op.resumed?.since)
   }
 
   /**
@@ -386,7 +390,21 @@ export class StreamClients {
     const { vhost } = connection
     const { users } = this.state.topology
     const refused = checkAccess(users, connection, vhost.name, 'queue', name, access)
-    if (refused !== undefined) return refused
+    return refused ?? this.streamNamed(connection, name)
+  }
+
+  /** As `find`. What a backend has allowed under the last leader of a cluster is not checked again. */
+  private findToOpen(
+    connection: ShardConnection,
+    op: Op<'declarePublisher' | 'streamSubscribe'>,
+    access: 'read' | 'write',
+  ): StreamQueue | Refusal {
+    return op.resumed && connection.rights?.answers !== undefined
+      ? this.streamNamed(connection, op.stream)
+      : this.find(connection, op.stream, access)
+  }
+
+  private streamNamed({ vhost }: ShardConnection, name: string): StreamQueue | Refusal {
     const record = vhost.queues.get(name)
     const queue = record === undefined ? undefined : this.state.queues.get(record.id)
     return queue instanceof StreamQueue ? queue : noQueue(name, vhost.name)

@@ -20,6 +20,8 @@ export class ActiveGroup {
   readonly members: GroupMember[]
   active: GroupMember | undefined
   private readonly partition: number
+  /** When each member came to an earlier leader of a cluster; `Infinity` if it is new. */
+  private readonly firstCame: WeakMap<GroupMember, number> = new WeakMap()
   /** The active consumer was told to stop, and has not answered yet. */
   private changing: boolean
 
@@ -30,8 +32,12 @@ export class ActiveGroup {
     this.changing = false
   }
 
-  add(member: GroupMember): void {
-    this.members.push(member)
+  /** With `since`, it gets its old place among the members, so that partitions are spread as before. */
+  add(member: GroupMember, since: number = Number.POSITIVE_INFINITY): void {
+    const { firstCame, members } = this
+    firstCame.set(member, since)
+    const before = members.findLastIndex((other) => (firstCame.get(other) as number) <= since)
+    members.splice(before + 1, 0, member)
     this.choose()
   }
 

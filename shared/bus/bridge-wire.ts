@@ -36,6 +36,10 @@ export type BridgeMeta =
   | { readonly meta: 'alarms'; readonly alarms: number }
   /** Core -> gateway, in a cluster: the process is to end unless this comes again within `ms`. */
   | { readonly meta: 'heartbeat'; readonly ms: number }
+  /** To the leader of a cluster: asks how much of the feed it has applied. */
+  | { readonly meta: 'askPosition' }
+  /** Its answer, which the gateway itself does not get. */
+  | { readonly meta: 'position'; readonly epoch: number; readonly number: number }
   /** Core -> gateway: mail of the main thread. */
   | { readonly meta: 'mail'; readonly mail: GatewayMail }
   /** Gateway -> core: a report to the main thread. */

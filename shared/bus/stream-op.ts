@@ -22,6 +22,8 @@ export type StreamOp =
       readonly channel: number
       readonly stream: string
       readonly reference: string
+      /** In a cluster: an earlier leader has accepted this publisher. */
+      readonly resumed?: boolean
     }
   /** [owner] Asks for the last publishing id of a named publisher. */
   | {
@@ -46,6 +48,8 @@ export type StreamOp =
       readonly singleActive: boolean
       /** The super stream that this stream is a partition of; empty if there is none. */
       readonly superStream: string
+      /** In a cluster: an earlier leader has accepted this subscription, to the stream with this id and at this time. */
+      readonly resumed?: { readonly stream: number; readonly since: number }
     }
   /** [owner] Answered when no more records about it will come. */
   | { readonly op: 'streamUnsubscribe'; readonly subscription: number }

@@ -75,8 +75,11 @@ export class Load {
       this.keep((life) => this.retry(node, life)),
       ...Object.entries(subscribers).map(([kind, subscribe]) =>
         this.keep((life) =>
-          subscribe(node, life, (problem) =>
-            this.ledger.problems.push(`${kind} on ${node.name}: ${problem}`),
+          subscribe(
+            node,
+            life,
+            (problem) => this.ledger.problems.push(`${kind} on ${node.name}: ${problem}`),
+            () => this.progress.set(`${kind} on ${node.name}`, performance.now()),
           ),
         ),
       ),
@@ -88,7 +91,7 @@ export class Load {
   async flows(nodes: readonly TestNode[]): Promise<void> {
     const since = performance.now()
     for (const { name } of nodes) {
-      for (const kind of [...Object.keys(publishers), 'consumer', 'declarer']) {
+      for (const kind of [...Object.keys(publishers), 'consumer', 'declarer', 'stream reader']) {
         const client = `${kind} on ${name}`
         await this.cluster.until(
           `${client} goes on`,

@@ -66,6 +66,15 @@ export function connectStomp(
   })
 }
 
+export async function connectStream(
+  { host, ports }: TestNode,
+  life: AbortController,
+): Promise<StreamPeer> {
+  const peer = await StreamPeer.login(ports.stream, 'guest', 0, 'guest', host)
+  addAbortSignal(life.signal, peer.socket).on('close', () => life.abort())
+  return peer
+}
+
 export const publishers: Readonly<Record<string, OpenPublisher>> = {
   amqp091: async ({ url }, life) => {
     const channel = await (await connectAmqp(url, life)).createConfirmChannel()
@@ -102,9 +111,8 @@ export const publishers: Readonly<Record<string, OpenPublisher>> = {
       client.publish(routingKey, body, { qos: 1 }, (error) => (error ? life.abort() : onConfirm()))
     }
   },
-  stream: async ({ host, ports }, life) => {
-    const peer = await StreamPeer.login(ports.stream, 'guest', 0, 'guest', host)
-    addAbortSignal(life.signal, peer.socket).on('close', () => life.abort())
+  stream: async (node, life) => {
+    const peer = await connectStream(node, life)
     await peer.call(Command.declarePublisher, u8(1), text(''), text('log'))
     const waiting: (() => void)[] = []
     peer.socket.on('data', () => {

@@ -2,20 +2,27 @@
 // stays connected must not miss a message. Each reports what it finds wrong.
 
 import { once } from 'node:events'
+import { crc32 } from 'node:zlib'
 import mqtt from 'mqtt'
+import { Command, text, u8, u16, u32 } from '../support/stream-peer.ts'
 import { pause } from '../support/wait.ts'
 import type { TestNode } from './cluster.ts'
-import { connectAmqp, connectMqtt, idOf, routingKey } from './publishers.ts'
+import { connectAmqp, connectMqtt, connectStream, idOf, routingKey } from './publishers.ts'
 
 type Report = (problem: string) => void
-type Subscriber = (node: TestNode, life: AbortController, report: Report) => Promise<unknown>
+type Subscriber = (
+  node: TestNode,
+  life: AbortController,
+  report: Report,
+  onMessage: () => void,
+) => Promise<unknown>
 
 /** Messages may come again, but each new one has to be the next of its publisher. */
 function gapFinder(report: Report): (body: Buffer) => void {
   const lastPlaces = new Map<string, number>()
   return (body) => {
-    const [publisher = '', text] = idOf(body).split(':')
-    const [place, last] = [Number(text), lastPlaces.get(publisher)]
+    const [publisher = '', digits] = idOf(body).split(':')
+    const [place, last] = [Number(digits), lastPlaces.get(publisher)]
     if (last !== undefined && place > last + 1) report(`${publisher}:${last + 1} was left out`)
     lastPlaces.set(publisher, Math.max(place, last ?? 0))
   }
@@ -52,6 +59,30 @@ export const subscribers: Readonly<Record<string, Subscriber>> = {
       last = offset
       if (message !== null && !life.signal.aborted) channel.ack(message)
     })
+    await once(life.signal, 'abort')
+  },
+  // It gets the bytes of the node's own replica, so the checksums show whether those were complete.
+  'stream reader': async (node, life, report, onMessage) => {
+    const peer = await connectStream(node, life)
+    const [id, fromNext] = [u8(1), u16(3)]
+    const { code } = await peer.call(Command.subscribe, id, text('log'), fromNext, u16(10), u32(0))
+    if (code !== 1) return
+    let next: number | undefined
+    const takeChunks = (): void => {
+      for (const { key, body } of peer.frames.splice(0)) {
+        if (key !== Command.deliver) return life.abort()
+        const chunk = body.subarray(1)
+        const first = Number(chunk.readBigUInt64BE(24))
+        if (first !== (next ?? first)) report(`offset ${first} came instead of ${next}`)
+        if (crc32(chunk.subarray(48)) !== chunk.readUInt32BE(32))
+          report(`offset ${first} is damaged`)
+        next = first + chunk.readUInt32BE(4)
+        onMessage()
+        peer.send(Command.credit, id, u16(1))
+      }
+    }
+    peer.socket.on('data', takeChunks)
+    takeChunks()
     await once(life.signal, 'abort')
   },
   // A durable MQTT session that sends itself numbers with QoS 2, and connects again by itself. Each must come once.

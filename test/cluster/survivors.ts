@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { AMQPClient } from '@cloudamqp/amqp-client'
 import type { ChannelModel, ConsumeMessage, GetMessage } from 'amqplib'
 import { expect, onTestFinished } from 'vitest'
+import { connectAsGuest, streams } from '../support/stream-library.ts'
 import type { TestCluster, TestNode } from './cluster.ts'
 import { connectAmqp, connectMqtt, connectStomp } from './publishers.ts'
 
@@ -91,6 +92,38 @@ const survivors: Readonly<Record<string, Survivor>> = {
       channel.sendToQueue(name, Buffer.from('two'))
       await cluster.until('both go on', () => fromFirst.length > 1 && fromNext.length > 0)
       expect([fromFirst, fromNext]).toEqual([['one', 'two'], ['two']])
+    }
+  },
+  streamProtocol: async ({ cluster, node, life, name: stream }) => {
+    const client = await connectAsGuest(node.ports.stream, node.host)
+    life.signal.addEventListener('abort', () => void client.close().catch(() => {}))
+    await client.createStream({ stream })
+    const connectionClosedListener = (): void => life.abort()
+    const publisher = await client.declarePublisher({
+      stream,
+      publisherRef: 'named',
+      connectionClosedListener,
+    })
+    const got = { plain: [] as string[], active: [] as string[], waiting: [] as string[] }
+    const consume = (name: keyof typeof got) => {
+      const group = name === 'plain' ? {} : { singleActive: true, consumerRef: 'group' }
+      const options = { stream, offset: streams.Offset.first(), connectionClosedListener, ...group }
+      return client.declareConsumer(options, ({ content }) => void got[name].push(String(content)))
+    }
+    const [, active] = [await consume('plain'), await consume('active'), await consume('waiting')]
+    const send = async (body: string): Promise<void> => {
+      await publisher.send(Buffer.from(body))
+      await cluster.until(
+        'both read it',
+        () => got.plain.includes(body) && got.active.includes(body),
+      )
+    }
+    await send('one')
+    return async () => {
+      await send('two')
+      expect(got).toEqual({ plain: ['one', 'two'], active: ['one', 'two'], waiting: [] })
+      await client.closeConsumer(active.extendedId)
+      await cluster.until('the next of the group reads', () => got.waiting.length === 2)
     }
   },
   transaction: async ({ node, life, name }) => {

@@ -13,6 +13,7 @@ export const Command = {
   publishError: 4,
   subscribe: 7,
   deliver: 8,
+  credit: 9,
   create: 13,
   metadata: 15,
   metadataUpdate: 16,

@@ -1,78 +1,11 @@
-// The journal between a scripted gateway and scripted leaders. Real clients meet it in test/cluster/.
+// What the journal repeats to a new leader, and which connections it closes.
 
 import { expect, test } from 'vitest'
-import { ItemReader, ItemWriter, recordOf, wordOf } from '../../../core/failover/bridge-items.ts'
-import { SessionJournal } from '../../../core/failover/session-journal.ts'
-import { pack, unpack } from '../../../shared/bus/control.ts'
+import type { ItemWriter } from '../../../core/failover/bridge-items.ts'
+import { recordOf, wordOf } from '../../../core/failover/bridge-items.ts'
 import { EntryFlag, Record } from '../../../shared/bus/wire.ts'
-
-interface Item {
-  readonly request?: number
-  readonly said?: object
-  readonly record?: Buffer
-}
-
-/** Sends in small pieces, so that every item is cut somewhere. */
-function send(to: ItemReader, type: number, { request = 0, said, record }: Item): void {
-  const writer = new ItemWriter()
-  if (record === undefined) writer.control(0, type, request, pack(said))
-  else writer.record(0, record)
-  const bytes = writer.take() as Buffer
-  for (let at = 0; at < bytes.length; at += 7) to.push(bytes.subarray(at, at + 7))
-}
-
-function itemsOf(writer: ItemWriter): Item[] {
-  const items: Item[] = []
-  new ItemReader({
-    onRecord: (_shard, _type, record) => items.push({ record }),
-    onControl: (_shard, _type, request, payload) => items.push({ request, said: unpack(payload) }),
-    onMeta: () => {},
-  }).push(writer.take() ?? Buffer.alloc(0))
-  return items
-}
-
-function withEntry(type: number, fields: number[], body: string): Item {
-  return {
-    record: Buffer.concat([
-      recordOf(type, [...fields, 0, 0, 2, 0, 0, body.length, 0]),
-      Buffer.from(`\0\0${body}`),
-    ]),
-  }
-}
-
-/** A journal that knows connection 1 with channel 1. */
-function rig() {
-  const journal = new SessionJournal(1, () => {})
-  let reader: ItemReader
-  const gateway = (item: Item): void => send(journal.fromGateway, Record.control, item)
-  const leader = (item: Item): void =>
-    send(reader, item.request ? Record.reply : Record.control, item)
-  /** The gateway asks, and the leader answers. */
-  const call = (said: object, answer: object = {}): void => {
-    gateway({ request: 9, said })
-    leader({ request: 9, said: answer })
-  }
-  /** What the last leader got before the gateway was allowed to go on. */
-  const restored: object[] = []
-  /** Returns what the new leader gets after it has given this answer to each request of the journal. */
-  const takeOver = (answer: object = {}): Item[] => {
-    journal.toLeader.take()
-    journal.toGateway.take()
-    restored.length = 0
-    reader = journal.attach()
-    while (journal.isRestoring) {
-      for (const item of itemsOf(journal.toLeader)) {
-        restored.push(item.said as object)
-        if (item.request !== 0) leader({ ...item, said: answer })
-      }
-    }
-    return itemsOf(journal.toLeader)
-  }
-  takeOver()
-  call({ op: 'openConnection', connection: 1 })
-  gateway({ said: { op: 'openChannel', connection: 1, channel: 1 } })
-  return { journal, gateway, leader, call, takeOver, restored }
-}
+import type { Item } from './journal-rig.ts'
+import { itemsOf, rig, withEntry } from './journal-rig.ts'
 
 test('a new leader gets the unconfirmed publishes, and then the unanswered requests that change nothing', () => {
   const { journal, gateway, leader, takeOver } = rig()

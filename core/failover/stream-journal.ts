@@ -1,0 +1,103 @@
+// The part of a shard's journal for subscriptions of the stream protocol. Their gateway reads the files itself,
+// so it is told the folders of this node, and no more of a stream than this node has (see ReplicaWait).
+
+import type { ControlOp, OpOf, ShardEvent } from '../../shared/bus/control.ts'
+import type { Replies } from '../../shared/bus/replies.ts'
+import type { OpenSessions, StreamSubscription } from './open-sessions.ts'
+import type { ReplicaWait } from './replica-wait.ts'
+
+export interface StreamJournalParts {
+  readonly open: OpenSessions
+  readonly replica: ReplicaWait
+  /** Turns a path of the leader into that of the same file on this node. */
+  readonly localPath: (path: string) => string
+  readonly tellGateway: (event: ShardEvent) => void
+  /** Sends a request of the journal. The connection is closed if it is refused. */
+  readonly ask: (connection: number, op: ControlOp) => void
+}
+
+type FilesOp = OpOf<'streamSubscribe' | 'streamStats'>
+
+/** Whether the gateway reads files when it has the answer. */
+export function leadsToFiles(op: ControlOp): op is FilesOp {
+  return op.op === 'streamSubscribe' || op.op === 'streamStats'
+}
+
+export class StreamJournal {
+  private readonly parts: StreamJournalParts
+  /** For subscriptions whose answer is held, the events that have to follow it. */
+  private readonly heldEvents: WeakMap<StreamSubscription, ShardEvent[]> = new WeakMap()
+  /** Those that were active under the last leader, and have not yet been made so by this one. */
+  private unconfirmed: Set<StreamSubscription> = new Set()
+  /** The other members of groups, until they are opened again. */
+  private waiting: Set<StreamSubscription> = new Set()
+
+  constructor(parts: StreamJournalParts) {
+    this.parts = parts
+  }
+
+  /** Calls `answer` when the files that the reply speaks of are on this node. */
+  holdReply(op: FilesOp, reply: Replies[FilesOp['op']], answer: (reply: object) => void): void {
+    const { open, replica, localPath, tellGateway } = this.parts
+    const local = { ...reply, folder: localPath(reply.folder) }
+    const connection = open.connectionOf(op)
+    const subscription =
+      op.op === 'streamSubscribe' ? open.streamSubscriptions.get(op.subscription) : undefined
+    const events: ShardEvent[] = []
+    if (subscription !== undefined) this.heldEvents.set(subscription, events)
+    const pass = (): void => {
+      answer(local)
+      if (subscription !== undefined) this.heldEvents.delete(subscription)
+      // The numbers of a closed connection may be those of another one by now.
+      if (open.connectionOf(op) === connection) for (const event of events) tellGateway(event)
+    }
+    replica.hold({ connection, pass })
+  }
+
+  /** False if the event is not about such a subscription. */
+  takesEvent(event: ShardEvent): boolean {
+    const { open } = this.parts
+    const subscription = 'consumer' in event && open.streamSubscriptions.get(event.consumer)
+    if (!subscription) return false
+    if (event.event === 'consumerCancelled') open.removeConsumer(event.consumer)
+    else if (event.event === 'consumerActive') {
+      // It reads on where it is. Told again, it would begin anew from its stored offset.
+      if (this.unconfirmed.delete(subscription) && event.active) return true
+      subscription.isActive = event.active
+    }
+    this.tell(subscription, event)
+    return true
+  }
+
+  /** The subscriptions that read are opened first, so that each stays the active one of its group. */
+  restoreActive(): void {
+    const all = [...this.parts.open.streamSubscriptions.values()]
+    this.waiting = new Set(all.filter(({ op, isActive }) => op.singleActive && !isActive))
+    this.unconfirmed = new Set(all.filter(({ isActive }) => isActive))
+    for (const subscription of all) if (!this.waiting.has(subscription)) this.restore(subscription)
+  }
+
+  /** To be called when all nodes have restored their active ones. */
+  restoreWaiting(): void {
+    for (const subscription of this.parts.open.streamSubscriptions.values()) {
+      if (this.waiting.has(subscription)) this.restore(subscription)
+      else if (this.unconfirmed.has(subscription)) {
+        // Another member of its group was first.
+        const { subscription: consumer } = subscription.op
+        this.takesEvent({ event: 'consumerActive', consumer, active: false })
+      }
+    }
+    this.waiting.clear()
+    this.unconfirmed.clear()
+  }
+
+  private restore({ op, stream, since }: StreamSubscription): void {
+    this.parts.ask(op.connection, { ...op, resumed: { stream, since } })
+  }
+
+  private tell(subscription: StreamSubscription, event: ShardEvent): void {
+    const held = this.heldEvents.get(subscription)
+    if (held === undefined) this.parts.tellGateway(event)
+    else held.push(event)
+  }
+}

@@ -1,0 +1,87 @@
+// A journal between a scripted gateway and scripted leaders. Real clients meet it in test/cluster/.
+
+import { ItemReader, ItemWriter, recordOf } from '../../../core/failover/bridge-items.ts'
+import { SessionJournal } from '../../../core/failover/session-journal.ts'
+import type { BridgeMeta } from '../../../shared/bus/bridge-wire.ts'
+import { pack, unpack } from '../../../shared/bus/control.ts'
+import { Record } from '../../../shared/bus/wire.ts'
+
+export interface Item {
+  readonly request?: number
+  readonly said?: object
+  readonly record?: Buffer
+  readonly meta?: BridgeMeta
+}
+
+/** Sends in small pieces, so that every item is cut somewhere. */
+function send(to: ItemReader, type: number, { request = 0, said, record, meta }: Item): void {
+  const writer = new ItemWriter()
+  if (meta !== undefined) writer.meta(meta)
+  else if (record === undefined) writer.control(0, type, request, pack(said))
+  else writer.record(0, record)
+  const bytes = writer.take() as Buffer
+  for (let at = 0; at < bytes.length; at += 7) to.push(bytes.subarray(at, at + 7))
+}
+
+export function itemsOf(writer: ItemWriter): Item[] {
+  const items: Item[] = []
+  new ItemReader({
+    onRecord: (_shard, _type, record) => items.push({ record }),
+    onControl: (_shard, _type, request, payload) => items.push({ request, said: unpack(payload) }),
+    onMeta: (meta) => meta.meta !== 'alarms' && items.push({ meta }),
+  }).push(writer.take() ?? Buffer.alloc(0))
+  return items
+}
+
+export function withEntry(type: number, fields: number[], body: string): Item {
+  return {
+    record: Buffer.concat([
+      recordOf(type, [...fields, 0, 0, 2, 0, 0, body.length, 0]),
+      Buffer.from(`\0\0${body}`),
+    ]),
+  }
+}
+
+export interface Rig {
+  readonly journal: SessionJournal
+  readonly gateway: (item: Item) => void
+  readonly leader: (item: Item) => void
+  /** The gateway asks, and the leader answers. */
+  readonly call: (said: object, answer?: object) => void
+  /** Returns what the new leader gets after it has given this answer to each request of the journal. */
+  readonly takeOver: (answer?: object, onRequest?: (said: object) => void) => Item[]
+  /** What the last leader got before the gateway was allowed to go on. */
+  readonly restored: readonly object[]
+}
+
+/** A journal that knows connection 1 with channel 1. */
+export function rig(): Rig {
+  const journal = new SessionJournal(1, () => {})
+  let reader: ItemReader
+  const gateway = (item: Item): void => send(journal.fromGateway, Record.control, item)
+  const leader = (item: Item): void =>
+    send(reader, item.request ? Record.reply : Record.control, item)
+  const call = (said: object, answer: object = {}): void => {
+    gateway({ request: 9, said })
+    leader({ request: 9, said: answer })
+  }
+  const restored: object[] = []
+  const takeOver = (answer: object = {}, onRequest?: (said: object) => void): Item[] => {
+    journal.toLeader.take()
+    journal.toGateway.take()
+    restored.length = 0
+    reader = journal.attach((path) => path.replace('/leader', '/here'))
+    while (journal.isRestoring) {
+      for (const item of itemsOf(journal.toLeader)) {
+        restored.push(item.said ?? item)
+        if (item.request) leader({ ...item, said: answer })
+        if (item.said !== undefined) onRequest?.(item.said)
+      }
+    }
+    return itemsOf(journal.toLeader)
+  }
+  takeOver()
+  call({ op: 'openConnection', connection: 1 })
+  gateway({ said: { op: 'openChannel', connection: 1, channel: 1 } })
+  return { journal, gateway, leader, call, takeOver, restored }
+}
