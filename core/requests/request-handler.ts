@@ -189,15 +189,14 @@ export class RequestHandler {
    * Makes all shards restore their messages, when the metadata is applied. Only shard 0 does this.
    */
   recover(done: () => void): void {
-    let open = 2
-    const one = (): void => {
-      open--
-      if (open === 0) done()
+    const { peers } = this.state
+    const askPeers = (answered: () => void): void => {
+      this.peers.askAll(peers, { peer: 'recover' }, answered)
+      // The request is sent now, so that the other shards restore their messages at the same time.
+      for (const peer of peers) peer?.lane.flush()
     }
-    this.peers.askAll(this.state.peers, { peer: 'recover' }, one)
-    // The request is sent now, so that the other shards restore their messages at the same time.
-    for (const peer of this.state.peers) peer?.lane.flush()
-    this.restoreMessages(one)
+    const restoreOwn = (restored: () => void): void => this.restoreMessages(restored)
+    forAll([askPeers, restoreOwn], (begin, finished) => begin(finished), done)
   }
 
   /**

@@ -12,7 +12,7 @@ import type { RingReader, RingWriter } from '../../../shared/bus/ring.ts'
 import type { SlabReclaimer } from '../../../shared/bus/slab-reclaimer.ts'
 import type { SlabWriter } from '../../../shared/bus/slab-writer.ts'
 import { EntryFlag, entryWords, extentWords } from '../../../shared/bus/wire.ts'
-import { highWord, lowWord } from '../../../shared/bytes/words.ts'
+import { highWord, lowWord, numberAt } from '../../../shared/bytes/words.ts'
 import type { AliveSet } from '../../log/alive-set.ts'
 import type { BacklogOwner, Log, QueueLog, SomeSink } from '../../log/log.ts'
 import type { StreamLog, StreamOwner, StreamSettings } from '../../log/stream-log.ts'
@@ -501,9 +501,7 @@ export class WalLog implements Log, StreamAppender {
   }
 
   private settleFrom(): number {
-    const words = this.ring.words
-    const low = (words[this.openSettle + 2] as number) >>> 0
-    return low + (words[this.openSettle + 3] as number) * 0x100000000
+    return numberAt(this.ring.words, this.openSettle + 2)
   }
 
   private openNewSettle(queue: number, from: number, count: number): void {
