@@ -14,6 +14,7 @@ import { runLibrary } from './load/library-run.ts'
 import type { LoadOptions } from './load/options.ts'
 import { defaultLoadOptions } from './load/options.ts'
 import type { Broker } from './peers/broker.ts'
+import { exitOnSignals } from './peers/broker.ts'
 import { startLavinmq } from './peers/lavinmq.ts'
 import { startWarren } from './peers/warren.ts'
 import { median } from './runner/statistics.ts'
@@ -83,8 +84,7 @@ const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(load
 const unknown = names.find((name) => !(name in loads))
 if (unknown !== undefined) throw new Error(`${unknown} is none of ${Object.keys(loads).join(', ')}`)
 
-// The brokers are ended by handlers that run when this process exits.
-for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1))
+exitOnSignals()
 const folder = mkdtempSync(join(tmpdir(), 'warren-timeline-'))
 const brokers: Broker[] = []
 try {

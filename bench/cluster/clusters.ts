@@ -28,10 +28,11 @@ export async function startWarrenCluster(more: readonly string[]): Promise<Clust
   const names = hosts.map((host) => `bench@${host}`)
   const unused = Object.values(serviceListeners)
     .flat()
-    .filter(({ protocol }) => !['amqp', 'http', 'mqtt'].includes(protocol))
+    .filter(({ protocol }) => !['amqp', 'http', 'mqtt', 'stream'].includes(protocol))
   const nodes = await Promise.all(
     folders.map(async (folder, index) => {
-      const [port, managementPort, mqttPort] = [
+      const [port, managementPort, mqttPort, streamPort] = [
+        await freePort(),
         await freePort(),
         await freePort(),
         await freePort(),
@@ -45,6 +46,7 @@ export async function startWarrenCluster(more: readonly string[]): Promise<Clust
         `listeners.tcp.local=127.0.0.1:${port}`,
         `management.tcp.local=127.0.0.1:${managementPort}`,
         `mqtt.listeners.tcp.local=127.0.0.1:${mqttPort}`,
+        `stream.listeners.tcp.local=127.0.0.1:${streamPort}`,
         ...unused.map(({ key }) => `${key}=none`),
         ...more,
       ]
@@ -57,7 +59,7 @@ export async function startWarrenCluster(more: readonly string[]): Promise<Clust
         args: [main, 'start', '--data-dir', folder, ...settings.flatMap((each) => ['--set', each])],
         env: process.env,
         port,
-        ports: { managementPort, mqttPort },
+        ports: { managementPort, mqttPort, streamPort },
         readyTimeoutMs: 60_000,
         cleanUp: () => {
           killNats()

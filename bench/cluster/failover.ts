@@ -38,15 +38,18 @@ export async function measureFailover(
     for (let i = 0; i < count; i++) channel.sendToQueue(queue, body, { persistent: true })
     await channel.waitForConfirms()
   }
-  const before = other.megabytes()
+  const megabytes = (): string =>
+    [other, third].map((node) => node.megabytes()?.toFixed()).join(' and ')
+  const before = megabytes()
   for (let sent = 0; sent < backlog; sent += 5000) await publish(5000)
   // A cluster that has just recovered moves some leaders.
   for (const until = performance.now() + 3000; performance.now() < until; await sleep(10))
     await publish(1)
 
   if (backlog > 0) {
-    const [from, to] = [before, other.megabytes()].map((each) => each?.toFixed())
-    console.error(`${other.label}: with the backlog, a follower has grown from ${from} to ${to} MB`)
+    console.error(
+      `${other.label}: the follower with the publisher and the one without had ${before} MB, and with the backlog ${megabytes()} MB`,
+    )
   }
   const pid = leader.pid?.() as number
   if (machine) cluster.signalMachine(leader, signal)

@@ -7,6 +7,7 @@
 import { parseArgs } from 'node:util'
 import type { LoadOptions } from '../load/options.ts'
 import type { LoadResult } from '../load/result.ts'
+import { exitOnSignals } from '../peers/broker.ts'
 import { findRabbitmq } from '../peers/rabbitmq.ts'
 import { runLoad } from '../runner/run-load.ts'
 import { median, medianRatio } from '../runner/statistics.ts'
@@ -25,7 +26,7 @@ const { values } = parseArgs({
   },
 })
 
-/** The clients are on the node that leads their queue. */
+/** Unless `options` name another node, the clients are on the one that leads their queue. */
 async function load(cluster: Cluster, options: Partial<LoadOptions>): Promise<LoadResult> {
   const [leader] = await cluster.leaderFirst()
   const shape = { queueType: 'quorum', persistent: true, confirm: 1000, ack: '100', prefetch: 1000 }
@@ -36,6 +37,14 @@ async function load(cluster: Cluster, options: Partial<LoadOptions>): Promise<Lo
     seconds: Number(values.seconds),
     ...options,
   })
+}
+
+/** The nodes of RabbitMQ run without its plugin for streams here. */
+async function streamOnFollower(cluster: Cluster, consumers: number): Promise<number> {
+  const [, follower] = await cluster.leaderFirst()
+  if (follower?.target.streamPort === undefined) return Number.NaN
+  return (await load(cluster, { ...follower.target, mode: 'log', size: 1024, consumers }))
+    .deliveredPerS
 }
 
 const transient = { queueType: 'classic', persistent: false, size: 1024 }
@@ -50,6 +59,9 @@ const rows: Readonly<Record<string, (cluster: Cluster) => Promise<number>>> = {
     (await load(cluster, transient)).deliveredPerS,
   'transient 1 KiB in a classic queue, one confirm, p50, µs': async (cluster) =>
     (await load(cluster, { ...transient, confirm: 1 })).confirmUs?.p50 ?? Number.NaN,
+  'stream clients on a follower, 1 KiB, 1 reader, msg/s': (cluster) => streamOnFollower(cluster, 1),
+  'stream clients on a follower, 1 KiB, 20 readers, msg/s': (cluster) =>
+    streamOnFollower(cluster, 20),
   'failover, process killed, ms': (cluster) => measureFailover(cluster, { signal: 'SIGKILL' }),
   'failover, machine frozen, ms': (cluster) =>
     measureFailover(cluster, { signal: 'SIGSTOP', machine: true }),
@@ -65,7 +77,7 @@ const rows: Readonly<Record<string, (cluster: Cluster) => Promise<number>>> = {
 
 // Each node has handlers that end it with this process.
 process.setMaxListeners(30)
-for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1))
+exitOnSignals()
 const rabbitmq = values.alone ? undefined : findRabbitmq(process.env)
 const clusters = await Promise.all([
   startWarrenCluster(values.set),

@@ -56,6 +56,11 @@ export function guestOn(host: string, port: number): Target {
   return { host, port, user: 'guest', password: 'guest', vhost: '/' }
 }
 
+/** Makes this process exit at Ctrl-C or SIGTERM, so that the handlers run which end its brokers. */
+export function exitOnSignals(): void {
+  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1))
+}
+
 /** Starts the process and waits until a client can open a connection. */
 export async function launchBroker(launch: Launch): Promise<Broker> {
   const launched = new LaunchedBroker(launch)
