@@ -1,9 +1,10 @@
 // A gateway that dies takes its connections with it and nothing else.
 
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import type { Broker } from '../support/broker.ts'
 import { accepts, externalBroker, startWarren } from '../support/broker.ts'
 import { Clients, consume, drain, send } from '../support/clients.ts'
+import { HttpApi } from '../support/http-api.ts'
 import { canInspectProcesses, childrenOf } from '../support/process-tree.ts'
 import { eventually } from '../support/wait.ts'
 
@@ -75,5 +76,23 @@ suite.each([['1'], ['3']])('gateway process, shards=%s', (shards) => {
         () => false,
       ),
     )
+  })
+})
+
+suite('a gateway process that hangs', () => {
+  it('is named among the problems of the node, until it goes on', async () => {
+    const broker = await startWarren({
+      listen: ['http'],
+      settings: ['gateways.amqp.isolation=process'],
+    })
+    onTestFinished(() => broker.stop())
+    const isNamed = async (): Promise<boolean> =>
+      JSON.stringify((await new HttpApi(broker).get('/problems')).body).includes(
+        'node_unresponsive',
+      )
+    const pid = childrenOf(broker.process?.pid ?? 0)[0] as number
+    process.kill(pid, 'SIGSTOP')
+    await eventually('it is named', isNamed).finally(() => process.kill(pid, 'SIGCONT'))
+    await eventually('it is no longer named', async () => !(await isNamed()))
   })
 })
