@@ -60,7 +60,7 @@ export interface BusHost {
   readonly peer?: Pick<Peer, 'name'>
   describe?(): SocketFacts
   /** Lifts the limits that the host has for strangers. */
-  onLoggedIn?(): void
+  onLoggedIn?(user: string): void
   /** See `SessionHost`. Without it, the exception ends the thread. */
   onFault?(error: unknown): void
 }
@@ -226,7 +226,7 @@ export class BusConnection implements ConnectionListener, Describable {
     this.vhost = vhost
     this.clientId = clientId
     this.opening = true
-    this.host.onLoggedIn?.()
+    this.host.onLoggedIn?.(user)
     const opened = this.awaiting((answer: Answer<'openConnection'>) => {
       if (answer.error === undefined) {
         this.vhostId = answer.vhostId

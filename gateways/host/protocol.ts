@@ -100,7 +100,7 @@ export interface SessionHost extends Clock {
   /** What operators are told of the socket. Hosts in tests may tell nothing. */
   describe?(): SocketFacts
   /** Lifts the limits for clients that have not logged in. `BusConnection.open` calls it. */
-  onLoggedIn?(): void
+  onLoggedIn?(user: string): void
   /**
    * Calls `resume` at that time (on the clock of `now`) if the session is `blocked`, even if
    * nothing has come from the bus.

@@ -5,7 +5,8 @@
 // or a thousand tiny records, over all of them at once. But that work shows afterwards, as a new secret, an
 // error or a decrypted record. After some of it in one round, the sockets of all clients that have not logged
 // in are no longer read, and go on when the thread has time for them. A client that has logged in is held
-// only for its own records. One of HTTPS logs in with each request, so its socket stays that of a stranger.
+// for its own records, and for very many of other clients of the same user. One of HTTPS logs in with each
+// request, so its socket stays that of a stranger.
 //
 // This uses `reading`, `readStop` and `readStart` of a socket's handle and `_parent` of a TLS socket. They are
 // not documented, but the same in Node.js 20 to 26.
@@ -18,11 +19,17 @@ import type { Pace } from './admission.ts'
 export const handshakesPerRound = 4
 /** Each takes about 5 microseconds, however small it is. */
 export const recordsPerRound = 128
+/**
+ * All sockets of a user are held when they have had so many records beyond `recordsPerRound` each, and so many
+ * more for each socket. To hold one costs as much as two records, which must not be most of a busy user's round.
+ */
+export const excessRecordsPerUser = 2048
+export const excessRecordsPerSocket = 8
 /** A client of TLS 1.3 may change its key, and usually does so after gigabytes. */
 export const keyUpdatesMax = 16
 const keyUpdateMs = 1000
 
-/** A transport emits this on its socket. */
+/** A transport emits this on its socket, with the name of the user. */
 export const loggedInEvent = 'warren:loggedIn'
 
 interface Internals {
@@ -37,30 +44,35 @@ export function limitTls(server: Server, pace: Pace, onAbuse: (socket: Socket) =
   const keyUpdates = new WeakMap<TLSSocket, TokenBucket>()
 
   const onHandshakeStep = (secure: TLSSocket): void => {
-    if (round.countHandshake(secure) >= handshakesPerRound) holds.holdStrangers()
+    if (round.countHandshake(secure) >= handshakesPerRound) holds.holdAll(holds.strangers)
   }
   const onKeyUpdate = (secure: TLSSocket): void => {
     const bucket = keyUpdates.get(secure) ?? new TokenBucket(keyUpdatesMax, keyUpdateMs)
     keyUpdates.set(secure, bucket)
     if (secure.destroyed || bucket.take(performance.now())) return
-    holds.holdStrangers()
+    holds.holdAll(holds.strangers)
     onAbuse(secure)
     secure.destroy()
+  }
+  const onRecord = (socket: Socket): void => {
+    const group = holds.groupOf(socket)
+    if (group === undefined) return
+    const areStrangers = group === holds.strangers
+    if (round.countRecord(areStrangers ? group : socket) < recordsPerRound) return
+    holds.hold(socket)
+    const excessMax = excessRecordsPerUser + excessRecordsPerSocket * group.size
+    if (areStrangers || round.countRecord(group) >= excessMax) holds.holdAll(group)
   }
   const watchRecords = (secure: TLSSocket, socket: Socket): void => {
     // A paused socket emits nothing, but its records are decrypted until its buffer is full.
     const push = secure.push.bind(secure)
     secure.push = (chunk) => {
-      const isStranger = holds.isStranger(socket)
-      if (round.countRecord(isStranger ? server : socket) >= recordsPerRound) {
-        holds.hold(socket)
-        if (isStranger) holds.holdStrangers()
-      }
+      onRecord(socket)
       return push(chunk)
     }
     // Without a listener, the parser of HTTP would get the records directly.
     secure.prependListener('data', () => {})
-    secure.once(loggedInEvent, () => holds.removeStranger(socket))
+    secure.once(loggedInEvent, (user: string) => holds.onLoggedIn(socket, user))
   }
 
   server.on('connection', (socket: Socket) => holds.addStranger(socket))
@@ -102,40 +114,57 @@ class Round {
   }
 }
 
+/** The sockets of one user, or those of all strangers. */
+class Group {
+  readonly user: string | undefined
+  readonly reading = new Set<Socket>()
+  /** This includes the sockets that are held. */
+  size = 0
+
+  constructor(user?: string) {
+    this.user = user
+  }
+}
+
 /** Stops reading the TCP sockets below TLS, and goes on with each in a step of its own. */
 class Holds {
+  readonly strangers = new Group()
   private readonly pace: Pace
-  private readonly strangers = new WeakSet<Socket>()
-  private readonly strangersReading = new Set<Socket>()
+  private readonly users = new Map<string, Group>()
+  private readonly groups = new WeakMap<Socket, Group>()
   private readonly held = new WeakSet<Socket>()
 
   constructor(pace: Pace) {
     this.pace = pace
   }
 
+  /** Undefined if the socket is closed. */
+  groupOf(socket: Socket): Group | undefined {
+    return this.groups.get(socket)
+  }
+
   addStranger(socket: Socket): void {
-    this.strangers.add(socket)
-    this.strangersReading.add(socket.once('close', () => this.removeStranger(socket)))
+    this.join(socket, this.strangers)
+    socket.once('close', () => this.leave(socket))
   }
 
-  isStranger(socket: Socket): boolean {
-    return this.strangers.has(socket)
+  onLoggedIn(socket: Socket, user: string): void {
+    if (this.groupOf(socket) === undefined) return
+    this.leave(socket)
+    const group = this.users.get(user) ?? new Group(user)
+    this.users.set(user, group)
+    this.join(socket, group)
   }
 
-  removeStranger(socket: Socket): void {
-    this.strangers.delete(socket)
-    this.strangersReading.delete(socket)
-  }
-
-  holdStrangers(): void {
-    for (const socket of this.strangersReading) this.hold(socket)
+  holdAll({ reading }: Group): void {
+    for (const socket of reading) this.hold(socket)
   }
 
   hold(socket: Socket): void {
     handleOf(socket)?.readStop()
     if (this.held.has(socket)) return
     this.held.add(socket)
-    this.strangersReading.delete(socket)
+    this.groupOf(socket)?.reading.delete(socket)
     // `pace` might run the step at once, and libuv would then go on reading in this round.
     setImmediate(this.pace, 'read', () => this.release(socket))
   }
@@ -146,7 +175,21 @@ class Holds {
     // The TLS socket may have stopped reading by itself, because its buffer is full.
     const handle = handleOf(socket)
     if (handle?.reading === true) handle.readStart()
-    if (this.isStranger(socket)) this.strangersReading.add(socket)
+    this.groupOf(socket)?.reading.add(socket)
+  }
+
+  private join(socket: Socket, group: Group): void {
+    this.groups.set(socket, group)
+    group.size++
+    if (!this.held.has(socket)) group.reading.add(socket)
+  }
+
+  private leave(socket: Socket): void {
+    const group = this.groupOf(socket)
+    if (group === undefined) return
+    this.groups.delete(socket)
+    group.reading.delete(socket)
+    if (--group.size === 0 && group.user !== undefined) this.users.delete(group.user)
   }
 }
 

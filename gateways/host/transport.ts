@@ -50,7 +50,7 @@ export interface Transport {
   /** Called about twice a second while the connection is open. */
   onTick(now: number): void
   /** The client has logged in, so the limits for strangers no longer hold. */
-  onLoggedIn?(): void
+  onLoggedIn?(user: string): void
   describe(): TransportFacts
 }
 
@@ -155,8 +155,8 @@ export class SocketTransport implements Transport {
     // Sockets need no regular checks.
   }
 
-  onLoggedIn(): void {
-    this.socket.emit(loggedInEvent)
+  onLoggedIn(user: string): void {
+    this.socket.emit(loggedInEvent, user)
   }
 
   describe(): TransportFacts {

@@ -152,8 +152,8 @@ export class WebSocketTransport implements Transport {
     if (this.reads !== undefined) process.nextTick(this.reads.proceed)
   }
 
-  onLoggedIn(): void {
-    this.socket.emit(loggedInEvent)
+  onLoggedIn(user: string): void {
+    this.socket.emit(loggedInEvent, user)
     this.reads?.onLoggedIn()
   }
 

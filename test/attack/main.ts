@@ -18,6 +18,7 @@ import {
   emptyFrames,
   halfOpenSockets,
   hugeFrames,
+  recordsOfUser,
   slowSockets,
   tlsRecords,
 } from './sockets.ts'
@@ -30,6 +31,7 @@ const attacks: Readonly<Record<string, Attack>> = {
   'huge-frames': hugeFrames,
   tls: brokenTls,
   'tls-records': tlsRecords,
+  'user-records': recordsOfUser,
   'empty-frames': emptyFrames,
   bursts,
   logins: wrongLogins,

@@ -186,19 +186,34 @@ export const bursts: Attack = async (target) => {
 export const tlsRecords: Attack = async (target) => {
   const bytes = Buffer.concat([PROTOCOL_HEADER, hex('01 0000 00000fff'), Buffer.alloc(1000)])
   const count = 100
-  for (const prepare of [
-    (socket: Socket) => tinyRecords(socket, bytes),
-    (socket: Socket) => keyUpdates(socket, 1000),
-  ]) {
-    const sockets = Array.from({ length: count }, () => target.dial('amqp/ssl'))
-    const records = await Promise.all(sockets.map(prepare))
-    await Promise.all(
-      sockets.map(
-        (socket, i) => new Promise((done) => socket.end(records[i] as Buffer).on('close', done)),
-      ),
-    )
-  }
+  await sendAtOnce(target, count, (socket) => tinyRecords(socket, bytes))
+  await sendAtOnce(target, count, (socket) => keyUpdates(socket, 1000))
   return `${count} sockets that each send ${bytes.length} TLS records at one moment, and then 1000 key updates`
+}
+
+/** The same records from a user, who sends heartbeats in them. */
+export const recordsOfUser: Attack = async (target) => {
+  const heartbeats = Buffer.alloc(2000, hex('08 0000 00000000 ce'))
+  const count = 200
+  await sendAtOnce(target, count, (socket) =>
+    tinyRecords(socket, heartbeats, Buffer.concat(amqp091.login)),
+  )
+  return `${count} connections of a user that each send ${heartbeats.length} TLS records at one moment`
+}
+
+/** Opens sockets to the listener for TLS. When all are prepared, each sends what `prepare` has returned. */
+async function sendAtOnce(
+  target: Target,
+  count: number,
+  prepare: (socket: Socket) => Promise<Buffer>,
+): Promise<void> {
+  const sockets = Array.from({ length: count }, () => target.dial('amqp/ssl'))
+  const records = await Promise.all(sockets.map(prepare))
+  await Promise.all(
+    sockets.map(
+      (socket, i) => new Promise((done) => socket.end(records[i] as Buffer).on('close', done)),
+    ),
+  )
 }
 
 /** Logs in over many WebSockets, and then sends empty frames over all of them at once. */

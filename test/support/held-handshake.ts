@@ -33,8 +33,10 @@ export function lastFlight(socket: Socket, maxVersion: SecureVersion): Promise<B
   })
 }
 
-/** Completes a handshake over `socket`, and returns `bytes` in a record each instead of sending them. */
-export async function tinyRecords(socket: Socket, bytes: Buffer): Promise<Buffer> {
+/**
+ * Completes a handshake over `socket` and sends `first`. Returns `bytes` in a record each instead of sending them.
+ */
+export async function tinyRecords(socket: Socket, bytes: Buffer, first?: Buffer): Promise<Buffer> {
   let held: Buffer[] | undefined
   const wire = tapped(socket, (chunk, done) => {
     if (held === undefined) socket.write(chunk)
@@ -43,6 +45,7 @@ export async function tinyRecords(socket: Socket, bytes: Buffer): Promise<Buffer
   })
   const secure = connect({ socket: wire, maxVersion: 'TLSv1.2', rejectUnauthorized: false })
   await once(secure, 'secureConnect')
+  if (first !== undefined) await new Promise((done) => secure.write(first, done))
   held = []
   secure.on('error', () => {})
   for (const byte of bytes) await new Promise((done) => secure.write(Buffer.of(byte), done))

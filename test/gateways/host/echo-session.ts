@@ -27,7 +27,7 @@ export class EchoSession implements Session {
 
   onBytes(chunk: Buffer): void {
     if (this.blocked) throw new Error('called while blocked')
-    this.host.onLoggedIn?.()
+    this.host.onLoggedIn?.('kim')
     this.received.push(Buffer.from(chunk))
     if (chunk.includes('GARBAGE')) throw new DecodeError(501, 'garbage')
     if (chunk.includes('QUIT')) this.host.end()

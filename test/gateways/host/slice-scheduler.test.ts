@@ -164,7 +164,7 @@ describe('a large read beside an interactive client', () => {
       return before === 1
     }
     for (let i = 0; i < 10; i++) expect(await isAtOnce()).toBe(false)
-    connection.onLoggedIn()
+    connection.onLoggedIn('kim')
     expect(await isAtOnce()).toBe(true)
   })
 

@@ -18,10 +18,12 @@ import type { Pace } from '../../../gateways/host/admission.ts'
 import type { ListenerPlan } from '../../../gateways/host/listener-plan.ts'
 import { planListeners } from '../../../gateways/host/listener-plan.ts'
 import {
+  excessRecordsPerUser,
   handshakesPerRound,
   keyUpdatesMax,
   recordsPerRound,
 } from '../../../gateways/host/tls-limits.ts'
+import type { Log } from '../../../shared/log.ts'
 import { createLog } from '../../../shared/log.ts'
 import { makeCertificates } from '../../support/certificates.ts'
 import { clientHello, keyUpdates, lastFlight, tinyRecords } from '../../support/held-handshake.ts'
@@ -44,8 +46,12 @@ const tls = [
 ]
 const mixed = [...tls, 'ssl_options.allow_plain_ports.1=0']
 
-const lines: string[] = []
-const log = createLog((_, msg, fields) => lines.push(`${msg} ${fields?.['reason']}`))
+let lines: string[] = []
+/** Writes to the lines of this test only. Sockets that it leaves behind time out during a later one. */
+function newLog(): Log {
+  const own = lines
+  return createLog((_, msg, fields) => own.push(`${msg} ${fields?.['reason']}`))
+}
 const sockets: Socket[] = []
 /** While there is such a list, the steps of handshakes wait in it. */
 let steps: { readonly kind: string; readonly step: () => void }[] | undefined
@@ -53,17 +59,18 @@ const pace: Pace = (kind, step) =>
   steps && kind !== 'accept' ? steps.push({ kind, step }) : step()
 let served = 0
 let received = 0
-let areLoggedIn = false
+/** The user that clients log in as, if they do. */
+let user: string | undefined
 let listener: Listener
 
 afterEach(() => {
   listener.close()
   for (const socket of sockets.splice(0)) socket.destroy()
-  lines.length = 0
+  lines = []
   steps = undefined
   served = 0
   received = 0
-  areLoggedIn = false
+  user = undefined
 })
 
 afterAll(() => {
@@ -91,9 +98,9 @@ async function listen(...set: string[]): Promise<void> {
       onError: ignore,
       onClose: ignore,
     })
-    if (areLoggedIn) setImmediate(() => transport.onLoggedIn?.())
+    if (user !== undefined) setImmediate((name) => transport.onLoggedIn?.(name), user)
   }
-  const opened = await openListeners(planOf(set), log, serve, pace)
+  const opened = await openListeners(planOf(set), newLog(), serve, pace)
   listener = opened[0] as Listener
 }
 
@@ -192,7 +199,7 @@ describe('a TLS listener', () => {
 
   test('serves HTTP and HTTPS on one port, and closes requests that stall', async () => {
     const plan = planOf([...mixed, 'management.tcp.request_timeout=100'])
-    const opened = await openHttpListeners(plan, log, (_, response) => response.end())
+    const opened = await openHttpListeners(plan, newLog(), (_, response) => response.end())
     listener = opened[0] as Listener
     for (const open of [dial, dialTls]) {
       await eventually('an answer', async () =>
@@ -310,7 +317,7 @@ describe('the records of a TLS listener', () => {
   })
 
   test('hold up only their own client once it has logged in', async () => {
-    areLoggedIn = true
+    user = 'kim'
     await listen(...tls)
     const other = dialTls()
     await ask(other)
@@ -318,6 +325,20 @@ describe('the records of a TLS listener', () => {
     expect(await ask(other)).toBe('hi tls')
     expect(received).toBeLessThan(count)
     await takeSteps(count + 'hihi'.length)
+  })
+
+  test('hold up all clients of a user who sends very many at once, and no other user', async () => {
+    user = 'kim'
+    await listen(...tls)
+    const other = dialTls()
+    await ask(other)
+    user = 'mallory'
+    const clientCount = 6
+    await sendTinyRecords(clientCount)
+    expect(await ask(other)).toBe('hi tls')
+    // OpenSSL takes all records of the read in which the limit is reached.
+    expect(received).toBeLessThan(excessRecordsPerUser + 2 * count)
+    await takeSteps(clientCount * count + 'hihi'.length)
   })
 
   test('may change the key now and then, but a flood of that closes the connection', async () => {

@@ -132,7 +132,7 @@ describe('a WebSocket', () => {
     witness.socket.send('x')
     await eventually('the echo', () => witness.text() === 'x')
     expect(bytesRead()).toBeLessThan(400_000)
-    host.onLoggedIn?.()
+    host.onLoggedIn?.('kim')
     await eventually('the message', () => received.length > 0)
   })
 
