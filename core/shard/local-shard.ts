@@ -34,6 +34,10 @@ class LocalShardRunner implements LocalShard {
     return this.gatewayBell.seen() !== this.seen
   }
 
+  isPaused(): boolean {
+    return this.runner.isPaused
+  }
+
   turn(): boolean {
     if (!this.runner.running) return false
     this.seen = this.gatewayBell.seen()

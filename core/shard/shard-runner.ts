@@ -107,6 +107,11 @@ export class ShardRunner {
     return busy
   }
 
+  /** See LocalShard. */
+  get isPaused(): boolean {
+    return this.shard.isPaused
+  }
+
   /** After how many milliseconds the shard needs a turn, if nobody rings before. */
   restMs(): number {
     const due = this.shard.deadline()

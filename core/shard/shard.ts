@@ -300,6 +300,11 @@ export class Shard {
     return this.finishing ? due : Math.min(due, timers.deadline())
   }
 
+  /** Whether backlogs wait for other clients (see FanOutScheduler). */
+  get isPaused(): boolean {
+    return this.fanOuts.deadline() !== Number.POSITIVE_INFINITY
+  }
+
   /** Called when the node stops. From now on the shard only ends what it has begun with other shards. */
   finish(): void {
     this.finishing = true

@@ -108,6 +108,11 @@ export class TurnLoop {
     })
   }
 
+  /** Whether bulk work of this thread waits for eager clients. */
+  isBulkPaused(): boolean {
+    return this.slices.isPaused || this.localShard?.isPaused() === true
+  }
+
   isSlicing(): boolean {
     return this.slices.isSlicing(this.now)
   }

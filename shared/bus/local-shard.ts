@@ -5,6 +5,8 @@ import type { LocalShardStart } from './mail.ts'
 export interface LocalShard {
   /** Whether the gateway has sent something since the last turn. */
   isAsked(): boolean
+  /** Whether its bulk work waits, so that other clients have the thread to themselves. */
+  isPaused(): boolean
   /** Gives the shard a turn. True if the next one should follow soon, since it may find more. */
   turn(): boolean
   /** The shard calls this when it needs a turn, because time has passed. */
