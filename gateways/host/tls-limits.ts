@@ -23,8 +23,8 @@ export const recordsPerRound = 128
  * All sockets of a user are held when they have had so many records beyond `recordsPerRound` each, and so many
  * more for each socket. To hold one costs as much as two records, which must not be most of a busy user's round.
  */
-export const excessRecordsPerUser = 2048
-export const excessRecordsPerSocket = 8
+const excessRecordsPerUser = 2048
+const excessRecordsPerSocket = 8
 /** A client of TLS 1.3 may change its key, and usually does so after gigabytes. */
 export const keyUpdatesMax = 16
 const keyUpdateMs = 1000
@@ -133,6 +133,9 @@ class Holds {
   private readonly users = new Map<string, Group>()
   private readonly groups = new WeakMap<Socket, Group>()
   private readonly held = new WeakSet<Socket>()
+  /** Those that were held in this round: for the records of others, and for their own. */
+  private readonly passedOver: Socket[] = []
+  private readonly served: Socket[] = []
 
   constructor(pace: Pace) {
     this.pace = pace
@@ -156,17 +159,29 @@ class Holds {
     this.join(socket, group)
   }
 
-  holdAll({ reading }: Group): void {
-    for (const socket of reading) this.hold(socket)
+  /** Holds a socket for its own records. */
+  hold(socket: Socket): void {
+    this.stop(socket, this.served)
   }
 
-  hold(socket: Socket): void {
+  holdAll({ reading }: Group): void {
+    for (const socket of reading) this.stop(socket, this.passedOver)
+  }
+
+  private stop(socket: Socket, list: Socket[]): void {
     handleOf(socket)?.readStop()
     if (this.held.has(socket)) return
     this.held.add(socket)
     this.groupOf(socket)?.reading.delete(socket)
-    // `pace` might run the step at once, and libuv would then go on reading in this round.
-    setImmediate(this.pace, 'read', () => this.release(socket))
+    // `pace` might run a step at once, and libuv would then go on reading in this round.
+    if (this.passedOver.length + this.served.length === 0) setImmediate(this.planReleases)
+    list.push(socket)
+  }
+
+  /** Sockets are read in the order of their release, so the same ones must not be first again. */
+  private readonly planReleases = (): void => {
+    for (const socket of [...this.passedOver.splice(0), ...this.served.splice(0)])
+      this.pace('read', () => this.release(socket))
   }
 
   private release(socket: Socket): void {

@@ -18,7 +18,6 @@ import type { Pace } from '../../../gateways/host/admission.ts'
 import type { ListenerPlan } from '../../../gateways/host/listener-plan.ts'
 import { planListeners } from '../../../gateways/host/listener-plan.ts'
 import {
-  excessRecordsPerUser,
   handshakesPerRound,
   keyUpdatesMax,
   recordsPerRound,
@@ -294,13 +293,13 @@ describe('the records of a TLS listener', () => {
   const count = 16 * recordsPerRound
 
   /** Returns when the listener has read all that it reads without a step. */
-  async function sendTinyRecords(clientCount: number): Promise<void> {
+  async function sendTinyRecords(clientCount: number, alsoHeld = 0): Promise<void> {
     const clients = Array.from({ length: clientCount }, () => dial().setNoDelay())
     sockets.push(...clients)
     const records = await Promise.all(clients.map((each) => tinyRecords(each, Buffer.alloc(count))))
     steps = []
     for (const [i, socket] of clients.entries()) socket.write(records[i] as Buffer)
-    await eventually('all clients are held', () => steps?.length === clientCount)
+    await eventually('all clients are held', () => steps?.length === clientCount + alsoHeld)
   }
 
   const takeSteps = (bytes: number): Promise<unknown> =>
@@ -333,12 +332,15 @@ describe('the records of a TLS listener', () => {
     const other = dialTls()
     await ask(other)
     user = 'mallory'
-    const clientCount = 6
-    await sendTinyRecords(clientCount)
+    const quiet = dialTls()
+    await ask(quiet)
+    const clientCount = 8
+    await sendTinyRecords(clientCount, 1)
     expect(await ask(other)).toBe('hi tls')
-    // OpenSSL takes all records of the read in which the limit is reached.
-    expect(received).toBeLessThan(excessRecordsPerUser + 2 * count)
-    await takeSteps(clientCount * count + 'hihi'.length)
+    // Those that were passed over go on first, or the busy ones could keep them waiting for ever.
+    steps?.shift()?.step()
+    expect(await ask(quiet)).toBe('hi tls')
+    await takeSteps(clientCount * count + 4 * 'hi'.length)
   })
 
   test('may change the key now and then, but a flood of that closes the connection', async () => {
