@@ -13,6 +13,9 @@ const importedByNode = /^(?!.*node_modules).*(?<!\.test)\.ts$/
 // With this variable, each of the hundreds of processes that tests start would first parse all root
 // certificates, which takes longer than the start of Node.js itself. Tests bring their own certificates.
 delete process.env['NODE_EXTRA_CA_CERTS']
+// Brokers warn of variables that are no settings, and some tests compare all that a broker prints.
+for (const name of Object.keys(process.env))
+  if (name.startsWith('WARREN_BENCH_')) delete process.env[name]
 
 const v8Flags = [...lessBackgroundWork, '--min-semi-space-size=32', '--max-semi-space-size=32']
 

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import type { Broker } from '../support/broker.ts'
 import { startWarren } from '../support/broker.ts'
-import { Clients, drain } from '../support/clients.ts'
+import { Clients, consume } from '../support/clients.ts'
 import { eventually } from '../support/wait.ts'
 
 const dataDir = mkdtempSync(join(tmpdir(), 'warren-stop-'))
@@ -59,11 +59,10 @@ test('delivers delayed messages and dead letters once', async () => {
   const second = await start()
   const reader = await new Clients(second).channel()
   for (const queue of queues) {
-    const bodies: string[] = []
-    await eventually(`${queue} has them all`, async () => {
-      bodies.push(...(await drain(reader, queue)))
-      return bodies.length >= sent.length
-    })
-    expect(bodies.sort()).toEqual([...sent].sort())
+    const inbox = await consume(reader, queue, { noAck: true })
+    await inbox.bodies(sent.length)
+    // This is answered behind any further delivery.
+    await reader.checkQueue(queue)
+    expect((await inbox.bodies(sent.length)).sort()).toEqual([...sent].sort())
   }
 })
