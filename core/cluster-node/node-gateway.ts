@@ -174,7 +174,7 @@ export class NodeGateway {
     if (this.replicaStalled.observe(isWaiting, performance.now()) <= replicaWaitMs)
       return this.flush()
     const why = 'its copy of the data is behind and does not advance'
-    this.parts.log.warn(`clients that read streams are disconnected: ${why}`)
+    this.parts.log.warn(`this node cannot serve streams, and closes their readers: ${why}`)
     this.closeStreamReaders(why)
   }
 
