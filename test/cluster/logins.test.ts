@@ -6,6 +6,7 @@ import { connect } from 'amqplib'
 import { expect, onTestFinished, test } from 'vitest'
 import { startIdentityProvider } from '../../bench/logins/identity-provider.ts'
 import { entriesOf, startTestDirectory, withVariables } from '../support/directory.ts'
+import { Command, oneMessage, StreamPeer, text, u8, u16, u32 } from '../support/stream-peer.ts'
 import type { TestNode } from './cluster.ts'
 import { CLUSTER_PATIENCE_MS, TestCluster } from './cluster.ts'
 
@@ -94,7 +95,19 @@ test.runIf(process.env['CLUSTER_LONG'])(
     await expect(declare(followers[0], 'bob', 'secret', 'bob-q')).rejects.toThrow('403')
     await audited(leader, { event: 'throttle', user: 'bob', address })
 
+    // The new leader has none of the directory's answers, and this client's message comes before it could ask.
+    const { host, ports } = followers[0]
+    const peer = await StreamPeer.login(ports.stream, 'ada', 0, 'secret', host)
+    onTestFinished(() => peer.end())
+    const [id, stream, fromFirst] = [u8(1), text('ada-stream'), u16(1)]
+    await peer.call(Command.create, stream, u32(0))
+    await peer.call(Command.declarePublisher, id, text(''), stream)
+    await peer.call(Command.subscribe, id, stream, fromFirst, u16(10), u32(0))
+
     await leader.killMachine()
+    peer.send(Command.publish, oneMessage(1, 0, 'x'))
     await useAll(await cluster.healthy(followers))
+    await peer.next(Command.confirm)
+    await peer.next(Command.deliver)
   },
 )
