@@ -1,0 +1,49 @@
+// A node whose replica does not advance cannot serve readers of streams, and has to say so.
+
+import { expect, onTestFinished, test } from 'vitest'
+import { Command, StreamPeer, text, u8, u16, u32 } from '../support/stream-peer.ts'
+import { CLUSTER_PATIENCE_MS, TestCluster } from './cluster.ts'
+import { connectAmqp } from './publishers.ts'
+
+test.runIf(process.env['CLUSTER_LONG'])(
+  'readers of the stream protocol are closed, other clients go on, and all can be read afterwards',
+  { timeout: 3 * CLUSTER_PATIENCE_MS },
+  async () => {
+    const [cluster, life] = [new TestCluster(), new AbortController()]
+    onTestFinished(() => {
+      life.abort()
+      return cluster.remove()
+    })
+    await cluster.plan({ settings: ['cluster.failure_timeout=5s'] })
+    await cluster.start()
+    const [, follower] = await cluster.healthy()
+    const channel = await (await connectAmqp(follower.url, life)).createConfirmChannel()
+    await channel.assertQueue('log', { arguments: { 'x-queue-type': 'stream' } })
+    const publish = (body: string): Promise<void> => {
+      channel.sendToQueue('log', Buffer.from(body))
+      return channel.waitForConfirms()
+    }
+    const read = async (): Promise<StreamPeer> => {
+      const peer = await StreamPeer.login(follower.ports.stream)
+      const fromFirst = u16(1)
+      await peer.call(Command.subscribe, u8(1), text('log'), fromFirst, u16(10), u32(0))
+      return peer
+    }
+    const reader = await read()
+
+    // The node starts its nats-server again when that does not answer.
+    const freezing = setInterval(() => follower.signalNats('SIGSTOP'), 20)
+    onTestFinished(() => clearInterval(freezing))
+    follower.signalNats('SIGSTOP')
+    await publish('unseen')
+    await cluster.until('the reader is closed', () => reader.closed)
+    await cluster.until('the log says why', () => follower.output.includes('cannot serve streams'))
+    expect(reader.frames).toEqual([])
+    await publish('still confirmed')
+
+    clearInterval(freezing)
+    follower.signalNats('SIGCONT')
+    await cluster.healthy()
+    expect(String((await (await read()).next(Command.deliver)).body)).toContain('unseen')
+  },
+)
