@@ -5,7 +5,8 @@
 // all reads are small and quickly follow a write to the same client. Idle, distant and bulk clients never
 // cause it, and it stops when clients are slow because processors are short.
 //
-// It also polls while bulk work is paused for a quick client (see SliceScheduler), whatever the other reads were.
+// It also polls while bulk work is paused for a quick client (see SliceScheduler, and FanOutScheduler of a
+// shard on this thread), whatever the other reads were.
 //
 // After a read from a quick client it polls the bus in the same way, while nearly all answers come soon. They
 // do if the client waits for a fast disk.

@@ -90,8 +90,9 @@ test('a backlog rests only while others are active', () => {
   turn()
   expect([wide.confirmed, other.confirmed]).toEqual([perTurn, 1])
   expect(node.shard(0).deadline()).toBe(node.now + 2)
+  expect(node.shard(0).isPaused).toBe(true)
   node.pass(2)
-  expect(wide.confirmed).toBe(burst)
+  expect([wide.confirmed, node.shard(0).isPaused]).toEqual([burst, false])
 })
 
 test('the backlog of a gateway that has crashed is dropped', () => {

@@ -108,7 +108,7 @@ describe('a shard on the thread of the sockets', () => {
       turns++
       return false
     }
-    const shard = { isAsked: () => isAsked, turn, onDue: () => {} }
+    const shard = { isAsked: () => isAsked, isPaused: (): boolean => false, turn, onDue: () => {} }
     const loop = new TurnLoop(new GatewayPort(start), systemTime, shard)
     const read = (isAwaited: boolean): number => {
       loop.begin()
@@ -117,7 +117,7 @@ describe('a shard on the thread of the sockets', () => {
       loop.afterRead(isAwaited)
       return turns
     }
-    return { loop, read, bell: new Doorbell(start.bell), turns: () => turns }
+    return { loop, read, shard, bell: new Doorbell(start.bell), turns: () => turns }
   }
 
   test('serves a single client that waits at once, and several clients together', async () => {
@@ -128,6 +128,13 @@ describe('a shard on the thread of the sockets', () => {
       await nextRound()
     }
     expect(rounds).toEqual([[1], [1], [3, 3, 3], [4, 4], [5], [7]])
+  })
+
+  test('counts as paused bulk work while its backlogs rest', () => {
+    const { loop, shard } = newThread()
+    expect(loop.isBulkPaused()).toBe(false)
+    shard.isPaused = () => true
+    expect(loop.isBulkPaused()).toBe(true)
   })
 
   test('gets a turn from a poll of the bus only if another thread has sent something', () => {
