@@ -266,6 +266,7 @@ export class Subscribing {
   private add(subscription: Subscription, done: Reply): void {
     const { client } = this
     const old = client.subscriptions.byName.get(subscription.name)
+    const hadQueue = this.hasQueue
     const finish = (reason: number): void => {
       if (reason >= Reason.unspecified) return done(reason)
       this.replace(old, subscription)
@@ -280,6 +281,8 @@ export class Subscribing {
       // The subscription had a QoS above 0 and has it no longer, so the queue need not get its
       // messages any more.
       if (wasQueued && subscription.qos === 0) this.unbind(subscription.filter, saved)
+      // The disk is waited for only now, since a delivery that matches no subscription is dropped.
+      else if (this.hasQueue && !hadQueue) this.owner.onQueue(saved)
       else saved()
     }
     if (subscription.shared !== undefined) this.addShared(subscription, finish)
@@ -316,15 +319,14 @@ export class Subscribing {
       const error = refused ?? bound.error
       if (error !== undefined) done(codeOf(error))
       else if (this.hasQueue) done(subscription.qos)
-      else this.consumeQueue(queue, () => done(subscription.qos), done)
+      else this.consumeQueue(queue, subscription.qos, done)
     })
   }
 
-  private consumeQueue(queue: string, done: () => void, fail: Reply): void {
+  private consumeQueue(queue: string, qos: number, done: Reply): void {
     this.outbound.consume(queue, undefined, (ok) => {
-      if (!ok) return fail(Reason.notAuthorized)
-      this.hasQueue = true
-      this.owner.onQueue(done)
+      this.hasQueue = ok
+      done(ok ? qos : Reason.notAuthorized)
     })
   }
 
