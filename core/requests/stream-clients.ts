@@ -277,7 +277,7 @@ export class StreamClients {
   ): void {
     const { state } = this
     const connection = end.connections[op.connection]
-    if (connection === undefined) return
+    if (connection === undefined) return state.refuse(end, request, closed('connection'))
     const stream = this.findToOpen(connection, op, 'read')
     if ('code' in stream) return state.refuse(end, request, stream)
     if (op.resumed !== undefined && op.resumed.stream !== stream.id)
@@ -342,7 +342,7 @@ export class StreamClients {
     replyOf: (stream: StreamQueue) => Replies[K],
   ): void {
     const connection = end.connections[op.connection]
-    if (connection === undefined) return
+    if (connection === undefined) return this.state.refuse(end, request, closed('connection'))
     const stream = this.find(connection, op.stream, access)
     if ('code' in stream) this.state.refuse(end, request, stream)
     else this.state.reply(end, request, replyOf(stream))
@@ -361,7 +361,7 @@ export class StreamClients {
     op: Op<'describeStreams'>,
   ): void {
     const connection = end.connections[op.connection]
-    if (connection === undefined) return
+    if (connection === undefined) return this.state.refuse(end, request, closed('connection'))
     const refused = op.streams.map((name) => this.refusalOf(connection, name) ?? null)
     this.state.reply(end, request, { refused })
   }
@@ -412,7 +412,7 @@ export class StreamClients {
 
   private route(end: GatewayEnd, request: RequestId<'superStream'>, op: Op<'superStream'>): void {
     const connection = end.connections[op.connection]
-    if (connection === undefined) return
+    if (connection === undefined) return this.state.refuse(end, request, closed('connection'))
     const { state } = this
     const { vhost } = connection
     const exchange = vhost.exchanges.get(op.name)
