@@ -57,6 +57,16 @@ export function planGateways(config: Config): GatewayPlan[] {
   return plans
 }
 
+/** Tells operators where the shards work, since that decides what a crash of a gateway costs. */
+export function describeShardThreads(config: Config): string {
+  const { shards } = config
+  const host = planGateways(config).find(({ hasShard }) => hasShard)
+  const subject = shards === 1 ? 'the shard' : `the first of ${shards} shards`
+  if (host !== undefined)
+    return `${subject} shares its thread with the gateway for ${host.services.join(', ')}`
+  return `${shards === 1 ? subject : `each of ${shards} shards`} has a thread of its own`
+}
+
 function sharesShard(config: Config, isolation: GatewayPlan['isolation']): boolean {
   return config.shard_thread === 'shared' && isolation === 'thread'
 }

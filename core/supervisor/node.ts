@@ -19,6 +19,7 @@ import { AuditLog } from './audit-log.ts'
 import { createConsoleLog } from './console-log.ts'
 import type { ConfiguredDefinitions } from './definitions-files.ts'
 import { diskLimitBytes } from './disk-watch.ts'
+import { describeShardThreads } from './gateway-plan.ts'
 import { hardenProcess } from './hardening.ts'
 import { arenaBytes, availableBytes, highWatermarkBytes, reserveArena } from './memory-plan.ts'
 import { unmetRequirements } from './requirements.ts'
@@ -71,6 +72,7 @@ export async function runNode(
   if (directory === undefined) return undefined
   if (leader === undefined) reportDirectory(log, directory)
   const config = { ...asked, data_dir: directory.path, shards: directory.facts.shards }
+  if (leader === undefined) log.info(describeShardThreads(config))
   const watermarkBytes = highWatermarkBytes(config, availableBytes())
   const ending = extname(import.meta.url)
   const supervisor: Supervisor = new Supervisor({

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { loadConfig } from '../../../core/config/load.ts'
 import type { GatewayPlan } from '../../../core/supervisor/gateway-plan.ts'
-import { planGateways } from '../../../core/supervisor/gateway-plan.ts'
+import { describeShardThreads, planGateways } from '../../../core/supervisor/gateway-plan.ts'
 import { amqpOnly } from '../../support/listeners.ts'
 
 const together = [
@@ -63,4 +63,18 @@ describe('the gateways of a node', () => {
     const set = [...together, 'stomp.listeners.tcp.a=1', 'listeners.tcp=none']
     expect(plan(set, amqpOnly).map(({ name }) => name)).toEqual(['stomp'])
   })
+})
+
+test.each([
+  ['shards=1', 'shard_thread=shared', 'the shard shares its thread with the gateway for amqp'],
+  [
+    'shards=3',
+    'shard_thread=shared',
+    'the first of 3 shards shares its thread with the gateway for amqp',
+  ],
+  ['shards=1', 'shard_thread=own', 'the shard has a thread of its own'],
+  ['shards=3', 'shard_thread=own', 'each of 3 shards has a thread of its own'],
+])('with %s and %s, the log says: %s', (shards, thread, text) => {
+  const { config } = loadConfig({ env: amqpOnly, set: [shards, thread] })
+  expect(describeShardThreads(config)).toBe(text)
 })
