@@ -1,14 +1,18 @@
 // Reads a JSON report of Vitest. Prints the numbers of passed and failed tests to standard
 // output, and what each failure said to standard error.
-import { existsSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { relative } from 'node:path'
 
 const MOST_LINES_OF_A_FAILURE = 25
 
-const path = process.argv[2]
-// Vitest writes no report if it ends early.
-const text = existsSync(path) ? readFileSync(path, 'utf8') : ''
-const report = text === '' ? { numPassedTests: 0, testResults: [] } : JSON.parse(text)
+// If Vitest ends early, its report is empty or cut off. The caller then goes by its exit code.
+function readReport(path) {
+  try {
+    return JSON.parse(readFileSync(path, 'utf8'))
+  } catch {
+    return { numPassedTests: 0, testResults: [] }
+  }
+}
 
 function failuresOf(file) {
   const name = relative('.', file.name)
@@ -23,6 +27,7 @@ function failuresOf(file) {
   return tests
 }
 
+const report = readReport(process.argv[2])
 const failures = report.testResults.flatMap(failuresOf)
 for (const { name, message } of failures) {
   const lines = message.split('\n').slice(0, MOST_LINES_OF_A_FAILURE)
