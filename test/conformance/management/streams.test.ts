@@ -3,10 +3,10 @@
 import { expect, it } from 'vitest'
 import { HttpApi } from '../../support/http-api.ts'
 import { CORE_PROFILES, describeBrokers } from '../../support/profiles.ts'
-import { streams } from '../../support/stream-library.ts'
+import { connectAsGuest, streams } from '../../support/stream-library.ts'
 import { eventually } from '../../support/wait.ts'
 
-const { connect, Offset } = streams
+const { Offset } = streams
 
 describeBrokers(
   'streams by the HTTP API',
@@ -66,9 +66,7 @@ describeBrokers(
       const { broker } = use()
       const api = new HttpApi(broker)
       const stream = use().name('stream')
-      const login = { username: 'guest', password: 'guest', vhost: '/' }
-      const address = { hostname: '127.0.0.1', port: broker.portOf('stream') }
-      const client = await connect({ ...address, ...login })
+      const client = await connectAsGuest(broker.portOf('stream'))
       await client.createStream({ stream, arguments: {} })
       const publisher = await client.declarePublisher({ stream, publisherRef: 'writer' })
       await publisher.send(Buffer.from('x'), { publishingId: 5n })
