@@ -2,7 +2,7 @@
  * Where the time of a client that waits goes, step by step, as the kernel sees it. This needs root, `perf` and
  * Linux 6.3. Tracing adds a few microseconds to each step. Warren and LavinMQ take turns.
  *
- *   node dist/bench/timeline.js [LOAD ...]
+ *   node dist/bench/timeline/main.js [LOAD ...]
  */
 
 import { execFile } from 'node:child_process'
@@ -10,14 +10,14 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { runLibrary } from './load/library-run.ts'
-import type { LoadOptions } from './load/options.ts'
-import { defaultLoadOptions } from './load/options.ts'
-import type { Broker } from './peers/broker.ts'
-import { exitOnSignals } from './peers/broker.ts'
-import { startLavinmq } from './peers/lavinmq.ts'
-import { startWarren } from './peers/warren.ts'
-import { median } from './runner/statistics.ts'
+import { runLibrary } from '../load/library-run.ts'
+import type { LoadOptions } from '../load/options.ts'
+import { defaultLoadOptions } from '../load/options.ts'
+import type { Broker } from '../peers/broker.ts'
+import { exitOnSignals } from '../peers/broker.ts'
+import { startLavinmq } from '../peers/lavinmq.ts'
+import { startWarren } from '../peers/warren.ts'
+import { median } from '../runner/statistics.ts'
 
 const loads: Readonly<Record<string, Partial<LoadOptions>>> = {
   reply: { mode: 'library-reply' },
