@@ -13,6 +13,7 @@ import { auditRequests } from './audit.ts'
 import { authenticate } from './authentication.ts'
 import { addDocsRoutes } from './docs-files.ts'
 import { readJsonBody } from './json-body.ts'
+import { keepAliveLonger } from './keep-alive.ts'
 import { tokensFor } from './login-tokens.ts'
 import { noSchemas } from './no-schemas.ts'
 import { ApiPaths } from './other-methods.ts'
@@ -52,6 +53,7 @@ export async function createServer(api: Api, settings: ServerSettings): Promise<
     request.user =
       api.localToken.operatorOf(request.raw) ??
       (await authenticate(api.host, tokensFor(api.settings), request.raw))
+    keepAliveLonger(reply)
     checkAccess(request.user, access)
     if (request.user.external !== undefined)
       request.user = await api.withGrant(request, request.user)

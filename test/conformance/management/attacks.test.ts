@@ -281,6 +281,17 @@ describeBrokers(
       await isWell()
     })
 
+    it('closes the idle connection of a stranger, and keeps that of a user', async () => {
+      const ask = (http: RawHttp, authorization: string): RawHttp =>
+        http.send('GET /api/whoami HTTP/1.1', 'host: x', authorization, '', '')
+      const user = ask(raw(), guest)
+      await eventually('the user is answered', () => user.text.endsWith('}'))
+      expect(await ask(raw(), 'authorization: none').lastStatus()).toBe('401')
+      expect(user.text).toContain('keep-alive: timeout=75')
+      user.text = ''
+      expect(await ask(user, `${guest}\r\nconnection: close`).lastStatus()).toBe('200')
+    })
+
     it('refuses lists that nobody can want', async () => {
       const columns = Array.from({ length: 1000 }, (_, index) => `a${index}`).join(',')
       for (const query of [
