@@ -9,6 +9,70 @@ const acks = { ack: '100', prefetch: 1000 } as const
 const wide = { exchange: 'fanout', queues: 10_000, confirm: 100 } as const
 const purge = { mode: 'scale-purge', messages: 1_000_000 } as const
 
+type HeavyLoad = readonly [name: string, what: string, options: Partial<LoadOptions>, tls?: boolean]
+
+export const heavyLoads: readonly HeavyLoad[] = [
+  ['16b', 'a publisher of 16 B', {}],
+  ['ten', 'ten publishers of 16 B', tenPairs],
+  [
+    'persistent',
+    'persistent 1 KiB with confirms and acks',
+    {
+      ...acks,
+      size: 1024,
+      persistent: true,
+      confirm: 1000,
+    },
+  ],
+  ['huge', 'messages of 8 MiB', { size: 8 * 1024 * 1024, confirm: 2 }],
+  ['mqtt', 'an MQTT publisher', { mode: 'mqtt', size: 64 }],
+  ['stomp', 'a STOMP publisher', { mode: 'stomp', size: 64 }],
+  ['tls', 'a publisher of 16 B over TLS', {}, true],
+  [
+    'websocket',
+    'a STOMP publisher over WebSocket',
+    {
+      mode: 'stomp',
+      web: true,
+      size: 64,
+    },
+  ],
+  ['amqp10', 'an AMQP 1.0 publisher', { mode: 'amqp10', prefetch: 1000 }],
+  ['stream', 'a stream publisher', { mode: 'log' }],
+  [
+    'declare',
+    'declarations over 20 channels',
+    {
+      mode: 'library-declare',
+      concurrency: 20,
+    },
+  ],
+  ['purge-transient', 'the purge of 1 M messages', purge],
+  [
+    'purge-durable',
+    'the purge of 1 M persistent messages',
+    {
+      ...purge,
+      persistent: true,
+    },
+  ],
+  ['requeue', 'the requeue of 1 M deliveries', { ...purge, mode: 'scale-requeue' }],
+  ['commit', 'the commit of 200 k messages', { mode: 'scale-commit', messages: 200_000 }],
+  ['fan-out', 'a fan-out to 10 k queues', { ...wide, consumers: 0 }],
+  [
+    'broadcast',
+    'a fan-out to 10 k connections',
+    {
+      ...wide,
+      consumers: 10_000,
+      confirm: 0,
+      rate: 2,
+    },
+  ],
+  ['idle', '10 k idle connections', { mode: 'scale-connections', consumers: 10_000 }],
+  ['storm', '5000 clients that reconnect', { mode: 'scale-storm', consumers: 5000 }],
+]
+
 export const fairnessScenarios: readonly Scenario[] = [
   {
     name: 'fair-consumer',
@@ -36,57 +100,14 @@ export const fairnessScenarios: readonly Scenario[] = [
       return { rate, published, share: rate / alone.deliveredPerS, wait: (backlog / rate) * 1e6 }
     },
   },
-  ...beside('16b', 'a publisher of 16 B', {}),
-  ...beside('ten', 'ten publishers of 16 B', tenPairs),
-  ...beside('persistent', 'persistent 1 KiB with confirms and acks', {
-    ...acks,
-    size: 1024,
-    persistent: true,
-    confirm: 1000,
-  }),
-  ...beside('huge', 'messages of 8 MiB', { size: 8 * 1024 * 1024, confirm: 2 }),
-  ...beside('mqtt', 'an MQTT publisher', { mode: 'mqtt', size: 64 }),
-  ...beside('stomp', 'a STOMP publisher', { mode: 'stomp', size: 64 }),
-  ...beside('tls', 'a publisher of 16 B over TLS', {}, true),
-  ...beside('websocket', 'a STOMP publisher over WebSocket', {
-    mode: 'stomp',
-    web: true,
-    size: 64,
-  }),
-  ...beside('amqp10', 'an AMQP 1.0 publisher', { mode: 'amqp10', prefetch: 1000 }),
-  ...beside('stream', 'a stream publisher', { mode: 'log' }),
-  ...beside('declare', 'declarations over 20 channels', {
-    mode: 'library-declare',
-    concurrency: 20,
-  }),
-  ...beside('purge-transient', 'the purge of 1 M messages', purge),
-  ...beside('purge-durable', 'the purge of 1 M persistent messages', {
-    ...purge,
-    persistent: true,
-  }),
-  ...beside('requeue', 'the requeue of 1 M deliveries', { ...purge, mode: 'scale-requeue' }),
-  ...beside('commit', 'the commit of 200 k messages', { mode: 'scale-commit', messages: 200_000 }),
-  ...beside('fan-out', 'a fan-out to 10 k queues', { ...wide, consumers: 0 }),
-  ...beside('broadcast', 'a fan-out to 10 k connections', {
-    ...wide,
-    consumers: 10_000,
-    confirm: 0,
-    rate: 2,
-  }),
-  ...beside('idle', '10 k idle connections', { mode: 'scale-connections', consumers: 10_000 }),
-  ...beside('storm', '5000 clients that reconnect', { mode: 'scale-storm', consumers: 5000 }),
+  ...heavyLoads.flatMap(beside),
 ]
 
 /**
  * `apart-NAME` is the control of `beside-NAME`: the bystander has a second broker to itself, so it shares
  * only the machine with the load.
  */
-function beside(
-  name: string,
-  what: string,
-  options: Partial<LoadOptions>,
-  tls = false,
-): Scenario[] {
+function beside([name, what, options, tls = false]: HeavyLoad): Scenario[] {
   return [false, true].map((apart) => ({
     name: `${apart ? 'apart' : 'beside'}-${name}`,
     variants: [{ label: 'Warren', args: [], tls }],

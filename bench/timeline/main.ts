@@ -15,6 +15,7 @@ import { startBrokers } from '../runner/brokers.ts'
 import { parseRunnerOptions } from '../runner/options.ts'
 import { Progress } from '../runner/progress.ts'
 import { median } from '../runner/statistics.ts'
+import { heavyLoads } from '../scenarios/fairness.ts'
 import { stalls } from './stalls.ts'
 import { steps } from './steps.ts'
 import { systemCalls } from './system-calls.ts'
@@ -31,9 +32,9 @@ const loads: readonly (readonly [name: string, Timeline, Partial<LoadOptions>])[
   ['fair-consumer', systemCalls, { ack: '100', prefetch: 1000 }],
   ['64kib', systemCalls, { size: 64 * 1024 }],
   ['1mib', systemCalls, { size: 1024 * 1024 }],
-  ['storm', stalls, { mode: 'scale-storm', consumers: 5000 }],
-  ['beside-declare', stalls, { mode: 'library-declare', concurrency: 20 }],
-  ['beside-stream', stalls, { mode: 'log' }],
+  ...heavyLoads
+    .filter(([, , , tls]) => tls !== true)
+    .map(([name, , load]) => [`beside-${name}`, stalls, load] as const),
 ]
 
 const options = parseRunnerOptions(['--seconds=1', ...process.argv.slice(2)], '')

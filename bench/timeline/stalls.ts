@@ -13,7 +13,7 @@ const wakeEvent = 'sched:sched_waking'
 
 /** Round trips are sorted by their length, and those between two percentiles are taken together. */
 const bands = [
-  ['around the p50', 0.4, 0.6],
+  ['all', 0, 1],
   ['around the p99', 0.985, 0.995],
   ['the slowest 0.5 %', 0.995, 1],
 ] as const
