@@ -1,6 +1,7 @@
 // Translates a route, which names queues and exchanges, to targets on this shard and links to other
 // shards.
 
+import { EntryFlag } from '../../shared/bus/wire.ts'
 import type { ExchangeRecord } from '../../shared/topology/records.ts'
 import type { MessageTarget } from '../queue/queue.ts'
 import type { Route } from '../routing/router.ts'
@@ -112,9 +113,22 @@ export function partsOf(to: Destinations): Destinations[] {
 
 /** The durable targets on this shard. */
 export function durableHere(to: Destinations): Destinations {
-  const here = withKindsOf(to)
-  for (const target of to.local) if (target.durable) addLocal(here, target)
-  return here
+  return withLocal(
+    to,
+    to.local.filter(({ durable }) => durable),
+  )
+}
+
+/** Destinations with only these of the targets that `to` has on this shard. */
+export function withLocal(to: Destinations, targets: readonly MessageTarget[]): Destinations {
+  const some = withKindsOf(to)
+  for (const target of targets) addLocal(some, target)
+  return some
+}
+
+/** Whether the log gets a message with these flags. */
+export function isLogged({ durable, logsAll, persists }: Destinations, flags: number): boolean {
+  return durable > 0 && ((flags & EntryFlag.persistent) !== 0 || persists || logsAll)
 }
 
 /** An object without targets, to which some of the targets of `to` can be added. */

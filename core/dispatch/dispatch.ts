@@ -7,6 +7,7 @@ import type { LateTarget, MessageTarget } from '../queue/queue.ts'
 import type { AnswerListener, Receipt } from '../queue/receipt.ts'
 import type { Destinations, RemoteTarget } from '../state/destinations.ts'
 import type { ShardState } from '../state/shard-state.ts'
+import { isLogged } from './destinations.ts'
 
 export class Dispatcher {
   /**
@@ -50,8 +51,7 @@ export class Dispatcher {
       if (!peer.lane.hasRoom(size)) return false
     }
     if (to.delays && !this.hasSlabs(words, at)) return false
-    if (to.durable === 0) return true
-    if ((flags & EntryFlag.persistent) === 0 && !to.persists && !to.logsAll) return true
+    if (!isLogged(to, flags)) return true
     return this.state.log.hasRoom((words[at + 6] as number) + moreExtents, to.durable)
   }
 

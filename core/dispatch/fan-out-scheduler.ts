@@ -9,6 +9,8 @@
 import type { ControlOp } from '../../shared/bus/control.ts'
 import type { GatewayEnd, ShardConnection } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
+import { queuesPerStep } from './fan-out-steps.ts'
+import type { Pace } from './split-publish.ts'
 
 /** A message to so many queues or more counts against the budget. */
 export const wideRouteMin = 32
@@ -49,6 +51,11 @@ export class FanOutScheduler {
     return this.connections.size === 0
   }
 
+  /** Whether other clients have published or asked for something lately. */
+  private get hasOtherClients(): boolean {
+    return this.turnAt - this.othersSeenAt <= quietAfterMs
+  }
+
   beginTurn(): void {
     const { now } = this.state.clock
     if (this.budget <= 0) {
@@ -58,7 +65,7 @@ export class FanOutScheduler {
       if (this.turnAt - this.othersSeenAt < activeMs) this.othersSeenAt = now
     }
     this.turnAt = now
-    this.budget = now - this.othersSeenAt > quietAfterMs ? copiesPerQuietTurn : copiesPerTurn
+    this.budget = this.hasOtherClients ? copiesPerTurn : copiesPerQuietTurn
     this.discounted = 0
   }
 
@@ -71,6 +78,26 @@ export class FanOutScheduler {
   charge(copies: number): void {
     this.budget -= copies
     this.discount()
+  }
+
+  /**
+   * Whether a message of this connection should be dispatched in steps (see fan-out-steps.ts). Steps cost
+   * throughput, so a connection that is behind gets whole messages.
+   */
+  wantsSteps({ backlog = [] }: ShardConnection): boolean {
+    return this.hasOtherClients && backlog.length <= 1
+  }
+
+  /** A step with deliveries fills a turn, since they cost ten times as much as messages that are queued. */
+  readonly pace: Pace = (step) => {
+    const before = this.wordsForGateways()
+    step()
+    this.budget -= this.wordsForGateways() > before ? copiesPerTurn : queuesPerStep
+    return this.budget > 0
+  }
+
+  private wordsForGateways(): number {
+    return this.state.ends.reduce((sum, { lane }) => sum + lane.ring.total, 0)
   }
 
   /** A record was read that does not show another client at work. */

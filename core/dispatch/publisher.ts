@@ -40,10 +40,11 @@ import { SharedRoutes } from '../state/shared-routes.ts'
 import { internalExchange, noExchange } from '../topology/refusals.ts'
 import type { BackendQuestions } from './backend-questions.ts'
 import type { DeduplicatedMessages } from './deduplicated-messages.ts'
-import { addQueue, durableHere, queuesPerPart } from './destinations.ts'
+import { addQueue, durableHere, partsOf, queuesPerPart } from './destinations.ts'
 import type { Dispatcher } from './dispatch.ts'
 import type { FanOutScheduler } from './fan-out-scheduler.ts'
 import { copiesPerTurn, wideRouteMin } from './fan-out-scheduler.ts'
+import { allowsSteps, steppedRouteMin, stepsOf } from './fan-out-steps.ts'
 import type { GatewaySubscriptions } from './gateway-subscriptions.ts'
 import { DecodedFacts } from './message-facts.ts'
 import type { MessageTaps } from './message-taps.ts'
@@ -343,14 +344,33 @@ export class Publisher {
   ): boolean {
     const { dispatcher } = this
     const receipt = (flags & EntryFlag.confirm) === 0 ? undefined : channel
-    if (route.counts.copies > queuesPerPart) {
-      const split = this.splits.get(channel) ?? new SplitPublish(route, to)
-      this.splits.set(channel, split)
-      return split.send(dispatcher, words, e, flags, row, receipt) && this.splits.delete(channel)
+    if (route.counts.copies >= steppedRouteMin) {
+      const split =
+        this.splits.get(channel) ?? this.split(channel, route, to, words[e + 5] as number, flags)
+      if (split !== undefined)
+        return split.send(dispatcher, words, e, flags, row, receipt) && this.splits.delete(channel)
     }
     if (!dispatcher.hasRoom(to, words, e, flags, 0)) return false
     dispatcher.send(to, words, e, flags, row, receipt)
     return true
+  }
+
+  /** Divides a message to very many queues, if other clients would wait for it, or if the rings need that. */
+  private split(
+    channel: ShardChannel,
+    route: PublishRoute,
+    to: Destinations,
+    bodySize: number,
+    flags: number,
+  ): SplitPublish | undefined {
+    const { fanOuts } = this
+    let split: SplitPublish
+    if (fanOuts.wantsSteps(channel.connection) && allowsSteps(to, bodySize, flags))
+      split = new SplitPublish(route, stepsOf(to), fanOuts.pace)
+    else if (route.counts.copies > queuesPerPart) split = new SplitPublish(route, partsOf(to))
+    else return undefined
+    this.splits.set(channel, split)
+    return split
   }
 
   /** Whether the message would reach a queue if no exchange delayed or dropped it. */
@@ -437,8 +457,10 @@ export class Publisher {
       channel.publishes = true
       this.context.counters.onProtocol(protocol, ProtocolColumn.publishers, 1)
     }
-    // A message keeps its route once some queues have it.
-    let found = this.splits.get(channel)?.route ?? this.cache.find(version, scope, bytes, at, size)
+    // A message keeps its route once some queues have it. That route may not hold for the next message.
+    const begun = this.splits.get(channel)
+    if (begun !== undefined) return begun.route
+    let found = this.cache.find(version, scope, bytes, at, size)
     if (found === undefined) {
       const extraAt = at + (words[e + 2] as number)
       const extraSize = words[e + 3] as number

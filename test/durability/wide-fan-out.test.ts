@@ -1,46 +1,45 @@
-// One message to more queues than the ring to a log can name at once. Declaring them takes long, so this
-// runs only with WARREN_FAN_OUT_QUEUES=22000 or more. 80000 with WARREN_FAN_OUT_SHARDS=2 also exceed the
-// ring between two shards.
+// One message to so many queues that it is dispatched in steps, since another client is active. With
+// WARREN_FAN_OUT_QUEUES=22000 they are more than the ring to a log can name at once, and 80000 with
+// WARREN_FAN_OUT_SHARDS=2 also exceed the ring between two shards.
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { steppedRouteMin } from '../../core/dispatch/fan-out-steps.ts'
 import { startWarren } from '../support/broker.ts'
 import { Clients, drain } from '../support/clients.ts'
 
-const count = Number(process.env['WARREN_FAN_OUT_QUEUES'] ?? 0)
+const count = Number(process.env['WARREN_FAN_OUT_QUEUES'] ?? steppedRouteMin + 1)
 const settings = [`shards=${process.env['WARREN_FAN_OUT_SHARDS'] ?? 1}`]
 
-test.runIf(count > 0)(
-  `persistent messages to ${count} queues are confirmed, and there after a kill`,
-  async () => {
-    const dataDir = mkdtempSync(join(tmpdir(), 'warren-fan-out-'))
-    let broker = await startWarren({ dataDir, settings })
-    onTestFinished(async () => {
-      await broker.stop()
-      rmSync(dataDir, { recursive: true, force: true })
-    })
-    const connection = await new Clients(broker).connect()
-    const queues = Array.from({ length: count }, (_, i) => `q${i}`).values()
-    const declare = async (): Promise<void> => {
-      const channel = await connection.createChannel()
-      for (const queue of queues) {
-        await channel.assertQueue(queue)
-        await channel.bindQueue(queue, 'amq.fanout', '')
-      }
+test(`persistent messages to ${count} queues are confirmed, and there after a kill`, async () => {
+  const dataDir = mkdtempSync(join(tmpdir(), 'warren-fan-out-'))
+  let broker = await startWarren({ dataDir, settings })
+  onTestFinished(async () => {
+    await broker.stop()
+    rmSync(dataDir, { recursive: true, force: true })
+  })
+  const connection = await new Clients(broker).connect()
+  const queues = Array.from({ length: count }, (_, i) => `q${i}`).values()
+  const declare = async (): Promise<void> => {
+    const channel = await connection.createChannel()
+    for (const queue of queues) {
+      await channel.assertQueue(queue)
+      await channel.bindQueue(queue, 'amq.fanout', '')
     }
-    await Promise.all(Array.from({ length: 500 }, declare))
-    const channel = await connection.createConfirmChannel()
-    for (const body of ['a', 'b'])
-      channel.publish('amq.fanout', '', Buffer.from(body), { persistent: true })
+  }
+  await Promise.all(Array.from({ length: 500 }, declare))
+  const channel = await connection.createConfirmChannel()
+  const other = await new Clients(broker).channel()
+  for (const body of ['a', 'b']) {
+    await other.checkQueue('q0')
+    channel.publish('amq.fanout', '', Buffer.from(body), { persistent: true })
     await channel.waitForConfirms()
-    broker.process?.kill('SIGKILL')
-    await broker.process?.exited
-    broker = await startWarren({ dataDir, settings })
-    const reader = await new Clients(broker).channel()
-    for (let i = count - 1; i >= 0; i -= 999)
-      expect(await drain(reader, `q${i}`)).toEqual(['a', 'b'])
-  },
-  280_000,
-)
+  }
+  broker.process?.kill('SIGKILL')
+  await broker.process?.exited
+  broker = await startWarren({ dataDir, settings })
+  const reader = await new Clients(broker).channel()
+  for (let i = count - 1; i >= 0; i -= 499) expect(await drain(reader, `q${i}`)).toEqual(['a', 'b'])
+}, 280_000)

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { queuesPerPart } from '../../../core/dispatch/destinations.ts'
+import { partsOf, queuesPerPart } from '../../../core/dispatch/destinations.ts'
 import type { Dispatcher } from '../../../core/dispatch/dispatch.ts'
 import { SplitPublish } from '../../../core/dispatch/split-publish.ts'
 import { newDestinations } from '../../../core/state/destinations.ts'
@@ -9,7 +9,7 @@ test('each queue gets a split message once, and the publisher hears of it after 
   const ids = Array.from({ length: queuesPerPart * 2 + 1 }, (_, id) => id)
   const queue = { durable: true, logsAll: false, logPosition: 0, refused: false, accept: () => -1 }
   const local = ids.map((id) => ({ id, ...queue }))
-  const split = new SplitPublish({} as PublishRoute, { ...newDestinations(), local })
+  const split = new SplitPublish({} as PublishRoute, partsOf({ ...newDestinations(), local }))
   const reached: number[] = []
   let room = 0
   const dispatcher: Pick<Dispatcher, 'hasRoom' | 'send'> = {
