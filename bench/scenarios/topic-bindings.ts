@@ -7,7 +7,7 @@ import type { Measurement, Metric, Scenario, ScenarioContext } from './scenario.
 
 const FEW = 10
 const SOME = 1000
-/** On the first broker only: a peer may need ten minutes to make and unmake them. */
+/** On the first broker only, and not beside another build: a peer may need ten minutes to make and unmake them. */
 const MANY = 100_000
 
 const rate = { unit: 'msg/s', better: 'more' } as const
@@ -36,7 +36,7 @@ async function measure(context: ScenarioContext): Promise<Measurement> {
   const few = await context.load({ ...options, bindings: FEW })
   const some = await context.load({ ...options, bindings: SOME })
   const both = { few: few.deliveredPerS, some: some.deliveredPerS, someSetup: some.setupSeconds }
-  if (!context.first || context.quick) return both
+  if (!context.first || context.quick || context.comparesBuilds) return both
   const many = await context.load({ ...options, bindings: MANY })
   return {
     ...both,
