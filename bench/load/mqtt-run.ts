@@ -159,6 +159,9 @@ class Publishing {
     if (inFlight !== this.#lastCount) {
       this.#lastCount = inFlight
       this.#movedAt = now
-    } else if (inFlight > 0 && now - this.#movedAt > STALL_MS) this.#given += inFlight
+    } else if (inFlight > 0 && now - this.#movedAt > STALL_MS) {
+      this.#given += inFlight
+      this.#movedAt = now
+    }
   }
 }
