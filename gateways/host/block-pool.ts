@@ -8,50 +8,73 @@ import { blockBytes } from './protocol.ts'
  */
 export const smallBlockBytes: number = 4096
 
-// 64 large blocks are 8 MiB, as much as the busy connections of one thread send at the same time.
-// The small ones are 4 MiB, enough for a turn that writes to 1000 connections. Further small ones
-// stay while they are used, since allocating them for each broadcast would take most of its time.
-const largeBlocksKept = 64
+// 64 large blocks are 8 MiB, as much as the busy connections of one thread usually send at the same time.
+// The small ones are 4 MiB, enough for a turn that writes to 1000 connections. Further blocks stay
+// while they are used, since allocating and collecting them for each broadcast would take most of its time.
+export const largeBlocksKept = 64
 export const smallBlocksKept = 1024
 export const trimAfterMs = 10_000
 
+/** The free blocks of one size. */
+class FreeBlocks {
+  private readonly size: number
+  private readonly kept: number
+  private readonly blocks: Buffer[] = []
+  /** So many have not been needed since the last trim. */
+  private unused = 0
+
+  constructor(size: number, kept: number) {
+    this.size = size
+    this.kept = kept
+  }
+
+  get surplus(): number {
+    return this.blocks.length - this.kept
+  }
+
+  take(): Buffer {
+    const block = this.blocks.pop() ?? Buffer.allocUnsafeSlow(this.size)
+    this.unused = Math.min(this.unused, this.blocks.length)
+    return block
+  }
+
+  give(block: Buffer): void {
+    this.blocks.push(block)
+  }
+
+  trim(): void {
+    this.blocks.splice(0, Math.min(this.unused, this.surplus))
+    this.unused = this.blocks.length
+  }
+}
+
 /** The blocks of one thread, in two sizes. */
 export class BlockPool {
-  private readonly small: Buffer[]
-  private readonly large: Buffer[]
-  /** So many small blocks have not been needed since the last trim. */
-  private unused = 0
+  private readonly small = new FreeBlocks(smallBlockBytes, smallBlocksKept)
+  private readonly large = new FreeBlocks(blockBytes, largeBlocksKept)
   private trimAt = 0
-
-  constructor() {
-    this.small = []
-    this.large = []
-  }
 
   /** Gives a block of at least `size` bytes, which may be at most `blockBytes`. */
   take(size: number): Buffer {
-    if (size > smallBlockBytes) return this.large.pop() ?? Buffer.allocUnsafeSlow(blockBytes)
-    const block = this.small.pop() ?? Buffer.allocUnsafeSlow(smallBlockBytes)
-    this.unused = Math.min(this.unused, this.small.length)
-    return block
+    return (size > smallBlockBytes ? this.large : this.small).take()
   }
 
   /** Takes a block back. */
   give(block: Buffer): void {
-    if (block.length !== blockBytes) this.small.push(block)
-    else if (this.large.length < largeBlocksKept) this.large.push(block)
+    if (block.length === blockBytes) this.large.give(block)
+    else this.small.give(block)
   }
 
   /** Whether `trim` may still find something to free. */
   hasSurplus(): boolean {
-    return this.small.length > smallBlocksKept
+    return this.small.surplus > 0 || this.large.surplus > 0
   }
 
-  /** Leaves the small blocks that have not been needed for a while to the garbage collector. */
+  /** Leaves the blocks that have not been needed for a while to the garbage collector. */
   trim(now: number): void {
     if (now < this.trimAt) return
     this.trimAt = now + trimAfterMs
-    this.small.splice(0, Math.min(this.unused, this.small.length - smallBlocksKept))
-    this.unused = this.small.length
+    this.small.trim()
+    this.large.trim()
   }
 }

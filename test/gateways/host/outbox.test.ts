@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import {
   BlockPool,
+  largeBlocksKept,
   smallBlockBytes,
   smallBlocksKept,
   trimAfterMs,
@@ -108,23 +109,29 @@ describe('an outbox', () => {
   })
 })
 
-test('the pool keeps the blocks of a broadcast until they have not been used for a while', () => {
-  const pool = new BlockPool()
-  const seen = new Set<Buffer>()
-  const broadcast = (): number => {
-    const before = seen.size
-    for (const block of Array.from({ length: smallBlocksKept + 100 }, () => pool.take(1))) {
-      seen.add(block)
-      pool.give(block)
+test.each([
+  [smallBlockBytes, smallBlocksKept],
+  [blockBytes, largeBlocksKept],
+])(
+  'the pool keeps blocks of %i bytes until no broadcast has used them for a while',
+  (size, kept) => {
+    const pool = new BlockPool()
+    const seen = new Set<Buffer>()
+    const broadcast = (): number => {
+      const before = seen.size
+      for (const block of Array.from({ length: kept + 100 }, () => pool.take(size))) {
+        seen.add(block)
+        pool.give(block)
+      }
+      return seen.size - before
     }
-    return seen.size - before
-  }
-  broadcast()
-  for (const period of [0, 1]) {
-    pool.trim(period * trimAfterMs)
-    expect(broadcast()).toBe(0)
-  }
-  for (const period of [2, 3]) pool.trim(period * trimAfterMs)
-  expect(pool.hasSurplus()).toBe(false)
-  expect(broadcast()).toBe(100)
-})
+    broadcast()
+    for (const period of [0, 1]) {
+      pool.trim(period * trimAfterMs)
+      expect(broadcast()).toBe(0)
+    }
+    for (const period of [2, 3]) pool.trim(period * trimAfterMs)
+    expect(pool.hasSurplus()).toBe(false)
+    expect(broadcast()).toBe(100)
+  },
+)
