@@ -6,12 +6,14 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { steppedRouteMin } from '../../core/dispatch/fan-out-steps.ts'
+import { steppedBodyMax, steppedRouteMin } from '../../core/dispatch/fan-out-steps.ts'
 import { startWarren } from '../support/broker.ts'
 import { Clients, drain } from '../support/clients.ts'
 
 const count = Number(process.env['WARREN_FAN_OUT_QUEUES'] ?? steppedRouteMin + 1)
 const settings = [`shards=${process.env['WARREN_FAN_OUT_SHARDS'] ?? 1}`]
+/** The last one is too large for steps, so it is divided only as far as the rings need that. */
+const bodies = ['a', 'b', 'c'.repeat(steppedBodyMax + 1)]
 
 test(`persistent messages to ${count} queues are confirmed, and there after a kill`, async () => {
   const dataDir = mkdtempSync(join(tmpdir(), 'warren-fan-out-'))
@@ -32,7 +34,7 @@ test(`persistent messages to ${count} queues are confirmed, and there after a ki
   await Promise.all(Array.from({ length: 500 }, declare))
   const channel = await connection.createConfirmChannel()
   const other = await new Clients(broker).channel()
-  for (const body of ['a', 'b']) {
+  for (const body of bodies) {
     await other.checkQueue('q0')
     channel.publish('amq.fanout', '', Buffer.from(body), { persistent: true })
     await channel.waitForConfirms()
@@ -41,5 +43,5 @@ test(`persistent messages to ${count} queues are confirmed, and there after a ki
   await broker.process?.exited
   broker = await startWarren({ dataDir, settings })
   const reader = await new Clients(broker).channel()
-  for (let i = count - 1; i >= 0; i -= 499) expect(await drain(reader, `q${i}`)).toEqual(['a', 'b'])
+  for (let i = count - 1; i >= 0; i -= 499) expect(await drain(reader, `q${i}`)).toEqual(bodies)
 }, 280_000)
