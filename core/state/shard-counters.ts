@@ -205,8 +205,12 @@ export class ShardCounters {
     return values[this.nodeRow + NodeColumn.written] === values[this.nodeRow + NodeColumn.told]
   }
 
-  /** To be called before answers are sent: who gets them may ask for the counters next. */
+  /**
+   * To be called before answers are sent: who gets them may ask for the counters next. Answers that have
+   * changed no counter do not count, or each HTTP request would wait because of its own login.
+   */
   onTold(): void {
+    if (this.changed.length === 0 && this.routes.length === 0) return
     add(this.node, this.nodeRow + NodeColumn.told, 1)
   }
 

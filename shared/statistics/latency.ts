@@ -78,13 +78,17 @@ export function readLatency(
   column: number,
   before: readonly Float64Array[] = [],
 ): Latency {
-  const sumOf = (at: number): number =>
-    rows.reduce((sum, row, i) => sum + (row[at] as number) - (before[i]?.[at] ?? 0), 0)
-  const buckets = Array.from({ length: latencyBuckets }, (_, i) => sumOf(column + bucketsAt + i))
+  const sums = new Array<number>(latencyWidth).fill(0)
+  for (const [shard, row] of rows.entries()) {
+    const old = before[shard]
+    for (let i = 0; i < latencyWidth; i++)
+      sums[i] = (sums[i] as number) + (row[column + i] as number) - (old?.[column + i] ?? 0)
+  }
+  const buckets = sums.slice(bucketsAt)
   const longest = Math.max(0, ...rows.map((row) => row[column + longestAt] as number))
   return {
     count: buckets.reduce((sum, count) => sum + count, 0),
-    sum: sumOf(column + sumAt),
+    sum: sums[sumAt] as number,
     // The longest time may be an old one. No time is longer than the last bucket that has any.
     longest: Math.min(longest, latencyBounds[buckets.findLastIndex((n) => n > 0)] ?? longest),
     buckets,

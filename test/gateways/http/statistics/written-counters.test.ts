@@ -14,8 +14,11 @@ test('a reader asks a shard for the counters of what it has answered, and waits 
     })
   }
   const written = new WrittenCounters([memory.node], wake)
+  // The answer to a login changes no counter, so nobody has to wait for it.
+  shard.onTold()
   await written.haveCaughtUp()
   expect(calls).toEqual([])
+  shard.onRouteUsed(shard.countsFor(1, 1, 'amqp091'))
   shard.onTold()
   await written.haveCaughtUp()
   expect(calls).toEqual(['asked', 'written'])
