@@ -6,13 +6,13 @@ import type { RouteTarget, TargetSink } from '../../shared/topology/records.ts'
 // Up to this size, it is faster to search the array than a map.
 const SCAN_MAX = 16
 
-export class TargetSet {
+export class TargetSet<T = RouteTarget> {
   /** The targets, each one once, in any order. */
-  items: RouteTarget[] = []
+  items: T[] = []
   #counts: number[] = []
-  #places: Map<RouteTarget, number> | undefined = undefined
+  #places: Map<T, number> | undefined = undefined
 
-  add(target: RouteTarget): void {
+  add(target: T): void {
     const at = this.#placeOf(target)
     if (at >= 0) {
       this.#counts[at] = (this.#counts[at] as number) + 1
@@ -30,13 +30,13 @@ export class TargetSet {
     else if (this.items.length > SCAN_MAX) this.#index()
   }
 
-  remove(target: RouteTarget): void {
+  remove(target: T): void {
     const at = this.#placeOf(target)
     if (at < 0) return
     const left = (this.#counts[at] as number) - 1
     this.#counts[at] = left
     if (left > 0) return
-    const last = this.items.pop() as RouteTarget
+    const last = this.items.pop() as T
     const lastCount = this.#counts.pop() as number
     this.#places?.delete(target)
     if (last === target) return
@@ -46,18 +46,18 @@ export class TargetSet {
   }
 
   /** Appends all targets to `out`. */
-  collect(out: TargetSink): void {
+  collect(out: TargetSink<T>): void {
     const items = this.items
-    for (let i = 0; i < items.length; i++) out.push(items[i] as RouteTarget)
+    for (let i = 0; i < items.length; i++) out.push(items[i] as T)
   }
 
-  #placeOf(target: RouteTarget): number {
+  #placeOf(target: T): number {
     if (this.#places !== undefined) return this.#places.get(target) ?? -1
     return this.items.indexOf(target)
   }
 
   #index(): void {
     this.#places = new Map()
-    for (let i = 0; i < this.items.length; i++) this.#places.set(this.items[i] as RouteTarget, i)
+    for (let i = 0; i < this.items.length; i++) this.#places.set(this.items[i] as T, i)
   }
 }

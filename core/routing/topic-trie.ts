@@ -45,19 +45,19 @@ export function countHashWords(key: string): number {
   return count
 }
 
-export class TopicTrie {
+export class TopicTrie<T = RouteTarget> {
   readonly #syntax: TopicSyntax
   readonly #edges = new EdgeTable()
   #rows: Int32Array = new Int32Array(16 * ROW)
   // The targets of each node. Most nodes have one, so a set is made only for the second one.
-  readonly #single: (RouteTarget | undefined)[] = [undefined]
-  readonly #many: (TargetSet | undefined)[] = [undefined]
+  readonly #single: (T | undefined)[] = [undefined]
+  readonly #many: (TargetSet<T> | undefined)[] = [undefined]
   #nodeBound = 1
   readonly #freeNodes: number[] = []
   // The state of the current match: its routing key, its number, and where the targets go.
   readonly #key = new TopicKey()
   #stamp = 0
-  #out: TargetSink | undefined = undefined
+  #out: TargetSink<T> | undefined = undefined
 
   constructor(syntax: TopicSyntax = amqpTopics) {
     this.#syntax = syntax
@@ -68,7 +68,7 @@ export class TopicTrie {
     return this.#nodeBound - this.#freeNodes.length
   }
 
-  add(bindingKey: string, target: RouteTarget): void {
+  add(bindingKey: string, target: T): void {
     let node = ROOT
     for (const word of this.#wordsOf(bindingKey)) node = this.#childFor(node, word)
     const many = this.#many[node]
@@ -81,7 +81,7 @@ export class TopicTrie {
       this.#single[node] = target
       return
     }
-    const targets = new TargetSet()
+    const targets = new TargetSet<T>()
     targets.add(single)
     targets.add(target)
     this.#single[node] = undefined
@@ -89,7 +89,7 @@ export class TopicTrie {
   }
 
   /** Undoes one `add` with the same key and target. */
-  remove(bindingKey: string, target: RouteTarget): void {
+  remove(bindingKey: string, target: T): void {
     this.#removeFrom(ROOT, this.#wordsOf(bindingKey), 0, target)
   }
 
@@ -102,7 +102,7 @@ export class TopicTrie {
     bytes: Uint8Array,
     start: number,
     end: number,
-    out: TargetSink,
+    out: TargetSink<T>,
     separator: number = DOT,
   ): void {
     this.#key.read(bytes, start, end, separator, this.#edges)
@@ -147,7 +147,7 @@ export class TopicTrie {
     const seen = node * ROW + SEEN
     if (this.#rows[seen] === this.#stamp) return
     this.#rows[seen] = this.#stamp
-    const out = this.#out as TargetSink
+    const out = this.#out as TargetSink<T>
     const single = this.#single[node]
     if (single !== undefined) out.push(single)
     else this.#many[node]?.collect(out)
@@ -195,7 +195,7 @@ export class TopicTrie {
   }
 
   /** Follows the words from `at` on, removes the target there, and then the nodes that have become empty. */
-  #removeFrom(node: number, words: readonly string[], at: number, target: RouteTarget): void {
+  #removeFrom(node: number, words: readonly string[], at: number, target: T): void {
     const word = words[at]
     if (word === undefined) {
       this.#removeTarget(node, target)
@@ -216,7 +216,7 @@ export class TopicTrie {
     this.#freeNodes.push(child)
   }
 
-  #removeTarget(node: number, target: RouteTarget): void {
+  #removeTarget(node: number, target: T): void {
     if (this.#single[node] === target) this.#single[node] = undefined
     const many = this.#many[node]
     if (many === undefined) return

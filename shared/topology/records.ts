@@ -143,8 +143,8 @@ export interface RouteInput {
 }
 
 /** Takes the targets that a binding table finds. */
-export interface TargetSink {
-  push(target: RouteTarget): void
+export interface TargetSink<T = RouteTarget> {
+  push(target: T): void
 }
 
 /** The bindings of one exchange, in the form by which its type finds the ones that match a message. */
