@@ -32,7 +32,8 @@ export class MqttLoad {
         callback: (size: number): boolean => {
           this.bytesRead += size
           this.scanner.push(readBuffer.subarray(0, size))
-          if (this.scanner.ids.length > 0) this.socket.write(acknowledge(this.scanner.ids))
+          if (this.scanner.ids.length > 0 && this.socket.writable)
+            this.socket.write(acknowledge(this.scanner.ids))
           this.onChunk()
           return true
         },
@@ -85,8 +86,9 @@ export class MqttLoad {
     })
   }
 
-  end(): void {
+  /** Resolves when the broker has closed its side too, so that it has no more work with this client. */
+  async end(): Promise<void> {
     this.failure = new Error('ended')
-    this.socket.destroy()
+    if (!this.socket.closed) await new Promise((closed) => this.socket.once('close', closed).end())
   }
 }

@@ -29,7 +29,7 @@ export async function runRetained(options: LoadOptions): Promise<LoadResult> {
   const groups = Math.floor(options.messages / GROUP)
   const grouped = await lookUp(lookers, options, () => `r/${any(groups)}/+`, GROUP)
   const after = usageNow()
-  for (const client of [writer, ...lookers]) client.end()
+  await Promise.all([writer, ...lookers].map((client) => client.end()))
   return {
     mode: options.mode,
     seconds: options.seconds,

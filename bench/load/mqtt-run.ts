@@ -46,14 +46,12 @@ export async function runMqtt(options: LoadOptions): Promise<LoadResult> {
   const before = counters()
   await sleep(options.seconds * 1000)
   const after = counters()
-  for (const stream of streams) stream.stop()
+  const backlog = after.published - after.delivered / Math.max(1, options.consumers)
+  await Promise.all(streams.map((stream) => stream.stop()))
   const all = [...consumers, ...producers, ...idle]
   const failure = all.find((client) => client.failure !== undefined)?.failure
-  for (const client of all) client.end()
-  return {
-    ...resultBetween(options.mode, before, after, setupSeconds, failure),
-    backlog: after.published - after.delivered / Math.max(1, options.consumers),
-  }
+  await Promise.all(all.map((client) => client.end()))
+  return { ...resultBetween(options.mode, before, after, setupSeconds, failure), backlog }
 }
 
 async function logIn(options: LoadOptions, count: number, kind: string): Promise<MqttLoad[]> {
@@ -115,8 +113,13 @@ class Publishing {
     void this.#loop()
   }
 
-  stop(): void {
+  /** Resolves when the broker has no more work with what was published. */
+  async stop(): Promise<void> {
     this.#running = false
+    while (this.#inFlight() > 0 && this.#client.failure === undefined) {
+      this.#giveUp()
+      await sleep(5)
+    }
   }
 
   /** Deliveries come on other sockets: looks after them. */

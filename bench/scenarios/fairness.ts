@@ -37,6 +37,7 @@ export const heavyLoads: readonly HeavyLoad[] = [
     'a fan-out to 10 k connections',
     { ...wide, consumers: 10_000, confirm: 0, rate: 2 },
   ],
+  ['devices', 'MQTT QoS 0 to 10 k subscribers', { mode: 'mqtt', consumers: 10_000, confirm: 200 }],
   ['idle', '10 k idle connections', { mode: 'scale-connections', consumers: 10_000 }],
   ['storm', '5000 clients that reconnect', { mode: 'scale-storm', consumers: 5000 }],
 ]
