@@ -131,6 +131,7 @@ export class FanOutScheduler {
 
   /** Calls `run` now, or after the backlog of the connection that has sent the request. */
   inOrder(end: GatewayEnd, request: number, op: ControlOp, run: () => void): void {
+    if (op.op === 'subscriptionWritten') this.discount()
     const connection = mayOvertake(request, op) ? undefined : senderOf(end, op)
     if (connection?.backlog === undefined) return run()
     this.defer(connection, () => {

@@ -8,15 +8,23 @@ import { topicFilterArgument, topicToRoutingKey } from '../../shared/message/nat
 import { EMPTY_TABLE, textField } from '../../shared/message/value.ts'
 import { plainSettings } from '../../shared/topology/effective-settings.ts'
 import type { BindingRecord, QueueRecord, VhostRecord } from '../../shared/topology/records.ts'
-import type { Outlet } from '../queue/consumer.ts'
 import { Consumer } from '../queue/consumer.ts'
 import type { MessageQueue } from '../queue/message-queue.ts'
 import type { GatewayEnd } from '../state/connections.ts'
 import { ShardChannel, ShardConnection } from '../state/connections.ts'
 import type { QueueFactory } from '../state/queue-factory.ts'
+import type { Brake } from '../state/route-cache.ts'
 import type { ShardState } from '../state/shard-state.ts'
+import { Broadcasts } from './broadcasts.ts'
 
 type Op<K extends ControlOp['op']> = Extract<ControlOp, { op: K }>
+type SubscriptionOp = Op<
+  | 'openSubscription'
+  | 'bindSubscription'
+  | 'unbindSubscription'
+  | 'subscriptionWritten'
+  | 'subscriptionKeys'
+>
 
 /** The ids of subscriptions count down from here, below those of reply queues. */
 const firstId = -0x40000000
@@ -35,24 +43,40 @@ export class GatewaySubscription {
   readonly end: GatewayEnd
   readonly consumer: Consumer
   readonly record: QueueRecord
+  readonly broadcasts: Broadcasts
   private readonly queue: MessageQueue
   private readonly bindings: Map<string, BindingRecord>
+  private readonly brake: Brake
 
-  constructor(end: GatewayEnd, queue: MessageQueue, consumer: Consumer, record: QueueRecord) {
+  constructor(
+    end: GatewayEnd,
+    queue: MessageQueue,
+    consumer: Consumer,
+    record: QueueRecord,
+    broadcasts: Broadcasts,
+  ) {
     this.end = end
     this.queue = queue
     this.consumer = consumer
     this.record = record
+    this.broadcasts = broadcasts
     this.bindings = new Map()
+    this.brake = {
+      subscribers: 0,
+      holdsUp: (gateway) => gateway === end && queue.readyCount() >= backlogMax,
+    }
   }
 
-  // HOT: once per publish and subscription
-  /**
-   * Whether `gateway` has to wait before it publishes more to this subscription, because the
-   * subscription is its own and too many messages wait for it.
-   */
-  holdsUp(gateway: Outlet): boolean {
-    return gateway === this.end && this.queue.readyCount() >= backlogMax
+  /** The brake for messages with this routing key. */
+  brakeFor(key: string): Brake {
+    const { brake, broadcasts, end } = this
+    const subscribers = broadcasts.subscribersOf(key)
+    if (subscribers === 0) return brake
+    return {
+      subscribers,
+      holdsUp: (gateway) => brake.holdsUp(gateway) || (gateway === end && broadcasts.isFull),
+      onSent: (bodySize) => broadcasts.onSent(subscribers, bodySize),
+    }
   }
 
   bind(exchange: string, filter: string): void {
@@ -114,7 +138,14 @@ export class GatewaySubscriptions {
     return this.byId.get(id)
   }
 
-  open(end: GatewayEnd, op: Op<'openSubscription'>): void {
+  run(end: GatewayEnd, request: number, op: SubscriptionOp): void {
+    if (op.op === 'openSubscription') this.open(end, op)
+    else if (op.op === 'subscriptionKeys') this.listKeys(end, request, op)
+    else if (op.op === 'subscriptionWritten') this.of(end, op.subscription)?.broadcasts.onWritten()
+    else this.bind(end, request, op)
+  }
+
+  private open(end: GatewayEnd, op: Op<'openSubscription'>): void {
     const vhost = this.state.topology.vhosts.get(op.vhost)
     if (vhost === undefined) return
     const id = --this.last
@@ -132,13 +163,15 @@ export class GatewaySubscriptions {
     })
     queue.addConsumer(consumer)
     end.consumers[op.subscription] = consumer
-    this.byId.set(
-      id,
-      new GatewaySubscription(end, queue, consumer, recordOf(id, vhost, this.state.shard)),
+    const { shard } = this.state
+    const broadcasts = new Broadcasts(() =>
+      this.state.event(end, { event: 'awaitsWrites', subscription: op.subscription, shard }),
     )
+    const record = recordOf(id, vhost, shard)
+    this.byId.set(id, new GatewaySubscription(end, queue, consumer, record, broadcasts))
   }
 
-  bind(
+  private bind(
     end: GatewayEnd,
     request: RequestId<'bindSubscription' | 'unbindSubscription'>,
     op: Op<'bindSubscription' | 'unbindSubscription'>,
@@ -147,13 +180,14 @@ export class GatewaySubscriptions {
     if (subscription !== undefined) {
       if (op.op === 'bindSubscription') subscription.bind(op.exchange, op.filter)
       else subscription.unbind(op.exchange, op.filter)
+      subscription.broadcasts.setSubscribers(op.filter, op.subscribers)
       this.version++
       this.state.topology.version++
     }
     this.state.reply(end, request, {})
   }
 
-  listKeys(
+  private listKeys(
     end: GatewayEnd,
     request: RequestId<'subscriptionKeys'>,
     op: Op<'subscriptionKeys'>,

@@ -33,7 +33,6 @@ import type { Destinations } from '../state/destinations.ts'
 import { newDestinations } from '../state/destinations.ts'
 import type { PublishRoute } from '../state/route-cache.ts'
 import { RouteCache } from '../state/route-cache.ts'
-import type { RouteCounts } from '../state/shard-counters.ts'
 import { smallBody } from '../state/shard-counters.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import { SharedRoutes } from '../state/shared-routes.ts'
@@ -136,7 +135,7 @@ export class Publisher {
     const e = i + publishEntryAt
     if (channel.connection.backlog === undefined) {
       const route = this.resolve(channel, words, e)
-      if (route.counts.copies < wideRouteMin && route.refusal !== undecided)
+      if (route.fanOut < wideRouteMin && route.refusal !== undecided)
         return this.take(channel, route, words, e, flags, -1)
       if (this.fanOuts.admits() && this.take(channel, route, words, e, flags, -1)) return true
     }
@@ -179,7 +178,7 @@ export class Publisher {
         ? this.dispatch(channel, route, words, e, flags, row)
         : this.dispatchTraced(channel, route, words, e, flags, row)
     if (!isSent) return false
-    this.count(route.counts, flags, words[e + 5] as number)
+    this.count(route, flags, words[e + 5] as number)
     if (route.rates !== undefined) chargePublish(this.context, channel, route.rates, 1)
     return true
   }
@@ -199,12 +198,12 @@ export class Publisher {
       if (route.refusal === undefined) {
         const asked = flags | EntryFlag.confirm
         if (!this.dispatchTraced(channel, route, this.heldWords, 0, asked, row)) break
-        this.count(route.counts, flags, this.heldWords[5] as number)
+        this.count(route, flags, this.heldWords[5] as number)
         channel.commitOpen++
       }
       messages.release(row)
       done++
-      copies += commitCopies + route.counts.copies
+      copies += commitCopies + route.fanOut
       if (copies >= copiesPerTurn) break
     }
     this.isPermitted = false
@@ -216,11 +215,15 @@ export class Publisher {
   }
 
   // HOT: once per publish
-  private count(counts: RouteCounts, flags: number, bodySize: number): void {
+  private count(route: PublishRoute, flags: number, bodySize: number): void {
+    const { counts, fanOut } = route
     if (counts.published++ === 0) this.context.counters.onRouteUsed(counts)
     counts.bytes += bodySize
-    if (counts.copies >= wideRouteMin) this.fanOuts.charge(counts.copies)
-    else this.copies += counts.copies
+    if (fanOut < wideRouteMin) this.copies += fanOut
+    else {
+      this.fanOuts.charge(fanOut)
+      for (const brake of route.brakes) brake.onSent?.(bodySize)
+    }
     if (bodySize > smallBody) this.context.counters.onLargeBody(counts, bodySize)
     if ((flags & EntryFlag.confirm) !== 0) counts.confirmed++
   }
@@ -529,7 +532,16 @@ export class Publisher {
     if (refusal !== undefined || exchange === undefined) {
       const to = newDestinations()
       const counts = context.counters.countsFor(0, 0, protocol)
-      return { version, to, refusal, rates: undefined, brakes: [], counts, traced: undefined }
+      return {
+        version,
+        to,
+        refusal,
+        rates: undefined,
+        brakes: [],
+        fanOut: 0,
+        counts,
+        traced: undefined,
+      }
     }
     const to = this.deduplicated.destinationsOf(this.route, { exchange })
     // A message without copies counts as unroutable. An exchange that delays it keeps one.
@@ -543,12 +555,15 @@ export class Publisher {
       }
     }
     const rates = ratesOf(context, channel, queues)
-    const brakes = queues.flatMap(({ id }) => (id < 0 ? (subscriptions.find(id) ?? []) : []))
+    const brakes = queues.flatMap(({ id }) =>
+      id < 0 ? (subscriptions.find(id)?.brakeFor(topic ?? key) ?? []) : [],
+    )
+    const fanOut = brakes.reduce((sum, { subscribers }) => sum + subscribers, copies)
     const counts = context.counters.countsFor(exchange.id, copies, protocol)
     // Subscriptions of gateways have no names.
     const named = queues.filter(({ id }) => id >= 0).map((queue) => queue.name)
     const traced = this.taps.watches(channel.connection.vhost) ? named : undefined
-    return { version, to, refusal, rates, brakes, counts, traced }
+    return { version, to, refusal, rates, brakes, fanOut, counts, traced }
   }
 
   private refusalOf(

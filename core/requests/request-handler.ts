@@ -251,12 +251,11 @@ export class RequestHandler {
       case 'checkAccess':
         return answerAccess(this.state, end, request, op)
       case 'openSubscription':
-        return this.parts.subscriptions.open(end, op)
       case 'bindSubscription':
       case 'unbindSubscription':
-        return this.parts.subscriptions.bind(end, request, op)
+      case 'subscriptionWritten':
       case 'subscriptionKeys':
-        return this.parts.subscriptions.listKeys(end, request, op)
+        return this.parts.subscriptions.run(end, request, op)
       case 'keyValueWrite':
       case 'keyValueGet':
       case 'keyValueScan':

@@ -10,6 +10,14 @@ import type { Destinations } from './destinations.ts'
 import type { RateLimit } from './publish-rates.ts'
 import type { RouteCounts } from './shard-counters.ts'
 
+/** Makes a gateway wait that publishes to its own subscription faster than it reads. */
+export interface Brake {
+  /** How many clients the gateway copies each message to; 0: only a few. */
+  readonly subscribers: number
+  holdsUp(gateway: Outlet): boolean
+  onSent?(bodySize: number): void
+}
+
 /** The route of all messages that have the same user, vhost, exchange and keys. */
 export interface PublishRoute {
   /** The version of the topology for which this route was computed. */
@@ -19,11 +27,10 @@ export interface PublishRoute {
   readonly refusal: Refusal | undefined
   /** The rate limits that count these messages; undefined: there are none. */
   readonly rates: readonly RateLimit[] | undefined
-  /**
-   * Queues that are read by gateways (see GatewaySubscriptions). A gateway that publishes to its own one
-   * faster than it reads has to wait.
-   */
-  readonly brakes: readonly { holdsUp(gateway: Outlet): boolean }[]
+  /** One for each queue that is read by a gateway (see GatewaySubscriptions). */
+  readonly brakes: readonly Brake[]
+  /** The copies of each message: those for queues, and those that gateways make for their clients. */
+  readonly fanOut: number
   readonly counts: RouteCounts
   /** The names of the queues, if the vhost is traced. */
   readonly traced: readonly string[] | undefined

@@ -27,6 +27,8 @@ export interface TurnMember {
   onOthersServed(): void
 }
 
+type Write = Pick<TurnMember, 'flush'>
+
 /** After so many turns of a shard on this thread, the sockets are looked at again. */
 const localTurnsMax = 2
 /** A write takes some 20 microseconds. A turn with more outboxes than this postpones those that can wait. */
@@ -45,7 +47,7 @@ export class TurnLoop {
   private flushing: TurnMember[]
   private waiting: TurnMember[]
   private readonly yielding: TurnMember[]
-  private readonly postponed: Set<TurnMember>
+  private readonly postponed: Set<Write>
   private rotation: number
   private readonly localShard: LocalShard | undefined
   private isTurnPlanned: boolean
@@ -60,6 +62,8 @@ export class TurnLoop {
   constructor(port: GatewayPort, time: TimeSource, localShard?: LocalShard, isSliced = false) {
     this.slices = new SliceScheduler(time, this.wake, isSliced)
     this.port = port
+    // The step is deferred first, so that it gets its place behind the outboxes of the current turn.
+    port.afterWrites = (step) => this.defer('sweep', () => this.postpone({ flush: step }))
     this.localShard = localShard
     if (localShard !== undefined) localShard.onDue = () => this.serveShard()
     this.time = time
@@ -177,12 +181,15 @@ export class TurnLoop {
     this.flushing = members
     const areMany = members.length > writesPerTurn
     for (const member of members) {
-      if (areMany && member.postpone()) {
-        if (this.postponed.size === 0) this.defer('sweep', this.flushPostponed)
-        this.postponed.add(member)
-      } else member.flush()
+      if (areMany && member.postpone()) this.postpone(member)
+      else member.flush()
     }
     members.length = 0
+  }
+
+  private postpone(write: Write): void {
+    if (this.postponed.size === 0) this.defer('sweep', this.flushPostponed)
+    this.postponed.add(write)
   }
 
   private readonly flushPostponed = (): void => {

@@ -241,7 +241,11 @@ export type ControlOp =
       readonly subscription: number
       readonly exchange: string
       readonly filter: string
+      /** About how many clients have the filter, if they are many. It is bound again when that changes. */
+      readonly subscribers?: number | undefined
     }
+  /** [the shard that asked] The answer to the event `awaitsWrites`. */
+  | { readonly op: 'subscriptionWritten'; readonly subscription: number }
   /** [any shard] The binding keys of all subscriptions to the exchange with this id. */
   | { readonly op: 'subscriptionKeys'; readonly exchange: number; readonly version: number }
   | KeyValueOp
@@ -357,6 +361,8 @@ export type ShardEvent =
     }
   /** The queue is gone (or may no longer be read). */
   | { readonly event: 'consumerCancelled'; readonly consumer: number }
+  /** The shard waits until the deliveries so far are written to sockets: see core/dispatch/broadcasts.ts. */
+  | { readonly event: 'awaitsWrites'; readonly subscription: number; readonly shard: number }
   /** A stream subscription's turn has come, or goes (see StreamOp). */
   | { readonly event: 'consumerActive'; readonly consumer: number; readonly active: boolean }
   /** The stream that the channel publishes to is gone. */

@@ -17,6 +17,22 @@ describe.each(mqttProfiles)('MQTT [$title]', ({ settings, shards }) => {
   afterEach(() => clients.tidy())
   afterAll(() => broker.stop())
 
+  test('a paced burst to many subscribers arrives whole, although its publisher has left', async () => {
+    const topic = name('t')
+    const peers = await Promise.all(Array.from({ length: 64 }, () => clients.connect()))
+    await Promise.all(peers.map(({ client }) => client.subscribeAsync(topic)))
+    const { client } = await clients.connect()
+    // All copies together are more than may wait to be written.
+    const numbers = Array.from({ length: 80 }, (_, i) => i)
+    for (const i of numbers) client.publish(topic, String(i).padEnd(8192))
+    await client.endAsync()
+    await eventually('all have all', () =>
+      peers.every(({ inbox }) => inbox.length >= numbers.length),
+    )
+    for (const { inbox } of peers)
+      expect(inbox.map(({ payload }) => Number(payload))).toEqual(numbers)
+  })
+
   describe.each([
     { title: '3.1', options: { protocolVersion: 3, protocolId: 'MQIsdp' } as const },
     { title: '3.1.1', options: { protocolVersion: 4 } as const },

@@ -59,6 +59,8 @@ interface Receiver {
 /** A topic filter that the gateway thread has subscribed to on the shards. */
 interface Binding {
   subscribers: number
+  /** How many subscribers the shards were told of; undefined: they are few. */
+  told: number | undefined
   /** Every shard knows of it. */
   bound: boolean
   /** Called when every shard knows. */
@@ -72,6 +74,8 @@ interface KnownTopic {
 
 /** The receivers of this many topics are remembered. When there are more, all are forgotten. */
 const knownTopicsMax = 4096
+/** From so many subscribers of a filter on, shards pace its publishers (see core/dispatch/broadcasts.ts). */
+const popularMin = 64
 /** Packets up to this size are written once and copied to the other clients that want the same. */
 const copiedMax = 4096
 
@@ -237,10 +241,10 @@ export class Qos0Delivery implements DeliveryEvents {
     if (lastTopic !== undefined && isSame(lastTopic.key, bytes, at, size))
       return lastTopic.receivers
     const hash = hashBytes(bytes, at, at + size)
-    const knownTopics = this.knownTopics.get(hash)
-    if (knownTopics !== undefined && isSame(knownTopics.key, bytes, at, size)) {
-      this.lastTopic = knownTopics
-      return knownTopics.receivers
+    const known = this.knownTopics.get(hash)
+    if (known !== undefined && isSame(known.key, bytes, at, size)) {
+      this.lastTopic = known
+      return known.receivers
     }
     this.view.look(words, record)
     const receivers = this.view.hasTopic ? this.match(this.view.topic()) : []
@@ -257,9 +261,9 @@ export class Qos0Delivery implements DeliveryEvents {
     if (found.length === 0) return []
     const byClient = new Map<Client, Subscription[]>()
     for (const { client, subscription } of found) {
-      const knownTopics = byClient.get(client)
-      if (knownTopics === undefined) byClient.set(client, [subscription])
-      else knownTopics.push(subscription)
+      const known = byClient.get(client)
+      if (known === undefined) byClient.set(client, [subscription])
+      else known.push(subscription)
     }
     const receivers: Receiver[] = []
     for (const [client, subscriptions] of byClient) {
@@ -285,14 +289,15 @@ export class Qos0Delivery implements DeliveryEvents {
       done()
       return
     }
-    const knownTopics = this.bindings.get(filter)
-    if (knownTopics !== undefined) {
-      knownTopics.subscribers++
-      if (knownTopics.bound) done()
-      else knownTopics.waiting.push(done)
+    const known = this.bindings.get(filter)
+    if (known !== undefined) {
+      known.subscribers++
+      this.tellSubscribers(filter, known)
+      if (known.bound) done()
+      else known.waiting.push(done)
       return
     }
-    const binding: Binding = { subscribers: 1, bound: false, waiting: [done] }
+    const binding: Binding = { subscribers: 1, told: undefined, bound: false, waiting: [done] }
     this.bindings.set(filter, binding)
     this.openSubscription()
     this.requestAll('bindSubscription', filter, () => {
@@ -305,9 +310,19 @@ export class Qos0Delivery implements DeliveryEvents {
     const binding = this.bindings.get(filter)
     if (binding === undefined) return
     binding.subscribers--
-    if (binding.subscribers > 0) return
+    if (binding.subscribers > 0) return this.tellSubscribers(filter, binding)
     this.bindings.delete(filter)
     this.requestAll('unbindSubscription', filter, () => undefined)
+  }
+
+  /** Each change empties the shards' caches of routes, so they hear only of large ones. */
+  private tellSubscribers(filter: string, binding: Binding): void {
+    const { subscribers, told } = binding
+    const isNews =
+      told === undefined ? subscribers >= popularMin : Math.abs(subscribers - told) > told / 4
+    if (!isNews) return
+    binding.told = subscribers >= popularMin ? subscribers : undefined
+    this.requestAll('bindSubscription', filter, () => undefined)
   }
 
   private openSubscription(): void {
@@ -325,13 +340,14 @@ export class Qos0Delivery implements DeliveryEvents {
     done: () => void,
   ): void {
     const { exchange, port, subscription } = this
+    const subscribers = this.bindings.get(filter)?.told
     let left = port.shardCount
     const onReply = (): void => {
       left--
       if (left === 0) done()
     }
     for (let shard = 0; shard < port.shardCount; shard++) {
-      port.request(shard, { op, subscription, exchange, filter }, { onReply })
+      port.request(shard, { op, subscription, exchange, filter, subscribers }, { onReply })
     }
   }
 }

@@ -1,6 +1,7 @@
 // A gateway's subscription gets each message once, whatever number of its filters match.
 
 import { describe, expect, test } from 'vitest'
+import { unwrittenBytesMax } from '../../../core/dispatch/broadcasts.ts'
 import { readEntry } from '../../support/sim-entry.ts'
 import type { SimGateway } from '../../support/sim-node.ts'
 import { SimNode } from '../../support/sim-node.ts'
@@ -11,7 +12,12 @@ interface Rig {
   readonly got: string[]
   readonly slot: number
   readonly gateway: SimGateway
-  ask(op: 'bindSubscription' | 'unbindSubscription', filter: string, exchange?: string): void
+  ask(
+    op: 'bindSubscription' | 'unbindSubscription',
+    filter: string,
+    exchange?: string,
+    subscribers?: number,
+  ): void
   publish(key: string, exchange?: string): void
 }
 
@@ -37,11 +43,12 @@ function rig(shards: number): Rig {
     op: 'bindSubscription' | 'unbindSubscription',
     filter: string,
     exchange = 'amq.topic',
+    subscribers?: number,
   ): void => {
     for (let shard = 0; shard < shards; shard++) {
       gateway.port.request(
         shard,
-        { op, subscription: slot, exchange, filter },
+        { op, subscription: slot, exchange, filter, subscribers },
         { onReply: () => {} },
       )
     }
@@ -94,5 +101,56 @@ describe.each([1, 3])('a subscription, %i shards', (shards) => {
     two.node.admin({ op: 'deleteVhost', name: '/' })
     two.node.settle()
     expect(two.got).toEqual(new Array(shards).fill('cancelled'))
+  })
+})
+
+describe('a filter with many subscribers', () => {
+  /** Four messages are as much as may wait to be written. The gateway writes when `write` is called. */
+  function flood() {
+    const made = rig(1)
+    const { ask, gateway, node } = made
+    const answers: (() => void)[] = []
+    gateway.port.afterWrites = (answer) => answers.push(answer)
+    const body = Buffer.alloc(1000)
+    ask('bindSubscription', '#')
+    ask('bindSubscription', 'all/+', 'amq.topic', unwrittenBytesMax / 4 / body.length)
+    const publishOwn = (...keys: string[]): void => {
+      const connection = new SimConnection(gateway.port, keys.join())
+      node.settle()
+      const channel = new SimChannel(connection)
+      node.settle()
+      for (const key of keys) channel.publish('amq.topic', key, body)
+      node.settle()
+    }
+    const write = (): void => {
+      for (const answer of answers.splice(0)) answer()
+      node.settle()
+    }
+    const keys = [...Array.from({ length: 9 }, (_, i) => `all.${i}`), 'last']
+    publishOwn(...keys)
+    return { ...made, keys, publishOwn, write }
+  }
+
+  test('makes its publisher wait until the gateway has written, and keeps the order', () => {
+    const { got, keys, write } = flood()
+    expect(got).toEqual(keys.slice(0, 4))
+    write()
+    expect(got).toEqual(keys.slice(0, 6))
+    write()
+    write()
+    expect(got).toEqual(keys)
+  })
+
+  test('holds up neither other topics nor other gateways', () => {
+    const { got, publish, publishOwn } = flood()
+    publishOwn('few')
+    publish('all.other')
+    expect(got.slice(4)).toEqual(['few', 'all.other'])
+  })
+
+  test('lets its publisher go on when the subscribers have left', () => {
+    const { ask, got, keys } = flood()
+    ask('bindSubscription', 'all/+')
+    expect(got).toEqual(keys)
   })
 })

@@ -15,6 +15,7 @@ function routeTo(ids: number[], exchange = 1, version = 1): PublishRoute {
     refusal: undefined,
     rates: undefined,
     brakes: [],
+    fanOut: ids.length,
     traced: undefined,
   }
 }

@@ -95,6 +95,17 @@ describe('a round of the event loop', () => {
       expect(served).toHaveLength(1 + rounds * writesPerTurn)
     }
   })
+
+  test('tells a shard that a broadcast is written only after its last outbox', async () => {
+    const loop = newLoop()
+    const served: number[] = []
+    const count = await new Promise((resolve) => {
+      loop.port.afterWrites(() => resolve(served.length))
+      for (let i = 0; i < 3 * writesPerTurn; i++) loop.touch(member(served, i))
+      loop.end()
+    })
+    expect(count).toBe(3 * writesPerTurn)
+  })
 })
 
 describe('a shard on the thread of the sockets', () => {
