@@ -69,12 +69,12 @@ export class GatewaySubscription {
 
   /** The brake for messages with this routing key. */
   brakeFor(key: string): Brake {
-    const { brake, broadcasts, end } = this
+    const { brake, broadcasts } = this
     const subscribers = broadcasts.subscribersOf(key)
     if (subscribers === 0) return brake
     return {
       subscribers,
-      holdsUp: (gateway) => brake.holdsUp(gateway) || (gateway === end && broadcasts.isFull),
+      holdsUp: (gateway) => broadcasts.isFull || brake.holdsUp(gateway),
       onSent: (bodySize) => broadcasts.onSent(subscribers, bodySize),
     }
   }
@@ -111,6 +111,7 @@ export class GatewaySubscription {
   destroy(): void {
     for (const binding of this.bindings.values()) binding.source.table.remove(binding)
     this.bindings.clear()
+    this.broadcasts.stopTimer()
     this.queue.removeConsumer(this.consumer)
     this.queue.destroy()
     this.end.consumers[this.consumer.id] = undefined
@@ -164,7 +165,7 @@ export class GatewaySubscriptions {
     queue.addConsumer(consumer)
     end.consumers[op.subscription] = consumer
     const { shard } = this.state
-    const broadcasts = new Broadcasts(() =>
+    const broadcasts = new Broadcasts(this.state, () =>
       this.state.event(end, { event: 'awaitsWrites', subscription: op.subscription, shard }),
     )
     const record = recordOf(id, vhost, shard)

@@ -10,7 +10,7 @@ import type { Destinations } from './destinations.ts'
 import type { RateLimit } from './publish-rates.ts'
 import type { RouteCounts } from './shard-counters.ts'
 
-/** Makes a gateway wait that publishes to its own subscription faster than it reads. */
+/** Makes publishers wait while the gateway that reads a subscription is too far behind. */
 export interface Brake {
   /** How many clients the gateway copies each message to; 0: only a few. */
   readonly subscribers: number

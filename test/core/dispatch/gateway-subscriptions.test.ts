@@ -1,7 +1,7 @@
 // A gateway's subscription gets each message once, whatever number of its filters match.
 
 import { describe, expect, test } from 'vitest'
-import { unwrittenBytesMax } from '../../../core/dispatch/broadcasts.ts'
+import { unwrittenBytesMax, writtenWithinMs } from '../../../core/dispatch/broadcasts.ts'
 import { readEntry } from '../../support/sim-entry.ts'
 import type { SimGateway } from '../../support/sim-node.ts'
 import { SimNode } from '../../support/sim-node.ts'
@@ -141,11 +141,17 @@ describe('a filter with many subscribers', () => {
     expect(got).toEqual(keys)
   })
 
-  test('holds up neither other topics nor other gateways', () => {
+  test('holds up the publishers of other gateways too, but not other topics', () => {
     const { got, publish, publishOwn } = flood()
-    publishOwn('few')
     publish('all.other')
-    expect(got.slice(4)).toEqual(['few', 'all.other'])
+    publishOwn('few')
+    expect(got.slice(4)).toEqual(['few'])
+  })
+
+  test('lets its publisher go on slowly while the gateway hangs', () => {
+    const { got, keys, node } = flood()
+    node.pass(writtenWithinMs + 1)
+    expect(got).toEqual(keys.slice(0, 6))
   })
 
   test('lets its publisher go on when the subscribers have left', () => {
