@@ -66,6 +66,12 @@ const latencyLimits: readonly (string | undefined)[] = Array.from(latencyBounds,
   if (!/^(?:1|2\.5|5)e/.test(seconds.toExponential())) return undefined
   return Number.isInteger(seconds) ? `${seconds}.0` : String(seconds)
 })
+/** The series of each protocol's histogram of sizes. To make them for each request took a tenth of its time. */
+const sizeSeries = clientProtocols.map((protocol) => ({
+  buckets: [...bucketNames, '+Inf'].map((le) => seriesOf({ protocol, le }, '_bucket')),
+  sum: seriesOf({ protocol }, '_sum'),
+  count: seriesOf({ protocol }, '_count'),
+}))
 const queueTypes = ['classic', 'quorum', 'stream'] as const
 const clusterPrefix = 'rabbitmq_cluster_'
 
@@ -212,13 +218,12 @@ export class Report {
   writeTraffic(): void {
     const { statistics } = this.api
     const protocols = clientProtocols.map((protocol, index) => ({
-      labels: { protocol },
       series: seriesOf({ protocol }),
       counters: statistics.protocolCounters(index),
     }))
     this.writeCounters(protocolMetrics, () => protocols)
     this.begin(bodySizeMetric)
-    for (const { counters, labels } of protocols) this.writeSizes(labels, counters)
+    this.writeSizes()
     const kinds = queueKinds.map(({ deadLetters, type }, index) => ({
       type,
       series: seriesOf({ queue_type: `rabbit_${type}_queue`, dead_letter_strategy: deadLetters }),
@@ -239,15 +244,17 @@ export class Report {
     this.writeCounters(deathMetrics, () => kinds.filter(({ type }) => type !== 'stream'))
   }
 
-  private writeSizes(labels: Readonly<Record<string, string>>, counters: CounterValues): void {
-    let count = 0
-    for (let i = 0; i <= bodySizes.length; i++) {
-      count += counters.value(ProtocolColumn.sizes + i)
-      const le = bucketNames[i] ?? '+Inf'
-      this.text.sample(seriesOf({ ...labels, le }, '_bucket'), count)
+  private writeSizes(): void {
+    for (const [index, series] of sizeSeries.entries()) {
+      const counters = this.api.statistics.protocolCounters(index)
+      let count = 0
+      for (const [i, bucket] of series.buckets.entries()) {
+        count += counters.value(ProtocolColumn.sizes + i)
+        this.text.sample(bucket, count)
+      }
+      this.text.sample(series.sum, counters.value(ProtocolColumn.bytes))
+      this.text.sample(series.count, count)
     }
-    this.text.sample(seriesOf(labels, '_sum'), counters.value(ProtocolColumn.bytes))
-    this.text.sample(seriesOf(labels, '_count'), count)
   }
 
   /** How long messages take, in the whole node. */
