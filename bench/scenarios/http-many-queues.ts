@@ -25,7 +25,7 @@ export const manyQueuesHttpScenarios: readonly Scenario[] = [
     ],
     run: async (context) => {
       // RabbitMQ would take an hour to declare them.
-      if (!context.first) return {}
+      if (!context.first && !context.comparesBuilds) return {}
       const imported = await importQueues(context, 100_000)
       const alone = await context.load({ rate: watchedRate, latency: true })
       const [beside] = await Promise.all([
@@ -55,7 +55,7 @@ export const manyQueuesHttpScenarios: readonly Scenario[] = [
       },
     ],
     run: async (context) => {
-      if (!context.first) return {}
+      if (!context.first && !context.comparesBuilds) return {}
       await importQueues(context, 10_000)
       const scrape = await microseconds(context, perObject)
       // What one scrape in 15 s costs is less than two runs differ by, so it is worked out from what
