@@ -15,12 +15,26 @@ import { Gateway } from './host/gateway.ts'
 import { planServices } from './services.ts'
 
 const bridgeDescriptor = 3
+const readBytes = 256 * 1024
 
 // Ctrl-C in a terminal reaches every process of the group. This one waits until the core tells it
 // to stop or to reload.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGUSR1']) process.on(signal, () => {})
 
-const socket = new Socket({ fd: bridgeDescriptor, readable: true, writable: true })
+/** Takes what was read, whose memory is used again for the next read. */
+let onBytes: (chunk: Buffer) => void = () => {}
+const buffer = Buffer.allocUnsafeSlow(readBytes)
+const callback = (size: number): boolean => {
+  onBytes(buffer.subarray(0, size))
+  return true
+}
+const options = {
+  fd: bridgeDescriptor,
+  readable: true,
+  writable: true,
+  onread: { buffer, callback },
+}
+const socket = new Socket(options)
 socket.on('error', () => {})
 socket.on('close', () => process.exit(0))
 let heartbeatTimer: NodeJS.Timeout | undefined
@@ -54,7 +68,7 @@ async function run(): Promise<void> {
     bridge.turn()
     socket.end()
   }
-  socket.on('data', (chunk: Buffer) => {
+  onBytes = (chunk) => {
     bridge.onBytes(chunk)
     // The signals between the threads would lead to the same, but each of them one round of the
     // event loop later. Windows are small, so deliveries that wait for such rounds would cost
@@ -62,7 +76,7 @@ async function run(): Promise<void> {
     gateway?.loop.begin()
     gateway?.loop.end()
     bridge.turn()
-  })
+  }
   socket.resume()
   bridge.onBytes(rest)
   bridge.start()
@@ -74,15 +88,13 @@ async function run(): Promise<void> {
 function readStart(): Promise<{ readonly start: BridgeStart; readonly rest: Buffer }> {
   return new Promise((done) => {
     let bytes: Buffer = Buffer.alloc(0)
-    const onData = (chunk: Buffer): void => {
+    onBytes = (chunk) => {
       bytes = Buffer.concat([bytes, chunk])
       const found = decodeBridgeStart(bytes)
       if (found === undefined) return
       socket.pause()
-      socket.removeListener('data', onData)
       done(found)
     }
-    socket.on('data', onData)
   })
 }
 

@@ -3,6 +3,9 @@
 // was given, and the socket is not read until there is room.
 
 import { assert } from '../assert.ts'
+import { copyViewed } from '../bytes/copy.ts'
+import type { ByteView } from '../bytes/view.ts'
+import { viewOf } from '../bytes/view.ts'
 import type { Arena } from './arena.ts'
 import type { BridgeMeta } from './bridge-wire.ts'
 import { BridgeItem, entryAt } from './bridge-wire.ts'
@@ -31,8 +34,8 @@ export class BridgeReceiver {
   private readonly targets: readonly BridgeTarget[]
   private readonly onMeta: (meta: BridgeMeta) => void
   private readonly words: Int32Array
-  private readonly wordBytes: Buffer
-  private chunks: Buffer[]
+  private readonly wordView: ByteView
+  private readonly chunks: ByteView[]
   private chunkAt: number
   private phase: number
   private target: BridgeTarget | undefined
@@ -53,7 +56,7 @@ export class BridgeReceiver {
     this.onMeta = onMeta
     // The longest record that a ring takes: a quarter of it.
     this.words = new Int32Array(64 * 1024)
-    this.wordBytes = Buffer.from(this.words.buffer)
+    this.wordView = viewOf(Buffer.from(this.words.buffer))
     this.chunks = []
     this.chunkAt = 0
     this.phase = Phase.words
@@ -68,11 +71,14 @@ export class BridgeReceiver {
 
   /**
    * Takes a chunk from the socket. False when some of it has to wait: then call `proceed` before
-   * the next one.
+   * the next one. What waits is copied, so the socket may use the memory of the chunk again.
    */
   push(chunk: Buffer): boolean {
-    this.chunks.push(chunk)
-    return this.proceed()
+    const { chunks } = this
+    chunks.push(viewOf(chunk))
+    if (this.proceed()) return true
+    chunks[chunks.length - 1] = viewOf(Buffer.from(chunk))
+    return false
   }
 
   /** Goes on with what is left of the chunks. True when nothing is left. */
@@ -84,7 +90,7 @@ export class BridgeReceiver {
       }
       const chunk = this.chunks[0]
       if (chunk === undefined) return true
-      if (this.chunkAt === chunk.length) {
+      if (this.chunkAt === chunk.size) {
         this.chunks.shift()
         this.chunkAt = 0
       } else if (this.phase === Phase.words) this.takeWords(chunk)
@@ -100,15 +106,15 @@ export class BridgeReceiver {
     this.extents.length = 0
   }
 
-  private takeWords(chunk: Buffer): void {
-    const size = Math.min(this.need - this.have, chunk.length - this.chunkAt)
-    chunk.copy(this.wordBytes, this.have, this.chunkAt, this.chunkAt + size)
+  private takeWords(chunk: ByteView): void {
+    const size = Math.min(this.need - this.have, chunk.size - this.chunkAt)
+    copyViewed(chunk, this.chunkAt, this.wordView, this.have, size)
     this.have += size
     this.chunkAt += size
     if (this.have < this.need) return
     const first = this.words[0] as number
     const whole = (first >>> 8) * 4
-    assert(whole >= 4 && whole <= this.wordBytes.length, 'an item of the bridge fits')
+    assert(whole >= 4 && whole <= this.wordView.size, 'an item of the bridge fits')
     this.need = whole
     if (this.have === whole) this.onWords(first & 255)
   }
@@ -134,9 +140,9 @@ export class BridgeReceiver {
     this.phase = this.left === 0 ? Phase.commit : Phase.entry
   }
 
-  private takeMeta(chunk: Buffer): void {
-    const size = Math.min(this.meta.length - this.have, chunk.length - this.chunkAt)
-    chunk.copy(this.meta, this.have, this.chunkAt, this.chunkAt + size)
+  private takeMeta(chunk: ByteView): void {
+    const size = Math.min(this.meta.length - this.have, chunk.size - this.chunkAt)
+    copyViewed(chunk, this.chunkAt, viewOf(this.meta), this.have, size)
     this.have += size
     this.chunkAt += size
     if (this.have < this.meta.length) return
@@ -146,7 +152,7 @@ export class BridgeReceiver {
   }
 
   /** Copies bytes of the entry into slabs. False when no slab is free. */
-  private takeEntry(chunk: Buffer): boolean {
+  private takeEntry(chunk: ByteView): boolean {
     const { extents } = this
     let last = extents.length - extentWords
     if (last < 0 || this.written === extents[last + 2]) {
@@ -154,10 +160,10 @@ export class BridgeReceiver {
       last = extents.length - extentWords
     }
     const room = (extents[last + 2] as number) - this.written
-    const size = Math.min(room, chunk.length - this.chunkAt)
-    const slab = this.arena.slab(extents[last] as number)
+    const size = Math.min(room, chunk.size - this.chunkAt)
+    const slab = this.arena.slabView(extents[last] as number)
     const at = (extents[last + 1] as number) + this.written
-    chunk.copy(slab, at, this.chunkAt, this.chunkAt + size)
+    copyViewed(chunk, this.chunkAt, slab, at, size)
     this.chunkAt += size
     this.written += size
     this.left -= size

@@ -2,6 +2,9 @@
 // the messages that they stand for, into blocks for the socket. When the socket is full it stops,
 // also in the middle of a message. Then the rings fill up, which stops those who write to them.
 
+import { copyViewed } from '../bytes/copy.ts'
+import type { ByteView } from '../bytes/view.ts'
+import { viewOf } from '../bytes/view.ts'
 import type { Arena } from './arena.ts'
 import type { BridgeMeta } from './bridge-wire.ts'
 import { BridgeItem, bridgeItemWords, entryAt } from './bridge-wire.ts'
@@ -45,9 +48,9 @@ export class BridgeSender {
   private readonly onStall: (stalled: boolean) => void
   private readonly metas: Uint8Array[]
   private readonly scratch: Int32Array
-  private readonly scratchBytes: Buffer
-  private readonly blocks: Buffer[]
-  private block: Buffer
+  private readonly scratchView: ByteView
+  private readonly blocks: ByteView[]
+  private block: ByteView
   private at: number
   private source: number
   private announced: number
@@ -71,9 +74,9 @@ export class BridgeSender {
     this.onStall = onStall
     this.metas = []
     this.scratch = new Int32Array(32)
-    this.scratchBytes = Buffer.from(this.scratch.buffer)
+    this.scratchView = viewOf(Buffer.from(this.scratch.buffer))
     this.blocks = []
-    this.block = Buffer.allocUnsafeSlow(blockBytes)
+    this.block = newBlock()
     this.at = 0
     this.source = 0
     this.announced = -1
@@ -138,7 +141,7 @@ export class BridgeSender {
     }
     const at = entryAt(type)
     if (at === 0) {
-      this.copy(reader.bytes, i * 4, (i + (first >>> 8)) * 4)
+      this.copy(viewOf(reader.bytes), i * 4, (i + (first >>> 8)) * 4)
       return
     }
     const extents = words[i + at + 6] as number
@@ -151,7 +154,7 @@ export class BridgeSender {
     for (let k = 0; k < tail; k++) this.scratch[head + k] = words[tailAt + k] as number
     this.scratch[0] = (count << 8) | type
     this.scratch[at + 6] = 0
-    this.copy(this.scratchBytes, 0, count * 4)
+    this.copy(this.scratchView, 0, count * 4)
     this.gather(words, i + at, extents)
   }
 
@@ -184,8 +187,8 @@ export class BridgeSender {
         if (this.full()) return false
       }
       const size = Math.min(left, blockBytes - this.at)
-      const slab = this.arena.slab(pieces[this.piece] as number)
-      slab.copy(this.block, this.at, offset, offset + size)
+      const slab = this.arena.slabView(pieces[this.piece] as number)
+      copyViewed(slab, offset, this.block, this.at, size)
       this.at += size
       pieces[this.piece + 1] = offset + size
       pieces[this.piece + 2] = left - size
@@ -209,21 +212,21 @@ export class BridgeSender {
   private item(type: number, value: number): void {
     this.scratch[0] = (bridgeItemWords << 8) | type
     this.scratch[1] = value
-    this.copy(this.scratchBytes, 0, bridgeItemWords * 4)
+    this.copy(this.scratchView, 0, bridgeItemWords * 4)
   }
 
-  private copy(from: Buffer, start: number, end: number): void {
+  private copy(from: ByteView, start: number, end: number): void {
     if (blockBytes - this.at < end - start) this.emit()
-    from.copy(this.block, this.at, start, end)
+    copyViewed(from, start, this.block, this.at, end - start)
     this.at += end - start
   }
 
   private emit(): void {
     if (this.at === 0) return
     const block = this.block
-    const bytes = block.subarray(0, this.at)
+    const bytes = block.bytes.subarray(0, this.at)
     this.at = 0
-    this.block = this.blocks.pop() ?? Buffer.allocUnsafeSlow(blockBytes)
+    this.block = this.blocks.pop() ?? newBlock()
     this.socket.write(bytes, () => {
       if (this.blocks.length < blocksKept) this.blocks.push(block)
       this.onWritten()
@@ -235,4 +238,8 @@ export class BridgeSender {
     this.stalled = false
     this.onStall(false)
   }
+}
+
+function newBlock(): ByteView {
+  return viewOf(Buffer.allocUnsafeSlow(blockBytes))
 }

@@ -59,7 +59,10 @@ export class PipeEnd implements BridgeSocket {
     const written = this.queue.shift()
     if (written === undefined) return
     for (let at = 0; at < written.bytes.length; at += this.chunkBytes) {
-      other.onBytes(Buffer.from(written.bytes.subarray(at, at + this.chunkBytes)))
+      const chunk = Buffer.from(written.bytes.subarray(at, at + this.chunkBytes))
+      other.onBytes(chunk)
+      // A socket may use the memory for its next read.
+      chunk.fill(0xee)
     }
     this.writableLength -= written.bytes.length
     written.onWritten()
