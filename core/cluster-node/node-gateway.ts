@@ -183,9 +183,8 @@ export class NodeGateway {
     const { journal, socket, uplink } = this
     if (journal === undefined) return
     journal.replica.onReplicaAt(this.parts.position())
-    const [toLeader, toGateway] = [journal.toLeader.take(), journal.toGateway.take()]
-    if (toLeader !== undefined && uplink?.socket.writable) uplink.socket.write(toLeader)
-    if (toGateway !== undefined && socket.writable) socket.write(toGateway)
+    writeAll(uplink?.socket, journal.toLeader.take())
+    writeAll(socket, journal.toGateway.take())
     const isServing = uplink?.isServing() === true && uplink.socket.writable
     // A leader that hands over waits for this, so that no message has to be sent twice.
     if (!isServing && journal.isSettled()) uplink?.socket.end()
@@ -201,4 +200,11 @@ export class NodeGateway {
     else if (report.report === 'serving') onServing()
     else if (report.report === 'failed') onFatal(report.text)
   }
+}
+
+function writeAll(socket: Socket | undefined, pieces: readonly Uint8Array[]): void {
+  if (socket?.writable !== true) return
+  socket.cork()
+  for (const piece of pieces) socket.write(piece)
+  socket.uncork()
 }

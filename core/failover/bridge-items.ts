@@ -27,8 +27,8 @@ export function addToWord(record: Buffer, index: number, amount: number): number
 
 export class ItemReader {
   private readonly events: ItemEvents
-  private chunks: Buffer[] = []
-  /** How many more bytes have to come before the next item can be whole. */
+  /** The beginning of the next item, and how many more bytes have to come before it can be whole. */
+  private readonly begun: Buffer[] = []
   private missing = 0
   private shard = 0
   private readonly controlParts: Map<number, Buffer[]> = new Map()
@@ -37,18 +37,28 @@ export class ItemReader {
     this.events = events
   }
 
+  /** Only an item that is cut between two chunks is copied. */
   push(chunk: Buffer): void {
-    this.chunks.push(chunk)
-    this.missing -= chunk.length
-    if (this.missing > 0) return
-    const bytes = this.chunks.length === 1 ? chunk : Buffer.concat(this.chunks)
+    let rest = chunk
+    while (this.missing > 0 && rest.length > 0) {
+      const part = rest.subarray(0, this.missing)
+      rest = rest.subarray(part.length)
+      this.begun.push(part)
+      this.missing -= part.length
+      if (this.missing === 0) this.read(Buffer.concat(this.begun.splice(0)))
+    }
+    this.read(rest)
+  }
+
+  private read(bytes: Buffer): void {
     let at = 0
     let size = sizeAt(bytes, at)
     for (; at + size <= bytes.length; size = sizeAt(bytes, at)) {
       this.take(bytes.subarray(at, at + size))
       at += size
     }
-    this.chunks = at < bytes.length ? [bytes.subarray(at)] : []
+    if (at === bytes.length) return
+    this.begun.push(bytes.subarray(at))
     this.missing = at + size - bytes.length
   }
 
@@ -108,13 +118,24 @@ export class ItemWriter {
     this.pieces.push(recordOf(BridgeItem.meta, [payload.length]), payload)
   }
 
-  /** All that was written since the last call; undefined if there is nothing. */
-  take(): Buffer | undefined {
+  /** All that was written since the last call. */
+  take(): Uint8Array[] {
     const { pieces } = this
     this.pieces = []
     this.shard = -1
-    return pieces.length === 0 ? undefined : Buffer.concat(pieces)
+    return joinNeighbours(pieces)
   }
+}
+
+/** Most records are passed on as they came, so they still lie behind each other and need no copy. */
+function joinNeighbours(pieces: readonly Uint8Array[]): Uint8Array[] {
+  const runs: { readonly buffer: ArrayBufferLike; readonly from: number; to: number }[] = []
+  for (const { buffer, byteOffset, length } of pieces) {
+    const last = runs.at(-1)
+    if (last?.to === byteOffset && last.buffer === buffer) last.to += length
+    else runs.push({ buffer, from: byteOffset, to: byteOffset + length })
+  }
+  return runs.map(({ buffer, from, to }) => Buffer.from(buffer, from, to - from))
 }
 
 export function recordOf(type: number, fields: readonly number[], bytes?: Uint8Array): Buffer {

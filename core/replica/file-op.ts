@@ -2,6 +2,7 @@
 //
 //   words << 8 | kind, bytes of the path, size, position (2 words), then the path and the data
 
+import { copyBytes } from '../../shared/bytes/copy.ts'
 import { highWord, joinWords, lowWord } from '../../shared/bytes/words.ts'
 
 export const FileOpKind = {
@@ -54,7 +55,7 @@ export function encodeOp({ kind, path, position = 0, data }: FileOp, words: Int3
   const pathBytes = bytes.write(path)
   const size = data?.length ?? 0
   words.set([(words.length << 8) | kind, pathBytes, size, lowWord(position), highWord(position)])
-  if (data !== undefined && kind !== FileOpKind.zeros) bytes.set(data, pathBytes)
+  if (data !== undefined && kind !== FileOpKind.zeros) copyBytes(data, 0, bytes, pathBytes, size)
 }
 
 export function decodeOp(words: Int32Array): Required<FileOp> {

@@ -11,6 +11,7 @@
 // too.
 
 import { crc32 } from 'node:zlib'
+import { copyBytes } from '../../../shared/bytes/copy.ts'
 import { highWord, joinWords, lowWord } from '../../../shared/bytes/words.ts'
 import { blockBytesMax, blockHeaderBytes, crcFrom, Op } from './wal-format.ts'
 
@@ -93,12 +94,13 @@ export function buildBlock(
 ): FeedBlock {
   const head = feedOp(place)
   const size = groups.reduce((sum, { length }) => sum + length, headWords + head.length)
-  const words = new Int32Array(size)
+  const memory = Buffer.allocUnsafeSlow(size * 4)
+  const words = new Int32Array(memory.buffer).fill(0, 0, headWords)
   words.set(head, headWords)
-  let at = headWords + head.length
-  for (const group of groups) {
-    words.set(group, at)
-    at += group.length
+  let at = (headWords + head.length) * 4
+  for (const { buffer, byteOffset, byteLength } of groups) {
+    copyBytes(new Uint8Array(buffer, byteOffset, byteLength), 0, memory, at, byteLength)
+    at += byteLength
   }
   const bytes = finish(words, Kind.block, salt)
   return { kind: 'block', ...place, bytes, ops: words.subarray(headWords) }

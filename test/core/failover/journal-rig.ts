@@ -19,7 +19,7 @@ function send(to: ItemReader, type: number, { request = 0, said, record, meta }:
   if (meta !== undefined) writer.meta(meta)
   else if (record === undefined) writer.control(0, type, request, pack(said))
   else writer.record(0, record)
-  const bytes = writer.take() as Buffer
+  const bytes = Buffer.concat(writer.take())
   for (let at = 0; at < bytes.length; at += 7) to.push(bytes.subarray(at, at + 7))
 }
 
@@ -29,7 +29,7 @@ export function itemsOf(writer: ItemWriter): Item[] {
     onRecord: (_shard, _type, record) => items.push({ record }),
     onControl: (_shard, _type, request, payload) => items.push({ request, said: unpack(payload) }),
     onMeta: (meta) => meta.meta !== 'alarms' && items.push({ meta }),
-  }).push(writer.take() ?? Buffer.alloc(0))
+  }).push(Buffer.concat(writer.take()))
   return items
 }
 

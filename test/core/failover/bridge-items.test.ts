@@ -1,0 +1,41 @@
+import { expect, test } from 'vitest'
+import { ItemReader, ItemWriter, recordOf } from '../../../core/failover/bridge-items.ts'
+import { Record } from '../../../shared/bus/wire.ts'
+import { withEntry } from './journal-rig.ts'
+
+const records = [
+  withEntry(Record.publish, [1, 0], 'first').record as Buffer,
+  recordOf(Record.settle, [1, 2, 0, 0]),
+  withEntry(Record.publish, [1, 0], 'x'.repeat(100)).record as Buffer,
+]
+
+function passOn(chunks: readonly Buffer[], leftOut?: number): Uint8Array[] {
+  const writer = new ItemWriter()
+  const reader = new ItemReader({
+    onRecord: (shard, type, record) => type === leftOut || writer.record(shard, record),
+    onControl: () => {},
+    onMeta: () => {},
+  })
+  for (const chunk of chunks) reader.push(chunk)
+  // The first piece names the shard.
+  return writer.take().slice(1)
+}
+
+/** Small buffers come from a pool, in which they could lie behind the piece that names the shard. */
+function apart(pieces: readonly Buffer[]): Buffer {
+  return Buffer.from(new Uint8Array(Buffer.concat(pieces)).buffer)
+}
+
+test('records stay whole wherever the socket cuts them', () => {
+  const bytes = apart(records)
+  for (let at = 0; at <= bytes.length; at++) {
+    const chunks = [bytes.subarray(0, at), bytes.subarray(at, at + 5), bytes.subarray(at + 5)]
+    expect(Buffer.concat(passOn(chunks))).toEqual(bytes)
+  }
+})
+
+test('records that came together are passed on without a copy, and without those left out', () => {
+  const bytes = apart(records)
+  expect(passOn([bytes]).map(({ buffer }) => buffer === bytes.buffer)).toEqual([true])
+  expect(passOn([bytes], Record.settle)).toEqual([records[0], records[2]])
+})
