@@ -19,6 +19,8 @@ export type Cluster = {
   leaderFirst(): Promise<readonly Broker[]>
   /** Signals all processes of a node, as if it happened to its machine. */
   signalMachine(node: Broker, signal: NodeJS.Signals): void
+  /** Begins or ends the maintenance of a node. */
+  setDrained?(node: Broker, isDrained: boolean): Promise<void>
 }
 
 const hosts = ['127.0.0.1', '127.0.0.2', '127.0.0.3']
@@ -76,16 +78,25 @@ export async function startWarrenCluster(more: readonly string[]): Promise<Clust
       process.kill(-(node.pid?.() as number), signal)
       signalNatsServer(natsFolder(folders[nodes.indexOf(node)] as string), signal)
     },
+    setDrained: async (node, isDrained) => {
+      const path = `/nodes/${names[nodes.indexOf(node)]}/drain`
+      const answer = await callApi(node, path, isDrained ? 'PUT' : 'DELETE')
+      if (!answer.ok) throw new Error(`${path}: ${await answer.text()}`)
+    },
   }
 }
 
-async function healthyNames({ target }: Broker): Promise<string[]> {
+function callApi({ target }: Broker, path: string, method = 'GET'): Promise<Response> {
   const headers = { authorization: `Basic ${btoa('guest:guest')}` }
+  return fetch(`http://127.0.0.1:${target.managementPort}/api${path}`, { method, headers })
+}
+
+async function healthyNames(broker: Broker): Promise<string[]> {
   for (; ; await sleep(200)) {
-    const nodes = await fetch(`http://127.0.0.1:${target.managementPort}/api/nodes`, { headers })
+    const nodes = await callApi(broker, '/nodes')
       .then((answer) => answer.json())
       .catch(() => undefined)
-    if (Array.isArray(nodes) && nodes.every((node) => !node.cluster_problem))
+    if (Array.isArray(nodes) && nodes.every((node) => !node.cluster_problem && !node.being_drained))
       return nodes.map(({ name }) => name)
   }
 }

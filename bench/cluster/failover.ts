@@ -9,12 +9,15 @@ import type { Broker } from '../peers/broker.ts'
 import type { Cluster } from './clusters.ts'
 
 export type Fault = {
-  readonly signal: NodeJS.Signals
+  /** Without one, the node is drained. */
+  readonly signal?: NodeJS.Signals
   readonly machine?: true
   readonly backlog?: number
   /** So many MQTT clients are on the other nodes, and have to stay connected. */
   readonly subscribers?: number
 }
+
+const handOverMsMax = 3000
 
 /** Returns the longest wait for a confirm in milliseconds, with a backlog also for a delivery. The publisher keeps its connection. */
 export async function measureFailover(
@@ -52,10 +55,15 @@ export async function measureFailover(
     )
   }
   const pid = leader.pid?.() as number
-  if (machine) cluster.signalMachine(leader, signal)
+  if (signal === undefined) await cluster.setDrained?.(leader, true)
+  else if (machine) cluster.signalMachine(leader, signal)
   else process.kill(pid, signal)
   let longest = 0
-  for (let i = 0; i < 50 || (signal === 'SIGTERM' && signalProcess(pid, 0)); i++, await sleep(10)) {
+  // A leader that hands over goes on serving until its successor is ready.
+  const until = performance.now() + (signal === undefined ? handOverMsMax : 0)
+  const isLeaving = (): boolean =>
+    performance.now() < until || (signal === 'SIGTERM' && signalProcess(pid, 0))
+  for (let i = 0; i < 50 || isLeaving(); i++, await sleep(10)) {
     const since = performance.now()
     await publish(1)
     if (backlog > 0) await channel.get(queue, { noAck: true })
@@ -64,8 +72,11 @@ export async function measureFailover(
   const closed = clients.filter(({ connected }) => !connected).length
   if (closed > 0) throw new Error(`${closed} MQTT clients have lost their connection`)
   await Promise.all(clients.map((client) => client.endAsync()))
-  if (signal === 'SIGSTOP') cluster.signalMachine(leader, 'SIGCONT')
+  if (signal === undefined) await cluster.setDrained?.(leader, false)
+  else if (signal === 'SIGSTOP') cluster.signalMachine(leader, 'SIGCONT')
   else await leader.restart()
+  const [nextLeader] = await cluster.leaderFirst()
+  if (signal === undefined && nextLeader === leader) throw new Error('the lead has not moved')
   await channel.deleteQueue(queue)
   await connection.close()
   return longest

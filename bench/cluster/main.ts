@@ -66,6 +66,8 @@ const rows: Readonly<Record<string, (cluster: Cluster) => Promise<number>>> = {
   'failover, machine frozen, ms': (cluster) =>
     measureFailover(cluster, { signal: 'SIGSTOP', machine: true }),
   'failover, orderly stop, ms': (cluster) => measureFailover(cluster, { signal: 'SIGTERM' }),
+  'failover, drained, ms': async (cluster) =>
+    cluster.setDrained ? measureFailover(cluster, {}) : Number.NaN,
   'process killed with a million messages, ms': (cluster) =>
     measureFailover(cluster, { signal: 'SIGKILL', backlog: 1_000_000 }),
   // The nodes of RabbitMQ run without its plugin for MQTT here.
