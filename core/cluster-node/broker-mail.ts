@@ -2,6 +2,7 @@
 
 import type { MessagePort } from 'node:worker_threads'
 import type { CommandName, CommandOf } from '../../shared/bus/commands.ts'
+import type { ListeningAddress } from '../../shared/bus/mail.ts'
 import type { ClusterMember, ClusterReport } from '../../shared/cluster.ts'
 import type { LogFields, LogLevel } from '../../shared/log.ts'
 import type { MemberList } from '../cluster/member-list.ts'
@@ -11,6 +12,7 @@ import type { ReplicationStart } from '../store/files/thread-storage.ts'
 /** `workerData` of the thread. */
 export interface BrokerStart {
   readonly loaded: LoadedConfig
+  readonly listening: readonly ListeningAddress[]
   readonly replica: string
   /** See remote-gateways.ts. */
   readonly token: Uint8Array
@@ -35,6 +37,8 @@ export type BrokerReport =
   | { readonly about: 'members'; readonly list: MemberList }
   /** Its threads have loaded their code. */
   | { readonly about: 'prepared' }
+  /** It has stopped in order. The next leader need not wait until its threads have ended. */
+  | { readonly about: 'stopped' }
   /** `bridgePort` is where it takes the gateways of the nodes. */
   | { readonly about: 'ready'; readonly bridgePort: number }
   | {

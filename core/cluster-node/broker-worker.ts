@@ -34,7 +34,7 @@ import { RemoteGateways } from './remote-gateways.ts'
 
 assert(parentPort !== null, 'the broker of a leader runs in a worker thread')
 const main = parentPort
-const { loaded, replica, replication } = workerData as BrokerStart
+const { loaded, listening, replica, replication } = workerData as BrokerStart
 
 setEnvironmentData(replicationKey, replication)
 const disk = openReplicatedDisk(replication)
@@ -48,6 +48,7 @@ async function start(taken: Promise<ClusterFacts>): Promise<void> {
   const node = await runNode(loaded, {
     directory: directoryWith(facts),
     log,
+    listening,
     onReport: report,
     onReady: (supervisor) => void serve(supervisor),
   })
@@ -110,7 +111,10 @@ function directoryWith(facts: ClusterFacts): DataDirectory {
     // The shards learn it from the signal.
     stoppedCleanly: false,
     unlocked: undefined,
-    markCleanStop: () => placeMark(disk, join(path, cleanStop)),
+    markCleanStop: () => {
+      placeMark(disk, join(path, cleanStop))
+      report({ about: 'stopped' })
+    },
     serve: (onClient) => void serveBackups(onClient),
     release: () => {},
   }

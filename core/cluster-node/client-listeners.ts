@@ -4,12 +4,13 @@ import { once } from 'node:events'
 import { createServer as createHttpServer } from 'node:http'
 import type { AddressInfo, Server, Socket } from 'node:net'
 import { createServer } from 'node:net'
+import type { ListeningAddress } from '../../shared/bus/mail.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { ListenerRow } from '../../shared/config/services.ts'
 import { listenerHost, serviceListeners } from '../../shared/config/services.ts'
 import type { ListenerAddress } from '../../shared/config/setting.ts'
 import type { Log } from '../../shared/log.ts'
-import { formatAddress } from '../supervisor/supervisor.ts'
+import { listeningLine } from '../supervisor/supervisor.ts'
 
 export interface ListenerParts {
   readonly config: Config
@@ -26,6 +27,8 @@ interface Listener {
 }
 
 export class ClientListeners {
+  /** Those of all protocols, known after `start`. */
+  readonly addresses: ListeningAddress[] = []
   private readonly parts: ListenerParts
   private readonly listeners: readonly Listener[]
 
@@ -49,15 +52,13 @@ export class ClientListeners {
       await once(server.listen({ host, port: listener.address.port, backlog }), 'listening')
       const { address, port } = server.address() as AddressInfo
       listener.address = { ...listener.address, port }
-      log.info(`listening: ${row.protocol} on ${formatAddress(address, port)}`)
+      const listening = { protocol: row.protocol, address, port }
+      this.addresses.push(listening)
+      log.info(listeningLine(listening))
       chosen[row.key] = [...(chosen[row.key] ?? []), listener.address]
     }
     for (const { row, server } of this.listeners) if (!isHttp(row)) server.close()
     return { ...config, ...chosen }
-  }
-
-  ports(): number[] {
-    return this.listeners.map(({ address }) => address.port)
   }
 
   private create(row: ListenerRow, address: ListenerAddress): Listener {

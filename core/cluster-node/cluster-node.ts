@@ -6,6 +6,7 @@ import { join, relative } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { MessageChannel } from 'node:worker_threads'
 import type { CommandAnswer, CommandName, CommandOf } from '../../shared/bus/commands.ts'
+import type { ListeningAddress } from '../../shared/bus/mail.ts'
 import type { ProcessFacts } from '../../shared/cluster.ts'
 import type { Log } from '../../shared/log.ts'
 import { warrenVersion } from '../../shared/version.ts'
@@ -40,7 +41,7 @@ export interface ClusterNodeParts {
   readonly nats: NatsServerParts
   readonly log: Log
   readonly localToken: ProcessFacts['localToken']
-  readonly ports: readonly number[]
+  readonly listening: readonly ListeningAddress[]
   readonly links: NodeLinks
   /** `plan.members` has changed. */
   readonly onMembers: () => void
@@ -60,6 +61,8 @@ const updateMs = 50
 /** A client that connects during a takeover waits this long for the new leader. */
 const leaderWaitMs = 15_000
 const takeoverWaitMs = 1000
+/** When a new leader serves, the nodes take about so long to restore their sessions there. */
+const restoreMs = 150
 
 export class ClusterNode {
   private readonly parts: ClusterNodeParts
@@ -70,6 +73,8 @@ export class ClusterNode {
   private readonly leaderless: ConditionTimer = new ConditionTimer()
   private readonly freeSpace: FreeSpaceWatch = new FreeSpaceWatch()
   private route: Route | undefined
+  /** Those who wait for a leader. They look again after each `update`. */
+  private readonly waiting: (() => void)[] = []
   private paused = true
   private drained = false
   private stopping = false
@@ -152,6 +157,7 @@ export class ClusterNode {
     if (this.leadership.successor(performance.now()) === undefined) return
     const deadline = performance.now() + takeoverWaitMs
     while (!this.servingLeader(performance.now()) && performance.now() < deadline) await delay(20)
+    await delay(restoreMs)
   }
 
   /** Makes the listeners that run on this node read their certificates again. */
@@ -249,7 +255,7 @@ export class ClusterNode {
     for (let now = performance.now(); !this.paused && now < deadline; now = performance.now()) {
       const leader = this.servingLeader(now)
       if (leader !== undefined && leader.epoch === this.route?.epoch) return leader.name
-      await delay(10)
+      await new Promise<void>((resolve) => this.waiting.push(resolve))
     }
     throw new Error(this.whyPaused())
   }
@@ -307,7 +313,7 @@ export class ClusterNode {
         pid: process.pid,
         uptimeMs: Math.round(now),
         memoryUsed: process.memoryUsage.rss(),
-        ports: this.parts.ports,
+        ports: this.parts.listening.map(({ port }) => port),
         localToken: this.parts.localToken,
       },
     }
@@ -358,6 +364,7 @@ export class ClusterNode {
     const isCutOff = own.leader === undefined || !this.membership.hasMajority(now)
     if (this.leaderless.observe(isCutOff, now) > this.parts.plan.timeoutMs) this.paused = true
     else if (leader !== undefined && !isCutOff) this.paused = false
+    for (const wake of this.waiting.splice(0)) wake()
 
     const takesClients = !this.paused && !this.drained
     if (takesClients === this.takesClients || this.stopping) return

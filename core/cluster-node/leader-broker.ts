@@ -7,6 +7,7 @@ import { connect } from 'node:net'
 import { extname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { BroadcastChannel, Worker } from 'node:worker_threads'
+import type { ListeningAddress } from '../../shared/bus/mail.ts'
 import type { ClientOrigin, ForwardTarget, NodeAction } from '../../shared/cluster.ts'
 import { originBytes } from '../../shared/cluster.ts'
 import type { ErrorFields, Log } from '../../shared/log.ts'
@@ -28,6 +29,7 @@ import { SharedPosition } from './shared-position.ts'
 export interface BrokerParts {
   readonly name: string
   readonly loaded: LoadedConfig
+  readonly listening: readonly ListeningAddress[]
   readonly directory: ClusterDirectory
   readonly log: Log
   readonly hasLease: () => boolean
@@ -47,7 +49,7 @@ export class LeaderBroker {
   private readonly worker: Worker
   private readonly channel: BroadcastChannel
   private readonly writes: WriteBuffers = new WriteBuffers((ops) => this.leader?.addAll(ops))
-  /** The ports on loopback where its gateways take forwarded connections, by protocol. */
+  /** The ports on loopback where its gateway for HTTP takes forwarded connections, by protocol. */
   private readonly ports: Map<string, ForwardTarget> = new Map()
   private readonly sockets: Set<Socket> = new Set()
   private readonly token: Buffer = randomBytes(32)
@@ -71,6 +73,7 @@ export class LeaderBroker {
       name: 'broker',
       workerData: {
         loaded: parts.loaded,
+        listening: parts.listening,
         replica,
         replication,
         token: this.token,
@@ -164,6 +167,7 @@ export class LeaderBroker {
     else if (report.about === 'listener') this.ports.set(report.protocol, report)
     else if (report.about === 'action') this.parts.onAction(report.action, report.node)
     else if (report.about === 'members') this.parts.onCommittedMembers(report.list)
+    else if (report.about === 'stopped') this.parts.onExit(0)
     else if (report.about === 'prepared') {
       this.isPrepared = true
       this.parts.onChange()

@@ -118,7 +118,7 @@ function createMember(
       else void stop('it was removed from the cluster')
     },
     localToken: writeLocalToken(config),
-    ports: listeners.ports(),
+    listening: listeners.addresses,
     service,
     onFatal: fail,
   })

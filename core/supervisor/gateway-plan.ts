@@ -1,5 +1,6 @@
 // Decides which gateways a node has, and which services share one.
 
+import { isClustered } from '../../shared/config/cluster-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { ServiceName } from '../../shared/config/services.ts'
 import { countListeners, protocolNames } from '../../shared/config/services.ts'
@@ -25,11 +26,12 @@ export const linksPlan: GatewayPlan = {
 /**
  * The gateways of a node, AMQP first. A service without listeners gets no gateway. If shard 0 shares the
  * thread of a gateway, all services are served there that don't ask for threads or processes of their own.
+ * The leader of a cluster serves only HTTP, since each node has its own gateway for the other protocols.
  */
 export function planGateways(config: Config): GatewayPlan[] {
   const plans: GatewayPlan[] = []
   const shared: ServiceName[] = []
-  for (const service of protocolNames) {
+  for (const service of isClustered(config) ? [] : protocolNames) {
     if (countListeners(config, service) === 0) continue
     const isolation = config[`gateways.${service}.isolation`]
     const asked = config[`gateways.${service}.workers`]

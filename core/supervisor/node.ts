@@ -4,6 +4,7 @@ import { writeSync } from 'node:fs'
 import { totalmem } from 'node:os'
 import { extname } from 'node:path'
 import type { CommandAnswer, CommandName, CommandOf } from '../../shared/bus/commands.ts'
+import type { ListeningAddress } from '../../shared/bus/mail.ts'
 import type { ClusterReport } from '../../shared/cluster.ts'
 import { loadsDefinitions } from '../../shared/config/definitions-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
@@ -42,6 +43,7 @@ export interface RunningNode {
 export interface LeaderHost {
   readonly directory: DataDirectory
   readonly log: Log
+  readonly listening: readonly ListeningAddress[]
   readonly onReport: (report: ClusterReport) => void
   readonly onReady: (supervisor: Supervisor) => void
 }
@@ -104,6 +106,7 @@ export async function runNode(
     },
     onReady: () => (leader === undefined ? logReady(log) : leader.onReady(supervisor)),
     onClusterReport: leader?.onReport,
+    listening: leader?.listening,
     onCleanStop: () => directory.markCleanStop(),
     exit: (code, text) => {
       directory.release()

@@ -82,6 +82,8 @@ export interface SupervisorOptions {
   readonly onReady: () => void
   /** Only on the leader of a cluster. */
   readonly onClusterReport?: ((report: ClusterReport) => void) | undefined
+  /** Where a cluster node has listened since before it led. */
+  readonly listening?: readonly ListeningAddress[] | undefined
   /** Called when every thread has stopped in order, so everything that was confirmed is on disk. */
   readonly onCleanStop: () => void
   /** Ends the process with this exit code, and writes `text` to standard error. */
@@ -169,7 +171,7 @@ export class Supervisor {
     this.metadata = undefined
     this.gateways = []
     this.localShard = undefined
-    this.listening = new Map()
+    this.listening = new Map(options.listening?.map((each) => [listeningLine(each), each]))
     this.startedAt = Date.now()
     this.memoryWatch = new MemoryWatch(options.watermarkBytes)
     this.diskWatch = new DiskWatch(options.diskLimitBytes)
@@ -492,12 +494,8 @@ export class Supervisor {
     this.checkReady()
   }
 
-  /**
-   * The gateways for AMQP, which most clients use. The others start only when these accept clients. The
-   * leader of a cluster serves nobody before it has all, so it starts them together.
-   */
+  /** The gateways for AMQP, which most clients use. The others start only when these accept clients. */
   private firstGateways(): readonly GatewaySlot[] {
-    if (this.options.onClusterReport !== undefined) return this.gateways
     const amqp = this.gateways.filter(({ plan }) => plan.services.includes('amqp'))
     return amqp.length > 0 ? amqp : this.gateways
   }
@@ -526,7 +524,7 @@ export class Supervisor {
   }
 
   private onListening({ address, port, protocol }: ListeningAddress): void {
-    const line = `listening: ${protocol} on ${formatAddress(address, port)}`
+    const line = listeningLine({ address, port, protocol })
     // Several threads serve one port, and a restarted one serves it again.
     if (this.listening.has(line)) return
     this.listening.set(line, { protocol, address, port })
@@ -673,6 +671,10 @@ function portsOf(start: ShardStart): MessagePort[] {
   return start.metadata === undefined ? [] : [start.metadata]
 }
 
-export function formatAddress(address: string, port: number): string {
+export function listeningLine({ address, port, protocol }: ListeningAddress): string {
+  return `listening: ${protocol} on ${formatAddress(address, port)}`
+}
+
+function formatAddress(address: string, port: number): string {
   return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`
 }

@@ -218,7 +218,7 @@ function socketServer(
   onTransport: OnTransport,
 ): Server {
   // Once something was read from a socket, its way of reading can no longer be changed.
-  const fresh = plan.proxyMs === undefined && plan.tls === undefined && !plan.forwarded
+  const fresh = plan.proxyMs === undefined && plan.tls === undefined
   const accept = (socket: Socket): void => {
     const peer = peerFor(socket)
     if (peer !== undefined) onTransport(new SocketTransport(socket, fresh), peer)

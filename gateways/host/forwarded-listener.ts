@@ -1,4 +1,4 @@
-// A listener on the leader of a cluster. Clients connect to any node, which forwards them to this one on
+// A listener for HTTP on the leader of a cluster. Clients connect to any node, which forwards them to this one on
 // loopback. Each socket is given the addresses of its client, so that rules such as `loopback_users` hold.
 
 import { timingSafeEqual } from 'node:crypto'

@@ -2,7 +2,6 @@
 
 import { writeSync } from 'node:fs'
 import type { Socket } from 'node:net'
-import type { ClientOrigin } from '../../shared/cluster.ts'
 import type { SocketFacts } from './client-facts.ts'
 import type { AcceptedSocket } from './read-buffer.ts'
 import { adoptSocket, descriptorOf } from './read-buffer.ts'
@@ -54,12 +53,10 @@ export interface Transport {
   describe(): TransportFacts
 }
 
-export type TransportFacts = Pick<SocketFacts, 'bytesReceived' | 'bytesSent' | 'tls' | 'node'>
+export type TransportFacts = Pick<SocketFacts, 'bytesReceived' | 'bytesSent' | 'tls'>
 
 export function transportFactsOf(socket: Socket): TransportFacts {
-  const { clusterNode } = socket as Partial<ClientOrigin>
   return {
-    ...(clusterNode === undefined ? {} : { node: clusterNode }),
     bytesReceived: socket.bytesRead,
     bytesSent: socket.bytesWritten,
     tls: tlsFactsOf(socket),

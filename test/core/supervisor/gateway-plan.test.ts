@@ -24,6 +24,13 @@ describe('the gateways of a node', () => {
     ])
   })
 
+  test('are only that for HTTP on the leader of a cluster, whose shards have threads of their own', () => {
+    const cluster = ['cluster.nodes=a@a,b@b,c@c', `cluster.secret=${'x'.repeat(32)}`]
+    expect(plan(['shard_thread=shared', ...cluster])).toEqual([
+      { name: 'http', services: ['http'], ...thread },
+    ])
+  })
+
   test('are one with the first shard if that shares their thread, and one for HTTP', () => {
     const shared = [...together, 'shard_thread=shared']
     const services = ['amqp', 'mqtt', 'stomp', 'stream']
