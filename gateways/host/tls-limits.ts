@@ -25,6 +25,8 @@ export const recordsPerRound = 128
  */
 const excessRecordsPerUser = 2048
 const excessRecordsPerSocket = 8
+/** At most so many sockets of a group go on in one round. */
+const releasesMax = 64
 /** A client of TLS 1.3 may change its key, and usually does so after gigabytes. */
 export const keyUpdatesMax = 16
 const keyUpdateMs = 1000
@@ -59,7 +61,7 @@ export function limitTls(server: Server, pace: Pace, onAbuse: (socket: Socket) =
     if (group === undefined) return
     const areStrangers = group === holds.strangers
     if (round.countRecord(areStrangers ? group : socket) < recordsPerRound) return
-    holds.hold(socket)
+    holds.hold(socket, group)
     const excessMax = excessRecordsPerUser + excessRecordsPerSocket * group.size
     if (areStrangers || round.countRecord(group) >= excessMax) holds.holdAll(group)
   }
@@ -120,22 +122,27 @@ class Group {
   readonly reading = new Set<Socket>()
   /** This includes the sockets that are held. */
   size = 0
+  /** Those that were held in this round: for the records of others, and for their own. */
+  readonly passedOver: Socket[] = []
+  readonly served: Socket[] = []
+  /** Those that were held in earlier rounds, in the order in which they go on. */
+  readonly waiting: Socket[] = []
+  /** So many go on in the next round. The cost of each shows only when it is read, so this grows slowly. */
+  releases = releasesMax
+  isReleasing = false
 
   constructor(user?: string) {
     this.user = user
   }
 }
 
-/** Stops reading the TCP sockets below TLS, and goes on with each in a step of its own. */
+/** Stops reading the TCP sockets below TLS, and lets a few of each group go on in each round. */
 class Holds {
   readonly strangers = new Group()
   private readonly pace: Pace
   private readonly users = new Map<string, Group>()
   private readonly groups = new WeakMap<Socket, Group>()
   private readonly held = new WeakSet<Socket>()
-  /** Those that were held in this round: for the records of others, and for their own. */
-  private readonly passedOver: Socket[] = []
-  private readonly served: Socket[] = []
 
   constructor(pace: Pace) {
     this.pace = pace
@@ -160,28 +167,39 @@ class Holds {
   }
 
   /** Holds a socket for its own records. */
-  hold(socket: Socket): void {
-    this.stop(socket, this.served)
+  hold(socket: Socket, group: Group): void {
+    group.releases = 1
+    this.stop(socket, group, group.served)
   }
 
-  holdAll({ reading }: Group): void {
-    for (const socket of reading) this.stop(socket, this.passedOver)
+  holdAll(group: Group): void {
+    for (const socket of group.reading) this.stop(socket, group, group.passedOver)
   }
 
-  private stop(socket: Socket, list: Socket[]): void {
+  private stop(socket: Socket, group: Group, list: Socket[]): void {
     handleOf(socket)?.readStop()
     if (this.held.has(socket)) return
     this.held.add(socket)
-    this.groupOf(socket)?.reading.delete(socket)
-    // `pace` might run a step at once, and libuv would then go on reading in this round.
-    if (this.passedOver.length + this.served.length === 0) setImmediate(this.planReleases)
+    group.reading.delete(socket)
     list.push(socket)
+    if (!group.isReleasing) this.planReleases(group)
+  }
+
+  /** `pace` might run a step at once, and libuv would then go on reading in this round. */
+  private planReleases(group: Group): void {
+    group.isReleasing = true
+    setImmediate(() => this.pace('read', () => this.releaseSome(group)))
   }
 
   /** Sockets are read in the order of their release, so the same ones must not be first again. */
-  private readonly planReleases = (): void => {
-    for (const socket of [...this.passedOver.splice(0), ...this.served.splice(0)])
-      this.pace('read', () => this.release(socket))
+  private releaseSome(group: Group): void {
+    const { passedOver, served, waiting } = group
+    for (const list of [passedOver, served])
+      for (const socket of list.splice(0)) waiting.push(socket)
+    for (const socket of waiting.splice(0, group.releases)) this.release(socket)
+    group.releases = Math.min(2 * group.releases, releasesMax)
+    group.isReleasing = false
+    if (waiting.length > 0) this.planReleases(group)
   }
 
   private release(socket: Socket): void {

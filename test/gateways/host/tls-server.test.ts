@@ -293,13 +293,13 @@ describe('the records of a TLS listener', () => {
   const count = 16 * recordsPerRound
 
   /** Returns when the listener has read all that it reads without a step. */
-  async function sendTinyRecords(clientCount: number, alsoHeld = 0): Promise<void> {
+  async function sendTinyRecords(clientCount: number): Promise<void> {
     const clients = Array.from({ length: clientCount }, () => dial().setNoDelay())
     sockets.push(...clients)
     const records = await Promise.all(clients.map((each) => tinyRecords(each, Buffer.alloc(count))))
     steps = []
     for (const [i, socket] of clients.entries()) socket.write(records[i] as Buffer)
-    await eventually('all clients are held', () => steps?.length === clientCount + alsoHeld)
+    await eventually('the clients are held', () => steps?.length === 1)
   }
 
   const takeSteps = (bytes: number): Promise<unknown> =>
@@ -335,12 +335,27 @@ describe('the records of a TLS listener', () => {
     const quiet = dialTls()
     await ask(quiet)
     const clientCount = 8
-    await sendTinyRecords(clientCount, 1)
+    await sendTinyRecords(clientCount)
     expect(await ask(other)).toBe('hi tls')
     // Those that were passed over go on first, or the busy ones could keep them waiting for ever.
     steps?.shift()?.step()
     expect(await ask(quiet)).toBe('hi tls')
     await takeSteps(clientCount * count + 4 * 'hi'.length)
+  })
+
+  test('are read from one socket in a round while each of them has many', async () => {
+    user = 'mallory'
+    await listen(...tls)
+    const clientCount = 8
+    await sendTinyRecords(clientCount)
+    for (let round = 0; round < clientCount / 2; round++) {
+      const before = received
+      const { step } = await eventually('a step waits', () => steps?.shift())
+      step()
+      await eventually('the next step waits', () => steps?.length === 1)
+      expect(received - before).toBeLessThanOrEqual(count)
+    }
+    await takeSteps(clientCount * count)
   })
 
   test('may change the key now and then, but a flood of that closes the connection', async () => {
