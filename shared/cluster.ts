@@ -96,6 +96,8 @@ function firstProblem(members: readonly ClusterMember[]): string | undefined {
 
 /** Gateway -> main thread. */
 export type ClusterReport =
+  /** The listeners of all nodes are to read their certificates again. */
+  | { readonly about: 'reloadTls' }
   /** Connections for `protocol` are to be forwarded to this port on loopback. */
   | ({ readonly about: 'listener'; readonly protocol: string } & ForwardTarget)
   | { readonly about: 'action'; readonly action: NodeAction; readonly node: string }

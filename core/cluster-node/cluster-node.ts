@@ -121,7 +121,10 @@ export class ClusterNode {
       replication: this.replication,
       onChange,
       onCommittedMembers: (members) => this.adopt(members),
-      onDrain: (name, drained) => this.drain(name, drained),
+      onDrain: (name, drained) => this.tell(name, { purpose: 'drain', drained }),
+      onReloadTls: () => {
+        for (const { name } of plan.members.nodes) this.tell(name, { purpose: 'reloadTls' })
+      },
     })
   }
 
@@ -275,6 +278,9 @@ export class ClusterNode {
     } else if (request.purpose === 'drain') {
       this.drained = request.drained
       socket.destroySoon()
+    } else if (request.purpose === 'reloadTls') {
+      this.parts.service.gateway?.post({ mail: 'reloadTls' })
+      socket.destroySoon()
     } else if (broker?.state !== 'serving') throw new Error('this node does not lead any more')
     else if (request.purpose === 'client') broker.accept(request.protocol, request.origin, socket)
     else if (request.purpose === 'bridge') {
@@ -282,8 +288,9 @@ export class ClusterNode {
     } else await this.replication.sendSnapshot(socket)
   }
 
-  private drain(name: string, drained: boolean): void {
-    this.parts.links.open(this.addressOf(name), { purpose: 'drain', drained }).then(
+  /** Sends a request that needs no answer to a node, which may be this one. */
+  private tell(name: string, request: LinkRequest): void {
+    this.parts.links.open(this.addressOf(name), request).then(
       (socket) => socket.destroy(),
       ({ message }: Error) => this.parts.log.warn(`node ${name} cannot be reached: ${message}`),
     )

@@ -36,6 +36,7 @@ export interface BrokerParts {
   /** `state` or `isPrepared` has changed. */
   readonly onChange: () => void
   readonly onAction: (action: NodeAction, node: string) => void
+  readonly onReloadTls: () => void
   readonly onCommittedMembers: (list: MemberList) => void
   /** The broker has ended by itself, with the exit code that a single node would have. */
   readonly onExit: (code: number) => void
@@ -167,6 +168,7 @@ export class LeaderBroker {
     else if (report.about === 'listener') this.ports.set(report.protocol, report)
     else if (report.about === 'action') this.parts.onAction(report.action, report.node)
     else if (report.about === 'members') this.parts.onCommittedMembers(report.list)
+    else if (report.about === 'reloadTls') this.parts.onReloadTls()
     else if (report.about === 'stopped') this.parts.onExit(0)
     else if (report.about === 'prepared') {
       this.isPrepared = true

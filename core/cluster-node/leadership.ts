@@ -13,7 +13,10 @@ import { MemberChanges } from './member-changes.ts'
 import type { Replication } from './replication.ts'
 
 export interface LeadershipParts
-  extends Pick<BrokerParts, 'loaded' | 'listening' | 'directory' | 'log' | 'onCommittedMembers'> {
+  extends Pick<
+    BrokerParts,
+    'loaded' | 'listening' | 'directory' | 'log' | 'onReloadTls' | 'onCommittedMembers'
+  > {
   readonly onDrain: (node: string, drained: boolean) => void
   readonly plan: ClusterPlan
   readonly membership: Membership

@@ -20,6 +20,7 @@ export type LinkRequest =
   | { readonly purpose: 'snapshot' }
   /** A node that is no member yet asks who is (see formation.ts). */
   | { readonly purpose: 'members'; readonly node: NodeAddress }
+  | { readonly purpose: 'reloadTls' }
   | { readonly purpose: 'drain'; readonly drained: boolean }
 
 interface Hello {

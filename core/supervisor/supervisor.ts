@@ -512,8 +512,10 @@ export class Supervisor {
   private onGatewayReport(slot: GatewaySlot, report: ThreadReport): void {
     if (report.report === 'stopped') slot.stopped = true
     else if (report.report === 'failed') this.onGatewayEnd(slot, report.text)
-    else if (report.report === 'reloadAsked') this.reload()
-    else if (report.report === 'listening') {
+    else if (report.report === 'reloadAsked') {
+      this.reload()
+      this.options.onClusterReport?.({ about: 'reloadTls' })
+    } else if (report.report === 'listening') {
       this.onListening(report)
     } else if (report.report === 'serving') {
       slot.serving = true
