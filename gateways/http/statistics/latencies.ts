@@ -136,7 +136,9 @@ function rowAt({ values, width }: CounterReader, row: number | undefined): Float
   return row === undefined ? new Float64Array(width) : values.subarray(row, row + width)
 }
 
-function render(wanted: readonly [string, number][], rows: Rows, before: Rows): Json {
+function render(wanted: readonly [string, number][], live: Rows, before: Rows): Json {
+  // Shards go on counting meanwhile, and both periods have to end at the same moment.
+  const rows = live.map((row) => row.slice())
   return Object.fromEntries(
     wanted.map(([name, column]) => [
       name,
