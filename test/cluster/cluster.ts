@@ -146,7 +146,6 @@ export class TestCluster {
   readonly folder: string = mkdtempSync(join(tmpdir(), 'warren-cluster-test-'))
   private lastSeen = ''
   private options: ClusterOptions = {}
-  private readonly taken: Set<number> = new Set()
 
   /** Prepares three nodes without starting them. */
   async plan(options: ClusterOptions = {}): Promise<void> {
@@ -159,8 +158,8 @@ export class TestCluster {
   async add(letter: string): Promise<TestNode> {
     const { settings = [], machines, main = builtMain } = this.options
     const host = machines?.[this.nodes.length]?.host ?? '127.0.0.1'
-    const ports = { cluster: await this.freePorts(3) } as Ports
-    for (const key of Object.keys(listenerKeys)) ports[key as 'amqp'] = await this.freePorts(1)
+    const ports = { cluster: await freePort(3) } as Ports
+    for (const key of Object.keys(listenerKeys)) ports[key as 'amqp'] = await freePort()
     const added = new TestNode(`${letter}@${host}`, host, ports, join(this.folder, letter))
     this.nodes.push(added)
     for (const [index, node] of this.nodes.entries()) {
@@ -247,15 +246,5 @@ export class TestCluster {
       node.signal('SIGKILL')
       node.signalNats('SIGKILL')
     }
-  }
-
-  /** The first of `count` free ports in a row. */
-  private async freePorts(count: number): Promise<number> {
-    const first = await freePort()
-    for (let port = first; port < first + count; port++) {
-      if (this.taken.has(port) || (await accepts(port))) return this.freePorts(count)
-      this.taken.add(port)
-    }
-    return first
   }
 }

@@ -307,13 +307,21 @@ export async function waitUntilReady(child: WarrenProcess): Promise<void> {
 }
 
 /**
- * A loopback port that was free a moment ago, and below those that systems give to clients: one of the
- * many connections of other tests could have it before the broker.
+ * Test files that run at the same time take their ports from different ranges, since a port is unprotected until its
+ * broker listens, and while that restarts. All are below those that systems give to clients.
  */
-export async function freePort(): Promise<number> {
+const portsPerRange = 1408
+const firstPort = 10_240 + (Number(process.env['VITEST_POOL_ID'] ?? 0) % 16) * portsPerRange
+let nextPort = randomInt(portsPerRange)
+
+/** The first of `count` loopback ports in a row that were free a moment ago. */
+export async function freePort(count = 1): Promise<number> {
   for (;;) {
-    const port = randomInt(10_240, 32_768)
-    if (await isFree(port)) return port
+    if (nextPort + count > portsPerRange) nextPort = 0
+    const first = firstPort + nextPort
+    nextPort += count
+    const free = await Promise.all(Array.from({ length: count }, (_, i) => isFree(first + i)))
+    if (free.every(Boolean)) return first
   }
 }
 
