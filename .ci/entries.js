@@ -10,6 +10,7 @@ export const entries = [
   'core/cli/node-commands',
   'core/cluster-node/broker-worker',
   'core/cluster-node/commands',
+  'core/feed/disk-stall-worker',
   'core/replica/replicated-storage',
   'core/store/metadata/metadata-worker',
   'core/store/streams/stream-reader-worker',

@@ -39,6 +39,7 @@ export interface ClusterNodeParts {
   readonly plan: ClusterPlan
   readonly directory: ClusterDirectory
   readonly nats: NatsServerParts
+  readonly isDiskStalled: () => boolean
   readonly log: Log
   readonly localToken: ProcessFacts['localToken']
   readonly listening: readonly ListeningAddress[]

@@ -34,6 +34,7 @@ export interface ReplicationParts extends ReplicaEvents {
   readonly onLead: (leader: Leader) => void
   readonly hasMajority: () => boolean
   readonly isOtherServerCurrent: () => boolean
+  readonly isDiskStalled: () => boolean
   readonly freeSpace: FreeSpaceWatch
   readonly onDeposed: () => void
   /** The files of the replica are about to be replaced. */
@@ -74,6 +75,7 @@ export class Replication {
 
   /** Why this node cannot replicate now. */
   problem(): string | undefined {
+    if (this.parts.isDiskStalled()) return 'its disk has stalled'
     if (this.feed?.isConnected !== true) return 'it waits for its nats-server'
     if (this.member === undefined) return 'it needs a copy of the data from the leader'
     const { failure } = this.replica

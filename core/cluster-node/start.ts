@@ -113,6 +113,7 @@ function createMember(
   const node: ClusterNode = new ClusterNode({
     ...parts,
     nats,
+    isDiskStalled: () => server.isDiskStalled,
     onMembers: () => {
       if (findNode(plan.members, plan.own.name) !== undefined) server.reload()
       else void stop('it was removed from the cluster')

@@ -2,8 +2,9 @@
 
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { extname, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
+import { Worker } from 'node:worker_threads'
 import type { Log } from '../../shared/log.ts'
 
 /** Older ones do not let us say where the leader of a stream should be. */
@@ -60,6 +61,8 @@ export function checkNatsServer(binary: string): void {
  * and the next broker adopts it.
  */
 export class NatsServer {
+  /** The server is paused, since its disk does not answer. */
+  isDiskStalled = false
   private readonly parts: NatsServerParts
   private readonly log: Log
   private readonly configFile: string
@@ -76,6 +79,8 @@ export class NatsServer {
     const { folder } = this.parts
     const config = this.config()
     mkdirSync(folder, { recursive: true, mode: 0o700 })
+    // The last broker may have ended while it had paused the server.
+    signalNatsServer(folder, 'SIGCONT')
     if (readText(this.configFile) !== config) {
       await this.terminate()
       writeFileSync(this.configFile, config, { mode: 0o600 })
@@ -83,6 +88,22 @@ export class NatsServer {
     for (const name of pemNames)
       writeFileSync(pemFileIn(folder, name), this.parts.tls[name], { mode: 0o600 })
     void this.watch()
+    this.watchDisk()
+  }
+
+  private watchDisk(): void {
+    const { log, parts } = this
+    const url = new URL(`../feed/disk-stall-worker${extname(import.meta.url)}`, import.meta.url)
+    new Worker(url, { name: 'disk watch', workerData: parts.folder })
+      .on('message', (isStalled: boolean) => {
+        this.isDiskStalled = isStalled
+        if (isStalled)
+          log.warn('the disk has stalled, so nats-server is paused', { folder: parts.folder })
+        else log.info('the disk answers again, and nats-server goes on')
+      })
+      .on('error', ({ stack }) =>
+        log.error('the disk is not watched any more', { code: 'internal_error', cause: stack }),
+      )
   }
 
   /** The routes have changed. */

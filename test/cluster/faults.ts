@@ -145,12 +145,22 @@ export const machineFaults: Readonly<Record<string, Fault>> = {
     await cutPower(cluster.nodes)
     for (const node of cluster.nodes) node.start()
   },
-  stalledDisk: async ({ load, victim, others }) => {
-    setDiskStalled(victim, true)
-    await load.flows(others).finally(() => setDiskStalled(victim, false))
+  stalledDisk: stallDisk,
+  stalledDiskOfStreamLeader: async (scene) => {
+    // While a node hangs, the leader has the streams led by the other two, and so one by the victim.
+    const absent = scene.others[1] as TestNode
+    absent.signal('SIGSTOP', 'alone')
+    await pause(4000)
+    absent.signal('SIGCONT')
+    await stallDisk(scene)
   },
   fullDisk: (scene) => fillDisk(scene),
   killNatsOnFullDisk: (scene) => fillDisk(scene, () => scene.victim.signalNats('SIGKILL')),
+}
+
+async function stallDisk({ load, victim, others }: Scene): Promise<void> {
+  setDiskStalled(victim, true)
+  await load.flows(others).finally(() => setDiskStalled(victim, false))
 }
 
 async function fillDisk({ load, victim, others }: Scene, meanwhile?: () => void): Promise<void> {
