@@ -15,6 +15,8 @@ const memberSpan = 64
 
 /** Milliseconds between two syncs of the log, and between two notices if nothing happens. */
 const beatMs = 250
+/** Each purge makes nats-server read and write megabytes again, however little it removes. */
+const beatsPerPurge = 8
 
 export interface SyncedLog extends ReplicaLog {
   /** Syncs what was written, now or soon. Returns how much of each stream is covered by what is synced. */
@@ -132,7 +134,7 @@ export class Member {
   }
 
   onNotice(notice: FeedNotice): void {
-    if (notice.about === 'synced') this.onSynced(notice.member, notice.seen)
+    if (notice.about === 'synced') this.synced.set(notice.member, notice.seen)
     else {
       this.hearOf(notice.id.epoch)
       this.follower.onCommitted(notice.id)
@@ -174,25 +176,21 @@ export class Member {
 
   private async beat(): Promise<void> {
     const { log, feed, pause, number, syncEngine } = this.parts
-    while (!this.stopped) {
+    for (let beats = 1; !this.stopped; beats++) {
       await pause(beatMs)
       if (this.stopped) return
       const inLog = log.sync()
       const seen = syncEngine?.(inLog) ?? inLog
       feed.tell({ about: 'synced', member: number, seen })
-      this.onSynced(number, seen)
+      this.synced.set(number, seen)
+      // The leader removes from the streams what all members have on their disks.
+      if (beats % beatsPerPurge === 0) this.purge((all) => Math.min(...all))
       if (
         this.leader !== undefined &&
         !isBefore(log.id, { epoch: this.leader.lead.epoch, number: 1 })
       )
         feed.tell({ about: 'committed', id: log.id })
     }
-  }
-
-  /** The leader removes from the streams what all members have on their disks. */
-  private onSynced(member: number, seen: readonly number[]): void {
-    this.synced.set(member, seen)
-    if (member === this.parts.number) this.purge((all) => Math.min(...all))
   }
 
   /** `choose` gets how far each member has synced a stream, and says how much of it goes. */
