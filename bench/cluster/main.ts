@@ -53,6 +53,9 @@ const rows: Readonly<Record<string, (cluster: Cluster) => Promise<number>>> = {
   'throughput, 16 B, msg/s': async (cluster) => (await load(cluster, { size: 16 })).deliveredPerS,
   'throughput, 1 KiB, msg/s': async (cluster) =>
     (await load(cluster, { size: 1024 })).deliveredPerS,
+  // nats-server compresses what it replicates.
+  'throughput, 1 KiB of random bytes, msg/s': async (cluster) =>
+    (await load(cluster, { size: 1024, random: true })).deliveredPerS,
   'single confirm, p50, µs': async (cluster) =>
     (await load(cluster, { size: 1024, confirm: 1 })).confirmUs?.p50 ?? Number.NaN,
   'transient 1 KiB in a classic queue, msg/s': async (cluster) =>

@@ -48,6 +48,8 @@ export type LoadOptions = {
   /** Milliseconds: every publish has this expiration; 0: none. */
   readonly expiration: number
   readonly size: number
+  /** Of mode `stream`: bodies are random bytes, which cannot be compressed, instead of one letter. */
+  readonly random: boolean
   /** '' (each queue by its name), 'fanout' or 'topic'. */
   readonly exchange: string
   /** Topic bindings of random keys that match few publishes. */
@@ -145,6 +147,7 @@ export const defaultLoadOptions: LoadOptions = {
   priorities: 0,
   expiration: 0,
   size: 16,
+  random: false,
   exchange: '',
   bindings: 0,
   ack: 'auto',
@@ -226,6 +229,7 @@ export function parseLoadOptions(args: readonly string[]): LoadOptions {
     priorities: number('priorities'),
     expiration: number('expiration'),
     size: number('size'),
+    random: flag('random'),
     exchange: oneOf('exchange', ['', 'fanout', 'topic']),
     bindings: number('bindings'),
     ack,

@@ -3,6 +3,7 @@
  * and does nothing per message.
  */
 
+import { randomBytes } from 'node:crypto'
 import {
   FRAME_HEADER_SIZE,
   FrameKind,
@@ -16,6 +17,8 @@ import {
 
 /** Bytes a block holds at least, unless one message is larger. */
 const BLOCK_SIZE_MIN = 128 * 1024
+/** The same with random bodies, which must not come again within what a broker compresses at once. */
+const RANDOM_BLOCK_SIZE_MIN = 1024 * 1024
 
 /** A run of encoded publishes. */
 export type PublishBlock = {
@@ -38,6 +41,7 @@ export type PublishShape = {
   /** As in LoadOptions. */
   readonly priorities?: number
   readonly expiration?: number
+  readonly random?: boolean
   readonly frameMax: number
   readonly channel: number
 }
@@ -45,7 +49,8 @@ export type PublishShape = {
 /** Encodes a block of at least 128 KiB, or of one message when that is larger. */
 export function buildPublishBlock(shape: PublishShape): PublishBlock {
   const first = encodePublish(shape, 0)
-  const count = Math.max(1, shape.routingKeys.length, Math.ceil(BLOCK_SIZE_MIN / first.length))
+  const sizeMin = shape.random ? RANDOM_BLOCK_SIZE_MIN : BLOCK_SIZE_MIN
+  const count = Math.max(1, shape.routingKeys.length, Math.ceil(sizeMin / first.length))
   const bytes = Buffer.alloc(count * first.length)
   for (let i = 0; i < count; i++) {
     const message = encodePublish(shape, i)
@@ -68,7 +73,8 @@ function encodePublish(shape: PublishShape, i: number): Buffer {
   const bodyMax = shape.frameMax - FRAME_HEADER_SIZE - 1
   for (let at = 0; at < shape.bodySize; at += bodyMax) {
     const size = Math.min(bodyMax, shape.bodySize - at)
-    frames.push(frame(FrameKind.body, shape.channel, Buffer.alloc(size, 0x61)))
+    const body = shape.random ? randomBytes(size) : Buffer.alloc(size, 0x61)
+    frames.push(frame(FrameKind.body, shape.channel, body))
   }
   return Buffer.concat(frames)
 }
