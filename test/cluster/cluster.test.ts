@@ -55,6 +55,7 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
     const settings = [
       // A busy machine must not cause a takeover. The death of a process is noticed at once all the same.
       'cluster.failure_timeout=5s',
+      'listeners.ssl.local=127.0.0.1:0',
       'management.ssl.local=127.0.0.1:0',
       `ssl_options.certfile=${certificates.serverCertFile}`,
       `ssl_options.keyfile=${certificates.serverKeyFile}`,
@@ -126,6 +127,14 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
     // A request whose node is not known would get the answer of a single node.
     expect(String(await once(response, 'data'))).toMatch(
       /^{"status":"ok"}$|would lose its majority/,
+    )
+  })
+
+  test('has every node read its certificates again when one is asked to', async () => {
+    const nodes = await cluster.healthy()
+    expect((await nodes[1].api('/tls/reload', 'POST')).status).toBe(204)
+    await cluster.until('both followers have read them', () =>
+      nodes.slice(1).every(({ output }) => output.includes('files read again')),
     )
   })
 
