@@ -46,6 +46,8 @@ export interface ReplicationParts extends ReplicaEvents {
 /** Clients cannot write to the feed, so its checksums need no secret to start from. */
 const salt = 0
 const retryMs = 1000
+/** That is two seconds. Each purge makes nats-server read and write megabytes again, however little it removes. */
+const syncsPerPurge = 8
 
 export class Replication {
   /** Undefined until the feed is open, and while a snapshot is received. */
@@ -168,6 +170,7 @@ export class Replication {
       feed,
       log: this.replica,
       syncEngine: (seen) => files.sync(seen),
+      syncsPerPurge,
       salt,
       pause: delay,
       random: () => randomInt(2 ** 32) | 0,

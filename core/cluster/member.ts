@@ -15,8 +15,6 @@ const memberSpan = 64
 
 /** Milliseconds between two syncs of the log, and between two notices if nothing happens. */
 const beatMs = 250
-/** Each purge makes nats-server read and write megabytes again, however little it removes. */
-const beatsPerPurge = 8
 
 export interface SyncedLog extends ReplicaLog {
   /** Syncs what was written, now or soon. Returns how much of each stream is covered by what is synced. */
@@ -31,6 +29,8 @@ export interface MemberParts {
   readonly log: SyncedLog
   /** Makes the engine's own copy of the streams durable up to `seen`, now or soon. Returns how far it is. */
   readonly syncEngine?: (seen: readonly number[]) => readonly number[]
+  /** The leader purges the streams once in so many syncs of its log. */
+  readonly syncsPerPurge: number
   /** A secret of the cluster, from which checksums start. */
   readonly salt: number
   readonly pause: (ms: number) => Promise<void>
@@ -175,8 +175,8 @@ export class Member {
   }
 
   private async beat(): Promise<void> {
-    const { log, feed, pause, number, syncEngine } = this.parts
-    for (let beats = 1; !this.stopped; beats++) {
+    const { log, feed, pause, number, syncEngine, syncsPerPurge } = this.parts
+    for (let syncs = 1; !this.stopped; syncs++) {
       await pause(beatMs)
       if (this.stopped) return
       const inLog = log.sync()
@@ -184,7 +184,7 @@ export class Member {
       feed.tell({ about: 'synced', member: number, seen })
       this.synced.set(number, seen)
       // The leader removes from the streams what all members have on their disks.
-      if (beats % beatsPerPurge === 0) this.purge((all) => Math.min(...all))
+      if (syncs % syncsPerPurge === 0) this.purge((all) => Math.min(...all))
       if (
         this.leader !== undefined &&
         !isBefore(log.id, { epoch: this.leader.lead.epoch, number: 1 })

@@ -93,6 +93,8 @@ class FeedSimulation {
       members: () => members,
       feed: this.feeds.of(number, process),
       log,
+      // A run lasts only seconds, and its faults should meet many purges.
+      syncsPerPurge: 1,
       salt,
       pause: (ms) => process.pause(ms),
       random: () => this.random.next() | 0,
