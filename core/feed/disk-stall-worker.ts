@@ -3,4 +3,4 @@
 import { parentPort, workerData } from 'node:worker_threads'
 import { watchDisk } from './disk-stall.ts'
 
-void watchDisk(workerData as string, (isStalled) => parentPort?.postMessage(isStalled))
+void watchDisk(workerData as string, (report) => parentPort?.postMessage(report))

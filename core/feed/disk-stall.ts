@@ -6,6 +6,7 @@
 import { constants, open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
+import type { DiskReport } from './nats-server.ts'
 import { signalNatsServer } from './nats-server.ts'
 
 const probeMs = 1000
@@ -17,19 +18,18 @@ export const probeFileIn = (folder: string): string => join(folder, 'disk-probe'
 /** It needs a thread of its own, since the main thread of a node hangs in its next write too. */
 export async function watchDisk(
   folder: string,
-  onChange: (isStalled: boolean) => void,
+  report: (what: DiskReport) => void,
 ): Promise<never> {
-  const announce = (isStalled: boolean): void => {
-    signalNatsServer(folder, isStalled ? 'SIGSTOP' : 'SIGCONT')
-    onChange(isStalled)
-  }
   for (; ; await delay(probeMs)) {
+    const since = performance.now()
     // A disk that refuses the write, such as a full one, has not stalled.
     const answered = writeAndSync(probeFileIn(folder)).catch(() => {})
     if ((await Promise.race([answered, delay(stallMs, 'late')])) !== 'late') continue
-    announce(true)
+    signalNatsServer(folder, 'SIGSTOP')
+    report({ isStalled: true, waitedMs: stallMs })
     await answered
-    announce(false)
+    signalNatsServer(folder, 'SIGCONT')
+    report({ isStalled: false, waitedMs: Math.round(performance.now() - since) })
   }
 }
 

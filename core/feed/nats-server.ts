@@ -41,6 +41,13 @@ export interface NatsServerParts {
   readonly password: string
 }
 
+/** What the thread that watches the disk tells (see disk-stall.ts). */
+export interface DiskReport {
+  readonly isStalled: boolean
+  /** For how long the write has waited. */
+  readonly waitedMs: number
+}
+
 /** Throws if the program is missing or too old, and says where to get it. */
 export function checkNatsServer(binary: string): void {
   let text: string
@@ -95,11 +102,12 @@ export class NatsServer {
     const { log, parts } = this
     const url = new URL(`../feed/disk-stall-worker${extname(import.meta.url)}`, import.meta.url)
     new Worker(url, { name: 'disk watch', workerData: parts.folder })
-      .on('message', (isStalled: boolean) => {
+      .on('message', ({ isStalled, waitedMs }: DiskReport) => {
         this.isDiskStalled = isStalled
-        if (isStalled)
-          log.warn('the disk has stalled, so nats-server is paused', { folder: parts.folder })
-        else log.info('the disk answers again, and nats-server goes on')
+        // If this thread has hung too, both lines come only afterwards.
+        const fields = { folder: parts.folder, waitedMs }
+        if (isStalled) log.warn('the disk has stalled, so nats-server is paused', fields)
+        else log.info('the disk answers again, and nats-server goes on', fields)
       })
       .on('error', ({ stack }) =>
         log.error('the disk is not watched any more', { code: 'internal_error', cause: stack }),

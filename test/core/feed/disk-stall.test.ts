@@ -29,11 +29,13 @@ test.runIf(process.platform === 'linux')(
       rmSync(folder, { recursive: true })
     })
 
-    expect(await once(watch, 'message')).toEqual([true])
+    expect(await once(watch, 'message')).toMatchObject([{ isStalled: true }])
     await eventually('the server is paused', isPaused)
     const next = once(watch, 'message')
     await release()
-    expect(await next).toEqual([false])
+    const [report] = await next
+    expect(report.isStalled).toBe(false)
+    expect(report.waitedMs).toBeGreaterThan(4000)
     expect(isPaused()).toBe(false)
     await eventually(
       'the disk is tried again',
