@@ -72,8 +72,13 @@ export async function startWarrenCluster(more: readonly string[]): Promise<Clust
   )
   return {
     nodes,
-    leaderFirst: async () =>
-      (await healthyNames(nodes[0] as Broker)).map((name) => nodes[names.indexOf(name)] as Broker),
+    leaderFirst: async () => {
+      // A node that is revived opens its listeners a moment later.
+      await Promise.all(nodes.map(untilReady))
+      return (await healthyNames(nodes[0] as Broker)).map(
+        (name) => nodes[names.indexOf(name)] as Broker,
+      )
+    },
     signalMachine: (node, signal) => {
       process.kill(-(node.pid?.() as number), signal)
       signalNatsServer(natsFolder(folders[nodes.indexOf(node)] as string), signal)
@@ -89,6 +94,11 @@ export async function startWarrenCluster(more: readonly string[]): Promise<Clust
 function callApi({ target }: Broker, path: string, method = 'GET'): Promise<Response> {
   const headers = { authorization: `Basic ${btoa('guest:guest')}` }
   return fetch(`http://127.0.0.1:${target.managementPort}/api${path}`, { method, headers })
+}
+
+async function untilReady(broker: Broker): Promise<void> {
+  const check = '/health/checks/ready-to-serve-clients'
+  while (!(await callApi(broker, check).catch(() => undefined))?.ok) await sleep(200)
 }
 
 async function healthyNames(broker: Broker): Promise<string[]> {
