@@ -8,6 +8,7 @@ import {
   queueLayout,
 } from '../../../shared/statistics/columns.ts'
 import { CounterReader } from '../../../shared/statistics/counter-table.ts'
+import { WrittenCounters } from '../../../shared/statistics/written-counters.ts'
 import type { ExchangeRecord, QueueRecord, VhostRecord } from '../../../shared/topology/records.ts'
 import type { HttpHost } from '../../host/http-app.ts'
 import type { Json } from '../lists/list.ts'
@@ -19,7 +20,6 @@ import type { CounterSource, CounterValues, HistoryKind } from './message-stats.
 import { exchangeStats, nodeStats, queueStats } from './message-stats.ts'
 import { RatedSums } from './rated-sums.ts'
 import { RatedTable } from './rated-table.ts'
-import { WrittenCounters } from './written-counters.ts'
 
 const lookMs = 1000
 /** Histories of single queues and exchanges. Each takes up to 50 KB. */

@@ -1,10 +1,9 @@
 // Shards write their counters once in a while. A reader who needs what a shard has told its clients by now
 // asks the shard to write them.
 
-import { setTimeout as delay } from 'node:timers/promises'
-import { NodeColumn } from '../../../shared/statistics/columns.ts'
-import type { CounterMemory } from '../../../shared/statistics/counter-table.ts'
-import { CounterReader } from '../../../shared/statistics/counter-table.ts'
+import { NodeColumn } from './columns.ts'
+import type { CounterMemory } from './counter-table.ts'
+import { CounterReader } from './counter-table.ts'
 
 /** Milliseconds that a busy shard is waited for at most. */
 const waitMs = 100
@@ -31,7 +30,8 @@ export class WrittenCounters {
       shard.values[at] = (shard.values[at] as number) + 1
     }
     this.wakeShards()
-    for (let waited = 0; waited < waitMs && this.shards.some(isBehind); waited++) await delay(1)
+    for (let waited = 0; waited < waitMs && this.shards.some(isBehind); waited++)
+      await new Promise((resolve) => setTimeout(resolve, 1))
   }
 }
 
