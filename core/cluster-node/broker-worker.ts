@@ -80,7 +80,7 @@ async function serve(supervisor: Supervisor): Promise<void> {
     if (mail.mail === 'stop') void gateways.close().then(() => supervisor.stop(mail.reason))
     else if (mail.mail === 'reload') supervisor.reload()
     else if (mail.mail === 'members') {
-      supervisor.lowNodes = lowFollowers(mail.members)
+      supervisor.alarms.lowNodes = lowFollowers(mail.members)
       supervisor.tellHttp(mail)
     } else if (mail.mail === 'commitMembers') commitMembers(mail.list)
     else if (mail.mail === 'admin')

@@ -8,7 +8,7 @@ import { Arena } from '../../shared/bus/arena.ts'
 import type { CommandAnswer, CommandName, CommandOf } from '../../shared/bus/commands.ts'
 import { createDoorbell, Doorbell } from '../../shared/bus/doorbell.ts'
 import type { LinkMemory } from '../../shared/bus/link.ts'
-import { Alarm, createLink, createNodeWords, NodeWord } from '../../shared/bus/link.ts'
+import { createLink, createNodeWords, NodeWord } from '../../shared/bus/link.ts'
 import type {
   GatewayMail,
   GatewayStart,
@@ -22,18 +22,15 @@ import type {
   ThreadReport,
 } from '../../shared/bus/mail.ts'
 import type { ClusterReport } from '../../shared/cluster.ts'
-import type { Config } from '../../shared/config/schema.ts'
-import type { ErrorFields, Log } from '../../shared/log.ts'
-import { freeBytes } from '../store/files/free-space.ts'
+import type { ErrorFields } from '../../shared/log.ts'
 import { shardFolder } from '../store/files/layout.ts'
 import type { MetadataStart } from '../store/metadata/metadata-mail.ts'
+import type { AlarmOptions } from './alarms.ts'
+import { Alarms } from './alarms.ts'
 import type { AuditLog } from './audit-log.ts'
 import { Backoff } from './backoff.ts'
-import type { DiskSample } from './disk-watch.ts'
-import { DiskWatch } from './disk-watch.ts'
 import type { GatewayPlan } from './gateway-plan.ts'
 import { linksPlan, planGateways } from './gateway-plan.ts'
-import { MemoryWatch } from './memory-watch.ts'
 import type { DiskFacts } from './shard-starts.ts'
 import { shardStarts } from './shard-starts.ts'
 import type { Thread, ThreadEvents } from './thread.ts'
@@ -49,18 +46,10 @@ const shardFinishMs = 400
 const shardStopMs = 500
 const metadataStopMs = 300
 
-/** How often the supervisor looks whether memory or disk run short. */
-const alarmSampleMs = 250
-
-export interface SupervisorOptions {
-  readonly config: Config
-  readonly log: Log
+export interface SupervisorOptions extends AlarmOptions {
   readonly auditLog?: AuditLog | undefined
   readonly arena: ArenaMemory
-  readonly watermarkBytes: number
   readonly disk: DiskFacts
-  /** How many bytes have to stay free on the disk. */
-  readonly diskLimitBytes: number
   readonly shardUrl: URL
   readonly logUrl: URL
   readonly readerUrl: URL
@@ -136,8 +125,7 @@ export class Supervisor {
   private readonly logs: LogSlot[]
   private readonly readers: Thread[]
   shardStarts: readonly ShardStart[]
-  /** See DiskSample. */
-  lowNodes: readonly string[]
+  readonly alarms: Alarms
   private metadata: MetadataSlot | undefined
   private readonly gateways: GatewaySlot[]
   /** Shard 0, if it shares the thread of a gateway. */
@@ -145,10 +133,6 @@ export class Supervisor {
   /** Where gateways listen, by the line that has told it. */
   private readonly listening: Map<string, ListeningAddress>
   private readonly startedAt: number
-  private readonly memoryWatch: MemoryWatch
-  private readonly diskWatch: DiskWatch
-  /** The system was asked how much of the disk is free, and has not answered yet. */
-  private lookingAtDisk: boolean
   private phase: Phase
   private needsLinks: boolean
   /** Who waits for the answer to an operator's command, by the number of the command. */
@@ -156,7 +140,6 @@ export class Supervisor {
   private lastRequest: number
   private lastLink: number
   private lastGateway: number
-  private alarmTimer: NodeJS.Timeout | undefined
 
   constructor(options: SupervisorOptions) {
     this.options = options
@@ -167,22 +150,18 @@ export class Supervisor {
     this.logs = []
     this.readers = []
     this.shardStarts = []
-    this.lowNodes = []
+    this.alarms = new Alarms(options, this.arena, this.nodeWords, () => this.wakeAll())
     this.metadata = undefined
     this.gateways = []
     this.localShard = undefined
     this.listening = new Map(options.listening?.map((each) => [listeningLine(each), each]))
     this.startedAt = Date.now()
-    this.memoryWatch = new MemoryWatch(options.watermarkBytes)
-    this.diskWatch = new DiskWatch(options.diskLimitBytes)
-    this.lookingAtDisk = false
     this.phase = 'starting'
     this.needsLinks = options.config['shovel.static'].length > 0
     this.answers = new Map()
     this.lastRequest = 0
     this.lastLink = 0
     this.lastGateway = 0
-    this.alarmTimer = undefined
   }
 
   /** Starts the threads. Then either `onReady` is called, or `exit` if the node can't start. */
@@ -216,15 +195,14 @@ export class Supervisor {
     }
     for (const plan of plans) this.addGateway(plan)
     for (const slot of this.firstGateways()) this.startGateway(slot)
-    this.watchAlarms()
-    this.alarmTimer = setInterval(() => this.watchAlarms(), alarmSampleMs)
+    this.alarms.start()
   }
 
   /** Closes all connections, stops all threads and ends the process, within 5 s in any case. */
   stop(reason: string): void {
     if (this.phase === 'stopping') return
     this.phase = 'stopping'
-    clearInterval(this.alarmTimer)
+    this.alarms.stop()
     this.options.log.info(`stopping: ${reason}`)
     Atomics.store(new Int32Array(this.nodeWords), NodeWord.shutdown, 1)
     void this.stopThreads()
@@ -310,7 +288,7 @@ export class Supervisor {
   private fail(text: string): void {
     if (this.phase === 'stopping') return
     this.phase = 'stopping'
-    clearInterval(this.alarmTimer)
+    this.alarms.stop()
     this.options.exit(1, text)
   }
 
@@ -477,7 +455,7 @@ export class Supervisor {
     if (slot !== undefined) slot.stopped = true
     if (this.phase === 'stopping') return
     this.phase = 'stopping'
-    clearInterval(this.alarmTimer)
+    this.alarms.stop()
     const reason = cause ?? 'its thread ended without an error'
     const text = `shard ${index} crashed, so the node stops: ${reason}`
     this.options.exit(shardCrashExitCode, text)
@@ -592,58 +570,7 @@ export class Supervisor {
     }, delayMs)
   }
 
-  private watchAlarms(): void {
-    this.watchMemory()
-    this.watchDisk()
-  }
-
-  private watchMemory(): void {
-    const change = this.memoryWatch.look({
-      residentBytes: process.memoryUsage.rss(),
-      slabsUsed: this.arena.used(),
-      slabsTouched: this.arena.slabsUpToHighestUsed(),
-    })
-    if (change === undefined) return
-    const limit = Math.round(this.options.watermarkBytes / 1024 / 1024)
-    // The alarm is set before it is logged, so whoever reads the line finds publishers blocked.
-    this.setAlarm(Alarm.memory, change)
-    if (change) {
-      this.options.log.warn(`memory alarm: more than ${limit} MiB in use, publishers are blocked`, {
-        code: 'memory_alarm',
-      })
-    } else this.options.log.info(`memory alarm cleared: less than ${limit} MiB in use`)
-  }
-
-  private watchDisk(): void {
-    if (this.lookingAtDisk) return
-    this.lookingAtDisk = true
-    void freeBytes(this.options.config.data_dir).then((free) => {
-      this.lookingAtDisk = false
-      const refused = Atomics.load(new Int32Array(this.nodeWords), NodeWord.failingLogs)
-      const { lowNodes, phase } = this
-      if (phase !== 'stopping') this.onDiskSample({ freeBytes: free, refused, lowNodes })
-    })
-  }
-
-  private onDiskSample(sample: DiskSample): void {
-    const change = this.diskWatch.look(sample)
-    if (change === undefined) return
-    const { log, config } = this.options
-    const limit = `${Math.round(this.diskWatch.limitBytes / 1e6)} MB`
-    const fields = { code: 'disk_alarm', data_dir: config.data_dir, freeBytes: sample.freeBytes }
-    this.setAlarm(Alarm.disk, change)
-    if (!change) log.info('disk alarm cleared', fields)
-    else if (sample.refused > 0) log.warn('disk alarm: writes fail, publishers are blocked', fields)
-    else if (this.lowNodes.length > 0) {
-      const text = `too little free space on ${this.lowNodes.join(', ')}`
-      log.warn(`disk alarm: ${text}, publishers are blocked`, { code: 'disk_alarm' })
-    } else log.warn(`disk alarm: less than ${limit} free, publishers are blocked`, fields)
-  }
-
-  private setAlarm(alarm: number, raised: boolean): void {
-    const words = new Int32Array(this.nodeWords)
-    if (raised) Atomics.or(words, NodeWord.alarms, alarm)
-    else Atomics.and(words, NodeWord.alarms, ~alarm)
+  private wakeAll(): void {
     for (const { bell } of this.gateways) bell.ring()
     for (const { bell } of this.shards) bell.ring()
   }

@@ -1,0 +1,112 @@
+// Raises and clears the alarms of a node, which block publishers while memory or disk run short.
+
+import type { Arena } from '../../shared/bus/arena.ts'
+import { Alarm, NodeWord } from '../../shared/bus/link.ts'
+import type { Config } from '../../shared/config/schema.ts'
+import type { Log } from '../../shared/log.ts'
+import { freeBytes } from '../store/files/free-space.ts'
+import type { DiskSample } from './disk-watch.ts'
+import { DiskWatch } from './disk-watch.ts'
+import { MemoryWatch } from './memory-watch.ts'
+
+export interface AlarmOptions {
+  readonly config: Config
+  readonly log: Log
+  readonly watermarkBytes: number
+  /** How many bytes have to stay free on the disk. */
+  readonly diskLimitBytes: number
+}
+
+/** How often the node looks whether memory or disk run short. */
+const sampleMs = 250
+
+export class Alarms {
+  /** See DiskSample. */
+  lowNodes: readonly string[] = []
+  private readonly options: AlarmOptions
+  private readonly arena: Arena
+  private readonly words: Int32Array
+  private readonly onChange: () => void
+  private readonly memoryWatch: MemoryWatch
+  private readonly diskWatch: DiskWatch
+  /** The system was asked how much of the disk is free, and has not answered yet. */
+  private lookingAtDisk = false
+  private timer: NodeJS.Timeout | undefined
+
+  constructor(
+    options: AlarmOptions,
+    arena: Arena,
+    nodeWords: SharedArrayBuffer,
+    onChange: () => void,
+  ) {
+    this.options = options
+    this.arena = arena
+    this.words = new Int32Array(nodeWords)
+    this.onChange = onChange
+    this.memoryWatch = new MemoryWatch(options.watermarkBytes)
+    this.diskWatch = new DiskWatch(options.diskLimitBytes)
+  }
+
+  start(): void {
+    const look = (): void => {
+      this.watchMemory()
+      this.watchDisk()
+    }
+    this.timer = setInterval(look, sampleMs)
+    look()
+  }
+
+  stop(): void {
+    clearInterval(this.timer)
+    this.timer = undefined
+  }
+
+  private watchMemory(): void {
+    const change = this.memoryWatch.look({
+      residentBytes: process.memoryUsage.rss(),
+      slabsUsed: this.arena.used(),
+      slabsTouched: this.arena.slabsUpToHighestUsed(),
+    })
+    if (change === undefined) return
+    const limit = Math.round(this.options.watermarkBytes / 1024 / 1024)
+    // The alarm is set before it is logged, so whoever reads the line finds publishers blocked.
+    this.set(Alarm.memory, change)
+    if (change) {
+      this.options.log.warn(`memory alarm: more than ${limit} MiB in use, publishers are blocked`, {
+        code: 'memory_alarm',
+      })
+    } else this.options.log.info(`memory alarm cleared: less than ${limit} MiB in use`)
+  }
+
+  private watchDisk(): void {
+    if (this.lookingAtDisk) return
+    this.lookingAtDisk = true
+    void freeBytes(this.options.config.data_dir).then((free) => {
+      this.lookingAtDisk = false
+      const refused = Atomics.load(this.words, NodeWord.failingLogs)
+      const { lowNodes, timer } = this
+      if (timer !== undefined) this.onDiskSample({ freeBytes: free, refused, lowNodes })
+    })
+  }
+
+  private onDiskSample(sample: DiskSample): void {
+    const change = this.diskWatch.look(sample)
+    if (change === undefined) return
+    const { log, config } = this.options
+    const limit = `${Math.round(this.diskWatch.limitBytes / 1e6)} MB`
+    const fields = { code: 'disk_alarm', data_dir: config.data_dir, freeBytes: sample.freeBytes }
+    this.set(Alarm.disk, change)
+    if (!change) log.info('disk alarm cleared', fields)
+    else if (sample.refused > 0) log.warn('disk alarm: writes fail, publishers are blocked', fields)
+    else if (this.lowNodes.length > 0) {
+      const text = `too little free space on ${this.lowNodes.join(', ')}`
+      log.warn(`disk alarm: ${text}, publishers are blocked`, { code: 'disk_alarm' })
+    } else log.warn(`disk alarm: less than ${limit} free, publishers are blocked`, fields)
+  }
+
+  private set(alarm: number, raised: boolean): void {
+    if (raised) Atomics.or(this.words, NodeWord.alarms, alarm)
+    else Atomics.and(this.words, NodeWord.alarms, ~alarm)
+    this.onChange()
+  }
+}
