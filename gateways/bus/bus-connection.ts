@@ -144,6 +144,8 @@ export class BusConnection implements ConnectionListener, Describable {
   /** Whether the registry still decides about `open`, and what `close` does once it has. */
   private opening: boolean
   private whenOpened: (() => void) | undefined
+  /** Called only if the registry lets the connection in. */
+  private afterOpen: (() => void) | undefined
 
   constructor(host: BusHost, events: ConnectionEvents) {
     this.port = host.port
@@ -168,6 +170,7 @@ export class BusConnection implements ConnectionListener, Describable {
     this.window = undefined
     this.opening = false
     this.whenOpened = undefined
+    this.afterOpen = undefined
   }
 
   /** Checks who the client is. From then on `user` and `impersonator` are valid. */
@@ -238,6 +241,7 @@ export class BusConnection implements ConnectionListener, Describable {
         this.slot = 0
       }
       done(answer)
+      if (answer.error === undefined) this.afterOpen?.()
     })
     port.request(registryShard, op, {
       onReply: (answer) => {
@@ -256,7 +260,9 @@ export class BusConnection implements ConnectionListener, Describable {
   takeClientId(clientId: string, done: () => void): void {
     const op = { op: 'takeClientId', connection: this.slot, name: clientId } as const
     this.request(registryShard, op, () => {
-      if (this.slot !== 0) done()
+      // The registry answers `open` later while other declarations are on their way to the disk.
+      if (this.opening) this.afterOpen = () => this.takeClientId(clientId, done)
+      else if (this.slot !== 0) done()
     })
   }
 

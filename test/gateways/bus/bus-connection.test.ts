@@ -62,6 +62,24 @@ describe('a client id', () => {
     expect(rig.bus.waits).toBe(0)
   })
 
+  test.each([
+    [{ error: { text: 'no such vhost' } }, [], []],
+    [{ vhostId: 1 }, ['takeClientId@0'], ['taken']],
+  ])('is not taken by an answer that overtakes that for the vhost: %j', (answer, again, told) => {
+    const rig = new BusRig()
+    rig.answers.set('openConnection', () => undefined)
+    rig.answers.set('takeClientId', () => ({ error: { text: 'the connection is closed' } }))
+    const said: string[] = []
+    rig.bus.open({ vhost: '/', name: 'test', clientId: 'id' }, () => {})
+    rig.bus.takeClientId('id', () => said.push('taken'))
+    rig.settle()
+    expect([rig.requests().length, said]).toEqual([2, []])
+    rig.answers.set('takeClientId', () => ({ taken: true }))
+    rig.answer('openConnection', answer)
+    rig.settle()
+    expect([rig.requests(), said, rig.bus.waits]).toEqual([again, told, 0])
+  })
+
   test('is given up by closing, on its own shard last', () => {
     const rig = new BusRig({ shards: 3 }).open('id')
     rig.shards[0]?.event({ event: 'clientIdWanted', connection: rig.bus.slot })
