@@ -1,12 +1,11 @@
 // Accepts the messages that other shards forward to queues of this shard.
 
-import { entryWords, extentWords } from '../../shared/bus/wire.ts'
+import { entryWords, extentWords, forwardEntryAt } from '../../shared/bus/wire.ts'
 import { timeOf } from '../../shared/clock.ts'
 import { furtherKeysOf } from '../message/further-keys.ts'
 import type { Destinations } from '../state/destinations.ts'
 import { newDestinations } from '../state/destinations.ts'
 import type { PeerLink } from '../state/peer-link.ts'
-import { forwardEntryAt } from '../state/peer-link.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import type { Dispatcher } from './dispatch.ts'
 
@@ -40,14 +39,14 @@ export class Arrivals {
   // HOT: once per message from another shard
   /**
    * Handles the forward record at index `i`. Returns false, without any effect, if there is no room
-   * for the message yet.
+   * for the message yet, or if this shard has not heard of one of its queues yet.
    */
   take(peer: PeerLink, i: number): boolean {
     const { clock, copier, messages } = this.state
     const { words } = peer.in
     const e = i + forwardEntryAt
     const flags = words[i + 2] as number
-    this.findTargets(words, e)
+    if (!this.findTargets(words, e)) return false
     // The copy may need one extent more than the original.
     if (!this.dispatcher.hasRoom(this.to, words, e, flags, 1)) return false
     this.starved = !copier.copy(words, e)
@@ -61,9 +60,10 @@ export class Arrivals {
 
   /**
    * Sets `to` to the queues that the record names. Queues that were deleted meanwhile are left out.
+   * False if the declaration of one is still on its way here.
    */
-  private findTargets(words: Int32Array, e: number): void {
-    const { queues } = this.state
+  private findTargets(words: Int32Array, e: number): boolean {
+    const { queues, topology } = this.state
     const { to } = this
     const idsAt = e + entryWords + (words[e + 6] as number) * extentWords
     const end = idsAt + (words[idsAt] as number)
@@ -73,6 +73,7 @@ export class Arrivals {
     for (let k = idsAt + 1; k <= end; k++) {
       const id = words[k] as number
       const queue = queues.get(id)
+      if (queue === undefined && id > topology.lastId) return false
       if (queue === undefined || (id < 0 && !this.isReply(words, e, id))) continue
       to.local[count++] = queue
       if (queue.durable) to.durable++
@@ -80,6 +81,7 @@ export class Arrivals {
     }
     // Setting the length to 0 first would free the memory of the array for each message.
     if (to.local.length !== count) to.local.length = count
+    return true
   }
 
   /**

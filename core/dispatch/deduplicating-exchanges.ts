@@ -1,7 +1,7 @@
 // Asks deduplicating exchanges whether a message is a duplicate. The ids of an exchange are all on
 // one shard, so other shards have to ask that one.
 
-import { Record } from '../../shared/bus/wire.ts'
+import { Judged, Record } from '../../shared/bus/wire.ts'
 import { placeQueue } from '../../shared/placement.ts'
 import type { ExchangeRecord } from '../../shared/topology/records.ts'
 import type { AnswerListener } from '../queue/receipt.ts'
@@ -9,26 +9,6 @@ import type { PeerLink } from '../state/peer-link.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import type { FirstMessage, OpenMessage } from './deduplicating-exchange.ts'
 import { DeduplicatingExchange } from './deduplicating-exchange.ts'
-
-/** The answers about a message that one shard gives to another in `Record.judged`. */
-const Judged = {
-  /**
-   * The message may pass, and its outcome need not be reported: it has no id, or the exchange was
-   * deleted.
-   */
-  passes: 0,
-  /** The message may pass. It is the first with its id, so its outcome must be reported. */
-  first: 1,
-  /** The message is a duplicate of one that is safe. */
-  duplicate: 2,
-  /**
-   * The message is a duplicate of one that is still being dispatched. One of the next two answers
-   * follows when the outcome of that one is known.
-   */
-  openDuplicate: 3,
-  firstIsSafe: 4,
-  firstIsRefused: 5,
-} as const
 
 /**
  * Asks exchanges about a message. `answered` is called for a duplicate, when the outcome of the

@@ -25,6 +25,7 @@ export class SessionJournal {
   constructor(shardCount: number, onReport: (report: ThreadReport) => void) {
     const { toLeader, toGateway, replica } = this
     const parts: JournalParts = {
+      shards: Array.from({ length: shardCount }, (_, shard) => shard),
       toLeader,
       toGateway,
       replica,

@@ -16,6 +16,7 @@ import type { StreamJournalParts } from './stream-journal.ts'
 import { leadsToFiles, StreamJournal } from './stream-journal.ts'
 
 export interface JournalParts extends Pick<StreamJournalParts, 'replica' | 'localPath'> {
+  readonly shards: readonly number[]
   readonly toLeader: ItemWriter
   readonly toGateway: ItemWriter
   /** The connection cannot go on with the new leader. */
@@ -217,7 +218,7 @@ export class ShardJournal {
       if (this.shard !== registryShard) continue
       this.awaited.add(this.ask(slot, { ...op, exclusiveQueues: [...exclusiveQueues.keys()] }))
       if (clientId === undefined) continue
-      this.tellGateway({ event: 'leaderChanged', connection: slot })
+      this.tellGateway({ event: 'leaderChanged', connection: slot, shards: this.parts.shards })
       this.awaited.add(
         this.ask(slot, {
           op: 'takeClientId',

@@ -44,7 +44,7 @@ export interface DeclarationsContext {
   readonly state: ShardState
   readonly peers: ShardRequests
   readonly metadata: MetadataStore
-  readonly applyChanges: (changes: readonly TopologyChange[]) => void
+  readonly applyChanges: (changes: readonly TopologyChange[], lastId?: number) => void
   readonly statsOf: (queue: number) => QueueStats
 }
 
@@ -269,8 +269,8 @@ export class Declarations {
     const changes = unpack<ChangesPart>(part)
     for (const change of changes) this.topology.apply(change)
     this.topology.lastId = Math.max(this.topology.lastId, lastId)
-    applyChanges(changes)
-    peers.askAll(state.peers, { peer: 'apply', changes }, done)
+    applyChanges(changes, lastId)
+    peers.askAll(state.peers, { peer: 'apply', changes, lastId }, done)
   }
 
   /** Stores that the node has its first vhost and user. Calls `done` when that is on disk. */

@@ -169,3 +169,13 @@ export function cancelConsumers(state: ShardState, consumers: Iterable<Consumer>
     state.event(end, { event: 'consumerCancelled', consumer: consumer.id })
   }
 }
+
+/** Has the MQTT clients closed that publish with QoS 2. They resume such messages exactly once when they come back. */
+export function warnOfUnknownOutcome(state: ShardState): void {
+  for (const end of state.ends) {
+    for (const connection of end.connections) {
+      if (connection?.clientId === undefined) continue
+      state.event(end, { event: 'leaderChanged', connection: connection.id, shards: [] })
+    }
+  }
+}

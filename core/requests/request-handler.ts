@@ -11,7 +11,9 @@ import { NodeColumn } from '../../shared/statistics/columns.ts'
 import { noBindingTables } from '../../shared/topology/no-binding-tables.ts'
 import type { QueueRecord } from '../../shared/topology/records.ts'
 import { Topology } from '../../shared/topology/topology.ts'
+import { catchUp } from '../../shared/topology/topology-catch-up.ts'
 import type { TopologyChange } from '../../shared/topology/topology-change.ts'
+import { changesThatMake } from '../../shared/topology/topology-copy.ts'
 import type { Publisher } from '../dispatch/publisher.ts'
 import { runCommand, runHere } from '../operator/commands.ts'
 import type { RegistryAnswer } from '../registry/declarations.ts'
@@ -38,6 +40,7 @@ import {
   openChannel,
   openConnection,
   recheckAccess,
+  warnOfUnknownOutcome,
 } from './connection-requests.ts'
 import { GatewayQuestions } from './gateway-questions.ts'
 import { KeyValueRequests } from './key-value-requests.ts'
@@ -45,6 +48,7 @@ import { logIn } from './login-requests.ts'
 import type { LookUpName } from './look-ups.ts'
 import { lookUp } from './look-ups.ts'
 import { consume, get, purge, removeConsumer, transferTo } from './queue-requests.ts'
+import { Recovery } from './recovery.ts'
 import type { ReplyQueues } from './reply-queues.ts'
 import { isReplyName, replyTarget } from './reply-queues.ts'
 import type { RequestParts } from './request-parts.ts'
@@ -96,7 +100,7 @@ export class RequestHandler {
   private readonly parts: RequestParts
   private readonly state: ShardState
   private readonly replies: ReplyQueues
-  private readonly storage: ShardStorage
+  readonly recovery: Recovery
   private readonly peers: ShardRequests
   /** Undefined on all shards but shard 0, which has the registry. */
   readonly declarations: Declarations | undefined
@@ -117,7 +121,7 @@ export class RequestHandler {
     this.parts = parts
     this.state = state
     this.replies = parts.replies
-    this.storage = storage
+    this.recovery = new Recovery(parts, storage)
     this.peers = new ShardRequests()
     this.declarations = state.shard === 0 ? this.createDeclarations(registry, metadata) : undefined
     this.committing = new Set()
@@ -195,18 +199,8 @@ export class RequestHandler {
       // The request is sent now, so that the other shards restore their messages at the same time.
       for (const peer of peers) peer?.lane.flush()
     }
-    const restoreOwn = (restored: () => void): void => this.restoreMessages(restored)
+    const restoreOwn = (restored: () => void): void => this.recovery.run(restored)
     forAll([askPeers, restoreOwn], (begin, finished) => begin(finished), done)
-  }
-
-  /**
-   * Restores the messages of this shard, and the ids by which it finds duplicates. Then calls
-   * `done`.
-   */
-  private restoreMessages(done: () => void): void {
-    this.storage.recover(this.parts.queues)
-    this.state.justRecovered = true
-    this.state.unreadIds.read(done)
   }
 
   onGateway(end: GatewayEnd, request: number, op: ControlOp): void {
@@ -314,15 +308,27 @@ export class RequestHandler {
       return
     }
     const op = unpack<PeerOp>(payload)
-    const answer = (reply: PeerReply): void => peer.lane.control(Record.reply, request, pack(reply))
+    const answer = (reply: PeerReply | PeerOp): void =>
+      peer.lane.control(Record.reply, request, pack(reply))
+    const { topology } = this.state
     switch (op.peer) {
       case 'apply':
-        this.applyChanges(op.changes)
+        this.applyChanges(op.changes, op.lastId)
         return answer({})
       case 'fence':
         return answer({})
       case 'recover':
-        return this.restoreMessages(() => answer({}))
+        return this.recovery.run(() => answer({}))
+      case 'describeTopology': {
+        const changes = [...changesThatMake(topology)]
+        return answer({ peer: 'catchUp', changes, lastId: topology.lastId })
+      }
+      case 'catchUp':
+        catchUp(topology, op.changes, (change) => this.applyChanges([change]))
+        this.applyChanges([], op.lastId)
+        return this.recovery.run(() => answer({}))
+      case 'outcomeUnknown':
+        return warnOfUnknownOutcome(this.state)
       case 'queueStats':
         return answer(this.statsOf(op.queue))
       case 'queueUnused':
@@ -366,10 +372,13 @@ export class RequestHandler {
     this.questions.onLost(end)
   }
 
-  applyChanges(changes: readonly TopologyChange[]): void {
+  /** `lastId`: ids up to this one were used, also by what has been deleted since. */
+  applyChanges(changes: readonly TopologyChange[], lastId = 0): void {
+    const { topology } = this.state
     for (const change of changes) {
-      for (const effect of this.state.topology.apply(change)) applyEffect(this.parts, effect)
+      for (const effect of topology.apply(change)) applyEffect(this.parts, effect)
     }
+    topology.lastId = Math.max(topology.lastId, lastId)
     this.feed.tell(changes)
   }
 
@@ -379,7 +388,7 @@ export class RequestHandler {
       state: this.state,
       peers: this.peers,
       metadata,
-      applyChanges: (changes) => this.applyChanges(changes),
+      applyChanges: (changes, lastId) => this.applyChanges(changes, lastId),
       statsOf: (queue) => this.statsOf(queue),
     })
   }

@@ -80,8 +80,6 @@ export class ShardRunner {
     this.shard = this.build(start)
     this.slabsWait = false
     this.hasFinished = false
-    // The shard with the registry is ready only when all shards have read their messages (see onMetadata).
-    if (this.metadata === undefined) this.report({ report: 'ready' })
   }
 
   /** Does one turn of the shard. True if the next one should follow at once, since it may find more. */
@@ -140,6 +138,8 @@ export class ShardRunner {
         gateways: this.survivingGateways,
         waitMs: this.config['cluster.failure_timeout'],
       },
+      // The shard with the registry is ready only when all shards have read their messages (see onMetadata).
+      onRecovered: this.metadata === undefined ? () => this.report({ report: 'ready' }) : undefined,
       rates: start.rates,
       counters: start.counters,
       loginRules: this.config,

@@ -13,6 +13,7 @@ import { confirmAtWords, confirmWords, Record } from '../../shared/bus/wire.ts'
 import { timeOf } from '../../shared/clock.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { WriteLog } from '../../shared/log.ts'
+import { registryShard } from '../../shared/placement.ts'
 import { ProtocolColumn } from '../../shared/statistics/columns.ts'
 import { Arrivals } from '../dispatch/arrivals.ts'
 import { BackendQuestions } from '../dispatch/backend-questions.ts'
@@ -83,6 +84,8 @@ export interface ShardOptions {
   readonly replicatesTransient?: Config['cluster.replicate_transient']
   /** A single node gets a plan too, with no gateways to wait for. */
   readonly takeover?: TakeoverPlan
+  /** If it is given, the shard reads no other shard than the registry's until its messages are back, and calls it then. */
+  readonly onRecovered?: (() => void) | undefined
 }
 
 /**
@@ -135,6 +138,7 @@ export class Shard {
   private slabsWait: boolean
   /** The node stops: nothing expires any more, and no message sets out for another queue. */
   private finishing: boolean
+  private readsAllPeers: boolean
 
   /** Builds the parts of a shard from the bottom up, and gives each what it needs. */
   constructor(options: ShardOptions) {
@@ -196,6 +200,11 @@ export class Shard {
     this.countersDue = 0
     this.slabsWait = false
     this.finishing = false
+    this.readsAllPeers = options.onRecovered === undefined
+    this.requests.recovery.whenDone(() => {
+      this.readsAllPeers = true
+      options.onRecovered?.()
+    })
   }
 
   /** Connects this shard with another one by the two rings between them. */
@@ -400,6 +409,7 @@ export class Shard {
   }
 
   private drainPeer(peer: PeerLink): boolean {
+    if (!this.readsAllPeers && peer.shard !== registryShard) return false
     const { words } = peer.in
     let count = 0
     for (let i = peer.in.next(); i >= 0; i = peer.in.next()) {

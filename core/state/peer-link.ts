@@ -6,12 +6,15 @@ import { Doorbell } from '../../shared/bus/doorbell.ts'
 import { ControlAssembler, Lane } from '../../shared/bus/lane.ts'
 import { RingReader, RingWriter } from '../../shared/bus/ring.ts'
 import type { SlabReclaimer } from '../../shared/bus/slab-reclaimer.ts'
-import { entryWords, extentWords, Record } from '../../shared/bus/wire.ts'
+import {
+  askEntryAt,
+  entryWords,
+  extentWords,
+  forwardEntryAt,
+  Record,
+} from '../../shared/bus/wire.ts'
 import { ConfirmTracker } from '../confirm/confirm-tracker.ts'
 import type { AnswerListener, Receipt } from '../queue/receipt.ts'
-
-export const forwardEntryAt = 4
-export const askEntryAt = 3
 
 export class PeerLink {
   readonly shard: number
@@ -118,6 +121,9 @@ export class PeerLink {
     to[index + 1] = question
     to[index + 2] = exchange
     for (let i = 0; i < entryWords; i++) to[index + askEntryAt + i] = words[i] as number
+    // The id is in the properties, so the body is left out.
+    to[index + askEntryAt + 5] = 0
+    to[index + askEntryAt + 6] = 0
     this.lane.ring.commit(size)
     this.lastReference[words[0] as number] = this.lane.ring.total
     return true

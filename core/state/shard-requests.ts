@@ -15,8 +15,12 @@ import { forAll } from './countdown.ts'
 import type { PeerLink } from './peer-link.ts'
 
 export type PeerOp =
-  /** From the registry: the shard has to apply these changes. Reply: `{}`. */
-  | { readonly peer: 'apply'; readonly changes: readonly TopologyChange[] }
+  /** From the registry: the shard has to apply these changes. `lastId` is given at a start. Reply: `{}`. */
+  | {
+      readonly peer: 'apply'
+      readonly changes: readonly TopologyChange[]
+      readonly lastId?: number
+    }
   /** Reply: `{}`, when all messages that were forwarded before this request are in their queues. */
   | { readonly peer: 'fence' }
   /**
@@ -35,6 +39,16 @@ export type PeerOp =
   | { readonly peer: 'command'; readonly command: OperatorCommand }
   /** Asks whether a direct reply-to queue has its consumer. Reply: `{ open }`. */
   | { readonly peer: 'replyOpen'; readonly key: string }
+  /** To the registry, when its link to a shard on another node is new. Reply: the op `catchUp` for that shard. */
+  | { readonly peer: 'describeTopology' }
+  /** The shard has to make its topology equal to this one, and to recover if it has not. Reply: `{}`. */
+  | {
+      readonly peer: 'catchUp'
+      readonly changes: readonly TopologyChange[]
+      readonly lastId: number
+    }
+  /** Messages that must not arrive twice were lost with a link to another node, and are refused next. No reply. */
+  | { readonly peer: 'outcomeUnknown' }
 
 export type PeerReply = Partial<QueueStats> & {
   readonly open?: boolean

@@ -77,7 +77,7 @@ export interface ConnectionEvents {
    */
   onClientIdWanted?(): void
   /** A cluster has a new leader, which delivers again all that was not settled. Only told with a client id. */
-  onLeaderChanged?(): void
+  onLeaderChanged?(shards: readonly number[]): void
   /** What operators are told of the connection. Undefined as long as it is not open. */
   describe?(): ProtocolFacts | undefined
 }
@@ -600,8 +600,8 @@ export class BusConnection implements ConnectionListener, Describable {
   }
 
   /** For ConnectionListener. */
-  onLeaderChanged(): void {
-    if (!this.closed) this.guard(() => this.events.onLeaderChanged?.())
+  onLeaderChanged(shards: readonly number[]): void {
+    if (!this.closed) this.guard(() => this.events.onLeaderChanged?.(shards))
   }
 
   /** For ConnectionListener. A closed connection answers too, since its last messages still wait. */

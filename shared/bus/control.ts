@@ -144,7 +144,7 @@ export type ControlOp =
       readonly queue: string
       /** The gateway has made the name: it may begin with `amq.`. */
       readonly generated?: boolean
-      /** Set by the shard: see QueueDeclare in core/topology/registry-op.ts. */
+      /** Set by the shard or the journal of a cluster: see QueueDeclare in core/topology/registry-op.ts. */
       readonly serverName?: string
       readonly passive: boolean
       readonly durable: boolean
@@ -376,8 +376,12 @@ export type ShardEvent =
     }
   /** Another connection wants the client id that this one has. */
   | { readonly event: 'clientIdWanted'; readonly connection: number }
-  /** In a cluster, for a connection with a client id: all that it has not settled will be delivered again. */
-  | { readonly event: 'leaderChanged'; readonly connection: number }
+  /** In a cluster, for a connection with a client id: what it has not settled on these shards will be delivered again. */
+  | {
+      readonly event: 'leaderChanged'
+      readonly connection: number
+      readonly shards: readonly number[]
+    }
   /** A delivery of the channel was not settled in time: the channel is to be closed. */
   | { readonly event: 'deliveryTimeout'; readonly channel: number; readonly timeoutMs: number }
   /** The connection publishes faster than it may: nothing of it is to be read for so long. */

@@ -100,7 +100,7 @@ export const Record = {
   confirmAt: 20,
   /**
    * Shard -> shard: has an exchange seen this message? [1] number of the question [2] exchange [3..9]
-   * entry
+   * entry, without its body
    */
   ask: 21,
   /** Shard -> shard: the answer, and later maybe another. [1] number of the question [2] Judged */
@@ -114,6 +114,26 @@ export const Record = {
   arrived: 24,
   /** Gateway -> shard: so many publishers' messages were confirmed lately. [1] after so many microseconds [2] count */
   confirmTimes: 25,
+} as const
+
+/** The answers about a message that one shard gives to another in `Record.judged`. */
+export const Judged = {
+  /**
+   * The message may pass, and its outcome need not be reported: it has no id, or the exchange was
+   * deleted.
+   */
+  passes: 0,
+  /** The message may pass. It is the first with its id, so its outcome must be reported. */
+  first: 1,
+  /** The message is a duplicate of one that is safe. */
+  duplicate: 2,
+  /**
+   * The message is a duplicate of one that is still being dispatched. One of the next two answers
+   * follows when the outcome of that one is known.
+   */
+  openDuplicate: 3,
+  firstIsSafe: 4,
+  firstIsRefused: 5,
 } as const
 
 /** Flags of linkCredit and linkState. */
@@ -198,6 +218,8 @@ export const Outcome = {
 export const publishEntryAt = 3
 export const deliverEntryAt = 4
 export const streamPublishEntryAt = 4
+export const forwardEntryAt = 4
+export const askEntryAt = 3
 export const entryWords = 7
 export const extentWords = 3
 /** Further extents that the largest message (512 MiB in 2 MiB slabs) can have, and a few spare. */

@@ -7,6 +7,7 @@ import {
   EntryFlag,
   entryWords,
   extentWords,
+  forwardEntryAt,
   Outcome,
   priorityOf,
   Record,
@@ -46,8 +47,6 @@ interface PeerModel {
   readonly tap: RingTap
   readonly forwards: Forward[]
 }
-
-const forwardEntryAt = 4
 
 export class Observer {
   readonly topology: TopologyModel

@@ -364,10 +364,11 @@ export class Outbound {
   }
 
   /** A new leader delivers the waiting messages again, and may give positions that were not on disk to others. */
-  restart(): void {
-    this.waiting.clear()
-    this.sentBefore = Number.POSITIVE_INFINITY
+  restart(shards: readonly number[]): void {
+    this.waiting.removeFrom(shards)
     for (const consumed of this.consumedQueues) {
+      if (!shards.includes(consumed.shard)) continue
+      this.sentBefore = Number.POSITIVE_INFINITY
       consumed.arrivedTo = 0
       consumed.syncedTo = 0
     }

@@ -74,6 +74,22 @@ export class WaitingDeliveries {
     while (this.count > 0) this.shift()
   }
 
+  /** Removes those that have come from these shards. */
+  removeFrom(shards: readonly number[]): void {
+    const { words, end } = this
+    this.end = this.head
+    for (let at = this.head, size = 0; at < end; at += size) {
+      size = words[at] as number
+      if (shards.includes(words[at + 2] as number)) {
+        this.pin(at, false)
+        this.count--
+      } else {
+        words.copyWithin(this.end, at, at + size)
+        this.end += size
+      }
+    }
+  }
+
   private makeRoom(size: number): void {
     const used = this.end - this.head
     let capacity = Math.max(firstCapacity, this.words.length)

@@ -1,8 +1,9 @@
-// A topology told as changes makes the same again.
+// A topology told as changes makes the same again, from nothing or from any other.
 
 import { expect, test } from 'vitest'
 import { bindingTables } from '../../../core/routing/binding-tables.ts'
 import { Topology } from '../../../shared/topology/topology.ts'
+import { catchUp } from '../../../shared/topology/topology-catch-up.ts'
 import type { TopologyChange } from '../../../shared/topology/topology-change.ts'
 import { changesThatMake } from '../../../shared/topology/topology-copy.ts'
 
@@ -80,4 +81,54 @@ test('is the same again, with everything that can be declared', () => {
   second.become(changesThatMake(first))
   expect(lines(changesThatMake(second))).toEqual(lines(made))
   expect(second.lastId).toBe(77)
+})
+
+function topologyOf(changes: readonly TopologyChange[]): Topology {
+  const topology = new Topology(bindingTables)
+  for (const change of changes) topology.apply(change)
+  return topology
+}
+
+/** Returns the kinds of the changes that it has taken. */
+function caughtUp(behind: Topology, ahead: Topology): string[] {
+  const applied: string[] = []
+  catchUp(behind, [...changesThatMake(ahead)], (change) => {
+    applied.push(change.change)
+    behind.apply(change)
+  })
+  expect(lines(changesThatMake(behind))).toEqual(lines(changesThatMake(ahead)))
+  return applied
+}
+
+test('catches up with whatever was added or removed, and leaves the rest alone', () => {
+  for (let from = 0; from <= made.length; from++) {
+    for (let to = 0; to <= made.length; to++)
+      caughtUp(topologyOf(made.slice(0, from)), topologyOf(made.slice(0, to)))
+  }
+  expect(caughtUp(topologyOf(made), topologyOf(made))).toEqual([])
+})
+
+test('catches up with what was changed in place', () => {
+  const changed: TopologyChange[] = [
+    { ...vhostAdded, change: 'vhostChanged', description: 'other' },
+    { change: 'policySet', vhost: 1, operator: false, policy: { ...policy, priority: 4 } },
+    { change: 'userSet', name: 'u', passwordHash: 'new', hashingAlgorithm: 'a', tags: [] },
+  ]
+  expect(caughtUp(topologyOf(made), topologyOf([...made, ...changed]))).toEqual(
+    changed.map(({ change }) => change),
+  )
+})
+
+test('catches up with a queue that was replaced by one with the same name and binding', () => {
+  const again: TopologyChange[] = [
+    { change: 'queueDeleted', vhost: 1, name: 'q1' },
+    { change: 'queueDeclared', vhost: 1, id: 6, name: 'q1', type: 'quorum', durable: true, ...q },
+    { ...bound, destinationKind: 'queue', destination: 'q1' },
+  ]
+  expect(caughtUp(topologyOf(made), topologyOf([...made, ...again]))).toEqual([
+    'queuePaused',
+    'queueDeleted',
+    'queueDeclared',
+    'bound',
+  ])
 })

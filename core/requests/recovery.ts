@@ -1,0 +1,37 @@
+// A shard reads its messages from disk once, when it knows all that is declared. It would drop those of unknown queues.
+
+import type { ShardStorage } from '../state/storage.ts'
+import type { RequestParts } from './request-parts.ts'
+
+export class Recovery {
+  private readonly parts: RequestParts
+  private readonly storage: ShardStorage
+  private hasBegun = false
+  /** Undefined when the messages are back. */
+  private waiting: (() => void)[] | undefined = []
+
+  constructor(parts: RequestParts, storage: ShardStorage) {
+    this.parts = parts
+    this.storage = storage
+  }
+
+  /** Restores the messages, and the ids by which the shard finds duplicates, unless that has been done. */
+  run(done: () => void): void {
+    const { state, queues } = this.parts
+    this.whenDone(done)
+    if (this.hasBegun) return
+    this.hasBegun = true
+    this.storage.recover(queues)
+    state.justRecovered = true
+    state.unreadIds.read(() => {
+      const { waiting = [] } = this
+      this.waiting = undefined
+      for (const each of waiting) each()
+    })
+  }
+
+  whenDone(work: () => void): void {
+    if (this.waiting === undefined) work()
+    else this.waiting.push(work)
+  }
+}

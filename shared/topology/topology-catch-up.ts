@@ -1,0 +1,84 @@
+// Makes a topology equal to another one by ordinary changes, so that queues which are in both are not touched. A
+// shard on another node needs this, since it misses changes while its link to the registry is down.
+
+import { pack } from '../bus/control.ts'
+import type { Topology } from './topology.ts'
+import { bindingIdentity } from './topology.ts'
+import type { TopologyChange } from './topology-change.ts'
+import { changesThatMake } from './topology-copy.ts'
+
+/** `wanted` is what `changesThatMake` gives for the other topology. `apply` has to change `topology` at once. */
+export function catchUp(
+  topology: Topology,
+  wanted: readonly TopologyChange[],
+  apply: (change: TopologyChange) => void,
+): void {
+  const wantedByKey = byKey(wanted)
+  // In reverse, bindings go before their queues, and those before their vhosts.
+  for (const [key, change] of [...byKey(changesThatMake(topology))].reverse()) {
+    const removal = wantedByKey.has(key) ? undefined : removalOf(change)
+    if (removal !== undefined) apply(removal)
+  }
+  // It is read again, since a queue that was replaced by one of the same name has taken its bindings with it.
+  const left = byKey(changesThatMake(topology))
+  for (const [key, change] of wantedByKey) {
+    const old = left.get(key)
+    if (old === undefined) apply(change)
+    else if (hasChanged(old, change))
+      apply(change.change === 'vhostAdded' ? { ...change, change: 'vhostChanged' } : change)
+  }
+}
+
+function byKey(changes: Iterable<TopologyChange>): Map<string, TopologyChange> {
+  const all = new Map<string, TopologyChange>()
+  for (const change of changes) all.set(JSON.stringify([change.change, subjectOf(change)]), change)
+  return all
+}
+
+/** What tells two changes of the same kind apart. */
+function subjectOf(change: TopologyChange): unknown {
+  if ('id' in change) return change.id
+  if ('source' in change) {
+    const { vhost, source, destinationKind, destination, routingKey } = change
+    const identity = bindingIdentity(destinationKind, destination, routingKey, change.arguments)
+    return [vhost, source, identity]
+  }
+  if (change.change === 'policySet') return [change.vhost, change.operator, change.policy.name]
+  const { vhost, user, component, exchange, name } = change as Record<string, unknown>
+  return [vhost, user, component, exchange, name]
+}
+
+function hasChanged(old: TopologyChange, wanted: TopologyChange): boolean {
+  const isFixed = ['exchangeDeclared', 'queueDeclared', 'bound'].includes(old.change)
+  return !isFixed && !Buffer.from(pack(old)).equals(pack(wanted))
+}
+
+/** Limits have none, since they go with their vhost or user. */
+function removalOf(change: TopologyChange): TopologyChange | undefined {
+  switch (change.change) {
+    case 'vhostAdded':
+      return { change: 'vhostDeleted', id: change.id }
+    case 'vhostTraced':
+      return { ...change, traced: false }
+    case 'policySet':
+      return { ...change, change: 'policyCleared', name: change.policy.name }
+    case 'parameterSet':
+      return { ...change, change: 'parameterCleared' }
+    case 'userSet':
+      return { change: 'userDeleted', name: change.name }
+    case 'permissionsSet':
+      return { ...change, change: 'permissionsCleared' }
+    case 'topicPermissionsSet':
+      return { ...change, change: 'topicPermissionsCleared' }
+    case 'exchangeDeclared':
+      return { ...change, change: 'exchangeDeleted' }
+    case 'queueDeclared':
+      return { ...change, change: 'queueDeleted' }
+    case 'queuePaused':
+      return { ...change, paused: false }
+    case 'bound':
+      return { ...change, change: 'unbound' }
+    default:
+      return undefined
+  }
+}
