@@ -31,7 +31,7 @@ const Phase = { words: 0, entry: 1, commit: 2, meta: 3 } as const
 /** Reads what a `BridgeSender` has written. */
 export class BridgeReceiver {
   private readonly arena: Arena
-  private readonly targets: readonly BridgeTarget[]
+  private readonly targets: readonly (BridgeTarget | undefined)[]
   private readonly onMeta: (meta: BridgeMeta) => void
   private readonly words: Int32Array
   private readonly wordView: ByteView
@@ -50,7 +50,11 @@ export class BridgeReceiver {
   private left: number
   private meta: Buffer
 
-  constructor(arena: Arena, targets: readonly BridgeTarget[], onMeta: (meta: BridgeMeta) => void) {
+  constructor(
+    arena: Arena,
+    targets: readonly (BridgeTarget | undefined)[],
+    onMeta: (meta: BridgeMeta) => void,
+  ) {
     this.arena = arena
     this.targets = targets
     this.onMeta = onMeta

@@ -41,7 +41,7 @@ const blocksKept = 8
 export class BridgeSender {
   private readonly socket: BridgeSocket
   private readonly arena: Arena
-  private readonly sources: readonly BridgeSource[]
+  private readonly sources: readonly (BridgeSource | undefined)[]
   /** The writer of a ring has sealed a slab, and all that lies in it has been copied. */
   private readonly onSeal: (source: number, slab: number) => void
   /** Hears true when the socket is full and `pump` stops, and false when there is room again. */
@@ -63,7 +63,7 @@ export class BridgeSender {
   constructor(
     socket: BridgeSocket,
     arena: Arena,
-    sources: readonly BridgeSource[],
+    sources: readonly (BridgeSource | undefined)[],
     onSeal: (source: number, slab: number) => void,
     onStall: (stalled: boolean) => void,
   ) {
@@ -88,7 +88,8 @@ export class BridgeSender {
   /** Sends what is in the rings now, as far as the socket takes it. */
   pump(): void {
     for (let n = 0; n < this.sources.length && !this.full(); n++) {
-      this.drain(this.sources[this.source] as BridgeSource)
+      const source = this.sources[this.source]
+      if (source !== undefined) this.drain(source)
       // If the socket was full in the middle of an entry, its ring goes on next time. Else the next
       // one does.
       if (this.pieces.length > 0) break
@@ -151,10 +152,10 @@ export class BridgeSender {
     const tailAt = i + (first >>> 8) - tail
     const count = head + tail
     for (let k = 1; k < head; k++) this.scratch[k] = words[i + k] as number
-    for (let k = 0; k < tail; k++) this.scratch[head + k] = words[tailAt + k] as number
     this.scratch[0] = (count << 8) | type
     this.scratch[at + 6] = 0
-    this.copy(this.scratchView, 0, count * 4)
+    this.copy(this.scratchView, 0, head * 4)
+    if (tail > 0) this.copy(viewOf(reader.bytes), tailAt * 4, (tailAt + tail) * 4)
     this.gather(words, i + at, extents)
   }
 

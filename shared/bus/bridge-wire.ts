@@ -11,9 +11,17 @@
 //   meta   [1] size: so many bytes follow, the msgpack of a BridgeMeta
 // The core begins with the size (4 bytes) and the msgpack of a BridgeStart.
 
+import type { CounterUpdate } from '../statistics/counter-copy.ts'
 import { pack, unpack } from './control.ts'
 import type { GatewayMail, ThreadReport } from './mail.ts'
-import { deliverEntryAt, publishEntryAt, Record, streamPublishEntryAt } from './wire.ts'
+import {
+  askEntryAt,
+  deliverEntryAt,
+  forwardEntryAt,
+  publishEntryAt,
+  Record,
+  streamPublishEntryAt,
+} from './wire.ts'
 
 /** The types of those two items. Their numbers are greater than those of `Record`. */
 export const BridgeItem = { shard: 254, meta: 255 } as const
@@ -40,6 +48,13 @@ export type BridgeMeta =
   | { readonly meta: 'askPosition' }
   /** Its answer, which the gateway itself does not get. */
   | { readonly meta: 'position'; readonly epoch: number; readonly number: number }
+  /** To the leader of a shard group: asks what has changed in the counters of its shards. */
+  | { readonly meta: 'askCounters'; readonly group: number; readonly told: number }
+  | ({ readonly meta: 'counters' } & CounterUpdate)
+  /** Between two shards: the sender is about to hand over, so the other one is to keep its messages for the next leader. */
+  | { readonly meta: 'leaving' }
+  /** The answer. No messages or requests follow it. */
+  | { readonly meta: 'holding' }
   /** Core -> gateway: mail of the main thread. */
   | { readonly meta: 'mail'; readonly mail: GatewayMail }
   /** Gateway -> core: a report to the main thread. */
@@ -49,6 +64,8 @@ export type BridgeMeta =
 export function entryAt(type: number): number {
   if (type === Record.publish) return publishEntryAt
   if (type === Record.streamPublish) return streamPublishEntryAt
+  if (type === Record.forward) return forwardEntryAt
+  if (type === Record.ask) return askEntryAt
   return type === Record.deliver || type === Record.got || type === Record.returned
     ? deliverEntryAt
     : 0

@@ -7,8 +7,11 @@
 // The half in the core is to the shards what a gateway thread is; the half in the gateway's process
 // has memory of its own and is to the GatewayPort what the shards are. Each half reads rings as far
 // as the socket takes it, and the socket as far as rings and slabs take it.
+//
+// A cluster also uses bridges for the rings to shards on other nodes (core/cluster-node/remote-shards.ts).
 
-import { Arena } from './arena.ts'
+import type { ArenaMemory } from './arena.ts'
+import { Arena, spareSlabs } from './arena.ts'
 import type { BridgeTarget } from './bridge-receiver.ts'
 import { BridgeReceiver } from './bridge-receiver.ts'
 import type { BridgeSocket, BridgeSource } from './bridge-sender.ts'
@@ -17,18 +20,19 @@ import type { BridgeMeta } from './bridge-wire.ts'
 import { Doorbell } from './doorbell.ts'
 import { GatewayLink } from './gateway-link.ts'
 import { Lane } from './lane.ts'
+import type { LinkMemory } from './link.ts'
 import { NodeWord } from './link.ts'
 import type { GatewayStart } from './mail.ts'
 import { RingReader, RingWriter } from './ring.ts'
 import { SlabReclaimer } from './slab-reclaimer.ts'
 import { SlabWriter } from './slab-writer.ts'
 
-/** The rings and slabs that one half of the bridge reads and writes. */
-interface BridgeEnds {
+/** The rings and slabs that one half of the bridge reads and writes, by shard. */
+export interface BridgeEnds {
   readonly arena: Arena
   readonly bell: Doorbell
-  readonly sources: readonly BridgeSource[]
-  readonly targets: readonly BridgeTarget[]
+  readonly sources: readonly (BridgeSource | undefined)[]
+  readonly targets: readonly (BridgeTarget | undefined)[]
   onSeal(source: number, slab: number): void
   /** Publishes what was written to the rings, and frees slabs. True while some slabs are still read. */
   flush(): boolean
@@ -53,11 +57,11 @@ export class Bridge {
   private alarms: number
   private retry: NodeJS.Timeout | undefined
 
-  private constructor(
+  constructor(
     socket: BridgeSocket,
     ends: BridgeEnds,
     onMeta: (meta: BridgeMeta) => void,
-    onStall: (stalled: boolean) => void,
+    onStall: (stalled: boolean) => void = () => {},
   ) {
     this.socket = socket
     this.ends = ends
@@ -84,7 +88,7 @@ export class Bridge {
     start: GatewayStart,
     onMeta: (meta: BridgeMeta) => void,
   ): Bridge {
-    return new Bridge(socket, coreEnds(start), onMeta, () => {})
+    return new Bridge(socket, coreEnds(start), onMeta)
   }
 
   /**
@@ -98,7 +102,16 @@ export class Bridge {
     onMeta: (meta: BridgeMeta) => void,
     onStall: (stalled: boolean) => void,
   ): Bridge {
-    return new Bridge(socket, gatewayEnds(start), onMeta, onStall)
+    const { arena, bell, links, shardBells } = start
+    const rings = links.map(({ id, toShard, toGateway, pins }) => ({
+      id,
+      toShard,
+      fromShard: toGateway,
+      pins,
+    }))
+    // In this process the bridge takes the place of all shards, so they have one bell.
+    const shardBell = shardBells[0] as SharedArrayBuffer
+    return new Bridge(socket, standInEnds({ arena, rings, shardBell, bell }), onMeta, onStall)
   }
 
   /** Starts to serve the rings. */
@@ -188,39 +201,59 @@ function coreEnds(start: GatewayStart): BridgeEnds {
   }
 }
 
-function gatewayEnds(start: GatewayStart): BridgeEnds {
-  const arena = new Arena(start.arena)
-  const gatewayBell = new Doorbell(start.bell)
-  const sides = start.links.map((memory) => {
+/** A thread that talks to shards which are beyond the socket. */
+export interface StandIn {
+  readonly arena: ArenaMemory
+  /** Its rings by shard, with the fields of LinkMemory. Undefined for a shard that the bridge does not stand in for. */
+  readonly rings: readonly (
+    | (Pick<LinkMemory, 'id' | 'toShard' | 'pins'> & { readonly fromShard: SharedArrayBuffer })
+    | undefined
+  )[]
+  /** What the thread rings for those shards, and its own bell. */
+  readonly shardBell: SharedArrayBuffer
+  readonly bell: SharedArrayBuffer
+  /** If the arena has other users too: wakes all who may wait for a slab. */
+  readonly onSlabsFreed?: () => void
+}
+
+/** Slabs that a gateway writes to have the id of its link. Those that a bridge writes to for it have this one. */
+export function standInOwner(link: number): number {
+  return 2 ** 29 + link
+}
+
+/** The ends of a half that takes the place of shards. */
+export function standInEnds(standIn: StandIn): BridgeEnds {
+  const arena = new Arena(standIn.arena)
+  const bell = new Doorbell(standIn.bell)
+  const { onSlabsFreed = () => bell.ring() } = standIn
+  const spare = standIn.onSlabsFreed === undefined ? 0 : spareSlabs
+  const sides = standIn.rings.map((memory) => {
+    if (memory === undefined) return undefined
     const reclaimer = new SlabReclaimer(arena)
-    const ring = new RingWriter(memory.toGateway)
+    const ring = new RingWriter(memory.fromShard)
     const last = reclaimer.watch(memory.id, ring, new Int32Array(memory.pins))
     const target: BridgeTarget = {
-      lane: new Lane(ring, gatewayBell),
-      // Slabs that sessions write to have the link's id. Those that the bridge writes to have others.
-      slabs: new SlabWriter(arena, memory.id + start.links.length, 0, (slab) =>
-        reclaimer.seal(slab),
-      ),
+      lane: new Lane(ring, bell),
+      slabs: new SlabWriter(arena, standInOwner(memory.id), spare, (slab) => reclaimer.seal(slab)),
       onReference: (slab) => {
         last[slab] = ring.total
       },
     }
-    return { reclaimer, target, reader: new RingReader(memory.toShard) }
+    return { reclaimer, target, source: { reader: new RingReader(memory.toShard), bell } }
   })
   return {
     arena,
-    // In this process the bridge takes the place of all shards, so they have one bell.
-    bell: new Doorbell(start.shardBells[0] as SharedArrayBuffer),
-    sources: sides.map(({ reader }) => ({ reader, bell: gatewayBell })),
-    targets: sides.map(({ target }) => target),
+    bell: new Doorbell(standIn.shardBell),
+    sources: sides.map((side) => side?.source),
+    targets: sides.map((side) => side?.target),
     onSeal: (source, slab) => sides[source]?.reclaimer.seal(slab),
     flush: () => {
       let waiting = 0
-      for (const { target, reclaimer } of sides) {
-        target.lane.flush()
-        waiting += reclaimer.sweep()
+      for (const side of sides) {
+        side?.target.lane.flush()
+        waiting += side?.reclaimer.sweep() ?? 0
       }
-      if (arena.takeWaiting()) gatewayBell.ring()
+      if (arena.takeWaiting()) onSlabsFreed()
       return waiting > 0
     },
     nodeWords: undefined,

@@ -88,7 +88,11 @@ export const NodeColumn = {
 } as const
 
 /** Whole cache lines. */
-export const queueLayout: CounterLayout = { width: 24, counters: QueueColumn.published }
+export const queueLayout: CounterLayout = {
+  width: 24,
+  counters: QueueColumn.published,
+  times: [QueueColumn.oldestArrival],
+}
 export const protocolLayout: CounterLayout = { width: 24, counters: ProtocolColumn.published }
 export const nodeLayout: CounterLayout = { width: 16, counters: NodeColumn.connectionsOpened }
 export const exchangeLayout: CounterLayout = { width: 8, counters: ExchangeColumn.published }

@@ -10,6 +10,9 @@
 export interface CounterLayout {
   readonly width: number
   readonly counters: number
+  /** The counters that are the largest of some values, and the gauges that are times of the monotonic clock. */
+  readonly maxima?: readonly number[]
+  readonly times?: readonly number[]
 }
 
 /** Where a table keeps its rows. */
@@ -21,7 +24,7 @@ export function createCounters(layout: CounterLayout, rows: number): CounterMemo
   return { ...layout, data: new SharedArrayBuffer((rows + firstRow) * layout.width * 8) }
 }
 
-const firstRow = 2
+export const firstRow = 2
 
 /** The owner's side. */
 export class CounterTable {

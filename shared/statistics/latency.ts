@@ -29,11 +29,13 @@ export const LatencyColumn: Readonly<Record<'deliver' | 'acknowledge' | 'confirm
   confirm: 1 + 2 * latencyWidth,
 }
 
-export const queueLatencyLayout: CounterLayout = { width: wholeLines(2), counters: 1 }
-export const nodeLatencyLayout: CounterLayout = { width: wholeLines(3), counters: 1 }
+export const queueLatencyLayout: CounterLayout = layoutOf(2)
+export const nodeLatencyLayout: CounterLayout = layoutOf(3)
 
-function wholeLines(histograms: number): number {
-  return Math.ceil((1 + histograms * latencyWidth) / 8) * 8
+/** Rows take whole cache lines. */
+function layoutOf(histograms: number): CounterLayout {
+  const maxima = Object.values(LatencyColumn).map((column) => column + longestAt)
+  return { width: Math.ceil((1 + histograms * latencyWidth) / 8) * 8, counters: 1, maxima }
 }
 
 /** The bucket that a time belongs to. */
