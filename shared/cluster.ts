@@ -1,14 +1,18 @@
 // What the main thread of a cluster node and the gateways tell each other (see core/cluster/README.md).
 
-/** One node, as the leader sees it. */
+/** One node, as the leader of the registry sees it. */
 export interface ClusterMember {
   readonly name: string
   readonly role: 'leader' | 'follower' | 'down'
+  /** The groups of shards that it leads. The role is that in the first one. */
+  readonly groups?: readonly number[]
   readonly drained: boolean
   /** Its listeners take clients. */
   readonly inService: boolean
   /** It has less free space than its `disk_free_limit`. */
   readonly isDiskLow: boolean
+  /** A leader on it has a memory alarm. */
+  readonly isMemoryHigh?: boolean
   /** Why the node could not take over now. */
   readonly problem: string | undefined
   /** How many blocks of the replication log the node is behind; undefined if that is not known. */
@@ -43,8 +47,8 @@ export function lowFollowers(members: readonly ClusterMember[]): string[] {
   return inSync.filter(({ isDiskLow }) => isDiskLow).map(({ name }) => name)
 }
 
-/** What an operator can make a node do. */
-export type NodeAction = 'drain' | 'revive' | 'lead' | 'join' | 'leave'
+/** What an operator can make a node do. `spread` is about all nodes, and evens out how many groups they lead. */
+export type NodeAction = 'drain' | 'revive' | 'lead' | 'spread' | 'join' | 'leave'
 
 /** Why the action is not safe or not possible now; undefined if it is. */
 export function actionRefusal(
@@ -53,6 +57,7 @@ export function actionRefusal(
   node: string,
 ): string | undefined {
   const member = members.find(({ name }) => name === node)
+  if (action === 'spread') return undefined
   if (action === 'join')
     return member ? `Node ${node} is a member already` : joinRefusal(members, node)
   if (member === undefined) return `The cluster has no node ${node}`
@@ -71,7 +76,7 @@ function joinRefusal(members: readonly ClusterMember[], node: string): string | 
 }
 
 function leaveRefusal(
-  { name, role }: ClusterMember,
+  { name, role, groups = [] }: ClusterMember,
   others: readonly ClusterMember[],
 ): string | undefined {
   if (others.length < 2) return 'One node alone is no cluster'
@@ -79,7 +84,8 @@ function leaveRefusal(
   if (role === 'down') return firstProblem(others.filter((each) => each.role !== 'down'))
   if (others.length < clusterSize.min)
     return `A cluster needs ${clusterSize.min} nodes, so let another one join first`
-  return role === 'leader' ? `Node ${name} is the leader, so drain it first` : resizeRefusal(others)
+  if (role === 'leader') return `Node ${name} is the leader, so drain it first`
+  return groups.length > 0 ? `Node ${name} leads shards, so drain it first` : resizeRefusal(others)
 }
 
 function resizeRefusal(members: readonly ClusterMember[]): string | undefined {
@@ -92,6 +98,34 @@ function resizeRefusal(members: readonly ClusterMember[]): string | undefined {
 function firstProblem(members: readonly ClusterMember[]): string | undefined {
   const member = members.find(({ problem }) => problem)
   return member && `Node ${member.name} is not in sync: ${member.problem}`
+}
+
+export interface LeaderMove {
+  readonly group: number
+  readonly from: string
+  readonly to: string
+}
+
+/** The moves after which `only` leads all groups. Without it, no node that is fit leads two more than another. */
+export function leaderMoves(members: readonly ClusterMember[], only?: string): LeaderMove[] {
+  if (only !== undefined) {
+    const others = members.filter(({ name }) => name !== only)
+    return others.flatMap(({ name, groups = [] }) =>
+      groups.map((group) => ({ group, from: name, to: only })),
+    )
+  }
+  const fit = members.filter(({ drained, problem }) => !drained && !problem)
+  const loads = fit.map(({ name, groups = [] }) => ({ name, groups: [...groups] }))
+  const moves: LeaderMove[] = []
+  for (;;) {
+    const [least, ...rest] = loads.sort((a, b) => a.groups.length - b.groups.length)
+    const most = rest.at(-1)
+    if (!least || !most || most.groups.length - least.groups.length < 2) return moves
+    // The first group moves last, since it closes the connections of HTTP.
+    const group = most.groups.pop() as number
+    least.groups.unshift(group)
+    moves.push({ group, from: most.name, to: least.name })
+  }
 }
 
 /** Gateway -> main thread. */

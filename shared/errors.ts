@@ -46,7 +46,7 @@ export type Reason =
   | 'notFromHere'
   /** The password or token has expired. */
   | 'expired'
-  /** A directory or another backend has failed, so the login could not be checked. */
+  /** A directory or another backend has failed, so the login could not be checked. Or a shard's leader has. */
   | 'unavailable'
   /** The password has a slow hash. The gateway has to check it and ask again; no client sees this. */
   | 'slowHash'

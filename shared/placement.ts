@@ -4,6 +4,8 @@
 
 /** The shard where everything is declared. */
 export const registryShard = 0
+/** Its group in a cluster (see groupOfShard). */
+export const registryGroup = 0
 
 const FNV_OFFSET = 0x811c9dc5
 const FNV_PRIME = 0x01000193
@@ -62,4 +64,14 @@ export function placeQueue(vhost: string, name: string, shards: number): number 
   // This step hashes a zero byte between the two names, so that 'a' and 'bc' differ from 'ab' and 'c'.
   const afterVhost = Math.imul(hashText(vhost), FNV_PRIME)
   return mixHash(hashText(name, afterVhost)) % shards
+}
+
+/** In a cluster, the shards of a group have one leader and one replication log. */
+export function groupOfShard(shard: number, groups: number): number {
+  return shard % groups
+}
+
+export function shardsOfGroup(group: number, groups: number, shards: number): number[] {
+  const all = Array.from({ length: shards }, (_, shard) => shard)
+  return all.filter((shard) => groupOfShard(shard, groups) === group)
 }

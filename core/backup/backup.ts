@@ -16,9 +16,10 @@ import { Snapshot } from './snapshot.ts'
 
 /** A node of a cluster (see core/cluster-node/backup.ts). */
 export interface ClusterSource {
-  readonly files: string
-  /** The folder by whose lock its broker is reached. Throws unless the node leads. */
-  leaderLock(): string
+  /** The folder with the files of each group of shards. */
+  readonly files: readonly string[]
+  /** The folder by whose lock the broker of a group is reached. Throws unless the node leads it. */
+  leaderLock(group: number): string
   forSingleNode(file: SnapshotFile, room: string): Promise<SnapshotFile>
 }
 
@@ -36,12 +37,15 @@ export async function backUp(
   options: BackupOptions,
 ): Promise<Manifest> {
   const target = new TargetFolder(to, 'each backup needs a folder of its own')
-  const { ask, folder, release } = await openSource(dataDir, options.cluster)
-  const snapshot = new Snapshot(folder)
+  const { brokers, folders, release } = await openSource(dataDir, options.cluster)
+  const snapshot = new Snapshot()
   try {
-    const { logEnds, time } = (await ask?.('pause')) ?? { logEnds: [], time: Date.now() }
-    snapshot.take(logEnds)
-    await options.onSnapshot(snapshot, (await ask?.('resume'))?.pausedMs)
+    const paused = await Promise.all(brokers.map((ask) => ask('pause')))
+    const time = paused[0]?.time ?? Date.now()
+    for (const [group, folder] of folders.entries())
+      snapshot.take(folder, paused[group]?.logEnds ?? [])
+    const [resumed] = await Promise.all(brokers.map((ask) => ask('resume')))
+    await options.onSnapshot(snapshot, resumed?.pausedMs)
     target.needRoom(
       snapshot.files,
       statSync(to).dev === statSync(dataDir).dev ? options.diskLimitBytes : 0,
@@ -51,7 +55,7 @@ export async function backUp(
       const { path, pieces, size } = (await options.cluster?.forSingleNode(file, to)) ?? file
       files.push({ path, size, sha256: target.write(`${dataFolder}/${path}`, pieces) })
     }
-    await ask?.('end')
+    await Promise.all(brokers.map((ask) => ask('end')))
     const manifest = {
       time: new Date(time).toISOString(),
       host: hostname(),
@@ -71,14 +75,15 @@ export async function backUp(
 }
 
 interface Source {
-  readonly folder: string
-  /** Undefined if no broker runs. The directory is then locked, so that none starts. */
-  readonly ask?: AskNode
+  readonly folders: readonly string[]
+  /** One for each folder, or none if the node does not run. The directory is then locked, so that it does not start. */
+  readonly brokers: readonly AskNode[]
   readonly release: () => void
 }
 
 async function openSource(dataDir: string, cluster: ClusterSource | undefined): Promise<Source> {
-  const folder = cluster?.files ?? dataDir
+  const folders = cluster?.files ?? [dataDir]
+  const folder = folders[0] as string
   if (
     statSync(folder, { throwIfNoEntry: false }) === undefined ||
     (cluster === undefined
@@ -90,14 +95,21 @@ async function openSource(dataDir: string, cluster: ClusterSource | undefined): 
     )
   }
   const lock = await lockDirectory(dataDir)
-  if (lock.kind === 'busy') return running(folder, cluster?.leaderLock() ?? dataDir)
-  if (lock.kind === 'locked') return { folder, release: lock.release }
+  if (lock.kind === 'busy')
+    return running(
+      folders,
+      folders.map((_, group) => cluster?.leaderLock(group) ?? dataDir),
+    )
+  if (lock.kind === 'locked') return { folders, brokers: [], release: lock.release }
   throw new Error(
     `the file system of ${dataDir} has no sockets (${lock.reason}), so the broker cannot be reached: stop it and copy the directory`,
   )
 }
 
-function running(folder: string, locked: string): Source {
-  const socket = connectToOwner(locked)
-  return { folder, ask: leaseClient(socket), release: () => socket.destroy() }
+function running(folders: readonly string[], locked: readonly string[]): Source {
+  const sockets = locked.map((folder) => connectToOwner(folder))
+  const release = (): void => {
+    for (const socket of sockets) socket.destroy()
+  }
+  return { folders, brokers: sockets.map(leaseClient), release }
 }

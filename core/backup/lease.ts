@@ -34,8 +34,8 @@ interface Answers {
 export interface LeasedNode {
   readonly shards: number
   readonly log: Log
-  /** Sends the memory of a WritePause to the log threads and the metadata thread. False unless the node runs. */
-  pauseWriters(memory: SharedArrayBuffer): boolean
+  /** Sends the memory of a WritePause to the log threads and the metadata thread. Returns how many they are, or 0 unless the node runs. */
+  pauseWriters(memory: SharedArrayBuffer): number
 }
 
 /** The node's side. */
@@ -53,13 +53,13 @@ export class BackupLeases {
     const next = lineReader(socket)
     if ((await next()) !== 'pause') return void socket.destroy()
     const memory = createPauseMemory(this.node.shards)
+    const writers = this.isLeased ? 0 : this.node.pauseWriters(memory)
     if (this.isLeased) send(socket, { error: 'another backup of this broker is running' })
-    else if (!this.node.pauseWriters(memory))
-      send(socket, { error: 'the broker is starting or stopping' })
+    else if (writers === 0) send(socket, { error: 'the broker is starting or stopping' })
     else {
       const pause = new WritePause(memory)
       this.isLeased = true
-      const isComplete = await this.hold(pause, socket, next)
+      const isComplete = await this.hold(pause, writers, socket, next)
       this.isLeased = false
       pause.enter(BackupPhase.over)
       if (isComplete) send(socket, {})
@@ -68,11 +68,16 @@ export class BackupLeases {
     socket.end()
   }
 
-  private async hold(pause: WritePause, socket: Socket, next: NextLine): Promise<boolean> {
+  private async hold(
+    pause: WritePause,
+    writers: number,
+    socket: Socket,
+    next: NextLine,
+  ): Promise<boolean> {
     const { log, shards } = this.node
     const since = performance.now()
     const timer = setTimeout(() => socket.destroy(), this.timeoutMs)
-    while (pause.pausedThreads() < shards + 1 && !socket.destroyed) await delay(1)
+    while (pause.pausedThreads() < writers && !socket.destroyed) await delay(1)
     const logEnds = Array.from({ length: shards }, (_, shard) => pause.logEnd(shard))
     send(socket, { time: Date.now(), logEnds })
     const request = await next()

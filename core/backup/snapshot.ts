@@ -6,6 +6,7 @@ import { closeSync, openSync, readdirSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { nodeDisk } from '../store/files/disk.ts'
 import { keyValueFolder, metadataFolder, shardFolder, walFolder } from '../store/files/layout.ts'
+import { cleanStop } from '../store/files/node-directory.ts'
 import type { LogEnd } from '../store/files/write-pause.ts'
 import { walFileName } from '../store/format/wal-format.ts'
 import { readPieces } from './files.ts'
@@ -22,36 +23,35 @@ const included = /^(node\.json|clean-stop|(metadata|keyed)(\.rows)?|shard-\d+(-b
 const excluded = /^(lock\.mdb|damaged|spare-.*)$/
 
 export class Snapshot {
-  readonly files: SnapshotFile[] = []
-  private readonly dataDir: string
+  files: SnapshotFile[] = []
   private readonly opened: number[] = []
   /** The used bytes of the log files that are being written, by their full paths. */
   private readonly logBytes = new Map<string, number>()
 
-  constructor(dataDir: string) {
-    this.dataDir = dataDir
-  }
-
-  take(logEnds: readonly LogEnd[]): void {
+  /** A cluster has a folder for each group of shards. The mark of a clean stop counts only if all have it. */
+  take(dataDir: string, logEnds: readonly LogEnd[]): void {
     for (const [shard, { bytes, file }] of logEnds.entries()) {
-      this.logBytes.set(join(walFolder(shardFolder(this.dataDir, shard)), walFileName(file)), bytes)
+      this.logBytes.set(join(walFolder(shardFolder(dataDir, shard)), walFileName(file)), bytes)
     }
-    for (const name of readdirSync(this.dataDir)) if (included.test(name)) this.add(name, false)
+    const names = readdirSync(dataDir).filter((name) => included.test(name))
+    const isFirst = this.files.length === 0
+    if (!names.includes(cleanStop)) this.files = this.files.filter(({ path }) => path !== cleanStop)
+    for (const name of names) if (isFirst || name !== cleanStop) this.add(dataDir, name, false)
   }
 
   close(): void {
     for (const fd of this.opened.splice(0)) closeSync(fd)
   }
 
-  private add(path: string, isStreamEnd: boolean): void {
-    const full = join(this.dataDir, path)
+  private add(dataDir: string, path: string, isStreamEnd: boolean): void {
+    const full = join(dataDir, path)
     const stats = statSync(full)
     if (stats.isDirectory()) {
       const names = readdirSync(full)
         .filter((name) => !excluded.test(name))
         .sort()
       const last = names.findLast((name) => name.endsWith('.segment'))
-      for (const name of names) this.add(`${path}/${name}`, name === last)
+      for (const name of names) this.add(dataDir, `${path}/${name}`, name === last)
       return
     }
     const fd = openSync(full, 'r')
@@ -59,7 +59,7 @@ export class Snapshot {
     const size = this.logBytes.get(full) ?? stats.size
     const pieces = isStreamEnd ? withZeros(fd, zerosFrom(fd, size), size) : readPieces(fd, size)
     const changesInPlace = [metadataFolder, keyValueFolder].some(
-      (of) => of(this.dataDir) === dirname(full),
+      (of) => of(dataDir) === dirname(full),
     )
     this.files.push({ path, size, pieces: changesInPlace ? [...pieces] : pieces })
   }

@@ -37,7 +37,11 @@ export function runRestore(dir: string, config: Config): Promise<void> {
   const dataDir = resolve(config.data_dir)
   return report('nothing was restored', async () => {
     const cluster = isClustered(config) ? await import('../cluster-node/commands.ts') : undefined
-    const manifest = await (cluster?.clusterCommands.restore ?? restore)(resolve(dir), dataDir)
+    const manifest = await (cluster?.clusterCommands.restore(
+      resolve(dir),
+      dataDir,
+      config['cluster.leaders'],
+    ) ?? restore(resolve(dir), dataDir))
     const next = cluster
       ? 'start all nodes, the others with the same backup or with empty data directories'
       : 'the broker can be started'

@@ -11,12 +11,16 @@ import { scratchFolder } from '../store/files/layout.ts'
 import { applyBatches } from '../store/metadata/row-batch.ts'
 
 /** The folder that the broker of a leader has locked for backups. */
-export function leaderLock(dataDir: string): string {
+export function leaderLock(dataDir: string, group: number, groups: number): string {
   const scratch = scratchFolder(dataDir)
-  const name = readdirSync(scratch).find((each) => existsSync(join(scratch, each, 'lock')))
+  const name = readdirSync(scratch).find(
+    (each) => each.startsWith(`${group}-`) && existsSync(join(scratch, each, 'lock')),
+  )
   if (name === undefined) {
     throw new Error(
-      'this node does not lead its cluster: run the backup on the leader, which `warren cluster status` shows',
+      groups === 1
+        ? 'this node does not lead its cluster: run the backup on the leader, which `warren cluster status` shows'
+        : 'this node does not lead all shards: stop it for the backup, or run `warren cluster rebalance` with its name first',
     )
   }
   return join(scratch, name)

@@ -11,15 +11,29 @@ import type { ReplicationStart } from '../store/files/thread-storage.ts'
 
 /** `workerData` of the thread. */
 export interface BrokerStart {
+  readonly name: string
+  readonly group: number
   readonly loaded: LoadedConfig
   readonly listening: readonly ListeningAddress[]
+  /** The replicas of its group, and of the one that has the facts of the cluster. */
   readonly replica: string
-  /** See remote-gateways.ts. */
+  readonly registryReplica: string
+  /** The memory of a BrokerMemory. */
+  readonly memory: SharedArrayBuffer
+  /** Each connection to the thread begins with this, and a BrokerPurpose follows. */
   readonly token: Uint8Array
   /** The memory of a SharedPosition. */
   readonly applied: SharedArrayBuffer
   readonly replication: ReplicationStart
 }
+
+export type BrokerPurpose =
+  /** A gateway of any node wants to reach the shards. A BridgeGreeting comes first. */
+  | { readonly purpose: 'gateway'; readonly name: string }
+  /** The connection stands for the shard `peer` of another leader, towards one shard here. */
+  | { readonly purpose: 'peer'; readonly shard: number; readonly peer: number }
+  /** The connection stands for all shards of other leaders, towards a gateway of this broker. */
+  | { readonly purpose: 'ownGateway'; readonly gateway: number }
 
 export type BrokerMail =
   /** The replica has all that was ever committed, and writes are taken. This is the first mail. */
@@ -28,6 +42,8 @@ export type BrokerMail =
   | { readonly mail: 'commitMembers'; readonly list: MemberList }
   /** An operator's command, whose answer goes to `port`. */
   | { readonly mail: 'admin'; readonly command: CommandOf<CommandName>; readonly port: MessagePort }
+  /** See admitRegistry in cluster-directory.ts. */
+  | { readonly mail: 'admitRegistry'; readonly epoch: number; readonly port: MessagePort }
   | { readonly mail: 'reload' }
   | { readonly mail: 'stop'; readonly reason: string }
 
@@ -39,8 +55,13 @@ export type BrokerReport =
   | { readonly about: 'prepared' }
   /** It has stopped in order. The next leader need not wait until its threads have ended. */
   | { readonly about: 'stopped' }
-  /** `bridgePort` is where it takes the gateways of the nodes. */
-  | { readonly about: 'ready'; readonly bridgePort: number }
+  /** It takes connections on this port. `shards` counts those of all groups. */
+  | { readonly about: 'listening'; readonly port: number; readonly shards: number }
+  /** It has started a gateway that needs the other leaders. */
+  | { readonly about: 'gateway'; readonly gateway: number; readonly name: string }
+  /** Its shards are about to stop, and wait for a message on `port` (see OtherLeaders.leave). */
+  | { readonly about: 'leaving'; readonly port: MessagePort }
+  | { readonly about: 'ready' }
   | {
       readonly about: 'log'
       readonly level: LogLevel

@@ -1,92 +1,159 @@
-// Thread entry of the leader's broker. It does what the main thread of a single node does, on the replicated
-// files. When the node loses the lead, this thread is terminated, and all threads and memory of the broker go
-// with it.
+// Thread entry of a leader's broker. It does what the main thread of a single node does, on the replicated
+// files and for the shards of one group. When the node loses the lead, this thread is terminated, and all threads
+// and memory of the broker go with it.
 
-import { randomUUID } from 'node:crypto'
+import { randomUUID, timingSafeEqual } from 'node:crypto'
 import { once } from 'node:events'
-import type { Socket } from 'node:net'
+import { existsSync } from 'node:fs'
+import type { AddressInfo, Socket } from 'node:net'
+import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { parentPort, setEnvironmentData, workerData } from 'node:worker_threads'
+import { MessageChannel, parentPort, setEnvironmentData, workerData } from 'node:worker_threads'
 import { assert } from '../../shared/assert.ts'
 import { lowFollowers } from '../../shared/cluster.ts'
 import { createLog } from '../../shared/log.ts'
+import { registryGroup } from '../../shared/placement.ts'
 import type { MemberList } from '../cluster/member-list.ts'
 import { replaceFile } from '../replica/replicated-disk.ts'
 import { openReplicatedDisk } from '../replica/replicated-storage.ts'
 import { StartSignal } from '../replica/start-signal.ts'
 import { lockDirectory } from '../store/files/directory-lock.ts'
 import { nodeDisk, placeMark } from '../store/files/disk.ts'
+import { shardFolder } from '../store/files/layout.ts'
 import type { DataDirectory } from '../store/files/node-directory.ts'
 import { cleanStop, hasCleanStop, newFacts } from '../store/files/node-directory.ts'
 import { replicationKey } from '../store/files/thread-storage.ts'
 import { reportDirectory, runNode } from '../supervisor/node.ts'
 import type { Supervisor } from '../supervisor/supervisor.ts'
-import type { BrokerMail, BrokerReport, BrokerStart } from './broker-mail.ts'
+import type { BrokerMail, BrokerPurpose, BrokerReport, BrokerStart } from './broker-mail.ts'
+import { BrokerMemory } from './broker-memory.ts'
 import type { ClusterFacts } from './cluster-directory.ts'
 import {
+  admitRegistry,
   factsFile,
   membersFile,
   readClusterFacts,
   readCommittedMembers,
 } from './cluster-directory.ts'
+import { readBytes, readFrame } from './frames.ts'
 import { RemoteGateways } from './remote-gateways.ts'
+import { ShardStandIns } from './remote-shards.ts'
 
 assert(parentPort !== null, 'the broker of a leader runs in a worker thread')
 const main = parentPort
-const { loaded, listening, replica, replication } = workerData as BrokerStart
+const start = workerData as BrokerStart
+const { name, loaded, listening, group, replica, registryReplica, replication } = start
+const groups = loaded.config['cluster.leaders']
 
 setEnvironmentData(replicationKey, replication)
 const disk = openReplicatedDisk(replication)
 const signal = new StartSignal(replication.signal)
 const log = createLog((level, msg, fields) => report({ about: 'log', level, msg, fields }))
-void start(once(main, 'message').then(([mail]) => takeFiles(mail)))
+const standIns = new ShardStandIns({
+  group,
+  groups,
+  onGateway: ({ gateway, name }) => report({ about: 'gateway', gateway, name }),
+  leave: async () => {
+    const { port1, port2 } = new MessageChannel()
+    main.postMessage({ about: 'leaving', port: port2 } satisfies BrokerReport, [port2])
+    await once(port1, 'message')
+  },
+})
+void run(once(main, 'message').then(([mail]) => takeFiles(mail)))
 
 /** The threads are started at once, unless the cluster is new. They wait until `takeFiles` lets them go. */
-async function start(taken: Promise<ClusterFacts>): Promise<void> {
+async function run(taken: Promise<ClusterFacts>): Promise<void> {
   const facts = readFacts() ?? (await taken)
   const node = await runNode(loaded, {
     directory: directoryWith(facts),
     log,
     listening,
+    remoteShards: groups > 1 ? standIns : undefined,
+    memoryNeighbours: new BrokerMemory(start.memory).neighboursOf(group),
     onReport: report,
-    onReady: (supervisor) => void serve(supervisor),
+    onStart: (supervisor) => void serve(supervisor, taken),
+    onReady: () => report({ about: 'ready' }),
   })
   if (node === undefined) process.exit(1)
   // Each shard has a log, and there is one thread for the metadata.
-  while (signal.waiters < 2 * facts.shards + 1) await delay(5)
+  const shards = Array.from({ length: facts.shards }).filter((_, shard) => !standIns.has(shard))
+  while (signal.waiters < 2 * shards.length + (group === registryGroup ? 1 : 0)) await delay(5)
   report({ about: 'prepared' })
 }
 
 /** The node leads now. */
-function takeFiles({ gateways }: Extract<BrokerMail, { mail: 'start' }>): ClusterFacts {
+async function takeFiles({
+  gateways,
+}: Extract<BrokerMail, { mail: 'start' }>): Promise<ClusterFacts> {
   // The last leader may have died between committing a list and telling the others.
   const list = readCommittedMembers(replica)
   if (list !== undefined) report({ about: 'members', list })
-  const stored = readFacts()
-  const facts = stored ?? { ...newFacts(loaded.config.shards), clusterId: randomUUID() }
-  if (stored === undefined)
-    replaceFile(disk, factsFile(replica), Buffer.from(JSON.stringify(facts)))
+  const existed = existsSync(shardFolder(replication.folder, group))
+  const facts = readFacts() ?? (group === registryGroup ? createFacts() : await awaitFacts())
   const stoppedCleanly = hasCleanStop(replication.folder)
   if (stoppedCleanly) disk.remove(join(replication.folder, cleanStop))
   signal.give({ stoppedCleanly, gateways })
-  reportDirectory(log, { ...directoryWith(facts), existed: stored !== undefined, stoppedCleanly })
+  reportDirectory(log, { ...directoryWith(facts), existed, stoppedCleanly })
   return facts
 }
 
-async function serve(supervisor: Supervisor): Promise<void> {
-  const gateways = new RemoteGateways(supervisor, workerData as BrokerStart)
-  main.on('message', (mail: BrokerMail) => {
-    if (mail.mail === 'stop') void gateways.close().then(() => supervisor.stop(mail.reason))
-    else if (mail.mail === 'reload') supervisor.reload()
-    else if (mail.mail === 'members') {
-      supervisor.alarms.lowNodes = lowFollowers(mail.members)
-      supervisor.tellHttp(mail)
-    } else if (mail.mail === 'commitMembers') commitMembers(mail.list)
-    else if (mail.mail === 'admin')
-      void supervisor.admin(mail.command).then((answer) => mail.port.postMessage(answer))
+/** All groups get equally many shards. */
+function createFacts(): ClusterFacts {
+  const shards = Math.ceil(loaded.config.shards / groups) * groups
+  const facts = { ...newFacts(shards), clusterId: randomUUID(), groups }
+  replaceFile(disk, factsFile(replica), Buffer.from(JSON.stringify(facts)))
+  return facts
+}
+
+async function awaitFacts(): Promise<ClusterFacts> {
+  for (; ; await delay(5)) {
+    const facts = readFacts()
+    if (facts !== undefined) return facts
+  }
+}
+
+/** Gateways and other shards arrive on a port on loopback. A token keeps other users of the machine away from the bus. */
+async function serve(supervisor: Supervisor, taken: Promise<unknown>): Promise<void> {
+  const gateways = new RemoteGateways(supervisor, start)
+  const accept = async (socket: Socket): Promise<void> => {
+    if (!timingSafeEqual(await readBytes(socket, start.token.length), start.token))
+      throw new Error('wrong token')
+    const asked = await readFrame<BrokerPurpose>(socket)
+    if (asked.purpose === 'gateway') gateways.accept(socket, asked.name)
+    else if (asked.purpose === 'peer')
+      standIns.servePeer(socket, supervisor, asked.shard, asked.peer)
+    else standIns.serveGateway(socket, supervisor, asked.gateway)
+    process.nextTick(() => socket.resume())
+  }
+  const server = createServer({ noDelay: true, allowHalfOpen: true }, (socket) => {
+    socket.on('error', () => {})
+    accept(socket).catch(() => socket.destroy())
   })
-  report({ about: 'ready', bridgePort: await gateways.listen() })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const { port } = server.address() as AddressInfo
+  report({ about: 'listening', port, shards: supervisor.shardStarts.length })
+  await taken
+  main.on('message', (mail: BrokerMail) => onMail(mail, supervisor, gateways))
+}
+
+function onMail(mail: BrokerMail, supervisor: Supervisor, gateways: RemoteGateways): void {
+  if (mail.mail === 'stop') void gateways.close().then(() => supervisor.stop(mail.reason))
+  else if (mail.mail === 'reload') supervisor.reload()
+  else if (mail.mail === 'members') {
+    const { alarms } = supervisor
+    alarms.lowNodes = lowFollowers(mail.members)
+    // The gateway of each node hears the alarms of all leaders, but those beside the registry do not.
+    if (group === registryGroup)
+      alarms.setMemoryHighElsewhere(
+        mail.members.some((member) => member.isMemoryHigh && member.name !== name),
+      )
+    supervisor.tellHttp(mail)
+  } else if (mail.mail === 'commitMembers') commitMembers(mail.list)
+  else if (mail.mail === 'admitRegistry')
+    mail.port.postMessage(admitRegistry(disk, replica, mail.epoch))
+  else if (mail.mail === 'admin')
+    void supervisor.admin(mail.command).then((answer) => mail.port.postMessage(answer))
 }
 
 /** Of two changes that were asked for at the same time, only the first is made. */
@@ -97,7 +164,7 @@ function commitMembers(list: MemberList): void {
 }
 
 function readFacts(): ClusterFacts | undefined {
-  const facts = readClusterFacts(replica)
+  const facts = readClusterFacts(registryReplica)
   if (facts === undefined || facts.format <= newFacts(facts.shards).format) return facts
   throw new Error(`the data was written by Warren ${facts.version}, which is too new for this node`)
 }

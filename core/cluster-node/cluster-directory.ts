@@ -4,6 +4,7 @@
 //   lock           see core/store/files/directory-lock.ts
 //   local-token    see gateways/http/local-token.ts
 //   replica/       this node's copy of the broker's files (core/replica/replica.ts)
+//   replica-N/     the same for each further group of shards
 //   nats/          configuration, log and data of nats-server
 //   scratch/       temporary files, which are removed at each start
 
@@ -17,6 +18,7 @@ import { findNode, firstList, namesOf } from '../cluster/member-list.ts'
 import { replicaFiles } from '../replica/replica.ts'
 import { replaceFile } from '../replica/replicated-disk.ts'
 import { lockDirectory } from '../store/files/directory-lock.ts'
+import type { Disk } from '../store/files/disk.ts'
 import { makeFolder, nodeDisk } from '../store/files/disk.ts'
 import { clusterFile, replicaFolder, scratchFolder } from '../store/files/layout.ts'
 import type { NodeFacts } from '../store/files/node-directory.ts'
@@ -33,6 +35,8 @@ export interface ClusterDirectory {
 /** The content of `node.json` among the replicated files. The first leader writes it. */
 export interface ClusterFacts extends NodeFacts {
   readonly clusterId: string
+  /** `cluster.leaders`. Older versions have one group, and do not say. */
+  readonly groups?: number
 }
 
 /** Opens or creates the directory, and locks it until the process ends. Throws if it cannot be used. */
@@ -71,6 +75,32 @@ export function factsFile(replica: string): string {
 
 export function readClusterFacts(replica: string): ClusterFacts | undefined {
   return readJson(factsFile(replica))
+}
+
+/** Throws if the data was written with another number of groups. */
+export function checkGroups({ path, replica }: ClusterDirectory, groups: number): void {
+  const facts = readClusterFacts(replica)
+  const stored = facts?.groups ?? 1
+  if (facts === undefined || stored === groups) return
+  throw new Error(
+    `data directory ${path} is that of a cluster with cluster.leaders = ${stored}: for ${groups}, restore a backup with that setting`,
+  )
+}
+
+/**
+ * Notes among the files of a group that its shards take their declarations from the registry of this epoch. False if
+ * they have had a later one: a deposed registry lacks the newest queues, and the shards would drop their messages.
+ */
+export function admitRegistry(disk: Disk, replica: string, epoch: number): boolean {
+  const file = join(replicaFiles(replica), 'registry-epoch')
+  const latest = existsSync(file) ? Number(readFileSync(file, 'utf8')) : 0
+  if (epoch <= latest) return epoch === latest
+  // One write is replicated whole or not at all, and a later epoch has no fewer digits.
+  const [fd, text] = [disk.open(file, true), Buffer.from(String(epoch))]
+  disk.write(fd, text, text.length, 0)
+  disk.sync(fd)
+  disk.close(fd)
+  return true
 }
 
 /** The member list among the replicated files. It is there once a node has joined or left. */

@@ -1,38 +1,38 @@
-// The main thread of a cluster node. It connects the parts, and takes clients to the leader.
+// The main thread of a cluster node. It connects the parts, and takes clients to the leaders.
 
-import { once } from 'node:events'
 import type { Socket } from 'node:net'
-import { join, relative } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { MessageChannel } from 'node:worker_threads'
 import type { CommandAnswer, CommandName, CommandOf } from '../../shared/bus/commands.ts'
 import type { ListeningAddress } from '../../shared/bus/mail.ts'
-import type { ProcessFacts } from '../../shared/cluster.ts'
-import type { Log } from '../../shared/log.ts'
+import type { ClusterMember, NodeAction, ProcessFacts } from '../../shared/cluster.ts'
+import { actionRefusal, leaderMoves } from '../../shared/cluster.ts'
+import type { ErrorFields, Log } from '../../shared/log.ts'
+import { createLog } from '../../shared/log.ts'
+import { groupOfShard, registryGroup } from '../../shared/placement.ts'
 import { warrenVersion } from '../../shared/version.ts'
 import type { MemberList, NodeAddress } from '../cluster/member-list.ts'
 import { findNode, namesOf } from '../cluster/member-list.ts'
-import type { NodeStatus } from '../cluster/membership.ts'
-import { Membership } from '../cluster/membership.ts'
+import type { NodeFacts, NodeStatus } from '../cluster/membership.ts'
 import type { LoadedConfig } from '../config/load.ts'
 import type { NatsServerParts } from '../feed/nats-server.ts'
-import type { BlockId } from '../store/format/feed-record.ts'
-import { countPassedBytes } from './buffer-garbage.ts'
+import { replicaFolder } from '../store/files/layout.ts'
+import { BrokerMemory } from './broker-memory.ts'
 import type { ClientService } from './client-service.ts'
 import type { ClusterDirectory } from './cluster-directory.ts'
-import { writeIdentity } from './cluster-directory.ts'
+import { readClusterFacts, writeIdentity } from './cluster-directory.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
 import { ConditionTimer } from './condition-timer.ts'
 import type { MembersAnswer } from './formation.ts'
-import { readFrame, writeFrame } from './frames.ts'
+import { writeFrame } from './frames.ts'
 import { FreeSpaceWatch } from './free-space-watch.ts'
-import { Leadership } from './leadership.ts'
-import type { Uplink } from './node-gateway.ts'
+import { MemberChanges } from './member-changes.ts'
+import { joinViews } from './member-views.ts'
 import type { LinkRequest, NodeLinks } from './node-links.ts'
+import type { PeerLeaders } from './other-leaders.ts'
 import { Pings } from './pings.ts'
 import { relay } from './relay.ts'
-import type { BridgeGreeting } from './remote-gateways.ts'
-import { Replication } from './replication.ts'
+import { ServerKeeper } from './server-keeper.ts'
+import { leaderWaitMs, ShardGroup } from './shard-group.ts'
 
 export interface ClusterNodeParts {
   readonly loaded: LoadedConfig
@@ -50,32 +50,29 @@ export interface ClusterNodeParts {
   readonly onFatal: (text: string) => void
 }
 
-/** The last leader that was seen serving, and the connections that lead to it. */
-interface Route {
-  readonly epoch: number
-  readonly sockets: Set<Socket>
-  /** It has begun to hand over. */
-  isEnding: boolean
-}
-
 const updateMs = 50
-/** A client that connects during a takeover waits this long for the new leader. */
-const leaderWaitMs = 15_000
 const takeoverWaitMs = 1000
 /** When a new leader serves, the nodes take about so long to restore their sessions there. */
 const restoreMs = 150
 
 export class ClusterNode {
+  readonly leaders: PeerLeaders = {
+    connect: (group, name) => this.group(group).openUplink(name),
+    position: (group) => this.group(group).replication.position,
+    openPeer: (group, request) => this.group(group).openPeer(request),
+    closeAfter: (group, epoch, link) => this.group(group).closeAfter(epoch, link),
+  }
   private readonly parts: ClusterNodeParts
-  private readonly membership: Membership
+  private readonly groups: readonly ShardGroup[]
+  /** The group with the registry. Its leader also serves HTTP, and changes the members. */
+  private readonly first: ShardGroup
   private readonly pings: Pings
-  private readonly replication: Replication
-  private readonly leadership: Leadership
+  private readonly changes: MemberChanges
+  private readonly server: ServerKeeper
   private readonly leaderless: ConditionTimer = new ConditionTimer()
   private readonly freeSpace: FreeSpaceWatch = new FreeSpaceWatch()
-  private route: Route | undefined
-  /** Those who wait for a leader. They look again after each `update`. */
-  private readonly waiting: (() => void)[] = []
+  private readonly memory: BrokerMemory = new BrokerMemory()
+  private knownId: string | undefined
   private paused = true
   private drained = false
   private stopping = false
@@ -83,101 +80,122 @@ export class ClusterNode {
   private announced = ''
 
   constructor(parts: ClusterNodeParts) {
-    const { plan, onFatal } = parts
-    const membership = new Membership(
-      plan.own.name,
-      plan.members.nodes.map(({ name }) => name),
-      plan.timeoutMs,
-    )
-    const onChange = (): void => queueMicrotask(() => this.update())
+    const length = parts.loaded.config['cluster.leaders']
     this.parts = parts
-    this.membership = membership
-    const status = (): NodeStatus => this.status(performance.now())
-    const onStatus = ({ clusterId, members }: NodeStatus): void => {
-      if ((this.replication.clusterId() ?? clusterId) === clusterId) this.adopt(members)
-    }
-    this.pings = new Pings({ ...parts, membership, status, onStatus, onNews: onChange })
-    this.replication = new Replication({
+    this.groups = Array.from({ length }, (_, group) => this.createGroup(group))
+    this.first = this.group(registryGroup)
+    const replications = this.groups.map(({ replication }) => replication)
+    const { membership } = this.first
+    this.changes = new MemberChanges({ ...parts, replications })
+    this.server = new ServerKeeper({
       ...parts,
-      hasMajority: () => membership.hasMajority(performance.now()),
-      isOtherServerCurrent: () =>
-        membership.alive(performance.now()).some((other) => other.isServerCurrent),
-      freeSpace: this.freeSpace,
-      onLead: (leader) => this.leadership.broker?.start(leader, this.nodesInService()),
-      onDeposed: () => this.leadership.stepDown('another node has taken over'),
-      onApplied: (id, ops, bytes) => {
-        countPassedBytes(bytes)
-        this.leadership.onApplied(id, ops)
-        parts.service.gateway?.onReplicaAdvanced()
-      },
-      onCopying: () =>
-        parts.service.gateway?.closeStreamReaders('it copies the data from the leader'),
-      onBroken: (error) => onFatal(`the replica cannot be synced to disk: ${String(error)}`),
-      openSnapshot: async () =>
-        parts.links.open(this.addressOf(await this.awaitLeader()), { purpose: 'snapshot' }),
-    })
-    this.leadership = new Leadership({
-      ...parts,
+      replications,
       membership,
-      replication: this.replication,
-      onChange,
+      freeSpace: this.freeSpace,
+    })
+    this.pings = new Pings({
+      ...parts,
+      memberships: this.groups.map((group) => group.membership),
+      status: () => this.first.status(performance.now()),
+      otherGroups: () => this.groups.slice(1).map((group) => group.ownStatus(performance.now())),
+      onStatus: ({ clusterId, members }: NodeStatus) => {
+        if ((this.clusterId() ?? clusterId) === clusterId) this.adopt(members)
+      },
+      onNews: this.onChange,
+    })
+  }
+
+  private readonly onChange = (): void => queueMicrotask(() => this.update())
+
+  private createGroup(group: number): ShardGroup {
+    const { parts } = this
+    const { plan, directory, log } = parts
+    const logWithGroup = createLog((level, msg, fields) =>
+      log[level](msg, { ...(fields as ErrorFields), group }),
+    )
+    return new ShardGroup({
+      ...parts,
+      group,
+      log: parts.loaded.config['cluster.leaders'] === 1 ? log : logWithGroup,
+      directory: { ...directory, replica: replicaFolder(directory.path, group) },
+      leaders: this.leaders,
+      memory: this.memory,
+      addressOf: (name) => this.addressOf(name),
+      facts: (now) => this.facts(now),
+      clusterId: () => this.clusterId(),
+      problem: (now) => this.problem(group, now),
+      whyPaused: () => (this.paused ? this.whyPaused() : undefined),
+      nodesInService: () => this.nodesInService(),
+      describeMembers: (now) =>
+        group === registryGroup
+          ? this.describeMembers(now)
+          : this.group(group).describeMembers(now),
+      describeGroup: (now) => this.group(group).describeMembers(now),
+      handOversTo: (name, now) =>
+        this.groups.filter(({ leadership }) => leadership.successor(now) === name).length,
+      onMaintenance: (now) => group === registryGroup && void this.changes.resizeFeeds(now),
+      onChange: this.onChange,
+      onClaim: () => this.dropUnheard(),
+      onAction: (action, node) => this.act(action, node),
       onCommittedMembers: (members) => this.adopt(members),
-      onDrain: (name, drained) => this.tell(name, { purpose: 'drain', drained }),
       onReloadTls: () => {
         for (const { name } of plan.members.nodes) this.tell(name, { purpose: 'reloadTls' })
       },
     })
   }
 
-  get position(): BlockId {
-    return this.replication.position
+  private group(number: number): ShardGroup {
+    return this.groups[number] as ShardGroup
   }
 
-  /** Resolves when the node follows the feed, which may take until the other nodes are started. */
+  /** Resolves when the node follows the feeds, which may take until the other nodes are started. */
   async start(): Promise<void> {
     this.pings.start()
     void this.freeSpace.watch(this.parts.directory.path, this.parts.loaded.config)
     setInterval(() => this.update(), updateMs)
-    await this.replication.start()
+    await Promise.all(this.groups.map(({ replication }) => replication.start()))
+    void this.server.watch()
   }
 
   async stop(reason: string): Promise<void> {
+    const { groups } = this
     this.stopping = true
     await this.parts.service.close('shutdown')
-    this.leadership.handOver(reason)
-    while (this.leadership.broker !== undefined) await delay(5)
+    for (const { leadership } of groups) leadership.handOver(reason)
+    while (groups.some(({ leadership }) => leadership.broker !== undefined)) await delay(5)
     this.update()
-    await this.awaitSuccessor()
-    const others = this.membership.alive(performance.now()).filter(({ problem }) => !problem)
-    await this.replication.maintain(
-      others.map(({ name }) => name),
-      Number.POSITIVE_INFINITY,
-    )
-    this.replication.stop()
+    await Promise.all(groups.map((group) => this.leave(group)))
   }
 
   /** The requests of a takeover would have to be repeated if a nats-server left in the middle of it. */
-  private async awaitSuccessor(): Promise<void> {
-    if (this.leadership.successor(performance.now()) === undefined) return
-    const deadline = performance.now() + takeoverWaitMs
-    while (!this.servingLeader(performance.now()) && performance.now() < deadline) await delay(20)
-    await delay(restoreMs)
+  private async leave(group: ShardGroup): Promise<void> {
+    const { leadership, membership, replication } = group
+    if (leadership.successor(performance.now()) !== undefined) {
+      const deadline = performance.now() + takeoverWaitMs
+      while (!group.claimant(performance.now())?.serving && performance.now() < deadline)
+        await delay(20)
+      await delay(restoreMs)
+    }
+    const others = membership.alive(performance.now()).filter(({ problem }) => !problem)
+    await replication.maintain(
+      others.map(({ name }) => name),
+      Number.POSITIVE_INFINITY,
+    )
+    replication.stop()
   }
 
   /** Makes the listeners that run on this node read their certificates again. */
   reload(): void {
     this.parts.service.gateway?.post({ mail: 'reloadTls' })
-    const { broker } = this.leadership
-    if (broker?.state === 'serving') broker.post({ mail: 'reload' })
+    for (const { leadership } of this.groups)
+      if (leadership.broker?.state === 'serving') leadership.broker.post({ mail: 'reload' })
   }
 
-  /** See RunningNode. Only the leader takes commands this way. */
+  /** See RunningNode. Only the leader of the registry takes commands this way. */
   async admin<K extends CommandName>(command: CommandOf<K>): Promise<CommandAnswer<K>> {
-    const { broker } = this.leadership
+    const { broker } = this.first.leadership
     if (broker?.state !== 'serving') throw new Error('this node does not lead')
-    const { port1, port2 } = new MessageChannel()
-    broker.post({ mail: 'admin', command, port: port2 })
-    return (await once(port1, 'message').finally(() => port1.close()))[0]
+    return broker.ask((port) => ({ mail: 'admin', command, port }))
   }
 
   /** Connects an HTTP client of this node with the leader. Throws with the reason if there is none. */
@@ -189,88 +207,21 @@ export class ClusterNode {
     const request = { purpose: 'client', protocol, origin } as const
     const deadline = performance.now() + leaderWaitMs
     for (;;) {
-      const leader = await this.awaitLeader(deadline)
+      const leader = await this.first.awaitLeader(deadline)
       if (leader === clusterNode) return this.serve(request, client)
       // The leader may have died a moment ago. Then the client goes to the next one.
-      const link = await this.openToLeader(leader, request).catch(() => delay(updateMs))
+      const link = await this.first.openToLeader(leader, request).catch(() => delay(updateMs))
       if (link !== undefined) return relay(client, link)
       if (client.destroyed) return
     }
   }
 
-  /** Connects the gateway of this node with the shards of the leader. */
-  async openUplink(): Promise<Uplink> {
-    const leader = await this.awaitLeader()
-    const node = this.parts.plan.own.name
-    const broker = leader === node ? this.leadership.broker : undefined
-    const { route } = this
-    const socket = await (broker?.openBridge(node) ??
-      this.openToLeader(leader, { purpose: 'bridge', node }))
-    const { shards, replica } = await readFrame<BridgeGreeting>(socket)
-    return {
-      socket,
-      shards,
-      localPath: (path) => join(this.parts.directory.replica, relative(replica, path)),
-      hasLease: () => broker === undefined || this.hasLease(),
-      isServing: () => route?.isEnding === false,
-    }
-  }
-
-  private async openToLeader(leader: string, request: LinkRequest): Promise<Socket> {
-    const { route, parts } = this
-    return parts.links.open(this.addressOf(leader), request, parts.plan.timeoutMs, (link) =>
-      route?.sockets.add(link.once('close', () => route.sockets.delete(link))),
-    )
-  }
-
-  private addressOf(name: string): NodeAddress {
-    const node = findNode(this.parts.plan.members, name)
-    if (node === undefined) throw new Error(`${name} has left the cluster`)
-    return node
-  }
-
-  private adopt(members: MemberList): void {
-    const { plan, directory, log, onMembers, onFatal } = this.parts
-    if (members.version <= plan.members.version || this.stopping) return
-    plan.members = members
-    log.info(`the members are now ${namesOf(members)}`)
-    this.membership.setMembers(members.nodes.map(({ name }) => name))
-    this.pings.start()
-    this.pings.sendNow()
-    queueMicrotask(() => this.update())
-    try {
-      writeIdentity(directory.path, plan)
-      onMembers()
-    } catch (error) {
-      onFatal(`the list of members cannot be stored: ${(error as Error).message}`)
-    }
-  }
-
-  private nodesInService(): number {
-    const now = performance.now()
-    return [this.status(now), ...this.membership.alive(now)].filter((node) => node.inService).length
-  }
-
-  private hasLease(): boolean {
-    return this.membership.hasLease(performance.now())
-  }
-
-  private async awaitLeader(deadline: number = performance.now() + leaderWaitMs): Promise<string> {
-    for (let now = performance.now(); !this.paused && now < deadline; now = performance.now()) {
-      const leader = this.servingLeader(now)
-      if (leader !== undefined && leader.epoch === this.route?.epoch) return leader.name
-      await new Promise<void>((resolve) => this.waiting.push(resolve))
-    }
-    throw new Error(this.whyPaused())
-  }
-
   async serve(request: LinkRequest, socket: Socket): Promise<void> {
-    const { broker } = this.leadership
     if (request.purpose === 'pings') {
       // A connection that ends is the first sign that a process has died.
       await this.pings.answer(socket).finally(() => this.pings.sendNow())
     } else if (request.purpose === 'members') {
-      this.leadership.changes.onAsked(request.node)
+      this.changes.onAsked(request.node)
       await writeFrame(socket, {
         isMember: true,
         list: this.parts.plan.members,
@@ -282,11 +233,67 @@ export class ClusterNode {
     } else if (request.purpose === 'reloadTls') {
       this.parts.service.gateway?.post({ mail: 'reloadTls' })
       socket.destroySoon()
-    } else if (broker?.state !== 'serving') throw new Error('this node does not lead any more')
-    else if (request.purpose === 'client') broker.accept(request.protocol, request.origin, socket)
-    else if (request.purpose === 'bridge') {
-      relay(socket, await broker.openBridge(request.node), () => this.hasLease())
-    } else await this.replication.sendSnapshot(socket)
+    } else await this.group(this.groupFor(request)).serve(request, socket)
+  }
+
+  private groupFor(request: LinkRequest): number {
+    if (request.purpose === 'peer') return groupOfShard(request.to, this.groups.length)
+    return ('group' in request ? request.group : undefined) ?? registryGroup
+  }
+
+  private addressOf(name: string): NodeAddress {
+    const node = findNode(this.parts.plan.members, name)
+    if (node === undefined) throw new Error(`${name} has left the cluster`)
+    return node
+  }
+
+  private clusterId(): string | undefined {
+    this.knownId ??= readClusterFacts(this.parts.directory.replica)?.clusterId
+    return this.knownId
+  }
+
+  private adopt(members: MemberList): void {
+    const { plan, directory, log, onMembers, onFatal } = this.parts
+    if (members.version <= plan.members.version || this.stopping) return
+    plan.members = members
+    log.info(`the members are now ${namesOf(members)}`)
+    for (const { membership } of this.groups)
+      membership.setMembers(members.nodes.map(({ name }) => name))
+    this.pings.start()
+    this.pings.sendNow()
+    this.onChange()
+    try {
+      writeIdentity(directory.path, plan)
+      onMembers()
+    } catch (error) {
+      onFatal(`the list of members cannot be stored: ${(error as Error).message}`)
+    }
+  }
+
+  private describeMembers(now: number): ClusterMember[] {
+    const { changes, parts } = this
+    const own = { waiting: changes.waiting(now), isResizing: changes.isResizing }
+    return joinViews(this.groups.map((group) => group.describeMembers(now))).map((member) =>
+      member.name === parts.plan.own.name ? { ...member, ...own } : member,
+    )
+  }
+
+  /** Carries out what an operator has asked the leader of the registry for. */
+  private act(action: NodeAction, node: string): void {
+    const members = this.describeMembers(performance.now())
+    // The API has checked this too, but on an older state.
+    const refusal = actionRefusal(members, action, node)
+    if (refusal !== undefined)
+      this.parts.log.warn(`the request to ${action} is not carried out: ${refusal}`)
+    else if (action === 'drain' || action === 'revive')
+      this.tell(node, { purpose: 'drain', drained: action === 'drain' })
+    else if (action === 'join' || action === 'leave') {
+      const list = this.changes.listAfter(action, node)
+      this.first.leadership.broker?.post({ mail: 'commitMembers', list })
+    } else {
+      for (const { group, from, to } of leaderMoves(members, action === 'lead' ? node : undefined))
+        this.tell(from, { purpose: 'handOver', group, to })
+    }
   }
 
   /** Sends a request that needs no answer to a node, which may be this one. */
@@ -297,82 +304,90 @@ export class ClusterNode {
     )
   }
 
-  private status(now: number): NodeStatus {
-    const { name } = this.parts.plan.own
-    const { epoch, broker } = this.leadership
+  private unheardNodes(): string[] {
+    const { members, own } = this.parts.plan
+    const alive = [own, ...this.first.membership.alive(performance.now())].map(({ name }) => name)
+    return members.nodes.map(({ name }) => name).filter((name) => !alive.includes(name))
+  }
+
+  /** A new leader knows no clients of a node that is down, so the other leaders have to forget them too. */
+  private dropUnheard(): void {
+    if (this.groups.length === 1 || this.paused) return
+    for (const name of this.unheardNodes()) this.parts.links.drop(name)
+  }
+
+  private nodesInService(): number {
+    const now = performance.now()
+    const nodes = [this.facts(now), ...this.first.membership.alive(now)]
+    return nodes.filter((node) => node.inService).length
+  }
+
+  private facts(now: number): NodeFacts {
+    const { plan, service, listening, localToken } = this.parts
     return {
-      name,
-      epoch,
-      serving: broker?.state === 'serving',
-      leader: this.membership.leaderAfter(epoch, now)?.name ?? (epoch > 0 ? name : undefined),
-      successor: this.leadership.successor(now),
-      isPrepared: this.leadership.standby?.isPrepared === true,
-      members: this.parts.plan.members,
-      problem: this.problem(now),
+      name: plan.own.name,
+      members: plan.members,
       drained: this.drained,
-      inService: this.parts.service.isOpen,
-      timeoutMs: this.parts.plan.timeoutMs,
-      position: this.replication.position,
-      isServerCurrent: this.replication.server.isCurrent,
+      inService: service.isOpen,
+      leads: this.groups.filter(({ leadership }) => leadership.epoch > 0).length,
+      timeoutMs: plan.timeoutMs,
+      isServerCurrent: this.server.isCurrent,
       isDiskLow: this.freeSpace.isLow,
-      clusterId: this.replication.clusterId(),
+      isMemoryHigh: this.memory.isHigh,
       process: {
         version: warrenVersion,
         pid: process.pid,
         uptimeMs: Math.round(now),
         memoryUsed: process.memoryUsage.rss(),
-        ports: this.parts.listening.map(({ port }) => port),
-        localToken: this.parts.localToken,
+        ports: listening.map(({ port }) => port),
+        localToken,
       },
     }
   }
 
-  private problem(now: number): string | undefined {
-    if (this.stopping && this.leadership.broker === undefined) return 'it is stopping'
-    if (!this.membership.hasMajority(now)) return 'it is in a minority'
-    if (this.leadership.hasFailedLately(now)) return 'it has just failed as the leader'
-    return this.replication.problem()
-  }
-
-  private servingLeader(now: number): NodeStatus | undefined {
-    const leader = this.membership.leaderAfter(this.leadership.epoch, now) ?? this.status(now)
-    return leader.serving ? leader : undefined
+  private problem(group: number, now: number): string | undefined {
+    if (this.stopping && this.group(group).leadership.broker === undefined) return 'it is stopping'
+    if (!this.first.membership.hasMajority(now)) return 'it is in a minority'
+    // All leaders have to reach each other. Of two that do not, the one with the higher group gives way.
+    for (const lower of this.groups.slice(0, group)) {
+      const leader = lower.unheardLeader(now)
+      if (leader !== undefined) return `it does not hear ${leader}, which leads other shards`
+    }
+    return this.parts.isDiskStalled() ? 'its disk has stalled' : this.server.problem()
   }
 
   private whyPaused(): string {
-    const { members, own } = this.parts.plan
-    const alive = [own, ...this.membership.alive(performance.now())].map(({ name }) => name)
-    const down = members.nodes.map(({ name }) => name).filter((name) => !alive.includes(name))
-    const state = this.problem(performance.now()) ?? 'it waits for a leader'
+    const down = this.unheardNodes()
+    const problems = this.groups.map((group) => group.problem(performance.now()))
+    const state = problems.find(Boolean) ?? 'it waits for a leader'
     const missing = down.length > 0 ? `, and does not hear ${down.join(', ')}` : ''
-    return `node ${own.name} is paused: ${state}${missing}`
+    return `node ${this.parts.plan.own.name} is paused: ${state}${missing}`
   }
 
   private update(): void {
+    const { groups } = this
     const now = performance.now()
-    const own = this.status(now)
-    this.leadership.update(own, now)
-    const news = [
-      own.epoch,
-      own.serving,
-      own.leader,
-      own.successor,
-      own.isPrepared,
-      own.problem,
-      own.drained,
-      own.inService,
-    ].join()
+    const statuses = groups.map((group) => group.update(now))
+    const news = statuses
+      .flatMap((own) => [
+        own.epoch,
+        own.serving,
+        own.leader,
+        own.successor,
+        own.isPrepared,
+        own.problem,
+        own.drained,
+        own.inService,
+      ])
+      .join()
     if (news !== this.announced) this.pings.sendNow()
     this.announced = news
 
-    const leader = this.servingLeader(now)
-    if (leader !== undefined && leader.epoch !== this.route?.epoch) this.follow(leader, own)
-    const claimant = this.membership.leaderAfter(own.epoch, now) ?? own
-    if (claimant.epoch === this.route?.epoch) this.route.isEnding = !claimant.serving
-    const isCutOff = own.leader === undefined || !this.membership.hasMajority(now)
+    const isCutOff =
+      statuses.some(({ leader }) => leader === undefined) || !this.first.membership.hasMajority(now)
     if (this.leaderless.observe(isCutOff, now) > this.parts.plan.timeoutMs) this.paused = true
-    else if (leader !== undefined && !isCutOff) this.paused = false
-    for (const wake of this.waiting.splice(0)) wake()
+    else if (!isCutOff && groups.every((group) => group.claimant(now)?.serving)) this.paused = false
+    for (const group of groups) group.wake()
 
     const takesClients = !this.paused && !this.drained
     if (takesClients === this.takesClients || this.stopping) return
@@ -382,17 +397,5 @@ export class ClusterNode {
     const reason = this.paused ? this.whyPaused() : 'Node was put into maintenance mode'
     log.warn(`clients are disconnected and refused: ${reason}`)
     void service.close(reason)
-  }
-
-  private follow({ name, epoch, clusterId }: NodeStatus, own: NodeStatus): void {
-    if (own.clusterId !== undefined && own.clusterId !== clusterId) {
-      this.parts.onFatal(
-        `the data of this node is from another cluster than that of the leader ${name}: one of the data directories is wrong or was emptied`,
-      )
-    }
-    for (const socket of this.route?.sockets ?? [])
-      socket.destroy(new Error('the leader has changed'))
-    this.route = { epoch, sockets: new Set(), isEnding: false }
-    this.parts.log.info(`the leader is ${name}`, { epoch })
   }
 }

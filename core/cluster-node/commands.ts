@@ -6,6 +6,7 @@ import { replicaFiles } from '../replica/replica.ts'
 import { replicaFolder } from '../store/files/layout.ts'
 import { printError } from '../supervisor/node.ts'
 import { forSingleNode, leaderLock } from './backup.ts'
+import { readClusterFacts } from './cluster-directory.ts'
 import { readSeeds } from './cluster-plan.ts'
 import { restoreIntoCluster } from './restore.ts'
 import { runClusterNode } from './start.ts'
@@ -31,9 +32,10 @@ function checkSettings(config: Config): boolean {
 
 /** For `warren backup`. */
 export function backupSource(dataDir: string): ClusterSource {
+  const length = readClusterFacts(replicaFolder(dataDir))?.groups ?? 1
   return {
-    files: replicaFiles(replicaFolder(dataDir)),
-    leaderLock: () => leaderLock(dataDir),
+    files: Array.from({ length }, (_, group) => replicaFiles(replicaFolder(dataDir, group))),
+    leaderLock: (group) => leaderLock(dataDir, group, length),
     forSingleNode,
   }
 }

@@ -1,12 +1,14 @@
-// The broker that a node runs for one epoch as the leader, as the main thread sees it.
+// The broker that a node runs for one epoch as the leader of a group of shards, as the main thread sees it.
 
 import { randomBytes, randomUUID } from 'node:crypto'
+import { once } from 'node:events'
 import { rm } from 'node:fs/promises'
 import type { Socket } from 'node:net'
 import { connect } from 'node:net'
 import { extname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { BroadcastChannel, Worker } from 'node:worker_threads'
+import type { MessagePort } from 'node:worker_threads'
+import { BroadcastChannel, MessageChannel, Worker } from 'node:worker_threads'
 import type { ListeningAddress } from '../../shared/bus/mail.ts'
 import type { ClientOrigin, ForwardTarget, NodeAction } from '../../shared/cluster.ts'
 import { originBytes } from '../../shared/cluster.ts'
@@ -18,16 +20,24 @@ import type { LoadedConfig } from '../config/load.ts'
 import { replicaFiles } from '../replica/replica.ts'
 import { StartSignal } from '../replica/start-signal.ts'
 import { WriteBuffers } from '../replica/write-buffer.ts'
+import { replicaFolder } from '../store/files/layout.ts'
 import type { BlockId } from '../store/format/feed-record.ts'
 import { TransactionGate } from '../store/metadata/transaction-gate.ts'
-import type { BrokerMail, BrokerReport, BrokerStart } from './broker-mail.ts'
+import type { BrokerMail, BrokerPurpose, BrokerReport, BrokerStart } from './broker-mail.ts'
+import type { BrokerMemory } from './broker-memory.ts'
 import type { ClusterDirectory } from './cluster-directory.ts'
 import { writeFrame } from './frames.ts'
+import type { PeerRequest } from './node-links.ts'
+import type { PeerLeaders } from './other-leaders.ts'
+import { OtherLeaders } from './other-leaders.ts'
 import { relay } from './relay.ts'
 import { SharedPosition } from './shared-position.ts'
 
 export interface BrokerParts {
   readonly name: string
+  readonly group: number
+  readonly leaders: PeerLeaders
+  readonly memory: BrokerMemory
   readonly loaded: LoadedConfig
   readonly listening: readonly ListeningAddress[]
   readonly directory: ClusterDirectory
@@ -56,7 +66,12 @@ export class LeaderBroker {
   private readonly token: Buffer = randomBytes(32)
   private readonly gate: TransactionGate = TransactionGate.create()
   private readonly applied: SharedPosition = new SharedPosition()
-  private bridgePort = 0
+  private port = 0
+  private shards = 0
+  private isReady = false
+  private others: OtherLeaders | undefined
+  /** What needs `others`, which are there when the node leads and its broker listens. */
+  private readonly waiting: ((others: OtherLeaders | undefined) => void)[] = []
   private leader: Leader | undefined
 
   /** Starts the threads, which load their code and then wait for `start`. */
@@ -64,7 +79,7 @@ export class LeaderBroker {
     this.parts = parts
     const { replica } = parts.directory
     const ending = extname(import.meta.url)
-    const scratch = join(parts.directory.scratch, randomUUID())
+    const scratch = join(parts.directory.scratch, `${parts.group}-${randomUUID()}`)
     const module = fileURLToPath(new URL(`../replica/replicated-storage${ending}`, import.meta.url))
     const signal = new StartSignal().memory
     const replication = { module, folder: replicaFiles(replica), scratch, channel: scratch, signal }
@@ -73,9 +88,13 @@ export class LeaderBroker {
     this.worker = new Worker(new URL(`./broker-worker${ending}`, import.meta.url), {
       name: 'broker',
       workerData: {
+        name: parts.name,
+        group: parts.group,
         loaded: parts.loaded,
         listening: parts.listening,
         replica,
+        registryReplica: replicaFolder(parts.directory.path),
+        memory: parts.memory.memory,
         replication,
         token: this.token,
         applied: this.applied.memory,
@@ -88,6 +107,7 @@ export class LeaderBroker {
     )
     this.worker.on('exit', this.gate.closeAtExit())
     this.worker.on('exit', (code) => {
+      parts.memory.neighboursOf(parts.group).tell(0, false)
       // What is left here is removed at the next start.
       rm(scratch, { recursive: true, force: true }).catch(() => {})
       if (this.state !== 'ended') parts.onExit(code)
@@ -105,6 +125,7 @@ export class LeaderBroker {
     this.state = 'starting'
     this.applied.write({ epoch: leader.lead.epoch, number: 1 })
     this.post({ mail: 'start', gateways })
+    this.proceed()
   }
 
   onApplied(id: BlockId, ops: number): void {
@@ -132,12 +153,29 @@ export class LeaderBroker {
     relay(client, socket, this.parts.hasLease)
   }
 
-  /** Opens a bridge to the shards for the gateway of `node`. A BridgeGreeting comes first. */
-  async openBridge(node: string): Promise<Socket> {
-    const socket = this.connect(this.bridgePort)
+  /** Sends a mail with a port, and resolves to the answer that comes on it. */
+  async ask<T>(mailWith: (port: MessagePort) => BrokerMail): Promise<T> {
+    const { port1, port2 } = new MessageChannel()
+    this.post(mailWith(port2))
+    const unanswered = new AbortController()
+    port1.once('close', () => unanswered.abort())
+    return (await once(port1, 'message', unanswered).finally(() => port1.close()))[0]
+  }
+
+  open(purpose: BrokerPurpose): Socket {
+    const socket = this.connect(this.port)
     socket.write(this.token)
-    await writeFrame(socket, node)
+    // A failure shows as the end of the socket.
+    writeFrame(socket, purpose).catch(() => {})
     return socket
+  }
+
+  /** Resolves when the link has ended. Throws if it is not wanted. */
+  async acceptPeer(request: PeerRequest, link: Socket): Promise<void> {
+    const others = await this.awaitOthers()
+    // One that hands over takes it too, since its gateways may wait for messages to the new leader of another group.
+    if (others === undefined) throw new Error('the broker has ended')
+    await others.accept(request, link)
   }
 
   /** Stops a broker that is serving in order. `onExit` follows. */
@@ -151,8 +189,34 @@ export class LeaderBroker {
     this.state = 'ended'
     this.writes.close()
     this.channel.close()
+    this.others?.close()
+    for (const resolve of this.waiting.splice(0)) resolve(undefined)
     for (const socket of this.sockets) socket.destroy()
     void this.gate.close().then(() => this.worker.terminate())
+  }
+
+  private awaitOthers(): Promise<OtherLeaders | undefined> {
+    return this.others === undefined && this.state !== 'ended'
+      ? new Promise((resolve) => this.waiting.push(resolve))
+      : Promise.resolve(this.others)
+  }
+
+  /** The broker may listen before or after the node has the lead, and before or after it is ready. */
+  private proceed(): void {
+    const { leader, shards, parts } = this
+    if (leader === undefined || this.port === 0) return
+    this.others ??= new OtherLeaders({
+      ...parts,
+      groups: parts.loaded.config['cluster.leaders'],
+      shards,
+      epoch: leader.lead.epoch,
+      open: (purpose) => this.open(purpose),
+      admitRegistry: (epoch) => this.ask((port) => ({ mail: 'admitRegistry', epoch, port })),
+    })
+    for (const resolve of this.waiting.splice(0)) resolve(this.others)
+    if (!this.isReady || this.state !== 'starting') return
+    this.state = 'serving'
+    parts.onChange()
   }
 
   private connect(port: number): Socket {
@@ -170,13 +234,18 @@ export class LeaderBroker {
     else if (report.about === 'members') this.parts.onCommittedMembers(report.list)
     else if (report.about === 'reloadTls') this.parts.onReloadTls()
     else if (report.about === 'stopped') this.parts.onExit(0)
-    else if (report.about === 'prepared') {
-      this.isPrepared = true
-      this.parts.onChange()
-    } else {
-      this.bridgePort = report.bridgePort
-      this.state = 'serving'
-      this.parts.onChange()
-    }
+    else if (report.about === 'gateway')
+      void this.awaitOthers().then((others) => others?.addGateway(report.gateway, report.name))
+    else if (report.about === 'leaving')
+      void this.others?.leave().then(() => report.port.postMessage(null))
+    else this.onProgress(report)
+  }
+
+  private onProgress(report: BrokerReport): void {
+    if (report.about === 'listening') [this.port, this.shards] = [report.port, report.shards]
+    else if (report.about === 'ready') this.isReady = true
+    else this.isPrepared = true
+    this.proceed()
+    this.parts.onChange()
   }
 }

@@ -1,7 +1,6 @@
-// Decides when this node takes the lead and when it gives it up, and runs the broker in between.
+// Decides when this node takes the lead of a group of shards and when it gives it up, and runs the broker in between.
 
-import type { ClusterMember, NodeAction } from '../../shared/cluster.ts'
-import { actionRefusal } from '../../shared/cluster.ts'
+import type { ClusterMember } from '../../shared/cluster.ts'
 import type { Membership, NodeStatus } from '../cluster/membership.ts'
 import type { BlockId } from '../store/format/feed-record.ts'
 import { shardCrashExitCode } from '../supervisor/supervisor.ts'
@@ -9,19 +8,19 @@ import type { ClusterPlan } from './cluster-plan.ts'
 import { ConditionTimer } from './condition-timer.ts'
 import type { BrokerParts } from './leader-broker.ts'
 import { LeaderBroker } from './leader-broker.ts'
-import { MemberChanges } from './member-changes.ts'
 import type { Replication } from './replication.ts'
 
-export interface LeadershipParts
-  extends Pick<
-    BrokerParts,
-    'loaded' | 'listening' | 'directory' | 'log' | 'onReloadTls' | 'onCommittedMembers'
-  > {
-  readonly onDrain: (node: string, drained: boolean) => void
+export interface LeadershipParts extends Omit<BrokerParts, 'name' | 'hasLease' | 'onExit'> {
+  /** The members as the broker is to know them, and as they stand in this group. */
+  readonly describeMembers: (now: number) => ClusterMember[]
+  readonly describeGroup: (now: number) => ClusterMember[]
+  /** For how many groups this node has just named that one as its successor. */
+  readonly handOversTo: (name: string, now: number) => number
+  /** Called once a second while this node leads. */
+  readonly onMaintenance: (now: number) => void
   readonly plan: ClusterPlan
   readonly membership: Membership
   readonly replication: Replication
-  readonly onChange: () => void
   readonly onFatal: (text: string) => void
 }
 
@@ -41,22 +40,20 @@ export class Leadership {
   broker: LeaderBroker | undefined
   /** The broker that this node has started because the leader is about to hand over to it. */
   standby: LeaderBroker | undefined
-  readonly changes: MemberChanges
   private readonly parts: LeadershipParts
   private readonly unfit: ConditionTimer = new ConditionTimer()
   private readonly stalled: ConditionTimer = new ConditionTimer()
   private failedAt: number = Number.NEGATIVE_INFINITY
   private maintainedAt = 0
   private lastMembers = ''
-  /** The members as this node has last seen them as the leader. */
-  private members: readonly ClusterMember[] = []
+  /** The nodes that could take over, as this node has last seen them as the leader. */
+  private successors: readonly string[] = []
   private chosen: { readonly name: string | undefined; readonly at: number } | undefined
   /** Defined from the decision to hand over until the broker has ended. */
   private leaving: { readonly reason: string; readonly since: number } | undefined
 
   constructor(parts: LeadershipParts) {
     this.parts = parts
-    this.changes = new MemberChanges(parts)
   }
 
   /** The epoch in which this node leads or is about to; 0 for a follower. */
@@ -130,10 +127,16 @@ export class Leadership {
   private stopIfDue(broker: LeaderBroker, now: number): void {
     const { leaving, parts } = this
     if (leaving === undefined) return
-    if (this.chosen?.name === undefined)
-      this.chosen = { name: this.members.find(canSucceed)?.name, at: now }
-    const { name, at } = this.chosen
     const fit = parts.membership.alive(now).filter(({ problem, drained }) => !problem && !drained)
+    if (this.chosen?.name === undefined) {
+      const leadsOf = (name: string): number =>
+        (fit.find((each) => each.name === name)?.leads ?? 0) + parts.handOversTo(name, now)
+      this.chosen = {
+        name: this.successors.toSorted((a, b) => leadsOf(a) - leadsOf(b))[0],
+        at: now,
+      }
+    }
+    const { name, at } = this.chosen
     const waits =
       name === undefined
         ? fit.length > 0 && now - leaving.since < successorWaitMs
@@ -164,7 +167,6 @@ export class Leadership {
       ...parts,
       name: parts.plan.own.name,
       hasLease: () => parts.membership.hasLease(performance.now()),
-      onAction: (action, node) => this.act(action, node),
       onExit: (code) => this.onExit(code),
     })
   }
@@ -187,17 +189,6 @@ export class Leadership {
     else if (!leads && isWanted) this.stepDown('another node was first')
   }
 
-  private act(action: NodeAction, node: string): void {
-    const { log, plan, onDrain } = this.parts
-    // The API has checked this too, but on an older state.
-    const refusal = actionRefusal(this.members, action, node)
-    if (refusal !== undefined) log.warn(`the request to ${action} is not carried out: ${refusal}`)
-    else if (action === 'drain' || action === 'revive') onDrain(node, action === 'drain')
-    else if (action !== 'lead')
-      this.broker?.post({ mail: 'commitMembers', list: this.changes.listAfter(action, node) })
-    else if (node !== plan.own.name) this.handOver(`the lead is moved to ${node}`, node)
-  }
-
   private onExit(code: number): void {
     this.dropStandby()
     if (code === 0) this.stepDown('its broker has stopped in order')
@@ -207,15 +198,10 @@ export class Leadership {
   }
 
   private lead(broker: LeaderBroker, own: NodeStatus, now: number): void {
-    const { membership, plan, replication, loaded } = this.parts
-    const others = membership.alive(now)
-    const changes = { waiting: this.changes.waiting(now), isResizing: this.changes.isResizing }
-    const members: ClusterMember[] = plan.members.nodes.map(({ name }) => ({
-      ...describeMember(name, own, others),
-      ...(name === own.name && changes),
-    }))
-    this.members = members
-    const successors = members.filter(canSucceed)
+    const { replication, loaded, describeMembers, describeGroup, onMaintenance } = this.parts
+    const [members, inGroup] = [describeMembers(now), describeGroup(now)]
+    const successors = inGroup.filter(canSucceed).map(({ name }) => name)
+    this.successors = successors
     const summary = members
       .map((each) => [
         each.role,
@@ -223,6 +209,8 @@ export class Leadership {
         each.inService,
         each.problem,
         each.isDiskLow,
+        each.isMemoryHigh,
+        each.groups,
         each.waiting,
         each.isResizing,
       ])
@@ -233,9 +221,9 @@ export class Leadership {
     if (own.drained && successors.length > 0) this.handOver('the node is drained')
     if (!isDue) return
     this.maintainedAt = now
-    const servers = [...successors.map(({ name }) => name), own.name]
-    void replication.maintain(servers, feedBytesMax(members, loaded.config['cluster.feed_max']))
-    void this.changes.resizeFeed(now)
+    const bytesMax = feedBytesMax(inGroup, loaded.config['cluster.feed_max'])
+    void replication.maintain([...successors, own.name], bytesMax)
+    onMaintenance(now)
   }
 }
 
@@ -251,44 +239,4 @@ export function feedBytesMax(members: readonly ClusterMember[], forAbsent: numbe
 
 function canSucceed({ role, problem, drained }: ClusterMember): boolean {
   return role === 'follower' && problem === undefined && !drained
-}
-
-/** A status is up to one ping old, in which a busy leader commits up to some hundred blocks. */
-const lagMax = 1000
-
-function describeMember(
-  name: string,
-  leader: NodeStatus,
-  others: readonly NodeStatus[],
-): ClusterMember {
-  const status = [leader, ...others].find((each) => each.name === name)
-  if (status === undefined) {
-    const problem = 'the leader does not hear it'
-    return {
-      name,
-      role: 'down',
-      drained: false,
-      inService: false,
-      isDiskLow: false,
-      problem,
-      lag: undefined,
-      process: undefined,
-    }
-  }
-  const { drained, inService, isDiskLow = false, position, process } = status
-  const lag = position.epoch === leader.epoch ? leader.position.number - position.number : undefined
-  let { problem } = status
-  if (lag === undefined || lag > lagMax) problem ??= 'it is catching up'
-  if (status.members.version < leader.members.version) problem ??= 'it has an old list of members'
-  if (!status.isServerCurrent) problem ??= 'its nats-server is not in sync'
-  return {
-    name,
-    role: status === leader ? 'leader' : 'follower',
-    drained,
-    inService,
-    isDiskLow,
-    problem,
-    lag,
-    process,
-  }
 }

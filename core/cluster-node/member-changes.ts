@@ -1,9 +1,11 @@
 // How the leader lets nodes join and leave. It commits the new member list, the nodes learn it from pings, and
-// then the replicas of the feed are made to match it. A later leader goes on where this one has stopped.
+// then the replicas of the feeds are made to match it. A later leader goes on where this one has stopped.
 
 import type { Log } from '../../shared/log.ts'
 import type { MemberList, NodeAddress } from '../cluster/member-list.ts'
 import { findNode, withNode, withoutNode } from '../cluster/member-list.ts'
+import type { NatsServerParts } from '../feed/nats-server.ts'
+import { removeServers } from '../feed/server-removal.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
 import { ConditionTimer } from './condition-timer.ts'
 import type { Replication } from './replication.ts'
@@ -11,7 +13,8 @@ import type { Replication } from './replication.ts'
 interface ChangeParts {
   readonly plan: ClusterPlan
   readonly log: Log
-  readonly replication: Replication
+  readonly nats: NatsServerParts
+  readonly replications: readonly Replication[]
 }
 
 /** A node waits to join if it has asked within so many times `cluster.failure_timeout`. */
@@ -24,7 +27,7 @@ export class MemberChanges {
   private readonly asked: Map<string, { readonly node: NodeAddress; readonly at: number }> =
     new Map()
   private readonly stuck: ConditionTimer = new ConditionTimer(recheckMs)
-  /** The version of the list that the feed was last seen to match. */
+  /** The version of the list that the feeds were last seen to match. */
   private matched = 0
   private checkedAt = 0
   private isChecking = false
@@ -58,14 +61,15 @@ export class MemberChanges {
   }
 
   /** The leader calls this now and then. */
-  async resizeFeed(now: number): Promise<void> {
-    const { plan, replication, log } = this.parts
+  async resizeFeeds(now: number): Promise<void> {
+    const { plan, nats, replications, log } = this.parts
     const { members } = plan
     const isDue = this.isResizing || (members.version > 0 && now - this.checkedAt > recheckMs)
     if (this.isChecking || !isDue) return
     this.isChecking = true
     this.checkedAt = now
-    const reason = await replication.resize(members)
+    let reason = await removeServers(nats, members.removed)
+    for (const replication of replications) reason ??= await replication.resize(members)
     this.isChecking = false
     if (reason === undefined) this.matched = members.version
     if (this.stuck.observe(this.isResizing, now) < recheckMs) return

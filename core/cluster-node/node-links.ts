@@ -14,14 +14,25 @@ export type LinkRequest =
   | { readonly purpose: 'pings' }
   /** The bytes of a client follow, for the leader. */
   | { readonly purpose: 'client'; readonly protocol: string; readonly origin: ClientOrigin }
-  /** The bridge of a node's gateway follows, for the leader. */
-  | { readonly purpose: 'bridge'; readonly node: string }
+  /** The bridge of the gateway with the name `node` follows, for the leader. Older versions name no group. */
+  | { readonly purpose: 'bridge'; readonly node: string; readonly group?: number }
   /** The other side sends a snapshot of its replica. */
-  | { readonly purpose: 'snapshot' }
+  | { readonly purpose: 'snapshot'; readonly group?: number }
+  | PeerRequest
+  /** The leader of the group is to hand it over. */
+  | { readonly purpose: 'handOver'; readonly group: number; readonly to: string }
   /** A node that is no member yet asks who is (see formation.ts). */
   | { readonly purpose: 'members'; readonly node: NodeAddress }
   | { readonly purpose: 'reloadTls' }
   | { readonly purpose: 'drain'; readonly drained: boolean }
+
+/** The records between two shards follow. The leader of `to` first sends its own epoch. */
+export interface PeerRequest {
+  readonly purpose: 'peer'
+  readonly from: number
+  readonly to: number
+  readonly epoch: number
+}
 
 interface Hello {
   readonly from: string
@@ -50,10 +61,10 @@ export class NodeLinks {
   /** Open connections of both directions, with the name of the other node. */
   private readonly sockets: Map<Socket, string> = new Map()
 
-  constructor(own: NodeAddress, key: Buffer) {
+  constructor(own: NodeAddress, key: Buffer, groups: number) {
     this.own = own
     this.key = key
-    this.terms = `protocol ${protocolVersion}`
+    this.terms = `protocol ${protocolVersion}${groups === 1 ? '' : ` and cluster.leaders = ${groups}`}`
   }
 
   /** If `serve` fails, the connection is closed. */

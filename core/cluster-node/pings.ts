@@ -4,7 +4,7 @@ import type { Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Log } from '../../shared/log.ts'
 import { findNode } from '../cluster/member-list.ts'
-import type { Membership, NodeStatus } from '../cluster/membership.ts'
+import type { GroupStatus, Membership, NodeStatus } from '../cluster/membership.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
 import { readFrame, writeFrame } from './frames.ts'
 import type { NodeLinks } from './node-links.ts'
@@ -12,9 +12,12 @@ import type { NodeLinks } from './node-links.ts'
 export interface PingParts {
   readonly plan: ClusterPlan
   readonly links: NodeLinks
-  readonly membership: Membership
+  /** By group. */
+  readonly memberships: readonly Membership[]
   readonly log: Log
+  /** The status of this node in the first group, and what differs in the others. */
   readonly status: () => NodeStatus
+  readonly otherGroups: () => readonly GroupStatus[]
   /** Called for the status of any node, also of one that is not known as a member. */
   readonly onStatus: (status: NodeStatus) => void
   readonly onNews: () => void
@@ -22,6 +25,8 @@ export interface PingParts {
 
 interface Ping {
   readonly status: NodeStatus
+  /** Older versions, which have one group, do not send it. */
+  readonly otherGroups?: readonly GroupStatus[]
   /** The wall clock of the sender. */
   readonly time: number
 }
@@ -63,7 +68,7 @@ export class Pings {
   }
 
   private async watch(name: string): Promise<void> {
-    const { links, membership, plan, onNews } = this.parts
+    const { links, memberships, plan, onNews } = this.parts
     this.watched.add(name)
     for (let node = findNode(plan.members, name); node; node = findNode(plan.members, name)) {
       try {
@@ -73,8 +78,8 @@ export class Pings {
         if (performance.now() - since < intervalMs) await delay(intervalMs / 4)
       } catch (error) {
         const { code, message } = error as NodeJS.ErrnoException
-        if (code === 'ECONNREFUSED') membership.forget(name)
-        const isHeard = membership.alive(performance.now()).some((each) => each.name === name)
+        if (code === 'ECONNREFUSED') for (const membership of memberships) membership.forget(name)
+        const isHeard = memberships[0]?.alive(performance.now()).some((each) => each.name === name)
         if (!isHeard) {
           links.drop(name)
           this.note(name, 'warn', `node ${name} is down: ${message || code}`)
@@ -109,13 +114,19 @@ export class Pings {
   }
 
   private send(socket: Socket): Promise<void> {
-    return writeFrame(socket, { status: this.parts.status(), time: Date.now() } satisfies Ping)
+    const [status, otherGroups] = [this.parts.status(), this.parts.otherGroups()]
+    return writeFrame(socket, { status, otherGroups, time: Date.now() } satisfies Ping)
   }
 
   private async receive(socket: Socket, sentAt?: number): Promise<Ping> {
     const ping = await readFrame<Ping>(socket)
     this.parts.onStatus(ping.status)
-    this.parts.membership.hear(ping.status, performance.now(), sentAt)
+    for (const [group, membership] of this.parts.memberships.entries())
+      membership.hear(
+        { ...ping.status, ...ping.otherGroups?.[group - 1] },
+        performance.now(),
+        sentAt,
+      )
     this.parts.onNews()
     return ping
   }

@@ -6,6 +6,9 @@ import { countPassedBytes } from './buffer-garbage.ts'
 /** How long a socket may take to accept the last bytes when the other one is done. */
 const lingerMs = 10_000
 const retryMs = 10
+/** A journal reads no more while so many bytes wait for a socket, or for a leader. */
+export const queuedBytesMax: number = 512 * 1024
+export const heldBytesMax: number = 16 * 1024 * 1024
 
 /** Nothing is sent to the client while `maySend` returns false. */
 export function relay(client: Socket, broker: Socket, maySend: () => boolean = always): void {
@@ -43,6 +46,13 @@ export function readWhile(
   })
   // After a frame was read from it, a socket can flow only from the next tick on.
   process.nextTick(() => socket.resume())
+}
+
+export function writeAll(socket: Socket | undefined, pieces: readonly Uint8Array[]): void {
+  if (socket?.writable !== true) return
+  socket.cork()
+  for (const piece of pieces) socket.write(piece)
+  socket.uncork()
 }
 
 function closeLater(socket: Socket): void {

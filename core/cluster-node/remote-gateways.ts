@@ -1,20 +1,18 @@
-// The leader's ends of the bridges to the gateways of all nodes (node-gateway.ts). They arrive on a port on
-// loopback, and a token keeps other users of the machine away from the bus.
+// A leader's ends of the bridges to the gateways of all nodes (gateway-uplinks.ts).
 
-import { timingSafeEqual } from 'node:crypto'
-import { once } from 'node:events'
-import type { AddressInfo, Server, Socket } from 'node:net'
-import { createServer } from 'node:net'
+import type { Socket } from 'node:net'
 import { Arena } from '../../shared/bus/arena.ts'
 import { Bridge } from '../../shared/bus/bridge.ts'
 import { createDoorbell } from '../../shared/bus/doorbell.ts'
 import { createLink } from '../../shared/bus/link.ts'
 import type { GatewayStart, ShardStart } from '../../shared/bus/mail.ts'
 import { isRingEmpty } from '../../shared/bus/ring.ts'
+import { shardsOfGroup } from '../../shared/placement.ts'
 import type { Supervisor } from '../supervisor/supervisor.ts'
 import { until } from '../supervisor/until.ts'
 import type { BrokerStart } from './broker-mail.ts'
-import { readBytes, readFrame, writeFrame } from './frames.ts'
+import { CounterSource } from './counter-mirror.ts'
+import { writeFrame } from './frames.ts'
 import { SharedPosition } from './shared-position.ts'
 
 /** The first frame from the leader. `replica` is the path of its replica. */
@@ -33,8 +31,7 @@ const alarmLookMs = 100
 export class RemoteGateways {
   private readonly supervisor: Supervisor
   private readonly start: BrokerStart
-  private readonly server: Server
-  /** What ends the bridge of each node. */
+  /** What ends the bridge of each gateway, by its name. That of a node's gateway is the name of the node. */
   private readonly bridges: Map<string, () => void> = new Map()
   /** Far above the numbers that the supervisor gives to its own links. */
   private lastLink = 1_000_000
@@ -43,32 +40,19 @@ export class RemoteGateways {
   constructor(supervisor: Supervisor, start: BrokerStart) {
     this.supervisor = supervisor
     this.start = start
-    this.server = createServer({ noDelay: true, allowHalfOpen: true }, (socket) => {
-      socket.on('error', () => {})
-      this.accept(socket).catch(() => socket.destroy())
-    })
-  }
-
-  /** Returns the port. */
-  async listen(): Promise<number> {
-    await once(this.server.listen(0, '127.0.0.1'), 'listening')
-    return (this.server.address() as AddressInfo).port
   }
 
   async close(): Promise<void> {
     this.isHandingOver = true
-    this.server.close()
     await until(() => this.bridges.size === 0, handOverMs)
     for (const end of this.bridges.values()) end()
   }
 
-  private async accept(socket: Socket): Promise<void> {
+  /** Throws if the leader is handing over. */
+  accept(socket: Socket, node: string): void {
     const { supervisor, bridges } = this
-    const { token, replica } = this.start
-    const applied = new SharedPosition(this.start.applied)
-    if (!timingSafeEqual(await readBytes(socket, token.length), token))
-      throw new Error('wrong token')
-    const node = await readFrame<string>(socket)
+    const { replica } = this.start
+    if (this.isHandingOver) throw new Error('the leader hands over')
     // The node has given up its earlier bridge, whose consumers must be gone before they come again.
     bridges.get(node)?.()
     // Its failure shows as the end of the socket.
@@ -77,9 +61,7 @@ export class RemoteGateways {
       replica,
     } satisfies BridgeGreeting).catch(() => {})
     const start = this.attach(node)
-    const bridge = Bridge.forCore(socket, start, ({ meta }) => {
-      if (meta === 'askPosition') bridge.send({ meta: 'position', ...applied.read() })
-    })
+    const bridge = this.createBridge(socket, start)
     const timer = setInterval(() => bridge.turn(), alarmLookMs)
     const end = (): void => {
       if (bridges.get(node) !== end) return
@@ -99,15 +81,30 @@ export class RemoteGateways {
     bridge.start()
   }
 
-  /** Tells the shards of a new gateway. */
+  private createBridge(socket: Socket, start: GatewayStart): Bridge {
+    const applied = new SharedPosition(this.start.applied)
+    let counters: CounterSource | undefined
+    const bridge = Bridge.forCore(socket, start, (meta) => {
+      if (meta.meta === 'askPosition') bridge.send({ meta: 'position', ...applied.read() })
+      if (meta.meta !== 'askCounters') return
+      counters ??= new CounterSource(this.ownShards())
+      const about = { meta: 'counters', told: meta.told, epoch: applied.read().epoch } as const
+      void counters.take().then((update) => bridge.send({ ...about, ...update }))
+    })
+    return bridge
+  }
+
+  private ownShards(): ShardStart[] {
+    const { shardStarts } = this.supervisor
+    const { group, loaded } = this.start
+    const shards = shardsOfGroup(group, loaded.config['cluster.leaders'], shardStarts.length)
+    return shards.map((shard) => shardStarts[shard] as ShardStart)
+  }
+
+  /** Tells the shards of a new gateway. Its links to those of other groups stay unused. */
   private attach(name: string): GatewayStart {
     const { supervisor } = this
-    const {
-      arena,
-      nodeWords,
-      bells: shardBells,
-      settings,
-    } = supervisor.shardStarts[0] as ShardStart
+    const { arena, nodeWords, bells: shardBells, settings } = this.ownShards()[0] as ShardStart
     const bell = createDoorbell()
     const links = shardBells.map(() => createLink(++this.lastLink, new Arena(arena).slabCount))
     for (const [shard, link] of links.entries()) {

@@ -1,17 +1,16 @@
-// Keeps the replica of this node up to date: by the feed, or by a snapshot where the feed does not reach.
+// Keeps this node's replica of a group of shards up to date: by the feed, or by a snapshot where the feed does not reach.
 
 import { randomInt } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Log } from '../../shared/log.ts'
+import { registryGroup } from '../../shared/placement.ts'
 import type { Leader } from '../cluster/leader.ts'
 import { Member } from '../cluster/member.ts'
 import type { MemberList } from '../cluster/member-list.ts'
 import { findNode } from '../cluster/member-list.ts'
 import { JetStreamFeed } from '../feed/jetstream.ts'
 import type { NatsServerParts } from '../feed/nats-server.ts'
-import { signalNatsServer } from '../feed/nats-server.ts'
-import { removeServers } from '../feed/server-removal.ts'
 import { StreamFileSync, streamFolder } from '../feed/stream-file-sync.ts'
 import type { ReplicaEvents } from '../replica/replica.ts'
 import { Replica } from '../replica/replica.ts'
@@ -20,22 +19,16 @@ import { nodeDisk } from '../store/files/disk.ts'
 import type { BlockId } from '../store/format/feed-record.ts'
 import { restoredEpoch } from '../store/format/feed-record.ts'
 import type { ClusterDirectory } from './cluster-directory.ts'
-import { readClusterFacts } from './cluster-directory.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
 import { readFrame, writeFrame } from './frames.ts'
-import type { FreeSpaceWatch } from './free-space-watch.ts'
-import { ServerWatch } from './server-watch.ts'
 
 export interface ReplicationParts extends ReplicaEvents {
+  readonly group: number
   readonly plan: ClusterPlan
   readonly directory: ClusterDirectory
   readonly nats: NatsServerParts
   readonly log: Log
   readonly onLead: (leader: Leader) => void
-  readonly hasMajority: () => boolean
-  readonly isOtherServerCurrent: () => boolean
-  readonly isDiskStalled: () => boolean
-  readonly freeSpace: FreeSpaceWatch
   readonly onDeposed: () => void
   /** The files of the replica are about to be replaced. */
   readonly onCopying: () => void
@@ -52,17 +45,14 @@ const syncsPerPurge = 8
 export class Replication {
   /** Undefined until the feed is open, and while a snapshot is received. */
   member: Member | undefined
-  readonly server: ServerWatch
+  feed: JetStreamFeed | undefined
   private readonly parts: ReplicationParts
   private readonly number: number
   private replica: Replica
-  private feed: JetStreamFeed | undefined
-  private knownId: string | undefined
 
   constructor(parts: ReplicationParts) {
     this.parts = parts
     this.number = findNode(parts.plan.members, parts.plan.own.name)?.number as number
-    this.server = new ServerWatch(this.number)
     this.replica = new Replica(nodeDisk, parts.directory.replica, parts)
   }
 
@@ -70,30 +60,21 @@ export class Replication {
     return this.replica.id
   }
 
-  clusterId(): string | undefined {
-    this.knownId ??= readClusterFacts(this.parts.directory.replica)?.clusterId
-    return this.knownId
-  }
-
   /** Why this node cannot replicate now. */
   problem(): string | undefined {
-    if (this.parts.isDiskStalled()) return 'its disk has stalled'
     if (this.feed?.isConnected !== true) return 'it waits for its nats-server'
     if (this.member === undefined) return 'it needs a copy of the data from the leader'
     const { failure } = this.replica
-    if (failure instanceof Error) return `its disk refuses writes (${failure.message})`
-    // As the leader, it would block all publishers, although the other nodes could go on.
-    const isFull = this.parts.freeSpace.isLow && !this.server.isCurrent
-    return isFull ? 'its disk is nearly full, and its nats-server is not in sync' : undefined
+    return failure instanceof Error ? `its disk refuses writes (${failure.message})` : undefined
   }
 
   async start(): Promise<void> {
-    const { nats, plan, log } = this.parts
+    const { nats, plan, log, group } = this.parts
     this.feed = await JetStreamFeed.open({
       servers: [`${nats.host}:${nats.port}`],
       user: nats.user,
       password: nats.password,
-      name: 'warren',
+      name: group === registryGroup ? 'warren' : `warren-${group}`,
       // A node that has data never creates the streams: empty ones would hide that they were lost.
       replicas:
         this.position.epoch <= restoredEpoch && plan.members.version === 0
@@ -105,7 +86,6 @@ export class Replication {
       onSlowStart: (reason) => log.warn('the replication log cannot be created yet', { reason }),
     })
     this.follow(this.feed)
-    void this.watchServer(this.feed)
   }
 
   /**
@@ -118,12 +98,10 @@ export class Replication {
   }
 
   /** Takes a step towards one replica of the feed on each member. Returns what is missing, if anything. */
-  async resize({ nodes, removed }: MemberList): Promise<string | undefined> {
-    if (this.feed === undefined) return this.problem()
-    return (
-      (await removeServers(this.parts.nats, removed)) ??
-      this.feed.resize(nodes.map(({ name }) => name))
-    )
+  async resize({ nodes }: MemberList): Promise<string | undefined> {
+    return this.feed === undefined
+      ? this.problem()
+      : this.feed.resize(nodes.map(({ name }) => name))
   }
 
   async sendSnapshot(socket: Socket): Promise<void> {
@@ -136,27 +114,6 @@ export class Replication {
     this.member?.stop()
     this.member = undefined
     this.replica.close()
-  }
-
-  private async watchServer(feed: JetStreamFeed): Promise<void> {
-    const { nats, log, hasMajority, isOtherServerCurrent, freeSpace } = this.parts
-    for (;;) {
-      const sample = {
-        state: await feed.stateOf(nats.name),
-        shouldBeHeard: feed.isConnected && hasMajority(),
-        isOtherCurrent: isOtherServerCurrent(),
-        isDiskLow: freeSpace.isLow,
-        timesDiskFull: freeSpace.timesFull,
-      }
-      if (this.server.look(sample, performance.now())) {
-        log.warn(
-          'nats-server has had a full disk or takes no part in replication, so it is ended: check its log, its disk and its port',
-          { address: nats.routeAddress },
-        )
-        signalNatsServer(nats.folder, 'SIGKILL')
-      }
-      await delay(this.server.isCurrent ? retryMs : retryMs / 4)
-    }
   }
 
   private follow(feed: JetStreamFeed): void {

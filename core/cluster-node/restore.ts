@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs'
 import { basename, join } from 'node:path'
+import { groupOfShard } from '../../shared/placement.ts'
 import { checksumOf, TargetFolder } from '../backup/files.ts'
 import type { Manifest } from '../backup/manifest.ts'
 import { restore } from '../backup/restore.ts'
@@ -9,25 +10,34 @@ import type { ReplicaPosition } from '../replica/replica.ts'
 import { replicaFiles } from '../replica/replica.ts'
 import { replaceFile } from '../replica/replicated-disk.ts'
 import { recordOf } from '../replica/row-file.ts'
-import { nodeDisk } from '../store/files/disk.ts'
+import { nodeDisk, placeMark } from '../store/files/disk.ts'
 import {
   journalFile,
   keyValueFolder,
+  logMark,
   metadataFolder,
   replicaFolder,
+  shardFolder,
 } from '../store/files/layout.ts'
+import { cleanStop, hasCleanStop } from '../store/files/node-directory.ts'
 import { restoredEpoch } from '../store/format/feed-record.ts'
 import { MetadataJournal } from '../store/metadata/metadata-journal.ts'
 import { applyBatches, RowBatch } from '../store/metadata/row-batch.ts'
 import { openTable } from './backup.ts'
 import { factsFile, readClusterFacts } from './cluster-directory.ts'
 
-export async function restoreIntoCluster(backup: string, dataDir: string): Promise<Manifest> {
+export async function restoreIntoCluster(
+  backup: string,
+  dataDir: string,
+  groups: number,
+): Promise<Manifest> {
   const target = new TargetFolder(dataDir, 'stop all nodes, and move their data aside')
   const replica = replicaFolder(dataDir)
   const files = replicaFiles(replica)
+  const replicas = Array.from({ length: groups }, (_, group) => replicaFolder(dataDir, group))
   try {
     const manifest = await restore(backup, files)
+    moveShards(replicas)
     const journal = new MetadataJournal(nodeDisk, journalFile(files))
     journal.close()
     await toRowFile(metadataFolder(files), journal.found)
@@ -39,15 +49,37 @@ export async function restoreIntoCluster(backup: string, dataDir: string): Promi
     replaceFile(
       nodeDisk,
       factsFile(replica),
-      Buffer.from(JSON.stringify({ ...readClusterFacts(replica), clusterId })),
+      Buffer.from(JSON.stringify({ ...readClusterFacts(replica), clusterId, groups })),
     )
-    nodeDisk.syncFolder(files)
-    target.write(`${basename(replica)}/checkpoint`, [Buffer.from(JSON.stringify(position))])
+    for (const each of replicas.toReversed()) {
+      nodeDisk.syncFolder(replicaFiles(each))
+      target.write(`${basename(each)}/checkpoint`, [Buffer.from(JSON.stringify(position))])
+    }
     target.handOver()
     return manifest
   } catch (error) {
-    nodeDisk.removeFolder(replica)
+    for (const each of replicas) nodeDisk.removeFolder(each)
     throw error
+  }
+}
+
+/** Moves the files of each shard from the first replica to that of its group. */
+function moveShards(replicas: readonly string[]): void {
+  const folders = replicas.map(replicaFiles)
+  const from = folders[0] as string
+  const shards = readClusterFacts(replicas[0] as string)?.shards ?? 1
+  if (shards < folders.length)
+    throw new Error(
+      `the backup is of a broker with shards = ${shards}, so cluster.leaders cannot be higher`,
+    )
+  for (const folder of folders.slice(1)) {
+    nodeDisk.makeFolder(folder)
+    if (hasCleanStop(from)) placeMark(nodeDisk, join(folder, cleanStop))
+  }
+  for (let shard = 0; shard < shards; shard++) {
+    const to = folders[groupOfShard(shard, folders.length)] as string
+    for (const path of [shardFolder(from, shard), logMark(shardFolder(from, shard))])
+      if (existsSync(path)) nodeDisk.rename(path, join(to, basename(path)))
   }
 }
 

@@ -14,6 +14,7 @@ import { unmetRequirements } from '../supervisor/requirements.ts'
 import { ClientListeners } from './client-listeners.ts'
 import { ClientService } from './client-service.ts'
 import {
+  checkGroups,
   openClusterDirectory,
   readIdentity,
   writeIdentity,
@@ -41,6 +42,7 @@ async function start(asked: LoadedConfig): Promise<RunningNode> {
   for (const warning of asked.warnings) log.warn(warning)
   const directory = await openClusterDirectory(asked.config.data_dir)
   const stored = readIdentity(directory.path, seeds)
+  checkGroups(directory, asked.config['cluster.leaders'])
   const formation = new Formation(asked.config, log)
   let running: RunningMember | undefined
   stopWithProcess({
@@ -58,7 +60,7 @@ async function start(asked: LoadedConfig): Promise<RunningNode> {
   })
   const config = await listeners.start()
   const own = stored?.own ?? (await formation.findOwn())
-  const links = new NodeLinks(own, deriveKey(config, 'links'))
+  const links = new NodeLinks(own, deriveKey(config, 'links'), config['cluster.leaders'])
   await links.listen(async (request, socket) => {
     if (running !== undefined) return running.node.serve(request, socket)
     if (request.purpose === 'members') await writeFrame(socket, formation.answer)
@@ -101,13 +103,14 @@ function createMember(
   const { config } = parts.loaded
   const nats = natsParts(config, plan, directory.nats)
   const server = new NatsServer(nats, log)
-  const connect = () => node.openUplink()
   const service = new ClientService({
     name: plan.own.name,
     config,
     log,
-    connect,
-    position: () => node.position,
+    leaders: {
+      connect: (group, name) => node.leaders.connect(group, name),
+      position: (group) => node.leaders.position(group),
+    },
     onFatal: fail,
   })
   const node: ClusterNode = new ClusterNode({

@@ -6,9 +6,29 @@ import type { BlockId } from '../store/format/feed-record.ts'
 import { isBefore, isSame } from '../store/format/feed-record.ts'
 import type { MemberList } from './member-list.ts'
 
-/** What a node says of itself in each ping, and in each answer to one. */
-export interface NodeStatus {
+/** What a node says of itself in each ping, and in each answer to one. There is one for each group of shards. */
+export interface NodeStatus extends NodeFacts, GroupStatus {}
+
+/** The part that is the same for all groups. */
+export interface NodeFacts {
   readonly name: string
+  readonly members: MemberList
+  readonly drained: boolean
+  /** Its own listeners take clients. */
+  readonly inService: boolean
+  /** For how long it waits for a silent leader. It differs between nodes while the setting is being changed. */
+  readonly timeoutMs: number
+  /** Its nats-server has what is committed. */
+  readonly isServerCurrent: boolean
+  /** It has less free space than its `disk_free_limit`. Older versions do not tell this and the next two. */
+  readonly isDiskLow?: boolean
+  readonly isMemoryHigh?: boolean
+  /** How many groups it leads, or is about to. */
+  readonly leads?: number
+  readonly process: ProcessFacts
+}
+
+export interface GroupStatus {
   /** The epoch in which it leads or is about to; 0 for a follower. */
   readonly epoch: number
   /** It leads, and its broker takes clients. */
@@ -19,22 +39,11 @@ export interface NodeStatus {
   readonly successor: string | undefined
   /** It has started the threads of a broker, in order to succeed the leader. Older versions do not say. */
   readonly isPrepared?: boolean
-  readonly members: MemberList
   /** Why it cannot lead. */
   readonly problem: string | undefined
-  readonly drained: boolean
-  /** Its own listeners take clients. */
-  readonly inService: boolean
-  /** For how long it waits for a silent leader. It differs between nodes while the setting is being changed. */
-  readonly timeoutMs: number
   readonly position: BlockId
-  /** Its nats-server has what is committed. */
-  readonly isServerCurrent: boolean
-  /** It has less free space than its `disk_free_limit`. Older versions do not say. */
-  readonly isDiskLow?: boolean
   /** Undefined as long as it has no data. */
   readonly clusterId: string | undefined
-  readonly process: ProcessFacts
 }
 
 interface Peer {
@@ -46,6 +55,10 @@ interface Peer {
 
 /** The second best node waits this long for the best one to take over, and so on. */
 const turnMs = 400
+/** At a start, a node waits this long with a further group, since one that leads fewer may be about to get ready. */
+const spreadMs = 3000
+/** A node that lacks more blocks is behind. A status is up to one ping old, in which a busy leader commits some hundred. */
+export const lagMax = 1000
 
 export class Membership {
   private readonly name: string
@@ -131,13 +144,25 @@ export class Membership {
     const better = others.filter(
       (other) => other.problem === undefined && isBetter(other, own, chosen),
     )
-    return now - this.leaderlessSince >= better.length * turnMs
+    const loads = others.filter(({ drained }) => !drained).map(leadsOf)
+    const isAnyUnheard = others.length + 1 < this.members.length
+    const leadsMore = leadsOf(own) > (isAnyUnheard ? 0 : Math.min(...loads))
+    const waitsAtStart = leadsMore && !own.inService && chosen !== own.name
+    return now - this.leaderlessSince >= (waitsAtStart ? spreadMs : better.length * turnMs)
   }
 }
 
 function isBetter(one: NodeStatus, other: NodeStatus, chosen: string | undefined): boolean {
   if (one.name === chosen || other.name === chosen) return one.name === chosen
   if (one.drained !== other.drained) return other.drained
+  const isLevel =
+    one.position.epoch === other.position.epoch &&
+    Math.abs(one.position.number - other.position.number) <= lagMax
+  if (isLevel && leadsOf(one) !== leadsOf(other)) return leadsOf(one) < leadsOf(other)
   if (isSame(one.position, other.position)) return one.name < other.name
   return isBefore(other.position, one.position)
+}
+
+function leadsOf({ leads = 0 }: NodeStatus): number {
+  return leads
 }

@@ -78,6 +78,7 @@ export class OpenSessions {
   /** Their numbers are those of consumers. */
   readonly subscriptions: Map<number, OpenSubscription> = new Map()
   readonly streamSubscriptions: Map<number, StreamSubscription> = new Map()
+  watchesClients = false
 
   /** Notes an op that the shard has carried out. A notice has an empty reply. */
   apply(op: ControlOp, reply: object): void {
@@ -107,6 +108,9 @@ export class OpenSessions {
         return this.addStreamSubscription(op, reply as Replies['streamSubscribe'])
       case 'streamUnsubscribe':
         return this.removeConsumer(op.subscription)
+      case 'watchClients':
+        this.watchesClients = op.isWatching
+        return
       default:
         return this.changeConnection(op, reply)
     }

@@ -16,11 +16,12 @@ import type { StreamJournalParts } from './stream-journal.ts'
 import { leadsToFiles, StreamJournal } from './stream-journal.ts'
 
 export interface JournalParts extends Pick<StreamJournalParts, 'replica' | 'localPath'> {
-  readonly shards: readonly number[]
   readonly toLeader: ItemWriter
   readonly toGateway: ItemWriter
   /** The connection cannot go on with the new leader. */
   readonly close: (connection: number, reason: string) => void
+  /** A new name for a queue that this node leads. Undefined if any name would do, or none. */
+  readonly localQueueName: (vhost: string) => string | undefined
 }
 
 /** The journal numbers its own requests from here on, far above those of a gateway. */
@@ -106,7 +107,7 @@ export class ShardJournal {
       this.open.channels.get(op.channel)?.uncommitted.splice(0)
     if (request === 0) this.open.apply(op, {})
     else this.requests.set(request, op)
-    const sent = this.withLeadersIds(op)
+    const sent = this.withLocalName(this.withLeadersIds(op))
     this.send(request, sent, sent === op ? payload : undefined)
   }
 
@@ -208,6 +209,13 @@ export class ShardJournal {
     )
   }
 
+  /** One shard does this for all `shards` of its group. */
+  tellOfNewLeader(shards: readonly number[]): void {
+    for (const [connection, { op }] of this.open.connections)
+      if (op.clientId !== undefined)
+        this.tellGateway({ event: 'leaderChanged', connection, shards })
+  }
+
   /** The second step. The registry checks each connection again. */
   restoreConnections(): void {
     for (const [slot, connection] of this.open.connections) {
@@ -218,7 +226,6 @@ export class ShardJournal {
       if (this.shard !== registryShard) continue
       this.awaited.add(this.ask(slot, { ...op, exclusiveQueues: [...exclusiveQueues.keys()] }))
       if (clientId === undefined) continue
-      this.tellGateway({ event: 'leaderChanged', connection: slot, shards: this.parts.shards })
       this.awaited.add(
         this.ask(slot, {
           op: 'takeClientId',
@@ -251,6 +258,7 @@ export class ShardJournal {
       this.send(0, op)
       for (const binding of bindings.values()) this.ask(undefined, binding)
     }
+    if (this.open.watchesClients) this.send(0, { op: 'watchClients', isWatching: true })
     this.streams.restoreActive()
     this.awaited.add(this.ask(undefined, { op: 'restored', isNew }))
   }
@@ -286,6 +294,13 @@ export class ShardJournal {
     const base = this.open.channels.get(op.channel)?.deliveryBase ?? 0
     if (op.op === 'modify') return { ...op, delivery: (op.delivery - base) | 0 }
     return { ...op, deliveryId: (op.deliveryId - base) | 0 }
+  }
+
+  /** A queue that the broker names is put on the node of its client, where no other node's death can disturb it. */
+  private withLocalName(op: ControlOp): ControlOp {
+    if (op.op !== 'queueDeclare' || op.queue !== '' || op.passive) return op
+    const serverName = this.parts.localQueueName(this.open.connectionOf(op)?.op.vhost ?? '')
+    return serverName === undefined ? op : { ...op, serverName }
   }
 
   private sendCredit({ op, credit, countBase }: OpenConsumer): void {

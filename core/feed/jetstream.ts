@@ -9,7 +9,7 @@ import type { AppendAnswer, Feed, FeedNotice, FeedStream, StoredRecord } from '.
 import type { FeedBlock } from '../store/format/feed-record.ts'
 import { parseRecord } from '../store/format/feed-record.ts'
 import type { ServerState, StreamInfo } from './server-state.ts'
-import { canTakeLead, stateIn } from './server-state.ts'
+import { canTakeLead, stateIn, worstState } from './server-state.ts'
 
 /** Bounds of the timeout for a request. It grows while answers are slow, or a slow disk would commit nothing. */
 const answerMs = 250
@@ -274,7 +274,7 @@ export class JetStreamFeed implements Feed {
     const states = await Promise.all(
       this.streams.map(async (stream) => stateIn(await stream.info(), server, upMs)),
     )
-    return (['silent', 'behind'] as const).find((state) => states.includes(state)) ?? 'current'
+    return worstState(states)
   }
 
   private async watchConnection(): Promise<void> {

@@ -36,3 +36,7 @@ export function canTakeLead({ cluster }: StreamInfo, server: string): boolean {
   const replica = cluster?.replicas?.find(({ name }) => name === server)
   return replica?.current === true && replica.active / 1e6 < silentMs
 }
+
+export function worstState(states: readonly ServerState[]): ServerState {
+  return (['silent', 'behind'] as const).find((state) => states.includes(state)) ?? 'current'
+}

@@ -47,7 +47,7 @@ export class PermissionGate {
   /** A backend can be asked about a server-named queue only if the name is known. */
   private withQueueName(op: ControlOp): ControlOp {
     if (op.op !== 'queueDeclare' || op.passive || stripLineBreaks(op.queue) !== '') return op
-    return { ...op, serverName: generatedName('amq.gen', this.randomBytes) }
+    return { serverName: generatedName('amq.gen', this.randomBytes), ...op }
   }
 
   /** The permissions on which the connection's consumers and stream publishers depend. */

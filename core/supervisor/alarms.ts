@@ -2,6 +2,7 @@
 
 import type { Arena } from '../../shared/bus/arena.ts'
 import { Alarm, NodeWord } from '../../shared/bus/link.ts'
+import { shardGroups } from '../../shared/config/cluster-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { Log } from '../../shared/log.ts'
 import { freeBytes } from '../store/files/free-space.ts'
@@ -15,6 +16,16 @@ export interface AlarmOptions {
   readonly watermarkBytes: number
   /** How many bytes have to stay free on the disk. */
   readonly diskLimitBytes: number
+  /** Only on the leader of a cluster. */
+  readonly memoryNeighbours?: MemoryNeighbours | undefined
+}
+
+/** The brokers for other groups of shards share the memory of the process with this one. */
+export interface MemoryNeighbours {
+  /** See MemorySample. */
+  idleSlabs(): number
+  /** Called after each look at the memory. */
+  tell(idleSlabs: number, isHigh: boolean): void
 }
 
 /** How often the node looks whether memory or disk run short. */
@@ -23,6 +34,8 @@ const sampleMs = 250
 export class Alarms {
   /** See DiskSample. */
   lowNodes: readonly string[] = []
+  private isMemoryHigh = false
+  private isMemoryHighElsewhere = false
   private readonly options: AlarmOptions
   private readonly arena: Arena
   private readonly words: Int32Array
@@ -43,7 +56,7 @@ export class Alarms {
     this.arena = arena
     this.words = new Int32Array(nodeWords)
     this.onChange = onChange
-    this.memoryWatch = new MemoryWatch(options.watermarkBytes)
+    this.memoryWatch = new MemoryWatch(options.watermarkBytes, shardGroups(options.config))
     this.diskWatch = new DiskWatch(options.diskLimitBytes)
   }
 
@@ -61,21 +74,39 @@ export class Alarms {
     this.timer = undefined
   }
 
+  /** In a cluster, the memory alarm of any leader blocks the publishers of all. */
+  setMemoryHighElsewhere(isHigh: boolean): void {
+    if (isHigh === this.isMemoryHighElsewhere) return
+    this.isMemoryHighElsewhere = isHigh
+    this.set(Alarm.memory, isHigh || this.isMemoryHigh)
+  }
+
   private watchMemory(): void {
+    const { memoryNeighbours } = this.options
     const change = this.memoryWatch.look({
       residentBytes: process.memoryUsage.rss(),
       slabsUsed: this.arena.used(),
       slabsTouched: this.arena.slabsUpToHighestUsed(),
+      idleElsewhere: memoryNeighbours?.idleSlabs() ?? 0,
     })
+    this.isMemoryHigh = change ?? this.isMemoryHigh
+    memoryNeighbours?.tell(this.memoryWatch.idleSlabs, this.isMemoryHigh)
     if (change === undefined) return
-    const limit = Math.round(this.options.watermarkBytes / 1024 / 1024)
+    const { config, log, watermarkBytes } = this.options
+    const groups = shardGroups(config)
+    const inMebibytes = (bytes: number): string => `${Math.round(bytes / 1024 / 1024)} MiB`
+    const share =
+      groups === 1
+        ? ''
+        : ` (or ${inMebibytes(watermarkBytes / groups)} by the messages of this group)`
+    const amount = `${inMebibytes(watermarkBytes)} in use${share}`
     // The alarm is set before it is logged, so whoever reads the line finds publishers blocked.
-    this.set(Alarm.memory, change)
-    if (change) {
-      this.options.log.warn(`memory alarm: more than ${limit} MiB in use, publishers are blocked`, {
+    this.set(Alarm.memory, change || this.isMemoryHighElsewhere)
+    if (change)
+      log.warn(`memory alarm: more than ${amount}, publishers are blocked`, {
         code: 'memory_alarm',
       })
-    } else this.options.log.info(`memory alarm cleared: less than ${limit} MiB in use`)
+    else log.info(`memory alarm cleared: less than ${amount}`)
   }
 
   private watchDisk(): void {

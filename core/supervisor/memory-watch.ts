@@ -11,6 +11,8 @@ export interface MemorySample {
   readonly slabsUsed: number
   /** Number of the highest slab in use, plus one. Only slabs below it can take memory. */
   readonly slabsTouched: number
+  /** What `idleSlabs` is for the other arenas of the process. A node has one for each group of shards that it leads. */
+  readonly idleElsewhere?: number
 }
 
 /**
@@ -20,11 +22,16 @@ export interface MemorySample {
  * one that was ever in use.
  */
 export class MemoryWatch {
+  /** Slabs that were used once, and were free at the last look. */
+  idleSlabs = 0
   private readonly watermark: number
+  private readonly messageBytesMax: number
   private slabsTouched: number
   private raised: boolean
 
-  constructor(watermark: number) {
+  /** With several `groups` of shards, the messages of each may take only its share of the watermark. */
+  constructor(watermark: number, groups = 1) {
+    this.messageBytesMax = groups === 1 ? Number.POSITIVE_INFINITY : watermark / groups
     this.watermark = watermark
     this.slabsTouched = 0
     this.raised = false
@@ -32,7 +39,8 @@ export class MemoryWatch {
 
   /** Returns true if the alarm has to begin now, false if it has to end, undefined if nothing changes. */
   look(sample: MemorySample): boolean | undefined {
-    const over = this.usedBytes(sample) > this.watermark
+    const over =
+      this.usedBytes(sample) > this.watermark || sample.slabsUsed * slabBytes > this.messageBytesMax
     if (over === this.raised) return undefined
     this.raised = over
     return over
@@ -41,6 +49,7 @@ export class MemoryWatch {
   /** How many bytes count against the watermark. */
   usedBytes(sample: MemorySample): number {
     this.slabsTouched = Math.max(this.slabsTouched, sample.slabsTouched)
-    return sample.residentBytes - (this.slabsTouched - sample.slabsUsed) * slabBytes
+    this.idleSlabs = this.slabsTouched - sample.slabsUsed
+    return sample.residentBytes - (this.idleSlabs + (sample.idleElsewhere ?? 0)) * slabBytes
   }
 }

@@ -6,16 +6,19 @@ import { extname } from 'node:path'
 import type { CommandAnswer, CommandName, CommandOf } from '../../shared/bus/commands.ts'
 import type { ListeningAddress } from '../../shared/bus/mail.ts'
 import type { ClusterReport } from '../../shared/cluster.ts'
+import { shardGroups } from '../../shared/config/cluster-settings.ts'
 import { loadsDefinitions } from '../../shared/config/definitions-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { SendCommand } from '../../shared/definitions/import.ts'
 import type { Log } from '../../shared/log.ts'
+import { registryShard } from '../../shared/placement.ts'
 import { hideUrlPasswords } from '../../shared/redaction.ts'
 import type { BackupLeases } from '../backup/lease.ts'
 import type { LoadedConfig } from '../config/load.ts'
 import type { DataDirectory } from '../store/files/node-directory.ts'
 import { DataDirectoryError, openDataDirectory } from '../store/files/node-directory.ts'
 import { TransactionGate } from '../store/metadata/transaction-gate.ts'
+import type { MemoryNeighbours } from './alarms.ts'
 import { AuditLog } from './audit-log.ts'
 import { createConsoleLog } from './console-log.ts'
 import type { ConfiguredDefinitions } from './definitions-files.ts'
@@ -24,6 +27,7 @@ import { describeShardThreads } from './gateway-plan.ts'
 import { hardenProcess } from './hardening.ts'
 import { arenaBytes, availableBytes, highWatermarkBytes, reserveArena } from './memory-plan.ts'
 import { unmetRequirements } from './requirements.ts'
+import type { RemoteShards } from './supervisor.ts'
 import { Supervisor } from './supervisor.ts'
 
 /**
@@ -44,8 +48,12 @@ export interface LeaderHost {
   readonly directory: DataDirectory
   readonly log: Log
   readonly listening: readonly ListeningAddress[]
+  readonly remoteShards: RemoteShards | undefined
+  readonly memoryNeighbours: MemoryNeighbours
   readonly onReport: (report: ClusterReport) => void
-  readonly onReady: (supervisor: Supervisor) => void
+  /** Called when its threads have been started, and when it serves. */
+  readonly onStart: (supervisor: Supervisor) => void
+  readonly onReady: () => void
 }
 
 /**
@@ -67,7 +75,8 @@ export async function runNode(
   for (const warning of warnings) log.warn(warning)
   const auditLog = openAuditLog(asked, log)
   if (auditLog === 'unusable') return undefined
-  const read = await readDefinitions(asked)
+  const hasRegistry = leader?.remoteShards?.has(registryShard) !== true
+  const read = hasRegistry ? await readDefinitions(asked) : undefined
   if (read === 'unusable') return undefined
   let definitions = read
   const directory = leader?.directory ?? (await openDirectory(loaded))
@@ -76,6 +85,8 @@ export async function runNode(
   const config = { ...asked, data_dir: directory.path, shards: directory.facts.shards }
   if (leader === undefined) log.info(describeShardThreads(config))
   const watermarkBytes = highWatermarkBytes(config, availableBytes())
+  // The arenas of all groups must fit into the machine together, or the system would refuse to start a process.
+  const groups = shardGroups(config)
   const ending = extname(import.meta.url)
   const supervisor: Supervisor = new Supervisor({
     config,
@@ -84,7 +95,7 @@ export async function runNode(
     watermarkBytes,
     disk: { salt: directory.facts.salt, stoppedCleanly: directory.stoppedCleanly },
     diskLimitBytes: diskLimitBytes(config, totalmem()),
-    arena: reserveArena(arenaBytes(watermarkBytes, availableBytes())),
+    arena: reserveArena(arenaBytes(watermarkBytes / groups, availableBytes() / groups)),
     logUrl: new URL(`../store/wal/log-worker${ending}`, import.meta.url),
     readerUrl: new URL(`../store/streams/stream-reader-worker${ending}`, import.meta.url),
     metadataUrl: new URL(`../store/metadata/metadata-worker${ending}`, import.meta.url),
@@ -104,9 +115,11 @@ export async function runNode(
       definitions = undefined
       return importConfiguredDefinitions(toImport, skipIfUnchanged, send, log)
     },
-    onReady: () => (leader === undefined ? logReady(log) : leader.onReady(supervisor)),
+    onReady: () => (leader === undefined ? logReady(log) : leader.onReady()),
     onClusterReport: leader?.onReport,
     listening: leader?.listening,
+    remoteShards: leader?.remoteShards,
+    memoryNeighbours: leader?.memoryNeighbours,
     onCleanStop: () => directory.markCleanStop(),
     exit: (code, text) => {
       directory.release()
@@ -117,6 +130,7 @@ export async function runNode(
   if (leader === undefined) stopWithProcess(supervisor)
   TransactionGate.current().closeAtExit()
   supervisor.start()
+  leader?.onStart(supervisor)
   serveBackups(directory, supervisor, log)
   if (leader === undefined) hardenProcess(loaded, log, () => supervisor.reload())
   return { admin: (command) => supervisor.admin(command) }

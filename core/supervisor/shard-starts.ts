@@ -7,6 +7,7 @@ import { createDoorbell } from '../../shared/bus/doorbell.ts'
 import { createDurableWords } from '../../shared/bus/link.ts'
 import type { ShardStart } from '../../shared/bus/mail.ts'
 import { createRing } from '../../shared/bus/ring.ts'
+import { shardGroups } from '../../shared/config/cluster-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import { createRateMemory } from '../state/publish-rates.ts'
 import { createShardCounters } from '../state/shard-counters.ts'
@@ -33,7 +34,7 @@ export interface DiskFacts {
 
 /**
  * What each shard is started with. `metadata` is the port to the thread that stores what is declared;
- * shard 0 gets it, since that has the registry.
+ * shard 0 gets it, since that has the registry. `isRemote` tells the shards that other nodes run.
  */
 export function shardStarts(
   config: Config,
@@ -42,6 +43,7 @@ export function shardStarts(
   metadata: MessagePort,
   disk: DiskFacts,
   watermarkBytes: number,
+  isRemote: (shard: number) => boolean = () => false,
 ): ShardStart[] {
   const shards = config.shards
   const indexes = Array.from({ length: shards }, (_, index) => index)
@@ -50,6 +52,8 @@ export function shardStarts(
   const rings = indexes.map((from) =>
     indexes.map((to) => (from === to ? undefined : createRing(peerRingWords))),
   )
+  // One node may come to lead all groups, each with an arena of its own.
+  const leaders = shardGroups(config)
   const rates = createRateMemory()
   return indexes.map((shard) => ({
     shard,
@@ -57,7 +61,8 @@ export function shardStarts(
     arena,
     nodeWords,
     rates,
-    bells,
+    // A bridge stands in for a remote shard, and each shard has a bridge of its own for that.
+    bells: bells.map((bell, other) => (isRemote(other) ? createDoorbell() : bell)),
     toShards: rings[shard] ?? [],
     fromShards: rings.map((row) => row[shard]),
     log: {
@@ -70,7 +75,7 @@ export function shardStarts(
       streams: createStreamMemory(),
     },
     stoppedCleanly: disk.stoppedCleanly,
-    memoryBudget: Math.floor(watermarkBytes * backlogShare),
+    memoryBudget: Math.floor((watermarkBytes * backlogShare) / leaders),
     metadata: shard === 0 ? metadata : undefined,
     counters: createShardCounters(countedMax, shards),
     settings: config,

@@ -23,6 +23,7 @@ import type {
 } from '../../shared/bus/mail.ts'
 import type { ClusterReport } from '../../shared/cluster.ts'
 import type { ErrorFields } from '../../shared/log.ts'
+import { registryShard } from '../../shared/placement.ts'
 import { shardFolder } from '../store/files/layout.ts'
 import type { MetadataStart } from '../store/metadata/metadata-mail.ts'
 import type { AlarmOptions } from './alarms.ts'
@@ -71,12 +72,23 @@ export interface SupervisorOptions extends AlarmOptions {
   readonly onReady: () => void
   /** Only on the leader of a cluster. */
   readonly onClusterReport?: ((report: ClusterReport) => void) | undefined
+  /** Only on the leader of one of several groups of shards. */
+  readonly remoteShards?: RemoteShards | undefined
   /** Where a cluster node has listened since before it led. */
   readonly listening?: readonly ListeningAddress[] | undefined
   /** Called when every thread has stopped in order, so everything that was confirmed is on disk. */
   readonly onCleanStop: () => void
   /** Ends the process with this exit code, and writes `text` to standard error. */
   readonly exit: (code: number, text: string | undefined) => void
+}
+
+/** The shards that other leaders run. Without the registry's shard, a broker has neither gateways nor metadata. */
+export interface RemoteShards {
+  has(shard: number): boolean
+  /** Serves the links of a gateway to these shards, until the function is called that this returns. */
+  connect(gateway: GatewayStart): () => void
+  /** Resolves when they send nothing more, so that the shards here can stop. */
+  leave(): Promise<void>
 }
 
 interface ShardSlot {
@@ -106,6 +118,8 @@ interface GatewaySlot {
   thread: Thread | undefined
   bell: Doorbell
   links: readonly LinkMemory[]
+  /** See RemoteShards. */
+  disconnect: (() => void) | undefined
   serving: boolean
   stopped: boolean
 }
@@ -120,9 +134,9 @@ export class Supervisor {
   private readonly options: SupervisorOptions
   private readonly nodeWords: SharedArrayBuffer
   private readonly arena: Arena
-  private readonly shardBells: SharedArrayBuffer[]
-  private readonly shards: ShardSlot[]
-  private readonly logs: LogSlot[]
+  /** Those of this broker, by their numbers. */
+  private readonly shards: Map<number, ShardSlot>
+  private readonly logs: Map<number, LogSlot>
   private readonly readers: Thread[]
   shardStarts: readonly ShardStart[]
   readonly alarms: Alarms
@@ -145,9 +159,8 @@ export class Supervisor {
     this.options = options
     this.nodeWords = createNodeWords()
     this.arena = new Arena(options.arena)
-    this.shardBells = []
-    this.shards = []
-    this.logs = []
+    this.shards = new Map()
+    this.logs = new Map()
     this.readers = []
     this.shardStarts = []
     this.alarms = new Alarms(options, this.arena, this.nodeWords, () => this.wakeAll())
@@ -157,7 +170,7 @@ export class Supervisor {
     this.listening = new Map(options.listening?.map((each) => [listeningLine(each), each]))
     this.startedAt = Date.now()
     this.phase = 'starting'
-    this.needsLinks = options.config['shovel.static'].length > 0
+    this.needsLinks = options.config['shovel.static'].length > 0 && !this.isRemote(registryShard)
     this.answers = new Map()
     this.lastRequest = 0
     this.lastLink = 0
@@ -167,26 +180,33 @@ export class Supervisor {
   /** Starts the threads. Then either `onReady` is called, or `exit` if the node can't start. */
   start(): void {
     const { config, arena, disk, watermarkBytes, shardUrl } = this.options
-    const plans = planGateways(config)
+    const hasRegistry = !this.isRemote(registryShard)
+    const plans = hasRegistry ? planGateways(config) : []
     const isFirstLocal = plans.some(({ hasShard }) => hasShard)
     const channel = new MessageChannel()
-    const starts = shardStarts(config, arena, this.nodeWords, channel.port1, disk, watermarkBytes)
+    const starts = shardStarts(
+      config,
+      arena,
+      this.nodeWords,
+      channel.port1,
+      disk,
+      watermarkBytes,
+      (shard) => this.isRemote(shard),
+    )
     this.shardStarts = starts
-    this.startMetadata(channel.port2, starts)
-    for (const start of starts) {
+    if (hasRegistry) this.startMetadata(channel.port2, starts)
+    for (const start of starts.filter(({ shard }) => !this.isRemote(shard))) {
       this.startLog(start)
       const events = {
         onReport: (report: ThreadReport) => this.onShardReport(start.shard, report),
         onEnd: (cause: string | undefined) => this.onShardEnd(start.shard, cause),
       }
-      const memory = start.bells[start.shard] ?? createDoorbell()
-      this.shardBells.push(memory)
-      this.shards.push({
+      this.shards.set(start.shard, {
         thread:
           start.shard === 0 && isFirstLocal
             ? this.placeLocally(start, events)
             : startThread(shardUrl, `shard ${start.shard}`, start, events, portsOf(start)),
-        bell: new Doorbell(memory),
+        bell: new Doorbell(bellOf(start)),
         ready: false,
         finished: false,
         stopped: false,
@@ -196,6 +216,10 @@ export class Supervisor {
     for (const plan of plans) this.addGateway(plan)
     for (const slot of this.firstGateways()) this.startGateway(slot)
     this.alarms.start()
+  }
+
+  private isRemote(shard: number): boolean {
+    return this.options.remoteShards?.has(shard) === true
   }
 
   /** Closes all connections, stops all threads and ends the process, within 5 s in any case. */
@@ -214,16 +238,18 @@ export class Supervisor {
    * that, the message would be there twice after the next start.
    */
   private async stopThreads(): Promise<void> {
-    const { gateways, shards, metadata, options } = this
+    const { gateways, metadata, options } = this
+    const shards = [...this.shards.values()]
     for (const slot of gateways) this.postGateway(slot, { mail: 'shutdown', reason: 'shutdown' })
     await until(() => gateways.every(({ stopped }) => stopped), gatewayStopMs)
+    await options.remoteShards?.leave()
     for (const slot of shards) this.postShard(slot, { mail: 'finish' })
     await until(() => shards.every((slot) => slot.finished || slot.stopped), shardFinishMs)
     for (const slot of shards) this.postShard(slot, { mail: 'stop' })
     await until(() => shards.every(({ stopped }) => stopped), shardStopMs)
     metadata?.thread.post({ mail: 'stop' })
     await until(() => metadata?.stopped !== false, metadataStopMs)
-    const clean = metadata?.stopped === true && shards.every((slot) => slot.stoppedCleanly)
+    const clean = metadata?.stopped !== false && shards.every((slot) => slot.stoppedCleanly)
     if (clean) options.onCleanStop()
     options.log.info('stopped')
     options.exit(0, undefined)
@@ -232,19 +258,18 @@ export class Supervisor {
   /** Carries out an operator's command (see shared/bus/commands.ts). */
   admin<K extends CommandName>(command: CommandOf<K>): Promise<CommandAnswer<K>> {
     const request = ++this.lastRequest
-    const [registry] = this.shards
     return new Promise((resolve) => {
       this.answers.set(request, { onAnswer: resolve })
-      if (registry !== undefined) this.postShard(registry, { mail: 'admin', request, command })
+      this.tellShard(registryShard, { mail: 'admin', request, command })
     })
   }
 
   /** See LeasedNode in core/backup/lease.ts. */
-  pauseWriters(memory: SharedArrayBuffer): boolean {
-    if (this.phase !== 'running') return false
+  pauseWriters(memory: SharedArrayBuffer): number {
+    if (this.phase !== 'running') return 0
     for (const shard of this.logs.keys()) this.postLog(shard, { mail: 'pause', memory })
     this.metadata?.thread.post({ mail: 'pause', memory })
-    return true
+    return this.logs.size + (this.metadata === undefined ? 0 : 1)
   }
 
   /** Makes all listeners read their certificate files again, and opens the audit log again. */
@@ -255,9 +280,9 @@ export class Supervisor {
 
   /** Ends every thread at once. */
   terminate(): void {
-    for (const { thread } of this.shards) thread.terminate()
+    for (const { thread } of this.shards.values()) thread.terminate()
     this.metadata?.thread.terminate()
-    for (const { thread } of this.logs) thread.terminate()
+    for (const { thread } of this.logs.values()) thread.terminate()
     for (const thread of this.readers) thread.terminate()
     for (const { thread } of this.gateways) thread?.terminate()
   }
@@ -309,21 +334,20 @@ export class Supervisor {
       onReport: (report) => this.onCommonReport(report),
       onEnd: (cause) => this.onShardEnd(shard, cause),
     })
-    this.logs.push({ thread, bell: new Doorbell(log.bell) })
+    this.logs.set(shard, { thread, bell: new Doorbell(log.bell) })
   }
 
   /** Starts the thread that reads streams for a shard. A shard asks for it when it needs it first. */
   private startReader(shard: number): void {
     const { arena, readerUrl } = this.options
-    const log = this.shardStarts[shard]?.log
-    const shardBell = this.shardBells[shard]
-    if (log === undefined || shardBell === undefined || this.phase === 'stopping') return
+    const shardStart = this.shardStarts[shard]
+    if (shardStart === undefined || this.phase === 'stopping') return
     const messageBytesMax = this.options.config.max_message_size
     const start: StreamReaderStart = {
       shard,
       arena,
-      streams: log.streams,
-      shardBell,
+      streams: shardStart.log.streams,
+      shardBell: bellOf(shardStart),
       messageBytesMax,
     }
     const thread = startThread(readerUrl, `reader ${shard}`, start, {
@@ -349,6 +373,7 @@ export class Supervisor {
       thread: undefined,
       bell: new Doorbell(createDoorbell()),
       links: [],
+      disconnect: undefined,
       serving: false,
       stopped: true,
     }
@@ -367,15 +392,19 @@ export class Supervisor {
     const { arena, config, gatewayUrl, httpUrl, linksUrl, bridgeUrl } = this.options
     const { hasShard, isolation, name, services } = slot.plan
     const localShard = hasShard ? this.localShard : undefined
-    const shardBells = [...this.shardBells]
+    // One bridge stands in for all remote shards.
+    const bridgeBell = createDoorbell()
+    const shardBells = this.shardStarts.map((each) =>
+      this.isRemote(each.shard) ? bridgeBell : bellOf(each),
+    )
     // Who has something for the gateway or for its shard wakes the one thread that both work on.
     const bell = (localShard && shardBells[0]) ?? createDoorbell()
     if (localShard !== undefined) shardBells[0] = localShard.gatewayBell
     slot.bell = new Doorbell(bell)
-    slot.links = this.shardStarts.map(({ log }) => {
+    slot.links = this.shardStarts.map(({ log, shard }) => {
       // A gateway in a process of its own shares no memory with the log, so it can't see how far that is
-      // synced.
-      const durable = isolation === 'process' ? undefined : log.durable
+      // synced. Nor can any gateway see the log of a remote shard.
+      const durable = isolation === 'process' || this.isRemote(shard) ? undefined : log.durable
       return createLink(++this.lastLink, this.arena.slabCount, undefined, durable)
     })
     slot.serving = false
@@ -393,7 +422,7 @@ export class Supervisor {
       ...(localShard === undefined ? {} : { localShard }),
       ...(showsNode(slot.plan) ? this.factsToShow() : {}),
     }
-    for (const [index, shard] of this.shards.entries()) {
+    for (const [index, shard] of this.shards) {
       const link = slot.links[index]
       if (link === undefined) continue
       const { id, confirms } = link
@@ -405,6 +434,7 @@ export class Supervisor {
       const wakes = localShard !== undefined && index === 0 ? createDoorbell() : bell
       this.postShard(shard, { mail: 'gateway', link, bell: wakes, name })
     }
+    slot.disconnect = this.options.remoteShards?.connect(start)
     const threadUrl = showsNode(slot.plan)
       ? httpUrl
       : slot.plan === linksPlan
@@ -432,11 +462,11 @@ export class Supervisor {
   }
 
   private onShardReport(index: number, report: ThreadReport): void {
-    const slot = this.shards[index]
+    const slot = this.shards.get(index)
     if (slot === undefined) return
     if (report.report === 'ready') {
       slot.ready = true
-      if (this.shards.every(({ ready }) => ready)) void this.openGateways()
+      if (this.areShardsReady()) void this.openGateways()
     } else if (report.report === 'finished') slot.finished = true
     else if (report.report === 'stopped') {
       slot.stopped = true
@@ -451,7 +481,7 @@ export class Supervisor {
   }
 
   private onShardEnd(index: number, cause: string | undefined): void {
-    const slot = this.shards[index]
+    const slot = this.shards.get(index)
     if (slot !== undefined) slot.stopped = true
     if (this.phase === 'stopping') return
     this.phase = 'stopping'
@@ -513,8 +543,10 @@ export class Supervisor {
     this.tellHttp({ mail: 'listening', protocol, address, port })
   }
 
+  /** Mail for a remote shard is dropped. */
   tellShard(index: number, mail: ShardMail): void {
-    this.postShard(this.shards[index] as ShardSlot, mail)
+    const slot = this.shards.get(index)
+    if (slot !== undefined) this.postShard(slot, mail)
   }
 
   tellHttp(mail: GatewayMail): void {
@@ -527,8 +559,12 @@ export class Supervisor {
     this.options.log[report.level](report.msg, { ...report.fields } as ErrorFields)
   }
 
+  private areShardsReady(): boolean {
+    return [...this.shards.values()].every(({ ready }) => ready)
+  }
+
   private checkReady(): void {
-    if (this.phase !== 'starting' || !this.shards.every(({ ready }) => ready)) return
+    if (this.phase !== 'starting' || !this.areShardsReady()) return
     if (this.gateways.some(({ serving }) => !serving)) return
     this.phase = 'running'
     if (this.needsLinks) this.startLinks()
@@ -549,7 +585,8 @@ export class Supervisor {
       return
     }
     thread.terminate()
-    for (const [index, shard] of this.shards.entries()) {
+    slot.disconnect?.()
+    for (const [index, shard] of this.shards) {
       const link = links[index]
       if (link === undefined) continue
       this.postLog(index, { mail: 'gatewayLost', link: link.id })
@@ -570,9 +607,9 @@ export class Supervisor {
     }, delayMs)
   }
 
-  private wakeAll(): void {
+  wakeAll(): void {
     for (const { bell } of this.gateways) bell.ring()
-    for (const { bell } of this.shards) bell.ring()
+    for (const { bell } of this.shards.values()) bell.ring()
   }
 
   private postShard(slot: ShardSlot, mail: ShardMail): void {
@@ -581,7 +618,7 @@ export class Supervisor {
   }
 
   private postLog(shard: number, mail: LogMail): void {
-    const slot = this.logs[shard]
+    const slot = this.logs.get(shard)
     slot?.thread.post(mail)
     slot?.bell.ringMail()
   }
@@ -594,6 +631,10 @@ export class Supervisor {
 /** Whether a gateway tells its clients about the node. */
 function showsNode({ services }: GatewayPlan): boolean {
   return services.includes('http')
+}
+
+function bellOf({ bells, shard }: ShardStart): SharedArrayBuffer {
+  return bells[shard] as SharedArrayBuffer
 }
 
 function portsOf(start: ShardStart): MessagePort[] {

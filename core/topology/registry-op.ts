@@ -49,7 +49,7 @@ export interface QueueDeclare {
   readonly queue: string
   /** A gateway has generated the name, so it can begin with `amq.`, which is reserved otherwise. */
   readonly generated?: boolean
-  /** The name for a queue without one, if it had to be known before, to ask a backend about it. */
+  /** The name for a queue without one, if it was chosen before: to ask a backend about it, or for its shard. */
   readonly serverName?: string
   readonly passive: boolean
   readonly durable: boolean

@@ -62,6 +62,13 @@ export const clusterSettings = {
     default: 'nats-server',
     doc: 'The program that replicates the data, version 2.11 or newer: a path, or a name in `PATH`.',
   },
+  'cluster.leaders': {
+    type: 'integer',
+    default: 1,
+    min: 1,
+    max: 5,
+    doc: 'Into how many groups the shards are divided. Each group has a leader of its own, so with one for each node, all nodes run queues. It must be the same on all nodes, and only a restore from a backup can change it.',
+  },
   'cluster.failure_timeout': {
     type: 'duration',
     default: 1500,
@@ -103,4 +110,9 @@ export function usesDns(config: NodeLists): boolean {
 
 export function isClustered(config: NodeLists): boolean {
   return configuredNodes(config).length > 0 || usesDns(config)
+}
+
+/** How many groups of shards there are. A single node has one. */
+export function shardGroups(config: NodeLists & { readonly 'cluster.leaders': number }): number {
+  return isClustered(config) ? config['cluster.leaders'] : 1
 }

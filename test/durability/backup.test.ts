@@ -134,9 +134,9 @@ describe.skipIf(externalBroker() !== undefined)('a backup of a running broker', 
   it('that hangs loses its lease, and the threads write again', async () => {
     const directory = await openDataDirectory(folder(), 1, false)
     let pause: WritePause | undefined
-    const pauseWriters = (memory: SharedArrayBuffer): boolean => {
+    const pauseWriters = (memory: SharedArrayBuffer): number => {
       pause = new WritePause(memory)
-      return true
+      return 2
     }
     const leases = new BackupLeases({ shards: 1, log: createLog(() => {}), pauseWriters }, 1)
     directory.serve?.((client) => void leases.serve(client))

@@ -8,9 +8,9 @@ export function clusterFile(dataDir: string): string {
   return join(dataDir, 'cluster.json')
 }
 
-/** A cluster node's copy of the broker's files. */
-export function replicaFolder(dataDir: string): string {
-  return join(dataDir, 'replica')
+/** A cluster node's copy of the broker's files, for one group of shards. */
+export function replicaFolder(dataDir: string, group = 0): string {
+  return join(dataDir, group === 0 ? 'replica' : `replica-${group}`)
 }
 
 /** A cluster node's temporary files. */

@@ -85,7 +85,7 @@ test('a cluster is formed by all of its nodes, and another node has to be let in
       config,
       createLog(() => {}),
     )
-    const links = new NodeLinks(await formation.findOwn(), Buffer.alloc(32, 'right'))
+    const links = new NodeLinks(await formation.findOwn(), Buffer.alloc(32, 'right'), 1)
     const server = await links.listen((_, socket) =>
       writeFrame(socket, formation.answer).finally(() => socket.destroySoon()),
     )
@@ -95,7 +95,7 @@ test('a cluster is formed by all of its nodes, and another node has to be let in
   const [a, b, d] = [await start('abc'), await start('bca'), await start('dab')]
   for (const { ask } of [a, b]) await expect(ask()).rejects.toThrow(/c@\S+ cannot be reached/)
   await expect(d.ask()).rejects.toThrow(/a@\S+ has other nodes/)
-  await expect(d.formation.ask(new NodeLinks(d.own, Buffer.alloc(32, 'wrong')))).rejects.toThrow(
+  await expect(d.formation.ask(new NodeLinks(d.own, Buffer.alloc(32, 'wrong'), 1))).rejects.toThrow(
     /another cluster.secret/,
   )
   const list = await (await start('cba')).ask()

@@ -74,3 +74,19 @@ test('a lease counts from when the ping was sent, and ends when the other node f
   membership.hear(status('c', { leader: 'a' }), 1450)
   expect(membership.hasLease(1450)).toBe(false)
 })
+
+test('a node that leads fewer groups gets the first turn, unless it is far behind', () => {
+  const own = status('b', { leads: 1, inService: true })
+  expect(hearing(status('c')).shouldLead(own, 0)).toBe(false)
+  const far = { ...own, position: { epoch: 65, number: 5000 } }
+  expect(hearing(status('c')).shouldLead(far, 0)).toBe(true)
+})
+
+test('at a start, a node leaves a second group to one that is not ready yet, but not for ever', () => {
+  const membership = hearing()
+  const shouldLead = (now: number): boolean => {
+    membership.hear(status('c', { problem: 'it waits for its nats-server' }), now)
+    return membership.shouldLead(status('b', { leads: 1 }), now)
+  }
+  expect([0, 2000, 3000].map(shouldLead)).toEqual([false, false, true])
+})

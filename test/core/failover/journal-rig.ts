@@ -1,6 +1,7 @@
 // A journal between a scripted gateway and scripted leaders. Real clients meet it in test/cluster/.
 
 import { ItemReader, ItemWriter, recordOf } from '../../../core/failover/bridge-items.ts'
+import type { GroupJournal } from '../../../core/failover/group-journal.ts'
 import { SessionJournal } from '../../../core/failover/session-journal.ts'
 import type { BridgeMeta } from '../../../shared/bus/bridge-wire.ts'
 import { pack, unpack } from '../../../shared/bus/control.ts'
@@ -14,7 +15,11 @@ export interface Item {
 }
 
 /** Sends in small pieces, so that every item is cut somewhere. */
-function send(to: ItemReader, type: number, { request = 0, said, record, meta }: Item): void {
+export function send(
+  to: ItemReader,
+  type: number,
+  { request = 0, said, record, meta }: Item,
+): void {
   const writer = new ItemWriter()
   if (meta !== undefined) writer.meta(meta)
   else if (record === undefined) writer.control(0, type, request, pack(said))
@@ -43,7 +48,7 @@ export function withEntry(type: number, fields: number[], body: string): Item {
 }
 
 export interface Rig {
-  readonly journal: SessionJournal
+  readonly journal: GroupJournal & Pick<SessionJournal, 'toGateway'>
   readonly gateway: (item: Item) => void
   readonly leader: (item: Item) => void
   /** The gateway asks, and the leader answers. */
@@ -55,10 +60,11 @@ export interface Rig {
 }
 
 /** A journal that knows connection 1 with channel 1. */
-export function rig(): Rig {
-  const journal = new SessionJournal(1, () => {})
+export function rig(login: object = {}): Rig {
+  const { groups, fromGateway, toGateway } = new SessionJournal({ shards: 1, groups: 1 }, () => {})
+  const journal = Object.assign(groups.get(0) as GroupJournal, { toGateway })
   let reader: ItemReader
-  const gateway = (item: Item): void => send(journal.fromGateway, Record.control, item)
+  const gateway = (item: Item): void => send(fromGateway, Record.control, item)
   const leader = (item: Item): void =>
     send(reader, item.request ? Record.reply : Record.control, item)
   const call = (said: object, answer: object = {}): void => {
@@ -81,7 +87,7 @@ export function rig(): Rig {
     return itemsOf(journal.toLeader)
   }
   takeOver()
-  call({ op: 'openConnection', connection: 1 })
+  call({ op: 'openConnection', connection: 1, ...login })
   gateway({ said: { op: 'openChannel', connection: 1, channel: 1 } })
   return { journal, gateway, leader, call, takeOver, restored }
 }

@@ -82,7 +82,7 @@ test('the new leader is asked for the exclusive queues that were not deleted', (
 })
 
 test('an MQTT client gets its subscriptions again, unless another has its client id now', () => {
-  const { journal, gateway, call, takeOver, restored } = rig()
+  const { journal, gateway, call, takeOver, restored } = rig({ clientId: 'device' })
   call({ op: 'takeClientId', connection: 1, name: 'device' }, { taken: true })
   gateway({ said: { op: 'openSubscription', subscription: 2 } })
   for (const filter of ['a', 'b']) call({ op: 'bindSubscription', subscription: 2, filter })

@@ -1,0 +1,134 @@
+// Keeps a gateway connected with the leader of each group of shards, whichever node that is.
+
+import type { Socket } from 'node:net'
+import { setTimeout as delay } from 'node:timers/promises'
+import type { GroupJournal } from '../failover/group-journal.ts'
+import type { SessionJournal } from '../failover/session-journal.ts'
+import type { BlockId } from '../store/format/feed-record.ts'
+import { countPassedBytes } from './buffer-garbage.ts'
+import { heldBytesMax, queuedBytesMax, readWhile, writeAll } from './relay.ts'
+
+/** A connection to the shards of a leader. */
+export interface Uplink {
+  readonly socket: Socket
+  /** How many shards the cluster has. */
+  readonly shards: number
+  /** Turns a path in the replica of the leader into that of the same file on this node. */
+  readonly localPath: (path: string) => string
+  /** The leader is this node. */
+  readonly isLocal: boolean
+  /** What the leader has sent is used only while this holds. */
+  readonly hasLease: () => boolean
+  /** False once the leader has begun to hand over. */
+  readonly isServing: () => boolean
+}
+
+/** The groups of shards, as a gateway of this node needs them. */
+export interface Leaders {
+  /** Throws if the group has no leader for now. `name` is that of the gateway. */
+  connect(group: number, name: string): Promise<Uplink>
+  /** How much of the group's feed is in the replica of this node. */
+  position(group: number): BlockId
+}
+
+export interface UplinkParts {
+  readonly name: string
+  /** It leads to the bridge of the gateway. */
+  readonly socket: Socket
+  readonly leaders: Leaders
+  readonly groups: readonly number[]
+  /** Called when the first leader has said how many shards there are. */
+  readonly createJournal: (shards: number) => SessionJournal
+}
+
+const lookMs = 50
+
+export class GatewayUplinks {
+  journal: SessionJournal | undefined
+  private readonly parts: UplinkParts
+  private readonly uplinks: Map<number, Uplink> = new Map()
+  private readonly timer: NodeJS.Timeout = setInterval(() => this.flush(), lookMs)
+  private stopping = false
+
+  constructor(parts: UplinkParts) {
+    const { socket } = parts
+    this.parts = parts
+    socket.pause().on('error', () => {})
+    socket.on('drain', () => this.flush())
+    socket.on('data', (chunk: Buffer) => {
+      countPassedBytes(chunk.length)
+      this.journal?.fromGateway.push(chunk)
+      this.flush()
+    })
+    for (const group of parts.groups) void this.stayConnected(group)
+  }
+
+  /** The gateway is asked to stop, so it gets no new leaders. */
+  stop(): void {
+    this.stopping = true
+  }
+
+  /** The gateway has ended. */
+  close(): void {
+    this.stop()
+    clearInterval(this.timer)
+    this.parts.socket.destroy()
+    for (const { socket } of this.uplinks.values()) socket.destroySoon()
+  }
+
+  /** Sends what the journal has written, and reads from the gateway only while the leaders take more. */
+  flush(): void {
+    const { journal, uplinks, parts } = this
+    if (journal === undefined) return
+    for (const [number, group] of journal.groups) {
+      const uplink = uplinks.get(number)
+      group.setServing(uplink?.isServing() === true && uplink.socket.writable)
+      group.isLocal = uplink?.isLocal === true
+      group.replica.onReplicaAt(parts.leaders.position(number))
+    }
+    let [isAnyOpen, isAnyFull] = [false, false]
+    for (const [number, group] of journal.groups) {
+      const queued = this.flushGroup(group, uplinks.get(number))
+      isAnyOpen ||= group.isOpen
+      isAnyFull ||= group.isOpen ? queued >= queuedBytesMax : group.heldBytes >= heldBytesMax
+    }
+    writeAll(parts.socket, journal.toGateway.take())
+    if ((isAnyOpen && !isAnyFull) || (this.stopping && uplinks.size === 0)) parts.socket.resume()
+    else parts.socket.pause()
+  }
+
+  /** Returns how many bytes wait for the socket. */
+  private flushGroup(group: GroupJournal, uplink: Uplink | undefined): number {
+    writeAll(uplink?.socket, group.toLeader.take())
+    // A leader that hands over waits for this, so that no message has to be sent twice.
+    if (uplink?.isServing() === false && group.isSettled()) uplink.socket.end()
+    return uplink?.socket.writableLength ?? 0
+  }
+
+  private async stayConnected(group: number): Promise<void> {
+    const { leaders, name } = this.parts
+    while (!this.stopping) {
+      const uplink = await leaders.connect(group, name).catch(() => delay(lookMs))
+      if (this.stopping) uplink?.socket.destroy()
+      else if (uplink?.socket.readable === true) await this.use(group, uplink)
+    }
+  }
+
+  private async use(group: number, uplink: Uplink): Promise<void> {
+    const { socket } = uplink
+    this.journal ??= this.parts.createJournal(uplink.shards)
+    this.uplinks.set(group, uplink)
+    const reader = (this.journal.groups.get(group) as GroupJournal).attach(uplink.localPath)
+    // The shards send no more than the windows of the connections allow, so this needs no backpressure.
+    readWhile(socket, uplink.hasLease, (chunk) => {
+      reader.push(chunk)
+      this.flush()
+    })
+    socket.on('drain', () => this.flush()).once('end', () => socket.destroy())
+    this.flush()
+    await new Promise((resolve) => socket.once('close', resolve))
+    socket.removeAllListeners('data')
+    this.uplinks.delete(group)
+    this.flush()
+  }
+}

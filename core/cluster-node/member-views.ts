@@ -1,0 +1,63 @@
+// Describes the nodes for operators, and for a leader that looks for a successor.
+
+import type { ClusterMember } from '../../shared/cluster.ts'
+import type { NodeStatus } from '../cluster/membership.ts'
+import { lagMax } from '../cluster/membership.ts'
+
+/** How a node stands in one group. `statuses` are those of all nodes that are heard. */
+export function describeMember(
+  name: string,
+  leader: NodeStatus | undefined,
+  statuses: readonly NodeStatus[],
+): ClusterMember {
+  const status = statuses.find((each) => each.name === name)
+  if (status === undefined) {
+    const problem = 'the leader does not hear it'
+    return {
+      name,
+      role: 'down',
+      drained: false,
+      inService: false,
+      isDiskLow: false,
+      problem,
+      lag: undefined,
+      process: undefined,
+    }
+  }
+  const { drained, inService, isDiskLow = false, isMemoryHigh = false, position, process } = status
+  const lag =
+    position.epoch === leader?.epoch
+      ? Math.max(0, leader.position.number - position.number)
+      : undefined
+  let { problem } = status
+  if (leader === undefined) problem ??= 'some shards have no leader'
+  if (lag === undefined || lag > lagMax) problem ??= 'it is catching up'
+  if (status.members.version < (leader?.members.version ?? 0))
+    problem ??= 'it has an old list of members'
+  if (!status.isServerCurrent) problem ??= 'its nats-server is not in sync'
+  return {
+    name,
+    role: name === leader?.name ? 'leader' : 'follower',
+    drained,
+    inService,
+    isDiskLow,
+    isMemoryHigh,
+    problem,
+    lag,
+    process,
+  }
+}
+
+/** Makes one description of each node from those by group. Its role stays that in the first group. */
+export function joinViews(views: readonly (readonly ClusterMember[])[]): ClusterMember[] {
+  return (views[0] ?? []).map((member, index) => {
+    const all = views.map((view) => view[index] as ClusterMember)
+    const lags = all.map(({ lag }) => lag)
+    return {
+      ...member,
+      groups: all.flatMap(({ role }, group) => (role === 'leader' ? [group] : [])),
+      problem: all.find(({ problem }) => problem)?.problem,
+      lag: lags.includes(undefined) ? undefined : Math.max(...(lags as number[])),
+    }
+  })
+}

@@ -1,0 +1,70 @@
+// Asks the leaders of all streams how the nats-server of this node takes part, and ends it if it does not. It is then
+// started again (core/feed/nats-server.ts).
+
+import { setTimeout as delay } from 'node:timers/promises'
+import type { Log } from '../../shared/log.ts'
+import { findNode } from '../cluster/member-list.ts'
+import type { Membership } from '../cluster/membership.ts'
+import type { NatsServerParts } from '../feed/nats-server.ts'
+import { signalNatsServer } from '../feed/nats-server.ts'
+import { worstState } from '../feed/server-state.ts'
+import type { ClusterPlan } from './cluster-plan.ts'
+import type { FreeSpaceWatch } from './free-space-watch.ts'
+import type { Replication } from './replication.ts'
+import { ServerWatch } from './server-watch.ts'
+
+export interface KeeperParts {
+  readonly plan: ClusterPlan
+  readonly nats: NatsServerParts
+  readonly log: Log
+  readonly replications: readonly Replication[]
+  readonly membership: Membership
+  readonly freeSpace: FreeSpaceWatch
+}
+
+const lookMs = 1000
+
+export class ServerKeeper {
+  private readonly parts: KeeperParts
+  private readonly server: ServerWatch
+
+  constructor(parts: KeeperParts) {
+    this.parts = parts
+    this.server = new ServerWatch(findNode(parts.plan.members, parts.plan.own.name)?.number ?? 0)
+  }
+
+  get isCurrent(): boolean {
+    return this.server.isCurrent
+  }
+
+  /** As the leader, such a node would block all publishers, although the other nodes could go on. */
+  problem(): string | undefined {
+    const isFull = this.parts.freeSpace.isLow && !this.isCurrent
+    return isFull ? 'its disk is nearly full, and its nats-server is not in sync' : undefined
+  }
+
+  /** To be called when all feeds are open. */
+  async watch(): Promise<void> {
+    const { nats, log, membership, freeSpace, replications } = this.parts
+    const feeds = replications.flatMap(({ feed }) => feed ?? [])
+    for (;;) {
+      const state = worstState(await Promise.all(feeds.map((feed) => feed.stateOf(nats.name))))
+      const now = performance.now()
+      const sample = {
+        state,
+        shouldBeHeard: feeds.every(({ isConnected }) => isConnected) && membership.hasMajority(now),
+        isOtherCurrent: membership.alive(now).some((other) => other.isServerCurrent),
+        isDiskLow: freeSpace.isLow,
+        timesDiskFull: freeSpace.timesFull,
+      }
+      if (this.server.look(sample, now)) {
+        log.warn(
+          'nats-server has had a full disk or takes no part in replication, so it is ended: check its log, its disk and its port',
+          { address: nats.routeAddress },
+        )
+        signalNatsServer(nats.folder, 'SIGKILL')
+      }
+      await delay(this.isCurrent ? lookMs : lookMs / 4)
+    }
+  }
+}

@@ -1,0 +1,256 @@
+// One group of shards on this node: its replica, who leads it, and the connections to that leader. Groups have their
+// own feeds and takeovers, so a node that dies interrupts only those that it has led.
+
+import type { Socket } from 'node:net'
+import { join, relative } from 'node:path'
+import type { ClusterMember } from '../../shared/cluster.ts'
+import { registryGroup } from '../../shared/placement.ts'
+import type { NodeAddress } from '../cluster/member-list.ts'
+import type { GroupStatus, NodeFacts, NodeStatus } from '../cluster/membership.ts'
+import { Membership } from '../cluster/membership.ts'
+import { countPassedBytes } from './buffer-garbage.ts'
+import type { ClientService } from './client-service.ts'
+import { readFrame } from './frames.ts'
+import type { Uplink } from './gateway-uplinks.ts'
+import type { LeadershipParts } from './leadership.ts'
+import { Leadership } from './leadership.ts'
+import { describeMember } from './member-views.ts'
+import type { LinkRequest, NodeLinks, PeerRequest } from './node-links.ts'
+import { relay } from './relay.ts'
+import type { BridgeGreeting } from './remote-gateways.ts'
+import type { ReplicationParts } from './replication.ts'
+import { Replication } from './replication.ts'
+
+export interface ShardGroupParts
+  extends Omit<LeadershipParts, 'membership' | 'replication'>,
+    Pick<ReplicationParts, 'nats'> {
+  readonly links: NodeLinks
+  readonly service: ClientService
+  readonly addressOf: (name: string) => NodeAddress
+  readonly facts: (now: number) => NodeFacts
+  readonly clusterId: () => string | undefined
+  /** Why this node cannot lead the group, for reasons that lie outside of it. */
+  readonly problem: (now: number) => string | undefined
+  /** Undefined unless the node takes no clients for want of a leader. */
+  readonly whyPaused: () => string | undefined
+  readonly nodesInService: () => number
+  /** Another node has begun to take over. */
+  readonly onClaim: () => void
+}
+
+/** The last leader that was seen serving, and the connections that lead to it. */
+interface Route {
+  readonly epoch: number
+  readonly sockets: Set<Socket>
+  /** It has begun to hand over. */
+  isEnding: boolean
+}
+
+/** A client that connects during a takeover waits this long for the new leader. */
+export const leaderWaitMs = 15_000
+
+export class ShardGroup {
+  readonly membership: Membership
+  readonly replication: Replication
+  readonly leadership: Leadership
+  private readonly parts: ShardGroupParts
+  private route: Route | undefined
+  /** The links between shards of this group and shards that this node leads, with the epoch of their leader. */
+  private readonly peerLinks: Map<Socket, number> = new Map()
+  private latestEpoch = 0
+  /** Those who wait for a leader. They look again after each `wake`. */
+  private readonly waiting: (() => void)[] = []
+
+  constructor(parts: ShardGroupParts) {
+    const { plan, group, service, onFatal } = parts
+    const names = plan.members.nodes.map(({ name }) => name)
+    this.parts = parts
+    this.membership = new Membership(plan.own.name, names, plan.timeoutMs)
+    this.replication = new Replication({
+      ...parts,
+      onLead: (leader) => this.leadership.broker?.start(leader, parts.nodesInService()),
+      onDeposed: () => this.leadership.stepDown('another node has taken over'),
+      onApplied: (id, ops, bytes) => {
+        countPassedBytes(bytes)
+        this.leadership.onApplied(id, ops)
+        service.gateway?.onReplicaAdvanced(group)
+      },
+      onCopying: () =>
+        service.gateway?.closeStreamReaders(group, 'it copies the data from the leader'),
+      onBroken: (error) => onFatal(`the replica cannot be synced to disk: ${String(error)}`),
+      openSnapshot: async () =>
+        parts.links.open(parts.addressOf(await this.awaitLeader()), { purpose: 'snapshot', group }),
+    })
+    const { membership, replication } = this
+    this.leadership = new Leadership({ ...parts, membership, replication })
+  }
+
+  status(now: number): NodeStatus {
+    return { ...this.parts.facts(now), ...this.ownStatus(now) }
+  }
+
+  ownStatus(now: number): GroupStatus {
+    const { leadership, replication, parts } = this
+    const { position } = replication
+    const isEmpty = parts.group !== registryGroup && position.epoch === 0
+    return {
+      epoch: leadership.epoch,
+      serving: leadership.broker?.state === 'serving',
+      leader: this.claimant(now)?.name,
+      successor: leadership.successor(now),
+      isPrepared: leadership.standby?.isPrepared === true,
+      problem: this.problem(now),
+      position,
+      clusterId: isEmpty ? undefined : parts.clusterId(),
+    }
+  }
+
+  problem(now: number): string | undefined {
+    const outside = this.parts.problem(now)
+    if (outside === undefined && this.leadership.hasFailedLately(now))
+      return 'it has just failed as the leader'
+    return outside ?? this.replication.problem()
+  }
+
+  /** The node that leads, or is about to. */
+  claimant(now: number): Pick<NodeStatus, 'name' | 'epoch' | 'serving'> | undefined {
+    const { epoch, broker } = this.leadership
+    const own = { name: this.parts.plan.own.name, epoch, serving: broker?.state === 'serving' }
+    return this.membership.leaderAfter(epoch, now) ?? (epoch > 0 ? own : undefined)
+  }
+
+  /** A leader that other nodes follow, but this one does not hear. */
+  unheardLeader(now: number): string | undefined {
+    if (this.claimant(now) !== undefined) return undefined
+    const others = this.membership.alive(now)
+    const heard = [this.parts.plan.own, ...others].map(({ name }) => name)
+    return others.find(({ leader }) => leader && !heard.includes(leader))?.leader
+  }
+
+  describeMembers(now: number): ClusterMember[] {
+    const statuses = [this.status(now), ...this.membership.alive(now)]
+    const claimant = this.claimant(now)
+    const leader = statuses.find(({ name }) => claimant?.serving && name === claimant.name)
+    return this.parts.plan.members.nodes.map(({ name }) => describeMember(name, leader, statuses))
+  }
+
+  /** Acts on the state of the cluster, and returns the status of this node before that. */
+  update(now: number): NodeStatus {
+    const own = this.status(now)
+    this.leadership.update(own, now)
+    const claimant = this.claimant(now)
+    if (claimant === undefined) return own
+    if (claimant.epoch > this.latestEpoch) this.parts.onClaim()
+    this.latestEpoch = Math.max(this.latestEpoch, claimant.epoch)
+    for (const [link, epoch] of this.peerLinks) if (epoch < claimant.epoch) closeAsReplaced(link)
+    if (claimant.serving && claimant.epoch !== this.route?.epoch) this.follow(claimant, own, now)
+    if (claimant.epoch === this.route?.epoch) this.route.isEnding = !claimant.serving
+    return own
+  }
+
+  wake(): void {
+    for (const wake of this.waiting.splice(0)) wake()
+  }
+
+  /** Returns the name of the leader when it serves. Throws with the reason if there is none. */
+  async awaitLeader(deadline: number = performance.now() + leaderWaitMs): Promise<string> {
+    for (let now = performance.now(); now < deadline; now = performance.now()) {
+      const leader = this.claimant(now)
+      if (this.parts.whyPaused() !== undefined) break
+      if (leader?.serving && leader.epoch === this.route?.epoch) return leader.name
+      await this.nextUpdate()
+    }
+    throw new Error(this.parts.whyPaused() ?? `node ${this.parts.plan.own.name} waits for a leader`)
+  }
+
+  /** Connects a gateway of this node with the shards of the leader. */
+  async openUplink(name: string): Promise<Uplink> {
+    const { plan, group, directory } = this.parts
+    const leader = await this.awaitLeader()
+    const broker = leader === plan.own.name ? this.leadership.broker : undefined
+    const { route } = this
+    const socket = await (broker?.open({ purpose: 'gateway', name }) ??
+      this.openToLeader(leader, { purpose: 'bridge', node: name, group }))
+    const { shards, replica } = await readFrame<BridgeGreeting>(socket)
+    return {
+      socket,
+      shards,
+      localPath: (path) => join(directory.replica, relative(replica, path)),
+      isLocal: broker !== undefined,
+      hasLease: () => broker === undefined || this.hasLease(),
+      isServing: () => route?.isEnding === false,
+    }
+  }
+
+  openToLeader(leader: string, request: LinkRequest): Promise<Socket> {
+    const { route, parts } = this
+    return parts.links.open(parts.addressOf(leader), request, parts.plan.timeoutMs, (link) =>
+      route?.sockets.add(link.once('close', () => route.sockets.delete(link))),
+    )
+  }
+
+  /** See PeerLeaders. A leader cannot serve before it has these links, so they do not wait for that. */
+  async openPeer(request: PeerRequest): Promise<Socket> {
+    const { links, addressOf, plan } = this.parts
+    for (;;) {
+      const claimant = this.claimant(performance.now())
+      if (claimant !== undefined) {
+        return links.open(addressOf(claimant.name), request, plan.timeoutMs, (link) =>
+          this.closeAfter(claimant.epoch, link),
+        )
+      }
+      await this.nextUpdate()
+    }
+  }
+
+  closeAfter(epoch: number, link: Socket): void {
+    if (link.destroyed) return
+    this.peerLinks.set(link, epoch)
+    link.once('close', () => this.peerLinks.delete(link))
+  }
+
+  /** Serves a link that is meant for the leader. */
+  async serve(request: LinkRequest, socket: Socket): Promise<void> {
+    const { broker } = this.leadership
+    if (request.purpose === 'peer' && broker !== undefined) await broker.acceptPeer(request, socket)
+    else if (broker?.state !== 'serving') throw new Error('this node does not lead any more')
+    else if (request.purpose === 'client') broker.accept(request.protocol, request.origin, socket)
+    else if (request.purpose === 'bridge')
+      relay(socket, broker.open({ purpose: 'gateway', name: request.node }), () => this.hasLease())
+    else if (request.purpose === 'handOver') {
+      this.leadership.handOver(`the lead is moved to ${request.to}`, request.to)
+      socket.destroySoon()
+    } else await this.replication.sendSnapshot(socket)
+  }
+
+  private nextUpdate(): Promise<void> {
+    return new Promise((resolve) => this.waiting.push(resolve))
+  }
+
+  private hasLease(): boolean {
+    return this.membership.hasLease(performance.now())
+  }
+
+  private follow(
+    { name, epoch }: Pick<NodeStatus, 'name' | 'epoch'>,
+    own: NodeStatus,
+    now: number,
+  ): void {
+    const { group, log, onFatal } = this.parts
+    const { clusterId } = this.membership.alive(now).find((each) => each.name === name) ?? own
+    if (own.clusterId !== undefined && own.clusterId !== clusterId) {
+      onFatal(
+        `the data of this node is from another cluster than that of the leader ${name}: one of the data directories is wrong or was emptied`,
+      )
+    }
+    for (const socket of this.route?.sockets ?? []) closeAsReplaced(socket)
+    this.route = { epoch, sockets: new Set(), isEnding: false }
+    const whose = group === registryGroup ? '' : ` of shard group ${group}`
+    log.info(`the leader${whose} is ${name}`, { epoch })
+  }
+}
+
+/** Without the error, whoever waits for the handshake of the link would wait for ever. */
+function closeAsReplaced(link: Socket): void {
+  link.destroy(new Error('the leader has changed'))
+}

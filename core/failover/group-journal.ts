@@ -1,0 +1,165 @@
+// The part of a gateway's journal for the shards that have one leader. While that leader is being replaced, it holds
+// what the gateway sends to them, so that the other groups are served meanwhile.
+
+import type { BridgeMeta } from '../../shared/bus/bridge-wire.ts'
+import { Record } from '../../shared/bus/wire.ts'
+import { ItemReader, ItemWriter } from './bridge-items.ts'
+import { ReplicaWait } from './replica-wait.ts'
+import type { JournalParts } from './shard-journal.ts'
+import { ShardJournal } from './shard-journal.ts'
+
+export interface GroupParts extends Pick<JournalParts, 'toGateway' | 'close' | 'localQueueName'> {
+  readonly shards: readonly number[]
+  /** Whether a new leader waits for this gateway (see core/requests/takeover.ts). */
+  readonly isAwaited: boolean
+  readonly onAlarms: () => void
+  /** Has to lead to a call of `proceed`. */
+  readonly onProgress: () => void
+}
+
+/** A record or request that is held costs about so many bytes besides its own. */
+const heldItemBytes = 200
+
+export class GroupJournal {
+  readonly toLeader: ItemWriter = new ItemWriter()
+  readonly replica: ReplicaWait = new ReplicaWait(() => this.toLeader.meta({ meta: 'askPosition' }))
+  readonly shards: Map<number, ShardJournal> = new Map()
+  /** Bits of `Alarm`, as the leader has told them. */
+  alarms = 0
+  heldBytes = 0
+  /** The leader is this node. */
+  isLocal = false
+  private readonly parts: GroupParts
+  private readonly held: (() => void)[] = []
+  /** What remains to be done with a new leader. Each step begins when all shards have answered the one before. */
+  private steps: ((shard: ShardJournal) => void)[] = []
+  private isServing = false
+  private isNew = true
+  private localPath = (path: string): string => path
+
+  constructor(parts: GroupParts) {
+    this.parts = parts
+    const shardParts: JournalParts = {
+      toLeader: this.toLeader,
+      toGateway: parts.toGateway,
+      localQueueName: parts.localQueueName,
+      replica: this.replica,
+      localPath: (path) => this.localPath(path),
+      close: (connection, reason) =>
+        parts.close(connection, `the cluster has a new leader: ${reason}`),
+    }
+    for (const shard of parts.shards) this.shards.set(shard, new ShardJournal(shard, shardParts))
+  }
+
+  get isRestoring(): boolean {
+    return this.steps.length > 0
+  }
+
+  /** Whether what the gateway sends goes to the leader at once. */
+  get isOpen(): boolean {
+    return this.isServing && !this.isRestoring
+  }
+
+  get hasCheckedConnections(): boolean {
+    return this.isServing && this.steps.length <= 1
+  }
+
+  isSettled(): boolean {
+    return [...this.shards.values()].every((shard) => shard.isSettled())
+  }
+
+  /** False while there is no leader, or when it has begun to hand over. */
+  setServing(isServing: boolean): void {
+    if (isServing === this.isServing) return
+    this.isServing = isServing
+    this.parts.onProgress()
+  }
+
+  // HOT: once per publish and acknowledgement
+  onGatewayRecord(shard: number, type: number, record: Buffer): void {
+    const journal = this.shards.get(shard)
+    if (this.isOpen) journal?.onGatewayRecord(type, record)
+    else this.hold(record, () => journal?.onGatewayRecord(type, record))
+  }
+
+  onGatewayRequest(shard: number, request: number, payload: Buffer): void {
+    const send = (): void => this.shards.get(shard)?.onGatewayRequest(request, payload)
+    if (this.isOpen) send()
+    else this.hold(payload, send)
+  }
+
+  /** The question is dropped if there is no leader. */
+  askLeader(meta: BridgeMeta): void {
+    if (this.isServing) this.toLeader.meta(meta)
+  }
+
+  /**
+   * Begins to restore all sessions on a leader that knows none. Returns the reader for what it sends. `localPath`
+   * turns a path of that leader into one of this node.
+   */
+  attach(localPath: (path: string) => string): ItemReader {
+    const { shards, replica, parts } = this
+    const isNew = this.isNew || !parts.isAwaited
+    this.localPath = localPath
+    this.isNew = false
+    this.isServing = true
+    replica.onNewLeader()
+    this.setAlarms(0)
+    for (const shard of shards.values()) shard.closeIncomplete()
+    shards.get(parts.shards[0] as number)?.tellOfNewLeader(parts.shards)
+    this.steps = [
+      (shard) => shard.restoreConnections(),
+      (shard) => shard.restoreConsumers(isNew),
+      (shard) => shard.repeatUnanswered(),
+    ]
+    parts.onProgress()
+    return new ItemReader({
+      onRecord: (shard, type, record) => shards.get(shard)?.onShardRecord(type, record),
+      onControl: (shard, type, request, payload) => {
+        if (type === Record.control) shards.get(shard)?.onShardEvent(payload)
+        else shards.get(shard)?.onShardReply(request, payload)
+        if (this.isRestoring) parts.onProgress()
+      },
+      onMeta: (meta) => {
+        if (meta.meta === 'position') replica.onLeaderAt(meta)
+        else if (meta.meta === 'alarms') this.setAlarms(meta.alarms)
+        else parts.toGateway.meta(meta)
+      },
+    })
+  }
+
+  proceed(): void {
+    const shards = [...this.shards.values()]
+    while (this.isServing && this.isRestoring && !shards.some((shard) => shard.isWaiting)) {
+      const step = this.steps.shift()
+      for (const shard of shards) step?.(shard)
+    }
+    if (!this.isOpen) return
+    this.heldBytes = 0
+    for (const send of this.held.splice(0)) send()
+  }
+
+  /** Closes the connections that read streams from the replica of this node, or are about to. */
+  closeStreamReaders(reason: string): void {
+    const { close } = this.parts
+    const shards = [...this.shards.values()]
+    for (const { open } of shards)
+      for (const { op } of open.streamSubscriptions.values()) close(op.connection, reason)
+    for (const { connection, pass } of this.replica.takeAll()) {
+      if (connection === undefined) continue
+      const slot = connection.op.connection
+      if (shards.some(({ open }) => open.connections.get(slot) === connection)) close(slot, reason)
+      pass()
+    }
+  }
+
+  private hold(bytes: Buffer, send: () => void): void {
+    this.heldBytes += bytes.length + heldItemBytes
+    this.held.push(send)
+  }
+
+  private setAlarms(alarms: number): void {
+    this.alarms = alarms
+    this.parts.onAlarms()
+  }
+}

@@ -1,0 +1,140 @@
+// What a shard has sent to a shard of another leader, until it is answered (see peer-journal.ts).
+
+import { pack } from '../../shared/bus/control.ts'
+import { EntryFlag, Judged, Record } from '../../shared/bus/wire.ts'
+import { channelRefusal } from '../../shared/errors.ts'
+import type { PeerOp, PeerReply } from '../state/shard-requests.ts'
+import type { ItemWriter } from './bridge-items.ts'
+import { recordOf, wordOf } from './bridge-items.ts'
+
+interface Request {
+  readonly name: PeerOp['peer']
+  readonly payload: Buffer
+  isSent: boolean
+}
+
+/** The record of a forwarded message. Undefined stands for one that is refused when its turn has come. */
+type Forward = Buffer | undefined
+
+const unknownOutcome: PeerReply = {
+  reply: {
+    error: channelRefusal(
+      'unavailable',
+      'INTERNAL_ERROR',
+      'the queue has a new leader, so the request may have been carried out or not',
+    ),
+  },
+}
+
+export class PeerOutbox {
+  heldBytes = 0
+  private readonly toShard: ItemWriter
+  private readonly toPeer: ItemWriter
+  private isOpen = false
+  /** Both lists are in the order of sending, which is that of the answers. */
+  private readonly unanswered: Forward[] = []
+  private held: Forward[] = []
+  /** The questions to deduplicating exchanges. Undefined for a duplicate that waits for the outcome of the first. */
+  private readonly questions: Map<number, Buffer | undefined> = new Map()
+  private readonly requests: Map<number, Request> = new Map()
+  /** A message of QoS 2 is refused, so those behind it are too, or they would overtake it. */
+  private refusesOnce = false
+
+  constructor(toShard: ItemWriter, toPeer: ItemWriter) {
+    this.toShard = toShard
+    this.toPeer = toPeer
+  }
+
+  // HOT: once per forwarded message
+  /** Takes a record `forward` or `ask`. */
+  send(type: number, record: Buffer): void {
+    if (type === Record.ask) this.questions.set(wordOf(record, 1), record)
+    else if (!this.isOpen) {
+      this.held.push(record)
+      this.heldBytes += record.length
+    } else if (wordOf(record, 1) === 1) this.unanswered.push(record)
+    if (this.isOpen) this.toPeer.record(0, record)
+  }
+
+  ask(request: number, name: Request['name'], payload: Buffer): void {
+    this.requests.set(request, { name, payload, isSent: this.isOpen })
+    if (this.isOpen) this.toPeer.control(0, Record.control, request, payload)
+  }
+
+  requestsOf(names: readonly Request['name'][]): number[] {
+    return [...this.requests].filter(([, { name }]) => names.includes(name)).map(([id]) => id)
+  }
+
+  /** Takes a record `forwarded` or `judged`. */
+  onAnswer(type: number, record: Buffer): void {
+    const [first, second] = [wordOf(record, 1), wordOf(record, 2)]
+    if (type === Record.forwarded) return this.answerForwards(first, second)
+    if (second === Judged.openDuplicate) this.questions.set(first, undefined)
+    else this.questions.delete(first)
+    this.toShard.record(0, record)
+  }
+
+  onReply(request: number, payload: Uint8Array): void {
+    if (this.requests.delete(request)) this.toShard.control(0, Record.reply, request, payload)
+  }
+
+  answerAll(requests: readonly number[]): void {
+    for (const request of requests) this.onReply(request, pack({}))
+  }
+
+  /** Sends all that is not answered. Requests come last, so that a fence stays behind its messages. */
+  open(): void {
+    this.isOpen = true
+    this.heldBytes = 0
+    for (const record of this.held.splice(0)) {
+      if (record === undefined || (this.refusesOnce && isOnce(record)))
+        this.unanswered.push(undefined)
+      else this.send(Record.forward, record)
+    }
+    this.refusesOnce = false
+    this.answerForwards(0, 0)
+    for (const record of this.questions.values()) if (record) this.toPeer.record(0, record)
+    for (const [request, { name, payload }] of this.requests) this.ask(request, name, payload)
+  }
+
+  /** Sends nothing more over this link. Answers are still taken. */
+  hold(): void {
+    this.isOpen = false
+  }
+
+  /** The link is gone. Returns whether messages were under way that must not be sent again. */
+  takeBack(): boolean {
+    const sent = this.unanswered.splice(0)
+    const hasOnce = sent.some((record) => record !== undefined && isOnce(record))
+    this.isOpen = false
+    this.held = [...sent, ...this.held]
+    this.refusesOnce ||= hasOnce
+    for (const [number, record] of this.questions) {
+      if (record === undefined)
+        this.onAnswer(Record.judged, recordOf(Record.judged, [number, Judged.firstIsRefused]))
+    }
+    // An operator's command could take effect twice.
+    for (const [request, { name, isSent }] of this.requests)
+      if (name === 'command' && isSent) this.onReply(request, pack(unknownOutcome))
+    return hasOnce
+  }
+
+  /** Passes on the peer's answer for so many messages, with the refusals that belong between and behind them. */
+  private answerForwards(count: number, refused: number): void {
+    const { unanswered, toShard } = this
+    for (let left = count; unanswered.length > 0; ) {
+      const isLost = unanswered[0] === undefined
+      const most = Math.min(isLost ? unanswered.length : left, unanswered.length)
+      let run = 0
+      while (run < most && (unanswered[run] === undefined) === isLost) run++
+      if (run === 0) return
+      unanswered.splice(0, run)
+      if (!isLost) left -= run
+      toShard.record(0, recordOf(Record.forwarded, [run, isLost ? 1 : refused]))
+    }
+  }
+}
+
+function isOnce(forward: Buffer): boolean {
+  return wordOf(forward, 1) === 1 && (wordOf(forward, 2) & EntryFlag.once) !== 0
+}
