@@ -50,7 +50,8 @@ export function notAuthorised(reason: string): ApiError {
 /** What a shard has refused to declare, delete or change. */
 export function refusedError(refusal: Refusal): ApiError {
   const { code, reason, text } = refusal
-  if (reason === 'diskFull') return new ApiError(503, 'service_unavailable', explanationOf(refusal))
+  if (reason === 'diskFull' || reason === 'unavailable')
+    return new ApiError(503, 'service_unavailable', explanationOf(refusal))
   if (reason === 'noVhost' || code === ReplyCode.NOT_FOUND) {
     return new ApiError(404, 'not_found', explanationOf(refusal))
   }

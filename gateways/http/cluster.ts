@@ -1,11 +1,18 @@
-// The nodes of a cluster, for the API and for metrics. The leader answers all requests, whichever node a
-// client has connected to.
+// The nodes of a cluster, for the API and for metrics. The leader of the registry answers all requests, whichever
+// node a client has connected to.
 
 import type { IncomingMessage } from 'node:http'
 import type { ClientOrigin, ClusterMember } from '../../shared/cluster.ts'
 import { lowFollowers } from '../../shared/cluster.ts'
+import { shardGroups } from '../../shared/config/cluster-settings.ts'
+import type { Config } from '../../shared/config/schema.ts'
+import { groupOfShard, registryGroup } from '../../shared/placement.ts'
 import type { HttpHost } from '../host/http-app.ts'
 import { nodeName } from './node-name.ts'
+
+interface OnShard {
+  readonly shard: number
+}
 
 /** The node that a request was sent to; undefined on a single node. */
 export function askedMember(host: HttpHost, request: IncomingMessage): ClusterMember | undefined {
@@ -13,25 +20,41 @@ export function askedMember(host: HttpHost, request: IncomingMessage): ClusterMe
   return host.members.find(({ name }) => name === clusterNode)
 }
 
-/** All nodes with their roles. A single node is its own leader. */
-export function rolesOf({ members }: HttpHost): readonly Pick<ClusterMember, 'name' | 'role'>[] {
-  return members.length > 0 ? members : [{ name: nodeName, role: 'leader' }]
+/** The node that leads a queue's shard; undefined during a takeover. A single node is its own leader. */
+export function leaderOf({ members, settings }: HttpHost, { shard }: OnShard): string | undefined {
+  const group = groupOfShard(shard, shardGroups(settings as Config))
+  return group === registryGroup
+    ? nodeName
+    : members.find(({ groups }) => groups?.includes(group))?.name
+}
+
+/** All nodes with their roles for a queue. */
+export function rolesOf(host: HttpHost, queue: OnShard): Pick<ClusterMember, 'name' | 'role'>[] {
+  const leader = leaderOf(host, queue)
+  const nodes = host.members.length > 0 ? host.members : [{ name: nodeName, role: 'leader' }]
+  return nodes.map(({ name, role }) => ({
+    name,
+    role: role === 'down' ? role : name === leader ? 'leader' : 'follower',
+  }))
 }
 
 /** Where a quorum queue or a stream is. */
-export function replicasOf(host: HttpHost): {
-  leader: string
-  members: string[]
-  online: string[]
-} {
-  const nodes = rolesOf(host)
+export function replicasOf(
+  host: HttpHost,
+  queue: OnShard,
+): { leader: string | null; members: string[]; online: string[] } {
+  const nodes = rolesOf(host, queue)
   const online = nodes.filter(({ role }) => role !== 'down').map(({ name }) => name)
-  return { leader: nodeName, members: nodes.map(({ name }) => name), online }
+  return { leader: leaderOf(host, queue) ?? null, members: nodes.map(({ name }) => name), online }
 }
 
 /** The nodes that cause an alarm which is in effect. */
 export function nodesWithAlarm({ members }: HttpHost, resource: string): string[] {
-  const followers = resource === 'disk' ? lowFollowers(members) : []
+  if (resource !== 'disk') {
+    const high = members.filter(({ isMemoryHigh }) => isMemoryHigh).map(({ name }) => name)
+    return high.length > 0 ? high : [nodeName]
+  }
+  const followers = lowFollowers(members)
   const isOwn = members.some(({ name, isDiskLow }) => name === nodeName && isDiskLow)
   return isOwn || followers.length === 0 ? [nodeName, ...followers] : followers
 }
@@ -52,6 +75,7 @@ export function memberJson(member: ClusterMember): Record<string, unknown> {
     being_drained: drained,
     partitions: [],
     cluster_role: role,
+    cluster_groups: member.groups,
     cluster_problem: problem,
     replication_lag: lag,
     cluster_resizing: member.isResizing,

@@ -11,20 +11,30 @@ const nodeArgument = { name: 'node', about: 'its name, as `cluster status` shows
 export const memberVerbs: readonly Verb[] = [
   {
     name: 'cluster status',
-    about: 'show which node leads, and how the others are',
+    about: 'show which nodes lead, and how the others are',
     run: async ({ api }) => {
       const nodes = await api.list('/nodes')
       const waiting = nodes.flatMap((node) => node['cluster_waiting_nodes'] ?? [])
       const members = nodes.map((node) => ({
         name: node['name'],
         role: node['cluster_role'] ?? 'single node',
+        groups: groupsOf(node).join(','),
         drained: node['being_drained'],
         lag: node['replication_lag'],
         pid: node['os_pid'],
         problem: node['cluster_problem'],
       }))
+      const hasGroups = nodes.some((node) => groupsOf(node).some((group) => group > 0))
       return {
-        columns: ['name', 'role', 'drained', 'lag', 'pid', 'problem'],
+        columns: [
+          'name',
+          'role',
+          ...(hasGroups ? ['groups'] : []),
+          'drained',
+          'lag',
+          'pid',
+          'problem',
+        ],
         rows: [...members, ...waiting.map((name) => ({ name, role: 'waits to join' }))],
       }
     },
@@ -57,11 +67,22 @@ export const memberVerbs: readonly Verb[] = [
   ),
   {
     name: 'cluster rebalance',
-    about: 'move the lead of all queues to a node, which loses what is not durable',
-    arguments: [nodeArgument],
-    run: async (call, node = '') => {
+    about:
+      'spread the leaders over the nodes, or move all to one; queues that move lose what is not durable',
+    arguments: [{ ...nodeArgument, optional: true }],
+    run: async (call, node) => {
+      if (node === undefined) {
+        await call.api.post('/rebalance/queues')
+        if ((await call.api.list('/nodes')).length === 1) return 'A single node leads all queues'
+        await awaitNodes(call, 'the leaders are not spread', isSpread)
+        return 'The leaders are spread over the nodes that are in sync'
+      }
       await call.api.put(path`/nodes/${node}/leadership`)
-      await awaitNode(call, node, (found) => found?.['cluster_role'] === 'leader')
+      await awaitNodes(call, `node ${node} is not done`, (nodes) =>
+        nodes.every((each) =>
+          each['name'] === node ? !each['cluster_problem'] : groupsOf(each).length === 0,
+        ),
+      )
       return `Node ${node} is the leader`
     },
   },
@@ -74,7 +95,10 @@ export const memberVerbs: readonly Verb[] = [
       await awaitNode(
         call,
         node,
-        (found) => found?.['being_drained'] === true && found['cluster_role'] !== 'leader',
+        (found) =>
+          found?.['being_drained'] === true &&
+          found['cluster_role'] !== 'leader' &&
+          groupsOf(found).length === 0,
       )
       return `Node ${node} is drained`
     },
@@ -91,22 +115,44 @@ export const memberVerbs: readonly Verb[] = [
   },
 ]
 
-async function awaitNode(
-  { api, timeoutMs }: Call,
+function groupsOf(node: Item): readonly number[] {
+  return (node['cluster_groups'] as readonly number[] | undefined) ?? []
+}
+
+/** No node is in sync while a group is between two leaders. */
+function isSpread(nodes: readonly Item[]): boolean {
+  const fit = nodes.filter((node) => !node['cluster_problem'] && !node['being_drained'])
+  const counts = fit.map((node) => groupsOf(node).length)
+  return fit.length > 0 && Math.max(...counts) - Math.min(...counts) < 2
+}
+
+function awaitNode(
+  call: Call,
   name: string,
   isDone: (node: Item | undefined, isResizing: boolean) => boolean,
+): Promise<void> {
+  return awaitNodes(call, `node ${name} is not done`, (nodes) =>
+    isDone(
+      nodes.find((each) => each['name'] === name),
+      nodes.some((each) => each['cluster_resizing'] === true),
+    ),
+  )
+}
+
+async function awaitNodes(
+  { api, timeoutMs }: Call,
+  failure: string,
+  isDone: (nodes: readonly Item[]) => boolean,
 ): Promise<void> {
   const deadline = performance.now() + timeoutMs
   while (performance.now() < deadline) {
     // A request may fail while the lead moves.
     const nodes = await api.list('/nodes').catch(() => [])
-    const node = nodes.find((each) => each['name'] === name)
-    const leader = nodes.find((each) => each['cluster_role'] === 'leader')
-    if (leader !== undefined && isDone(node, leader['cluster_resizing'] === true)) return
+    if (nodes.some((each) => each['cluster_role'] === 'leader') && isDone(nodes)) return
     await delay(100)
   }
   throw new CliError(
-    `node ${name} is not done within the timeout, but goes on: see \`warren cluster status\``,
+    `${failure} within the timeout, but the work goes on: see \`warren cluster status\``,
     exitCodes.failed,
   )
 }

@@ -24,8 +24,7 @@ const instead: Readonly<Record<string, string>> = {
   shrink: everywhere,
   add_member: everywhere,
   delete_member: everywhere,
-  transfer_leadership:
-    'one node leads all queues, and `warren cluster rebalance NODE` moves the lead',
+  transfer_leadership: 'queues are led in groups, whose leaders `warren cluster rebalance` moves',
   set_vm_memory_high_watermark: setting('vm_memory_high_watermark.relative'),
   set_disk_free_limit: setting('disk_free_limit.absolute'),
   set_log_level: setting('log.console.level'),

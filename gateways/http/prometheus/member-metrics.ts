@@ -16,6 +16,7 @@ function gauge(name: string, help: string, read: MemberMetric['read']): MemberMe
 export const memberMetrics: readonly MemberMetric[] = [
   gauge('up', 'Whether the leader hears the node', ({ role }) => role !== 'down'),
   gauge('leader', 'Whether the node is the leader', ({ role }) => role === 'leader'),
+  gauge('groups', 'Groups of shards that the node leads', ({ groups }) => groups?.length),
   gauge('in_sync', 'Whether the node could take over', ({ problem }) => problem === undefined),
   gauge('lag_blocks', 'Blocks of the replication log that the node lacks', ({ lag }) => lag),
 ]

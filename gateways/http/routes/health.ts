@@ -3,11 +3,12 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { Alarm, NodeWord } from '../../../shared/bus/link.ts'
 import { serverCertificateFiles } from '../../../shared/certificates.ts'
+import { compilePattern } from '../../../shared/topology/name-matcher.ts'
 import type { Access } from '../access.ts'
 import type { Api } from '../api.ts'
 import { paramsOf } from '../api.ts'
 import { badRequest, notFound } from '../api-error.ts'
-import { askedMember, isQuorumCritical, nodesWithAlarm } from '../cluster.ts'
+import { askedMember, isQuorumCritical, leaderOf, nodesWithAlarm } from '../cluster.ts'
 import { expiriesBefore, periodMs } from '../health/certificates.ts'
 import { protocolOf } from '../health/protocol-names.ts'
 import type { Json } from '../lists/list.ts'
@@ -23,6 +24,7 @@ interface Finding {
 type Check = (api: Api, request: FastifyRequest) => Finding | Promise<Finding>
 
 const fine: Finding = {}
+const namedQueuesMax = 100
 
 export function addHealthRoutes(server: FastifyInstance, api: Api): void {
   for (const [path, check] of Object.entries(checks)) {
@@ -62,12 +64,12 @@ const checks: Readonly<Record<string, Check>> = {
   'certificate-expiration/:within/:unit': checkCertificates,
   'port-listener/:port': checkPort,
   'protocol-listener/:protocols': checkProtocols,
-  // A vhost is there as long as its node runs, and every queue has its one leader there.
+  // A vhost is there as long as its node runs.
   'virtual-hosts': () => fine,
-  'quorum-queues-without-elected-leaders/all-vhosts': () => fine,
-  'quorum-queues-without-elected-leaders/all-vhosts/pattern/:pattern': () => fine,
-  'quorum-queues-without-elected-leaders/vhost/:vhost': () => fine,
-  'quorum-queues-without-elected-leaders/vhost/:vhost/pattern/:pattern': () => fine,
+  'quorum-queues-without-elected-leaders/all-vhosts': checkLeaders,
+  'quorum-queues-without-elected-leaders/all-vhosts/pattern/:pattern': checkLeaders,
+  'quorum-queues-without-elected-leaders/vhost/:vhost': checkLeaders,
+  'quorum-queues-without-elected-leaders/vhost/:vhost/pattern/:pattern': checkLeaders,
   'node-is-quorum-critical': checkQuorum,
   'metadata-store/initialized': () => fine,
   'metadata-store/initialized/with-data': ({ topology }) =>
@@ -175,6 +177,20 @@ function checkQuorum({ host }: Api, { raw }: FastifyRequest): Finding {
   if (member === undefined) return { facts: { reason: 'single node cluster' } }
   if (!isQuorumCritical(host, member)) return fine
   return { wrong: `the cluster would lose its majority if node ${member.name} stopped` }
+}
+
+/** During a takeover, the queues of one group of shards have no leader. Only a few are named, since there may be many. */
+function checkLeaders({ host, topology }: Api, request: FastifyRequest): Finding {
+  const { vhost, pattern = '' } = paramsOf(request)
+  const matcher = compilePattern(pattern)
+  if ('problem' in matcher) throw badRequest(matcher.problem)
+  const queues = [...topology.queuesById.values()]
+    .filter((queue) => queue.type === 'quorum' && leaderOf(host, queue) === undefined)
+    .filter((queue) => queue.vhost.name === (vhost ?? queue.vhost.name) && matcher.test(queue.name))
+    .map(({ name, type, vhost }) => ({ name, virtual_host: vhost.name, type }))
+  if (queues.length === 0) return fine
+  const facts = { queues: queues.slice(0, namedQueuesMax) }
+  return { wrong: 'Detected quorum queues without an elected leader', facts }
 }
 
 function checkService({ host }: Api, { raw }: FastifyRequest): Finding {

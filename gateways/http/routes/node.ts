@@ -59,8 +59,10 @@ export function addNodeRoutes(server: FastifyInstance, api: Api): void {
     })
   }
 
-  // All queues are led by one node, so none has to move.
-  server.post('/api/rebalance/queues', administrator, (_request, reply) => answerDone(reply))
+  server.post('/api/rebalance/queues', administrator, (_request, reply) => {
+    if (api.host.members.length > 0) act(api, 'spread', '')
+    return answerDone(reply)
+  })
 }
 
 function act({ host }: Api, action: NodeAction, node: string): void {

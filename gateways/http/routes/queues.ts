@@ -10,7 +10,7 @@ import { tableFromJson, tableToJson } from '../arguments.ts'
 import { bindingsTo, inBindingOrder, listOfBindings } from '../bindings/binding-list.ts'
 import { booleanOf, requireFields, shortTextOf } from '../body-fields.ts'
 import { consumerDetails } from '../clients/consumers.ts'
-import { replicasOf, rolesOf } from '../cluster.ts'
+import { leaderOf, replicasOf, rolesOf } from '../cluster.ts'
 import type { Json } from '../lists/list.ts'
 import { objectFor } from '../lists/object.ts'
 import { nodeName } from '../node-name.ts'
@@ -67,8 +67,9 @@ export function addQueueRoutes(server: FastifyInstance, api: Api): void {
   })
 
   server.get('/api/queues/quorum/:vhost/:queue/status', management, (request, reply) => {
-    const { type } = queueOf(api, request)
-    if (type === 'quorum') return reply.send(memberStatus(api))
+    const queue = queueOf(api, request)
+    const { type } = queue
+    if (type === 'quorum') return reply.send(memberStatus(api, queue))
     const reason = type === 'classic' ? 'classic_queue_not_supported' : 'not_quorum_queue'
     return reply.code(503).send({ status: 'failed', reason })
   })
@@ -85,8 +86,8 @@ export function addQueueRoutes(server: FastifyInstance, api: Api): void {
 }
 
 /** The status of the members of a quorum queue. RabbitMQ says `noproc` of one that is down. */
-function memberStatus({ host }: Api): object[] {
-  return rolesOf(host).map(({ name, role }) => ({
+function memberStatus({ host }: Api, queue: QueueRecord): object[] {
+  return rolesOf(host, queue).map(({ name, role }) => ({
     'Node Name': name,
     'Raft State': role === 'down' ? 'noproc' : role,
     Membership: 'voter',
@@ -173,8 +174,8 @@ function renderQueue(api: Api, queue: QueueRecord, spans: Spans = {}): Json {
     policy: policy?.name,
     operator_policy: operatorPolicy?.name,
     effective_policy_definition: effectiveDefinition(queue),
-    node: nodeName,
-    ...(type === 'classic' ? undefined : replicasOf(api.host)),
+    node: leaderOf(api.host, queue) ?? nodeName,
+    ...(type === 'classic' ? undefined : replicasOf(api.host, queue)),
     ...api.statistics.ofQueue(queue, spans),
   }
 }

@@ -91,7 +91,7 @@ export const node: Chapter = {
     },
     'PUT /nodes/:node/drain': does('Closes the clients of a cluster node, and moves the lead away'),
     'DELETE /nodes/:node/drain': does('Lets a drained node take clients again'),
-    'PUT /nodes/:node/leadership': does('Moves the lead of the cluster to a node'),
+    'PUT /nodes/:node/leadership': does('Moves the lead of all queues to a node'),
     'PUT /nodes/:node/membership': does('Adds a node that waits to join to the cluster'),
     'DELETE /nodes/:node/membership': does('Removes a node from the cluster'),
     'GET /cluster-name': {
@@ -115,7 +115,9 @@ export const node: Chapter = {
     },
     'DELETE /reset': does('Forgets the rates of all counters'),
     'DELETE /reset/:node': does('Forgets the rates of all counters'),
-    'POST /rebalance/queues': does('Does nothing: one node leads all queues'),
+    'POST /rebalance/queues': does(
+      'Spreads the leaders of the groups of shards evenly over the nodes',
+    ),
     'GET /events': {
       summary: 'Tells what happens, as it happens',
       query: {

@@ -14,6 +14,7 @@ interface Member {
   readonly running: boolean
   readonly being_drained: boolean
   readonly cluster_role: string
+  readonly cluster_groups?: readonly number[]
   readonly cluster_problem?: string
   readonly product_version?: string
   readonly mem_used?: number
@@ -53,9 +54,11 @@ export function ClusterSection(): VNode | null {
 function State({ node }: { readonly node: Member }): VNode {
   const note = node.cluster_problem ?? (node.being_drained ? 'drained' : undefined)
   const tone = note === undefined ? 'good' : 'warning'
+  const groups = node.cluster_groups ?? []
+  const leads = groups.some((group) => group > 0) && `leads shard group ${groups.join(', ')}`
   return (
     <>
-      <Badge tone={node.running ? tone : 'bad'}>{node.cluster_role}</Badge> {note}
+      <Badge tone={node.running ? tone : 'bad'}>{node.cluster_role}</Badge> {note ?? leads}
     </>
   )
 }
