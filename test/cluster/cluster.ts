@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { natsFolder } from '../../core/cluster-node/cluster-directory.ts'
 import { checkNatsServer, signalNatsServer } from '../../core/feed/nats-server.ts'
-import { accepts, freePort } from '../support/broker.ts'
+import { accepts, freePort, leadersSetting } from '../support/broker.ts'
 import { amqpOnly } from '../support/listeners.ts'
 import { main as builtMain } from '../support/run-warren.ts'
 import { eventually, pause } from '../support/wait.ts'
@@ -56,6 +56,7 @@ export interface ClusterOptions {
 interface NodeJson {
   readonly name: string
   readonly cluster_problem?: string
+  readonly cluster_groups: readonly number[]
   readonly being_drained: boolean
 }
 
@@ -171,6 +172,7 @@ export class TestCluster {
         ...Object.entries(listenerKeys).map(
           ([name, key]) => `${key}.local=${node.host}:${node.ports[name as 'amqp']}`,
         ),
+        ...leadersSetting,
         ...settings,
       ]
       const start = [process.execPath, main, 'start', '--data-dir', node.dataDir]
@@ -206,6 +208,33 @@ export class TestCluster {
       const sorted = fit.flatMap(({ name }) => nodes.filter((node) => node.name === name))
       const isWhole = sorted.length === nodes.length && sorted[0]?.name === seen[0].name
       return isWhole ? (sorted as [TestNode, TestNode, TestNode]) : undefined
+    })
+  }
+
+  /** Has each node lead as many groups of shards as the others, and returns them as `healthy` does. */
+  async spreadLeaders(): Promise<[TestNode, TestNode, TestNode]> {
+    await this.until('the leaders are spread', async () => {
+      const [first] = await this.healthy()
+      const counts = [...(await this.leaders()).values()].map((groups) => groups.length)
+      if (Math.max(...counts) - Math.min(...counts) < 2) return true
+      await first.api('/rebalance/queues', 'POST').catch(() => {})
+      return false
+    })
+    return this.healthy()
+  }
+
+  /** The groups of shards that each node leads. */
+  leaders(): Promise<Map<TestNode, readonly number[]>> {
+    return this.until('the nodes are listed', async () => {
+      const answer = await this.nodes
+        .find(({ isRunning }) => isRunning)
+        ?.api('/nodes')
+        .catch(() => undefined)
+      const seen: unknown = await answer?.json().catch(() => undefined)
+      if (!Array.isArray(seen)) return undefined
+      const groupsOf = (node: TestNode) =>
+        (seen as NodeJson[]).find(({ name }) => name === node.name)?.cluster_groups
+      return new Map(this.nodes.map((node) => [node, groupsOf(node) ?? []]))
     })
   }
 

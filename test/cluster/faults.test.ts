@@ -4,6 +4,7 @@ import { cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { expect, onTestFinished, test } from 'vitest'
 import { Random } from '../sim/random.ts'
+import { leadersSetting } from '../support/broker.ts'
 import type { TestNode } from './cluster.ts'
 import { TestCluster } from './cluster.ts'
 import { machineFaults, processFaults } from './faults.ts'
@@ -42,7 +43,11 @@ test.skipIf(count === 0)('nothing that was confirmed is lost', { timeout: 0 }, a
   // With so short a feed, a node that was away often needs a snapshot.
   await cluster.plan({
     machines,
-    settings: ['shards=2', 'loopback_users=none', 'cluster.feed_max=8MiB'],
+    settings: [
+      `shards=${process.env['CLUSTER_SHARDS'] ?? 2}`,
+      'loopback_users=none',
+      'cluster.feed_max=8MiB',
+    ],
   })
   if (machines) for (const node of cluster.nodes) createDisk(node)
   for (const node of cluster.nodes) node.shiftClock(0)
@@ -53,7 +58,8 @@ test.skipIf(count === 0)('nothing that was confirmed is lost', { timeout: 0 }, a
     await load.start()
     let nodes = await cluster.healthy()
     do {
-      const index = random.chance(0.7) ? 0 : random.between(1, 2)
+      // With several leaders, the other nodes lead shards too.
+      const index = random.chance(leadersSetting.length > 0 ? 0.4 : 0.7) ? 0 : random.between(1, 2)
       const name = random.pick(names) as string
       const role = index === 0 ? 'leader' : 'follower'
       console.log(
@@ -69,6 +75,7 @@ test.skipIf(count === 0)('nothing that was confirmed is lost', { timeout: 0 }, a
       })
       await load.flows(nodes)
       nodes = await cluster.healthy()
+      if (leadersSetting.length > 0 && random.chance(0.7)) nodes = await cluster.spreadLeaders()
       // If this process was suspended or starved, so were the nodes.
       const [took, heldUp] = [performance.now() - since, delays.max / 1e6].map(Math.round)
       console.log(

@@ -12,12 +12,15 @@ import { connectAmqp } from './publishers.ts'
 
 const oldMain = process.env['CLUSTER_OLD_MAIN']
 
-async function startCluster(main?: string): Promise<{ cluster: TestCluster; load: Load }> {
+async function startCluster(
+  main?: string,
+  ...more: string[]
+): Promise<{ cluster: TestCluster; load: Load }> {
   const cluster = new TestCluster()
   const load = new Load(cluster, 300)
   onTestFailed(() => console.log(cluster.logs().slice(-80).join('\n')))
   onTestFinished(() => load.stop().then(() => cluster.remove()))
-  await cluster.plan({ main, settings: ['cluster.failure_timeout=5s'] })
+  await cluster.plan({ main, settings: ['cluster.failure_timeout=5s', ...more] })
   await cluster.start()
   return { cluster, load }
 }
@@ -179,6 +182,55 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
     await channel.waitForConfirms()
   })
 
+  test('see all publishers blocked by the memory of one of several leaders, until its queue is purged', async () => {
+    const limit = 'vm_memory_high_watermark.absolute=900MB'
+    const { cluster } = await startCluster(undefined, 'cluster.leaders=3', limit)
+    const [first] = await cluster.spreadLeaders()
+    const life = new AbortController()
+    onTestFinished(() => life.abort())
+    const connection = await connectAmqp(first.url, life)
+    const channel = await connection.createConfirmChannel()
+    const fieldOf = async (path: string, field: string) =>
+      ((await (await first.api(path)).json()) as Record<string, unknown>)[field]
+    let [queue, node] = ['', first.name]
+    while (node === first.name) {
+      queue += 'q'
+      await channel.assertQueue(queue)
+      node = String(await fieldOf(`/queues/%2F/${queue}`, 'node'))
+    }
+    const blocked = once(connection, 'blocked')
+    // Its group has a third of the watermark.
+    for (let i = 0; i < 450; i++) channel.sendToQueue(queue, Buffer.alloc(1e6))
+    expect(await blocked).toEqual(['low on memory'])
+    const alarms = await cluster.until('the API shows the alarm', () =>
+      fieldOf('/health/checks/alarms', 'alarms'),
+    )
+    expect(alarms).toContainEqual({ node, resource: 'memory' })
+    await first.api(`/queues/%2F/${queue}/contents`, 'DELETE')
+    await channel.waitForConfirms()
+  })
+
+  test('back up a running cluster with three leaders, and restore it with two', async () => {
+    const { cluster, load } = await startCluster(undefined, 'cluster.leaders=3')
+    const [first] = await cluster.spreadLeaders()
+    await load.start([first])
+    await load.stop()
+    const backup = `${cluster.folder}/backup`
+    const backUp = async () => (await runWarren(['backup', backup, '-d', first.dataDir])).err
+    expect(await backUp()).toContain('does not lead all shards')
+    const rebalance = ['cluster', 'rebalance', first.name, '--port', `${first.ports.http}`]
+    await cluster.until('it leads all', async () => (await runWarren(rebalance)).err === '')
+    expect(await backUp()).toBe('')
+    await Promise.all(cluster.nodes.map((node) => node.killMachine()))
+    for (const node of cluster.nodes) node.command = [...node.command, '--set', 'cluster.leaders=2']
+    first.start()
+    await cluster.until('it refuses', () => first.output.includes('with cluster.leaders = 3'))
+    for (const { dataDir } of cluster.nodes) rmSync(dataDir, { recursive: true })
+    expect((await runWarren(['restore', backup, ...first.command.slice(3)])).err).toBe('')
+    await cluster.start()
+    expect(await load.check()).toEqual([])
+  })
+
   test.each([1, 3])('rebuild a cluster from its last node, restored on %i nodes', async (count) => {
     const { cluster, load } = await startCluster()
     const [leader] = await cluster.healthy()
@@ -204,7 +256,7 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
     first.start()
     expect(await load.check()).toEqual([])
     expect(cluster.logs().filter((line) => line.includes('copies the data'))).toHaveLength(
-      3 - count,
+      (3 - count) * Number(process.env['CLUSTER_LEADERS'] ?? 1),
     )
   })
 })

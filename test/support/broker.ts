@@ -110,6 +110,11 @@ export function startWarren(options: StartOptions = {}): Promise<Broker> {
 /** Set by `npm run test:cluster`: each broker is a cluster, whose clients connect to a follower. */
 export const throughCluster: boolean = process.env['WARREN_TEST_CLUSTER'] !== undefined
 
+/** With CLUSTER_LEADERS=3, each cluster of a test has so many groups of shards. */
+export const leadersSetting: readonly string[] = process.env['CLUSTER_LEADERS']
+  ? [`cluster.leaders=${process.env['CLUSTER_LEADERS']}`]
+  : []
+
 async function startFollower(options: StartOptions): Promise<Broker> {
   const folder = options.dataDir ?? (await mkdtemp(join(tmpdir(), 'warren-test-')))
   // A cluster that is started again needs the same addresses.
@@ -120,6 +125,7 @@ async function startFollower(options: StartOptions): Promise<Broker> {
     `cluster.secret=secret of ${folder}`,
     `cluster.nats_server=${process.env['NATS_SERVER'] ?? 'nats-server'}`,
     'cluster.failure_timeout=10s',
+    ...leadersSetting,
     ...(options.settings ?? []),
   ]
   const { signalNatsServer } = await import('../../core/feed/nats-server.ts')

@@ -1,0 +1,156 @@
+// A real cluster in which each node leads a third of the shards. With CLUSTER_LEADERS=3, the long forms have that too.
+
+import type { ConfirmChannel } from 'amqplib'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { placeQueue } from '../../shared/placement.ts'
+import { runWarren } from '../support/run-warren.ts'
+import type { TestNode } from './cluster.ts'
+import { CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
+import { Load } from './load.ts'
+import { connectAmqp } from './publishers.ts'
+import { connectSurvivors } from './survivors.ts'
+
+const timeout = 2 * CLUSTER_PATIENCE_MS
+const groups = [0, 1, 2]
+
+/** A name that begins with `prefix`, for a queue in that group. Each group has one shard. */
+function nameIn(group: number, prefix: string): string {
+  for (let number = 0; ; number++)
+    if (placeQueue('/', `${prefix}-${number}`, groups.length) === group)
+      return `${prefix}-${number}`
+}
+
+async function openChannel({ url }: TestNode): Promise<ConfirmChannel> {
+  const life = new AbortController()
+  onTestFinished(() => life.abort())
+  return (await connectAmqp(url, life)).createConfirmChannel()
+}
+
+/** Declares a quorum queue in each group, and an exchange called `name` that leads to all of them. */
+async function declareSpread(channel: ConfirmChannel, name: string): Promise<string[]> {
+  const queues = groups.map((group) => nameIn(group, name))
+  await channel.assertExchange(name, 'fanout')
+  for (const queue of queues) {
+    await channel.assertQueue(queue, { arguments: { 'x-queue-type': 'quorum' } })
+    await channel.bindQueue(queue, name, '')
+  }
+  return queues
+}
+
+describe.skipIf(!hasNatsServer())('a cluster with three leaders', { timeout }, () => {
+  let cluster: TestCluster
+  beforeAll(async () => {
+    cluster = new TestCluster()
+    await cluster.plan({
+      settings: ['cluster.leaders=3', 'shards=3', 'cluster.failure_timeout=5s'],
+    })
+    await cluster.start()
+  }, timeout)
+  afterAll(() => cluster.remove())
+
+  /** The leaders by group. */
+  async function spread(): Promise<[TestNode, TestNode, TestNode]> {
+    await cluster.spreadLeaders()
+    const leads = [...(await cluster.leaders())]
+    const sorted = leads.sort(([, a], [, b]) => (a[0] as number) - (b[0] as number))
+    return sorted.map(([node]) => node) as [TestNode, TestNode, TestNode]
+  }
+
+  async function queueJson(node: TestNode, queue: string): Promise<unknown> {
+    return (await node.api(`/queues/%2F/${queue}`)).json()
+  }
+
+  test('shows each queue with its leader, and with the messages that were just confirmed', async () => {
+    const leaders = await spread()
+    const channel = await openChannel(leaders[1])
+    const queues = await declareSpread(channel, 'shown')
+    channel.publish('shown', '', Buffer.alloc(300_000))
+    await channel.waitForConfirms()
+    for (const [group, queue] of queues.entries()) {
+      const { name } = leaders[group] as TestNode
+      // On a busy machine, the API does not wait for the counters of another node.
+      await expect
+        .poll(() => queueJson(leaders[2], queue), { timeout: CLUSTER_PATIENCE_MS })
+        .toMatchObject({ node: name, leader: name, messages: 1, message_bytes: 300_000 })
+    }
+    const { out } = await runWarren(['cluster', 'status', '--port', `${leaders[0].ports.http}`])
+    expect(out).toContain(`${leaders[2].name}\tfollower\t2\t`)
+  })
+
+  test('puts the queues that it names on the node of their client', async () => {
+    for (const node of await spread()) {
+      const channel = await openChannel(node)
+      for (let i = 0; i < 3; i++) {
+        const { queue } = await channel.assertQueue('', { exclusive: true })
+        expect(await queueJson(node, queue)).toMatchObject({ node: node.name })
+      }
+    }
+  })
+
+  test.each([2, 0])(
+    'loses nothing when the leader of group %i is killed, and the queues of the others notice nothing',
+    async (group) => {
+      const leaders = await spread()
+      const victim = leaders[group] as TestNode
+      const entrance = leaders[1]
+      const load = new Load(cluster, 200)
+      onTestFinished(() => load.stop())
+      if (group !== 0) await load.start([entrance])
+      const channel = await openChannel(entrance)
+      const name = `killed-${group}`
+      const queues = await declareSpread(channel, name)
+      const got = queues.map((): string[] => [])
+      for (const [index, queue] of queues.entries()) {
+        await channel.consume(queue, (message) =>
+          got[index]?.push(`${message?.content}${message?.fields.redelivered ? ' again' : ''}`),
+        )
+      }
+      channel.publish(name, '', Buffer.from('before'))
+      await channel.waitForConfirms()
+      const checkSurvivors = await connectSurvivors(cluster, entrance)
+
+      await victim.end('SIGKILL')
+      channel.publish(name, '', Buffer.from('after'))
+      await channel.waitForConfirms()
+      await cluster.until('all have it', () => got.every((some) => some.includes('after')))
+      // What was under way may be in a queue twice.
+      const distinct = got.map((some) =>
+        [...new Set(some)].filter((each) => each !== 'after again'),
+      )
+      expect(distinct).toEqual(
+        groups.map((each) => ['before', ...(each === group ? ['before again'] : []), 'after']),
+      )
+      await checkSurvivors()
+      victim.start()
+      if (group === 0) return
+      await load.flows([entrance])
+      await load.stop()
+      await entrance.api('/connections/username/guest', 'DELETE')
+      expect(await load.check()).toEqual([])
+    },
+  )
+
+  test('gives a group back to a node that has returned, and doubles no message in doing so', async () => {
+    const [registry] = await cluster.healthy()
+    const channel = await openChannel(registry)
+    const queues = await declareSpread(channel, 'moved')
+    const leads = async () => [...(await cluster.leaders()).values()].map(({ length }) => length)
+    expect((await leads()).sort()).toEqual([0, 1, 2])
+    let [sent, isMoving] = [0, true]
+    const publishing = (async () => {
+      while (isMoving) {
+        channel.publish('moved', '', Buffer.from(`${sent++}`))
+        await channel.waitForConfirms()
+      }
+    })()
+    const port = `${registry.ports.http}`
+    // A node that lags at this moment gets no group.
+    await cluster.until('the leaders are spread', async () => {
+      await runWarren(['cluster', 'rebalance', '--port', port])
+      return (await leads()).every((count) => count === 1)
+    })
+    isMoving = false
+    await publishing
+    for (const queue of queues) expect((await channel.checkQueue(queue)).messageCount).toBe(sent)
+  })
+})
