@@ -17,6 +17,8 @@ export type Cluster = {
   readonly nodes: readonly Broker[]
   /** Waits until all is well. A queue that is declared on the first of these nodes is led by it. */
   leaderFirst(): Promise<readonly Broker[]>
+  /** A name for a run whose first queue is led by `node`, if it is declared there. */
+  runOn(node: Broker): Promise<string>
   /** Signals all processes of a node, as if it happened to its machine. */
   signalMachine(node: Broker, signal: NodeJS.Signals): void
   /** Begins or ends the maintenance of a node. */
@@ -79,6 +81,7 @@ export async function startWarrenCluster(more: readonly string[]): Promise<Clust
         (name) => nodes[names.indexOf(name)] as Broker,
       )
     },
+    runOn: (node) => findRun(node, names[nodes.indexOf(node)] as string),
     signalMachine: (node, signal) => {
       process.kill(-(node.pid?.() as number), signal)
       signalNatsServer(natsFolder(folders[nodes.indexOf(node)] as string), signal)
@@ -91,9 +94,39 @@ export async function startWarrenCluster(more: readonly string[]): Promise<Clust
   }
 }
 
-function callApi({ target }: Broker, path: string, method = 'GET'): Promise<Response> {
-  const headers = { authorization: `Basic ${btoa('guest:guest')}` }
-  return fetch(`http://127.0.0.1:${target.managementPort}/api${path}`, { method, headers })
+function callApi(
+  { target }: Broker,
+  path: string,
+  method = 'GET',
+  body?: string,
+): Promise<Response> {
+  const headers = {
+    authorization: `Basic ${btoa('guest:guest')}`,
+    ...(body && { 'content-type': 'application/json' }),
+  }
+  return fetch(`http://127.0.0.1:${target.managementPort}/api${path}`, {
+    method,
+    headers,
+    body: body ?? null,
+  })
+}
+
+let runs = 0
+
+function newRun(): string {
+  return `cluster.${process.pid}.${++runs}`
+}
+
+/** The name of a queue decides which group of shards it is in. If the node leads none, any name is returned. */
+async function findRun(node: Broker, name: string): Promise<string> {
+  for (let tries = 0; ; tries++) {
+    const run = newRun()
+    const path = `/queues/%2F/${run}.q0`
+    await callApi(node, path, 'PUT', '{"durable":true}')
+    const { node: leader } = (await (await callApi(node, path)).json()) as { node?: string }
+    await callApi(node, path, 'DELETE')
+    if (leader === name || tries === 30) return run
+  }
 }
 
 async function untilReady(broker: Broker): Promise<void> {
@@ -101,13 +134,17 @@ async function untilReady(broker: Broker): Promise<void> {
   while (!(await callApi(broker, check).catch(() => undefined))?.ok) await sleep(200)
 }
 
+/** Waits until all nodes are in sync, and lead equally many groups of shards as far as that is possible. */
 async function healthyNames(broker: Broker): Promise<string[]> {
   for (; ; await sleep(200)) {
     const nodes = await callApi(broker, '/nodes')
       .then((answer) => answer.json())
       .catch(() => undefined)
-    if (Array.isArray(nodes) && nodes.every((node) => !node.cluster_problem && !node.being_drained))
-      return nodes.map(({ name }) => name)
+    if (!Array.isArray(nodes) || nodes.some((node) => node.cluster_problem || node.being_drained))
+      continue
+    const counts = nodes.map((node) => node.cluster_groups?.length ?? 0)
+    if (Math.max(...counts) - Math.min(...counts) < 2) return nodes.map(({ name }) => name)
+    await callApi(broker, '/rebalance/queues', 'POST')
   }
 }
 
@@ -120,6 +157,7 @@ export async function startRabbitmqCluster(installation: RabbitmqInstallation): 
   return {
     nodes,
     leaderFirst: async () => nodes,
+    runOn: async () => newRun(),
     signalMachine: (node, signal) => void process.kill(node.pid?.() as number, signal),
   }
 }

@@ -13,21 +13,28 @@ export type Fault = {
   readonly signal?: NodeJS.Signals
   readonly machine?: true
   readonly backlog?: number
+  /** The queue is led by the third node, if that leads any, and is not the one that is hit. */
+  readonly bystander?: true
   /** So many MQTT clients are on the other nodes, and have to stay connected. */
   readonly subscribers?: number
 }
 
 const handOverMsMax = 3000
+/** A cluster that has just recovered moves the leaders of its streams, one of each group in a second. */
+const settleMs = 5000
 
 /** Returns the longest wait for a confirm in milliseconds, with a backlog also for a delivery. The publisher keeps its connection. */
 export async function measureFailover(
   cluster: Cluster,
-  { signal, machine, backlog = 0, subscribers = 0 }: Fault,
+  { signal, machine, bystander, backlog = 0, subscribers = 0 }: Fault,
 ): Promise<number> {
   const [leader, other, third] = (await cluster.leaderFirst()) as [Broker, Broker, Broker]
   const clients = await subscribe([other, third], subscribers)
-  const queue = `failover-${Date.now()}`
-  const declarer = await connect({ hostname: '127.0.0.1', port: leader.target.port })
+  const queue = `${await cluster.runOn(bystander ? third : leader)}.q0`
+  const declarer = await connect({
+    hostname: '127.0.0.1',
+    port: (bystander ? third : leader).target.port,
+  })
   await (await declarer.createChannel()).assertQueue(queue, {
     arguments: { 'x-queue-type': 'quorum' },
   })
@@ -45,8 +52,7 @@ export async function measureFailover(
     [other, third].map((node) => node.megabytes()?.toFixed()).join(' and ')
   const before = megabytes()
   for (let sent = 0; sent < backlog; sent += 5000) await publish(5000)
-  // A cluster that has just recovered moves some leaders.
-  for (const until = performance.now() + 3000; performance.now() < until; await sleep(10))
+  for (const until = performance.now() + settleMs; performance.now() < until; await sleep(10))
     await publish(1)
 
   if (backlog > 0) {
@@ -60,7 +66,7 @@ export async function measureFailover(
   else process.kill(pid, signal)
   let longest = 0
   // A leader that hands over goes on serving until its successor is ready.
-  const until = performance.now() + (signal === undefined ? handOverMsMax : 0)
+  const until = performance.now() + (signal === undefined || bystander ? handOverMsMax : 0)
   const isLeaving = (): boolean =>
     performance.now() < until || (signal === 'SIGTERM' && signalProcess(pid, 0))
   for (let i = 0; i < 50 || isLeaving(); i++, await sleep(10)) {

@@ -2,11 +2,15 @@
  * Three nodes of Warren beside three of RabbitMQ, if it is found (see peers/rabbitmq.ts):
  *
  *   node dist/bench/cluster/main.js [--only PATTERN] [--rounds 3] [--seconds 3] [--warmup 15] [--alone] [--set key=value]
+ *
+ * With `--versus key=value`, a second cluster of Warren with that setting takes the place of RabbitMQ.
  */
 
 import { parseArgs } from 'node:util'
 import type { LoadOptions } from '../load/options.ts'
+import { cpuUsOf } from '../load/process-cpu.ts'
 import type { LoadResult } from '../load/result.ts'
+import type { Broker } from '../peers/broker.ts'
 import { exitOnSignals } from '../peers/broker.ts'
 import { findRabbitmq } from '../peers/rabbitmq.ts'
 import { runLoad } from '../runner/run-load.ts'
@@ -22,16 +26,18 @@ const { values } = parseArgs({
     seconds: { type: 'string', default: '3' },
     warmup: { type: 'string', default: '15' },
     set: { type: 'string', multiple: true, default: [] },
+    versus: { type: 'string' },
     alone: { type: 'boolean', default: false },
   },
 })
 
 /** Unless `options` name another node, the clients are on the one that leads their queue. */
 async function load(cluster: Cluster, options: Partial<LoadOptions>): Promise<LoadResult> {
-  const [leader] = await cluster.leaderFirst()
+  const [leader] = (await cluster.leaderFirst()) as [Broker]
   const shape = { queueType: 'quorum', persistent: true, confirm: 1000, ack: '100', prefetch: 1000 }
   return runLoad({
-    ...leader?.target,
+    ...leader.target,
+    run: options.run ?? (await cluster.runOn(leader)),
     ...shape,
     warmup: 1,
     seconds: Number(values.seconds),
@@ -47,6 +53,26 @@ async function streamOnFollower(cluster: Cluster, consumers: number): Promise<nu
     .deliveredPerS
 }
 
+/** Each node has a publisher and a consumer of one queue, which it leads if it leads any. */
+async function loadAllNodes(cluster: Cluster): Promise<{ perS: number; busiestUs: number }> {
+  const nodes = await cluster.leaderFirst()
+  const runs = await Promise.all(nodes.map((node) => cluster.runOn(node)))
+  const before = nodes.map(processorUs)
+  const results = await Promise.all(
+    nodes.map(({ target }, index) =>
+      load(cluster, { ...target, run: runs[index] as string, size: 1024, warmup: 0 }),
+    ),
+  )
+  const perS = results.reduce((sum, { deliveredPerS }) => sum + deliveredPerS, 0)
+  const used = nodes.map((node, index) => processorUs(node) - (before[index] as number))
+  return { perS, busiestUs: Math.max(...used) / (perS * Number(values.seconds)) }
+}
+
+/** Of a node's main process. For Warren, that is without its gateway and its nats-server. */
+function processorUs(node: Broker): number {
+  return cpuUsOf(node.pid?.() ?? 0) ?? Number.NaN
+}
+
 const transient = { queueType: 'classic', persistent: false, size: 1024 }
 
 const rows: Readonly<Record<string, (cluster: Cluster) => Promise<number>>> = {
@@ -56,6 +82,9 @@ const rows: Readonly<Record<string, (cluster: Cluster) => Promise<number>>> = {
   // nats-server compresses what it replicates.
   'throughput, 1 KiB of random bytes, msg/s': async (cluster) =>
     (await load(cluster, { size: 1024, random: true })).deliveredPerS,
+  'a queue on each node, 1 KiB, msg/s': async (cluster) => (await loadAllNodes(cluster)).perS,
+  'a queue on each node, 1 KiB, µs for a message in the busiest main process': async (cluster) =>
+    (await loadAllNodes(cluster)).busiestUs,
   'single confirm, p50, µs': async (cluster) =>
     (await load(cluster, { size: 1024, confirm: 1 })).confirmUs?.p50 ?? Number.NaN,
   'transient 1 KiB in a classic queue, msg/s': async (cluster) =>
@@ -68,6 +97,8 @@ const rows: Readonly<Record<string, (cluster: Cluster) => Promise<number>>> = {
   'failover, process killed, ms': (cluster) => measureFailover(cluster, { signal: 'SIGKILL' }),
   'failover, machine frozen, ms': (cluster) =>
     measureFailover(cluster, { signal: 'SIGSTOP', machine: true }),
+  'bystander, machine of another leader frozen, ms': (cluster) =>
+    measureFailover(cluster, { signal: 'SIGSTOP', machine: true, bystander: true }),
   'failover, orderly stop, ms': (cluster) => measureFailover(cluster, { signal: 'SIGTERM' }),
   'failover, drained, ms': async (cluster) =>
     cluster.setDrained ? measureFailover(cluster, {}) : Number.NaN,
@@ -83,9 +114,10 @@ const rows: Readonly<Record<string, (cluster: Cluster) => Promise<number>>> = {
 // Each node has handlers that end it with this process.
 process.setMaxListeners(30)
 exitOnSignals()
-const rabbitmq = values.alone ? undefined : findRabbitmq(process.env)
+const rabbitmq = values.alone || values.versus ? undefined : findRabbitmq(process.env)
 const clusters = await Promise.all([
   startWarrenCluster(values.set),
+  ...(values.versus ? [startWarrenCluster([values.versus, 'cluster.port=25872'])] : []),
   ...(rabbitmq ? [startRabbitmqCluster(rabbitmq)] : []),
 ])
 // On two cores, it takes V8 some ten seconds of load to compile the code of all threads of three nodes.
