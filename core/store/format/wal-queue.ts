@@ -20,6 +20,11 @@ export interface StoredRun {
   readonly to: number
   /** Offset of the block to read next. */
   offset: number
+  /**
+   * The parts of a large message that lie before `offset`, while its enqueue op lies behind. They
+   * mean nothing in any other run.
+   */
+  parts: Buffer[]
 }
 
 /**
@@ -56,8 +61,6 @@ export class WalQueue implements QueueLog {
   fetching: boolean
   /** All messages below this position have been read back, as far as they were on disk only. */
   loadedTo: number
-  /** Parts of a large message that were read and wait for its enqueue op. */
-  parts: Buffer[]
   deleted: boolean
   /** Messages below this position may have been delivered at a time when the log did not track that. */
   trackedFrom: number
@@ -72,7 +75,6 @@ export class WalQueue implements QueueLog {
     this.runs = []
     this.fetching = false
     this.loadedTo = 0
-    this.parts = []
     this.deleted = false
     this.trackedFrom = this.base
   }

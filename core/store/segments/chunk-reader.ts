@@ -26,7 +26,7 @@ export class ChunkReader {
   private readonly arena: Arena
   private readonly salt: number
   private readonly keeper: EntryKeeper
-  /** The last piece had bytes that are not a valid block. */
+  /** The last piece had bytes that are not a valid block, or a message that lacks a part. */
   damaged: boolean
   private slab: number
   private at: number
@@ -64,8 +64,10 @@ export class ChunkReader {
       const state = reader.look(next)
       if (state !== 'valid') {
         const found = reader.findValid(next + blockAlign)
-        if (found >= 0 || next === 0) this.damaged = true
-        if (this.damaged) queue.parts = []
+        if (found >= 0 || next === 0) {
+          this.damaged = true
+          run.parts = []
+        }
         if (found < 0) return this.stop(run, next, size, asked)
         reader.look(found)
       }
@@ -91,19 +93,19 @@ export class ChunkReader {
     const { words } = reader
     const end = reader.opsTo()
     // Number of parts of a large message that earlier blocks have brought.
-    let held = queue.parts.length
+    let held = run.parts.length
     for (let w = reader.opsFrom(); w < end; w += (words[w] as number) >>> 8) {
       const type = (words[w] as number) & 255
       if (type === Op.enqueue) {
         if (!this.enqueue(queue, run, reader, w)) {
-          queue.parts.length = held
+          run.parts.length = held
           return 'full'
         }
         held = 0
         if (queue.loadedTo >= run.to) return 'end'
       } else if (type === Op.part) {
         const from = (w + partHeadWords) * 4
-        queue.parts.push(Buffer.from(reader.bytes.subarray(from, from + (words[w + 1] as number))))
+        run.parts.push(Buffer.from(reader.bytes.subarray(from, from + (words[w + 1] as number))))
       } else return 'end'
     }
     return 'more'
@@ -122,26 +124,29 @@ export class ChunkReader {
       if (position < queue.loadedTo || position < run.from || position >= run.to) continue
       if (position < queue.owner.storedFrom() || position >= queue.owner.storedTo()) continue
       if (!queue.alive.has(position)) continue
-      const row = this.keep(queue, reader, w, run.segment.runs.length > 1)
-      if (row === notWhole) continue
+      const row = this.keep(run, reader, w)
+      if (row === notWhole) {
+        this.damaged = true
+        continue
+      }
       if (row < 0) return false
       queue.owner.load(row, position)
       queue.loadedTo = position + 1
     }
-    if (queue.parts.length > 0) queue.parts = []
+    if (run.parts.length > 0) run.parts = []
     return true
   }
 
-  private keep(queue: WalQueue, reader: BlockReader, w: number, shared: boolean): number {
+  private keep(run: StoredRun, reader: BlockReader, w: number): number {
     if (((reader.words[w + 1] as number) & inParts) !== 0) {
-      const source = Buffer.concat(queue.parts)
+      const source = Buffer.concat(run.parts)
       if (source.length !== entryBytes(reader.words, w)) return notWhole
       return this.keeper.keep(reader.words, w, source, 0)
     }
     const at = (w + enqueueHeadWords) * 4
     // If the segment has messages of other queues too, copy the message. Otherwise it would keep a
     // slab in use that is mostly filled with theirs.
-    if (shared) return this.keeper.keep(reader.words, w, reader.bytes, at)
+    if (run.segment.runs.length > 1) return this.keeper.keep(reader.words, w, reader.bytes, at)
     return this.keeper.adopt(reader.words, w, this.slab, this.at + at)
   }
 }

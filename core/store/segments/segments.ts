@@ -139,12 +139,12 @@ export class Segments {
     if (queue === undefined) return
     segment.runs.push({ queue, from, to, offset })
     if (this.sparse.isReplacing()) {
-      this.sparse.replaceRun(queue, { segment, from, to, offset })
+      this.sparse.replaceRun(queue, { segment, from, to, offset, parts: [] })
       return
     }
     const alive = queue.alive.firstAlive(0)
     while (queue.runs[0] !== undefined && queue.runs[0].to <= alive) queue.runs.shift()
-    queue.runs.push({ segment, from, to, offset })
+    queue.runs.push({ segment, from, to, offset, parts: [] })
     this.announced.set(queue, Math.max(to, this.announced.get(queue) ?? 0))
   }
 
@@ -185,7 +185,6 @@ export class Segments {
   /** Lets the next read of the queue begin with its first segment again. */
   rewind(queue: WalQueue): void {
     queue.loadedTo = 0
-    queue.parts = []
     queue.runs.length = 0
     this.collectRuns(queue, queue.runs)
   }
@@ -204,7 +203,7 @@ export class Segments {
   private collectRuns(queue: WalQueue, found: StoredRun[]): void {
     for (const segment of this.segments) {
       for (const { queue: owner, from, to, offset } of segment.runs) {
-        if (owner === queue) found.push({ segment, from, to, offset })
+        if (owner === queue) found.push({ segment, from, to, offset, parts: [] })
       }
     }
   }
@@ -325,9 +324,6 @@ export class Segments {
     }
     this.parts.readSlabs.close(slab)
     if (queue.deleted) return
-    // The segment was rewritten during the read. The next read begins at the start of another one,
-    // so the parts of a message that were collected here are useless.
-    if (queue.runs[0] !== run) queue.parts = []
     if (size === ReadFailure.refused) {
       this.refused.push(queue)
       this.retryAt = performance.now() + retryMs
@@ -337,10 +333,7 @@ export class Segments {
       this.postponed.push(queue)
       return
     }
-    if (outcome === 'end' && queue.runs[0] === run) {
-      queue.runs.shift()
-      queue.parts = []
-    }
+    if (outcome === 'end' && queue.runs[0] === run) queue.runs.shift()
     this.end(queue, this.currentRun(queue) === undefined)
   }
 

@@ -1,5 +1,4 @@
-// What leaves the log and memory: segments, reading back, giving space back; and a model that
-// everything is compared with.
+// What leaves the log and memory: segments, reading back, giving space back.
 
 import assert from 'node:assert/strict'
 import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
@@ -8,7 +7,6 @@ import { afterEach, describe, expect, test } from 'vitest'
 import type { Disk } from '../../../core/store/files/disk.ts'
 import { nodeDisk } from '../../../core/store/files/disk.ts'
 import { asideFolder, segmentFolder } from '../../../core/store/files/layout.ts'
-import { Outcome } from '../../../shared/bus/wire.ts'
 import {
   blockOffsets,
   damage,
@@ -227,6 +225,23 @@ describe('a backlog', () => {
     expect(new StoreBench(folder, [1], small).drain(1)).toEqual(bodies)
   })
 
+  test('loses no large message behind one that was acknowledged and is read in part', () => {
+    const folder = newFolder()
+    const [waiting, acknowledged, next] = ['a', 'b'.repeat(2_000_000), 'c'.repeat(300_000)]
+    const store = new StoreBench(folder, [1], small)
+    // One segment ends with a message that is larger than a read, and the next begins with a large one.
+    publishAll(store, 1, [waiting, acknowledged])
+    publishAll(store, 1, [next])
+    store.get(1)
+    store.keepUnsettled()
+    store.get(1)
+    store.settle()
+    store.commit()
+    const after = new StoreBench(folder, [1], small)
+    expect(after.drain(1).map(({ length }) => length)).toEqual([waiting.length, next.length])
+    expect(after.reports.filter(({ level }) => level !== 'info')).toEqual([])
+  })
+
   test('in many queues is stored once', () => {
     const folder = newFolder()
     const ids = [1, 2, 3, 4, 5, 6, 7, 8]
@@ -356,80 +371,3 @@ describe('a backlog', () => {
     )
   })
 })
-
-describe('any sequence of operations and crashes', () => {
-  const seeds = Number(process.env['WARREN_STORE_SEEDS'] ?? 5)
-  test.each(Array.from({ length: seeds }, (_, i) => i + 1))('seed %i', (seed) => {
-    runModel(seed)
-  })
-})
-
-/** Runs random operations against arrays of bodies. */
-function runModel(seed: number): void {
-  const random = generator(seed)
-  const ids = [1, 2, 3]
-  const folder = newFolder()
-  const options = {
-    queueMemoryBudget: random(2) * 20_000,
-    generationBytes: 4000 + random(60_000),
-    retireWaitMs: random(2) * 20,
-  }
-  let store = new StoreBench(folder, ids, options)
-  let ready = new Map<number, string[]>(ids.map((id) => [id, []]))
-  let taken: { id: number; body: string; order: number }[] = []
-  const order = new Map<string, number>()
-  let count = 0
-  const giveBack = (id: number, body: string): void => {
-    const list = ready.get(id) ?? []
-    list.push(body)
-    list.sort((a, b) => (order.get(a) ?? 0) - (order.get(b) ?? 0))
-  }
-  for (let step = 0; step < 2500; step++) {
-    const what = random(100)
-    const id = ids[random(3)] as number
-    if (what < 50) {
-      const targets = random(4) === 0 ? ids : [id]
-      const body = `${count}-${'x'.repeat(random(200))}`
-      order.set(body, count++)
-      store.publish(targets, body)
-      for (const target of targets) ready.get(target)?.push(body)
-    } else if (what < 80) {
-      const expected = ready.get(id)?.shift()
-      expect(store.get(id), `step ${step}`).toBe(expected)
-      if (expected !== undefined) taken.push({ id, body: expected, order: 0 })
-    } else if (what < 93) {
-      const first = taken.shift()
-      if (first === undefined) continue
-      const requeue = random(4) === 0
-      store.settle(requeue ? Outcome.requeue : Outcome.complete)
-      if (requeue) giveBack(first.id, first.body)
-    } else if (what < 98) store.commit()
-    else if (what === 98 && random(10) === 0) {
-      expect(store.queue(id).purge()).toBe(ready.get(id)?.length)
-      ready.set(id, [])
-    } else if (what === 99 && random(5) === 0) {
-      store.commit()
-      store = new StoreBench(folder, ids, options)
-      for (const { id: from, body } of taken) giveBack(from, body)
-      taken = []
-      for (const each of ids) {
-        expect(store.queue(each).readyCount(), `step ${step}`).toBe(ready.get(each)?.length)
-      }
-    }
-  }
-  store.commit()
-  store = new StoreBench(folder, ids, options)
-  for (const { id, body } of taken) giveBack(id, body)
-  for (const id of ids) expect(store.drain(id)).toEqual(ready.get(id))
-  ready = new Map()
-  expect(store.reports.filter(({ level }) => level === 'error')).toEqual([])
-}
-
-/** Numbers below `limit`, the same for the same seed. */
-function generator(seed: number): (limit: number) => number {
-  let state = seed * 2654435761
-  return (limit) => {
-    state = (Math.imul(state ^ (state >>> 15), 0x2c1b3c6d) + 0x6d2b79f5) | 0
-    return ((state ^ (state >>> 12)) >>> 0) % limit
-  }
-}

@@ -317,7 +317,7 @@ export class StoreBench {
     }
     if (getter.slot === 0) getter.slot = this.state.holders.add(getter)
     this.getters.set(id, getter)
-    for (let tries = 0; tries < 100; tries++) {
+    for (let tries = 0; tries < 1000; tries++) {
       const outcome = queue.get(this.channel, getter, 1, noAck)
       if (outcome === 'empty') return undefined
       if (outcome === 'sent') return this.received()
@@ -330,8 +330,17 @@ export class StoreBench {
 
   /** Settles the oldest message that was taken and not settled yet. */
   settle(outcome: number = Outcome.complete, headers: FieldTable = []): void {
+    this.settleTag(this.channel.unacked.base, outcome, headers)
+  }
+
+  /** The tag of the message that `get` gave last. */
+  lastTag(): number {
+    return this.channel.unacked.next - 1
+  }
+
+  settleTag(tag: number, outcome: number, headers: FieldTable = []): void {
     const { unacked } = this.channel
-    const slot = unacked.slotOf(unacked.base)
+    const slot = unacked.slotOf(tag)
     const holder = this.state.holders.get(unacked.holders[slot] as number) as DeliveryHolder
     let row = unacked.rows[slot] as number
     const position = unacked.positions[slot] as number

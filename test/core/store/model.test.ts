@@ -1,0 +1,219 @@
+// Random operations and crashes of a store, compared with lists of messages.
+// WARREN_STORE_SEEDS says how many seeds are tried, and SIM_SEED which is the first. Try at most 50 in
+// one run, because the garbage collector is slow to free the shared memory of crashed stores.
+
+import assert from 'node:assert/strict'
+import { afterEach, describe, expect, test } from 'vitest'
+import { Outcome } from '../../../shared/bus/wire.ts'
+import type { QueueSettings } from '../../../shared/queue-settings.ts'
+import { Random } from '../../sim/random.ts'
+import type { StoreOptions } from './store-bench.ts'
+import { newFolder, removeFolders, StoreBench } from './store-bench.ts'
+
+afterEach(removeFolders)
+
+const { SIM_SEED = 1, WARREN_STORE_SEEDS = 2 } = process.env
+const seeds = Array.from({ length: Number(WARREN_STORE_SEEDS) }, (_, i) => Number(SIM_SEED) + i)
+const ids = [1, 2, 3]
+/** The clock moves in whole ticks, so the precision of timers does not matter. */
+const tickMs = 60_000
+
+const kinds: Record<string, Partial<QueueSettings>> = {
+  'classic queues': {},
+  'priority queues': { priorityMax: 2 },
+  'quorum queues that dead-letter what expires': {
+    type: 'quorum',
+    messageTtlMs: 2.5 * tickMs,
+    deadLetterExchange: 'dlx',
+    deadLetterStrategy: 'at-least-once',
+    overflow: 'reject-publish',
+  },
+}
+
+describe.each(Object.entries(kinds))('%s', (_, settings) => {
+  test.each(seeds)('keep small messages: seed %i', (seed) => {
+    new Model(new Random(seed), settings, 0).run(2500)
+  })
+
+  // These are stored in several blocks of a segment, and may take several reads.
+  test.each(seeds)('keep large messages: seed %i', (seed) => {
+    new Model(new Random(seed), settings, seed % 2 === 0 ? 0.1 : 0.5).run(600)
+  })
+})
+
+interface Message {
+  readonly number: number
+  readonly size: number
+  readonly priority: number
+  readonly isPersistent: boolean
+  readonly expiresAt: number
+}
+
+interface Delivery {
+  readonly queue: number
+  readonly message: Message
+  readonly tag: number
+}
+
+function bodyOf({ number, size }: Message): string {
+  return `${number}-`.padEnd(size, String(number))
+}
+
+function inOrder(a: Message, b: Message): number {
+  return b.priority - a.priority || a.number - b.number
+}
+
+class Model {
+  private readonly random: Random
+  private readonly settings: Partial<QueueSettings>
+  private readonly largeShare: number
+  private readonly options: StoreOptions
+  private readonly folder = newFolder()
+  private store: StoreBench
+  private published = 0
+  private wall = 1_700_000_000_000
+  private readonly ready = new Map<number, Message[]>(ids.map((id) => [id, []]))
+  private unsettled: Delivery[] = []
+  /** What should have been dead-lettered and what was, as `queue:message`. */
+  private readonly expired = new Set<string>()
+  private readonly deadLettered = new Set<string>()
+
+  constructor(random: Random, settings: Partial<QueueSettings>, largeShare: number) {
+    this.random = random
+    this.settings = settings
+    this.largeShare = largeShare
+    const generationBytes = random.between(4000, 64_000) * (largeShare > 0 ? 64 : 1)
+    this.options = {
+      settings,
+      generationBytes,
+      queueMemoryBudget: random.chance(0.5) ? 0 : generationBytes / 2,
+      // Without memory to spare, segments are read in small pieces.
+      memoryBudget: random.chance(0.5) ? 0 : 1 << 30,
+      retireWaitMs: random.chance(0.5) ? 0 : 20,
+      tracksDeliveries: random.chance(0.5),
+    }
+    this.store = this.open()
+  }
+
+  run(steps: number): void {
+    const { random } = this
+    const queue = (): number => random.pick(ids) as number
+    const rare = this.largeShare > 0 ? 4 : 1
+    const actions: [weight: number, action: () => unknown][] = [
+      [400, () => this.publish(random.chance(0.25) ? ids : [queue()])],
+      [250, () => this.get(queue())],
+      [170, () => this.settle()],
+      [60, () => this.store.commit()],
+      // The answers of the log thread cross what the shard does meanwhile.
+      [30, () => this.store.log.flush()],
+      [40, () => this.store.thread.turn()],
+      [30, () => this.store.log.poll()],
+      [3 * rare, () => this.tick()],
+      [2 * rare, () => this.restart()],
+      [1, () => this.purge(queue())],
+    ]
+    const lots = actions.flatMap(([weight, action]) => Array<() => unknown>(weight).fill(action))
+    for (let step = 0; step < steps; step++) random.pick(lots)?.()
+    this.restart()
+    for (const id of ids) while (this.get(id)) this.settle()
+    this.finishDeadLetters()
+    expect(this.deadLettered).toEqual(this.expired)
+    this.expectNoErrors()
+  }
+
+  private open(): StoreBench {
+    let state: StoreBench['state']
+    return new StoreBench(this.folder, ids, {
+      ...this.options,
+      wall: this.wall,
+      prepare: (made) => {
+        state = made
+      },
+      onDeath: (queue, row, position) => {
+        const { arena, messages } = state
+        const at = (messages.at[row] as number) + 5
+        const number = arena.slab(messages.slab[row] as number).toString('latin1', at, at + 8)
+        this.deadLettered.add(`${queue.id}:${Number.parseInt(number, 10)}`)
+        queue.completeMove(row, position)
+      },
+    })
+  }
+
+  private readyIn(queue: number): Message[] {
+    return this.ready.get(queue) as Message[]
+  }
+
+  private publish(queues: readonly number[]): void {
+    const { random, settings } = this
+    const isLarge = random.chance(this.largeShare)
+    const message = {
+      number: this.published++,
+      size: isLarge ? random.between(100_000, 700_000) : random.between(0, 200),
+      priority: random.between(0, settings.priorityMax ?? 0),
+      isPersistent: settings.type === 'quorum' || random.chance(0.9),
+      expiresAt: this.wall + (settings.messageTtlMs ?? Number.POSITIVE_INFINITY),
+    }
+    this.store.publish(queues, bodyOf(message), message.isPersistent, message.priority)
+    for (const queue of queues) this.add(queue, message)
+  }
+
+  private add(queue: number, message: Message): void {
+    if (message.expiresAt < this.wall) this.expired.add(`${queue}:${message.number}`)
+    else this.ready.set(queue, [...this.readyIn(queue), message].sort(inOrder))
+  }
+
+  private get(queue: number): boolean {
+    const message = this.readyIn(queue).shift()
+    const body = this.store.get(queue)
+    assert.equal(body?.split('-', 1)[0], message?.number.toString())
+    if (message === undefined) return false
+    assert(body === bodyOf(message), `message ${message.number} is damaged`)
+    this.unsettled.push({ queue, message, tag: this.store.lastTag() })
+    return true
+  }
+
+  /** Settles in any order, which leaves gaps in segments. */
+  private settle(): void {
+    const { random, unsettled } = this
+    const [delivery] = unsettled.splice(random.below(unsettled.length || 1), 1)
+    if (delivery === undefined) return
+    const requeues = random.chance(0.25)
+    this.store.settleTag(delivery.tag, requeues ? Outcome.requeue : Outcome.complete)
+    if (requeues) this.add(delivery.queue, delivery.message)
+  }
+
+  private tick(): void {
+    this.wall += tickMs
+    this.store.pass(tickMs)
+    for (const id of ids) for (const message of this.readyIn(id).splice(0)) this.add(id, message)
+  }
+
+  private finishDeadLetters(): void {
+    for (let i = 0; i < 20; i++) {
+      this.store.commit()
+      this.store.pass(25)
+    }
+  }
+
+  private purge(queue: number): void {
+    this.finishDeadLetters()
+    expect(this.store.queue(queue).purge()).toBe(this.readyIn(queue).splice(0).length)
+  }
+
+  private restart(): void {
+    this.store.commit()
+    this.expectNoErrors()
+    this.store = this.open()
+    for (const { queue, message } of this.unsettled.splice(0)) this.add(queue, message)
+    for (const id of ids) {
+      const kept = this.readyIn(id).filter(({ isPersistent }) => isPersistent)
+      this.ready.set(id, kept)
+      if (this.settings.messageTtlMs === undefined)
+        expect(this.store.queue(id).readyCount()).toBe(kept.length)
+    }
+  }
+
+  private expectNoErrors(): void {
+    expect(this.store.reports.filter(({ level }) => level === 'error')).toEqual([])
+  }
+}
