@@ -34,8 +34,9 @@ export const ChunkType = { user: 0, trackingDelta: 1, trackingSnapshot: 2 } as c
 /**
  * What a tracking record keeps by a name: a publisher's last publishing id (sequence), how far a
  * consumer has come (offset), or a time. In a snapshot, a sequence also has the id of its chunk.
+ * A checksum is Warren's own addition: it is the first record of a trailer, and covers the others.
  */
-export const TrackingType = { sequence: 0, offset: 1, timestamp: 2 } as const
+export const TrackingType = { sequence: 0, offset: 1, timestamp: 2, checksum: 128 } as const
 
 /** How the messages of a batch are compressed. */
 export const BatchCodec = { none: 0, gzip: 1, snappy: 2, lz4: 3, zstd: 4 } as const
@@ -77,7 +78,8 @@ export class ChunkHeader {
     this.dataSize = view.getUint32(at + 36)
     this.trailerSize = view.getUint32(at + 40)
     this.bloomSize = view.getUint8(at + 44)
-    return this.type <= ChunkType.trackingSnapshot
+    // Without data, a checksum of 0 would fit: that is a header whose end a power loss has left blank.
+    return this.type <= ChunkType.trackingSnapshot && this.dataSize > 0
   }
 
   /**

@@ -8,7 +8,7 @@ import { viewOf } from '../../../shared/bytes/view.ts'
 import { BloomWriter } from '../../../shared/stream/bloom.ts'
 import { chunkHeaderBytes, TrackingType } from '../../../shared/stream/chunk.ts'
 import { EntrySource } from '../../message/entry-source.ts'
-import { trackingRecord } from './stream-tracking.ts'
+import { checksumRecordBytes, sealTrailer, trackingRecord } from './stream-tracking.ts'
 import type { StreamWriter } from './stream-writer.ts'
 
 /**
@@ -124,17 +124,24 @@ export class ChunkBuilder {
     const dataSize = this.at - dataAt
     const bloomSize = this.bloom.used ? this.bloom.bytes.length : 0
     if (bloomSize > 0) this.bloom.bytes.copy(this.bytes, dataAt - bloomSize)
-    let trailerSize = 0
+    const trailerSize = this.sequences.size === 0 ? 0 : this.writeTrailer()
+    const { entries, records } = this
+    const chunk = writer.next
+    writer.append(this.bytes, dataAt, dataSize, entries, records, bloomSize, trailerSize, this.now)
+    for (const [reference, id] of this.sequences) writer.tracking.setSequence(reference, chunk, id)
+    this.clear()
+  }
+
+  /** Returns the size of the trailer. */
+  private writeTrailer(): number {
+    let size = checksumRecordBytes
     for (const [reference, id] of this.sequences) {
       const record = trackingRecord(TrackingType.sequence, reference, id)
-      if (trailerSize + record.length > trailerBytesMax) break
-      record.copy(this.bytes, this.at + trailerSize)
-      trailerSize += record.length
-      writer.tracking.setSequence(reference, writer.next, id)
+      if (size + record.length > trailerBytesMax) break
+      size += record.copy(this.bytes, this.at + size)
     }
-    const { entries, records } = this
-    writer.append(this.bytes, dataAt, dataSize, entries, records, bloomSize, trailerSize, this.now)
-    this.clear()
+    sealTrailer(this.bytes.subarray(this.at, this.at + size))
+    return size
   }
 
   private clear(): void {

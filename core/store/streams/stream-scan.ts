@@ -32,7 +32,7 @@ import {
 } from '../../../shared/stream/chunk.ts'
 import type { Disk } from '../files/disk.ts'
 import { isNoSpace } from '../files/disk.ts'
-import { StreamTracking } from './stream-tracking.ts'
+import { isTrailerWhole, StreamTracking } from './stream-tracking.ts'
 
 /** What retention has to know of a segment. */
 export interface StreamSegment {
@@ -321,22 +321,22 @@ class SegmentScan {
   mend(aside: string | undefined): void {
     const { disk, folder, base, position, size } = this
     const path = segmentPath(folder, base)
-    if (position < size) {
-      const fd = disk.open(path, false)
-      try {
-        if (!this.isZero(fd, size)) {
-          const name = `stream-${basename(folder)}-${basename(path)}-${position}`
-          // Keep a copy, because valid chunks may be behind the damaged one.
-          const kept = aside === undefined ? undefined : join(aside, name)
-          const isKept = kept !== undefined && copyRest(disk, fd, position, size, kept)
-          const savedAs = isKept ? kept : undefined
-          this.damage = { path, offset: position, size: size - position, cut: true, savedAs }
-        }
-        disk.truncate(fd, position)
-        disk.sync(fd)
-      } finally {
-        disk.close(fd)
+    const fd = disk.open(path, false)
+    try {
+      if (!this.isZero(fd, size)) {
+        const name = `stream-${basename(folder)}-${basename(path)}-${position}`
+        // Keep a copy, because valid chunks may be behind the damaged one.
+        const kept = aside === undefined ? undefined : join(aside, name)
+        const isKept = kept !== undefined && copyRest(disk, fd, position, size, kept)
+        const savedAs = isKept ? kept : undefined
+        this.damage = { path, offset: position, size: size - position, cut: true, savedAs }
       }
+      if (position < size) disk.truncate(fd, position)
+      // A process that was killed may have left chunks that are not synced. From now on they are
+      // delivered, and confirmed to a publisher that sends them again.
+      disk.sync(fd)
+    } finally {
+      disk.close(fd)
     }
     this.writeIndex()
   }
@@ -447,7 +447,10 @@ class SegmentScan {
     if (this.verify) {
       if (!this.load(fd, position, header.size())) return false
       const at = dataAt - this.windowAt
-      if (crc32(this.window.subarray(at, at + header.dataSize)) !== header.crc) return false
+      const dataTo = at + header.dataSize
+      if (crc32(this.window.subarray(at, dataTo)) !== header.crc) return false
+      const trailer = this.window.subarray(dataTo, dataTo + header.trailerSize)
+      if (trailer.length > 0 && !isTrailerWhole(trailer)) return false
     }
     return true
   }

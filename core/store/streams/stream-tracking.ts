@@ -2,6 +2,7 @@
 // and the offsets that consumers have stored. It is in the trailers of chunks and in chunks of
 // changes, and each segment begins with a snapshot of all of it.
 
+import { crc32 } from 'node:zlib'
 import { decodeUtf8Lossy } from '../../../shared/bytes/utf8.ts'
 import { viewOf } from '../../../shared/bytes/view.ts'
 import { readU64, TrackingType, writeU64 } from '../../../shared/stream/chunk.ts'
@@ -21,12 +22,39 @@ export class StreamTracking {
   /** By consumer name. */
   readonly offsets: Map<string, number>
 
+  /** The publishers whose ids have changed since the last commit, with what they had before. */
+  private readonly uncommitted: Map<string, WriterSequence | undefined>
+
   constructor() {
+    this.uncommitted = new Map()
     this.sequences = new Map()
     this.offsets = new Map()
   }
 
+  /**
+   * To be called only when the chunk is written. A snapshot with the id of a message that is not
+   * there would, after a crash, make the broker drop that message as a duplicate.
+   */
   setSequence(reference: string, chunk: number, id: number): void {
+    if (!this.uncommitted.has(reference))
+      this.uncommitted.set(reference, this.sequences.get(reference))
+    this.putSequence(reference, chunk, id)
+  }
+
+  commit(): void {
+    if (this.uncommitted.size > 0) this.uncommitted.clear()
+  }
+
+  /** Takes back the ids that were set since the last commit. */
+  rollBack(): void {
+    for (const [reference, before] of this.uncommitted) {
+      if (before === undefined) this.sequences.delete(reference)
+      else this.sequences.set(reference, before)
+    }
+    this.uncommitted.clear()
+  }
+
+  private putSequence(reference: string, chunk: number, id: number): void {
     // Put at the end, so that the first ones are those that published longest ago.
     this.sequences.delete(reference)
     this.sequences.set(reference, { chunk, id })
@@ -84,7 +112,7 @@ export class StreamTracking {
       if (type === TrackingType.offset) this.offsets.set(name, readU64(view, nameEnd))
       else if (type === TrackingType.sequence) {
         const id = readU64(view, next - 8)
-        this.setSequence(name, twoValues ? readU64(view, nameEnd) : chunk, id)
+        this.putSequence(name, twoValues ? readU64(view, nameEnd) : chunk, id)
       }
       at = next
     }
@@ -101,4 +129,24 @@ export function trackingRecord(type: number, name: string, ...values: readonly n
   const view = viewOf(record)
   for (const [i, value] of values.entries()) writeU64(view, 2 + text.length + 8 * i, value)
   return record
+}
+
+/** Size of the record with which a trailer begins. */
+export const checksumRecordBytes = 10
+
+/** Writes the first record of a trailer, whose other records are in place. */
+export function sealTrailer(trailer: Buffer): void {
+  trailer.fill(0, 0, checksumRecordBytes)
+  trailer[0] = TrackingType.checksum
+  trailer.writeUInt32BE(crc32(trailer.subarray(checksumRecordBytes)), checksumRecordBytes - 4)
+}
+
+/** The checksum of a chunk covers only its data, so a power loss can tear a trailer behind whole data. */
+export function isTrailerWhole(trailer: Buffer): boolean {
+  if (trailer.length <= checksumRecordBytes) return false
+  // Earlier builds wrote no checksum. Their trailers begin with a record whose name is not empty.
+  if (trailer[0] !== TrackingType.checksum) return trailer[1] !== 0
+  return (
+    trailer.readUInt32BE(checksumRecordBytes - 4) === crc32(trailer.subarray(checksumRecordBytes))
+  )
 }

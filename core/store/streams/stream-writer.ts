@@ -1,7 +1,7 @@
 // Writes the log of one stream: appends chunks of messages to its last segment, begins a new
 // segment when that one is full, and deletes the oldest ones beyond the limits of the stream. What
-// was written counts only when it is synced. After an error the writer returns to the state of the
-// last sync.
+// was written counts only when it is committed. After an error the writer returns to the state of
+// the last commit, also if it has begun new segments since.
 
 import { crc32 } from 'node:zlib'
 import type { StreamEnd } from '../../../shared/stream/chunk.ts'
@@ -24,6 +24,7 @@ import {
   lastTimestampOf,
   removeSegment,
   scanStream,
+  segmentBases,
   segmentPath,
   writeIndexRecord,
 } from './stream-scan.ts'
@@ -45,7 +46,7 @@ const growthBytesMax: number = 1024 * 1024
 const overwrittenBytesMax: number = 64 * 1024
 const zeros: Buffer = Buffer.alloc(64 * 1024)
 
-/** The state at the last sync, to which `fail` returns. */
+/** The state at the last commit, to which `fail` returns. */
 interface Durable {
   base: number
   position: number
@@ -77,8 +78,10 @@ export class StreamWriter {
   private allocated: number
   private indexFd: number
   private unsynced: boolean
+  /** The files may hold something of a commit that has failed. */
+  private hasLeftovers: boolean
   /**
-   * An empty file that is made after the first sync. It lets the next start tell a lost stream from
+   * An empty file that is made after the first commit. It lets the next start tell a lost stream from
    * a new one. Undefined if it is there already or not wanted.
    */
   private mark: string | undefined
@@ -106,6 +109,7 @@ export class StreamWriter {
     this.allocated = 0
     this.indexFd = -1
     this.unsynced = false
+    this.hasLeftovers = false
     this.mark = mark
     this.durable = { ...end, chunks: this.chunks }
   }
@@ -115,7 +119,7 @@ export class StreamWriter {
     return this.segments[0]?.base ?? this.next
   }
 
-  /** How far the log is synced. */
+  /** How far the log is committed. */
   end(): StreamEnd {
     const { base, position, next, lastChunk } = this.durable
     return { base, position, next, lastChunk }
@@ -161,19 +165,30 @@ export class StreamWriter {
     if (!this.unsynced) return
     this.disk.sync(this.fd)
     this.unsynced = false
+  }
+
+  /**
+   * Makes what is synced a part of the log for good. This never throws, and is apart from `sync`
+   * because a commit is repeated as a whole if the sync of any of its streams fails.
+   */
+  commit(now: number): void {
     const { durable } = this
+    const hasRolled = durable.base !== this.base
     durable.base = this.base
     durable.position = this.position
     durable.next = this.next
     durable.lastChunk = this.lastChunk
     durable.chunks = this.chunks
-    // Not before the first sync: if there were a mark but no messages, the next start would report
-    // a loss that never happened. If this fails, the next sync tries again.
+    this.tracking.commit()
+    // Not before the first commit: if there were a mark but no messages, the next start would report
+    // a loss that never happened. If this fails, the next commit tries again.
     if (this.mark !== undefined && placeMark(this.disk, this.mark)) this.mark = undefined
+    // Not before the new segment is committed: until then, only the old one says where the log ends.
+    if (hasRolled) this.retain(now)
   }
 
   /**
-   * To be called after a failed write or sync. Whatever was appended since the last `sync` must
+   * To be called after a failed write or sync. Whatever was appended since the last `commit` must
    * then be appended again.
    */
   fail(): void {
@@ -186,6 +201,8 @@ export class StreamWriter {
     this.lastChunk = lastChunk
     this.chunks = chunks
     this.unsynced = false
+    this.hasLeftovers = true
+    this.tracking.rollBack()
     const segment = this.segments.at(-1)
     if (segment !== undefined) segment.size = position
   }
@@ -195,21 +212,28 @@ export class StreamWriter {
    * if any was deleted.
    */
   retain(now: number): boolean {
+    const before = this.segments.length
+    try {
+      this.removeOldSegments(now)
+    } catch {
+      // Segments that the disk refuses to delete are tried again later.
+    }
+    return this.segments.length < before
+  }
+
+  private removeOldSegments(now: number): void {
     const { bytesMax, ageMaxMs } = this.settings
     if (ageMaxMs !== undefined) this.ageFromNow(now)
     let total = 0
     for (const { size } of this.segments) total += size
-    let gone = 0
-    while (gone < this.segments.length - 1) {
-      const segment = this.segments[gone] as StreamSegment
+    while (this.segments.length > 1) {
+      const segment = this.segments[0] as StreamSegment
       const large = bytesMax !== undefined && total > bytesMax
       if (!large && (ageMaxMs === undefined || this.ageOf(segment, now) <= ageMaxMs)) break
       removeSegment(this.disk, this.folder, segment.base)
       total -= segment.size
-      gone++
+      this.segments.shift()
     }
-    this.segments.splice(0, gone)
-    return gone > 0
   }
 
   close(): void {
@@ -295,6 +319,7 @@ export class StreamWriter {
   }
 
   private makeRoom(size: number, type: number, now: number): void {
+    if (this.hasLeftovers) this.removeLeftovers()
     if (this.base < 0) {
       this.openSegment(this.next)
       return
@@ -330,13 +355,8 @@ export class StreamWriter {
     if (this.allocated > this.position) this.disk.truncate(this.fd, this.position)
     this.disk.sync(this.fd)
     this.disk.sync(this.indexFd)
-    this.unsynced = false
-    this.durable.position = this.position
-    this.durable.next = this.next
-    this.durable.lastChunk = this.lastChunk
     this.closeFiles()
     this.openSegment(this.next)
-    this.retain(now)
     const snapshot = this.tracking.snapshot(this.first())
     if (snapshot.length > 0) this.writeTracking(ChunkType.trackingSnapshot, snapshot, now)
   }
@@ -350,7 +370,7 @@ export class StreamWriter {
 
   private openSegment(base: number): void {
     const { disk, folder } = this
-    // An attempt that failed may have left these files.
+    // If the process has crashed while it removed a segment of this name, its index may be left.
     removeSegment(disk, folder, base)
     this.fd = disk.open(segmentPath(folder, base), true)
     this.indexFd = disk.open(indexPath(folder, base), true)
@@ -362,6 +382,22 @@ export class StreamWriter {
     this.allocated = fileHeaderBytes
     this.chunks = 0
     this.segments.push({ base, size: fileHeaderBytes, lastTimestamp: this.lastTimestamp })
+  }
+
+  /** The newest go first, so that the log has no gap if the process crashes in between. */
+  private removeLeftovers(): void {
+    const { disk, folder } = this
+    for (const base of segmentBases(disk, folder).reverse()) {
+      if (base > this.base) removeSegment(disk, folder, base)
+    }
+    disk.syncFolder(folder)
+    if (this.base >= 0) {
+      this.openFiles()
+      disk.truncate(this.fd, this.position)
+      disk.truncate(this.indexFd, fileHeaderBytes + this.chunks * indexRecordBytes)
+      this.allocated = this.position
+    }
+    this.hasLeftovers = false
   }
 
   private openFiles(): void {

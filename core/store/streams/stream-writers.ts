@@ -110,11 +110,13 @@ export class StreamWriters {
     }
   }
 
-  /** Syncs what was written. Throws on disk errors: then call `fail`. */
+  /** Syncs what was written, and commits it in all streams or in none. Throws on disk errors: then call `fail`. */
   sync(): void {
     if (this.dirty.length === 0) return
+    for (const { writer } of this.dirty) writer?.sync()
+    const now = this.parts.clock()
     for (const stream of this.dirty) {
-      stream.writer?.sync()
+      stream.writer?.commit(now)
       stream.dirty = false
       this.markChanged(stream)
     }
@@ -143,7 +145,7 @@ export class StreamWriters {
       try {
         if (this.writerOf(stream).retain(now)) this.markChanged(stream)
       } catch {
-        // Segments that the disk refuses to delete are tried again later.
+        // A stream that can't be opened now is tried again later.
       }
     }
   }

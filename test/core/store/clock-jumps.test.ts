@@ -159,6 +159,7 @@ describe('a stream whose clock has gone back', () => {
     const bytes = Buffer.alloc(chunkHeaderBytes + 1000, 7)
     writer.append(bytes, chunkHeaderBytes, 1000, 10, 10, 0, 0, now)
     writer.sync()
+    writer.commit(now)
   }
 
   test('loses nothing for it, and what is too old goes all the same', () => {

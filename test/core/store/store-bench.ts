@@ -44,6 +44,15 @@ import { plainSettings } from '../../../shared/topology/effective-settings.ts'
 /** Of checksums (see wal-format.ts). */
 export const salt = 0x5eed5a17
 
+/**
+ * The seeds of a random test: `usual` many, or WARREN_STORE_SEEDS, from SIM_SEED on. Try at most 40 in one
+ * run, because the garbage collector is slow to free the shared memory of crashed stores.
+ */
+export function storeSeeds(usual: number): number[] {
+  const { SIM_SEED = 1, WARREN_STORE_SEEDS = usual } = process.env
+  return Array.from({ length: Number(WARREN_STORE_SEEDS) }, (_, i) => Number(SIM_SEED) + i)
+}
+
 const entry = new Int32Array(entryWords + 300 * extentWords)
 const arenaBytes = 256 * 1024 * 1024
 

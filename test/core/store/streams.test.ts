@@ -38,6 +38,7 @@ function write(
     const bytes = Buffer.alloc(chunkHeaderBytes + size, i)
     writer.append(bytes, chunkHeaderBytes, size, records, records, 0, 0, now + i * step)
     writer.sync()
+    writer.commit(now + i * step)
   }
   return writer
 }
@@ -212,6 +213,7 @@ describe('recovery of a stream', () => {
     writer.tracking.setSequence('writer', 0, 17)
     writer.tracking.offsets.set('reader', 5)
     writer.sync()
+    writer.commit(1000)
     writer.close()
     // A snapshot begins each further segment.
     const again = new StreamWriter(nodeDisk, folder, unlimited)
@@ -222,6 +224,7 @@ describe('recovery of a stream', () => {
       again.append(bytes, chunkHeaderBytes, 1000, 10, 10, 0, 0, 1000)
     }
     again.sync()
+    again.commit(1000)
     again.close()
     const { tracking } = scanStream(nodeDisk, folder, true)
     expect(tracking.sequences.get('writer')?.id).toBe(18)
@@ -254,6 +257,7 @@ describe('recovery of a stream', () => {
       failing = false
       append()
       writer.sync()
+      writer.commit(1000)
     }
     expect(writer.end().next).toBe(80)
     writer.close()
@@ -316,6 +320,7 @@ describe('a stream that has vanished', () => {
       expect(existsSync(streamMark(folder, id))).toBe(false)
       appendOne(writer)
       writer.sync()
+      writer.commit(1000)
       writer.close()
     }
     nodeDisk.removeFolder(streamFolder(folder, deleted))
