@@ -139,6 +139,7 @@ export class ShardStore implements ShardStorage {
     for (const segment of segments) {
       last = Math.max(last, segment.generation)
       if (this.isStray(segment, log, replay)) continue
+      if (!replay.segments.has(basename(segment.path))) this.syncSegment(segment.path)
       log.segments.add(segment.generation, segment.number, segment.size)
       for (const { queue, from, to, count, offset } of segment.runs) {
         log.segments.addRun(queue, from, to, count, offset)
@@ -183,6 +184,8 @@ export class ShardStore implements ShardStorage {
       const { path } = segment
       if (isUnfinished(segment, end, replay)) {
         disk.remove(path)
+        // If a power loss brought it back later, it would count as damaged.
+        disk.syncFolder(segmentFolder(folder))
         onReport('info', 'a segment was not finished: its messages are in other files', { path })
         continue
       }
@@ -217,6 +220,18 @@ export class ShardStore implements ShardStorage {
     const text = 'a segment holds messages of queues that are gone: moved aside'
     this.parts.onReport('warn', text, { path, savedAs: this.moveAside(path), queues })
     return true
+  }
+
+  /** The log does not name this segment yet, so the last process may have ended before its sync. */
+  private syncSegment(path: string): void {
+    const { disk, folder } = this.parts
+    const fd = disk.open(path, false)
+    try {
+      disk.sync(fd)
+    } finally {
+      disk.close(fd)
+    }
+    disk.syncFolder(segmentFolder(folder))
   }
 
   private moveAside(path: string): string {

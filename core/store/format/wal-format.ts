@@ -24,8 +24,8 @@
 //
 //   enqueue       flags | targets << 8, sizes of exchange and key, extra keys, props, body, then the entry's
 //                 bytes (see shared/bus/wire.ts) padded to 4, then per target queue and position (3
-//                 words); with `inParts` the bytes are those of the part ops since the last
-//                 enqueue; with `timed` each target has two words more, when the message expires
+//                 words); with `inParts` the bytes are those of the part ops right before
+//                 it; with `timed` each target has two words more, when the message expires
 //                 there: wall clock, milliseconds since 1970, 0 for never
 //   part          size in bytes, then so many bytes of an entry that is larger than a block
 //   settle        queue, position, count: the messages there are settled (have left the queue);

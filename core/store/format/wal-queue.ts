@@ -3,6 +3,7 @@
 import { AliveSet } from '../../log/alive-set.ts'
 import type { BacklogOwner, QueueLog } from '../../log/log.ts'
 import { levelOf, levelSpan } from '../../log/log.ts'
+import type { MessageParts } from './message-parts.ts'
 
 /** The segment of a run, as the shard keeps it. */
 export interface RunSegment {
@@ -24,7 +25,7 @@ export interface StoredRun {
    * The parts of a large message that lie before `offset`, while its enqueue op lies behind. They
    * mean nothing in any other run.
    */
-  parts: Buffer[]
+  parts?: MessageParts
 }
 
 /**

@@ -193,8 +193,7 @@ export class WalRecovery {
    */
   private onBlock(reader: BlockReader, file: number): void {
     const from = reader.sequence() - reader.skipped()
-    // If something unreadable precedes the first valid block, at least one block is missing.
-    this.next ??= this.doubtful.length > 0 ? from - 1 : from
+    this.next ??= this.doubtful.length > 0 ? firstUnreadable(reader) : from
     if (from <= this.next) {
       // No block is missing. What was in doubt comes from a failed write, and was appended again
       // later.
@@ -225,13 +224,13 @@ export class WalRecovery {
       }
     }
     if (found > 0) this.note('missing', file, at, found - pieces.length, undefined)
-    this.replay.skip()
     for (const { block } of pieces) if (block?.look(0) === 'valid') this.apply(block)
   }
 
   private apply(reader: BlockReader): void {
     const sequence = reader.sequence()
     if (this.firstSequence === 0) this.firstSequence = sequence - reader.skipped()
+    if (sequence !== this.next) this.replay.skip()
     this.next = sequence + 1
     this.generation = Math.max(this.generation, reader.generation())
     this.firstGeneration = Math.min(this.firstGeneration, reader.generation())
@@ -319,6 +318,12 @@ export class WalRecovery {
   ): void {
     this.damage.push({ kind, file: walFileName(file), offset, size, savedAs })
   }
+}
+
+/** The sequence number at which the log begins, if something unreadable precedes its first valid block. */
+function firstUnreadable(block: BlockReader): number {
+  // After a failed write, that may be all that is unreadable. Otherwise at least one block is missing.
+  return Math.min(block.synced(), block.sequence() - Math.max(1, block.skipped()))
 }
 
 function copyOf(bytes: Buffer, from: number, to: number): Buffer {

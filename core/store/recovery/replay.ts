@@ -5,13 +5,13 @@ import { joinWords } from '../../../shared/bytes/words.ts'
 import { levelOf, levelSpan } from '../../log/log.ts'
 import type { MessageKeeper } from '../format/entry-keeper.ts'
 import type { Expiries } from '../format/expiries.ts'
+import { MessageParts } from '../format/message-parts.ts'
 import {
   annotationAt,
   enqueueHeadWords,
   entryBytes,
   inParts,
   Op,
-  partHeadWords,
   segmentName,
   settleBitsPositions,
   targetCountOf,
@@ -45,7 +45,7 @@ export class Replay {
   readonly segmentGenerations: Set<number> = new Set()
   private readonly keeper: MessageKeeper
   private readonly ids: ReadonlySet<number>
-  private pending: Buffer[]
+  private readonly parts: MessageParts
   private hasLevels: boolean
 
   /** `queues`: the ids of all durable queues. */
@@ -57,7 +57,7 @@ export class Replay {
     this.deleted = new Set()
     this.incomplete = 0
     this.segments = new Set()
-    this.pending = []
+    this.parts = new MessageParts()
     this.hasLevels = false
     this.isTracked = false
   }
@@ -69,7 +69,7 @@ export class Replay {
       const type = head & 255
       if (type === Op.enqueue) this.enqueue(words, bytes, w)
       else if (type === Op.settle) this.settle(words, w)
-      else if (type === Op.part) this.addPart(words, bytes, w)
+      else if (type === Op.part) this.parts.add(words, bytes, w)
       else if (type === Op.settleBits) this.settleBits(words, w)
       else if (type === Op.mark) this.mark(words, w)
       else if (type === Op.annotate) this.annotate(words, w)
@@ -86,7 +86,7 @@ export class Replay {
    * Blocks are missing at this point, so a message that is stored in parts has lost some of them.
    */
   skip(): void {
-    this.pending = []
+    this.parts.truncate(0)
   }
 
   /**
@@ -114,12 +114,13 @@ export class Replay {
     const count = targetCountOf(words[w + 1] as number)
     const size = targetWordsOf(words[w + 1] as number)
     const inline = ((words[w + 1] as number) & inParts) === 0
-    const source = inline ? bytes : Buffer.concat(this.pending)
-    this.pending = []
-    if (!inline && source.length !== entryBytes(words, w)) {
+    const parts = inline ? undefined : this.parts.last(entryBytes(words, w))
+    this.parts.truncate(0)
+    if (!inline && parts === undefined) {
       this.incomplete += count
       return
     }
+    const source = parts === undefined ? bytes : Buffer.concat(parts)
     const targets = w + ((words[w] as number) >>> 8) - count * size
     let row = -1
     for (let i = 0; i < count; i++) {
@@ -142,12 +143,6 @@ export class Replay {
         queue.expire(position, joinWords(words[t + 3] as number, words[t + 4] as number))
       }
     }
-  }
-
-  private addPart(words: Int32Array, bytes: Buffer, w: number): void {
-    const from = (w + partHeadWords) * 4
-    // A copy, because the memory of the block is used again before the last part is read.
-    this.pending.push(Buffer.from(bytes.subarray(from, from + (words[w + 1] as number))))
   }
 
   private settle(words: Int32Array, w: number): void {

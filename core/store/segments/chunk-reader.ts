@@ -7,13 +7,13 @@ import { joinWords } from '../../../shared/bytes/words.ts'
 import type { MessageTable } from '../../message/message-table.ts'
 import { BlockReader } from '../format/block-reader.ts'
 import { EntryKeeper } from '../format/entry-keeper.ts'
+import { MessageParts } from '../format/message-parts.ts'
 import {
   blockAlign,
   enqueueHeadWords,
   entryBytes,
   inParts,
   Op,
-  partHeadWords,
   targetCountOf,
   targetWordsOf,
 } from '../format/wal-format.ts'
@@ -66,7 +66,7 @@ export class ChunkReader {
         const found = reader.findValid(next + blockAlign)
         if (found >= 0 || next === 0) {
           this.damaged = true
-          run.parts = []
+          run.parts?.truncate(0)
         }
         if (found < 0) return this.stop(run, next, size, asked)
         reader.look(found)
@@ -93,19 +93,19 @@ export class ChunkReader {
     const { words } = reader
     const end = reader.opsTo()
     // Number of parts of a large message that earlier blocks have brought.
-    let held = run.parts.length
+    let held = run.parts?.count ?? 0
     for (let w = reader.opsFrom(); w < end; w += (words[w] as number) >>> 8) {
       const type = (words[w] as number) & 255
       if (type === Op.enqueue) {
         if (!this.enqueue(queue, run, reader, w)) {
-          run.parts.length = held
+          run.parts?.truncate(held)
           return 'full'
         }
         held = 0
         if (queue.loadedTo >= run.to) return 'end'
       } else if (type === Op.part) {
-        const from = (w + partHeadWords) * 4
-        run.parts.push(Buffer.from(reader.bytes.subarray(from, from + (words[w + 1] as number))))
+        run.parts ??= new MessageParts()
+        run.parts.add(words, reader.bytes, w)
       } else return 'end'
     }
     return 'more'
@@ -133,15 +133,15 @@ export class ChunkReader {
       queue.owner.load(row, position)
       queue.loadedTo = position + 1
     }
-    if (run.parts.length > 0) run.parts = []
+    run.parts?.truncate(0)
     return true
   }
 
   private keep(run: StoredRun, reader: BlockReader, w: number): number {
     if (((reader.words[w + 1] as number) & inParts) !== 0) {
-      const source = Buffer.concat(run.parts)
-      if (source.length !== entryBytes(reader.words, w)) return notWhole
-      return this.keeper.keep(reader.words, w, source, 0)
+      const parts = run.parts?.last(entryBytes(reader.words, w))
+      if (parts === undefined) return notWhole
+      return this.keeper.keep(reader.words, w, Buffer.concat(parts), 0)
     }
     const at = (w + enqueueHeadWords) * 4
     // If the segment has messages of other queues too, copy the message. Otherwise it would keep a

@@ -6,15 +6,16 @@
 import { join } from 'node:path'
 import { joinWords } from '../../../shared/bytes/words.ts'
 import type { Disk } from '../files/disk.ts'
+import { BlockGaps } from '../format/block-gaps.ts'
 import { BlockReader } from '../format/block-reader.ts'
 import type { DeadPositions } from '../format/dead-positions.ts'
+import { MessageParts } from '../format/message-parts.ts'
 import {
   blockAlign,
   blockBytesMax,
   entryBytes,
   inParts,
   Op,
-  partHeadWords,
   segmentId,
   segmentName,
   targetCountOf,
@@ -33,6 +34,7 @@ const ownSegmentBytes: number = 512 * 1024
 const windowBytes: number = 2 * blockBytesMax
 /** About this many queues at most get a segment of their own, to limit the number of open files. */
 const ownSegmentsMax = 64
+const noParts: readonly Buffer[] = []
 
 export interface FinishedSegment {
   readonly generation: number
@@ -96,10 +98,12 @@ export class LogCompaction {
   /** Number of the next segment; -1 before the first. */
   private number: number
   private readonly targets: number[]
-  /** Copies of the parts of a large message, until its enqueue op is read. */
-  private pending: Buffer[]
-  /** Bytes of the sources that were skipped because they are damaged. */
-  damagedBytes: number
+  private readonly parts: MessageParts
+  /** Sequence number of the block that was read last. */
+  private sequence: number
+  /** Bytes before the current block that are not a valid block. */
+  private unreadable: number
+  readonly gaps: BlockGaps
 
   /** `sources`: all files of generations up to `generation`, oldest first; or a segment of it. */
   constructor(
@@ -127,8 +131,10 @@ export class LogCompaction {
     this.at = 0
     this.number = -1
     this.targets = []
-    this.pending = []
-    this.damagedBytes = 0
+    this.parts = new MessageParts()
+    this.sequence = 0
+    this.unreadable = 0
+    this.gaps = new BlockGaps()
   }
 
   /**
@@ -147,7 +153,9 @@ export class LogCompaction {
         this.close()
         continue
       }
-      this.readBlock(reader)
+      if (this.phase === 'count') this.gaps.note(reader, this.unreadable)
+      this.unreadable = 0
+      if (!this.gaps.isReplaced(reader)) this.readBlock(reader)
       left -= reader.following() - reader.at
       this.at = reader.following()
     }
@@ -165,10 +173,7 @@ export class LogCompaction {
     for (;;) {
       const next = this.reader.findValid(this.at)
       if (next >= 0) {
-        // The bytes before this block are damaged. If they held parts of a large message, the other
-        // parts are useless.
-        this.pending = []
-        if (this.phase === 'count') this.damagedBytes += this.start + next - from
+        this.unreadable = this.start + next - from
         this.at = next
         return this.reader
       }
@@ -195,6 +200,7 @@ export class LogCompaction {
     this.phase = 'done'
     this.close()
     for (const writer of this.writers) writer.abandon()
+    if (this.writers.length > 0) this.disk.syncFolder(this.folders.segments)
   }
 
   private open(): boolean {
@@ -234,17 +240,16 @@ export class LogCompaction {
   }
 
   private readBlock(reader: BlockReader): void {
+    // If missing blocks held parts of a large message, the other parts are useless.
+    if (reader.sequence() !== this.sequence + 1) this.parts.truncate(0)
+    this.sequence = reader.sequence()
     const { words } = reader
     const end = reader.opsTo()
     for (let w = reader.opsFrom(); w < end; ) {
       const size = (words[w] as number) >>> 8
       const type = (words[w] as number) & 255
       if (type === Op.enqueue) this.readEnqueue(reader, w, size)
-      else if (type === Op.part && this.phase === 'copy') {
-        const from = (w + partHeadWords) * 4
-        const part = reader.bytes.subarray(from, from + (words[w + 1] as number))
-        this.pending.push(Buffer.from(part))
-      }
+      else if (type === Op.part && this.phase === 'copy') this.parts.add(words, reader.bytes, w)
       w += size
     }
   }
@@ -266,7 +271,7 @@ export class LogCompaction {
       if (this.phase === 'count') this.count(words, w, each)
       else this.copy(words, w, from, each)
     }
-    if (this.pending.length > 0) this.pending = []
+    this.parts.truncate(0)
   }
 
   private count(words: Int32Array, w: number, each: number): void {
@@ -294,9 +299,10 @@ export class LogCompaction {
     const { targets } = this
     const writer = this.writerFor(this.keyOf(0))
     const partWise = ((words[w + 1] as number) & inParts) !== 0
-    if (partWise && sizeOf(this.pending) !== entryBytes(words, w)) return
+    const parts = partWise ? this.parts.last(entryBytes(words, w)) : noParts
+    if (parts === undefined) return
     for (let i = 0; i < targets.length; i += targetsPerOpMax * each) {
-      if (partWise) for (const part of this.pending) writer.addPart(part, 0, part.length)
+      for (const part of parts) writer.addPart(part, 0, part.length)
       writer.addEnqueue(words, w, end, targets.slice(i, i + targetsPerOpMax * each))
     }
   }
@@ -342,10 +348,4 @@ export class LogCompaction {
     }
     return free
   }
-}
-
-function sizeOf(parts: readonly Buffer[]): number {
-  let size = 0
-  for (const part of parts) size += part.length
-  return size
 }

@@ -139,12 +139,12 @@ export class Segments {
     if (queue === undefined) return
     segment.runs.push({ queue, from, to, offset })
     if (this.sparse.isReplacing()) {
-      this.sparse.replaceRun(queue, { segment, from, to, offset, parts: [] })
+      this.sparse.replaceRun(queue, { segment, from, to, offset })
       return
     }
     const alive = queue.alive.firstAlive(0)
     while (queue.runs[0] !== undefined && queue.runs[0].to <= alive) queue.runs.shift()
-    queue.runs.push({ segment, from, to, offset, parts: [] })
+    queue.runs.push({ segment, from, to, offset })
     this.announced.set(queue, Math.max(to, this.announced.get(queue) ?? 0))
   }
 
@@ -203,7 +203,7 @@ export class Segments {
   private collectRuns(queue: WalQueue, found: StoredRun[]): void {
     for (const segment of this.segments) {
       for (const { queue: owner, from, to, offset } of segment.runs) {
-        if (owner === queue) found.push({ segment, from, to, offset, parts: [] })
+        if (owner === queue) found.push({ segment, from, to, offset })
       }
     }
   }

@@ -82,6 +82,11 @@ export class LogBackground {
    */
   private sparse: { readonly generation: number; readonly number: number }[]
   private compaction: Compaction | undefined
+  /**
+   * Work that an error has ended. Its files are removed before anything else is done, since a later
+   * start could take them for damaged segments.
+   */
+  private abandoned: LogCompaction | undefined
   /** Words of replies to the shard that have found no room in the ring yet. */
   private outbox: number[]
   private readonly open: Map<string, number>
@@ -96,6 +101,7 @@ export class LogBackground {
     this.toRecycle = -1
     this.sparse = []
     this.compaction = undefined
+    this.abandoned = undefined
     this.outbox = []
     this.open = new Map()
   }
@@ -144,6 +150,7 @@ export class LogBackground {
   }
 
   private goOn(wal: WalFiles, written: number): boolean {
+    this.removeAbandoned()
     if (this.toRecycle >= 0) this.recycle(wal)
     this.retirement ??= this.begin(wal)
     const { retirement } = this
@@ -152,7 +159,7 @@ export class LogBackground {
     // grows. If it falls behind all the same, larger steps make the log wait for it.
     const behind = wal.oldFiles() > filesBehindMax ? catchUpBytes : stepBytes
     if (!retirement.step(Math.max(behind, 4 * written))) return true
-    const { damagedBytes } = retirement
+    const { damagedBytes } = retirement.gaps
     if (damagedBytes > 0) this.parts.onDamage(retirement.generation, damagedBytes)
     for (const segment of retirement.finished) this.announce(segment)
     this.outbox.push((retiredReplyWords << 8) | LogReply.retired, retirement.generation)
@@ -223,12 +230,17 @@ export class LogBackground {
   }
 
   private giveUp(retirement: LogCompaction): void {
+    this.abandoned = retirement
     try {
-      retirement.abandon()
+      this.removeAbandoned()
     } catch {
-      // A segment that can't be removed does no harm: it has no footer, so it does not count as
-      // finished.
+      // The next step tries again.
     }
+  }
+
+  private removeAbandoned(): void {
+    this.abandoned?.abandon()
+    this.abandoned = undefined
   }
 
   private begin(wal: WalFiles): LogCompaction | undefined {

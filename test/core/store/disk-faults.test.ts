@@ -5,7 +5,15 @@ import { afterEach, describe, expect, test } from 'vitest'
 import type { Disk } from '../../../core/store/files/disk.ts'
 import { nodeDisk } from '../../../core/store/files/disk.ts'
 import { eventually } from '../../support/wait.ts'
-import { newFolder, removeFolders, StoreBench, walFiles } from './store-bench.ts'
+import {
+  blockOffsets,
+  damage,
+  newFolder,
+  removeFolders,
+  StoreBench,
+  walFiles,
+} from './store-bench.ts'
+import { UnreliableDisk } from './unreliable-disk.ts'
 
 afterEach(removeFolders)
 
@@ -89,6 +97,49 @@ describe.each<Call>(['write', 'sync'])('when %s fails', (call) => {
     expect(found[0]).toBe('a')
   })
 })
+
+describe.each([
+  ['in the log', { retires: false }],
+  ['in a segment', { queueMemoryBudget: 0, generationBytes: 32_768 }],
+])('a large message %s', (_, options) => {
+  test('is whole although the disk was full in the middle of its first write', () => {
+    const folder = newFolder()
+    const faults = new UnreliableDisk()
+    const store = new StoreBench(folder, [1], { ...options, disk: faults.disk })
+    store.publish(1, 'x'.repeat(3_000_000))
+    faults.plan(1, 1)
+    expect(store.commit()).toBe('failed')
+    store.commit()
+    const after = new StoreBench(folder, [1], options)
+    expect(after.drain(1).map(({ length }) => length)).toEqual([3_000_000])
+    expect(after.reports.filter(({ level }) => level === 'error')).toEqual([])
+  })
+})
+
+test.each([false, true])(
+  'blocks behind one that a failed sync has lost are not used; with a restart: %s',
+  (restarts) => {
+    const folder = newFolder()
+    const { disk, failing } = faultyDisk()
+    const options = { queueMemoryBudget: 0, generationBytes: 4_000_000 }
+    let store = new StoreBench(folder, [1], { ...options, disk })
+    const bodies = Array.from({ length: 50 }, (_, i) => `m${i}`)
+    for (const body of bodies.slice(0, 25)) store.publish(1, body.padEnd(100_000))
+    failing.add('sync')
+    store.commit()
+    failing.clear()
+    // After a failed sync, Linux may drop any of the pages that it could not write.
+    const [file = ''] = walFiles(folder)
+    const at = blockOffsets(file).at(-3) ?? 0
+    damage(file, (bytes) => bytes.fill(0, at, at + 4096))
+    store.commit()
+    if (restarts) store = new StoreBench(folder, [1], options)
+    for (const body of bodies.slice(25)) store.publish(1, body.padEnd(100_000))
+    store.commit()
+    expect(store.drain(1).map((body) => body.trimEnd())).toEqual(bodies)
+    expect(store.reports.filter(({ level }) => level === 'error')).toEqual([])
+  },
+)
 
 test('a file is never written again after a failed sync', () => {
   const folder = newFolder()

@@ -1,19 +1,23 @@
-// Random operations and crashes of a store, compared with lists of messages.
-// WARREN_STORE_SEEDS says how many seeds are tried, and SIM_SEED which is the first. Try at most 50 in
-// one run, because the garbage collector is slow to free the shared memory of crashed stores.
+// Random operations, disk errors and crashes of a store, compared with lists of messages.
 
 import assert from 'node:assert/strict'
-import { afterEach, describe, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { Outcome } from '../../../shared/bus/wire.ts'
 import type { QueueSettings } from '../../../shared/queue-settings.ts'
 import { Random } from '../../sim/random.ts'
 import type { StoreOptions } from './store-bench.ts'
-import { newFolder, removeFolders, StoreBench } from './store-bench.ts'
+import { newFolder, removeFolders, StoreBench, storeSeeds } from './store-bench.ts'
+import { UnreliableDisk } from './unreliable-disk.ts'
 
 afterEach(removeFolders)
 
-const { SIM_SEED = 1, WARREN_STORE_SEEDS = 2 } = process.env
-const seeds = Array.from({ length: Number(WARREN_STORE_SEEDS) }, (_, i) => Number(SIM_SEED) + i)
+// The store waits a while after a disk error. With this clock, a seed does the same on any machine.
+beforeEach(() => {
+  let now = 0
+  vi.stubGlobal('performance', { now: () => (now += 5) })
+  return () => void vi.unstubAllGlobals()
+})
+
 const ids = [1, 2, 3]
 /** The clock moves in whole ticks, so the precision of timers does not matter. */
 const tickMs = 60_000
@@ -31,13 +35,13 @@ const kinds: Record<string, Partial<QueueSettings>> = {
 }
 
 describe.each(Object.entries(kinds))('%s', (_, settings) => {
-  test.each(seeds)('keep small messages: seed %i', (seed) => {
+  test.each(storeSeeds(1))('keep small messages: seed %i', (seed) => {
     new Model(new Random(seed), settings, 0).run(2500)
   })
 
   // These are stored in several blocks of a segment, and may take several reads.
-  test.each(seeds)('keep large messages: seed %i', (seed) => {
-    new Model(new Random(seed), settings, seed % 2 === 0 ? 0.1 : 0.5).run(600)
+  test.each(storeSeeds(1))('keep large messages: seed %i', (seed) => {
+    new Model(new Random(seed), settings, seed % 2 === 0 ? 0.5 : 0.1).run(600)
   })
 })
 
@@ -69,6 +73,7 @@ class Model {
   private readonly largeShare: number
   private readonly options: StoreOptions
   private readonly folder = newFolder()
+  private readonly faults = new UnreliableDisk()
   private store: StoreBench
   private published = 0
   private wall = 1_700_000_000_000
@@ -84,6 +89,7 @@ class Model {
     this.largeShare = largeShare
     const generationBytes = random.between(4000, 64_000) * (largeShare > 0 ? 64 : 1)
     this.options = {
+      disk: this.faults.disk,
       settings,
       generationBytes,
       queueMemoryBudget: random.chance(0.5) ? 0 : generationBytes / 2,
@@ -108,6 +114,7 @@ class Model {
       [30, () => this.store.log.flush()],
       [40, () => this.store.thread.turn()],
       [30, () => this.store.log.poll()],
+      [6 * rare, () => this.faults.plan(random.below(20), random.between(1, 4))],
       [3 * rare, () => this.tick()],
       [2 * rare, () => this.restart()],
       [1, () => this.purge(queue())],
@@ -119,6 +126,7 @@ class Model {
     this.finishDeadLetters()
     expect(this.deadLettered).toEqual(this.expired)
     this.expectNoErrors()
+    this.faults.losePower(random)
   }
 
   private open(): StoreBench {
@@ -148,7 +156,7 @@ class Model {
     const isLarge = random.chance(this.largeShare)
     const message = {
       number: this.published++,
-      size: isLarge ? random.between(100_000, 700_000) : random.between(0, 200),
+      size: isLarge ? random.between(100_000, 1_200_000) : random.between(0, 200),
       priority: random.between(0, settings.priorityMax ?? 0),
       isPersistent: settings.type === 'quorum' || random.chance(0.9),
       expiresAt: this.wall + (settings.messageTtlMs ?? Number.POSITIVE_INFINITY),
@@ -200,9 +208,25 @@ class Model {
     expect(this.store.queue(queue).purge()).toBe(this.readyIn(queue).splice(0).length)
   }
 
+  /** The log has all that clients have done. The crash meets the work in the background, or the next start. */
   private restart(): void {
-    this.store.commit()
+    const { faults, random, store } = this
+    do {
+      store.log.flush()
+      store.thread.turn()
+    } while (!store.log.isSettled())
+    faults.plan(random.below(30), Number.POSITIVE_INFINITY)
+    store.commit()
     this.expectNoErrors()
+    faults.crash(random)
+    faults.plan(random.below(40), Number.POSITIVE_INFINITY)
+    try {
+      this.store = this.open()
+    } catch (error) {
+      assert.match(String(error), /made to fail/)
+    }
+    this.expectNoErrors()
+    faults.crash(random)
     this.store = this.open()
     for (const { queue, message } of this.unsettled.splice(0)) this.add(queue, message)
     for (const id of ids) {
