@@ -395,12 +395,14 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
 
   /** Messages that a pass had to bring and has not found are lost. */
   private dropUnread(): void {
+    const { context, log } = this
     let lost = 0
     for (const position of this.wanted) {
-      if (position === came || this.gone.has(position)) continue
+      // A message that was cancelled meanwhile is settled, so the pass has not looked for it.
+      if (position === came || log === undefined || !context.log.isAlive(log, position)) continue
       lost++
       this.gone.add(position)
-      if (this.log !== undefined) this.context.log.settle(this.log, position, 1)
+      context.log.settle(log, position, 1)
     }
     this.wanted = new Float64Array(0)
     this.wantedAt = 0

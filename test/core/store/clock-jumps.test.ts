@@ -1,15 +1,11 @@
 // A wall clock that stands before the last stop when a node starts, or far behind it.
 
 import { afterEach, describe, expect, test } from 'vitest'
-import { DelayedMessages } from '../../../core/delay/delayed-messages.ts'
-import { EntryCopier } from '../../../core/message/entry-copier.ts'
-import type { ShardState } from '../../../core/state/shard-state.ts'
 import { nodeDisk } from '../../../core/store/files/disk.ts'
 import { scanStream } from '../../../core/store/streams/stream-scan.ts'
 import { StreamWriter } from '../../../core/store/streams/stream-writer.ts'
-import { EntryFlag, entryWords } from '../../../shared/bus/wire.ts'
-import { encodeProperties } from '../../../shared/message/properties.ts'
 import { chunkHeaderBytes } from '../../../shared/stream/chunk.ts'
+import { DelayedBench } from './delayed-bench.ts'
 import type { StoreOptions } from './store-bench.ts'
 import { damage, newFolder, removeFolders, StoreBench } from './store-bench.ts'
 
@@ -66,56 +62,8 @@ describe.each(places)('messages with a time, %s', (_, place) => {
 })
 
 describe.each(places)('delayed messages, %s', (_, place) => {
-  function open(folder: string, at: number): { store: StoreBench; delayed: DelayedMessages } {
-    let delayed: DelayedMessages | undefined
-    const prepare = (state: ShardState): void => {
-      const copies = new EntryCopier(state.arena, state.slabs)
-      const { messages, arena, log, clock, timers } = state
-      const lost = (): void => expect.unreachable('nothing is lost')
-      const own = { messages, arena, log, clock, timers, copies, wake: () => {}, lost }
-      const memoryBudget = place.queueMemoryBudget ?? 1 << 30
-      delayed = new DelayedMessages(7, true, { ...own, memoryBudget })
-    }
-    const store = new StoreBench(folder, [], { ...place, wall: at, prepare })
-    if (delayed === undefined) throw new Error('prepared')
-    return { store, delayed }
-  }
-
-  function hold(store: StoreBench, delayed: DelayedMessages, delayMs: number): void {
-    const { slabs, arena, messages } = store.state
-    const headers = [['x-delay', { type: 'l', value: delayMs }]] as const
-    const props = encodeProperties({ headers, deliveryMode: 2 })
-    const bytes = Buffer.concat([Buffer.from([0, 1, 0x71]), props, Buffer.from(`${delayMs}`)])
-    if (!slabs.take(bytes.length)) throw new Error('no slab')
-    const { slab, at } = slabs
-    bytes.copy(arena.slab(slab), at)
-    const words = new Int32Array(entryWords)
-    words.set([slab, at, 3, 0, props.length, bytes.length - 3 - props.length, 0])
-    const flags = EntryFlag.persistent | EntryFlag.headers
-    const row = messages.add(words, 0, flags)
-    slabs.close(slab)
-    delayed.accept(words, 0, flags, row)
-    messages.release(row)
-  }
-
-  /** Bodies of what is due, which is let go. */
-  function due(store: StoreBench, delayed: DelayedMessages): string[] {
-    const found: string[] = []
-    for (let looks = 0; looks < 20; looks++) {
-      for (let at = delayed.due(); at >= 0; at = delayed.due()) {
-        const row = delayed.dueRow()
-        const { messages, arena } = store.state
-        const size = messages.bodySize[row] as number
-        const end = (messages.at[row] as number) + messages.entrySize(row)
-        const bytes = arena.slab(messages.slab[row] as number)
-        found.push(Buffer.from(bytes.subarray(end - size, end)).toString())
-        delayed.take()
-        delayed.end(row, at)
-      }
-      store.commit()
-    }
-    return found
-  }
+  const open = (folder: string, at: number): DelayedBench =>
+    new DelayedBench(folder, { ...place, wall: at })
 
   const count = 600
   const delays = Array.from({ length: count }, (_, i) => minute + ((i * 7919) % count))
@@ -123,27 +71,27 @@ describe.each(places)('delayed messages, %s', (_, place) => {
 
   function written(): string {
     const folder = newFolder()
-    const { store, delayed } = open(folder, wall)
+    const bench = open(folder, wall)
     for (const [i, delay] of delays.entries()) {
-      hold(store, delayed, delay)
-      if (i % 50 === 49) store.commit()
+      bench.hold(delay, `${delay}`)
+      if (i % 50 === 49) bench.store.commit()
     }
-    store.commit()
+    bench.store.commit()
     return folder
   }
 
   test.each([hour, years])('wait no longer than they asked after a start %i ms before', (ms) => {
-    const { store, delayed } = open(written(), wall - ms)
-    store.pass(minute - 1)
-    expect(due(store, delayed)).toEqual([])
-    store.pass(count + 1)
-    expect(due(store, delayed)).toEqual(inOrder)
+    const bench = open(written(), wall - ms)
+    bench.store.pass(minute - 1)
+    expect(bench.drainDue()).toEqual([])
+    bench.store.pass(count + 1)
+    expect(bench.drainDue()).toEqual(inOrder)
   })
 
   test('are due, in their order, when the clock has jumped ahead', () => {
-    const { store, delayed } = open(written(), wall + years)
-    store.pass(1)
-    expect(due(store, delayed)).toEqual(inOrder)
+    const bench = open(written(), wall + years)
+    bench.store.pass(1)
+    expect(bench.drainDue()).toEqual(inOrder)
   })
 })
 

@@ -1,0 +1,71 @@
+// Delayed messages that leave memory and are read back in passes, while an operator cancels some and the
+// broker restarts. Each has to come once, and not before its time.
+
+import { afterEach, expect, test } from 'vitest'
+import { Random } from '../../sim/random.ts'
+import { DelayedBench } from './delayed-bench.ts'
+import { newFolder, removeFolders, storeSeeds } from './store-bench.ts'
+
+afterEach(removeFolders)
+
+test.each(storeSeeds(2))('each delayed message comes once: seed %i', (seed) => {
+  const random = new Random(seed)
+  const folder = newFolder()
+  const options = {
+    generationBytes: random.between(100_000, 2_000_000),
+    queueMemoryBudget: random.pick([0, 300_000]) as number,
+    memoryBudget: random.pick([0, 1 << 30]) as number,
+    wall: 1_700_000_000_000,
+  }
+  let bench = new DelayedBench(folder, options)
+  /** When each message is due. Its name is its position. */
+  const waiting = new Map<number, number>()
+  let count = 0
+  const arrive = (names: readonly string[]): void => {
+    for (const name of names) {
+      expect(waiting.get(Number(name)), `message ${name}`).toBeLessThanOrEqual(options.wall)
+      waiting.delete(Number(name))
+    }
+  }
+  const pass = (ms: number): void => {
+    options.wall += ms
+    bench.store.pass(ms)
+  }
+  const actions = {
+    hold: () => {
+      const delayMs = random.between(1, 60) * 1000
+      waiting.set(count, options.wall + delayMs)
+      bench.hold(delayMs, `${count++}`, random.chance(0.2) ? random.between(100_000, 400_000) : 0)
+    },
+    cancel: () => {
+      const position = random.pick([...waiting.keys()]) ?? -1
+      if (bench.delayed.cancel(position)) waiting.delete(position)
+    },
+    pass: () => pass(1000),
+    take: () => arrive(bench.takeDue()),
+    commit: () => bench.store.commit(),
+    flush: () => bench.store.log.flush(),
+    turn: () => bench.store.thread.turn(),
+    poll: () => bench.store.log.poll(),
+    restart: () => {
+      bench.store.commit()
+      bench = new DelayedBench(folder, options)
+    },
+  }
+  const weights = {
+    hold: 60,
+    cancel: 10,
+    pass: 20,
+    take: 20,
+    commit: 5,
+    flush: 20,
+    turn: 20,
+    poll: 20,
+    restart: 1,
+  }
+  for (let step = 0; step < 1500; step++) actions[random.weighted(weights)]()
+  pass(60_000)
+  arrive(bench.drainDue())
+  expect([...waiting.keys()]).toEqual([])
+  expect(bench.delayed.count()).toBe(0)
+})
