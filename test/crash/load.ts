@@ -152,9 +152,10 @@ export class Load {
     })
   }
 
-  /** Mostly around the usual size, sometimes more than a frame. */
+  /** Mostly around the usual size, sometimes more than a frame or a block of the log. */
   private size(): number {
     const dice = this.random()
+    if (dice < 0.0003) return 1_200_000
     if (dice < 0.002) return 300_000
     return Math.floor((dice < 0.05 ? 4000 : 16) + this.random() * this.bodyBytes * 2)
   }

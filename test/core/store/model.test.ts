@@ -25,6 +25,10 @@ const tickMs = 60_000
 const kinds: Record<string, Partial<QueueSettings>> = {
   'classic queues': {},
   'priority queues': { priorityMax: 2 },
+  'queues that dead-letter what is beyond their length': {
+    lengthMax: 25,
+    deadLetterExchange: 'dlx',
+  },
   'quorum queues that dead-letter what expires': {
     type: 'quorum',
     messageTtlMs: 2.5 * tickMs,
@@ -80,7 +84,7 @@ class Model {
   private readonly ready = new Map<number, Message[]>(ids.map((id) => [id, []]))
   private unsettled: Delivery[] = []
   /** What should have been dead-lettered and what was, as `queue:message`. */
-  private readonly expired = new Set<string>()
+  private readonly dead = new Set<string>()
   private readonly deadLettered = new Set<string>()
 
   constructor(random: Random, settings: Partial<QueueSettings>, largeShare: number) {
@@ -124,7 +128,7 @@ class Model {
     this.restart()
     for (const id of ids) while (this.get(id)) this.settle()
     this.finishDeadLetters()
-    expect(this.deadLettered).toEqual(this.expired)
+    expect(this.deadLettered).toEqual(this.dead)
     this.expectNoErrors()
     this.faults.losePower(random)
   }
@@ -158,7 +162,7 @@ class Model {
       number: this.published++,
       size: isLarge ? random.between(100_000, 1_200_000) : random.between(0, 200),
       priority: random.between(0, settings.priorityMax ?? 0),
-      isPersistent: settings.type === 'quorum' || random.chance(0.9),
+      isPersistent: settings.deadLetterExchange !== undefined || random.chance(0.9),
       expiresAt: this.wall + (settings.messageTtlMs ?? Number.POSITIVE_INFINITY),
     }
     this.store.publish(queues, bodyOf(message), message.isPersistent, message.priority)
@@ -166,8 +170,12 @@ class Model {
   }
 
   private add(queue: number, message: Message): void {
-    if (message.expiresAt < this.wall) this.expired.add(`${queue}:${message.number}`)
+    if (message.expiresAt < this.wall) this.dead.add(`${queue}:${message.number}`)
     else this.ready.set(queue, [...this.readyIn(queue), message].sort(inOrder))
+    const { lengthMax = Number.POSITIVE_INFINITY } = this.settings
+    if (this.readyIn(queue).length <= lengthMax) return
+    this.dead.add(`${queue}:${this.readyIn(queue).shift()?.number}`)
+    this.store.queue(queue).pump()
   }
 
   private get(queue: number): boolean {
@@ -211,6 +219,8 @@ class Model {
   /** The log has all that clients have done. The crash meets the work in the background, or the next start. */
   private restart(): void {
     const { faults, random, store } = this
+    // Classic queues do not log that a message is about to be dead-lettered, so it would wait again.
+    if (this.settings.lengthMax !== undefined) this.finishDeadLetters()
     do {
       store.log.flush()
       store.thread.turn()
