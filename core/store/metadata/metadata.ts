@@ -58,17 +58,17 @@ export class Metadata {
     const rows = Buffer.concat(batches)
     if (this.replicated !== undefined) this.replicated.append(batches)
     else if (this.journal.append(rows)) this.recent.push(rows)
-    else this.moveToTables([rows])
+    else {
+      // The journal has to be empty first, or its older rows would replace some of these after a crash.
+      this.moveToTables()
+      writeTable(this.db, [rows])
+    }
   }
 
-  /**
-   * Moves the rows of the journal to LMDB, and `further` ones with them. If the disk refuses, the journal
-   * keeps its rows.
-   */
-  moveToTables(further: readonly Uint8Array[] = []): void {
-    const batches = [...this.recent, ...further]
-    if (batches.length === 0) return
-    writeTable(this.db, batches)
+  /** Moves the rows of the journal to LMDB. If the disk refuses, the journal keeps them. */
+  moveToTables(): void {
+    if (this.recent.length === 0) return
+    writeTable(this.db, this.recent)
     this.journal.clear()
     this.recent = []
   }

@@ -3,10 +3,11 @@
 import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, describe, expect, test } from 'vitest'
+import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { bindingTables } from '../../../../core/routing/binding-tables.ts'
 import { findDamagedPages } from '../../../../core/store/metadata/lmdb-pages.ts'
 import { Metadata, MetadataError } from '../../../../core/store/metadata/metadata.ts'
+import { MetadataJournal } from '../../../../core/store/metadata/metadata-journal.ts'
 import { collectNodeRow, collectRows } from '../../../../core/store/metadata/metadata-rows.ts'
 import { RowBatch } from '../../../../core/store/metadata/row-batch.ts'
 import { Topology } from '../../../../shared/topology/topology.ts'
@@ -23,12 +24,12 @@ afterEach(() => {
   for (const folder of folders.splice(0)) rmSync(folder, { recursive: true, force: true })
 })
 
-function vhosts(from: number, to: number): Uint8Array {
+function vhosts(from: number, to: number, tags: string[] = []): Uint8Array {
   const batch = new RowBatch()
   for (let id = from; id < to; id++) {
     // Every hundredth is too long for a page.
     const description = id % 100 === 0 ? 'long '.repeat(2000) : `number ${id}`
-    const facts = { name: `v${id}`, description, tags: [], defaultQueueType: undefined }
+    const facts = { name: `v${id}`, description, tags, defaultQueueType: undefined }
     collectRows(new Topology(bindingTables), { change: 'vhostAdded', id, ...facts }, batch)
   }
   return batch.take()
@@ -59,6 +60,21 @@ describe('metadata in LMDB', () => {
     expect(changes.map((change) => ('name' in change ? change.name : ''))).toEqual(['v1', 'v2'])
     expect(rest).toMatchObject({ provisioned: true, lastId: 77, damaged: [], dangling: [] })
     await second.close()
+  })
+
+  test('has no part of a write that was too much for the journal, if it ends before that is cleared', async () => {
+    const folder = newFolder()
+    const first = new Metadata(folder)
+    first.write([vhosts(1, 3, ['old'])])
+    const clear = vi.spyOn(MetadataJournal.prototype, 'clear').mockImplementation(() => {
+      throw new Error('the process ends')
+    })
+    onTestFinished(() => clear.mockRestore())
+    expect(() => first.write([vhosts(1, 10_000, ['new'])])).toThrow('the process ends')
+    const second = new Metadata(folder)
+    const tags = second.load().changes.flatMap((change) => ('tags' in change ? change.tags : []))
+    expect([...new Set(tags)]).toEqual(['old'])
+    await Promise.all([first.close(), second.close()])
   })
 
   test('writes all batches of a transaction or none', async () => {
