@@ -166,8 +166,10 @@ async function stallDisk({ load, victim, others }: Scene): Promise<void> {
 async function fillDisk({ load, victim, others }: Scene, meanwhile?: () => void): Promise<void> {
   setDiskFull(victim, true)
   meanwhile?.()
+  // If a little space stayed free, the node would stay in sync, and its disk alarm would block all publishers.
+  const refill = setInterval(() => setDiskFull(victim, true), 200)
   await pause(3000)
-  await load.flows(others)
+  await load.flows(others).finally(() => clearInterval(refill))
   setDiskFull(victim, false)
   if (!victim.isRunning) victim.start()
 }
