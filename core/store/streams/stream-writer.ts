@@ -184,7 +184,8 @@ export class StreamWriter {
     // a loss that never happened. If this fails, the next commit tries again.
     if (this.mark !== undefined && placeMark(this.disk, this.mark)) this.mark = undefined
     // Not before the new segment is committed: until then, only the old one says where the log ends.
-    if (hasRolled) this.retain(now)
+    // The size is taken as it was when that segment began, so the size of its first chunks does not matter.
+    if (hasRolled) this.retain(now, this.position - fileHeaderBytes)
   }
 
   /**
@@ -209,22 +210,22 @@ export class StreamWriter {
 
   /**
    * Deletes the oldest segments while the stream is beyond its limits, but never the last one. True
-   * if any was deleted.
+   * if any was deleted. The newest `uncountedBytes` do not count towards the limit of size.
    */
-  retain(now: number): boolean {
+  retain(now: number, uncountedBytes = 0): boolean {
     const before = this.segments.length
     try {
-      this.removeOldSegments(now)
+      this.removeOldSegments(now, uncountedBytes)
     } catch {
       // Segments that the disk refuses to delete are tried again later.
     }
     return this.segments.length < before
   }
 
-  private removeOldSegments(now: number): void {
+  private removeOldSegments(now: number, uncountedBytes: number): void {
     const { bytesMax, ageMaxMs } = this.settings
     if (ageMaxMs !== undefined) this.ageFromNow(now)
-    let total = 0
+    let total = -uncountedBytes
     for (const { size } of this.segments) total += size
     while (this.segments.length > 1) {
       const segment = this.segments[0] as StreamSegment
