@@ -109,22 +109,34 @@ class Model {
     const { random } = this
     const queue = (): number => random.pick(ids) as number
     const rare = this.largeShare > 0 ? 4 : 1
-    const actions: [weight: number, action: () => unknown][] = [
-      [400, () => this.publish(random.chance(0.25) ? ids : [queue()])],
-      [250, () => this.get(queue())],
-      [170, () => this.settle()],
-      [60, () => this.store.commit()],
+    const actions = {
+      publish: () => this.publish(random.chance(0.25) ? ids : [queue()]),
+      get: () => this.get(queue()),
+      settle: () => this.settle(),
+      commit: () => this.store.commit(),
       // The answers of the log thread cross what the shard does meanwhile.
-      [30, () => this.store.log.flush()],
-      [40, () => this.store.thread.turn()],
-      [30, () => this.store.log.poll()],
-      [6 * rare, () => this.faults.plan(random.below(20), random.between(1, 4))],
-      [3 * rare, () => this.tick()],
-      [2 * rare, () => this.restart()],
-      [1, () => this.purge(queue())],
-    ]
-    const lots = actions.flatMap(([weight, action]) => Array<() => unknown>(weight).fill(action))
-    for (let step = 0; step < steps; step++) random.pick(lots)?.()
+      flush: () => this.store.log.flush(),
+      turn: () => this.store.thread.turn(),
+      poll: () => this.store.log.poll(),
+      fail: () => this.faults.plan(random.below(20), random.between(1, 4)),
+      tick: () => this.tick(),
+      restart: () => this.restart(),
+      purge: () => this.purge(queue()),
+    }
+    const weights = {
+      publish: 400,
+      get: 250,
+      settle: 170,
+      commit: 60,
+      flush: 30,
+      turn: 40,
+      poll: 30,
+      fail: 6 * rare,
+      tick: 3 * rare,
+      restart: 2 * rare,
+      purge: 1,
+    }
+    for (let step = 0; step < steps; step++) actions[random.weighted(weights)]()
     this.restart()
     for (const id of ids) while (this.get(id)) this.settle()
     this.finishDeadLetters()
