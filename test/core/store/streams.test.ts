@@ -11,8 +11,9 @@ import { streamFolder, streamMark, streamMarksFolder } from '../../../core/store
 import type { ShardStreams } from '../../../core/store/streams/shard-streams.ts'
 import { recoverStreams } from '../../../core/store/streams/stream-recovery.ts'
 import { inspectSegment, scanStream } from '../../../core/store/streams/stream-scan.ts'
+import { trackingRecord } from '../../../core/store/streams/stream-tracking.ts'
 import { StreamWriter } from '../../../core/store/streams/stream-writer.ts'
-import { chunkHeaderBytes } from '../../../shared/stream/chunk.ts'
+import { chunkHeaderBytes, TrackingType } from '../../../shared/stream/chunk.ts'
 import type { LogFiles, OffsetSpec } from '../../../shared/stream/log-cursor.ts'
 import { LogCursor } from '../../../shared/stream/log-cursor.ts'
 import { ReadWindow } from '../../../shared/stream/read-window.ts'
@@ -229,6 +230,18 @@ describe('recovery of a stream', () => {
     const { tracking } = scanStream(nodeDisk, folder, true)
     expect(tracking.sequences.get('writer')?.id).toBe(18)
     expect(tracking.offsets.get('reader')).toBe(6)
+  })
+
+  test('keeps a chunk of an earlier build, whose trailer has no checksum', () => {
+    const folder = newFolder()
+    const writer = new StreamWriter(nodeDisk, folder, unlimited)
+    const trailer = trackingRecord(TrackingType.sequence, 'p', 17)
+    const bytes = Buffer.concat([Buffer.alloc(chunkHeaderBytes + 1000, 1), trailer])
+    writer.append(bytes, chunkHeaderBytes, 1000, 10, 10, 0, trailer.length, 1000)
+    writer.sync()
+    writer.close()
+    const { end, tracking, damage } = scanStream(nodeDisk, folder, true)
+    expect([end.next, tracking.sequences.get('p')?.id, damage]).toEqual([10, 17, undefined])
   })
 
   test('goes back to what was synced when the disk has failed', () => {
