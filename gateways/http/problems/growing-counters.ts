@@ -51,8 +51,9 @@ export class GrowingCounters extends CounterReader {
         owners[index] = id
         streaks.delete(index)
       }
-      if (sum === before) continue
       sums[index] = sum
+      // A sum only falls when the row is closed while it is being read.
+      if (sum <= before) continue
       const { amount, since } = streaks.get(index) ?? { amount: 0, since: now }
       streaks.set(index, { id, since, amount: amount + sum - before, seenAt: now })
     }

@@ -152,6 +152,21 @@ test('a full queue is a problem while it refuses or drops', async () => {
   expect(await node.look()).toEqual([])
 })
 
+test('a queue does not inherit what a deleted queue has dropped', async () => {
+  const node = nodeWith([['x-max-length', longField(10)]])
+  node.count('orders', q, { overflowed: 3 })
+  await node.look()
+  node.closeCounters('orders')
+  node.queue('log', [['x-max-length', longField(1000)]])
+  await node.pass(15)
+  expect(await node.look()).toEqual([])
+  node.count('log', q, { overflowed: 2 })
+  await node.pass(5)
+  expect(await node.look()).toMatchObject([
+    { text: "Queue 'log' is full, and has dropped 2 old messages just now." },
+  ])
+})
+
 test('messages wait in a paused queue, and one request resumes it', async () => {
   const node = nodeWith()
   node.queue('a b/c')

@@ -66,6 +66,11 @@ export class WatchedNode {
     this.rows.set(name, this.queues.open(id))
   }
 
+  /** Frees the row of a queue's counters, which the next queue then gets. */
+  closeCounters(name: string): void {
+    this.queues.close(this.rows.get(name) as number)
+  }
+
   exchange(name: string, type: string): void {
     const id = ++this.lastId
     const rest = { durable: true, autoDelete: false, internal: false, arguments: [] }
