@@ -82,6 +82,8 @@ export interface Refusal extends PeerError {
   readonly reason: Reason
   /** For a login that is throttled: when its password would be checked again. */
   readonly retryAfterMs?: number
+  /** The queue is on another shard, which the gateway knows by now, so it has to ask again: see QueuePlaces. */
+  readonly isElsewhere?: true
 }
 
 /** A refusal that closes the channel in AMQP 0-9-1; `explanation` is what follows `NAME - `. */

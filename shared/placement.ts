@@ -1,6 +1,6 @@
 // Which shard owns a queue. It follows from the queue's name, so gateways and shards agree without
-// asking. The hash must stay as it is: messages on disk lie in the folder of the shard that it
-// gave.
+// asking; bus/queue-places.ts has the exception. The hash must stay as it is: messages on disk lie in
+// the folder of the shard that it gave.
 
 /** The shard where everything is declared. */
 export const registryShard = 0

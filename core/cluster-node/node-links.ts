@@ -43,7 +43,7 @@ interface Hello {
 }
 
 /** Increased whenever nodes of an older version could not understand this one, or could not read its files. */
-const protocolVersion = 7
+const protocolVersion = 8
 
 /** With TLS 1.3, a server could present a certificate in place of the key. This cipher allows only the key. */
 const options = {

@@ -8,7 +8,7 @@ import { ReplicaWait } from './replica-wait.ts'
 import type { JournalParts } from './shard-journal.ts'
 import { ShardJournal } from './shard-journal.ts'
 
-export interface GroupParts extends Pick<JournalParts, 'toGateway' | 'close' | 'localQueueName'> {
+export interface GroupParts extends Pick<JournalParts, 'toGateway' | 'close' | 'withLocalPlace'> {
   readonly shards: readonly number[]
   /** Whether a new leader waits for this gateway (see core/requests/takeover.ts). */
   readonly isAwaited: boolean
@@ -42,7 +42,7 @@ export class GroupJournal {
     const shardParts: JournalParts = {
       toLeader: this.toLeader,
       toGateway: parts.toGateway,
-      localQueueName: parts.localQueueName,
+      withLocalPlace: parts.withLocalPlace,
       replica: this.replica,
       localPath: (path) => this.localPath(path),
       close: (connection, reason) =>

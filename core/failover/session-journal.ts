@@ -8,6 +8,7 @@ import { groupOfShard, placeQueue, registryGroup, shardsOfGroup } from '../../sh
 import { generatedName } from '../topology/names.ts'
 import { ItemReader, ItemWriter } from './bridge-items.ts'
 import { GroupJournal } from './group-journal.ts'
+import type { Declaration } from './shard-journal.ts'
 
 export interface JournalPlan {
   /** How many shards the cluster has, and how many groups of them. */
@@ -34,7 +35,7 @@ export class SessionJournal {
         isAwaited: plan.isBesideRegistry !== true,
         toGateway,
         close: (connection, reason) => this.close(connection, reason),
-        localQueueName: (vhost) => this.localQueueName(vhost, plan),
+        withLocalPlace: (op, vhost) => this.withLocalPlace(op, vhost, plan),
         onAlarms: () => this.tellAlarms(),
         onProgress: () => this.proceed(),
       })
@@ -60,12 +61,17 @@ export class SessionJournal {
       if (group === registry || registry?.hasCheckedConnections !== false) group.proceed()
   }
 
-  private localQueueName(vhost: string, { shards, groups }: JournalPlan): string | undefined {
-    if (groups === 1 || ![...this.groups.values()].some(({ isLocal }) => isLocal)) return undefined
+  private withLocalPlace(op: Declaration, vhost: string, plan: JournalPlan): Declaration {
+    const localShards = [...this.groups.values()].flatMap(({ isLocal, shards }) =>
+      isLocal ? [...shards.keys()] : [],
+    )
+    if (plan.groups === 1 || localShards.length === 0) return op
+    if (op.queue !== '') return { ...op, localShards }
+    // If the name gives the shard, the messages of other nodes find the queue without a detour.
     for (;;) {
-      const name = generatedName('amq.gen', randomBytes)
-      const group = groupOfShard(placeQueue(vhost, name, shards), groups)
-      if (this.groups.get(group)?.isLocal) return name
+      const serverName = generatedName('amq.gen', randomBytes)
+      if (localShards.includes(placeQueue(vhost, serverName, plan.shards)))
+        return { ...op, serverName }
     }
   }
 

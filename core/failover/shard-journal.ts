@@ -15,13 +15,15 @@ import { isChange, OpenSessions } from './open-sessions.ts'
 import type { StreamJournalParts } from './stream-journal.ts'
 import { leadsToFiles, StreamJournal } from './stream-journal.ts'
 
+export type Declaration = Extract<ControlOp, { op: 'queueDeclare' }>
+
 export interface JournalParts extends Pick<StreamJournalParts, 'replica' | 'localPath'> {
   readonly toLeader: ItemWriter
   readonly toGateway: ItemWriter
   /** The connection cannot go on with the new leader. */
   readonly close: (connection: number, reason: string) => void
-  /** A new name for a queue that this node leads. Undefined if any name would do, or none. */
-  readonly localQueueName: (vhost: string) => string | undefined
+  /** Adds what the registry needs to put a new queue on this node. */
+  readonly withLocalPlace: (op: Declaration, vhost: string) => Declaration
 }
 
 /** The journal numbers its own requests from here on, far above those of a gateway. */
@@ -107,7 +109,7 @@ export class ShardJournal {
       this.open.channels.get(op.channel)?.uncommitted.splice(0)
     if (request === 0) this.open.apply(op, {})
     else this.requests.set(request, op)
-    const sent = this.withLocalName(this.withLeadersIds(op))
+    const sent = this.withLocalPlace(this.withLeadersIds(op))
     this.send(request, sent, sent === op ? payload : undefined)
   }
 
@@ -296,11 +298,9 @@ export class ShardJournal {
     return { ...op, deliveryId: (op.deliveryId - base) | 0 }
   }
 
-  /** A queue that the broker names is put on the node of its client, where no other node's death can disturb it. */
-  private withLocalName(op: ControlOp): ControlOp {
-    if (op.op !== 'queueDeclare' || op.queue !== '' || op.passive) return op
-    const serverName = this.parts.localQueueName(this.open.connectionOf(op)?.op.vhost ?? '')
-    return serverName === undefined ? op : { ...op, serverName }
+  private withLocalPlace(op: ControlOp): ControlOp {
+    if (op.op !== 'queueDeclare' || op.passive) return op
+    return this.parts.withLocalPlace(op, this.open.connectionOf(op)?.op.vhost ?? '')
   }
 
   private sendCredit({ op, credit, countBase }: OpenConsumer): void {

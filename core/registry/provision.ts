@@ -29,6 +29,7 @@ export function registrySettings(
     hashingAlgorithm: algorithm === scryptAlgorithm ? sha256Algorithm : algorithm,
     passwordRules: config,
     defaultQueueType: config.default_queue_type,
+    queueLeaderLocator: config.queue_leader_locator,
     connectionCountMax: finite(config.max_connections),
     queueCountMax: finite(config.cluster_queue_limit),
     exchangeCountMax: finite(config.cluster_exchange_limit),

@@ -9,6 +9,7 @@ import type { Queue } from '../queue/queue.ts'
 import type { GatewayEnd, ShardConnection } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import { closed, internalExchange, noExchange, noQueue } from '../topology/refusals.ts'
+import { notOnThisShard, tellUnusualPlace } from './misdirected.ts'
 
 export type LookUpName = 'checkTarget' | 'describeQueue' | 'listBindings' | 'queueDemand'
 type LookUp = Extract<ControlOp, { op: LookUpName }>
@@ -23,9 +24,9 @@ export function lookUp(state: ShardState, end: GatewayEnd, request: number, op: 
   if (connection === undefined) return state.refuse(end, request, closed('connection'))
   switch (op.op) {
     case 'checkTarget':
-      return state.reply<'checkTarget'>(end, request, checkTarget(state, connection, op))
+      return state.reply<'checkTarget'>(end, request, checkTarget(state, end, connection, op))
     case 'describeQueue':
-      return state.reply<'describeQueue'>(end, request, describeQueue(state, connection, op))
+      return state.reply<'describeQueue'>(end, request, describeQueue(state, end, connection, op))
     case 'listBindings':
       return state.reply<'listBindings'>(end, request, { bindings: bindingsOf(connection, op) })
   }
@@ -37,6 +38,7 @@ export function lookUp(state: ShardState, end: GatewayEnd, request: number, op: 
  */
 function checkTarget(
   state: ShardState,
+  end: GatewayEnd,
   connection: ShardConnection,
   { exchange, queue }: Op<'checkTarget'>,
 ): Answer<'checkTarget'> {
@@ -47,12 +49,16 @@ function checkTarget(
   const found = vhost.exchanges.get(exchange)
   if (found === undefined) return { error: noExchange(exchange, vhost.name) }
   if (found.internal) return { error: internalExchange(exchange, vhost.name) }
-  if (queue === undefined || vhost.queues.has(queue)) return {}
-  return { error: noQueue(queue, vhost.name) }
+  if (queue === undefined) return {}
+  const record = vhost.queues.get(queue)
+  if (record === undefined) return { error: noQueue(queue, vhost.name) }
+  tellUnusualPlace(state, end, record)
+  return {}
 }
 
 function describeQueue(
   state: ShardState,
+  end: GatewayEnd,
   connection: ShardConnection,
   { queue: name }: Op<'describeQueue'>,
 ): Answer<'describeQueue'> {
@@ -60,8 +66,9 @@ function describeQueue(
   const refused = checkAnyAccess(state.topology.users, connection, vhost.name, 'queue', name)
   if (refused !== undefined) return { error: refused }
   const record = vhost.queues.get(name)
-  const queue = record === undefined ? undefined : state.queues.get(record.id)
-  if (record === undefined || queue === undefined) return { error: noQueue(name, vhost.name) }
+  if (record === undefined) return { error: noQueue(name, vhost.name) }
+  const queue = state.queues.get(record.id)
+  if (queue === undefined) return { error: notOnThisShard(state, end, record) }
   return {
     name,
     durable: record.durable,

@@ -21,6 +21,7 @@ import {
   notSupported,
   preconditionFailed,
 } from '../topology/refusals.ts'
+import { notOnThisShard } from './misdirected.ts'
 import type { RequestParts } from './request-parts.ts'
 import { transfer } from './settlement.ts'
 import {
@@ -46,6 +47,7 @@ interface OwnQueue {
  */
 function readable(
   state: ShardState,
+  end: GatewayEnd,
   connection: ShardConnection,
   name: string,
 ): OwnQueue | Refusal {
@@ -57,7 +59,7 @@ function readable(
   const locked = checkExclusive(record, connection.owner)
   if (locked !== undefined) return locked
   const queue = state.queues.get(record.id)
-  return queue === undefined ? noQueue(name, vhost.name) : { record, queue }
+  return queue === undefined ? notOnThisShard(state, end, record) : { record, queue }
 }
 
 /** Moves an unsettled delivery to another queue of this shard. */
@@ -91,7 +93,7 @@ export function consume(
     return
   }
   if (op.queue === replies.pseudoName) return consumeReplies(parts, channel, request, op)
-  const found = readable(state, channel.connection, op.queue)
+  const found = readable(state, end, channel.connection, op.queue)
   if ('code' in found) {
     state.refuse(end, request, found)
     return
@@ -233,7 +235,7 @@ export function get(
     state.refuse(end, request, closed('channel'))
     return true
   }
-  const found = readable(state, channel.connection, op.queue)
+  const found = readable(state, end, channel.connection, op.queue)
   if ('code' in found) {
     state.refuse(end, request, found)
     return true
@@ -290,7 +292,7 @@ export function purge(
 ): void {
   const connection = end.connections[op.connection]
   if (connection === undefined) return
-  const found = readable(state, connection, op.queue)
+  const found = readable(state, end, connection, op.queue)
   if ('code' in found) state.refuse(end, request, found)
   else if (found.queue instanceof StreamQueue) {
     state.refuse(end, request, streamPurgeRefusal(found.record))

@@ -47,6 +47,7 @@ import { KeyValueRequests } from './key-value-requests.ts'
 import { logIn } from './login-requests.ts'
 import type { LookUpName } from './look-ups.ts'
 import { lookUp } from './look-ups.ts'
+import { tellUnusualPlace } from './misdirected.ts'
 import { consume, get, purge, removeConsumer, transferTo } from './queue-requests.ts'
 import { Recovery } from './recovery.ts'
 import type { ReplyQueues } from './reply-queues.ts'
@@ -611,8 +612,15 @@ export class RequestHandler {
       clientId: connection.clientId,
       onChange: () => state.audit?.onChange(end, request),
     }
-    if (op.op === 'queueDeclare') state.counters.onNode(NodeColumn.queuesDeclared)
-    this.declarations.run(op, actor, this.answerTo(end, request))
+    if (op.op !== 'queueDeclare')
+      return this.declarations.run(op, actor, this.answerTo(end, request))
+    state.counters.onNode(NodeColumn.queuesDeclared)
+    this.declarations.run<'queueDeclare'>(op, actor, (answer) => {
+      const queue =
+        answer.error === undefined ? connection.vhost.queues.get(answer.queue) : undefined
+      if (queue !== undefined) tellUnusualPlace(state, end, queue)
+      state.reply(end, request, answer)
+    })
   }
 
   /** Declaring a direct reply-to name creates nothing. It only checks whether that queue exists. */

@@ -5,7 +5,6 @@ import type { Refusal } from '../../shared/errors.ts'
 import { channelRefusal, connectionRefusal, resourceText } from '../../shared/errors.ts'
 import type { FieldTable } from '../../shared/message/value.ts'
 import { fieldOf, fieldTypeName, textOf } from '../../shared/message/value.ts'
-import { placeQueue } from '../../shared/placement.ts'
 import type { QueueTypeName } from '../../shared/queue-settings.ts'
 import { checkAccess, checkAnyAccess } from '../../shared/topology/permissions.ts'
 import type { QueueRecord, VhostRecord } from '../../shared/topology/records.ts'
@@ -23,6 +22,7 @@ import type { Decision, QueueStats, RegistryContext } from './decision.ts'
 import { answered, decided, decidedWith, declarerFor, refused, unchanged } from './decision.ts'
 import { checkVhostQueues } from './limits.ts'
 import { DIRECT_REPLY_TO, generatedName, reservedName, stripLineBreaks } from './names.ts'
+import { locateQueue } from './queue-locator.ts'
 import {
   checkExclusive,
   limitReached,
@@ -201,7 +201,7 @@ function createQueue(
     autoDelete: op.autoDelete,
     owner: op.exclusive ? actor.owner : undefined,
     arguments: withType(op.arguments, type),
-    shard: placeQueue(vhost.name, name, context.settings.shards),
+    shard: locateQueue(context.settings, { vhost, name, type, op, actor }),
     ...declarerFor(context, durable, actor.owner),
   }
   return decidedWith([change], { queue: name, messages: 0, consumers: 0 })

@@ -51,6 +51,8 @@ export interface QueueDeclare {
   readonly generated?: boolean
   /** The name for a queue without one, if it was chosen before: to ask a backend about it, or for its shard. */
   readonly serverName?: string
+  /** In a cluster with several leaders: the shards that the node of the client leads. */
+  readonly localShards?: readonly number[]
   readonly passive: boolean
   readonly durable: boolean
   readonly exclusive: boolean

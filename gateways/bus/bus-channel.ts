@@ -5,7 +5,7 @@
 // shard than the channel's messages and settlements before it, these are fenced first: a fence is
 // answered when everything that came before it on that ring has arrived where it was routed.
 
-import type { OpOf, WireArguments } from '../../shared/bus/control.ts'
+import type { ControlOp, OpOf, WireArguments } from '../../shared/bus/control.ts'
 import type { GatewayLink } from '../../shared/bus/gateway-link.ts'
 import type {
   AnswerEvents,
@@ -267,7 +267,8 @@ export class BusChannel implements ConnectionPart, Unsent {
 
   /**
    * Sends a request after everything that the channel has published and settled. Nothing more is
-   * read before its answer. If the channel is closed meanwhile, `done` is not called.
+   * read before its answer. If the channel is closed meanwhile, `done` is not called. If the queue
+   * `isElsewhere`, the request follows it. Only `consume` does not, since a consumer is bound to its shard.
    */
   request<K extends RequestName>(
     shard: number,
@@ -382,7 +383,7 @@ export class BusChannel implements ConnectionPart, Unsent {
       if (shard >= 0 && shard !== each) continue
       if (onOpened !== undefined && each === registryShard) {
         this.beginWait()
-        port.request(each, op, new EndOfWait(this, { onReply: onOpened }))
+        port.request(each, op, new EndOfWait<'openChannel'>(this, op, { onReply: onOpened }))
       } else port.notify(each, op)
     }
   }
@@ -399,9 +400,17 @@ export class BusChannel implements ConnectionPart, Unsent {
     const fenceSameRing = !('channel' in op)
     connection.whenSent(() => {
       this.passFences(this.takeFences(shard, fenceSameRing), () => {
-        if (this.open) connection.port.request(shard, op, new EndOfWait(this, sink))
+        if (this.open) connection.port.request(shard, op, new EndOfWait(this, op, sink))
       })
     })
+  }
+
+  /** Hands an answer to `sink`, or asks again where the queue is. */
+  onAnswer<K extends RequestName>(op: OpOf<K>, answer: Answer<K>, sink: AnswerEvents<K>): void {
+    const asked: ControlOp = op
+    if (answer.error?.isElsewhere && asked.op !== 'consume' && 'queue' in asked)
+      this.sendBehindOthers(this.connection.shardOf(asked.queue ?? ''), op, sink)
+    else sink.onReply(answer)
   }
 
   /**
@@ -493,15 +502,18 @@ export class BusChannel implements ConnectionPart, Unsent {
 /** Ends the wait for an answer, then hands it on. */
 class EndOfWait<K extends RequestName> implements AnswerEvents<K> {
   private readonly channel: BusChannel
+  private readonly op: OpOf<K>
   private readonly sink: AnswerEvents<K>
 
-  constructor(channel: BusChannel, sink: AnswerEvents<K>) {
+  constructor(channel: BusChannel, op: OpOf<K>, sink: AnswerEvents<K>) {
     this.channel = channel
+    this.op = op
     this.sink = sink
   }
 
   onReply(answer: Answer<K>): void {
-    if (this.channel.endWait()) this.channel.connection.guard(() => this.sink.onReply(answer))
+    const { channel, op, sink } = this
+    if (channel.endWait()) channel.connection.guard(() => channel.onAnswer(op, answer, sink))
   }
 
   onGot(link: GatewayLink, at: number, deliveryId: number, flags: number, ready: number): void {

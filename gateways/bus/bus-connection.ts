@@ -272,9 +272,14 @@ export class BusConnection implements ConnectionListener, Describable {
     this.request(registryShard, op, (answer) => done(answer.error === undefined && answer.taken))
   }
 
-  /** The shard that owns a queue or a stream of the vhost. */
+  /** The shard that owns a queue, as far as the gateway knows. A wrong one refuses with `isElsewhere`. */
   shardOf(queue: string): number {
-    return placeQueue(this.vhost, queue, this.port.shardCount)
+    return this.port.places.shardOf(this.vhost, queue)
+  }
+
+  /** The shard that owns a stream always follows from its name. */
+  shardOfStream(stream: string): number {
+    return placeQueue(this.vhost, stream, this.port.shardCount)
   }
 
   /**

@@ -146,6 +146,7 @@ export type ControlOp =
       readonly generated?: boolean
       /** Set by the shard or the journal of a cluster: see QueueDeclare in core/topology/registry-op.ts. */
       readonly serverName?: string
+      readonly localShards?: readonly number[]
       readonly passive: boolean
       readonly durable: boolean
       readonly exclusive: boolean
@@ -358,6 +359,13 @@ export type ShardEvent =
       readonly sequence: number
       readonly exchange: string
       readonly error: Refusal
+    }
+  /** Comes before the answer to a request that names a queue which is not where the gateway expects it. */
+  | {
+      readonly event: 'queuePlaced'
+      readonly vhost: string
+      readonly queue: string
+      readonly shard: number
     }
   /** The queue is gone (or may no longer be read). */
   | { readonly event: 'consumerCancelled'; readonly consumer: number }

@@ -253,6 +253,12 @@ const ownSettings = {
     default: 'classic',
     doc: 'Type of queues that are declared without one, where their virtual host has no default of its own.',
   },
+  queue_leader_locator: {
+    type: 'enum',
+    values: ['auto', 'client-local', 'balanced'],
+    default: 'auto',
+    doc: 'Where a cluster with several leaders puts a new queue, unless an argument or a policy says so. client-local: on the node of the client that declares it. balanced: spread over all nodes. auto: client-local for classic queues, and balanced for quorum queues.',
+  },
   cluster_queue_limit: {
     type: 'integer',
     default: 'infinity',

@@ -133,9 +133,10 @@ export class TestNode {
     await eventually('nats-server ends', () => !this.signalNats('SIGKILL'))
   }
 
-  api(path: string, method = 'GET'): Promise<Response> {
+  api(path: string, method = 'GET', body?: object): Promise<Response> {
     return fetch(`http://${this.host}:${this.ports.http}/api${path}`, {
       method,
+      body: body === undefined ? null : JSON.stringify(body),
       headers: { authorization: `Basic ${btoa('guest:guest')}`, connection: 'close' },
       signal: AbortSignal.timeout(20_000),
     })

@@ -2,12 +2,14 @@
 
 import type { ConfirmChannel } from 'amqplib'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { sessionQueue } from '../../gateways/mqtt/mapping/topic.ts'
 import { placeQueue } from '../../shared/placement.ts'
 import { runWarren } from '../support/run-warren.ts'
 import type { TestNode } from './cluster.ts'
 import { CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
 import { Load } from './load.ts'
-import { connectAmqp } from './publishers.ts'
+import { connectAmqp, connectMqtt } from './publishers.ts'
+import { queueUsers } from './queue-users.ts'
 import { connectSurvivors } from './survivors.ts'
 
 const timeout = 2 * CLUSTER_PATIENCE_MS
@@ -20,10 +22,14 @@ function nameIn(group: number, prefix: string): string {
       return `${prefix}-${number}`
 }
 
-async function openChannel({ url }: TestNode): Promise<ConfirmChannel> {
+function lifeOfTest(): AbortController {
   const life = new AbortController()
   onTestFinished(() => life.abort())
-  return (await connectAmqp(url, life)).createConfirmChannel()
+  return life
+}
+
+async function openChannel({ url }: TestNode): Promise<ConfirmChannel> {
+  return (await connectAmqp(url, lifeOfTest())).createConfirmChannel()
 }
 
 /** Declares a quorum queue in each group, and an exchange called `name` that leads to all of them. */
@@ -77,14 +83,69 @@ describe.skipIf(!hasNatsServer())('a cluster with three leaders', { timeout }, (
     expect(out).toContain(`${leaders[2].name}\tfollower\t2\t`)
   })
 
-  test('puts the queues that it names on the node of their client', async () => {
-    for (const node of await spread()) {
+  test('puts classic and exclusive queues on the node of their client, and others if they ask for it', async () => {
+    const local = { 'x-queue-type': 'quorum', 'x-queue-leader-locator': 'client-local' }
+    for (const [group, node] of (await spread()).entries()) {
       const channel = await openChannel(node)
-      for (let i = 0; i < 3; i++) {
-        const { queue } = await channel.assertQueue('', { exclusive: true })
+      const name = (prefix: string): string => nameIn((group + 1) % 3, prefix)
+      const clientId = `device-${group}`
+      const device = await connectMqtt(node, lifeOfTest(), { clientId })
+      await device.subscribeAsync(clientId, { qos: 1 })
+      const declared = [
+        await channel.assertQueue('', { exclusive: true }),
+        await channel.assertQueue(name('exclusive'), { exclusive: true }),
+        await channel.assertQueue(name('classic')),
+        await channel.assertQueue(name('quorum'), { arguments: local }),
+        { queue: sessionQueue(clientId) },
+      ]
+      for (const { queue } of declared)
         expect(await queueJson(node, queue)).toMatchObject({ node: node.name })
-      }
     }
+  })
+
+  test.each(Object.entries(queueUsers))(
+    'serves %s on a node that does not know where the queue is',
+    async (kind, use) => {
+      const [node, , home] = await spread()
+      const queue = nameIn(1, kind.replace(/\W/g, ''))
+      const channel = await openChannel(home)
+      await channel.assertQueue(queue)
+      channel.sendToQueue(queue, Buffer.from('hello'))
+      await channel.waitForConfirms()
+      await use({ cluster, node, life: lifeOfTest(), queue })
+      await expect
+        .poll(() => queueJson(node, queue), { timeout: CLUSTER_PATIENCE_MS })
+        .toMatchObject({ node: home.name, messages: 0 })
+    },
+  )
+
+  test('finds a queue that was deleted and declared again on another node', async () => {
+    const channels = await Promise.all((await spread()).map(openChannel))
+    for (const [round, declaring] of channels.entries()) {
+      await declaring.assertQueue('wandering')
+      for (const channel of channels) {
+        channel.sendToQueue('wandering', Buffer.from(`${round}`))
+        const message = await channel.get('wandering', { noAck: true })
+        expect(message).toMatchObject({ content: Buffer.from(`${round}`) })
+      }
+      await declaring.deleteQueue('wandering')
+    }
+  })
+
+  test('resumes an MQTT session whose queue an AMQP client has declared before', async () => {
+    const leaders = await spread()
+    const clientId = 'provisioned'
+    const byName = placeQueue('/', sessionQueue(clientId), 3)
+    const [home, other] = [1, 2].map((step) => leaders[(byName + step) % 3]) as [TestNode, TestNode]
+    await (await openChannel(home)).assertQueue(sessionQueue(clientId))
+    const options = { clientId, clean: false }
+    const first = await connectMqtt(home, lifeOfTest(), options)
+    await first.subscribeAsync(clientId, { qos: 1 })
+    await first.endAsync()
+    const got: string[] = []
+    const second = await connectMqtt(other, lifeOfTest(), options, (topic) => got.push(topic))
+    await second.publishAsync(clientId, 'x', { qos: 1 })
+    await cluster.until('the session delivers', () => got.length === 1)
   })
 
   test.each([2, 0])(

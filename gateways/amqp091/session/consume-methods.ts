@@ -6,7 +6,6 @@ import type { AnswerEvents } from '../../../shared/bus/gateway-port.ts'
 import type { Answer } from '../../../shared/bus/replies.ts'
 import { EntryFlag } from '../../../shared/bus/wire.ts'
 import type { PeerError } from '../../../shared/errors.ts'
-import { placeQueue } from '../../../shared/placement.ts'
 import type { MethodOf } from '../codec/method.ts'
 import { wireArguments } from '../mapping/arguments.ts'
 import {
@@ -33,10 +32,8 @@ export function consume(
   const refusal = checkConsume(channel, method, isForReplies)
   if (refusal !== undefined) return refusal
   const tag = method.consumerTag === '' ? serverTag() : method.consumerTag
-  const { port, vhost } = client.bus
-  const shard = isForReplies
-    ? channel.bus.slot % port.shardCount
-    : placeQueue(vhost, queue, port.shardCount)
+  const { bus } = client
+  const shard = isForReplies ? channel.bus.slot % bus.port.shardCount : bus.shardOf(queue)
   const consumer = new Consumer(client, channel, tag, shard, isForReplies)
   consumers.set(tag, consumer)
   const op = {
@@ -53,7 +50,8 @@ export function consume(
   channel.request(shard, op, (reply) => {
     if (reply.error !== undefined) {
       channel.removeConsumer(consumer)
-      failMethod(channel, 'basic.consume', reply.error)
+      const error = reply.error.isElsewhere ? consume(channel, method) : reply.error
+      if (error !== undefined) failMethod(channel, 'basic.consume', error)
       return
     }
     if (isForReplies) channel.replyTo = reply.replyTo

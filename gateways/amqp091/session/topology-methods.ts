@@ -2,7 +2,7 @@
 // the shard that owns the queue.
 
 import type { PeerError } from '../../../shared/errors.ts'
-import { placeQueue, registryShard } from '../../../shared/placement.ts'
+import { registryShard } from '../../../shared/placement.ts'
 import type { Method, MethodOf } from '../codec/method.ts'
 import {
   exchangeBindOp,
@@ -87,7 +87,7 @@ function purgeQueue(channel: Channel, method: MethodOf<'queue.purge'>): PeerErro
   ask(
     channel,
     method.kind,
-    placeQueue(client.bus.vhost, queue, client.bus.port.shardCount),
+    client.bus.shardOf(queue),
     { op: 'queuePurge', connection: client.bus.slot, queue },
     ({ messages }) =>
       method.noWait ? undefined : { kind: 'queue.purge-ok', messageCount: messages },

@@ -210,7 +210,8 @@ function addConsumer(session: SessionState, frame: Attach, requested: RequestedS
       return
     }
     link.free()
-    if (reply.error.reason === 'access') session.fail(fromRefusal(reply.error))
+    if (reply.error.isElsewhere) addConsumer(session, frame, requested)
+    else if (reply.error.reason === 'access') session.fail(fromRefusal(reply.error))
     else refuseAttach(session, frame, fromRefusal(reply.error))
   })
 }

@@ -66,6 +66,8 @@ class QueueReader {
   private readonly queue: string
   private readonly bytesMax: number
   private readonly channel: BusChannel
+  /** The shard of the queue, and the id of its last delivery. */
+  private shard: number
   private lastDelivery: number
   private reject: (error: ApiError) => void
 
@@ -76,6 +78,7 @@ class QueueReader {
     this.channel = new BusChannel(session.bus, {
       onError: ({ error }) => this.reject(refusedRead(error)),
     })
+    this.shard = session.bus.shardOf(queue)
     this.lastDelivery = 0
     this.reject = () => undefined
   }
@@ -89,6 +92,7 @@ class QueueReader {
         onReply: ({ error }) => reject(refusedRead(error)),
         onGot: (link, at, deliveryId, flags, left) => {
           if ((flags & EntryFlag.empty) !== 0) return resolve(undefined)
+          this.shard = link.shard
           this.lastDelivery = deliveryId
           resolve({ ...this.copy(link, at, flags), left })
           // The message is copied, so its room can be used for the next ones.
@@ -101,8 +105,7 @@ class QueueReader {
 
   /** Settles everything that was read, and waits until the queue has taken note of it. */
   async settleAll(outcome: number): Promise<void> {
-    const { channel, session } = this
-    const shard = session.bus.shardOf(this.queue)
+    const { channel, session, shard } = this
     channel.settle(shard, this.lastDelivery, outcome, true)
     await session.answered((done) =>
       channel.request(shard, { op: 'sync', channel: channel.slot }, done),

@@ -159,7 +159,7 @@ async function moveByShovel(
     )
   }
   const ready = await api.inVhost(request, (session) =>
-    session.ask<'describeQueue'>({ op: 'describeQueue', queue }, session.bus.shardOf(queue)),
+    session.ask<'describeQueue'>({ op: 'describeQueue', queue }, queueOf(api, request).shard),
   )
   const messages = Math.min(ready.messages, count ?? ready.messages)
   const name = `Move from ${queue}`

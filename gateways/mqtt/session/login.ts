@@ -202,13 +202,19 @@ export class Login {
       if (record === undefined) return owner.onAccepted(rows, undefined)
       if (this.clean || hasExpired(record, client.host.wall())) return this.discard(rows, record)
       if (!record.queue) return owner.onAccepted(rows, record)
-      const queue = sessionQueue(session)
-      const op = { op: 'describeQueue', connection: bus.slot, queue } as const
-      bus.request(bus.shardOf(queue), op, (reply) => {
-        // If the queue has expired or was deleted, the session has ended with it.
-        if (reply.error === undefined) owner.onAccepted(rows, record)
-        else this.discard(rows, record)
-      })
+      this.checkQueue(rows, record)
+    })
+  }
+
+  /** If the queue has expired or was deleted, the session has ended with it. */
+  private checkQueue(rows: SessionRows, record: SessionRecord): void {
+    const { bus, session } = this.client
+    const queue = sessionQueue(session)
+    const op = { op: 'describeQueue', connection: bus.slot, queue } as const
+    bus.request(bus.shardOf(queue), op, ({ error }) => {
+      if (error === undefined) this.owner.onAccepted(rows, record)
+      else if (error.isElsewhere) this.checkQueue(rows, record)
+      else this.discard(rows, record)
     })
   }
 

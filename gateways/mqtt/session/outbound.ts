@@ -180,7 +180,8 @@ export class Outbound {
     bus.requestMeanwhile(shard, op, (reply) => {
       if (reply.error !== undefined) this.drop(consumed)
       else this.forgetCompleted(consumed)
-      done(reply.error === undefined)
+      if (reply.error?.isElsewhere) this.consume(queue, shared, done, givenShard)
+      else done(reply.error === undefined)
     })
   }
 

@@ -3,7 +3,7 @@
 import { Outcome } from '../../../shared/bus/wire.ts'
 import type { FieldTable } from '../../../shared/message/value.ts'
 import { EMPTY_TABLE } from '../../../shared/message/value.ts'
-import { placeQueue, registryShard } from '../../../shared/placement.ts'
+import { registryShard } from '../../../shared/placement.ts'
 import type { Frame } from '../codec/frame.ts'
 
 import { Header, headerName } from '../codec/header-name.ts'
@@ -258,7 +258,7 @@ export class Subscriptions implements SubscriptionOwner {
     const { client } = this
     const { bus } = client
     const { facts } = plan
-    const shard = placeQueue(bus.vhost, queue, bus.port.shardCount)
+    const shard = bus.shardOf(queue)
     const subscription = new Subscription(client, this, facts, queue, shard)
     this.byTag.set(facts.tag, subscription)
     const op = {
@@ -279,7 +279,8 @@ export class Subscriptions implements SubscriptionOwner {
         return
       }
       this.forget(subscription)
-      done(refusal(reply.error))
+      if (reply.error.isElsewhere) this.consume(plan, queue, done)
+      else done(refusal(reply.error))
     })
   }
 

@@ -64,7 +64,7 @@ export class Commands {
     const offset = fields.u64()
     const { bus } = this.client
     const op = { op: 'streamStoreOffset', connection: bus.slot, stream, name, offset } as const
-    bus.port.notify(bus.shardOf(stream), op)
+    bus.port.notify(bus.shardOfStream(stream), op)
   }
 
   private create(correlation: number, name: string, properties: ReadonlyMap<string, string>): void {
@@ -132,7 +132,7 @@ export class Commands {
   private queryOffset(correlation: number, name: string, stream: string): void {
     const { client } = this
     const op = { op: 'streamQueryOffset', connection: client.bus.slot, stream, name } as const
-    client.bus.request(client.bus.shardOf(stream), op, (reply) => {
+    client.bus.request(client.bus.shardOfStream(stream), op, (reply) => {
       const code = reply.error !== undefined ? codeOf(reply.error) : Code.noOffset
       const found = reply.error === undefined ? reply.offset : undefined
       client
@@ -145,7 +145,7 @@ export class Commands {
   private stats(correlation: number, stream: string): void {
     const { client } = this
     const op = { op: 'streamStats', connection: client.bus.slot, stream } as const
-    client.bus.request(client.bus.shardOf(stream), op, (reply) => {
+    client.bus.request(client.bus.shardOfStream(stream), op, (reply) => {
       const writer = client.respond(Key.streamStats, correlation, codeOf(reply.error))
       if (reply.error !== undefined) {
         writer.u32(0).send()
@@ -180,7 +180,7 @@ export class Commands {
     const unfiltered = properties.get('match-unfiltered') === 'true'
     const matcher = filters.length === 0 ? undefined : new BloomMatcher(filters, unfiltered)
     const op = { op: 'streamStats', connection: client.bus.slot, stream } as const
-    client.bus.request(client.bus.shardOf(stream), op, (reply) => {
+    client.bus.request(client.bus.shardOfStream(stream), op, (reply) => {
       const offset = reply.error === undefined ? this.offsetOf(reply, from, matcher) : 0
       client
         .respond(Key.resolveOffsetSpec, correlation, codeOf(reply.error))

@@ -69,7 +69,7 @@ export class Publisher implements ChannelEvents, Unsent, Describable {
     this.id = id
     this.stream = stream
     this.reference = reference
-    this.channel = new BusChannel(bus, this, { shard: bus.shardOf(stream) })
+    this.channel = new BusChannel(bus, this, { shard: bus.shardOfStream(stream) })
     this.link = this.channel.ingress('', stream)
     this.arena = bus.port.arena
     this.ended = false

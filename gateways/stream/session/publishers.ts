@@ -134,7 +134,7 @@ export class Publishers implements PublisherOwner {
     const publisher = new Publisher(id, stream, reference, bus, settings.batchBytesMax, this)
     const { channel } = publisher
     const op = { op: 'declarePublisher', channel: channel.slot, stream, reference } as const
-    channel.request(bus.shardOf(stream), op, ({ error }) => {
+    channel.request(bus.shardOfStream(stream), op, ({ error }) => {
       if (error === undefined) this.publishers.set(id, publisher)
       else this.close(publisher, () => undefined)
       client.respond(Key.declarePublisher, correlation, codeOf(error)).send()
@@ -166,7 +166,7 @@ export class Publishers implements PublisherOwner {
     const { client } = this
     const { bus } = client
     const op = { op: 'publisherSequence', connection: bus.slot, stream, reference } as const
-    bus.request(bus.shardOf(stream), op, (reply) => {
+    bus.request(bus.shardOfStream(stream), op, (reply) => {
       client
         .respond(Key.queryPublisherSequence, correlation, codeOf(reply.error))
         .u64(reply.error === undefined ? reply.sequence : 0)

@@ -81,7 +81,10 @@ export class Subscriptions implements SubscriptionOwner {
     if (!active) {
       const { options, slot } = subscription
       const { bus } = this.client
-      bus.port.notify(bus.shardOf(options.stream), { op: 'streamStopped', subscription: slot })
+      bus.port.notify(bus.shardOfStream(options.stream), {
+        op: 'streamStopped',
+        subscription: slot,
+      })
       return
     }
     if (code !== Code.ok) return
@@ -176,7 +179,7 @@ export class Subscriptions implements SubscriptionOwner {
     // The subscription is added before the reply, since events that follow the reply may concern
     // it.
     this.subscriptions.set(options.id, subscription)
-    bus.request(bus.shardOf(options.stream), op, (reply) => {
+    bus.request(bus.shardOfStream(options.stream), op, (reply) => {
       if (reply.error !== undefined) {
         this.subscriptions.delete(options.id)
         subscription.release()
@@ -218,7 +221,7 @@ export class Subscriptions implements SubscriptionOwner {
     this.subscriptions.delete(options.id)
     subscription.shut()
     const op = { op: 'streamUnsubscribe', subscription: slot } as const
-    bus.requestMeanwhile(bus.shardOf(options.stream), op, () => {
+    bus.requestMeanwhile(bus.shardOfStream(options.stream), op, () => {
       subscription.release()
       done()
     })

@@ -21,7 +21,7 @@ export class LocalSource implements Source, DeliveryEvents {
   private readonly connection: LocalConnection
   private readonly options: ConsumeOptions
   private readonly channel: BusChannel
-  private readonly shard: number
+  private shard: number
   private readonly message: LinkMessage = new LinkMessage()
   private sink: MessageSink | undefined
   private consumer: number | undefined
@@ -50,7 +50,13 @@ export class LocalSource implements Source, DeliveryEvents {
     const flags = { noAck: ackMode === 'no-ack', exclusive: false }
     const op = { op: 'consume', channel: channel.slot, consumer, ...options, ...flags } as const
     channel.request(this.shard, op, ({ error }) => {
-      if (error !== undefined) connection.fail(error.text)
+      if (error === undefined) return
+      if (!error.isElsewhere) return connection.fail(error.text)
+      // If it was stopped meanwhile, `stop` removes the consumer.
+      if (this.consumer !== consumer) return
+      channel.removeConsumer(consumer)
+      this.shard = connection.bus.shardOf(options.queue)
+      this.start(sink)
     })
     connection.attempt.host.flushSoon()
   }

@@ -1,0 +1,42 @@
+// Chooses the shard of a new queue, which in a cluster with several leaders also decides its node.
+
+import { fieldOf, textOf } from '../../shared/message/value.ts'
+import { placeQueue } from '../../shared/placement.ts'
+import type { QueueTypeName } from '../../shared/queue-settings.ts'
+import type { VhostRecord } from '../../shared/topology/records.ts'
+import type { RegistrySettings } from './decision.ts'
+import type { Actor, QueueDeclare } from './registry-op.ts'
+
+export interface NewQueue {
+  readonly vhost: VhostRecord
+  readonly name: string
+  readonly type: QueueTypeName
+  readonly op: QueueDeclare
+  readonly actor: Actor
+}
+
+export function locateQueue(settings: RegistrySettings, queue: NewQueue): number {
+  const { vhost, name, op } = queue
+  const { localShards = [] } = op
+  const byName = placeQueue(vhost.name, name, settings.shards)
+  if (localShards.length === 0 || localShards.includes(byName)) return byName
+  if (!followsClient(settings, queue)) return byName
+  return localShards[placeQueue(vhost.name, name, localShards.length)] as number
+}
+
+function followsClient(settings: RegistrySettings, queue: NewQueue): boolean {
+  const { type, op, actor } = queue
+  if (op.exclusive) return true
+  // The gateway of the stream protocol finds a stream by its name, and reads it from its own node anyway. An MQTT
+  // session may come back on any node, and its queues for QoS 2 have names that give the shard which they need.
+  if (type === 'stream' || actor.clientId !== undefined) return false
+  const locator = locatorOf(queue) ?? settings.queueLeaderLocator ?? 'auto'
+  return locator === 'client-local' || (locator === 'auto' && type === 'classic')
+}
+
+/** As in RabbitMQ, a policy comes before an argument, and the newer of the two names before the older. */
+function locatorOf({ vhost, name, type, op }: NewQueue): unknown {
+  const policy = vhost.policies.forQueue(name, type)?.definition
+  const given = (key: string) => policy?.[key] ?? textOf(fieldOf(op.arguments, `x-${key}`))
+  return given('queue-leader-locator') ?? given('queue-master-locator')
+}
