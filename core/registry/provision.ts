@@ -3,7 +3,7 @@
 import { isClustered } from '../../shared/config/cluster-settings.ts'
 import { loadsDefinitions } from '../../shared/config/definitions-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
-import { compilePattern } from '../../shared/topology/name-matcher.ts'
+import { compileAccessPattern } from '../../shared/topology/name-matcher.ts'
 import { scryptAlgorithm, sha256Algorithm } from '../../shared/topology/passwords.ts'
 import type { Topology } from '../../shared/topology/topology.ts'
 import type { RegistrySettings } from '../topology/decision.ts'
@@ -125,7 +125,7 @@ function* defaultPermissions(
   vhosts: readonly string[],
 ): Generator<RegistryCommand> {
   const { configure, write, read } = user
-  const pattern = compilePattern(user.vhost_pattern)
+  const pattern = compileAccessPattern(user.vhost_pattern)
   if ('problem' in pattern) {
     throw new Error(`default_users.${user.id}.vhost_pattern: ${pattern.problem}`)
   }

@@ -17,8 +17,8 @@ export interface NameMatcher {
 }
 
 /**
- * Compiles a pattern. As in RabbitMQ, it can match any part of a name, and an empty pattern matches only an
- * empty name. RE2 does not support look-ahead. But operators write patterns such as `^(?!amq\\.).*`, where it
+ * Compiles a pattern. As in RabbitMQ, it can match any part of a name, so an empty pattern matches every
+ * name. RE2 does not support look-ahead. But operators write patterns such as `^(?!amq\\.).*`, where it
  * is at the beginning. There it is compiled as a pattern of its own, and the name is matched against both.
  */
 export function compilePattern(pattern: string): NameMatcher | { readonly problem: string } {
@@ -26,6 +26,11 @@ export function compilePattern(pattern: string): NameMatcher | { readonly proble
   if (patternCost(pattern) > lengthMax)
     return { problem: 'it is too complex: use fewer repetitions and Unicode ranges' }
   return compileChecked(pattern)
+}
+
+/** In permissions, an empty pattern grants nothing. As in RabbitMQ, it matches only an empty name. */
+export function compileAccessPattern(pattern: string): NameMatcher | { readonly problem: string } {
+  return compilePattern(pattern === '' ? '^$' : pattern)
 }
 
 function compileChecked(pattern: string): NameMatcher | { readonly problem: string } {
@@ -73,8 +78,8 @@ function closingParenthesis(pattern: string, open: number): number {
 }
 
 function simplePattern(pattern: string): NameMatcher | undefined {
-  if (/^\^?(\.\*\$?)?$/.test(pattern) && pattern !== '') return { test: () => true }
-  if (pattern === '' || pattern === '^$') return { test: (name) => name === '' }
+  if (/^\^?(\.\*\$?)?$/.test(pattern)) return { test: () => true }
+  if (pattern === '^$') return { test: (name) => name === '' }
   const literal = /^\^([\w-]+)(\$|\.\*\$?)?$/.exec(pattern)
   if (literal === null) return undefined
   const text = literal[1] as string

@@ -4,7 +4,7 @@
 import type { Refusal } from '../errors.ts'
 import { channelRefusal, connectionRefusal, resourceText } from '../errors.ts'
 import type { NameMatcher } from './name-matcher.ts'
-import { compilePattern, quotePattern } from './name-matcher.ts'
+import { compileAccessPattern, quotePattern } from './name-matcher.ts'
 import type {
   PermissionPatterns,
   PermissionRecord,
@@ -109,8 +109,8 @@ function matcherFor(
   if (clients === undefined || clientId === undefined) return matchers[access]
   const known = clients.known.get(clientId)
   if (known !== undefined) return known[access]
-  const write = compilePattern(withClient(clients.write, clientId))
-  const read = compilePattern(withClient(clients.read, clientId))
+  const write = compileAccessPattern(withClient(clients.write, clientId))
+  const read = compileAccessPattern(withClient(clients.read, clientId))
   // This can't happen: the patterns were valid with another client id, and ids are escaped.
   if ('problem' in write || 'problem' in read) return matchers[access]
   if (clients.known.size >= clientsKnownMax) clients.known.clear()
@@ -151,11 +151,11 @@ export function checkVhostAccess(
 
 /** Compiles the patterns of a permission. If one is invalid, returns a text that says why. */
 export function compilePermissions(patterns: PermissionPatterns): PermissionRecord | string {
-  const configure = compilePattern(patterns.configure)
+  const configure = compileAccessPattern(patterns.configure)
   if ('problem' in configure) return badPattern('configure', patterns.configure, configure.problem)
-  const write = compilePattern(patterns.write)
+  const write = compileAccessPattern(patterns.write)
   if ('problem' in write) return badPattern('write', patterns.write, write.problem)
-  const read = compilePattern(patterns.read)
+  const read = compileAccessPattern(patterns.read)
   if ('problem' in read) return badPattern('read', patterns.read, read.problem)
   return {
     configure: patterns.configure,
@@ -195,9 +195,9 @@ function topicMatcher(
   vhost: string,
 ): NameMatcher | { readonly problem: string } {
   const expanded = expandPattern(pattern, user, vhost)
-  const sample = compilePattern(withClient(expanded, 'client'))
+  const sample = compileAccessPattern(withClient(expanded, 'client'))
   // Clients of other protocols have no client id. For them, the text `{client_id}` matches itself.
-  return 'problem' in sample ? sample : compilePattern(withClient(expanded, clientVariable))
+  return 'problem' in sample ? sample : compileAccessPattern(withClient(expanded, clientVariable))
 }
 
 function expandPattern(pattern: string, user: string, vhost: string): string {

@@ -30,6 +30,17 @@ describe.each([1, 3])('policies and limits with %i shards', (shards) => {
     rmSync(dataDir, { recursive: true, force: true })
   })
 
+  test('a policy with an empty pattern applies to every queue', async () => {
+    const channel = await clients.confirmChannel()
+    await channel.assertQueue('any name')
+    const policy = { vhost: '/', name: 'all' }
+    await broker.must({ op: 'setPolicy', ...policy, pattern: '', definition: { 'max-length': 1 } })
+    for (const text of ['old', 'new']) channel.sendToQueue('any name', Buffer.from(text))
+    await channel.waitForConfirms()
+    expect((await channel.deleteQueue('any name')).messageCount).toBe(1)
+    await broker.must({ op: 'clearPolicy', ...policy })
+  })
+
   test('an alternate exchange by policy takes effect at once, and goes at once', async () => {
     const channel = await clients.confirmChannel()
     await channel.assertExchange('x', 'direct')

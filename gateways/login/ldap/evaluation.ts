@@ -2,7 +2,7 @@
 // or no case of a `for` fits. That refuses access, and `not` does not turn it into a yes.
 
 import type { LdapQuery, LdapValue } from '../../../shared/config/ldap-query.ts'
-import { compilePattern, quotePattern } from '../../../shared/topology/name-matcher.ts'
+import { compileAccessPattern, quotePattern } from '../../../shared/topology/name-matcher.ts'
 import type { DirectoryConnection } from './directory-connection.ts'
 import type { Variables } from './variables.ts'
 import { fill, fillDn } from './variables.ts'
@@ -104,7 +104,7 @@ async function valuesOf(
 }
 
 function matchesAny(pattern: string, texts: readonly string[]): boolean {
-  const matcher = compilePattern(pattern)
+  const matcher = compileAccessPattern(pattern)
   if ('problem' in matcher) throw new Error(`invalid pattern '${pattern}': ${matcher.problem}`)
   return texts.some((text) => matcher.test(text))
 }

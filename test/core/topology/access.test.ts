@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { Authenticate } from '../../../core/topology/registry-op.ts'
-import { compilePattern } from '../../../shared/topology/name-matcher.ts'
+import { compileAccessPattern } from '../../../shared/topology/name-matcher.ts'
 import { hashPassword, verifyPassword } from '../../../shared/topology/passwords.ts'
 import {
   checkAccess,
@@ -135,7 +135,7 @@ describe('patterns', () => {
     ['^a.c$', 'abc', true],
   ]
   test.each(rows)('%j on %j: %j', (pattern, name, hit) => {
-    const matcher = compilePattern(pattern)
+    const matcher = compileAccessPattern(pattern)
     if ('problem' in matcher) throw new Error(matcher.problem)
     expect(matcher.test(name)).toBe(hit)
     expect(matcher.test(name)).toBe(hit)
@@ -143,7 +143,7 @@ describe('patterns', () => {
 
   test('none hangs: the classic catastrophes take no time', () => {
     for (const pattern of ['^(a+)+$', '^(a|aa)+$', '(a*)*b', '(.*)(.*)(.*)(.*)(.*)[^a]$']) {
-      const matcher = compilePattern(pattern)
+      const matcher = compileAccessPattern(pattern)
       if ('problem' in matcher) throw new Error(matcher.problem)
       matcher.test(`${'a'.repeat(254)}!`)
     }

@@ -1,0 +1,26 @@
+// A check that fails only for a moment in a real cluster, so it gets a node that stays in that state.
+
+import Fastify from 'fastify'
+import { expect, test } from 'vitest'
+import { loadConfig } from '../../../core/config/load.ts'
+import type { Api } from '../../../gateways/http/api.ts'
+import { addHealthRoutes } from '../../../gateways/http/routes/health.ts'
+import { newNode, queueDeclare, table } from '../../core/topology/fixture.ts'
+
+test.each([
+  ['all-vhosts', 503],
+  ['vhost/%2F', 503],
+  ['all-vhosts/pattern/rder', 503],
+  ['all-vhosts/pattern/other', 200],
+])('while a quorum queue has no leader, the check %s answers %i', async (path, status) => {
+  const node = newNode()
+  // Its name puts it in group 1.
+  node.must(queueDeclare('orders', { arguments: table({ 'x-queue-type': 'quorum' }) }))
+  const set = ['cluster.nodes=a@one,b@two,c@three', 'cluster.node=a@one', 'cluster.leaders=3']
+  const { config } = loadConfig({ env: {}, set: [...set, `cluster.secret=${'s'.repeat(32)}`] })
+  const host = { members: [{ name: 'a@one', groups: [0, 2] }], settings: config }
+  const server = Fastify()
+  addHealthRoutes(server, { host, topology: node.topology } as unknown as Api)
+  const url = `/api/health/checks/quorum-queues-without-elected-leaders/${path}`
+  expect((await server.inject(url)).statusCode).toBe(status)
+})
