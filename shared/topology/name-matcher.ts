@@ -12,6 +12,11 @@ const MEMO_MAX = 1024
 // Compiling a pattern of this length takes about 20 ms.
 const lengthMax = 10_000
 
+/** The registry checks a pattern, and its shard then applies it. That should not compile it twice. */
+let last:
+  | { readonly pattern: string; readonly compiled: ReturnType<typeof compileChecked> }
+  | undefined
+
 export interface NameMatcher {
   test(name: string): boolean
 }
@@ -22,10 +27,12 @@ export interface NameMatcher {
  * is at the beginning. There it is compiled as a pattern of its own, and the name is matched against both.
  */
 export function compilePattern(pattern: string): NameMatcher | { readonly problem: string } {
+  if (pattern === last?.pattern) return last.compiled
   if (pattern.length > lengthMax) return { problem: `it has more than ${lengthMax} characters` }
   if (patternCost(pattern) > lengthMax)
     return { problem: 'it is too complex: use fewer repetitions and Unicode ranges' }
-  return compileChecked(pattern)
+  last = { pattern, compiled: compileChecked(pattern) }
+  return last.compiled
 }
 
 /** In permissions, an empty pattern grants nothing. As in RabbitMQ, it matches only an empty name. */
