@@ -51,6 +51,7 @@ export const wrongLogins: Attack = async (target) => {
     const name = index % 2 === 0 ? 'guest' : `${user}${index}${forgedLine}`
     sockets[index % sockets.length]?.(httpRequest('GET /api/whoami', basicAuth(name, guess)))
   })
+  if (process.getuid?.() === 0) assert.equal(target.highestNiceness(), 10, 'HTTP does not give way')
   await eventually('all guesses are counted', async () => {
     const rows: { auth_attempts_failed: number }[] = (await operator.get(`/auth/attempts/${node}`))
       .body
