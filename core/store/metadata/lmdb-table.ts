@@ -11,7 +11,7 @@ export type LmdbTable = RootDatabase<Buffer, Buffer>
 /** Opens the table in `folder`, or creates it. */
 export function openTable(folder: string): LmdbTable {
   nodeDisk.makeFolder(folder)
-  return TransactionGate.current().run(() =>
+  const table = TransactionGate.current().run(() =>
     open<Buffer, Buffer>({
       path: folder,
       noSubdir: false,
@@ -22,6 +22,9 @@ export function openTable(folder: string): LmdbTable {
       overlappingSync: false,
     }),
   )
+  // LMDB syncs its file, but not the entry in the folder.
+  nodeDisk.syncFolder(folder)
+  return table
 }
 
 /** Writes batches (see RowBatch) in one transaction, and returns when it is on disk. */

@@ -7,6 +7,7 @@
 //
 // When all rows are in LMDB, the next generation begins, and records of older ones do not count.
 
+import { dirname } from 'node:path'
 import { crc32 } from 'node:zlib'
 import type { Disk } from '../files/disk.ts'
 
@@ -35,6 +36,9 @@ export class MetadataJournal {
     this.found = rows
     this.end = end
     if (generation === 0) this.clear()
+    // A broker that was killed may not have synced its last rows, on which this one will build.
+    else disk.sync(this.fd)
+    disk.syncFolder(dirname(path))
   }
 
   /** Writes rows; they are on disk when it returns. False if there is no room for them. */
@@ -57,8 +61,11 @@ export class MetadataJournal {
     const header = Buffer.allocUnsafe(headerBytes)
     header.writeUInt32LE(next, 0)
     header.writeUInt32LE(crc32(header.subarray(0, 4)), 4)
-    this.writeSynced(header, 0)
-    // Only now: records of a generation that the file does not name would be lost.
+    this.disk.write(this.fd, header, headerBytes, 0)
+    // If the sync fails, the disk may have either generation, and records of the other one would be lost. So
+    // there is no room until it has succeeded.
+    this.end = fileBytes
+    this.disk.sync(this.fd)
     this.generation = next
     this.end = headerBytes
   }

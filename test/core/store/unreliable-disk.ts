@@ -55,7 +55,8 @@ export class UnreliableDisk {
       write: (fd, bytes, size, position) => {
         const fails = this.fails()
         this.remember(fd, size, position)
-        nodeDisk.write(fd, bytes, fails ? size >> 1 : size, position)
+        // A write may end in the middle, but no disk tears one of only eight bytes.
+        nodeDisk.write(fd, bytes, fails ? (size > 8 ? size >> 1 : 0) : size, position)
         if (fails) throw refusal()
       },
       sync: checked((fd) => this.dirty.delete(fstatSync(fd).ino)),
