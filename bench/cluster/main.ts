@@ -3,7 +3,7 @@
  *
  *   node dist/bench/cluster/main.js [--only PATTERN] [--rounds 3] [--seconds 3] [--warmup 15] [--alone] [--set key=value]
  *
- * With `--versus key=value`, a second cluster of Warren with that setting takes the place of RabbitMQ.
+ * With `--versus key=value`, a second cluster of Warren with that setting on top takes the place of RabbitMQ.
  */
 
 import { parseArgs } from 'node:util'
@@ -75,6 +75,13 @@ function processorUs(node: Broker): number {
 
 const transient = { queueType: 'classic', persistent: false, size: 1024 }
 
+/** The name of the queue alone would put it on another node than that of its clients. */
+async function loadHomeQueue(cluster: Cluster, options: Partial<LoadOptions>): Promise<LoadResult> {
+  const [, home, other] = (await cluster.leaderFirst()) as [Broker, Broker, Broker]
+  const run = await cluster.runOn(other)
+  return load(cluster, { ...home.target, run, ...transient, ...options })
+}
+
 const rows: Readonly<Record<string, (cluster: Cluster) => Promise<number>>> = {
   'throughput, 16 B, msg/s': async (cluster) => (await load(cluster, { size: 16 })).deliveredPerS,
   'throughput, 1 KiB, msg/s': async (cluster) =>
@@ -91,6 +98,10 @@ const rows: Readonly<Record<string, (cluster: Cluster) => Promise<number>>> = {
     (await load(cluster, transient)).deliveredPerS,
   'transient 1 KiB in a classic queue, one confirm, p50, µs': async (cluster) =>
     (await load(cluster, { ...transient, confirm: 1 })).confirmUs?.p50 ?? Number.NaN,
+  'classic queue on its home node, transient 1 KiB, msg/s': async (cluster) =>
+    (await loadHomeQueue(cluster, {})).deliveredPerS,
+  'classic queue on its home node, one confirm, p50, µs': async (cluster) =>
+    (await loadHomeQueue(cluster, { confirm: 1 })).confirmUs?.p50 ?? Number.NaN,
   'stream clients on a follower, 1 KiB, 1 reader, msg/s': (cluster) => streamOnFollower(cluster, 1),
   'stream clients on a follower, 1 KiB, 20 readers, msg/s': (cluster) =>
     streamOnFollower(cluster, 20),
@@ -117,7 +128,9 @@ exitOnSignals()
 const rabbitmq = values.alone || values.versus ? undefined : findRabbitmq(process.env)
 const clusters = await Promise.all([
   startWarrenCluster(values.set),
-  ...(values.versus ? [startWarrenCluster([values.versus, 'cluster.port=25872'])] : []),
+  ...(values.versus
+    ? [startWarrenCluster([...values.set, values.versus, 'cluster.port=25872'])]
+    : []),
   ...(rabbitmq ? [startRabbitmqCluster(rabbitmq)] : []),
 ])
 // On two cores, it takes V8 some ten seconds of load to compile the code of all threads of three nodes.
