@@ -111,11 +111,16 @@ export class BusChannel implements ConnectionPart, Unsent {
    */
   ingress(exchange: string, routingKey: string): GatewayLink {
     if (this.link !== undefined) return this.link
-    const { port } = this.connection
-    const shard =
-      exchange === '' ? this.connection.shardOf(routingKey) : mixHash(this.slot) % port.shardCount
-    this.link = port.link(shard)
+    this.link = this.connection.port.link(this.ingressShard(exchange, routingKey))
     return this.link
+  }
+
+  private ingressShard(exchange: string, routingKey: string): number {
+    const { connection, shard, slot } = this
+    if (shard >= 0) return shard
+    return exchange === ''
+      ? connection.shardOf(routingKey)
+      : mixHash(slot) % connection.port.shardCount
   }
 
   // HOT: once per publish

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { sessionQueue } from '../../gateways/mqtt/mapping/topic.ts'
 import { placeQueue } from '../../shared/placement.ts'
 import { runWarren } from '../support/run-warren.ts'
+import { connectAsGuest } from '../support/stream-library.ts'
 import type { TestNode } from './cluster.ts'
 import { CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
 import { Load } from './load.ts'
@@ -130,6 +131,19 @@ describe.skipIf(!hasNatsServer())('a cluster with three leaders', { timeout }, (
       }
       await declaring.deleteQueue('wandering')
     }
+  })
+
+  test('takes messages for a stream whose name a classic queue on another shard has had', async () => {
+    const [, , node] = await spread()
+    const stream = nameIn(1, 'reused')
+    const channel = await openChannel(node)
+    await channel.assertQueue(stream)
+    await channel.deleteQueue(stream)
+    const client = await connectAsGuest(node.ports.stream, node.host)
+    onTestFinished(() => void client.close().catch(() => {}))
+    await client.createStream({ stream })
+    await (await client.declarePublisher({ stream })).send(Buffer.from('x'))
+    await cluster.until('it is stored', async () => (await channel.checkQueue(stream)).messageCount)
   })
 
   test('resumes an MQTT session whose queue an AMQP client has declared before', async () => {
