@@ -107,7 +107,9 @@ export function transfer(
   state.messages.writeEntry(row, transferWords, 0)
   if (!state.log.hasRoom(transferWords[6] as number, 2)) return false
   target.accept(transferWords, 0, publishFlagsOf(state.messages, row), row)
-  settleSlot(state, channel, slot, target.refused ? Outcome.discard : Outcome.complete)
+  // The target may have delivered the message on this channel, whose table has other slots when it has grown.
+  const outcome = target.refused ? Outcome.discard : Outcome.complete
+  settleSlot(state, channel, unacked.slotOf(deliveryId), outcome)
   return true
 }
 

@@ -294,3 +294,27 @@ describe('a lost gateway', () => {
     expect(node.arena.used()).toBeLessThanOrEqual(6)
   })
 })
+
+test('a delivery that is moved to a queue of the same channel is settled, also when the table of deliveries grows', () => {
+  const bench = new Bench(1)
+  const connection = bench.connect()
+  const channel = new SimChannel(connection)
+  for (const queue of ['from', 'to']) {
+    bench.declare(connection, queue)
+    channel.consume(queue)
+  }
+  // Eight deliveries fill the table, and the one that is moved has another slot in a larger one.
+  for (let i = 0; i < 12; i++) {
+    channel.publish('', 'from', Buffer.from(`${i}`))
+    bench.node.settle()
+    if (i < 4) channel.settle(channel.unacked[0] as SimDelivery)
+  }
+  const deliveryId = (channel.unacked.at(-1) as SimDelivery).id
+  bench.ask(connection, 0, { op: 'transfer', channel: channel.slot, deliveryId, queue: 'to' })
+  channel.close()
+  bench.node.settle()
+  const reader = new SimChannel(connection)
+  reader.consume('from')
+  bench.node.settle()
+  expect(bodies(reader.unacked)).toEqual(['4', '5', '6', '7', '8', '9', '10'])
+})
