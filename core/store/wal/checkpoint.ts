@@ -98,7 +98,7 @@ export class Checkpoint {
       if (this.from < 0) {
         this.sayFirst(queue)
         queue.owner.history?.each((position) => this.marked.push(position))
-        this.annotated.push(...(queue.owner.annotations?.keys() ?? []))
+        this.annotated = [...(queue.owner.annotations?.keys() ?? [])]
         return true
       }
       const from = queue.alive.firstDead(this.from)
@@ -106,6 +106,8 @@ export class Checkpoint {
         this.say(queue, from)
         return true
       }
+      // Otherwise the waiting messages would be searched again for each history that follows.
+      this.from = Math.max(this.from, queue.alive.next)
       if (this.sayMark(queue) || this.sayAnnotation(queue)) return true
       this.index++
       this.from = -1
