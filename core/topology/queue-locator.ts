@@ -15,6 +15,9 @@ export interface NewQueue {
   readonly actor: Actor
 }
 
+/** These names give the shard that the session needs, whoever declares the queue (gateways/mqtt/mapping/topic.ts). */
+const mqttQueueForQos2 = /^mqtt-subscription-.*(qos2|given)(-\d+)?$/s
+
 export function locateQueue(settings: RegistrySettings, queue: NewQueue): number {
   const { vhost, name, op } = queue
   const { localShards = [] } = op
@@ -25,10 +28,11 @@ export function locateQueue(settings: RegistrySettings, queue: NewQueue): number
 }
 
 function followsClient(settings: RegistrySettings, queue: NewQueue): boolean {
-  const { type, op, actor } = queue
+  const { name, type, op, actor } = queue
+  if (mqttQueueForQos2.test(name)) return false
   if (op.exclusive) return true
   // The gateway of the stream protocol finds a stream by its name, and reads it from its own node anyway. An MQTT
-  // session may come back on any node, and its queues for QoS 2 have names that give the shard which they need.
+  // session may come back on any node.
   if (type === 'stream' || actor.clientId !== undefined) return false
   const locator = locatorOf(queue) ?? settings.queueLeaderLocator ?? 'auto'
   return locator === 'client-local' || (locator === 'auto' && type === 'classic')

@@ -2,7 +2,7 @@
 
 import type { ConfirmChannel } from 'amqplib'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { sessionQueue } from '../../gateways/mqtt/mapping/topic.ts'
+import { receivedQueues, sessionQueue, sharedQueue } from '../../gateways/mqtt/mapping/topic.ts'
 import { placeQueue } from '../../shared/placement.ts'
 import { runWarren } from '../support/run-warren.ts'
 import { connectAsGuest } from '../support/stream-library.ts'
@@ -146,20 +146,39 @@ describe.skipIf(!hasNatsServer())('a cluster with three leaders', { timeout }, (
     await cluster.until('it is stored', async () => (await channel.checkQueue(stream)).messageCount)
   })
 
-  test('resumes an MQTT session whose queue an AMQP client has declared before', async () => {
+  test('resumes an MQTT session whose queues an AMQP client has declared before', async () => {
     const leaders = await spread()
     const clientId = 'provisioned'
     const byName = placeQueue('/', sessionQueue(clientId), 3)
     const [home, other] = [1, 2].map((step) => leaders[(byName + step) % 3]) as [TestNode, TestNode]
-    await (await openChannel(home)).assertQueue(sessionQueue(clientId))
+    const channel = await openChannel(home)
+    for (const queue of [sessionQueue(clientId), ...receivedQueues('/', clientId, 3)])
+      await channel.assertQueue(queue)
     const options = { clientId, clean: false }
     const first = await connectMqtt(home, lifeOfTest(), options)
     await first.subscribeAsync(clientId, { qos: 1 })
     await first.endAsync()
     const got: string[] = []
     const second = await connectMqtt(other, lifeOfTest(), options, (topic) => got.push(topic))
-    await second.publishAsync(clientId, 'x', { qos: 1 })
+    await second.publishAsync(clientId, 'x', { qos: 2 })
     await cluster.until('the session delivers', () => got.length === 1)
+    // Without these consumers, the ids of QoS 2 would be kept in memory only.
+    for (const queue of receivedQueues('/', clientId, 3))
+      expect((await channel.checkQueue(queue)).consumerCount).toBe(1)
+  })
+
+  test('gives QoS 2 to a shared subscription whose queue an AMQP client has declared before', async () => {
+    const leaders = await spread()
+    const queue = sharedQueue({ group: 'provisioned', filter: 'shared' })
+    const byName = placeQueue('/', queue, 3)
+    const [home, other] = [1, 2].map((step) => leaders[(byName + step) % 3]) as [TestNode, TestNode]
+    await (await openChannel(home)).assertQueue(queue)
+    const got: string[] = []
+    const options = { clientId: 'member', clean: false }
+    const member = await connectMqtt(other, lifeOfTest(), options, (topic) => got.push(topic))
+    await member.subscribeAsync('$share/provisioned/shared', { qos: 2 })
+    await member.publishAsync('shared', 'x', { qos: 2 })
+    await cluster.until('it is delivered', () => got.length === 1)
   })
 
   test.each([2, 0])(

@@ -195,7 +195,7 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
     let [queue, node] = ['', first.name]
     while (node === first.name) {
       queue += 'q'
-      await channel.assertQueue(queue)
+      await channel.assertQueue(queue, { arguments: { 'x-queue-leader-locator': 'balanced' } })
       node = String(await fieldOf(`/queues/%2F/${queue}`, 'node'))
     }
     const blocked = once(connection, 'blocked')
