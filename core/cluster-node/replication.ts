@@ -71,9 +71,7 @@ export class Replication {
   async start(): Promise<void> {
     const { nats, plan, log, group } = this.parts
     this.feed = await JetStreamFeed.open({
-      servers: [`${nats.host}:${nats.port}`],
-      user: nats.user,
-      password: nats.password,
+      login: nats,
       name: group === registryGroup ? 'warren' : `warren-${group}`,
       // A node that has data never creates the streams: empty ones would hide that they were lost.
       replicas:
@@ -83,7 +81,7 @@ export class Replication {
       salt,
       onOffer: (block) => this.member?.onOffer(block),
       onNotice: (notice) => this.member?.onNotice(notice),
-      onSlowStart: (reason) => log.warn('the replication log cannot be created yet', { reason }),
+      onSlowStart: (reason) => log.warn('the replication log cannot be opened yet', { reason }),
     })
     this.follow(this.feed)
   }

@@ -2,32 +2,26 @@
 // append when a majority has synced it (`sync_interval: always`, see nats-server.ts).
 
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Msg, NatsConnection } from '@nats-io/transport-node'
-import { connect, headers } from '@nats-io/transport-node'
 import { clusterSize } from '../../shared/cluster.ts'
 import type { AppendAnswer, Feed, FeedNotice, FeedStream, StoredRecord } from '../cluster/feed.ts'
 import type { FeedBlock } from '../store/format/feed-record.ts'
 import { parseRecord } from '../store/format/feed-record.ts'
+import type { NatsLogin } from './nats-connection.ts'
+import { NatsConnection } from './nats-connection.ts'
+import { jsonOf, NatsRequests } from './nats-requests.ts'
 import type { ServerState, StreamInfo } from './server-state.ts'
 import { canTakeLead, stateIn, worstState } from './server-state.ts'
 
-/** Bounds of the timeout for a request. It grows while answers are slow, or a slow disk would commit nothing. */
-const answerMs = 250
-const answerMaxMs = 4000
 const slowStartMs = 15_000
+const retryMs = 50
 const adminMs = 1000
-/** Milliseconds until a server that is away is tried again. */
-const reconnectMs = 50
 
 export interface JetStreamParts {
-  /** `host:port` of servers; the nearest one is enough. */
-  readonly servers: readonly string[]
-  readonly user: string
-  readonly password: string
+  readonly login: NatsLogin
   readonly name: string
   /** If it is given, missing streams are created with so many replicas. */
   readonly replicas: number | undefined
-  /** Called now and then while the streams cannot be created. */
+  /** Called now and then while the server cannot be reached, or the streams cannot be created. */
   readonly onSlowStart: (reason: string) => void
   readonly salt: number
   /** A leader is about to append a block. */
@@ -41,76 +35,12 @@ interface StreamAnswer {
   readonly message?: { readonly seq: number; readonly data: string }
 }
 
-/** Requests with answers of our own matching: the client's own takes ten times as long for each. */
-class Requests {
-  private readonly connection: NatsConnection
-  private readonly inbox: string
-  private readonly waiting: Map<string, (answer: Msg | undefined) => void>
-  private count: number
-  private timeoutMs: number = answerMs
-
-  constructor(connection: NatsConnection, inbox: string) {
-    this.connection = connection
-    this.inbox = inbox
-    this.waiting = new Map()
-    this.count = 0
-    connection.subscribe(`${inbox}.*`, {
-      callback: (error, message) => {
-        if (error !== null) return
-        // The subject ends in the time of the request, so an answer that comes too late counts too.
-        const { subject } = message
-        const tookMs = performance.now() - Number(subject.slice(subject.lastIndexOf('-') + 1))
-        if (!Number.isNaN(tookMs))
-          this.timeoutMs = Math.min(
-            answerMaxMs,
-            Math.max(answerMs, 2 * tookMs, 0.9 * this.timeoutMs),
-          )
-        this.waiting.get(subject)?.(message)
-      },
-    })
-  }
-
-  /** Undefined if there is no answer in time, or nobody who could give one. */
-  send(
-    subject: string,
-    body: Uint8Array | string,
-    { expected, ms }: { expected?: number | undefined; ms?: number } = {},
-  ): Promise<Msg | undefined> {
-    this.count++
-    const reply = `${this.inbox}.${this.count}-${ms === undefined ? Math.floor(performance.now()) : 'fixed'}`
-    return new Promise((resolve) => {
-      const end = (answer: Msg | undefined): void => {
-        clearTimeout(timer)
-        this.waiting.delete(reply)
-        resolve(answer?.headers?.code === 503 ? undefined : answer)
-      }
-      // If this thread was held up, the answer may be in the socket, which is read before an immediate.
-      const timer = setTimeout(
-        () => setImmediate(end, undefined),
-        Math.max(ms ?? 0, this.timeoutMs),
-      )
-      this.waiting.set(reply, end)
-      try {
-        if (expected === undefined) this.connection.publish(subject, body, { reply })
-        else {
-          const head = headers()
-          head.set('Nats-Expected-Last-Sequence', String(expected))
-          this.connection.publish(subject, body, { reply, headers: head })
-        }
-      } catch {
-        // The connection is closed.
-        end(undefined)
-      }
-    })
-  }
-}
-
 class JetStream implements FeedStream {
   readonly name: string
-  private readonly requests: Requests
+  private readonly requests: NatsRequests
   private readonly salt: number
 
-  constructor(requests: Requests, name: string, salt: number) {
+  constructor(requests: NatsRequests, name: string, salt: number) {
     this.requests = requests
     this.name = name
     this.salt = salt
@@ -130,14 +60,12 @@ class JetStream implements FeedStream {
     const subject = `$JS.API.STREAM.${verb}.${this.name}`
     const answer = await this.requests.send(subject, JSON.stringify(config), { ms: adminMs })
     if (answer === undefined) return 'the nats-servers have no leader'
-    return answer.json<StreamAnswer>().error?.description
+    return jsonOf<StreamAnswer>(answer).error?.description
   }
 
   async info(): Promise<StreamInfo> {
-    return (
-      (await this.requests.send(`$JS.API.STREAM.INFO.${this.name}`, '', { ms: adminMs }))?.json() ??
-      {}
-    )
+    const answer = await this.requests.send(`$JS.API.STREAM.INFO.${this.name}`, '', { ms: adminMs })
+    return answer === undefined ? {} : jsonOf(answer)
   }
 
   async moveLeader(preferred: string): Promise<void> {
@@ -146,9 +74,10 @@ class JetStream implements FeedStream {
   }
 
   async append(bytes: Uint8Array, expected: number | undefined): Promise<AppendAnswer> {
-    const answer = await this.requests.send(this.name, bytes, { expected })
+    const header = expected === undefined ? '' : `Nats-Expected-Last-Sequence: ${expected}`
+    const answer = await this.requests.send(this.name, bytes, { header })
     if (answer === undefined) return { outcome: 'unknown' }
-    const { seq, error } = answer.json<StreamAnswer>()
+    const { seq, error } = jsonOf<StreamAnswer>(answer)
     if (error === undefined && seq !== undefined) return { outcome: 'taken', sequence: seq }
     const last = /wrong last sequence: (\d+)/.exec(error?.description ?? '')?.[1]
     return last === undefined ? { outcome: 'unknown' } : { outcome: 'refused', last: Number(last) }
@@ -158,10 +87,10 @@ class JetStream implements FeedStream {
   async read(sequence: number): Promise<StoredRecord | undefined> {
     const request = JSON.stringify({ seq: sequence, next_by_subj: this.name })
     const direct = await this.requests.send(`$JS.API.DIRECT.GET.${this.name}`, request)
-    const at = direct?.headers?.get('Nats-Sequence')
+    const at = /^Nats-Sequence: *(\d+)/m.exec(direct?.header ?? '')?.[1]
     if (direct !== undefined && at) return this.stored(Number(at), direct.data)
     const answer = await this.requests.send(`$JS.API.STREAM.MSG.GET.${this.name}`, request)
-    const message = answer?.json<StreamAnswer>().message
+    const message = answer && jsonOf<StreamAnswer>(answer).message
     if (message === undefined) return undefined
     return this.stored(message.seq, Buffer.from(message.data, 'base64'))
   }
@@ -179,45 +108,25 @@ class JetStream implements FeedStream {
 
 export class JetStreamFeed implements Feed {
   readonly streams: readonly JetStream[]
-  isConnected = true
-  private connectedAt: number = performance.now()
   private readonly connection: NatsConnection
   private readonly notices: string
 
   /** Connects, and creates what is missing. Waits for servers as long as it takes. */
   static async open(parts: JetStreamParts): Promise<JetStreamFeed> {
-    const { user, name, salt, onOffer, onNotice } = parts
-    const connection = await connect({
-      servers: [...parts.servers],
-      user,
-      pass: parts.password,
-      // What this member says comes back to the others alone.
-      noEcho: true,
-      // The servers of the other nodes take clients on their own loopback only.
-      ignoreClusterUpdates: true,
-      maxReconnectAttempts: -1,
-      reconnectTimeWait: reconnectMs,
-      waitOnFirstConnect: true,
-      pingInterval: 1000,
-      maxPingOut: 10,
-    })
-    const requests = new Requests(connection, `_INBOX.${name}.${crypto.randomUUID()}`)
+    const { name, salt, onOffer, onNotice } = parts
+    const connection = new NatsConnection(parts.login)
+    const requests = new NatsRequests(connection)
+    await retry(parts, () => connection.awaitOpen(slowStartMs))
     const streams = ['a', 'b'].map((each) => new JetStream(requests, `${name}-${each}`, salt))
     await Promise.all(streams.map((stream) => createStream(stream, parts)))
     const notices = `${name}-notices`
-    for (const each of ['a', 'b']) {
-      connection.subscribe(`${name}-${each}`, {
-        callback: (error, { data }) => {
-          const record = error === null ? parseRecord(data, salt) : undefined
-          if (record?.kind === 'block') onOffer(record)
-        },
+    for (const stream of streams) {
+      connection.subscribe(stream.name, ({ data }) => {
+        const record = parseRecord(data, salt)
+        if (record?.kind === 'block') onOffer(record)
       })
     }
-    connection.subscribe(notices, {
-      callback: (error, message) => {
-        if (error === null) onNotice(message.json<FeedNotice>())
-      },
-    })
+    connection.subscribe(notices, (message) => onNotice(jsonOf(message)))
     return new JetStreamFeed(connection, streams, notices)
   }
 
@@ -225,7 +134,10 @@ export class JetStreamFeed implements Feed {
     this.connection = connection
     this.streams = streams
     this.notices = notices
-    void this.watchConnection()
+  }
+
+  get isConnected(): boolean {
+    return this.connection.openSince !== undefined
   }
 
   /**
@@ -270,41 +182,37 @@ export class JetStreamFeed implements Feed {
 
   /** How well a server takes part in the worse of the two streams. */
   async stateOf(server: string): Promise<ServerState> {
-    const upMs = performance.now() - this.connectedAt
+    const upMs = performance.now() - (this.connection.openSince ?? performance.now())
     const states = await Promise.all(
       this.streams.map(async (stream) => stateIn(await stream.info(), server, upMs)),
     )
     return worstState(states)
   }
 
-  private async watchConnection(): Promise<void> {
-    for await (const { type } of this.connection.status()) {
-      if (type === 'disconnect' || type === 'reconnect') this.isConnected = type === 'reconnect'
-      if (type === 'reconnect') this.connectedAt = performance.now()
-    }
-    this.isConnected = false
-  }
-
   tell(notice: FeedNotice): void {
-    if (!this.connection.isClosed()) {
-      this.connection.publish(this.notices, JSON.stringify(notice))
-    }
+    this.connection.publish(this.notices, JSON.stringify(notice))
   }
 }
 
-async function createStream(
-  stream: JetStream,
-  { replicas, onSlowStart }: JetStreamParts,
-): Promise<void> {
+async function createStream(stream: JetStream, parts: JetStreamParts): Promise<void> {
+  const { replicas } = parts
   if (replicas === undefined) return
+  await retry(parts, async () =>
+    (await stream.info()).state === undefined ? stream.configure('CREATE', replicas) : undefined,
+  )
+}
+
+/** Repeats `attempt` for as long as it returns a reason why it has failed. */
+async function retry(
+  { onSlowStart }: JetStreamParts,
+  attempt: () => Promise<string | undefined>,
+): Promise<void> {
   let reportAt = performance.now() + slowStartMs
-  while ((await stream.info()).state === undefined) {
-    const reason = await stream.configure('CREATE', replicas)
-    if (reason === undefined) return
+  for (let reason = await attempt(); reason !== undefined; reason = await attempt()) {
     if (performance.now() > reportAt) {
       reportAt += slowStartMs
       onSlowStart(reason)
     }
-    await delay(100)
+    await delay(retryMs)
   }
 }

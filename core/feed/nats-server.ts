@@ -6,6 +6,7 @@ import { extname, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Worker } from 'node:worker_threads'
 import type { Log } from '../../shared/log.ts'
+import { payloadBytesMax } from './nats-reader.ts'
 
 /** Older ones do not let us say where the leader of a stream should be. */
 const oldest = [2, 11] as const
@@ -233,7 +234,7 @@ function configOf({
     log_file: logFileIn(folder),
     logfile_size_limit: 8 * 1024 * 1024,
     logfile_max_num: 2,
-    max_payload: 8 * 1024 * 1024,
+    max_payload: payloadBytesMax,
     // Otherwise a server that is cut off would be asked for seconds.
     ping_interval: '1s',
     ping_max: 2,

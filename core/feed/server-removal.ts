@@ -1,38 +1,35 @@
 // Removes nats-servers from JetStream for good, so that they no longer count for any of its majorities.
 
 import { createHash } from 'node:crypto'
-import { connect } from '@nats-io/transport-node'
+import { NatsConnection } from './nats-connection.ts'
+import { jsonOf, NatsRequests } from './nats-requests.ts'
 import type { NatsServerParts } from './nats-server.ts'
 import { systemUser } from './nats-server.ts'
 
-const timeout = 4000
+const answerMs = 4000
 const notAMember = 10044
 
 /** Removes the next of `names` that JetStream still has. Returns undefined if none is left, else the reason. */
 export async function removeServers(
-  { host, port, password }: NatsServerParts,
+  own: NatsServerParts,
   names: readonly string[],
 ): Promise<string | undefined> {
   if (names.length === 0) return undefined
-  const connecting = connect({
-    servers: `${host}:${port}`,
-    user: systemUser,
-    pass: password,
-    reconnect: false,
-    timeout,
-  })
+  const connection = new NatsConnection({ ...own, user: systemUser })
+  const requests = new NatsRequests(connection)
   try {
+    const problem = await connection.awaitOpen(answerMs)
+    if (problem !== undefined) return problem
     for (const name of names) {
       const request = JSON.stringify({ peer: name, peer_id: peerIdOf(name) })
-      const answer = await (await connecting).request('$JS.API.SERVER.REMOVE', request, { timeout })
-      const { error } = answer.json<{ error?: { err_code: number; description: string } }>()
+      const answer = await requests.send('$JS.API.SERVER.REMOVE', request, { ms: answerMs })
+      if (answer === undefined) return 'the nats-servers have no leader'
+      const { error } = jsonOf<{ error?: { err_code: number; description: string } }>(answer)
       if (error?.err_code !== notAMember) return error?.description ?? `${name} is being removed`
     }
     return undefined
-  } catch (error) {
-    return `nats-server does not answer (${(error as Error).message})`
   } finally {
-    connecting.then((connection) => connection.close()).catch(() => {})
+    connection.close()
   }
 }
 
