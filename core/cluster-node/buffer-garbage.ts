@@ -7,8 +7,8 @@ import { runInNewContext } from 'node:vm'
 
 type Collect = (options: { readonly type: 'minor' }) => void
 
-/** These bytes are in three to five buffers each by the time they are passed on, and V8 waits for about 8 MB. */
-const bytesMax: number = 1024 * 1024
+/** A collection takes half a millisecond however little it finds. V8 itself would wait for about 8 MB. */
+const bytesMax: number = 4 * 1024 * 1024
 
 let bytes = 0
 let collect: Collect | undefined

@@ -51,6 +51,8 @@ export interface ClusterNodeParts {
 }
 
 const updateMs = 50
+/** The size of the process is read from a file, and the status is built a hundred times a second. */
+const residentMs = 1000
 const takeoverWaitMs = 1000
 /** When a new leader serves, the nodes take about so long to restore their sessions there. */
 const restoreMs = 150
@@ -72,6 +74,7 @@ export class ClusterNode {
   private readonly leaderless: ConditionTimer = new ConditionTimer()
   private readonly freeSpace: FreeSpaceWatch = new FreeSpaceWatch()
   private readonly memory: BrokerMemory = new BrokerMemory()
+  private resident = { bytes: 0, at: Number.NEGATIVE_INFINITY }
   private knownId: string | undefined
   private paused = true
   private drained = false
@@ -324,6 +327,8 @@ export class ClusterNode {
 
   private facts(now: number): NodeFacts {
     const { plan, service, listening, localToken } = this.parts
+    if (now - this.resident.at >= residentMs)
+      this.resident = { bytes: process.memoryUsage.rss(), at: now }
     return {
       name: plan.own.name,
       members: plan.members,
@@ -338,7 +343,7 @@ export class ClusterNode {
         version: warrenVersion,
         pid: process.pid,
         uptimeMs: Math.round(now),
-        memoryUsed: process.memoryUsage.rss(),
+        memoryUsed: this.resident.bytes,
         ports: listening.map(({ port }) => port),
         localToken,
       },

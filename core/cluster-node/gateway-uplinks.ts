@@ -42,12 +42,15 @@ export interface UplinkParts {
 }
 
 const lookMs = 50
+/** TLS hands over at most so much at a time. */
+const largeChunkBytes = 16 * 1024
 
 export class GatewayUplinks {
   journal: SessionJournal | undefined
   private readonly parts: UplinkParts
   private readonly uplinks: Map<number, Uplink> = new Map()
   private readonly timer: NodeJS.Timeout = setInterval(() => this.flush(), lookMs)
+  private flushing: NodeJS.Immediate | undefined
   private stopping = false
 
   constructor(parts: UplinkParts) {
@@ -58,7 +61,7 @@ export class GatewayUplinks {
     socket.on('data', (chunk: Buffer) => {
       countPassedBytes(chunk.length)
       this.journal?.fromGateway.push(chunk)
-      this.flush()
+      this.flushAfter(chunk)
     })
     for (const group of parts.groups) void this.stayConnected(group)
   }
@@ -97,6 +100,15 @@ export class GatewayUplinks {
     else parts.socket.pause()
   }
 
+  /** More is likely to follow a large chunk at once, and one write for all of it wakes the receiver only once. */
+  private flushAfter({ length }: Buffer): void {
+    if (length < largeChunkBytes) return this.flush()
+    this.flushing ??= setImmediate(() => {
+      this.flushing = undefined
+      this.flush()
+    })
+  }
+
   /** Returns how many bytes wait for the socket. */
   private flushGroup(group: GroupJournal, uplink: Uplink | undefined): number {
     writeAll(uplink?.socket, group.toLeader.take())
@@ -122,7 +134,7 @@ export class GatewayUplinks {
     // The shards send no more than the windows of the connections allow, so this needs no backpressure.
     readWhile(socket, uplink.hasLease, (chunk) => {
       reader.push(chunk)
-      this.flush()
+      this.flushAfter(chunk)
     })
     socket.on('drain', () => this.flush()).once('end', () => socket.destroy())
     this.flush()

@@ -2,6 +2,7 @@
 
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs'
+import { availableParallelism } from 'node:os'
 import { extname, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Worker } from 'node:worker_threads'
@@ -150,6 +151,7 @@ export class NatsServer {
       const child = spawn(binary, ['-c', this.configFile], {
         stdio: ['ignore', output, output],
         detached: true,
+        env: { ...runtimeDefaults(), ...process.env },
       })
       closeSync(output)
       child.on('error', reject).on('exit', (code, signal) => resolve(signal ?? `exit code ${code}`))
@@ -173,6 +175,17 @@ export class NatsServer {
     const timer = setTimeout(() => signalNatsServer(folder, 'SIGKILL'), stopMs)
     await this.awaitEnd(20)
     clearTimeout(timer)
+  }
+}
+
+/** Settings of Go's runtime. Those in the environment of the broker take precedence. */
+function runtimeDefaults(): NodeJS.ProcessEnv {
+  return {
+    // The server shares the machine with the broker, and Go's idle threads spin while they look for work.
+    GOMAXPROCS: String(Math.ceil(availableParallelism() / 2)),
+    // Its heap is small and blocks pass quickly, so by default it would collect garbage all the time.
+    GOGC: '400',
+    GOMEMLIMIT: '512MiB',
   }
 }
 
