@@ -2,7 +2,7 @@
 
 import type { MessagePort } from 'node:worker_threads'
 import type { CommandName, CommandOf } from '../../shared/bus/commands.ts'
-import type { ListeningAddress } from '../../shared/bus/mail.ts'
+import type { ListeningAddress, ShardMail, ShardStart } from '../../shared/bus/mail.ts'
 import type { ClusterMember, ClusterReport } from '../../shared/cluster.ts'
 import type { LogFields, LogLevel } from '../../shared/log.ts'
 import type { MemberList } from '../cluster/member-list.ts'
@@ -22,14 +22,13 @@ export interface BrokerStart {
   readonly memory: SharedArrayBuffer
   /** Each connection to the thread begins with this, and a BrokerPurpose follows. */
   readonly token: Uint8Array
-  /** The memory of a SharedPosition. */
-  readonly applied: SharedArrayBuffer
   readonly replication: ReplicationStart
 }
 
+/** What the main thread needs of a shard in order to connect gateways with it. */
+export type ShardMemory = Pick<ShardStart, 'shard' | 'arena' | 'nodeWords' | 'bells' | 'counters'>
+
 export type BrokerPurpose =
-  /** A gateway of any node wants to reach the shards. A BridgeGreeting comes first. */
-  | { readonly purpose: 'gateway'; readonly name: string }
   /** The connection stands for the shard `peer` of another leader, towards one shard here. */
   | { readonly purpose: 'peer'; readonly shard: number; readonly peer: number }
   /** The connection stands for all shards of other leaders, towards a gateway of this broker. */
@@ -44,6 +43,7 @@ export type BrokerMail =
   | { readonly mail: 'admin'; readonly command: CommandOf<CommandName>; readonly port: MessagePort }
   /** See admitRegistry in cluster-directory.ts. */
   | { readonly mail: 'admitRegistry'; readonly epoch: number; readonly port: MessagePort }
+  | { readonly mail: 'tellShard'; readonly shard: number; readonly told: ShardMail }
   | { readonly mail: 'reload' }
   | { readonly mail: 'stop'; readonly reason: string }
 
@@ -55,8 +55,8 @@ export type BrokerReport =
   | { readonly about: 'prepared' }
   /** It has stopped in order. The next leader need not wait until its threads have ended. */
   | { readonly about: 'stopped' }
-  /** It takes connections on this port. `shards` counts those of all groups. */
-  | { readonly about: 'listening'; readonly port: number; readonly shards: number }
+  /** It takes connections on this port. `shards` are those of its group. */
+  | { readonly about: 'listening'; readonly port: number; readonly shards: readonly ShardMemory[] }
   /** It has started a gateway that needs the other leaders. */
   | { readonly about: 'gateway'; readonly gateway: number; readonly name: string }
   /** Its shards are about to stop, and wait for a message on `port` (see OtherLeaders.leave). */

@@ -37,7 +37,6 @@ import {
   readCommittedMembers,
 } from './cluster-directory.ts'
 import { readBytes, readFrame } from './frames.ts'
-import { RemoteGateways } from './remote-gateways.ts'
 import { ShardStandIns } from './remote-shards.ts'
 
 assert(parentPort !== null, 'the broker of a leader runs in a worker thread')
@@ -113,16 +112,13 @@ async function awaitFacts(): Promise<ClusterFacts> {
   }
 }
 
-/** Gateways and other shards arrive on a port on loopback. A token keeps other users of the machine away from the bus. */
+/** The shards of other leaders arrive on a port on loopback. A token keeps other users of the machine away from the bus. */
 async function serve(supervisor: Supervisor, taken: Promise<unknown>): Promise<void> {
-  const gateways = new RemoteGateways(supervisor, start)
   const accept = async (socket: Socket): Promise<void> => {
     if (!timingSafeEqual(await readBytes(socket, start.token.length), start.token))
       throw new Error('wrong token')
     const asked = await readFrame<BrokerPurpose>(socket)
-    if (asked.purpose === 'gateway') gateways.accept(socket, asked.name)
-    else if (asked.purpose === 'peer')
-      standIns.servePeer(socket, supervisor, asked.shard, asked.peer)
+    if (asked.purpose === 'peer') standIns.servePeer(socket, supervisor, asked.shard, asked.peer)
     else standIns.serveGateway(socket, supervisor, asked.gateway)
     process.nextTick(() => socket.resume())
   }
@@ -132,13 +128,23 @@ async function serve(supervisor: Supervisor, taken: Promise<unknown>): Promise<v
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const { port } = server.address() as AddressInfo
-  report({ about: 'listening', port, shards: supervisor.shardStarts.length })
+  const shards = supervisor.shardStarts
+    .filter(({ shard }) => !standIns.has(shard))
+    .map(({ shard, arena, nodeWords, bells, counters }) => ({
+      shard,
+      arena,
+      nodeWords,
+      bells,
+      counters,
+    }))
+  report({ about: 'listening', port, shards })
   await taken
-  main.on('message', (mail: BrokerMail) => onMail(mail, supervisor, gateways))
+  main.on('message', (mail: BrokerMail) => onMail(mail, supervisor))
 }
 
-function onMail(mail: BrokerMail, supervisor: Supervisor, gateways: RemoteGateways): void {
-  if (mail.mail === 'stop') void gateways.close().then(() => supervisor.stop(mail.reason))
+function onMail(mail: BrokerMail, supervisor: Supervisor): void {
+  if (mail.mail === 'stop') void supervisor.stop(mail.reason)
+  else if (mail.mail === 'tellShard') supervisor.tellShard(mail.shard, mail.told)
   else if (mail.mail === 'reload') supervisor.reload()
   else if (mail.mail === 'members') {
     const { alarms } = supervisor

@@ -5,10 +5,12 @@
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 
-type Collect = (options: { readonly type: 'minor' }) => void
+type Collect = (options: { readonly type: 'minor' | 'major' }) => void
 
 /** A collection takes half a millisecond however little it finds. V8 itself would wait for about 8 MB. */
 const bytesMax: number = 4 * 1024 * 1024
+/** A full collection takes some 20 ms, which should not add to the pause of a takeover. */
+const afterTakeoverMs = 2000
 
 let bytes = 0
 let collect: Collect | undefined
@@ -20,10 +22,22 @@ export function countPassedBytes(count: number): void {
   if (bytes >= bytesMax) setImmediate(collectYoungObjects)
 }
 
+/**
+ * A broker has ended. V8 does not count shared memory, so it would see no reason to collect the objects of this
+ * thread that still refer to that broker's messages.
+ */
+export function freeSharedMemory(): void {
+  setTimeout(collectGarbage, afterTakeoverMs, 'major').unref()
+}
+
 function collectYoungObjects(): void {
   bytes = 0
+  collectGarbage('minor')
+}
+
+function collectGarbage(type: 'minor' | 'major'): void {
   collect ??= (globalThis.gc as Collect | undefined) ?? exposeCollector()
-  collect({ type: 'minor' })
+  collect({ type })
 }
 
 function exposeCollector(): Collect {

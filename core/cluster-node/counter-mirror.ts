@@ -2,7 +2,7 @@
 
 import type { BridgeMeta } from '../../shared/bus/bridge-wire.ts'
 import { Doorbell } from '../../shared/bus/doorbell.ts'
-import type { ShardCounters, ShardStart } from '../../shared/bus/mail.ts'
+import type { ShardCounters } from '../../shared/bus/mail.ts'
 import { monotonicNow } from '../../shared/clock.ts'
 import { groupOfShard, shardsOfGroup } from '../../shared/placement.ts'
 import { NodeColumn } from '../../shared/statistics/columns.ts'
@@ -10,6 +10,7 @@ import type { CounterUpdate } from '../../shared/statistics/counter-copy.ts'
 import { CounterChanges, CounterCopy } from '../../shared/statistics/counter-copy.ts'
 import { CounterTable } from '../../shared/statistics/counter-table.ts'
 import { WrittenCounters } from '../../shared/statistics/written-counters.ts'
+import type { ShardMemory } from './broker-mail.ts'
 
 /** Only the registry's table `node` is read. */
 const tableNames = [
@@ -29,7 +30,7 @@ export class CounterSource {
     readonly tables: readonly CounterChanges[]
   }[]
 
-  constructor(starts: readonly ShardStart[]) {
+  constructor(starts: readonly ShardMemory[]) {
     const wake = (): void => {
       for (const { bells, shard } of starts) new Doorbell(bells[shard] as SharedArrayBuffer).ring()
     }

@@ -1,28 +1,33 @@
 // Messages between nodes: msgpack behind its size (u32). Nothing is read beyond a frame, so a connection can
 // go on with other bytes.
 
-import type { Socket } from 'node:net'
+import type { Duplex } from 'node:stream'
 import { pack, unpack } from '../../shared/bus/control.ts'
 
 const frameBytesMax = 1024 * 1024
 
-/** Resolves when the system has taken the frame. */
-export function writeFrame(socket: Socket, value: unknown): Promise<void> {
+export function frameOf(value: unknown): Buffer {
   const frame = Buffer.concat([Buffer.alloc(4), pack(value)])
   frame.writeUInt32LE(frame.length - 4)
+  return frame
+}
+
+/** Resolves when the system has taken the frame. */
+export function writeFrame(socket: Duplex, value: unknown): Promise<void> {
+  const frame = frameOf(value)
   return new Promise((resolve, reject) => {
     socket.write(frame, (error) => (error ? reject(error) : resolve()))
   })
 }
 
 /** The other side has proved that it knows the secret, so the shape of its frames is trusted. */
-export async function readFrame<T>(socket: Socket): Promise<T> {
+export async function readFrame<T>(socket: Duplex): Promise<T> {
   const size = (await readBytes(socket, 4)).readUInt32LE()
   if (size === 0 || size > frameBytesMax) throw new Error(`a frame of ${size} bytes is not valid`)
   return unpack<T>(await readBytes(socket, size))
 }
 
-export function readBytes(socket: Socket, size: number): Promise<Buffer> {
+export function readBytes(socket: Duplex, size: number): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const look = (): void => {
       const bytes: Buffer | null = socket.read(size)

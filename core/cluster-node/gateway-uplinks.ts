@@ -6,11 +6,12 @@ import type { GroupJournal } from '../failover/group-journal.ts'
 import type { SessionJournal } from '../failover/session-journal.ts'
 import type { BlockId } from '../store/format/feed-record.ts'
 import { countPassedBytes } from './buffer-garbage.ts'
+import type { SocketLike } from './relay.ts'
 import { heldBytesMax, queuedBytesMax, readWhile, writeAll } from './relay.ts'
 
 /** A connection to the shards of a leader. */
 export interface Uplink {
-  readonly socket: Socket
+  readonly socket: SocketLike
   /** How many shards the cluster has. */
   readonly shards: number
   /** Turns a path in the replica of the leader into that of the same file on this node. */

@@ -22,16 +22,25 @@ import { StartSignal } from '../replica/start-signal.ts'
 import { WriteBuffers } from '../replica/write-buffer.ts'
 import { replicaFolder } from '../store/files/layout.ts'
 import type { BlockId } from '../store/format/feed-record.ts'
+import { feedStart } from '../store/format/feed-record.ts'
 import { TransactionGate } from '../store/metadata/transaction-gate.ts'
-import type { BrokerMail, BrokerPurpose, BrokerReport, BrokerStart } from './broker-mail.ts'
+import type {
+  BrokerMail,
+  BrokerPurpose,
+  BrokerReport,
+  BrokerStart,
+  ShardMemory,
+} from './broker-mail.ts'
 import type { BrokerMemory } from './broker-memory.ts'
+import { freeSharedMemory } from './buffer-garbage.ts'
 import type { ClusterDirectory } from './cluster-directory.ts'
 import { writeFrame } from './frames.ts'
 import type { PeerRequest } from './node-links.ts'
 import type { PeerLeaders } from './other-leaders.ts'
 import { OtherLeaders } from './other-leaders.ts'
+import type { SocketLike } from './relay.ts'
 import { relay } from './relay.ts'
-import { SharedPosition } from './shared-position.ts'
+import { RemoteGateways } from './remote-gateways.ts'
 
 export interface BrokerParts {
   readonly name: string
@@ -62,10 +71,11 @@ export class LeaderBroker {
   private readonly writes: WriteBuffers = new WriteBuffers((ops) => this.leader?.addAll(ops))
   /** The ports on loopback where its gateway for HTTP takes forwarded connections, by protocol. */
   private readonly ports: Map<string, ForwardTarget> = new Map()
-  private readonly sockets: Set<Socket> = new Set()
+  private readonly sockets: Set<SocketLike> = new Set()
   private readonly token: Buffer = randomBytes(32)
   private readonly gate: TransactionGate = TransactionGate.create()
-  private readonly applied: SharedPosition = new SharedPosition()
+  private applied: BlockId = feedStart
+  private gateways: RemoteGateways | undefined
   private port = 0
   private shards = 0
   private isReady = false
@@ -97,7 +107,6 @@ export class LeaderBroker {
         memory: parts.memory.memory,
         replication,
         token: this.token,
-        applied: this.applied.memory,
       } satisfies BrokerStart,
       env: { ...process.env, [nodeNameVariable]: parts.name },
     })
@@ -110,6 +119,7 @@ export class LeaderBroker {
       parts.memory.neighboursOf(parts.group).tell(0, false)
       // What is left here is removed at the next start.
       rm(scratch, { recursive: true, force: true }).catch(() => {})
+      freeSharedMemory()
       if (this.state !== 'ended') parts.onExit(code)
     })
   }
@@ -123,15 +133,14 @@ export class LeaderBroker {
   start(leader: Leader, gateways: number): void {
     this.leader = leader
     this.state = 'starting'
-    this.applied.write({ epoch: leader.lead.epoch, number: 1 })
+    this.applied = { epoch: leader.lead.epoch, number: 1 }
     this.post({ mail: 'start', gateways })
     this.proceed()
   }
 
   onApplied(id: BlockId, ops: number): void {
     if (id.epoch !== this.leader?.lead.epoch) return
-    // This comes first, since the broker tells of its writes as soon as it is woken.
-    this.applied.write(id)
+    this.applied = id
     this.writes.onApplied(ops)
   }
 
@@ -162,7 +171,13 @@ export class LeaderBroker {
     return (await once(port1, 'message', unanswered).finally(() => port1.close()))[0]
   }
 
-  open(purpose: BrokerPurpose): Socket {
+  /** Connects a gateway of any node with the shards. A BridgeGreeting comes first. */
+  openGateway(name: string): SocketLike {
+    if (this.gateways === undefined) throw new Error('the broker has ended')
+    return this.track(this.gateways.open(name))
+  }
+
+  private open(purpose: BrokerPurpose): Socket {
     const socket = this.connect(this.port)
     socket.write(this.token)
     // A failure shows as the end of the socket.
@@ -181,7 +196,7 @@ export class LeaderBroker {
   /** Stops a broker that is serving in order. `onExit` follows. */
   stop(reason: string): void {
     this.state = 'stopping'
-    this.post({ mail: 'stop', reason })
+    void this.gateways?.close().then(() => this.post({ mail: 'stop', reason }))
   }
 
   /** Ends the broker at once. Nothing that it writes or sends from now on has an effect. */
@@ -190,6 +205,7 @@ export class LeaderBroker {
     this.writes.close()
     this.channel.close()
     this.others?.close()
+    this.gateways = undefined
     for (const resolve of this.waiting.splice(0)) resolve(undefined)
     for (const socket of this.sockets) socket.destroy()
     void this.gate.close().then(() => this.worker.terminate())
@@ -220,7 +236,10 @@ export class LeaderBroker {
   }
 
   private connect(port: number): Socket {
-    const socket = connect({ host: '127.0.0.1', port, noDelay: true, allowHalfOpen: true })
+    return this.track(connect({ host: '127.0.0.1', port, noDelay: true, allowHalfOpen: true }))
+  }
+
+  private track<T extends SocketLike>(socket: T): T {
     this.sockets.add(socket)
     return socket.on('error', () => {}).once('close', () => this.sockets.delete(socket))
   }
@@ -241,8 +260,19 @@ export class LeaderBroker {
     else this.onProgress(report)
   }
 
+  private onListening(port: number, shards: readonly ShardMemory[]): void {
+    this.port = port
+    this.shards = (shards[0] as ShardMemory).bells.length
+    this.gateways = new RemoteGateways({
+      replica: this.parts.directory.replica,
+      shards,
+      tellShard: (shard, told) => this.post({ mail: 'tellShard', shard, told }),
+      applied: () => this.applied,
+    })
+  }
+
   private onProgress(report: BrokerReport): void {
-    if (report.about === 'listening') [this.port, this.shards] = [report.port, report.shards]
+    if (report.about === 'listening') this.onListening(report.port, report.shards)
     else if (report.about === 'ready') this.isReady = true
     else this.isPrepared = true
     this.proceed()

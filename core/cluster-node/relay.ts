@@ -1,7 +1,11 @@
 // Copies bytes between the socket of a client and the one that leads to the broker, with backpressure.
 
 import type { Socket } from 'node:net'
+import type { Duplex } from 'node:stream'
 import { countPassedBytes } from './buffer-garbage.ts'
+
+/** A socket, or a ShardStream in its place. */
+export type SocketLike = Duplex & Pick<Socket, 'destroySoon'>
 
 /** How long a socket may take to accept the last bytes when the other one is done. */
 const lingerMs = 10_000
@@ -11,14 +15,18 @@ export const queuedBytesMax: number = 512 * 1024
 export const heldBytesMax: number = 16 * 1024 * 1024
 
 /** Nothing is sent to the client while `maySend` returns false. */
-export function relay(client: Socket, broker: Socket, maySend: () => boolean = always): void {
+export function relay(
+  client: SocketLike,
+  broker: SocketLike,
+  maySend: () => boolean = always,
+): void {
   copy(client, broker, always)
   copy(broker, client, maySend)
   // A client may close its side and still read. When the broker has closed its side, the connection is over.
   broker.once('end', () => closeLater(client))
 }
 
-function copy(from: Socket, to: Socket, maySend: () => boolean): void {
+function copy(from: SocketLike, to: SocketLike, maySend: () => boolean): void {
   const onClose = (): void => {
     to.destroySoon()
     closeLater(to)
@@ -34,7 +42,7 @@ function copy(from: Socket, to: Socket, maySend: () => boolean): void {
 
 /** Reads a socket, and pauses whenever `mayRead` returns false. */
 export function readWhile(
-  socket: Socket,
+  socket: SocketLike,
   mayRead: () => boolean,
   onChunk: (chunk: Buffer) => void,
 ): void {
@@ -48,14 +56,14 @@ export function readWhile(
   process.nextTick(() => socket.resume())
 }
 
-export function writeAll(socket: Socket | undefined, pieces: readonly Uint8Array[]): void {
+export function writeAll(socket: SocketLike | undefined, pieces: readonly Uint8Array[]): void {
   if (socket?.writable !== true) return
   socket.cork()
   for (const piece of pieces) socket.write(piece)
   socket.uncork()
 }
 
-function closeLater(socket: Socket): void {
+function closeLater(socket: SocketLike): void {
   if (socket.destroyed) return
   const timer = setTimeout(() => socket.destroy(), lingerMs)
   socket.once('close', () => clearTimeout(timer))

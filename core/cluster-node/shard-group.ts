@@ -169,7 +169,7 @@ export class ShardGroup {
     const leader = await this.awaitLeader()
     const broker = leader === plan.own.name ? this.leadership.broker : undefined
     const { route } = this
-    const socket = await (broker?.open({ purpose: 'gateway', name }) ??
+    const socket = await (broker?.openGateway(name) ??
       this.openToLeader(leader, { purpose: 'bridge', node: name, group }))
     const { shards, replica } = await readFrame<BridgeGreeting>(socket)
     return {
@@ -216,7 +216,7 @@ export class ShardGroup {
     else if (broker?.state !== 'serving') throw new Error('this node does not lead any more')
     else if (request.purpose === 'client') broker.accept(request.protocol, request.origin, socket)
     else if (request.purpose === 'bridge')
-      relay(socket, broker.open({ purpose: 'gateway', name: request.node }), () => this.hasLease())
+      relay(socket, broker.openGateway(request.node), () => this.hasLease())
     else if (request.purpose === 'handOver') {
       this.leadership.handOver(`the lead is moved to ${request.to}`, request.to)
       socket.destroySoon()

@@ -40,6 +40,9 @@ export interface BridgeEnds {
   readonly nodeWords: Int32Array | undefined
 }
 
+/** The shared memory that a gateway thread would get. */
+export type CoreMemory = Pick<GatewayStart, 'arena' | 'nodeWords' | 'bell' | 'shardBells' | 'links'>
+
 /**
  * Nobody rings when a slab is no longer read, so slabs are looked at again after so many
  * milliseconds.
@@ -82,10 +85,10 @@ export class Bridge {
     this.retry = undefined
   }
 
-  /** Makes the half beside the shards. `start` is what a gateway thread would get. */
+  /** Makes the half beside the shards. */
   static forCore(
     socket: BridgeSocket,
-    start: GatewayStart,
+    start: CoreMemory,
     onMeta: (meta: BridgeMeta) => void,
   ): Bridge {
     return new Bridge(socket, coreEnds(start), onMeta)
@@ -123,6 +126,8 @@ export class Bridge {
   close(): void {
     this.closed = true
     clearTimeout(this.retry)
+    // As long as it waits for the bell, the bridge keeps all of the shared memory alive.
+    this.ends.bell.ring()
   }
 
   /** A chunk from the socket. */
@@ -177,7 +182,7 @@ export class Bridge {
   }
 }
 
-function coreEnds(start: GatewayStart): BridgeEnds {
+function coreEnds(start: CoreMemory): BridgeEnds {
   const arena = new Arena(start.arena)
   const bells = start.shardBells.map((memory) => new Doorbell(memory))
   const links = start.links.map(

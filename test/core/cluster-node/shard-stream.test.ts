@@ -1,0 +1,81 @@
+// The stream that stands for the shards, with a test in the place of a shard.
+
+import { once } from 'node:events'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { expect, onTestFinished, test } from 'vitest'
+import { ShardStream } from '../../../core/cluster-node/shard-stream.ts'
+import { ItemReader, ItemWriter, recordOf, wordOf } from '../../../core/failover/bridge-items.ts'
+import { createArena } from '../../../shared/bus/arena.ts'
+import { createDoorbell, Doorbell } from '../../../shared/bus/doorbell.ts'
+import { createLink, createNodeWords } from '../../../shared/bus/link.ts'
+import { RingReader, RingWriter } from '../../../shared/bus/ring.ts'
+import { Record } from '../../../shared/bus/wire.ts'
+
+/** Far more records than a ring or the queue of the bridge holds. */
+const count = 200_000
+const numbers = Array.from({ length: count }, (_, i) => i)
+
+function open() {
+  const link = createLink(1, 4, 4096)
+  const [arena, bell] = [createArena(4 * 16_384, 16_384), createDoorbell()]
+  const memory = {
+    arena,
+    nodeWords: createNodeWords(),
+    bell,
+    shardBells: [createDoorbell()],
+    links: [link],
+  }
+  const events = { detached: 0, onMeta: () => {}, onDetached: () => void events.detached++ }
+  const stream = new ShardStream(memory, recordOf(Record.unused, [-1, 0]), events)
+  onTestFinished(() => stream.detach())
+  const [reader, writer] = [new RingReader(link.toShard), new RingWriter(link.toGateway)]
+  return { stream, events, reader, writer, bell: new Doorbell(bell) }
+}
+
+test('a writer waits while the ring is full, and the stream ends when the shard has taken all', async () => {
+  const { stream, events, reader, bell } = open()
+  const items = new ItemWriter()
+  for (const number of numbers) items.record(0, recordOf(Record.credit, [number, 0]))
+  expect(stream.write(Buffer.concat(items.take()))).toBe(false)
+  const closed = once(stream.resume().end(), 'close')
+  const taken: number[] = []
+  while (events.detached === 0) {
+    reader.look()
+    for (let i = reader.next(); i >= 0; i = reader.next()) taken.push(reader.words[i + 1] as number)
+    if (reader.release()) bell.ring()
+    await nextTurn()
+  }
+  await closed
+  expect([taken.join() === numbers.join(), events.detached]).toEqual([true, 1])
+})
+
+test('the ring is not read for a reader that pauses, and nothing is lost or overwritten meanwhile', async () => {
+  const { stream, writer, bell } = open()
+  let sent = 0
+  /** Returns whether the ring had any room. */
+  const send = async (): Promise<boolean> => {
+    const before = sent
+    for (let at = writer.reserve(3); at >= 0 && sent < count; at = writer.reserve(3)) {
+      writer.words.set([(3 << 8) | Record.unused, sent++, 0], at)
+      writer.commit(3)
+    }
+    writer.publish()
+    bell.ring()
+    await nextTurn()
+    stream.bridge.turn()
+    return sent > before
+  }
+  while (await send());
+  expect(sent).toBeLessThan(count / 2)
+  const records: Buffer[] = []
+  const items = new ItemReader({
+    onRecord: (_shard, _type, record) => records.push(record),
+    onControl: () => {},
+    onMeta: () => {},
+  })
+  stream.on('data', (chunk) => items.push(chunk))
+  while (sent < count) await send()
+  stream.detach()
+  await once(stream, 'end')
+  expect(records.map((record) => wordOf(record, 1)).join() === [-1, ...numbers].join()).toBe(true)
+})
