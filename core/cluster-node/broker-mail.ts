@@ -53,6 +53,8 @@ export type BrokerReport =
   | { readonly about: 'members'; readonly list: MemberList }
   /** Its threads have loaded their code. */
   | { readonly about: 'prepared' }
+  /** It has opened the files that the last leader has left. */
+  | { readonly about: 'opened'; readonly stoppedCleanly: boolean }
   /** It has stopped in order. The next leader need not wait until its threads have ended. */
   | { readonly about: 'stopped' }
   /** It takes connections on this port. `shards` are those of its group. */

@@ -92,6 +92,7 @@ async function takeFiles({
   const facts = readFacts() ?? (group === registryGroup ? createFacts() : await awaitFacts())
   const stoppedCleanly = hasCleanStop(replication.folder)
   if (stoppedCleanly) disk.remove(join(replication.folder, cleanStop))
+  report({ about: 'opened', stoppedCleanly })
   signal.give({ stoppedCleanly, gateways })
   reportDirectory(log, { ...directoryWith(facts), existed, stoppedCleanly })
   return facts

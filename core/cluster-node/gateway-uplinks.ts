@@ -2,7 +2,7 @@
 
 import type { Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { GroupJournal } from '../failover/group-journal.ts'
+import type { GroupJournal, Succession } from '../failover/group-journal.ts'
 import type { SessionJournal } from '../failover/session-journal.ts'
 import type { BlockId } from '../store/format/feed-record.ts'
 import { countPassedBytes } from './buffer-garbage.ts'
@@ -14,6 +14,7 @@ export interface Uplink {
   readonly socket: SocketLike
   /** How many shards the cluster has. */
   readonly shards: number
+  readonly succession: Succession | undefined
   /** Turns a path in the replica of the leader into that of the same file on this node. */
   readonly localPath: (path: string) => string
   /** The leader is this node. */
@@ -131,7 +132,10 @@ export class GatewayUplinks {
     const { socket } = uplink
     this.journal ??= this.parts.createJournal(uplink.shards)
     this.uplinks.set(group, uplink)
-    const reader = (this.journal.groups.get(group) as GroupJournal).attach(uplink.localPath)
+    const reader = (this.journal.groups.get(group) as GroupJournal).attach(
+      uplink.localPath,
+      uplink.succession,
+    )
     // The shards send no more than the windows of the connections allow, so this needs no backpressure.
     readWhile(socket, uplink.hasLease, (chunk) => {
       reader.push(chunk)

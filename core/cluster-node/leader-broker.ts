@@ -79,6 +79,8 @@ export class LeaderBroker {
   private port = 0
   private shards = 0
   private isReady = false
+  /** Whether the last leader has stopped in order. */
+  private stoppedCleanly = false
   private others: OtherLeaders | undefined
   /** What needs `others`, which are there when the node leads and its broker listens. */
   private readonly waiting: ((others: OtherLeaders | undefined) => void)[] = []
@@ -173,8 +175,10 @@ export class LeaderBroker {
 
   /** Connects a gateway of any node with the shards. A BridgeGreeting comes first. */
   openGateway(name: string): SocketLike {
-    if (this.gateways === undefined) throw new Error('the broker has ended')
-    return this.track(this.gateways.open(name))
+    const { gateways, leader, stoppedCleanly } = this
+    if (gateways === undefined || leader === undefined) throw new Error('the broker has ended')
+    const { epoch, after } = leader.lead
+    return this.track(gateways.open(name, { epoch, previous: after.epoch, stoppedCleanly }))
   }
 
   private open(purpose: BrokerPurpose): Socket {
@@ -251,6 +255,7 @@ export class LeaderBroker {
     else if (report.about === 'listener') this.ports.set(report.protocol, report)
     else if (report.about === 'action') this.parts.onAction(report.action, report.node)
     else if (report.about === 'members') this.parts.onCommittedMembers(report.list)
+    else if (report.about === 'opened') this.stoppedCleanly = report.stoppedCleanly
     else if (report.about === 'reloadTls') this.parts.onReloadTls()
     else if (report.about === 'stopped') this.parts.onExit(0)
     else if (report.about === 'gateway')

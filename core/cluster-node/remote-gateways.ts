@@ -7,6 +7,7 @@ import type { BridgeMeta } from '../../shared/bus/bridge-wire.ts'
 import { createDoorbell } from '../../shared/bus/doorbell.ts'
 import { createLink } from '../../shared/bus/link.ts'
 import type { ShardMail } from '../../shared/bus/mail.ts'
+import type { Succession } from '../failover/group-journal.ts'
 import type { BlockId } from '../store/format/feed-record.ts'
 import { until } from '../supervisor/until.ts'
 import type { ShardMemory } from './broker-mail.ts'
@@ -18,6 +19,8 @@ import { ShardStream } from './shard-stream.ts'
 export interface BridgeGreeting {
   readonly shards: number
   readonly replica: string
+  /** Older versions do not send it. */
+  readonly succession?: Succession
 }
 
 export interface RemoteGatewayParts {
@@ -51,14 +54,18 @@ export class RemoteGateways {
   }
 
   /** Throws if the leader is handing over. */
-  open(name: string): ShardStream {
+  open(name: string, succession: Succession): ShardStream {
     const { streams } = this
     const { replica, shards, applied, tellShard } = this.parts
     if (this.isHandingOver) throw new Error('the leader hands over')
     // The node has given up its earlier bridge, whose consumers must be gone before they come again.
     streams.get(name)?.detach()
     const memory = this.attach(name)
-    const greeting = frameOf({ shards: memory.links.length, replica } satisfies BridgeGreeting)
+    const greeting = frameOf({
+      shards: memory.links.length,
+      replica,
+      succession,
+    } satisfies BridgeGreeting)
     let counters: CounterSource | undefined
     const onMeta = (meta: BridgeMeta): void => {
       if (meta.meta === 'askPosition') stream.bridge.send({ meta: 'position', ...applied() })

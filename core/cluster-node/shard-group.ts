@@ -171,10 +171,11 @@ export class ShardGroup {
     const { route } = this
     const socket = await (broker?.openGateway(name) ??
       this.openToLeader(leader, { purpose: 'bridge', node: name, group }))
-    const { shards, replica } = await readFrame<BridgeGreeting>(socket)
+    const { shards, replica, succession } = await readFrame<BridgeGreeting>(socket)
     return {
       socket,
       shards,
+      succession,
       localPath: (path) => join(directory.replica, relative(replica, path)),
       isLocal: broker !== undefined,
       hasLease: () => broker === undefined || this.hasLease(),

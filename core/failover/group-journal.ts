@@ -17,6 +17,13 @@ export interface GroupParts extends Pick<JournalParts, 'toGateway' | 'close' | '
   readonly onProgress: () => void
 }
 
+/** What a leader says of itself, and of the last one before it that has committed anything. */
+export interface Succession {
+  readonly epoch: number
+  readonly previous: number
+  readonly stoppedCleanly: boolean
+}
+
 /** A record or request that is held costs about so many bytes besides its own. */
 const heldItemBytes = 200
 
@@ -35,6 +42,8 @@ export class GroupJournal {
   private steps: ((shard: ShardJournal) => void)[] = []
   private isServing = false
   private isNew = true
+  /** That of the leader, unless it is of an older version, which does not say. */
+  private epoch: number | undefined
   private localPath = (path: string): string => path
 
   constructor(parts: GroupParts) {
@@ -44,6 +53,7 @@ export class GroupJournal {
       toGateway: parts.toGateway,
       withLocalPlace: parts.withLocalPlace,
       replica: this.replica,
+      isServing: () => this.isServing,
       localPath: (path) => this.localPath(path),
       close: (connection, reason) =>
         parts.close(connection, `the cluster has a new leader: ${reason}`),
@@ -72,6 +82,7 @@ export class GroupJournal {
   setServing(isServing: boolean): void {
     if (isServing === this.isServing) return
     this.isServing = isServing
+    for (const shard of this.shards.values()) shard.setServing(isServing)
     this.parts.onProgress()
   }
 
@@ -97,7 +108,7 @@ export class GroupJournal {
    * Begins to restore all sessions on a leader that knows none. Returns the reader for what it sends. `localPath`
    * turns a path of that leader into one of this node.
    */
-  attach(localPath: (path: string) => string): ItemReader {
+  attach(localPath: (path: string) => string, succession?: Succession): ItemReader {
     const { shards, replica, parts } = this
     const isNew = this.isNew || !parts.isAwaited
     this.localPath = localPath
@@ -106,7 +117,7 @@ export class GroupJournal {
     replica.onNewLeader()
     this.setAlarms(0)
     for (const shard of shards.values()) shard.closeIncomplete()
-    shards.get(parts.shards[0] as number)?.tellOfNewLeader(parts.shards)
+    this.sortDeliveries(succession)
     this.steps = [
       (shard) => shard.restoreConnections(),
       (shard) => shard.restoreConsumers(isNew),
@@ -126,6 +137,34 @@ export class GroupJournal {
         else parts.toGateway.meta(meta)
       },
     })
+  }
+
+  /**
+   * Decides which deliveries are kept. A position names the same message only for a leader and its direct successor.
+   * An MQTT session cannot tell the others from those that are kept, so it keeps all of them or none.
+   */
+  private sortDeliveries(succession: Succession | undefined): void {
+    const shards = [...this.shards.values()]
+    const [first] = shards as [ShardJournal]
+    const isNext =
+      succession !== undefined && succession.previous === this.epoch && !this.isRestoring
+    const isInOrder =
+      isNext && succession.stoppedCleanly && shards.every(({ isStored }) => isStored)
+    const incomplete = new Set(shards.flatMap((shard) => shard.forgetUnkept()))
+    this.epoch = succession?.epoch
+    for (const shard of shards) shard.setServing(true)
+    for (const [connection, { op }] of first.open.connections) {
+      const isMqtt = op.clientId !== undefined
+      const keeps = isMqtt ? isInOrder && !incomplete.has(connection) : isNext
+      if (!keeps) for (const shard of shards) shard.forgetDeliveries(connection)
+      if (!isMqtt) continue
+      first.tellGateway({
+        event: 'leaderChanged',
+        connection,
+        shards: this.parts.shards,
+        isSeamless: keeps,
+      })
+    }
   }
 
   proceed(): void {

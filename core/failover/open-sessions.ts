@@ -3,6 +3,7 @@
 
 import type { ControlOp, OpOf } from '../../shared/bus/control.ts'
 import type { Replies } from '../../shared/bus/replies.ts'
+import { nobody, UnsettledDeliveries } from './unsettled-deliveries.ts'
 
 export interface OpenConnection {
   op: OpOf<'openConnection'>
@@ -34,7 +35,7 @@ export interface OpenChannel {
   tokens: number
   confirmed: number
   confirmedBase: number
-  lastDelivery: number
+  readonly deliveries: UnsettledDeliveries
   deliveryBase: number
   /** The shard has refused a publish, and ignores all that follow. */
   hasFailed: boolean
@@ -42,6 +43,8 @@ export interface OpenChannel {
 
 export interface OpenConsumer {
   op: OpOf<'consume'>
+  /** See DeliveryOwner. */
+  readonly serial: number
   readonly channel: OpenChannel
   /** The answer to `op`, if it has come. */
   reply: Replies['consume'] | undefined
@@ -79,6 +82,7 @@ export class OpenSessions {
   readonly subscriptions: Map<number, OpenSubscription> = new Map()
   readonly streamSubscriptions: Map<number, StreamSubscription> = new Map()
   watchesClients = false
+  private lastSerial: number = nobody
 
   /** Notes an op that the shard has carried out. A notice has an empty reply. */
   apply(op: ControlOp, reply: object): void {
@@ -96,6 +100,12 @@ export class OpenSessions {
       case 'consume':
       case 'setPrefetch':
         return this.changeConsumer(op, reply)
+      case 'transfer':
+        if ((reply as Replies['transfer']).moved)
+          this.channels.get(op.channel)?.deliveries.settle(op.deliveryId)
+        return
+      case 'modify':
+        return this.channels.get(op.channel)?.deliveries.settle(op.delivery)
       case 'globalPrefetch':
         return this.setLimit(op)
       case 'openSubscription':
@@ -125,8 +135,10 @@ export class OpenSessions {
   addConsumer(op: OpOf<'consume'>): void {
     const channel = this.channels.get(op.channel)
     if (channel === undefined) return
+    this.lastSerial = (this.lastSerial + 1) | 0 || 1
     const consumer = {
       op,
+      serial: this.lastSerial,
       channel,
       reply: undefined,
       nextOffset: undefined,
@@ -246,7 +258,7 @@ export class OpenSessions {
       tokens: 0,
       confirmed: 0,
       confirmedBase: 0,
-      lastDelivery: 0,
+      deliveries: new UnsettledDeliveries(),
       deliveryBase: 0,
       hasFailed: false,
     }

@@ -3,6 +3,7 @@
 
 import type { ControlOp, ShardEvent } from '../../shared/bus/control.ts'
 import { pack, unpack } from '../../shared/bus/control.ts'
+import type { Replies } from '../../shared/bus/replies.ts'
 import { deliverEntryAt, deliverWords, EntryFlag, Record } from '../../shared/bus/wire.ts'
 import { joinWords } from '../../shared/bytes/words.ts'
 import type { Refusal } from '../../shared/errors.ts'
@@ -14,12 +15,15 @@ import type { OpenChannel, OpenConnection, OpenConsumer } from './open-sessions.
 import { isChange, OpenSessions } from './open-sessions.ts'
 import type { StreamJournalParts } from './stream-journal.ts'
 import { leadsToFiles, StreamJournal } from './stream-journal.ts'
+import type { DeliveryOwner } from './unsettled-deliveries.ts'
+import { nobody } from './unsettled-deliveries.ts'
 
 export type Declaration = Extract<ControlOp, { op: 'queueDeclare' }>
 
 export interface JournalParts extends Pick<StreamJournalParts, 'replica' | 'localPath'> {
   readonly toLeader: ItemWriter
   readonly toGateway: ItemWriter
+  readonly isServing: () => boolean
   /** The connection cannot go on with the new leader. */
   readonly close: (connection: number, reason: string) => void
   /** Adds what the registry needs to put a new queue on this node. */
@@ -31,6 +35,8 @@ const firstOwnRequest = 2 ** 30
 
 export class ShardJournal {
   readonly open: OpenSessions = new OpenSessions()
+  /** The leader has stored all that it was sent, and is sent nothing more. */
+  isStored = false
   private readonly shard: number
   private readonly parts: JournalParts
   private readonly streams: StreamJournal
@@ -40,6 +46,8 @@ export class ShardJournal {
   private readonly ownRequests: Map<number, number> = new Map()
   /** Those of the journal that have to be answered before the next step. */
   private readonly awaited: Set<number> = new Set()
+  /** What is to be done with the answers to some of them. */
+  private readonly answerTakers: Map<number, (reply: object) => void> = new Map()
   private nextRequest = firstOwnRequest
 
   constructor(shard: number, parts: JournalParts) {
@@ -62,7 +70,17 @@ export class ShardJournal {
   isSettled(): boolean {
     for (const { unconfirmed } of this.open.channels.values())
       if (unconfirmed.length > 0) return false
-    return this.requests.size === 0
+    return this.requests.size === 0 && this.answerTakers.size === 0
+  }
+
+  /** MQTT sessions need to know that a leader which stops has stored their acknowledgements, which have no answer. */
+  setServing(isServing: boolean): void {
+    this.isStored = false
+    const connections = [...this.open.connections.values()]
+    if (isServing || connections.every(({ op }) => op.clientId === undefined)) return
+    const request = this.ask(undefined, { op: 'sync', channel: -1 }, () => {
+      this.isStored = request === this.nextRequest && !this.parts.isServing()
+    })
   }
 
   // HOT: once per publish and acknowledgement
@@ -81,8 +99,10 @@ export class ShardJournal {
       if (channel === undefined) return
       channel.unconfirmed.push(record)
     } else if (type === Record.settle) {
-      // The id of a delivery from an earlier leader ends up below the first one of this leader, which ignores it.
-      addToWord(record, 2, -(this.open.channels.get(slot)?.deliveryBase ?? 0))
+      const channel = this.open.channels.get(slot)
+      channel?.deliveries.settle(wordOf(record, 2), wordOf(record, 4) === 1)
+      // The id of a delivery that was not kept becomes one that this leader does not know, so it is ignored.
+      addToWord(record, 2, -(channel?.deliveryBase ?? 0))
     } else if (type === Record.grant) addTokens(this.open.channels.get(slot), wordOf(record, 2))
     else if (type === Record.linkCredit) {
       const consumer = this.open.consumers.get(slot)
@@ -132,7 +152,7 @@ export class ShardJournal {
       const channel = op?.op === 'get' ? channels.get(op.channel) : undefined
       // An answer without a message has no exchange and routing key.
       if (channel !== undefined && wordOf(record, deliverEntryAt + 2) > 0)
-        numberDelivery(channel, record)
+        numberDelivery(channel, record, nobody, 0)
     } else if (type === Record.returned)
       addToWord(record, 3, channels.get(slot)?.confirmedBase ?? 0)
     else if (type === Record.unused) addTokens(channels.get(slot), -wordOf(record, 2))
@@ -156,6 +176,8 @@ export class ShardJournal {
       const connection = this.ownRequests.get(request)
       this.ownRequests.delete(request)
       this.awaited.delete(request)
+      this.answerTakers.get(request)?.(reply)
+      this.answerTakers.delete(request)
       if (connection === undefined) return
       if (error !== undefined) this.parts.close(connection, explanationOf(error))
       else if (reply.taken === false) this.parts.close(connection, 'the session is taken over')
@@ -193,6 +215,7 @@ export class ShardJournal {
   closeIncomplete(): void {
     this.ownRequests.clear()
     this.awaited.clear()
+    this.answerTakers.clear()
     for (const [slot, connection] of this.open.connections) {
       const reason = whyIncomplete(connection)
       if (reason !== undefined) this.parts.close(slot, reason)
@@ -211,11 +234,17 @@ export class ShardJournal {
     )
   }
 
-  /** One shard does this for all `shards` of its group. */
-  tellOfNewLeader(shards: readonly number[]): void {
-    for (const [connection, { op }] of this.open.connections)
-      if (op.clientId !== undefined)
-        this.tellGateway({ event: 'leaderChanged', connection, shards })
+  /** Forgets the deliveries that no leader would leave with their consumers. Returns the connections that had any. */
+  forgetUnkept(): number[] {
+    return [...this.open.channels.values()]
+      .filter((channel) => channel.deliveries.forgetOthers(ownersIn(channel)))
+      .map(({ op }) => op.connection)
+  }
+
+  /** The new leader will deliver again whatever the connection has not settled. */
+  forgetDeliveries(connection: number): void {
+    for (const { deliveries } of this.open.connections.get(connection)?.channels ?? [])
+      deliveries.forgetAll()
   }
 
   /** The second step. The registry checks each connection again. */
@@ -256,6 +285,7 @@ export class ShardJournal {
         resumed: { ...reply, ...(streamFrom && { streamFrom }) },
       })
     }
+    for (const channel of channels.values()) this.keepDeliveries(channel)
     for (const { op, bindings } of subscriptions.values()) {
       this.send(0, op)
       for (const binding of bindings.values()) this.ask(undefined, binding)
@@ -267,7 +297,7 @@ export class ShardJournal {
 
   private restoreChannel(channel: OpenChannel): void {
     const { op, limit, publisher, tokens } = channel
-    channel.deliveryBase = channel.lastDelivery
+    channel.deliveryBase = channel.deliveries.settledUpTo
     channel.confirmedBase = channel.confirmed
     channel.tokens = 0
     this.send(0, op)
@@ -275,6 +305,21 @@ export class ShardJournal {
     if (limit > 0) this.send(0, { op: 'globalPrefetch', channel: op.channel, limit })
     if (tokens > 0)
       this.parts.toGateway.record(this.shard, recordOf(Record.unused, [op.channel, tokens]))
+  }
+
+  private keepDeliveries(channel: OpenChannel): void {
+    const { op, deliveries, deliveryBase } = channel
+    const lastId = (deliveries.lastId - deliveryBase) | 0
+    if (lastId === 0) return
+    const claims = deliveries.claims(ownersIn(channel))
+    this.ask(
+      op.connection,
+      { op: 'keepDeliveries', channel: op.channel, lastId, claims },
+      (reply) => {
+        for (const id of (reply as Replies['keepDeliveries']).lost)
+          deliveries.settle((id + deliveryBase) | 0)
+      },
+    )
   }
 
   /** The last step. A channel sends nothing while it waits for an answer, so its requests come last. */
@@ -290,7 +335,7 @@ export class ShardJournal {
     for (const consumer of consumers.values()) this.sendCredit(consumer)
   }
 
-  /** As in the record `settle`, the id of a delivery from an earlier leader becomes one that means nothing. */
+  /** As in the record `settle`, the id of a delivery that was not kept becomes one that means nothing. */
   private withLeadersIds(op: ControlOp): ControlOp {
     if (op.op !== 'modify' && op.op !== 'transfer') return op
     const base = this.open.channels.get(op.channel)?.deliveryBase ?? 0
@@ -310,8 +355,13 @@ export class ShardJournal {
   }
 
   /** Sends a request of the journal, and returns its number. */
-  private ask(connection: number | undefined, op: ControlOp): number {
+  private ask(
+    connection: number | undefined,
+    op: ControlOp,
+    onAnswer?: (reply: object) => void,
+  ): number {
     const request = ++this.nextRequest
+    if (onAnswer !== undefined) this.answerTakers.set(request, onAnswer)
     if (connection !== undefined) this.ownRequests.set(request, connection)
     this.send(request, op)
     return request
@@ -335,12 +385,22 @@ function whyIncomplete({ isAsked, channels }: OpenConnection): string | undefine
 function countDelivery(consumer: OpenConsumer, record: Buffer): void {
   const { channel, op, reply } = consumer
   consumer.count = (consumer.count + 1) | 0
-  numberDelivery(channel, record)
+  // A leader of an older version sends no positions.
+  const hasPosition = wordOf(record, 0) >>> 8 > deliverWords
+  const position = hasPosition
+    ? joinWords(wordOf(record, deliverWords), wordOf(record, deliverWords + 1))
+    : 0
+  numberDelivery(channel, record, hasPosition ? consumer.serial : nobody, position)
   if (!op.noAck) addTokens(channel, -1)
-  if (reply?.hasOffsets === true) {
-    consumer.nextOffset =
-      joinWords(wordOf(record, deliverWords), wordOf(record, deliverWords + 1)) + 1
-  }
+  if (reply?.hasOffsets === true) consumer.nextOffset = position + 1
+}
+
+/** The consumers that can keep their deliveries. Those whose permissions a backend has to confirm come back too late. */
+function ownersIn({ connection, consumers }: OpenChannel): DeliveryOwner[] {
+  if (connection.op.grant?.kind === 'backend') return []
+  return [...consumers].flatMap(({ op, serial, reply }) =>
+    reply?.queueId === undefined ? [] : { serial, slot: op.consumer, queue: reply.queueId },
+  )
 }
 
 function addTokens(channel: OpenChannel | undefined, count: number): void {
@@ -348,7 +408,12 @@ function addTokens(channel: OpenChannel | undefined, count: number): void {
 }
 
 /** Makes the delivery ids of a channel go on from those of the leaders before. */
-function numberDelivery(channel: OpenChannel, record: Buffer): void {
+function numberDelivery(
+  channel: OpenChannel,
+  record: Buffer,
+  holder: number,
+  position: number,
+): void {
   if ((wordOf(record, 3) & EntryFlag.settled) !== 0) return
-  channel.lastDelivery = addToWord(record, 2, channel.deliveryBase)
+  channel.deliveries.add(addToWord(record, 2, channel.deliveryBase), holder, position)
 }

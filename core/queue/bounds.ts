@@ -224,6 +224,12 @@ export class Bounds implements ExpiryOwner, TimerOwner {
     return position < levelSpan && this.runs.isDue(position)
   }
 
+  /** As `taken`, for a message that a consumer has already. It does not expire before it is given back. */
+  held(row: number, position: number): void {
+    this.left(row)
+    this.expiry.hide(position)
+  }
+
   /**
    * A consumer has given a message back. True when its time is over: then it must die, else it
    * waits again.

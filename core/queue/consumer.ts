@@ -27,6 +27,8 @@ export const Block = {
   slowed: 64,
   /** Its channel is giving back very many deliveries (requests/mass-requeue.ts). */
   requeue: 128,
+  /** The cluster is changing its leader (requests/kept-deliveries.ts). */
+  takeover: 256,
 } as const
 
 /** The ring from this shard to one gateway thread. */

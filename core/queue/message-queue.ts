@@ -293,6 +293,27 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
     }
   }
 
+  /**
+   * The consumer has got these messages from the last leader of a cluster, which has counted those deliveries. They
+   * are its own again, without being sent. Returns the rows of those that still waited, by position.
+   */
+  giveAgain(consumer: Consumer, positions: readonly number[]): Map<number, number> {
+    const { consumers, context } = this
+    const rows = this.messages.takeRecalled(positions)
+    for (const row of rows.values()) this.unackedBytes += context.messages.bodySize[row] as number
+    this.unackedCount += rows.size
+    consumer.delivered += rows.size
+    consumer.unacked += rows.size
+    if (consumer.prefetch !== 0 && consumer.unacked >= consumer.prefetch)
+      consumers.block(consumer, Block.prefetch)
+    if (this.singleActive && rows.size > 0) {
+      for (const other of consumers.all) consumers.block(other, Block.waiting)
+      this.unblock(consumer, Block.waiting)
+    }
+    this.readyCountChanged()
+    return rows
+  }
+
   /** The message of `row` is delivered for the first time; -1: it comes straight from its publisher. */
   private timeDelivery(row: number): void {
     const { messages } = this.context

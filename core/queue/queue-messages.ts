@@ -384,6 +384,33 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
     this.levels.fetch(this.ready.levelToRead())
   }
 
+  /** Prepares `takeRecalled`. False while some of the messages are being read from disk. */
+  recall(positions: readonly number[]): boolean {
+    // The last one usually lies furthest back, so a call that has to wait is over at once.
+    const unread = positions.findLast(
+      (position) =>
+        this.wasRestored(position) && !this.levels.at(position)?.list.returnUpTo(position),
+    )
+    if (unread !== undefined) this.levels.fetch(levelOf(unread))
+    return unread === undefined
+  }
+
+  /** Takes out those of the messages that an earlier leader has delivered, and that wait. Returns their rows. */
+  takeRecalled(positions: readonly number[]): Map<number, number> {
+    const wanted = new Set(positions.filter((position) => this.wasRestored(position)))
+    const rows = new Map<number, number>()
+    this.ready.removeReturned((row, position) => {
+      if (wanted.has(position)) rows.set(position, row)
+      return wanted.has(position)
+    })
+    for (const [position, row] of rows) this.bounds?.held(row, position)
+    return rows
+  }
+
+  private wasRestored(position: number): boolean {
+    return position < (this.levels.at(position)?.list.restoredTo ?? 0)
+  }
+
   /** Messages that are on disk only. */
   onDiskCount(): number {
     return this.levels.onDiskCount()

@@ -55,6 +55,8 @@ export class ReadyList implements WaitingList {
    * one more than the highest position ever delivered.
    */
   deliveredTo: number
+  /** Positions from here on were given out since the start, so an earlier broker may have used them too. */
+  restoredTo: number
 
   /** Positions begin at `base`. */
   constructor(base: number = 0) {
@@ -71,6 +73,7 @@ export class ReadyList implements WaitingList {
     this.stored = new StoredPart()
     this.droppedBytes = 0
     this.deliveredTo = base
+    this.restoredTo = base
   }
 
   size(): number {
@@ -211,6 +214,25 @@ export class ReadyList implements WaitingList {
   startAt(next: number, deliveredTo: number): void {
     this.reach(next)
     this.deliveredTo = deliveredTo
+    this.restoredTo = next
+  }
+
+  /**
+   * Treats the messages up to `position` as delivered and given back, so that any of them can be removed without
+   * leaving a gap in what is on disk. False if more of them have to be read from there first.
+   */
+  returnUpTo(position: number): boolean {
+    const { returned, stored } = this
+    this.deliveredTo = Math.max(this.deliveredTo, position + 1)
+    while (stored.firstPosition() <= position) {
+      if (!stored.take()) return false
+      returned.push(stored.takenRow, stored.takenPosition)
+    }
+    while (this.count > 0 && this.base <= position) {
+      returned.push(this.ring[this.head] as number, this.base)
+      this.remove(this.base, false)
+    }
+    return true
   }
 
   levelToRead(): number {

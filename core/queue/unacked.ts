@@ -51,6 +51,16 @@ export class Unacked {
     return id
   }
 
+  /** Leaves out an id. */
+  skip(): void {
+    this.clear(this.push(-1, 0, 0) & this.mask)
+  }
+
+  /** Makes all deliveries unknown, without settling them. */
+  forget(): void {
+    this.base = this.next
+  }
+
   // HOT: once per settled delivery
   /** The slot of a delivery that is not settled; -1 for any other `id`. */
   slotOf(id: number): number {

@@ -1,6 +1,7 @@
 // Handles requests about queues that this shard owns: consume, cancel, get and purge.
 
 import type { ControlOp, RequestId } from '../../shared/bus/control.ts'
+import type { Replies } from '../../shared/bus/replies.ts'
 import { deliverEntryAt, EntryFlag, entryWords, Record } from '../../shared/bus/wire.ts'
 import type { Refusal } from '../../shared/errors.ts'
 import { channelRefusal, resourceText } from '../../shared/errors.ts'
@@ -114,7 +115,9 @@ export function consume(
   const stream = queue instanceof StreamQueue ? queue : undefined
   const options = stream && streamReadOptions(record, op, channel.tokenMode, state.clock.wall)
   if (options !== undefined && 'code' in options) return state.refuse(end, request, options)
-  const reply = stream && options && op.resumable === true ? resumption(stream, options) : {}
+  let reply: Replies['consume'] = {}
+  if (op.resumable === true)
+    reply = stream && options ? resumption(stream, options) : keeping(queue, op)
   const consumer = new Consumer(op.consumer, channel, queue, {
     tag: op.tag,
     noAck: op.noAck,
@@ -123,12 +126,17 @@ export function consume(
     priority: priority as number,
     timeoutMs: timeoutOf(op.arguments),
     credited: op.credited === true,
-    positions: op.positions === true || reply.hasOffsets === true,
+    positions: op.positions === true || reply.hasOffsets === true || reply.queueId !== undefined,
     arguments: op.arguments,
   })
   if (options !== undefined) stream?.prepare(consumer, options)
   state.reply(end, request, reply)
   addConsumer(parts, end, queue, consumer)
+}
+
+/** A new leader does not know which consumer has which message group, so it delivers their messages again. */
+function keeping({ id, settings }: Queue, op: Op<'consume'>): Replies['consume'] {
+  return op.noAck || settings.messageGroups !== undefined ? {} : { queueId: id }
 }
 
 function consumeReplies(

@@ -143,6 +143,7 @@ export class RequestHandler {
     if (this.declarations?.turn() === true) any = true
     if (this.keyValues?.turn() === true) any = true
     if (this.answerSyncs()) any = true
+    if (this.takeover.kept.turn()) any = true
     if (this.gets.length > 0) {
       const waiting = this.gets
       this.gets = []
@@ -214,8 +215,9 @@ export class RequestHandler {
         return this.onOpenConnection(end, request, op)
       case 'closeConnection':
         return this.onCloseConnection(end, request, op)
+      case 'keepDeliveries':
       case 'restored':
-        return this.takeover.onRestored(end, request, op)
+        return this.takeover.onRequest(end, request, op)
       case 'recheckAccess':
         return this.state.reply<'recheckAccess'>(end, request, recheckAccess(this.parts, end, op))
       case 'openChannel':
@@ -234,7 +236,7 @@ export class RequestHandler {
       case 'txRollback':
         return this.onTransaction(end, request, op)
       case 'consume':
-        return consume(this.parts, end, request, op)
+        return this.onConsume(end, request, op)
       case 'cancel':
         return this.onCancel(end, request, op)
       case 'get':
@@ -297,6 +299,11 @@ export class RequestHandler {
       default:
         return lookUp(this.state, end, request, op)
     }
+  }
+
+  private onConsume(end: GatewayEnd, request: RequestId<'consume'>, op: Op<'consume'>): void {
+    consume(this.parts, end, request, op)
+    this.takeover.kept.onConsume(end, op)
   }
 
   private onSync(end: GatewayEnd, request: RequestId<'sync'>): void {
@@ -364,6 +371,7 @@ export class RequestHandler {
 
   /** See Shard.loseGateway. */
   loseGateway(end: GatewayEnd, isMoving: boolean): void {
+    if (isMoving) this.takeover.kept.onMoving(end)
     for (const connection of end.connections) {
       if (connection === undefined) continue
       if (isMoving) this.close(end, connection)

@@ -11,6 +11,7 @@ import type { QueueRecord } from '../../shared/topology/records.ts'
 import type { GatewayEnd } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import type { TimerOwner } from '../time/timer-wheel.ts'
+import { KeptDeliveries } from './kept-deliveries.ts'
 
 export interface TakeoverPlan {
   /** How many gateways have served clients under the last leader, and are still alive. */
@@ -23,6 +24,7 @@ export interface TakeoverPlan {
 type DeleteQueues = (queues: readonly QueueRecord[], done: () => void) => void
 
 export class Takeover implements TimerOwner {
+  readonly kept: KeptDeliveries
   private readonly state: ShardState
   private readonly plan: TakeoverPlan
   private readonly deleteQueues: DeleteQueues
@@ -38,6 +40,7 @@ export class Takeover implements TimerOwner {
 
   /** Without a plan, there is nothing to wait for. */
   constructor(state: ShardState, plan: TakeoverPlan | undefined, deleteQueues: DeleteQueues) {
+    this.kept = new KeptDeliveries(state)
     this.state = state
     this.plan = plan ?? { gateways: 0, waitMs: 0 }
     this.deleteQueues = deleteQueues
@@ -57,13 +60,23 @@ export class Takeover implements TimerOwner {
     return connectionRefusal('ended', 'CONNECTION_FORCED', `the exclusive queue '${gone}' is gone`)
   }
 
-  onRestored(end: GatewayEnd, request: RequestId<'restored'>, op: OpOf<'restored'>): void {
-    const { state, plan } = this
-    this.whenOver(() => state.reply(end, request, {}))
-    if (this.phase !== 'waiting') return
-    if (!this.hasTimer) this.setTimer()
-    if (!op.isNew) this.restored.add(end.name)
-    if (this.restored.size >= plan.gateways) this.finish()
+  onRequest(end: GatewayEnd, request: number, op: OpOf<'keepDeliveries' | 'restored'>): void {
+    if (op.op === 'restored') this.onRestored(end, request, op)
+    else this.kept.onRequest({ end, request, op })
+  }
+
+  private onRestored(end: GatewayEnd, request: RequestId<'restored'>, op: OpOf<'restored'>): void {
+    const { state, plan, kept } = this
+    kept.whenAnswered(end, () => {
+      this.whenOver(() => {
+        kept.release(end)
+        state.reply(end, request, {})
+      })
+      if (this.phase !== 'waiting' || end.lost) return
+      if (!this.hasTimer) this.setTimer()
+      if (!op.isNew) this.restored.add(end.name)
+      if (this.restored.size >= plan.gateways) this.finish()
+    })
   }
 
   whenOver(work: () => void): void {

@@ -77,7 +77,7 @@ export interface ConnectionEvents {
    */
   onClientIdWanted?(): void
   /** A cluster has a new leader, which delivers again all that was not settled. Only told with a client id. */
-  onLeaderChanged?(shards: readonly number[]): void
+  onLeaderChanged?(shards: readonly number[], isSeamless: boolean): void
   /** What operators are told of the connection. Undefined as long as it is not open. */
   describe?(): ProtocolFacts | undefined
 }
@@ -605,8 +605,8 @@ export class BusConnection implements ConnectionListener, Describable {
   }
 
   /** For ConnectionListener. */
-  onLeaderChanged(shards: readonly number[]): void {
-    if (!this.closed) this.guard(() => this.events.onLeaderChanged?.(shards))
+  onLeaderChanged(shards: readonly number[], isSeamless: boolean): void {
+    if (!this.closed) this.guard(() => this.events.onLeaderChanged?.(shards, isSeamless))
   }
 
   /** For ConnectionListener. A closed connection answers too, since its last messages still wait. */

@@ -76,6 +76,21 @@ export type ControlOp =
    * `isNew`. Reply when the other gateways have done so too.
    */
   | { readonly op: 'restored'; readonly isNew: boolean }
+  /**
+   * [owner] In a cluster, before `restored`: the consumers of a channel still have these deliveries of the last
+   * leader, each with its id and the position of its message. New deliveries get ids above `lastId`.
+   */
+  | {
+      readonly op: 'keepDeliveries'
+      readonly channel: number
+      readonly lastId: number
+      readonly claims: readonly {
+        readonly consumer: number
+        readonly queue: number
+        readonly ids: readonly number[]
+        readonly positions: readonly number[]
+      }[]
+    }
   /** [all] Reply when its unacknowledged messages are back, its consumers gone and (registry) its exclusive queues deleted. */
   | { readonly op: 'closeConnection'; readonly connection: number }
   /**
@@ -189,7 +204,7 @@ export type ControlOp =
       readonly credited?: boolean
       /** Deliveries say where in the queue their message is: the same place as long as it is there. */
       readonly positions?: boolean
-      /** In a cluster: the reply is to say how a consumer of a stream can go on under the next leader. */
+      /** In a cluster: the reply is to say how the consumer can go on under the next leader. */
       readonly resumable?: boolean
       /** In a cluster: the consumer has begun under an earlier leader, and goes on with this. */
       readonly resumed?: Replies['consume']
@@ -384,11 +399,15 @@ export type ShardEvent =
     }
   /** Another connection wants the client id that this one has. */
   | { readonly event: 'clientIdWanted'; readonly connection: number }
-  /** In a cluster, for a connection with a client id: what it has not settled on these shards will be delivered again. */
+  /**
+   * In a cluster, for a connection with a client id: what it has not settled on these shards will be delivered again.
+   * With `isSeamless`, nothing will: the last leader has stored all that it was told, and the deliveries are kept.
+   */
   | {
       readonly event: 'leaderChanged'
       readonly connection: number
       readonly shards: readonly number[]
+      readonly isSeamless?: boolean
     }
   /** A delivery of the channel was not settled in time: the channel is to be closed. */
   | { readonly event: 'deliveryTimeout'; readonly channel: number; readonly timeoutMs: number }

@@ -22,6 +22,8 @@ export interface Replies {
   readonly openConnection: { readonly vhostId: number }
   readonly closeConnection: Done
   readonly restored: Done
+  /** The ids of those whose messages are gone, or with another consumer. */
+  readonly keepDeliveries: { readonly lost: readonly number[] }
   readonly recheckAccess: Done
   readonly openChannel: Done
   readonly closeChannel: Done
@@ -46,12 +48,14 @@ export interface Replies {
   /**
    * Comes before the first delivery. `replyTo`: of a consumer of `amq.rabbitmq.reply-to` alone, the
    * full name that requests carry in place of that one. `streamFrom`: of a `resumable` consumer of a stream, where
-   * it begins. With `hasOffsets`, each delivery ends with its offset, as with `positions`.
+   * it begins. With `hasOffsets`, each delivery ends with its offset, as with `positions`. `queueId`: of a
+   * `resumable` consumer that can keep its deliveries (see `keepDeliveries`), which then end with their positions.
    */
   readonly consume: {
     readonly replyTo?: string
     readonly streamFrom?: OffsetSpec
     readonly hasOffsets?: boolean
+    readonly queueId?: number
   }
   readonly cancel: Done
   /** Only refusals come as a reply. A message, or that there is none, comes as a `got` record. */

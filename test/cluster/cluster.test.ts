@@ -5,7 +5,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { get } from 'node:https'
 import { connect as connectSocket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
-import type { ConsumeMessage } from 'amqplib'
+import type { ConsumeMessage, GetMessage } from 'amqplib'
 import rhea from 'rhea'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { deriveKey } from '../../core/cluster-node/cluster-plan.ts'
@@ -20,6 +20,7 @@ import type { TestNode } from './cluster.ts'
 import { CLUSTER_PATIENCE_MS, hasNatsServer, secret, TestCluster } from './cluster.ts'
 import { Load } from './load.ts'
 import { connectAmqp, connectMqtt } from './publishers.ts'
+import { exchangeQos2 } from './qos2-traffic.ts'
 import { connectSurvivors } from './survivors.ts'
 
 const timeout = 2 * CLUSTER_PATIENCE_MS
@@ -202,11 +203,12 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
 
     const { channel } = await open(follower)
     const deliveries: ConsumeMessage[] = []
-    for (const queue of ['held', 'credited', 'untouched']) {
+    for (const queue of ['held', 'credited', 'untouched', 'taken', 'abandoned']) {
       await channel.assertQueue(queue, quorum)
       channel.sendToQueue(queue, Buffer.from('before'))
     }
     await channel.waitForConfirms()
+    const taken = (await channel.get('taken')) as GetMessage
     await channel.consume('held', (message) => message && deliveries.push(message))
     const amqp10 = rhea
       .create_container()
@@ -227,6 +229,7 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
     await dying.assertQueue('owned', { exclusive: true })
     await dying.assertQueue('consumed', { durable: false, autoDelete: true })
     await dying.consume('consumed', () => {})
+    await new Promise((resolve) => dying.consume('abandoned', resolve))
     const device = await openMqtt(leader, 'device')
     await device.client.publishAsync('retained', 'x', { qos: 1, retain: true })
     await device.client.subscribeAsync('missed', { qos: 1 })
@@ -235,21 +238,25 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
     for (const queue of ['held', 'credited']) channel.sendToQueue(queue, Buffer.from('after'))
     channel.publish('amq.topic', 'missed', Buffer.from('x'), { persistent: true })
     await channel.waitForConfirms()
-    await cluster.until('deliveries go on', () => deliveries.length === 3 && received.length === 2)
+    await cluster.until('deliveries go on', () => deliveries.length === 2 && received.length === 2)
     expect(deliveries.map(({ content, fields }) => `${content} ${fields.redelivered}`)).toEqual([
       'before false',
-      'before true',
       'after false',
     ])
-    expect(deliveries[1]?.properties.headers).toMatchObject({ 'x-delivery-count': 1 })
+    expect(received).toEqual(['before', 'after'])
     expect(await channel.get('untouched')).toMatchObject({ fields: { redelivered: false } })
-    // The credit that was left has sufficed for the redelivery alone.
-    expect((await channel.checkQueue('credited')).messageCount).toBe(1)
-    // The acknowledgement for the old leader settles nothing, and the other one its own message.
-    for (const index of [0, 2]) channel.ack(deliveries[index] as ConsumeMessage)
+    // What `get` has taken is not kept, so its late acknowledgement must settle nothing.
+    channel.ack(taken)
+    for (const queue of ['taken', 'abandoned']) {
+      expect(await channel.get(queue)).toMatchObject({
+        fields: { redelivered: true },
+        properties: { headers: { 'x-delivery-count': 1 } },
+      })
+    }
+    channel.ack(deliveries[0] as ConsumeMessage)
     await channel.close()
     const left = await (await open(third)).channel.get('held')
-    expect(left && [String(left.content), left.fields.messageCount]).toEqual(['before', 0])
+    expect(left && [String(left.content), left.fields.messageCount]).toEqual(['after', 0])
     await checkSurvivors()
     for (const queue of ['owned', 'consumed'])
       expect((await third.api(`/queues/%2F/${queue}`)).status).toBe(404)
@@ -275,6 +282,7 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
     channel.sendToQueue('handed-over', Buffer.from('x'), { persistent: true })
     await channel.waitForConfirms()
     const checkSurvivors = await connectSurvivors(cluster, others[1])
+    const checkQos2 = await exchangeQos2(cluster, others[0], others[1])
     const ready = async (node: TestNode) =>
       (await node.api('/health/checks/ready-to-serve-clients')).status
     // It is refused at a moment when both others lag.
@@ -290,6 +298,7 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
       fields: { redelivered: ending?.includes('not') },
     })
     await checkSurvivors()
+    await checkQos2(ending?.includes('not') === false)
     await cluster.until('another is ready', async () => (await ready(others[0])) === 200)
     expect(await ready(leader)).toBe(503)
     await leader.api(`/nodes/${leader.name}/drain`, 'DELETE')

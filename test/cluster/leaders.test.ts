@@ -182,7 +182,7 @@ describe.skipIf(!hasNatsServer())('a cluster with three leaders', { timeout }, (
   })
 
   test.each([2, 0])(
-    'loses nothing when the leader of group %i is killed, and the queues of the others notice nothing',
+    'loses nothing when the leader of group %i is killed, and consumers keep what they have',
     async (group) => {
       const leaders = await spread()
       const victim = leaders[group] as TestNode
@@ -211,9 +211,7 @@ describe.skipIf(!hasNatsServer())('a cluster with three leaders', { timeout }, (
       const distinct = got.map((some) =>
         [...new Set(some)].filter((each) => each !== 'after again'),
       )
-      expect(distinct).toEqual(
-        groups.map((each) => ['before', ...(each === group ? ['before again'] : []), 'after']),
-      )
+      expect(distinct).toEqual(groups.map(() => ['before', 'after']))
       await checkSurvivors()
       victim.start()
       if (group === 0) return

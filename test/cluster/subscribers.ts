@@ -28,6 +28,15 @@ function gapFinder(report: Report): (body: Buffer) => void {
   }
 }
 
+function connectDurably({ host, ports }: TestNode, life: AbortController) {
+  const clientId = `once-${crypto.randomUUID()}`
+  const login = { username: 'guest', password: 'guest', clientId, clean: false }
+  const retries = { reconnectPeriod: 200, connectTimeout: 5000, reconnectOnConnackError: true }
+  const client = mqtt.connect({ host, port: ports.mqtt, ...login, ...retries, resubscribe: false })
+  life.signal.addEventListener('abort', () => client.end(true))
+  return { client: client.on('error', () => {}), clientId }
+}
+
 export const subscribers: Readonly<Record<string, Subscriber>> = {
   'exclusive queue': async ({ url }, life, report) => {
     const channel = await (await connectAmqp(url, life)).createChannel()
@@ -86,20 +95,9 @@ export const subscribers: Readonly<Record<string, Subscriber>> = {
     await once(life.signal, 'abort')
   },
   // A durable MQTT session that sends itself numbers with QoS 2, and connects again by itself. Each must come once.
-  'QoS 2': async ({ host, ports }, life, report) => {
-    const clientId = `once-${crypto.randomUUID()}`
-    const login = { username: 'guest', password: 'guest', clientId, clean: false }
-    const retries = { reconnectPeriod: 200, connectTimeout: 5000, reconnectOnConnackError: true }
-    const client = mqtt.connect({
-      host,
-      port: ports.mqtt,
-      ...login,
-      ...retries,
-      resubscribe: false,
-    })
-    life.signal.addEventListener('abort', () => client.end(true))
+  'QoS 2': async (node, life, report) => {
+    const { client, clientId } = connectDurably(node, life)
     let expected = 0
-    client.on('error', () => {})
     client.on('message', (_, body) => {
       if (Number(body) !== expected) report(`${body} came instead of ${expected}`)
       expected = Number(body) + 1
@@ -108,6 +106,22 @@ export const subscribers: Readonly<Record<string, Subscriber>> = {
     for (let number = 0; !life.signal.aborted; number++) {
       await client.publishAsync(clientId, String(number), { qos: 2 })
       await pause(Math.random() * 300)
+    }
+  },
+  // The same through a shared subscription, in bursts. Its messages may change their order within a few bursts.
+  'shared QoS 2': async (node, life, report) => {
+    const { client, clientId } = connectDurably(node, life)
+    const seen = new Set<number>()
+    client.on('message', (_, body) => {
+      const number = Number(body)
+      if (seen.has(number)) report(`${number} came twice`)
+      if (number >= 100 && !seen.has(number - 100)) report(`${number - 100} was left out`)
+      seen.add(number)
+    })
+    await client.subscribeAsync(`$share/alone/${clientId}`, { qos: 2 })
+    for (let number = 0; !life.signal.aborted; await pause(Math.random() * 2000)) {
+      const send = () => client.publishAsync(clientId, String(number++), { qos: 2 })
+      await Promise.all(Array.from({ length: 10 }, send))
     }
   },
 }

@@ -22,6 +22,41 @@ type Survivor = (place: Place) => Promise<() => Promise<unknown>>
 
 const text = (message: ConsumeMessage | null): string => String(message?.content)
 
+/** A consumer that is at its prefetch has settled the second of its messages, and still has two others. */
+async function holdDeliveries(
+  { cluster, connection, name }: Place,
+  type: string,
+): ReturnType<Survivor> {
+  const channel = await connection.createConfirmChannel()
+  const got: ConsumeMessage[] = []
+  const send = async (bodies: string): Promise<void> => {
+    for (const body of bodies) channel.sendToQueue(name, Buffer.from(body), { persistent: true })
+    await channel.waitForConfirms()
+  }
+  await channel.assertQueue(name, { arguments: { 'x-queue-type': type } })
+  await channel.prefetch(2)
+  await send('abc')
+  await channel.consume(name, (message) => message && got.push(message))
+  await cluster.until('two come', () => got.length === 2)
+  channel.ack(got[1] as ConsumeMessage)
+  // The acknowledgement is as safe as a message that is confirmed after it.
+  await send('d')
+  await cluster.until('the third comes', () => got.length === 3)
+  return async () => {
+    expect((await channel.checkQueue(name)).messageCount).toBe(1)
+    channel.reject(got[2] as ConsumeMessage)
+    await cluster.until('the third comes again', () => got.length === 4)
+    channel.ack(got[0] as ConsumeMessage)
+    await cluster.until('the last comes', () => got.length === 5)
+    expect(got.map(text).join('')).toBe('abccd')
+    const count = type === 'quorum' ? { 'x-delivery-count': 1 } : {}
+    expect([got[3]?.fields.redelivered, got[3]?.properties.headers]).toMatchObject([true, count])
+    channel.ackAll()
+    await channel.close()
+    expect((await (await connection.createChannel()).checkQueue(name)).messageCount).toBe(0)
+  }
+}
+
 const survivors: Readonly<Record<string, Survivor>> = {
   exclusive: async ({ connection, name }) => {
     const channel = await connection.createConfirmChannel()
@@ -77,6 +112,8 @@ const survivors: Readonly<Record<string, Survivor>> = {
       await cluster.until('the second comes', () => got.length === 2)
     }
   },
+  classicDeliveries: (place) => holdDeliveries(place, 'classic'),
+  quorumDeliveries: (place) => holdDeliveries(place, 'quorum'),
   stream: async ({ cluster, connection, name }) => {
     const channel = await connection.createConfirmChannel()
     const [fromFirst, fromNext]: [string[], string[]] = [[], []]

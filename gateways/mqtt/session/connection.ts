@@ -242,14 +242,14 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
   }
 
   /**
-   * For ConnectionEvents. Messages of QoS 2 that are under way could now arrive twice. A client that connects
-   * again resumes them exactly once, as after a restart.
+   * For ConnectionEvents. Unless the change is seamless, messages of QoS 2 that are under way could now arrive
+   * twice. A client that connects again resumes them exactly once, as after a restart.
    */
-  onLeaderChanged(shards: readonly number[]): void {
+  onLeaderChanged(shards: readonly number[], isSeamless: boolean): void {
     const { parts } = this
     if (parts === undefined) return
-    if (!parts.received.hasOpenIds() && !parts.outbound.hasOpenQos2())
-      return parts.outbound.restart(shards)
+    if (isSeamless || (!parts.received.hasOpenIds() && !parts.outbound.hasOpenQos2()))
+      return parts.outbound.restart(shards, isSeamless)
     const reason = 'the cluster has a new leader: messages of QoS 2 were under way'
     this.onForced(connectionRefusal('ended', 'CONNECTION_FORCED', reason))
   }

@@ -364,9 +364,9 @@ export class Outbound {
     )
   }
 
-  /** A new leader delivers the waiting messages again, and may give positions that were not on disk to others. */
-  restart(shards: readonly number[]): void {
-    this.waiting.removeFrom(shards)
+  /** A new leader may give positions that were not on disk to other messages. */
+  restart(shards: readonly number[], areDeliveriesKept: boolean): void {
+    if (!areDeliveriesKept) this.waiting.removeFrom(shards)
     for (const consumed of this.consumedQueues) {
       if (!shards.includes(consumed.shard)) continue
       this.sentBefore = Number.POSITIVE_INFINITY
@@ -420,6 +420,8 @@ export class Outbound {
       const taken = this.takePacketId(consumed, position, deliveryId, link)
       if (taken !== undefined) return taken
       if (form.qos === 2 && position >= consumed.syncedTo && position > 0 && client.durable) {
+        // A change of the leader may have reset `arrivedTo` while this message waited.
+        consumed.arrivedTo = Math.max(consumed.arrivedTo, position + 1)
         this.syncArrived(consumed)
         return false
       }

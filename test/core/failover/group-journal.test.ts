@@ -45,7 +45,7 @@ test('one group is served while the other has no leader, which then gets what wa
   const { journal, groupOf, gateway, attach, leaders } = twoGroups()
   groupOf(1).setServing(false)
   for (const shard of [0, 1]) gateway(shard, { op: 'openChannel', connection: 1, channel: 1 })
-  expect(leaders.map(({ answer }) => answer())).toEqual([['openChannel'], []])
+  expect(leaders.map(({ answer }) => answer())).toEqual([['openChannel'], ['sync']])
   const { answer } = attach(1)
   expect([answer(), answer()]).toEqual([['openConnection', 'restored'], ['openChannel']])
   expect(leaders[0].answer()).toEqual([])
@@ -57,6 +57,7 @@ test('one group is served while the other has no leader, which then gets what wa
 test('a new leader hears of connections only when the new registry has checked them', () => {
   const { groupOf, attach } = twoGroups()
   groupOf(0).setServing(false)
+  groupOf(0).toLeader.take()
   const other = attach(1)
   const registry = attach(0)
   expect([other.answer(), registry.answer()]).toEqual([[], ['openConnection']])

@@ -57,6 +57,8 @@ export interface Rig {
   readonly takeOver: (answer?: object, onRequest?: (said: object) => void) => Item[]
   /** What the last leader got before the gateway was allowed to go on. */
   readonly restored: readonly object[]
+  /** What the next leader will say of the one before it. */
+  readonly succession: { epoch: number; stoppedCleanly: boolean }
 }
 
 /** A journal that knows connection 1 with channel 1. */
@@ -72,11 +74,13 @@ export function rig(login: object = {}): Rig {
     leader({ request: 9, said: answer })
   }
   const restored: object[] = []
+  const succession = { epoch: 0, stoppedCleanly: false }
   const takeOver = (answer: object = {}, onRequest?: (said: object) => void): Item[] => {
     journal.toLeader.take()
     journal.toGateway.take()
     restored.length = 0
-    reader = journal.attach((path) => path.replace('/leader', '/here'))
+    const previous = succession.epoch++
+    reader = journal.attach((path) => path.replace('/leader', '/here'), { ...succession, previous })
     while (journal.isRestoring) {
       for (const item of itemsOf(journal.toLeader)) {
         restored.push(item.said ?? item)
@@ -89,5 +93,5 @@ export function rig(login: object = {}): Rig {
   takeOver()
   call({ op: 'openConnection', connection: 1, ...login })
   gateway({ said: { op: 'openChannel', connection: 1, channel: 1 } })
-  return { journal, gateway, leader, call, takeOver, restored }
+  return { journal, gateway, leader, call, takeOver, restored, succession }
 }

@@ -138,6 +138,7 @@ class Model {
     }
     for (let step = 0; step < steps; step++) actions[random.weighted(weights)]()
     this.restart()
+    while (this.unsettled.length > 0) this.settle()
     for (const id of ids) while (this.get(id)) this.settle()
     this.finishDeadLetters()
     expect(this.deadLettered).toEqual(this.dead)
@@ -250,12 +251,34 @@ class Model {
     this.expectNoErrors()
     faults.crash(random)
     this.store = this.open()
-    for (const { queue, message } of this.unsettled.splice(0)) this.add(queue, message)
+    this.keepSome(store)
     for (const id of ids) {
       const kept = this.readyIn(id).filter(({ isPersistent }) => isPersistent)
       this.ready.set(id, kept)
       if (this.settings.messageTtlMs === undefined)
         expect(this.store.queue(id).readyCount()).toBe(kept.length)
+    }
+  }
+
+  /** In a cluster, the consumers of other nodes keep their deliveries. The rest wait again. */
+  private keepSome(before: StoreBench): void {
+    const share = this.random.pick([0, 0.3, 1]) as number
+    const deliveries = this.unsettled.splice(0)
+    for (const id of ids) {
+      const own = deliveries.filter(({ queue }) => queue === id)
+      const claimed = own.filter(() => this.random.chance(share))
+      const tags = this.store.keep(
+        id,
+        claimed.map(({ tag }) => before.positionOf(tag)),
+      )
+      for (const delivery of own) {
+        const { message } = delivery
+        const tag = tags.get(before.positionOf(delivery.tag))
+        if (this.settings.deadLetterExchange === undefined)
+          assert.equal(tag !== undefined, message.isPersistent && claimed.includes(delivery))
+        if (tag === undefined) this.add(id, message)
+        else this.unsettled.push({ ...delivery, tag })
+      }
     }
   }
 

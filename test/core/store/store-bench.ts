@@ -4,6 +4,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { ConsumerChannel } from '../../../core/queue/consumer.ts'
+import { Consumer } from '../../../core/queue/consumer.ts'
 import type { DeathSink } from '../../../core/queue/death.ts'
 import type { DeliveryHolder } from '../../../core/queue/delivery-holder.ts'
 import { MessageQueue } from '../../../core/queue/message-queue.ts'
@@ -340,6 +341,23 @@ export class StoreBench {
   /** Settles the oldest message that was taken and not settled yet. */
   settle(outcome: number = Outcome.complete, headers: FieldTable = []): void {
     this.settleTag(this.channel.unacked.base, outcome, headers)
+  }
+
+  /** After a restart, takes deliveries of the last store again, as a new leader does. Returns their tags by position. */
+  keep(id: number, positions: readonly number[]): Map<number, number> {
+    const queue = this.queue(id)
+    const options = { tag: '', noAck: false, exclusive: false, prefetch: 0, priority: 0 }
+    const consumer = new Consumer(1, this.channel, queue, options)
+    consumer.slot = this.state.holders.add(consumer)
+    while (!queue.messages.recall(positions)) this.commit()
+    const rows = [...queue.giveAgain(consumer, positions)]
+    const { unacked } = this.channel
+    return new Map(rows.map(([at, row]) => [at, unacked.push(row, at, consumer.slot)]))
+  }
+
+  positionOf(tag: number): number {
+    const { unacked } = this.channel
+    return unacked.positions[unacked.slotOf(tag)] as number
   }
 
   /** The tag of the message that `get` gave last. */

@@ -1,0 +1,83 @@
+// The deliveries from one shard to one channel that are not settled, by the ids that the gateway knows. The next
+// leader is asked to leave them with their consumers (core/requests/kept-deliveries.ts).
+
+import type { OpOf } from '../../shared/bus/control.ts'
+import { Unacked } from '../queue/unacked.ts'
+
+/** The holder of a delivery that cannot be kept, such as the answer to a `basic.get`. */
+export const nobody = 0
+
+export interface DeliveryOwner {
+  /** Unlike its slot, this number is never that of a later consumer. */
+  readonly serial: number
+  readonly slot: number
+  readonly queue: number
+}
+
+export class UnsettledDeliveries {
+  private readonly table: Unacked = new Unacked()
+
+  /** The id of the last delivery, and the one before the oldest that is not settled. */
+  get lastId(): number {
+    return (this.table.next - 1) | 0
+  }
+
+  get settledUpTo(): number {
+    return (this.table.base - 1) | 0
+  }
+
+  // HOT: once per delivery
+  add(id: number, holder: number, position: number): void {
+    const { table } = this
+    while (((id - table.next) | 0) > 0) table.skip()
+    table.push(0, position, holder)
+  }
+
+  // HOT: once per acknowledgement
+  settle(id: number, isUpTo = false): void {
+    const { table } = this
+    const slot = table.slotOf(id)
+    if (slot >= 0) table.clear(slot)
+    while (isUpTo && table.base !== table.next && ((id - table.base) | 0) >= 0)
+      table.clear(table.slotOf(table.base))
+  }
+
+  forgetAll(): void {
+    this.table.forget()
+  }
+
+  /** Forgets the deliveries that none of `owners` has. Returns whether there were any. */
+  forgetOthers(owners: readonly DeliveryOwner[]): boolean {
+    const serials = new Set(owners.map(({ serial }) => serial))
+    let hasAny = false
+    this.each((id, holder) => {
+      if (serials.has(holder)) return
+      this.settle(id)
+      hasAny = true
+    })
+    return hasAny
+  }
+
+  /** Their ids are counted from `settledUpTo`. */
+  claims(owners: readonly DeliveryOwner[]): OpOf<'keepDeliveries'>['claims'] {
+    const claims = new Map(
+      owners.map(({ serial, slot, queue }) => [
+        serial,
+        { consumer: slot, queue, ids: [] as number[], positions: [] as number[] },
+      ]),
+    )
+    this.each((id, holder, position) => {
+      claims.get(holder)?.ids.push((id - this.settledUpTo) | 0)
+      claims.get(holder)?.positions.push(position)
+    })
+    return [...claims.values()].filter(({ ids }) => ids.length > 0)
+  }
+
+  private each(visit: (id: number, holder: number, position: number) => void): void {
+    const { table } = this
+    for (let id = table.base; id !== table.next; id = (id + 1) | 0) {
+      const slot = table.slotOf(id)
+      if (slot >= 0) visit(id, table.holders[slot] as number, table.positions[slot] as number)
+    }
+  }
+}

@@ -1,0 +1,124 @@
+// Consumers of the surviving nodes keep their unsettled deliveries when a cluster gets a new leader. That leader has
+// found those messages waiting in their queues, and takes them out again before any consumer is served.
+
+import type { OpOf, RequestId } from '../../shared/bus/control.ts'
+import type { Consumer } from '../queue/consumer.ts'
+import { Block } from '../queue/consumer.ts'
+import { MessageQueue } from '../queue/message-queue.ts'
+import type { Queue } from '../queue/queue.ts'
+import type { GatewayEnd, ShardChannel } from '../state/connections.ts'
+import type { ShardState } from '../state/shard-state.ts'
+import { release } from './settlement.ts'
+
+type Claim = OpOf<'keepDeliveries'>['claims'][number]
+
+interface Request {
+  readonly end: GatewayEnd
+  readonly request: RequestId<'keepDeliveries'>
+  readonly op: OpOf<'keepDeliveries'>
+}
+
+export class KeptDeliveries {
+  private readonly state: ShardState
+  /** The consumers that wait until their gateway may go on. */
+  private readonly blocked: WeakMap<GatewayEnd, Consumer[]> = new WeakMap()
+  private readonly released: WeakSet<GatewayEnd> = new WeakSet()
+  /** Requests whose messages are being read from disk, and what has to wait for them. */
+  private reading: Request[] = []
+  private waiting: { readonly end: GatewayEnd; readonly work: () => void }[] = []
+
+  constructor(state: ShardState) {
+    this.state = state
+  }
+
+  /** A consumer that has come back would otherwise get the messages that one on a slower node still has. */
+  onConsume(end: GatewayEnd, op: OpOf<'consume'>): void {
+    const consumer = end.consumers[op.consumer]
+    // Direct replies are not queued, so they would be lost.
+    const mayWait = op.resumed !== undefined && op.resumed.replyTo === undefined
+    if (consumer === undefined || !mayWait || this.released.has(end)) return
+    ;(consumer.queue as Queue).consumers.block(consumer, Block.takeover)
+    const blocked = this.blocked.get(end) ?? []
+    this.blocked.set(end, blocked)
+    blocked.push(consumer)
+  }
+
+  /** The takeover is over for this gateway. */
+  release(end: GatewayEnd): void {
+    this.released.add(end)
+    release(this.blocked.get(end) ?? [], Block.takeover)
+  }
+
+  onRequest(request: Request): void {
+    if (!this.tryRequest(request)) this.reading.push(request)
+  }
+
+  /** Calls `work` when all earlier requests of the gateway are answered. */
+  whenAnswered(end: GatewayEnd, work: () => void): void {
+    if (this.reading.some((request) => request.end === end)) this.waiting.push({ end, work })
+    else work()
+  }
+
+  /** Returns whether a request has been answered. */
+  turn(): boolean {
+    const { reading, waiting } = this
+    if (reading.length === 0) return false
+    this.reading = reading.filter((request) => !this.tryRequest(request))
+    this.waiting = []
+    for (const { end, work } of waiting) this.whenAnswered(end, work)
+    return this.reading.length < reading.length
+  }
+
+  /**
+   * The gateway leaves for the next leader, and takes its deliveries along. Here, no other consumer may get them,
+   * and none may become the single active one.
+   */
+  onMoving(end: GatewayEnd): void {
+    for (const channel of end.channels) {
+      channel?.finishRequeue?.()
+      channel?.unacked.forget()
+    }
+    for (const queue of new Set(end.consumers.map((consumer) => consumer?.queue as Queue))) {
+      if (queue?.singleActive !== true) continue
+      for (const consumer of queue.consumers.all) queue.consumers.block(consumer, Block.takeover)
+    }
+  }
+
+  private tryRequest({ end, request, op }: Request): boolean {
+    if (end.lost) return true
+    const channel = end.channels[op.channel]
+    const areRead = op.claims.map((claim) => queueOf(end, claim)?.messages.recall(claim.positions))
+    if (areRead.includes(false)) return false
+    this.state.reply(end, request, { lost: channel === undefined ? [] : keep(channel, op) })
+    return true
+  }
+}
+
+/** Undefined if the queue has been deleted, even if there is another one with its name. */
+function queueOf(end: GatewayEnd, claim: Claim): MessageQueue | undefined {
+  const queue = end.consumers[claim.consumer]?.queue
+  return queue instanceof MessageQueue && queue.id === claim.queue ? queue : undefined
+}
+
+/** Returns the ids of the deliveries whose messages do not wait any more. */
+function keep(channel: ShardChannel, { claims, lastId }: OpOf<'keepDeliveries'>): number[] {
+  const { outlet: end, unacked } = channel
+  const kept = new Map<number, { row: number; position: number; holder: number }>()
+  const lost: number[] = []
+  for (const claim of claims) {
+    const consumer = end.consumers[claim.consumer] as Consumer
+    const rows = queueOf(end, claim)?.giveAgain(consumer, claim.positions)
+    for (const [index, id] of claim.ids.entries()) {
+      const position = claim.positions[index] as number
+      const row = rows?.get(position)
+      if (row === undefined) lost.push(id)
+      else kept.set(id, { row, position, holder: consumer.slot })
+    }
+  }
+  for (let id = unacked.next; id <= lastId; id++) {
+    const delivery = kept.get(id)
+    if (delivery === undefined) unacked.skip()
+    else unacked.push(delivery.row, delivery.position, delivery.holder)
+  }
+  return lost
+}
