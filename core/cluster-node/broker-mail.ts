@@ -44,6 +44,8 @@ export type BrokerMail =
   /** See admitRegistry in cluster-directory.ts. */
   | { readonly mail: 'admitRegistry'; readonly epoch: number; readonly port: MessagePort }
   | { readonly mail: 'tellShard'; readonly shard: number; readonly told: ShardMail }
+  /** A successor is getting ready, and `stop` follows. */
+  | { readonly mail: 'handingOver' }
   | { readonly mail: 'reload' }
   | { readonly mail: 'stop'; readonly reason: string }
 

@@ -210,7 +210,8 @@ export class ClusterNode {
     const request = { purpose: 'client', protocol, origin } as const
     const deadline = performance.now() + leaderWaitMs
     for (;;) {
-      const leader = await this.first.awaitLeader(deadline)
+      // A leader that hands over could end in the middle of the request.
+      const leader = await this.first.awaitLeader(deadline, true)
       if (leader === clusterNode) return this.serve(request, client)
       // The leader may have died a moment ago. Then the client goes to the next one.
       const link = await this.first.openToLeader(leader, request).catch(() => delay(updateMs))

@@ -104,6 +104,7 @@ export class Leadership {
     if (this.broker?.state !== 'serving') return this.stepDown(reason)
     this.chosen = { name: successor, at: performance.now() }
     this.leaving = { reason, since: this.chosen.at }
+    this.broker.post({ mail: 'handingOver' })
     this.parts.onChange()
   }
 

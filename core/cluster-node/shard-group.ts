@@ -113,9 +113,10 @@ export class ShardGroup {
   }
 
   /** The node that leads, or is about to. */
-  claimant(now: number): Pick<NodeStatus, 'name' | 'epoch' | 'serving'> | undefined {
+  claimant(now: number): Pick<NodeStatus, 'name' | 'epoch' | 'serving' | 'successor'> | undefined {
     const { epoch, broker } = this.leadership
-    const own = { name: this.parts.plan.own.name, epoch, serving: broker?.state === 'serving' }
+    const [serving, successor] = [broker?.state === 'serving', this.leadership.successor(now)]
+    const own = { name: this.parts.plan.own.name, epoch, serving, successor }
     return this.membership.leaderAfter(epoch, now) ?? (epoch > 0 ? own : undefined)
   }
 
@@ -152,12 +153,19 @@ export class ShardGroup {
     for (const wake of this.waiting.splice(0)) wake()
   }
 
-  /** Returns the name of the leader when it serves. Throws with the reason if there is none. */
-  async awaitLeader(deadline: number = performance.now() + leaderWaitMs): Promise<string> {
+  /**
+   * Returns the name of the leader when it serves. With `mustStay`, one that has named its successor does not count.
+   * Throws with the reason if there is none.
+   */
+  async awaitLeader(
+    deadline: number = performance.now() + leaderWaitMs,
+    mustStay = false,
+  ): Promise<string> {
     for (let now = performance.now(); now < deadline; now = performance.now()) {
       const leader = this.claimant(now)
       if (this.parts.whyPaused() !== undefined) break
-      if (leader?.serving && leader.epoch === this.route?.epoch) return leader.name
+      const isLeaving = mustStay && leader?.successor !== undefined
+      if (leader?.serving && leader.epoch === this.route?.epoch && !isLeaving) return leader.name
       await this.nextUpdate()
     }
     throw new Error(this.parts.whyPaused() ?? `node ${this.parts.plan.own.name} waits for a leader`)

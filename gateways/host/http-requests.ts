@@ -39,6 +39,7 @@ export class HttpRequests {
   private readonly members: ClusterMember[] = []
   private app: Promise<HttpApp> | undefined
   private readonly waits: BusWaits
+  private keepsAlive = true
 
   constructor(service: HttpService, owner: Owner, start: GatewayStart) {
     this.listeners = service.listeners
@@ -59,6 +60,11 @@ export class HttpRequests {
     this.members.splice(0, this.members.length, ...members)
   }
 
+  /** Busy clients are to come back on new connections, so that the end of this gateway cuts off no request. */
+  endKeepAlive(): void {
+    this.keepsAlive = false
+  }
+
   /** Loads what answers requests, so that the first one need not wait for it. */
   prepare(): void {
     // If it fails, the first request tries again, and reports why.
@@ -68,6 +74,7 @@ export class HttpRequests {
   }
 
   onRequest(protocol: string, request: IncomingMessage, response: ServerResponse): void {
+    if (!this.keepsAlive) response.shouldKeepAlive = false
     this.load().then(
       (app) => app.handle(protocol, request, response),
       (error: unknown) => {

@@ -194,6 +194,8 @@ export type GatewayMail =
   | { readonly mail: 'nodeReady' }
   /** To the same gateway, on the leader of a cluster: how the nodes are. */
   | { readonly mail: 'members'; readonly members: readonly ClusterMember[] }
+  /** To the same gateway: another node is about to lead. */
+  | { readonly mail: 'handingOver' }
 
 /** Any thread -> main thread. */
 export type ThreadReport =

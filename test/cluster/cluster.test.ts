@@ -2,8 +2,10 @@
 
 import { once } from 'node:events'
 import { readdirSync, readFileSync } from 'node:fs'
+import { Agent, get as getPlain } from 'node:http'
 import { get } from 'node:https'
 import { connect as connectSocket } from 'node:net'
+import { finished } from 'node:stream/promises'
 import { connect as connectTls } from 'node:tls'
 import type { ConsumeMessage, GetMessage } from 'amqplib'
 import rhea from 'rhea'
@@ -45,6 +47,30 @@ async function openMqtt(node: TestNode, clientId: string) {
     got.push(topic),
   )
   return { client, got }
+}
+
+/** Asks a node without a pause, on new and on kept connections. The returned function ends that, and lists what has failed. */
+function keepRequesting({ host, ports }: TestNode): () => Promise<string[]> {
+  const failures: string[] = []
+  let isRunning = true
+  const loops = [true, false].map(async (keepAlive) => {
+    const agent = new Agent({ keepAlive })
+    while (isRunning) {
+      const options = { host, port: ports.http, path: '/api/whoami', auth: 'guest:guest', agent }
+      await once(getPlain(options), 'response')
+        .then(([response]) => finished(response.resume()))
+        .catch((error) => failures.push(String(error)))
+    }
+    agent.destroy()
+  })
+  onTestFinished(() => {
+    isRunning = false
+  })
+  return async () => {
+    isRunning = false
+    await Promise.all(loops)
+    return failures
+  }
 }
 
 describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () => {
@@ -283,6 +309,7 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
     await channel.waitForConfirms()
     const checkSurvivors = await connectSurvivors(cluster, others[1])
     const checkQos2 = await exchangeQos2(cluster, others[0], others[1])
+    const stopRequests = keepRequesting(others[0])
     const ready = async (node: TestNode) =>
       (await node.api('/health/checks/ready-to-serve-clients')).status
     // It is refused at a moment when both others lag.
@@ -298,7 +325,10 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
       fields: { redelivered: ending?.includes('not') },
     })
     await checkSurvivors()
-    await checkQos2(ending?.includes('not') === false)
+    const isInOrder = ending?.includes('not') === false
+    await checkQos2(isInOrder)
+    const failures = await stopRequests()
+    if (isInOrder) expect(failures).toEqual([])
     await cluster.until('another is ready', async () => (await ready(others[0])) === 200)
     expect(await ready(leader)).toBe(503)
     await leader.api(`/nodes/${leader.name}/drain`, 'DELETE')

@@ -188,6 +188,13 @@ export class TestCluster {
 
   async start(): Promise<void> {
     for (const node of this.nodes) node.start()
+    await this.until('the nodes listen', async () => {
+      const ended = this.nodes.find(({ isRunning }) => !isRunning)
+      if (ended !== undefined) throw new Error(`${ended.name} has ended:\n${ended.output}`)
+      return (
+        await Promise.all(this.nodes.map(({ ports, host }) => accepts(ports.amqp, host)))
+      ).every(Boolean)
+    })
     await this.healthy()
   }
 
