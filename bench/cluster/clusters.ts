@@ -1,17 +1,19 @@
 /** Three nodes of Warren or of RabbitMQ on this machine. */
 
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { natsFolder } from '../../core/cluster-node/cluster-directory.ts'
+import type { NatsLogin } from '../../core/feed/nats-connection.ts'
 import { signalNatsServer } from '../../core/feed/nats-server.ts'
 import { serviceListeners } from '../../shared/config/services.ts'
 import type { Broker } from '../peers/broker.ts'
 import { freePort, launchBroker } from '../peers/broker.ts'
 import type { RabbitmqInstallation } from '../peers/rabbitmq.ts'
 import { startRabbitmq } from '../peers/rabbitmq.ts'
+import { openEngine } from './engine.ts'
 
 export type Cluster = {
   readonly nodes: readonly Broker[]
@@ -21,6 +23,8 @@ export type Cluster = {
   runOn(node: Broker): Promise<string>
   /** Signals all processes of a node, as if it happened to its machine. */
   signalMachine(node: Broker, signal: NodeJS.Signals): void
+  /** The median time of an append to its replicated log alone, in microseconds. */
+  timeEngine?(seconds: number): Promise<number>
   /** Begins or ends the maintenance of a node. */
   setDrained?(node: Broker, isDrained: boolean): Promise<void>
 }
@@ -72,8 +76,13 @@ export async function startWarrenCluster(more: readonly string[]): Promise<Clust
       })
     }),
   )
+  let engine: ReturnType<typeof openEngine> | undefined
   return {
     nodes,
+    timeEngine: async (seconds) => {
+      engine ??= openEngine(natsLogin(folders[0] as string), names)
+      return (await engine)(seconds)
+    },
     leaderFirst: async () => {
       // A node that is revived opens its listeners a moment later.
       await Promise.all(nodes.map(untilReady))
@@ -92,6 +101,13 @@ export async function startWarrenCluster(more: readonly string[]): Promise<Clust
       if (!answer.ok) throw new Error(`${path}: ${await answer.text()}`)
     },
   }
+}
+
+function natsLogin(dataDir: string): NatsLogin {
+  const file = join(natsFolder(dataDir), 'nats-server.conf')
+  const { listen, authorization } = JSON.parse(readFileSync(file, 'utf8'))
+  const [host, port] = listen.split(':')
+  return { host, port: Number(port), ...authorization.users[0] }
 }
 
 function callApi(

@@ -45,6 +45,10 @@ async function load(cluster: Cluster, options: Partial<LoadOptions>): Promise<Lo
   })
 }
 
+async function singleConfirm(cluster: Cluster): Promise<number> {
+  return (await load(cluster, { size: 1024, confirm: 1 })).confirmUs?.p50 ?? Number.NaN
+}
+
 /** The nodes of RabbitMQ run without its plugin for streams here. */
 async function streamOnFollower(cluster: Cluster, consumers: number): Promise<number> {
   const [, follower] = await cluster.leaderFirst()
@@ -92,8 +96,9 @@ const rows: Readonly<Record<string, (cluster: Cluster) => Promise<number>>> = {
   'a queue on each node, 1 KiB, msg/s': async (cluster) => (await loadAllNodes(cluster)).perS,
   'a queue on each node, 1 KiB, µs for a message in the busiest main process': async (cluster) =>
     (await loadAllNodes(cluster)).busiestUs,
-  'single confirm, p50, µs': async (cluster) =>
-    (await load(cluster, { size: 1024, confirm: 1 })).confirmUs?.p50 ?? Number.NaN,
+  'single confirm, p50, µs': singleConfirm,
+  'JetStream alone, or a single confirm of RabbitMQ, p50, µs': (cluster) =>
+    cluster.timeEngine?.(Number(values.seconds)) ?? singleConfirm(cluster),
   'transient 1 KiB in a classic queue, msg/s': async (cluster) =>
     (await load(cluster, transient)).deliveredPerS,
   'transient 1 KiB in a classic queue, one confirm, p50, µs': async (cluster) =>
@@ -153,3 +158,5 @@ for (const [name, measure] of Object.entries(rows)) {
   )
 }
 await Promise.all(clusters.flatMap(({ nodes }) => nodes.map((node) => node.stop())))
+// The connection to JetStream would be opened again for ever.
+process.exit(0)

@@ -1,0 +1,39 @@
+/** What JetStream alone takes to replicate one record. No confirm of Warren can come sooner. */
+
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { FeedStream } from '../../core/cluster/feed.ts'
+import { JetStreamFeed } from '../../core/feed/jetstream.ts'
+import type { NatsLogin } from '../../core/feed/nats-connection.ts'
+import { median } from '../runner/statistics.ts'
+
+const record = Buffer.alloc(1024, 'x')
+
+/**
+ * Opens streams of its own on the servers of a cluster, of which the first is led by the server that this process
+ * connects to. The returned function appends for so many seconds, and gives the median in microseconds.
+ */
+export async function openEngine(
+  login: NatsLogin,
+  servers: readonly string[],
+): Promise<(seconds: number) => Promise<number>> {
+  const ignore = (): void => {}
+  const events = { onOffer: ignore, onNotice: ignore, onSlowStart: console.error }
+  const feed = await JetStreamFeed.open({ login, name: 'bench', replicas: 3, salt: 0, ...events })
+  let near: FeedStream | undefined
+  while (near === undefined) {
+    await feed.placeLeaders(servers)
+    await sleep(1000)
+    const infos = await Promise.all(feed.streams.map((stream) => stream.info()))
+    near = feed.streams[infos.findIndex(({ cluster }) => cluster?.leader === servers[0])]
+  }
+  const stream = near
+  return async (seconds) => {
+    const times: number[] = []
+    for (const until = performance.now() + seconds * 1000; performance.now() < until; ) {
+      const since = performance.now()
+      const { outcome } = await stream.append(record, undefined)
+      if (outcome === 'taken') times.push(1000 * (performance.now() - since))
+    }
+    return median(times)
+  }
+}
