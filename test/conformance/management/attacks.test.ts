@@ -349,9 +349,9 @@ describeBrokers(
       )
       for (const { socket } of readers) socket.pause()
       // More than the buffers of the system take, and what the broker keeps for a reader. Through a follower,
-      // there are three connections in a row.
+      // there are three connections in a row, and Linux may let a receive buffer grow to 32 MB.
       const value = 'x'.repeat(1_000_000)
-      for (let round = 0; round < (throughCluster ? 36 : 12); round++) {
+      for (let round = 0; round < (throughCluster ? 90 : 12); round++) {
         await admin().put('/global-parameters/large', { value: value + round })
       }
       await admin().delete('/global-parameters/large')
