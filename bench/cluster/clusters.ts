@@ -1,19 +1,18 @@
 /** Three nodes of Warren or of RabbitMQ on this machine. */
 
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { natsFolder } from '../../core/cluster-node/cluster-directory.ts'
-import type { NatsLogin } from '../../core/feed/nats-connection.ts'
 import { signalNatsServer } from '../../core/feed/nats-server.ts'
 import { serviceListeners } from '../../shared/config/services.ts'
 import type { Broker } from '../peers/broker.ts'
 import { freePort, launchBroker } from '../peers/broker.ts'
 import type { RabbitmqInstallation } from '../peers/rabbitmq.ts'
 import { startRabbitmq } from '../peers/rabbitmq.ts'
-import { openEngine } from './engine.ts'
+import { natsLogin, openEngine } from './engine.ts'
 
 export type Cluster = {
   readonly nodes: readonly Broker[]
@@ -101,13 +100,6 @@ export async function startWarrenCluster(more: readonly string[]): Promise<Clust
       if (!answer.ok) throw new Error(`${path}: ${await answer.text()}`)
     },
   }
-}
-
-function natsLogin(dataDir: string): NatsLogin {
-  const file = join(natsFolder(dataDir), 'nats-server.conf')
-  const { listen, authorization } = JSON.parse(readFileSync(file, 'utf8'))
-  const [host, port] = listen.split(':')
-  return { host, port: Number(port), ...authorization.users[0] }
 }
 
 function callApi(

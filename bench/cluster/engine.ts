@@ -1,12 +1,23 @@
 /** What JetStream alone takes to replicate one record. No confirm of Warren can come sooner. */
 
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { FeedStream } from '../../core/cluster/feed.ts'
+import { natsFolder } from '../../core/cluster-node/cluster-directory.ts'
 import { JetStreamFeed } from '../../core/feed/jetstream.ts'
 import type { NatsLogin } from '../../core/feed/nats-connection.ts'
 import { median } from '../runner/statistics.ts'
 
 const record = Buffer.alloc(1024, 'x')
+
+/** How to reach the nats-server of the node with this data directory. */
+export function natsLogin(dataDir: string): NatsLogin {
+  const file = join(natsFolder(dataDir), 'nats-server.conf')
+  const { listen, authorization } = JSON.parse(readFileSync(file, 'utf8'))
+  const [host, port] = listen.split(':')
+  return { host, port: Number(port), ...authorization.users[0] }
+}
 
 /**
  * Opens streams of its own on the servers of a cluster, of which the first is led by the server that this process

@@ -17,11 +17,11 @@ export interface DeliveryOwner {
 export class UnsettledDeliveries {
   private readonly table: Unacked = new Unacked()
 
-  /** The id of the last delivery, and the one before the oldest that is not settled. */
   get lastId(): number {
     return (this.table.next - 1) | 0
   }
 
+  /** The id before the oldest one that is not settled. */
   get settledUpTo(): number {
     return (this.table.base - 1) | 0
   }

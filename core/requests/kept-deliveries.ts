@@ -20,8 +20,7 @@ interface Request {
 
 export class KeptDeliveries {
   private readonly state: ShardState
-  /** The consumers that wait until their gateway may go on. */
-  private readonly blocked: WeakMap<GatewayEnd, Consumer[]> = new WeakMap()
+  /** The gateways whose consumers may be served. */
   private readonly released: WeakSet<GatewayEnd> = new WeakSet()
   /** Requests whose messages are being read from disk, and what has to wait for them. */
   private reading: Request[] = []
@@ -38,15 +37,13 @@ export class KeptDeliveries {
     const mayWait = op.resumed !== undefined && op.resumed.replyTo === undefined
     if (consumer === undefined || !mayWait || this.released.has(end)) return
     ;(consumer.queue as Queue).consumers.block(consumer, Block.takeover)
-    const blocked = this.blocked.get(end) ?? []
-    this.blocked.set(end, blocked)
-    blocked.push(consumer)
   }
 
   /** The takeover is over for this gateway. */
   release(end: GatewayEnd): void {
     this.released.add(end)
-    release(this.blocked.get(end) ?? [], Block.takeover)
+    const consumers = end.consumers.filter((consumer) => consumer !== undefined)
+    release(consumers, Block.takeover)
   }
 
   onRequest(request: Request): void {

@@ -76,7 +76,7 @@ export interface ConnectionEvents {
    * closed.
    */
   onClientIdWanted?(): void
-  /** A cluster has a new leader, which delivers again all that was not settled. Only told with a client id. */
+  /** A cluster has a new leader, see the event `leaderChanged`. Only told with a client id. */
   onLeaderChanged?(shards: readonly number[], isSeamless: boolean): void
   /** What operators are told of the connection. Undefined as long as it is not open. */
   describe?(): ProtocolFacts | undefined

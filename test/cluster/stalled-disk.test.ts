@@ -1,10 +1,11 @@
 // A nats-server that hangs in a write to a stream keeps the lead of that stream, and no takeover gets past it.
 
 import { execFileSync, spawnSync } from 'node:child_process'
-import { mkdirSync, readFileSync } from 'node:fs'
+import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { connect } from '@nats-io/transport-node'
 import { expect, onTestFinished, test } from 'vitest'
+import { natsLogin } from '../../bench/cluster/engine.ts'
 import { natsFolder } from '../../core/cluster-node/cluster-directory.ts'
 import { probeFileIn } from '../../core/feed/disk-stall.ts'
 import { streamFolder } from '../../core/feed/stream-file-sync.ts'
@@ -32,10 +33,8 @@ function mountStreams(node: TestNode): void {
 
 /** Returns a function that asks the nats-server of a node about a stream. It gives nothing if no answer comes. */
 async function askerAt(node: TestNode): Promise<(stream: string) => Promise<StreamInfo>> {
-  const file = join(natsFolder(node.dataDir), 'nats-server.conf')
-  const { listen, authorization } = JSON.parse(readFileSync(file, 'utf8'))
-  const [{ user, password }] = authorization.users
-  const connection = await connect({ servers: listen, user, pass: password })
+  const { host, port, user, password } = natsLogin(node.dataDir)
+  const connection = await connect({ servers: `${host}:${port}`, user, pass: password })
   onTestFinished(() => connection.close())
   return (stream) =>
     connection.request(`$JS.API.STREAM.INFO.${stream}`).then(
