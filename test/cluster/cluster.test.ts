@@ -14,7 +14,7 @@ import { deriveKey } from '../../core/cluster-node/cluster-plan.ts'
 import type { Issued } from '../../core/config/x509.ts'
 import { Authority } from '../../core/config/x509.ts'
 import { streamFolder } from '../../core/feed/stream-file-sync.ts'
-import { accepts, startWarren } from '../support/broker.ts'
+import { accepts, freePort, startWarren } from '../support/broker.ts'
 import { makeCertificates } from '../support/certificates.ts'
 import { announcedPorts } from '../support/listeners.ts'
 import { runWarren } from '../support/run-warren.ts'
@@ -82,12 +82,14 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
     const settings = [
       // A busy machine must not cause a takeover. The death of a process is noticed at once all the same.
       'cluster.failure_timeout=5s',
-      'listeners.ssl.local=127.0.0.1:0',
       'management.ssl.local=127.0.0.1:0',
       `ssl_options.certfile=${certificates.serverCertFile}`,
       `ssl_options.keyfile=${certificates.serverKeyFile}`,
     ]
     await cluster.plan({ settings })
+    // A port that the system chooses is closed again until the gateway starts, and anybody may get it meanwhile.
+    for (const node of cluster.nodes)
+      node.command = [...node.command, '--set', `listeners.ssl.local=127.0.0.1:${await freePort()}`]
     await cluster.start()
   }, timeout)
   afterAll(async () => {
