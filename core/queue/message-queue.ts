@@ -295,23 +295,21 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
 
   /**
    * The consumer has got these messages from the last leader of a cluster, which has counted those deliveries. They
-   * are its own again, without being sent. Returns the rows of those that still waited, by position.
+   * are its own again, without being sent. `takeRecalled` has taken them out.
    */
-  giveAgain(consumer: Consumer, positions: readonly number[]): Map<number, number> {
+  giveAgain(consumer: Consumer, rows: readonly number[]): void {
     const { consumers, context } = this
-    const rows = this.messages.takeRecalled(positions)
-    for (const row of rows.values()) this.unackedBytes += context.messages.bodySize[row] as number
-    this.unackedCount += rows.size
-    consumer.delivered += rows.size
-    consumer.unacked += rows.size
+    for (const row of rows) this.unackedBytes += context.messages.bodySize[row] as number
+    this.unackedCount += rows.length
+    consumer.delivered += rows.length
+    consumer.unacked += rows.length
     if (consumer.prefetch !== 0 && consumer.unacked >= consumer.prefetch)
       consumers.block(consumer, Block.prefetch)
-    if (this.singleActive && rows.size > 0) {
+    if (this.singleActive && rows.length > 0) {
       for (const other of consumers.all) consumers.block(other, Block.waiting)
       this.unblock(consumer, Block.waiting)
     }
     this.readyCountChanged()
-    return rows
   }
 
   /** The message of `row` is delivered for the first time; -1: it comes straight from its publisher. */

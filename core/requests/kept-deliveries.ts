@@ -18,11 +18,14 @@ interface Request {
   readonly op: OpOf<'keepDeliveries'>
 }
 
+/** The rows of the messages that were taken out of each queue, by position, until a consumer has them. */
+type Recalled = Map<MessageQueue | undefined, Map<number, number>>
+
 export class KeptDeliveries {
   private readonly state: ShardState
   /** The gateways whose consumers may be served. */
   private readonly released: WeakSet<GatewayEnd> = new WeakSet()
-  /** Requests whose messages are being read from disk, and what has to wait for them. */
+  /** Requests that wait for the end of the turn or for the disk, and what has to wait for them. */
   private reading: Request[] = []
   private waiting: { readonly end: GatewayEnd; readonly work: () => void }[] = []
 
@@ -47,7 +50,7 @@ export class KeptDeliveries {
   }
 
   onRequest(request: Request): void {
-    if (!this.tryRequest(request)) this.reading.push(request)
+    this.reading.push(request)
   }
 
   /** Calls `work` when all earlier requests of the gateway are answered. */
@@ -60,7 +63,15 @@ export class KeptDeliveries {
   turn(): boolean {
     const { reading, waiting } = this
     if (reading.length === 0) return false
-    this.reading = reading.filter((request) => !this.tryRequest(request))
+    const ready: Request[] = []
+    this.reading = []
+    for (const request of reading.filter(({ end }) => !end.lost))
+      (isInMemory(request) ? ready : this.reading).push(request)
+    const recalled = takeOut(ready)
+    for (const { end, request, op } of ready) {
+      const channel = end.channels[op.channel]
+      this.state.reply(end, request, { lost: channel ? keep(channel, op, recalled) : [] })
+    }
     this.waiting = []
     for (const { end, work } of waiting) this.whenAnswered(end, work)
     return this.reading.length < reading.length
@@ -80,15 +91,30 @@ export class KeptDeliveries {
       for (const consumer of queue.consumers.all) queue.consumers.block(consumer, Block.takeover)
     }
   }
+}
 
-  private tryRequest({ end, request, op }: Request): boolean {
-    if (end.lost) return true
-    const channel = end.channels[op.channel]
-    const areRead = op.claims.map((claim) => queueOf(end, claim)?.messages.recall(claim.positions))
-    if (areRead.includes(false)) return false
-    this.state.reply(end, request, { lost: channel === undefined ? [] : keep(channel, op) })
-    return true
+/** Has those of its messages read that are not. */
+function isInMemory({ end, op }: Request): boolean {
+  const areRead = op.claims.map((claim) => queueOf(end, claim)?.messages.recall(claim.positions))
+  return !areRead.includes(false)
+}
+
+/** This passes over all returned messages of a queue, so it is done once for all requests of a turn. */
+function takeOut(requests: readonly Request[]): Recalled {
+  const wanted = new Map<MessageQueue, (readonly number[])[]>()
+  for (const { end, op } of requests) {
+    if (end.channels[op.channel] === undefined) continue
+    for (const claim of op.claims) {
+      const queue = queueOf(end, claim)
+      if (queue === undefined) continue
+      const lists = wanted.get(queue) ?? []
+      lists.push(claim.positions)
+      wanted.set(queue, lists)
+    }
   }
+  return new Map(
+    Array.from(wanted, ([queue, lists]) => [queue, queue.messages.takeRecalled(lists.flat())]),
+  )
 }
 
 /** Undefined if the queue has been deleted, even if there is another one with its name. */
@@ -98,19 +124,30 @@ function queueOf(end: GatewayEnd, claim: Claim): MessageQueue | undefined {
 }
 
 /** Returns the ids of the deliveries whose messages do not wait any more. */
-function keep(channel: ShardChannel, { claims, lastId }: OpOf<'keepDeliveries'>): number[] {
+function keep(
+  channel: ShardChannel,
+  { claims, lastId }: OpOf<'keepDeliveries'>,
+  recalled: Recalled,
+): number[] {
   const { outlet: end, unacked } = channel
   const kept = new Map<number, { row: number; position: number; holder: number }>()
   const lost: number[] = []
   for (const claim of claims) {
     const consumer = end.consumers[claim.consumer] as Consumer
-    const rows = queueOf(end, claim)?.giveAgain(consumer, claim.positions)
+    const queue = queueOf(end, claim)
+    const rows = recalled.get(queue)
+    const given: number[] = []
     for (const [index, id] of claim.ids.entries()) {
       const position = claim.positions[index] as number
       const row = rows?.get(position)
+      rows?.delete(position)
       if (row === undefined) lost.push(id)
-      else kept.set(id, { row, position, holder: consumer.slot })
+      else {
+        kept.set(id, { row, position, holder: consumer.slot })
+        given.push(row)
+      }
     }
+    queue?.giveAgain(consumer, given)
   }
   for (let id = unacked.next; id <= lastId; id++) {
     const delivery = kept.get(id)

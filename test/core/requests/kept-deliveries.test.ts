@@ -1,6 +1,6 @@
 // A new leader leaves unsettled deliveries with the consumers that have them. The store's model does that with real files.
 
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import type { MessageQueue } from '../../../core/queue/message-queue.ts'
 import { Outcome } from '../../../shared/bus/wire.ts'
 import type { FieldTable } from '../../../shared/message/value.ts'
@@ -33,18 +33,27 @@ function newLeader(args: FieldTable = []) {
   queue.messages.lowest.restoredTo = 3
 
   /** A gateway comes back with a consumer that has the messages at `positions`, by the ids 1, 2 and so on. */
-  const resume = (positions: number[], { prefetch = 0, queueId = queue.id } = {}) => {
+  const resume = (positions: number[], { prefetch = 0, queueId = queue.id, channels = 1 } = {}) => {
     const gateway = node.startGateway()
     const connection = new SimConnection(gateway.port, `${gateway.index}`)
     node.settle()
-    const channel = new SimChannel(connection)
-    const options = { prefetch, resumed: { queueId } }
-    const { slot: consumer } = channel.consume('q', options)
-    const ids = positions.map((_, index) => index + 1)
-    const claims = [{ consumer, queue: queueId, ids, positions }]
-    const op = { op: 'keepDeliveries', channel: channel.slot, lastId: ids.length, claims } as const
     const lost: number[] = []
-    connection.request(0, op, (answer) => answer.error ?? lost.push(...answer.lost))
+    const claimInNewChannel = (): SimChannel => {
+      const channel = new SimChannel(connection)
+      const options = { prefetch, resumed: { queueId } }
+      const { slot: consumer } = channel.consume('q', options)
+      const ids = positions.map((_, index) => index + 1)
+      const claims = [{ consumer, queue: queueId, ids, positions }]
+      const op = {
+        op: 'keepDeliveries',
+        channel: channel.slot,
+        lastId: ids.length,
+        claims,
+      } as const
+      connection.request(0, op, (answer) => answer.error ?? lost.push(...answer.lost))
+      return channel
+    }
+    const [channel] = Array.from({ length: channels }, claimInNewChannel) as [SimChannel]
     connection.request(0, { op: 'restored', isNew: false })
     node.settle()
     return {
@@ -83,6 +92,13 @@ test('a message is not kept twice, nor one that has come since, nor one of anoth
   expect([late.lost, late.got()]).toEqual([[1], ['3d']])
   late.settle(1)
   expect(queue.unackedCount).toBe(4)
+})
+
+test('the claims of many consumers take one pass over the queue, and the first of them gets a message', () => {
+  const { resume, queue } = newLeader()
+  const passes = vi.spyOn(queue.messages.lowest, 'removeReturned')
+  const { lost } = resume([0, 2], { channels: 20 })
+  expect([passes.mock.calls.length, lost.length, queue.unackedCount]).toEqual([1, 2 * 19, 2])
 })
 
 test('the single active consumer stays the active one, also while its node moves to the next leader', () => {

@@ -350,7 +350,11 @@ export class StoreBench {
     const consumer = new Consumer(1, this.channel, queue, options)
     consumer.slot = this.state.holders.add(consumer)
     while (!queue.messages.recall(positions)) this.commit()
-    const rows = [...queue.giveAgain(consumer, positions)]
+    const rows = [...queue.messages.takeRecalled(positions)]
+    queue.giveAgain(
+      consumer,
+      rows.map(([, row]) => row),
+    )
     const { unacked } = this.channel
     return new Map(rows.map(([at, row]) => [at, unacked.push(row, at, consumer.slot)]))
   }
