@@ -22,7 +22,7 @@ export interface ReplicationStart {
   readonly signal: SharedArrayBuffer
 }
 
-/** Replicated rows. LMDB writes its files by itself, so each leader builds its tables from these. */
+/** Replicated rows. LMDB writes its files by itself, so each leader builds the key-value table from these. */
 export interface RowLog {
   /** All batches so far (see RowBatch), oldest first. */
   read(): Uint8Array[]
@@ -33,7 +33,7 @@ export interface RowLog {
 
 export interface ThreadStorage {
   readonly disk: Disk
-  /** Only in a cluster: the folder for LMDB's tables, and the logs from which they are built. */
+  /** Only in a cluster: the folder for LMDB's table, and the logs of rows. */
   readonly tables?: { readonly folder: string; open(name: string): RowLog }
   /** Only in a cluster, where it is not known yet when the thread is started. */
   readonly handover?: Handover

@@ -66,7 +66,7 @@ export class KeyValueStore {
 
   private opened(): LmdbTable {
     if (this.db !== undefined) return this.db
-    const db = openTable(this.folder)
+    const db = openTable(this.folder, this.replicated !== undefined)
     if (this.replicated !== undefined) writeTable(db, this.replicated.read())
     this.db = db
     return db

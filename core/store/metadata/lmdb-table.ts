@@ -8,8 +8,8 @@ import { TransactionGate } from './transaction-gate.ts'
 
 export type LmdbTable = RootDatabase<Buffer, Buffer>
 
-/** Opens the table in `folder`, or creates it. */
-export function openTable(folder: string): LmdbTable {
+/** Opens the table in `folder`, or creates it. One that is scratch is thrown away after a crash, so it is not synced. */
+export function openTable(folder: string, isScratch = false): LmdbTable {
   nodeDisk.makeFolder(folder)
   const table = TransactionGate.current().run(() =>
     open<Buffer, Buffer>({
@@ -20,10 +20,11 @@ export function openTable(folder: string): LmdbTable {
       cache: false,
       // Without it, a transaction is on disk when it returns.
       overlappingSync: false,
+      noSync: isScratch,
     }),
   )
   // LMDB syncs its file, but not the entry in the folder.
-  nodeDisk.syncFolder(folder)
+  if (!isScratch) nodeDisk.syncFolder(folder)
   return table
 }
 

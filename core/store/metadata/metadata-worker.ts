@@ -14,7 +14,8 @@ import { keyValueFolder, metadataFolder } from '../files/layout.ts'
 import { openThreadStorage } from '../files/thread-storage.ts'
 import { WritePause } from '../files/write-pause.ts'
 import { KeyValueStore } from './key-value-store.ts'
-import { hasRoom, Metadata, MetadataError } from './metadata.ts'
+import type { KeptMetadata } from './metadata.ts'
+import { hasRoom, Metadata, MetadataError, replicatedMetadata } from './metadata.ts'
 import type {
   KeyValueRead,
   KeyValueWrite,
@@ -68,7 +69,7 @@ function report(what: ThreadReport): void {
   main.postMessage(what)
 }
 
-function openMetadata(): Metadata | undefined {
+function openMetadata(): KeptMetadata | undefined {
   try {
     return load()
   } catch (error) {
@@ -78,8 +79,8 @@ function openMetadata(): Metadata | undefined {
   }
 }
 
-function load(): Metadata {
-  const opened = new Metadata(dataDir, tables?.open('metadata'))
+function load(): KeptMetadata {
+  const opened = tables ? replicatedMetadata(tables.open('metadata')) : new Metadata(dataDir)
   const changes = new PackedChanges()
   // Shard 0 applies the first changes while the next ones are read.
   const { lastId, provisioned, damaged, dangling } = opened.load((packed) => {
@@ -102,7 +103,7 @@ function tell(what: MetadataReport): void {
   bell.ringMail()
 }
 
-function serve(opened: Metadata): void {
+function serve(opened: KeptMetadata): void {
   port.on('message', (request: MetadataRequest) => {
     take(request)
     for (
@@ -129,7 +130,7 @@ function take(request: MetadataRequest): void {
   else if (request.refusals === refusals) waiting.push(request)
 }
 
-function work(opened: Metadata): void {
+function work(opened: KeptMetadata): void {
   if (failed) return
   const tablesWork = attempt(metadataFolder(dataDir), () => writeWaiting(opened))
   if (failed) return
@@ -154,7 +155,7 @@ function attempt(folder: string, what: () => void): boolean {
   return true
 }
 
-function writeWaiting(opened: Metadata): void {
+function writeWaiting(opened: KeptMetadata): void {
   if (tablesRefuse) {
     if (!hasRoom(metadataFolder(dataDir))) throw new Error('no space left for metadata')
     tablesRefuse = false
@@ -169,7 +170,7 @@ function writeWaiting(opened: Metadata): void {
   else quiet.refresh()
 }
 
-function moveToTables(opened: Metadata): void {
+function moveToTables(opened: KeptMetadata): void {
   quiet = undefined
   if (failed) return
   try {
@@ -259,7 +260,7 @@ function onSpace(): void {
  * Called when the shards have stopped, so no more requests come. Writes what is left and closes the
  * files.
  */
-async function stop(opened: Metadata): Promise<void> {
+async function stop(opened: KeptMetadata): Promise<void> {
   clearTimeout(retry)
   work(opened)
   clearTimeout(retry)

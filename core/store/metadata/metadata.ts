@@ -24,12 +24,9 @@ export class Metadata {
   private readonly journal: MetadataJournal
   /** Rows that are in the journal, but not in LMDB. */
   private recent: Uint8Array[]
-  /** In a cluster, the rows are kept here instead. */
-  private readonly replicated: RowLog | undefined
 
   /** Opens the metadata of a data directory, or creates it. Throws MetadataError. */
-  constructor(dataDir: string, replicated?: RowLog) {
-    this.replicated = replicated
+  constructor(dataDir: string) {
     const folder = metadataFolder(dataDir)
     const file = join(folder, 'data.mdb')
     const damage = existsSync(file) ? damageOf(file) : undefined
@@ -50,14 +47,13 @@ export class Metadata {
 
   /** Everything that is stored. Changes are handed to `sink`, if there is one. */
   load(sink?: ChangeSink): Restoration {
-    return restore(applyBatches(this.db.getRange(), this.replicated?.read() ?? this.recent), sink)
+    return restore(applyBatches(this.db.getRange(), this.recent), sink)
   }
 
   /** Writes batches (see RowBatch). All of them are on disk when it returns, or none after an error. */
   write(batches: readonly Uint8Array[]): void {
     const rows = Buffer.concat(batches)
-    if (this.replicated !== undefined) this.replicated.append(batches)
-    else if (this.journal.append(rows)) this.recent.push(rows)
+    if (this.journal.append(rows)) this.recent.push(rows)
     else {
       // The journal has to be empty first, or its older rows would replace some of these after a crash.
       this.moveToTables()
@@ -81,6 +77,18 @@ export class Metadata {
     }
     this.journal.close()
     await this.db.close()
+  }
+}
+
+export type KeptMetadata = Pick<Metadata, 'load' | 'write' | 'moveToTables' | 'close'>
+
+/** The leader of a cluster keeps the rows in a replicated file, and needs neither LMDB nor the journal. */
+export function replicatedMetadata(rows: RowLog): KeptMetadata {
+  return {
+    load: (sink) => restore(applyBatches([], rows.read()), sink),
+    write: (batches) => rows.append(batches),
+    moveToTables: () => {},
+    close: async () => {},
   }
 }
 
