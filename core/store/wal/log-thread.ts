@@ -41,6 +41,8 @@ export interface LogThreadParts {
   readonly settleWaitMs: number
   /** How many milliseconds retiring a generation may wait for its last messages to be settled. */
   readonly retireWaitMs: number
+  /** How many milliseconds the generations from before the start wait before they are retired. */
+  readonly oldWaitMs?: number
   readonly arena: Arena
   readonly background: LogBackground
   readonly streams: StreamWriters
@@ -232,10 +234,11 @@ export class LogThread {
     const { dead } = this
     if (this.toRetire < 0 || dead === undefined) return
     const alive = this.aliveMax(this.toRetire, dead)
-    if (alive > 0 && alive <= aliveFew && !now) {
+    const { oldWaitMs = 0, retireWaitMs } = this.parts
+    if ((this.hasOld || (alive > 0 && alive <= aliveFew)) && !now) {
       const time = performance.now()
       if (this.toRetireSince < 0) this.toRetireSince = time
-      if (time - this.toRetireSince < this.parts.retireWaitMs) return
+      if (time - this.toRetireSince < (this.hasOld ? oldWaitMs : retireWaitMs)) return
     }
     this.parts.background.retire(this.toRetire, dead, alive === 0)
     for (const generation of this.spans.keys()) {

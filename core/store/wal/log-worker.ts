@@ -30,6 +30,8 @@ const settleWaitMs = 10
  * before they are copied to a segment.
  */
 const retireWaitMs = 200
+/** On a new leader of a cluster, retiring takes several commits, which the first confirms must not wait for. */
+const takeoverMs = 1000
 /**
  * The `nice` value of the log thread, which gives it priority over others. They wait for the log,
  * and it takes little time from them: mostly it waits for the disk.
@@ -61,6 +63,7 @@ const log = new LogThread({
   shardBell: new Doorbell(start.shardBell),
   settleWaitMs,
   retireWaitMs,
+  oldWaitMs: tables === undefined ? 0 : takeoverMs,
   salt: memory.salt,
   arena,
   background: new LogBackground({

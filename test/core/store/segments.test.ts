@@ -196,6 +196,21 @@ describe('a backlog', () => {
     expect(new StoreBench(folder, [1], small).drain(1)).toEqual(numbers(50, 7950))
   })
 
+  test('is left in the log of the last start for a while, but not beyond the next generation', () => {
+    const folder = newFolder()
+    const first = new StoreBench(folder, [1], small)
+    first.publish(1, 'old')
+    first.commit()
+    const store = new StoreBench(folder, [1], { ...small, oldWaitMs: 60_000 })
+    store.publish(1, 'new')
+    store.commit()
+    expect(segments(folder)).toEqual([])
+    for (const body of numbers(2000)) store.publish(1, body)
+    store.commit()
+    expect(segments(folder)).not.toEqual([])
+    expect(new StoreBench(folder, [1], small).drain(1)).toEqual(['old', 'new', ...numbers(2000)])
+  })
+
   test('is purged and deleted on disk as well', () => {
     const folder = newFolder()
     const store = new StoreBench(folder, [1, 2], small)

@@ -64,6 +64,7 @@ export interface StoreOptions {
   readonly generationBytes?: number
   readonly settleWaitMs?: number
   readonly retireWaitMs?: number
+  readonly oldWaitMs?: number
   readonly stoppedCleanly?: boolean
   readonly tracksDeliveries?: boolean
   /** Of all queues. */
@@ -131,6 +132,7 @@ export class StoreBench {
       generationBytes = 1 << 30,
       settleWaitMs = 0,
       retireWaitMs = 0,
+      oldWaitMs = 0,
       retires = true,
       stoppedCleanly = false,
       tracksDeliveries = false,
@@ -203,6 +205,7 @@ export class StoreBench {
       shardBell: new Doorbell(shardBell),
       settleWaitMs,
       retireWaitMs,
+      oldWaitMs,
       salt,
       arena: this.state.arena,
       background,
