@@ -7,7 +7,7 @@ import type { ClusterMember, ClusterReport } from '../../shared/cluster.ts'
 import type { LogFields, LogLevel } from '../../shared/log.ts'
 import type { MemberList } from '../cluster/member-list.ts'
 import type { LoadedConfig } from '../config/load.ts'
-import type { ReplicationStart } from '../store/files/thread-storage.ts'
+import type { Handover, ReplicationStart } from '../store/files/thread-storage.ts'
 
 /** `workerData` of the thread. */
 export interface BrokerStart {
@@ -23,6 +23,8 @@ export interface BrokerStart {
   /** Each connection to the thread begins with this, and a BrokerPurpose follows. */
   readonly token: Uint8Array
   readonly replication: ReplicationStart
+  /** The last leader serves until this broker is prepared, so no client waits for what it does before. */
+  readonly isStandby: boolean
 }
 
 /** What the main thread needs of a shard in order to connect gateways with it. */
@@ -36,7 +38,7 @@ export type BrokerPurpose =
 
 export type BrokerMail =
   /** The replica has all that was ever committed, and writes are taken. This is the first mail. */
-  | { readonly mail: 'start'; readonly gateways: number }
+  | ({ readonly mail: 'start' } & Handover)
   | { readonly mail: 'members'; readonly members: readonly ClusterMember[] }
   | { readonly mail: 'commitMembers'; readonly list: MemberList }
   /** An operator's command, whose answer goes to `port`. */
@@ -55,8 +57,6 @@ export type BrokerReport =
   | { readonly about: 'members'; readonly list: MemberList }
   /** Its threads have loaded their code. */
   | { readonly about: 'prepared' }
-  /** It has opened the files that the last leader has left. */
-  | { readonly about: 'opened'; readonly stoppedCleanly: boolean }
   /** It has stopped in order. The next leader need not wait until its threads have ended. */
   | { readonly about: 'stopped' }
   /** It takes connections on this port. `shards` are those of its group. */

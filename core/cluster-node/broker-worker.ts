@@ -22,7 +22,8 @@ import { lockDirectory } from '../store/files/directory-lock.ts'
 import { nodeDisk, placeMark } from '../store/files/disk.ts'
 import { shardFolder } from '../store/files/layout.ts'
 import type { DataDirectory } from '../store/files/node-directory.ts'
-import { cleanStop, hasCleanStop, newFacts } from '../store/files/node-directory.ts'
+import { cleanStop, newFacts } from '../store/files/node-directory.ts'
+import type { Handover } from '../store/files/thread-storage.ts'
 import { replicationKey } from '../store/files/thread-storage.ts'
 import { reportDirectory, runNode } from '../supervisor/node.ts'
 import type { Supervisor } from '../supervisor/supervisor.ts'
@@ -38,6 +39,9 @@ import {
 } from './cluster-directory.ts'
 import { readBytes, readFrame } from './frames.ts'
 import { ShardStandIns } from './remote-shards.ts'
+
+/** Loading the HTTP API takes a processor for a tenth of a second, which the takeover needs first. */
+const apiDelayMs = 1000
 
 assert(parentPort !== null, 'the broker of a leader runs in a worker thread')
 const main = parentPort
@@ -71,29 +75,38 @@ async function run(taken: Promise<ClusterFacts>): Promise<void> {
     remoteShards: groups > 1 ? standIns : undefined,
     memoryNeighbours: new BrokerMemory(start.memory).neighboursOf(group),
     onReport: report,
-    onStart: (supervisor) => void serve(supervisor, taken),
-    onReady: () => report({ about: 'ready' }),
+    onStart: (supervisor) => {
+      void serve(supervisor, taken)
+      void prepare(supervisor, facts)
+    },
+    onReady: (supervisor) => {
+      report({ about: 'ready' })
+      setTimeout(() => supervisor.tellHttp({ mail: 'loadApi' }), apiDelayMs)
+    },
   })
   if (node === undefined) process.exit(1)
+}
+
+async function prepare(supervisor: Supervisor, facts: ClusterFacts): Promise<void> {
+  if (start.isStandby) supervisor.tellHttp({ mail: 'loadApi' })
+  // The main thread forwards no client before the broker is ready.
+  supervisor.listen()
   // Each shard has a log, and there is one thread for the metadata.
   const shards = Array.from({ length: facts.shards }).filter((_, shard) => !standIns.has(shard))
-  while (signal.waiters < 2 * shards.length + (group === registryGroup ? 1 : 0)) await delay(5)
+  const threads = 2 * shards.length + (group === registryGroup ? 1 : 0)
+  while (signal.waiters < threads || !supervisor.isListening) await delay(5)
   report({ about: 'prepared' })
 }
 
 /** The node leads now. */
-async function takeFiles({
-  gateways,
-}: Extract<BrokerMail, { mail: 'start' }>): Promise<ClusterFacts> {
+async function takeFiles(handover: Handover): Promise<ClusterFacts> {
   // The last leader may have died between committing a list and telling the others.
   const list = readCommittedMembers(replica)
   if (list !== undefined) report({ about: 'members', list })
   const existed = existsSync(shardFolder(replication.folder, group))
   const facts = readFacts() ?? (group === registryGroup ? createFacts() : await awaitFacts())
-  const stoppedCleanly = hasCleanStop(replication.folder)
-  if (stoppedCleanly) disk.remove(join(replication.folder, cleanStop))
-  report({ about: 'opened', stoppedCleanly })
-  signal.give({ stoppedCleanly, gateways })
+  signal.give(handover)
+  const { stoppedCleanly } = handover
   reportDirectory(log, { ...directoryWith(facts), existed, stoppedCleanly })
   return facts
 }

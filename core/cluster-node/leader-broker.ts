@@ -17,10 +17,12 @@ import { nodeNameVariable } from '../../shared/node-name.ts'
 import type { Leader } from '../cluster/leader.ts'
 import type { MemberList } from '../cluster/member-list.ts'
 import type { LoadedConfig } from '../config/load.ts'
+import { FileOpKind } from '../replica/file-op.ts'
 import { replicaFiles } from '../replica/replica.ts'
 import { StartSignal } from '../replica/start-signal.ts'
 import { WriteBuffers } from '../replica/write-buffer.ts'
 import { replicaFolder } from '../store/files/layout.ts'
+import { cleanStop, hasCleanStop } from '../store/files/node-directory.ts'
 import type { BlockId } from '../store/format/feed-record.ts'
 import { feedStart } from '../store/format/feed-record.ts'
 import { TransactionGate } from '../store/metadata/transaction-gate.ts'
@@ -42,7 +44,7 @@ import type { SocketLike } from './relay.ts'
 import { relay } from './relay.ts'
 import { RemoteGateways } from './remote-gateways.ts'
 
-export interface BrokerParts {
+export interface BrokerParts extends Pick<BrokerStart, 'isStandby'> {
   readonly name: string
   readonly group: number
   readonly leaders: PeerLeaders
@@ -81,6 +83,8 @@ export class LeaderBroker {
   private isReady = false
   /** Whether the last leader has stopped in order. */
   private stoppedCleanly = false
+  /** The next leader would believe that of this one too. */
+  private isMarkedClean = false
   private others: OtherLeaders | undefined
   /** What needs `others`, which are there when the node leads and its broker listens. */
   private readonly waiting: ((others: OtherLeaders | undefined) => void)[] = []
@@ -109,6 +113,7 @@ export class LeaderBroker {
         memory: parts.memory.memory,
         replication,
         token: this.token,
+        isStandby: parts.isStandby,
       } satisfies BrokerStart,
       env: { ...process.env, [nodeNameVariable]: parts.name },
     })
@@ -136,8 +141,20 @@ export class LeaderBroker {
     this.leader = leader
     this.state = 'starting'
     this.applied = { epoch: leader.lead.epoch, number: 1 }
-    this.post({ mail: 'start', gateways })
+    const stoppedCleanly = hasCleanStop(replicaFiles(this.parts.directory.replica))
+    this.stoppedCleanly = stoppedCleanly
+    if (stoppedCleanly) this.removeCleanStop()
+    this.post({ mail: 'start', gateways, stoppedCleanly })
     this.proceed()
+  }
+
+  /** The broker recovers meanwhile. Its writes come behind this one in the feed, and its clients have to wait. */
+  private removeCleanStop(): void {
+    this.isMarkedClean = true
+    this.writes.write({ kind: FileOpKind.remove, path: cleanStop }, () => {
+      this.isMarkedClean = false
+      this.proceed()
+    })
   }
 
   onApplied(id: BlockId, ops: number): void {
@@ -234,7 +251,7 @@ export class LeaderBroker {
       admitRegistry: (epoch) => this.ask((port) => ({ mail: 'admitRegistry', epoch, port })),
     })
     for (const resolve of this.waiting.splice(0)) resolve(this.others)
-    if (!this.isReady || this.state !== 'starting') return
+    if (!this.isReady || this.isMarkedClean || this.state !== 'starting') return
     this.state = 'serving'
     parts.onChange()
   }
@@ -255,7 +272,6 @@ export class LeaderBroker {
     else if (report.about === 'listener') this.ports.set(report.protocol, report)
     else if (report.about === 'action') this.parts.onAction(report.action, report.node)
     else if (report.about === 'members') this.parts.onCommittedMembers(report.list)
-    else if (report.about === 'opened') this.stoppedCleanly = report.stoppedCleanly
     else if (report.about === 'reloadTls') this.parts.onReloadTls()
     else if (report.about === 'stopped') this.parts.onExit(0)
     else if (report.about === 'gateway')

@@ -10,7 +10,8 @@ import type { BrokerParts } from './leader-broker.ts'
 import { LeaderBroker } from './leader-broker.ts'
 import type { Replication } from './replication.ts'
 
-export interface LeadershipParts extends Omit<BrokerParts, 'name' | 'hasLease' | 'onExit'> {
+export interface LeadershipParts
+  extends Omit<BrokerParts, 'name' | 'isStandby' | 'hasLease' | 'onExit'> {
   /** The members as the broker is to know them, and as they stand in this group. */
   readonly describeMembers: (now: number) => ClusterMember[]
   readonly describeGroup: (now: number) => ClusterMember[]
@@ -153,7 +154,7 @@ export class Leadership {
   private prepare(now: number): void {
     const { membership, plan } = this.parts
     const leader = membership.leaderAfter(0, now)
-    if (leader?.successor === plan.own.name) this.standby ??= this.createBroker()
+    if (leader?.successor === plan.own.name) this.standby ??= this.createBroker(true)
     else if (leader !== undefined) this.dropStandby()
   }
 
@@ -162,10 +163,11 @@ export class Leadership {
     this.standby = undefined
   }
 
-  private createBroker(): LeaderBroker {
+  private createBroker(isStandby: boolean): LeaderBroker {
     const { parts } = this
     return new LeaderBroker({
       ...parts,
+      isStandby,
       name: parts.plan.own.name,
       hasLease: () => parts.membership.hasLease(performance.now()),
       onExit: (code) => this.onExit(code),
@@ -178,7 +180,7 @@ export class Leadership {
     // An earlier attempt may still wait for an answer.
     if (member?.ownEpoch !== 0) return
     parts.log.info('the cluster has no leader, so this node takes over')
-    const broker = this.standby ?? this.createBroker()
+    const broker = this.standby ?? this.createBroker(false)
     this.standby = undefined
     this.broker = broker
     this.chosen = undefined

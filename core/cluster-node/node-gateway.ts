@@ -69,6 +69,11 @@ export class NodeGateway {
     this.uplinks.flush()
   }
 
+  /** The leader waits until the journal has let go of it. */
+  onLeaderLeaving(): void {
+    this.uplinks.flush()
+  }
+
   onReplicaAdvanced(group: number): void {
     this.replicaStalls[group]?.observe(false, 0)
     if (this.awaitsReplica(group)) this.uplinks.flush()

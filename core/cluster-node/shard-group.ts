@@ -145,7 +145,10 @@ export class ShardGroup {
     this.latestEpoch = Math.max(this.latestEpoch, claimant.epoch)
     for (const [link, epoch] of this.peerLinks) if (epoch < claimant.epoch) closeAsReplaced(link)
     if (claimant.serving && claimant.epoch !== this.route?.epoch) this.follow(claimant, own, now)
-    if (claimant.epoch === this.route?.epoch) this.route.isEnding = !claimant.serving
+    if (claimant.epoch === this.route?.epoch && this.route.isEnding === claimant.serving) {
+      this.route.isEnding = !claimant.serving
+      if (this.route.isEnding) this.parts.service.gateway?.onLeaderLeaving()
+    }
     return own
   }
 

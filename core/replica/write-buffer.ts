@@ -37,8 +37,8 @@ export class WriteBuffer {
 export class WriteBuffers {
   private readonly append: (ops: Int32Array[]) => void
   private readonly buffers: Int32Array[] = []
-  /** Buffers whose ops were appended, oldest first, and how many of those are not applied yet. */
-  private readonly waiting: { readonly words: Int32Array; ops: number }[] = []
+  /** Who has had ops appended, oldest first, and how many of those are not applied yet. */
+  private readonly waiting: { readonly onApplied: () => void; ops: number }[] = []
   private closed = false
 
   constructor(append: (ops: Int32Array[]) => void) {
@@ -55,6 +55,13 @@ export class WriteBuffers {
     void this.take(words)
   }
 
+  /** Appends an op of the main thread itself. It is committed before all that the threads hand over later. */
+  write(op: FileOp, onApplied: () => void): void {
+    const words = new Int32Array(wordsOfOp(op))
+    encodeOp(op, words)
+    this.submit([words], onApplied)
+  }
+
   /** The next `count` ops that were appended are applied. */
   onApplied(count: number): void {
     let left = count
@@ -63,9 +70,7 @@ export class WriteBuffers {
       if (first.ops > 0) return
       left = -first.ops
       this.waiting.shift()
-      Atomics.store(first.words, 0, 0)
-      Atomics.notify(first.words, 0)
-      void this.take(first.words)
+      first.onApplied()
     }
   }
 
@@ -79,8 +84,15 @@ export class WriteBuffers {
     do await Atomics.waitAsync(words, 0, 0).value
     while (Atomics.load(words, 0) === 0 && !this.closed)
     if (this.closed) return
-    const ops = splitOps(words.subarray(1, 1 + Atomics.load(words, 0)))
-    this.waiting.push({ words, ops: ops.length })
+    this.submit(splitOps(words.subarray(1, 1 + Atomics.load(words, 0))), () => {
+      Atomics.store(words, 0, 0)
+      Atomics.notify(words, 0)
+      void this.take(words)
+    })
+  }
+
+  private submit(ops: Int32Array[], onApplied: () => void): void {
+    this.waiting.push({ onApplied, ops: ops.length })
     this.append(ops)
   }
 }

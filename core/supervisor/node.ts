@@ -53,7 +53,7 @@ export interface LeaderHost {
   readonly onReport: (report: ClusterReport) => void
   /** Called when its threads have been started, and when it serves. */
   readonly onStart: (supervisor: Supervisor) => void
-  readonly onReady: () => void
+  readonly onReady: (supervisor: Supervisor) => void
 }
 
 /**
@@ -115,7 +115,11 @@ export async function runNode(
       definitions = undefined
       return importConfiguredDefinitions(toImport, skipIfUnchanged, send, log)
     },
-    onReady: () => (leader === undefined ? logReady(log) : leader.onReady()),
+    onReady: () => {
+      if (leader !== undefined) return leader.onReady(supervisor)
+      logReady(log)
+      supervisor.tellHttp({ mail: 'loadApi' })
+    },
     onClusterReport: leader?.onReport,
     listening: leader?.listening,
     remoteShards: leader?.remoteShards,

@@ -148,6 +148,9 @@ export class Supervisor {
   private readonly listening: Map<string, ListeningAddress>
   private readonly startedAt: number
   private phase: Phase
+  /** The shards are ready, and `options.prepare` is done. */
+  private isPrepared = false
+  private mayListen = false
   private needsLinks: boolean
   /** Who waits for the answer to an operator's command, by the number of the command. */
   private readonly answers: Map<number, CommandSink>
@@ -498,8 +501,20 @@ export class Supervisor {
       this.fail(problem)
       return
     }
-    for (const slot of this.gateways) this.postGateway(slot, { mail: 'listen' })
+    this.isPrepared = true
+    this.listen()
     this.checkReady()
+  }
+
+  /** Lets the gateways open their ports. If nobody has asked before, that is done when the shards are ready. */
+  listen(): void {
+    if (this.mayListen) return
+    this.mayListen = true
+    for (const slot of this.gateways) this.postGateway(slot, { mail: 'listen' })
+  }
+
+  get isListening(): boolean {
+    return this.gateways.every(({ serving }) => serving)
   }
 
   /** The gateways for AMQP, which most clients use. The others start only when these accept clients. */
@@ -564,12 +579,10 @@ export class Supervisor {
   }
 
   private checkReady(): void {
-    if (this.phase !== 'starting' || !this.areShardsReady()) return
-    if (this.gateways.some(({ serving }) => !serving)) return
+    if (this.phase !== 'starting' || !this.isPrepared || !this.isListening) return
     this.phase = 'running'
     if (this.needsLinks) this.startLinks()
     this.options.onReady()
-    this.tellHttp({ mail: 'nodeReady' })
   }
 
   /** The gateway has crashed, or reports that it can't go on. It is started again after a while. */

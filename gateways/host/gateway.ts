@@ -145,7 +145,7 @@ export class Gateway implements ConnectionOwner {
   onMail(mail: GatewayMail): void {
     if (mail.mail === 'listen') void this.listen()
     else if (mail.mail === 'listening') this.http?.onListening(mail)
-    else if (mail.mail === 'nodeReady') this.http?.prepare()
+    else if (mail.mail === 'loadApi') this.http?.prepare()
     else if (mail.mail === 'reloadTls') for (const listener of this.listeners) listener.reloadTls()
     else if (mail.mail === 'members') this.http?.onMembers(mail.members)
     else if (mail.mail === 'handingOver') this.http?.endKeepAlive()
@@ -164,6 +164,7 @@ export class Gateway implements ConnectionOwner {
     const paceClients: Pace = (kind, step) =>
       kind === 'accept' ? this.stormGate.admit(step) : pace(kind, step)
     try {
+      await this.http?.prepared
       for (const service of this.services) {
         for (const plan of service.listeners) {
           const accept = (transport: Transport, peer: Peer): void =>

@@ -32,6 +32,8 @@ interface Owner {
 
 export class HttpRequests {
   readonly listeners: readonly ListenerPlan[]
+  /** Defined once `prepare` was called. It never rejects. */
+  prepared: Promise<unknown> | undefined
   private readonly service: HttpService
   private readonly owner: Owner
   private readonly start: GatewayStart
@@ -68,7 +70,7 @@ export class HttpRequests {
   /** Loads what answers requests, so that the first one need not wait for it. */
   prepare(): void {
     // If it fails, the first request tries again, and reports why.
-    this.load().catch(() => {
+    this.prepared = this.load().catch(() => {
       this.app = undefined
     })
   }

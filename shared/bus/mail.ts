@@ -190,8 +190,8 @@ export type GatewayMail =
   | { readonly mail: 'shutdown'; readonly reason: string }
   /** To the gateway that shows it: some gateway listens there. */
   | ({ readonly mail: 'listening' } & ListeningAddress)
-  /** To the same gateway: all listeners of the node accept clients. */
-  | { readonly mail: 'nodeReady' }
+  /** To the same gateway: there is time to load what answers requests. A later `listen` waits for that. */
+  | { readonly mail: 'loadApi' }
   /** To the same gateway, on the leader of a cluster: how the nodes are. */
   | { readonly mail: 'members'; readonly members: readonly ClusterMember[] }
   /** To the same gateway: another node is about to lead. */

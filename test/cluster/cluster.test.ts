@@ -14,6 +14,9 @@ import { deriveKey } from '../../core/cluster-node/cluster-plan.ts'
 import type { Issued } from '../../core/config/x509.ts'
 import { Authority } from '../../core/config/x509.ts'
 import { streamFolder } from '../../core/feed/stream-file-sync.ts'
+import { replicaFiles } from '../../core/replica/replica.ts'
+import { replicaFolder } from '../../core/store/files/layout.ts'
+import { hasCleanStop } from '../../core/store/files/node-directory.ts'
 import { accepts, freePort, startWarren } from '../support/broker.ts'
 import { makeCertificates } from '../support/certificates.ts'
 import { announcedPorts } from '../support/listeners.ts'
@@ -326,6 +329,8 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
     expect(await channel.get('handed-over')).toMatchObject({
       fields: { redelivered: ending?.includes('not') },
     })
+    // If it crashed now, the next leader must not believe that it has stopped in order.
+    expect(hasCleanStop(replicaFiles(replicaFolder(successor.dataDir)))).toBe(false)
     await checkSurvivors()
     const isInOrder = ending?.includes('not') === false
     await checkQos2(isInOrder)
