@@ -7,6 +7,8 @@ import type { NatsMessage } from './nats-reader.ts'
 /** Bounds of the timeout for a request. It grows while answers are slow, or a slow disk would commit nothing. */
 const answerMs = 250
 const answerMaxMs = 4000
+/** It also shrinks with time, since an idle feed gets no answers, and would need seconds to notice a dead server. */
+const halfLifeMs = 1000
 const nobodyListens = 'NATS/1.0 503'
 
 export class NatsRequests {
@@ -14,18 +16,24 @@ export class NatsRequests {
   private readonly inbox: string = `_INBOX.${randomUUID()}`
   private readonly waiting: Map<string, (answer: NatsMessage | undefined) => void> = new Map()
   private count = 0
-  private timeoutMs: number = answerMs
+  private slowness = { timeoutMs: 0, at: 0 }
 
   constructor(connection: NatsConnection) {
     this.connection = connection
     connection.subscribe(`${this.inbox}.*`, (message) => {
       // The subject ends in the time of the request, so an answer that comes too late counts too.
       const { subject } = message
-      const tookMs = performance.now() - Number(subject.slice(subject.lastIndexOf('-') + 1))
-      if (!Number.isNaN(tookMs))
-        this.timeoutMs = Math.min(answerMaxMs, Math.max(answerMs, 2 * tookMs, 0.9 * this.timeoutMs))
+      const at = performance.now()
+      const tookMs = at - Number(subject.slice(subject.lastIndexOf('-') + 1))
+      const timeoutMs = Math.min(answerMaxMs, Math.max(2 * tookMs, 0.9 * this.timeoutMs))
+      if (!Number.isNaN(tookMs)) this.slowness = { timeoutMs, at }
       this.waiting.get(subject)?.(message)
     })
+  }
+
+  private get timeoutMs(): number {
+    const { timeoutMs, at } = this.slowness
+    return Math.max(answerMs, timeoutMs / 2 ** ((performance.now() - at) / halfLifeMs))
   }
 
   /** Undefined if there is no answer in time, or nobody who could give one. */

@@ -107,3 +107,20 @@ test('a request has no answer if nobody listens to its subject', async () => {
     'ok',
   ])
 })
+
+test('a slow answer lengthens the timeout of requests, but not for long if no others come', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'setImmediate', 'performance'] })
+  onTestFinished(() => void vi.useRealTimers())
+  const [subscribe, publish] = [vi.fn(), vi.fn()]
+  const requests = new NatsRequests({ subscribe, publish } as unknown as NatsConnection)
+  const msUntilTimeout = async (): Promise<number> => {
+    const since = performance.now()
+    const took = requests.send('silent', '').then(() => performance.now() - since)
+    await vi.advanceTimersByTimeAsync(5000)
+    return took
+  }
+  expect(await msUntilTimeout()).toBeCloseTo(250, -1)
+  subscribe.mock.lastCall?.[1]({ subject: publish.mock.lastCall?.[2], header: '' })
+  expect(await msUntilTimeout()).toBeCloseTo(4000, -1)
+  expect(await msUntilTimeout()).toBeCloseTo(250, -1)
+})
