@@ -126,10 +126,15 @@ export class Leadership {
     this.stepDown(reason)
   }
 
+  /** The other nodes that could lead, once they have caught up. */
+  private fitNodes(now: number): NodeStatus[] {
+    return this.parts.membership.alive(now).filter(({ problem, drained }) => !problem && !drained)
+  }
+
   private stopIfDue(broker: LeaderBroker, now: number): void {
     const { leaving, parts } = this
     if (leaving === undefined) return
-    const fit = parts.membership.alive(now).filter(({ problem, drained }) => !problem && !drained)
+    const fit = this.fitNodes(now)
     if (this.chosen?.name === undefined) {
       const leadsOf = (name: string): number =>
         (fit.find((each) => each.name === name)?.leads ?? 0) + parts.handOversTo(name, now)
@@ -225,7 +230,7 @@ export class Leadership {
     if (!isDue) return
     this.maintainedAt = now
     const bytesMax = feedBytesMax(inGroup, loaded.config['cluster.feed_max'])
-    void replication.maintain([...successors, own.name], bytesMax)
+    void replication.maintain(streamServers(successors, this.fitNodes(now), own.name), bytesMax)
     onMaintenance(now)
   }
 }
@@ -238,6 +243,19 @@ export function feedBytesMax(members: readonly ClusterMember[], forAbsent: numbe
   const isCatchingUp = members.some(({ role, problem }) => role === 'follower' && problem)
   const isAnyDown = members.some(({ role }) => role === 'down')
   return forAbsent * (isAnyDown && !isCatchingUp ? 1 : catchUpFactor)
+}
+
+/**
+ * The nodes that should lead the streams, best first. One that only lags keeps its stream, since on the leader's
+ * own machine that stream would delay the next takeover.
+ */
+export function streamServers(
+  successors: readonly string[],
+  fit: readonly Pick<NodeStatus, 'name' | 'isDiskLow'>[],
+  leader: string,
+): string[] {
+  const others = fit.filter(({ isDiskLow }) => !isDiskLow).map(({ name }) => name)
+  return [...new Set([...successors, ...others, leader])]
 }
 
 function canSucceed({ role, problem, drained }: ClusterMember): boolean {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { feedBytesMax } from '../../../core/cluster-node/leadership.ts'
+import { feedBytesMax, streamServers } from '../../../core/cluster-node/leadership.ts'
 import type { ClusterMember } from '../../../shared/cluster.ts'
 
 test('the feed is cut short for a node that is down, but not for one that has just got its copy', () => {
@@ -9,4 +9,12 @@ test('the feed is cut short for a node that is down, but not for one that has ju
   expect(limitWith(down)).toBe(1)
   expect(limitWith({ role: 'follower', lag: 500 })).toBe(10)
   expect(limitWith(down, { role: 'follower', problem: 'it needs a copy' })).toBe(10)
+})
+
+test('a stream goes to the machine of the leader only if a follower is gone or its disk is full', () => {
+  const twoOf = (...fit: { name: string; isDiskLow?: boolean }[]): string[] =>
+    streamServers(['in sync'], [...fit, { name: 'in sync' }], 'leader').slice(0, 2)
+  expect(twoOf({ name: 'lagging' })).toEqual(['in sync', 'lagging'])
+  expect(twoOf({ name: 'full', isDiskLow: true })).toEqual(['in sync', 'leader'])
+  expect(twoOf()).toEqual(['in sync', 'leader'])
 })
