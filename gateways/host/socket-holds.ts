@@ -1,0 +1,130 @@
+// Stops reading groups of sockets, and lets a few of each group go on in each round of the event loop.
+//
+// This uses `reading`, `readStop` and `readStart` of a socket's handle. They are not documented, but the same in
+// Node.js 20 to 26.
+
+import type { Socket } from 'node:net'
+import type { Pace } from './admission.ts'
+
+/** At most so many sockets of a group go on in one round. */
+const releasesMax = 64
+
+interface Handle {
+  readonly reading?: boolean
+  readStart(): void
+  readStop(): void
+}
+
+/** The sockets of one user, or those of all strangers. */
+export class Group {
+  readonly user: string | undefined
+  readonly reading: Set<Socket> = new Set()
+  /** This includes the sockets that are held. */
+  size = 0
+  /** Those that were held in this round: for the records of others, and for their own. */
+  readonly passedOver: Socket[] = []
+  readonly served: Socket[] = []
+  /** Those that were held in earlier rounds, in the order in which they go on. */
+  readonly waiting: Socket[] = []
+  /** So many go on in the next round. The cost of each shows only when it is read, so this grows slowly. */
+  releases: number = releasesMax
+  isReleasing = false
+
+  constructor(user?: string) {
+    this.user = user
+  }
+}
+
+/** Stops reading the TCP sockets below TLS, and lets a few of each group go on in each round. */
+export class SocketHolds {
+  readonly strangers: Group = new Group()
+  private readonly pace: Pace
+  private readonly users = new Map<string, Group>()
+  private readonly groups = new WeakMap<Socket, Group>()
+  private readonly held = new WeakSet<Socket>()
+
+  constructor(pace: Pace) {
+    this.pace = pace
+  }
+
+  /** Undefined if the socket is closed. */
+  groupOf(socket: Socket): Group | undefined {
+    return this.groups.get(socket)
+  }
+
+  addStranger(socket: Socket): void {
+    this.join(socket, this.strangers)
+    socket.once('close', () => this.leave(socket))
+  }
+
+  onLoggedIn(socket: Socket, user: string): void {
+    if (this.groupOf(socket) === undefined) return
+    this.leave(socket)
+    const group = this.users.get(user) ?? new Group(user)
+    this.users.set(user, group)
+    this.join(socket, group)
+  }
+
+  /** Holds a socket for its own records. */
+  hold(socket: Socket, group: Group): void {
+    group.releases = 1
+    this.stop(socket, group, group.served)
+  }
+
+  holdAll(group: Group): void {
+    for (const socket of group.reading) this.stop(socket, group, group.passedOver)
+  }
+
+  private stop(socket: Socket, group: Group, list: Socket[]): void {
+    handleOf(socket)?.readStop()
+    if (this.held.has(socket)) return
+    this.held.add(socket)
+    group.reading.delete(socket)
+    list.push(socket)
+    if (!group.isReleasing) this.planReleases(group)
+  }
+
+  /** `pace` might run a step at once, and libuv would then go on reading in this round. */
+  private planReleases(group: Group): void {
+    group.isReleasing = true
+    setImmediate(() => this.pace('read', () => this.releaseSome(group)))
+  }
+
+  /** Sockets are read in the order of their release, so the same ones must not be first again. */
+  private releaseSome(group: Group): void {
+    const { passedOver, served, waiting } = group
+    for (const list of [passedOver, served])
+      for (const socket of list.splice(0)) waiting.push(socket)
+    for (const socket of waiting.splice(0, group.releases)) this.release(socket)
+    group.releases = Math.min(2 * group.releases, releasesMax)
+    group.isReleasing = false
+    if (waiting.length > 0) this.planReleases(group)
+  }
+
+  private release(socket: Socket): void {
+    this.held.delete(socket)
+    if (socket.destroyed) return
+    // The TLS socket may have stopped reading by itself, because its buffer is full.
+    const handle = handleOf(socket)
+    if (handle?.reading === true) handle.readStart()
+    this.groupOf(socket)?.reading.add(socket)
+  }
+
+  private join(socket: Socket, group: Group): void {
+    this.groups.set(socket, group)
+    group.size++
+    if (!this.held.has(socket)) group.reading.add(socket)
+  }
+
+  private leave(socket: Socket): void {
+    const group = this.groupOf(socket)
+    if (group === undefined) return
+    this.groups.delete(socket)
+    group.reading.delete(socket)
+    if (--group.size === 0 && group.user !== undefined) this.users.delete(group.user)
+  }
+}
+
+function handleOf(socket: Socket): Handle | null | undefined {
+  return (socket as { _handle?: Handle | null })._handle
+}
