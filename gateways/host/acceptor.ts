@@ -23,6 +23,8 @@ import { endpoint, isLoopback, plainAddress } from './peer-address.ts'
 import type { Peer, WebFacts } from './protocol.ts'
 import type { ProxyFacts } from './proxy-header.ts'
 import { readProxyHeader } from './proxy-header.ts'
+import { SocketHolds } from './socket-holds.ts'
+import { Strangers } from './strangers.ts'
 import { ListenerTls } from './tls-server.ts'
 import type { Transport } from './transport.ts'
 import { SocketTransport } from './transport.ts'
@@ -67,7 +69,7 @@ export function openListeners(
   onTransport: OnTransport,
   pace: Pace = atOnce,
 ): Promise<Listener[]> {
-  return openServers(plan, log, pace, (tls, proxied) => {
+  const create: Create = (tls, proxied) => {
     const peerFor: PeerFor = (socket, web) => {
       const user = plan.tls && tls && verifiedUser(socket as TLSSocket, plan.tls, log)
       return user === false ? undefined : peerOf(socket, proxied, user, web)
@@ -75,6 +77,10 @@ export function openListeners(
     return plan.web === undefined
       ? socketServer(plan, tls, peerFor, onTransport)
       : websocketServer(httpServer(plan, tls), plan.web, pace, peerFor, onTransport)
+  }
+  return openServers(plan, log, pace, create, (server, holds) => {
+    const strangers = new Strangers(holds, log)
+    server.prependListener('connection', (socket) => strangers.watch(socket))
   })
 }
 
@@ -100,12 +106,15 @@ async function openServers(
   log: Log,
   pace: Pace,
   create: Create,
+  onServer?: (server: Server, holds: SocketHolds) => void,
 ): Promise<Listener[]> {
   const opened: Listener[] = []
   try {
     for (const host of await resolve(plan.host)) {
-      const tls = plan.tls && new ListenerTls(plan.tls, log, pace)
+      const holds = new SocketHolds(pace)
+      const tls = plan.tls && new ListenerTls(plan.tls, log, holds)
       const server = await createPlanned(plan, tls, log, pace, create)
+      onServer?.(server, holds)
       const listener = await (plan.forwarded ? listenForwarded : listen)(server, plan, host)
       paceAccepts(server, pace)
       opened.push({ ...listener, reloadTls: () => tls?.reload() })

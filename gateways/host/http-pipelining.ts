@@ -22,7 +22,7 @@ export function oneByOne(listener: RequestListener): RequestListener {
     if (response.socket !== null) return listener(request, response)
     const { socket } = request
     if (bySocket.get(socket) === pipelinedRequestsMax || all === allRequestsMax)
-      return void socket.destroy()
+      return cutOff(socket)
     const endWait = (): void => count(socket, -1)
     count(socket, 1)
     request.once('close', endWait)
@@ -33,5 +33,28 @@ export function oneByOne(listener: RequestListener): RequestListener {
       // Node.js flushes the response right after this event, and would finish an ended one twice.
       queueMicrotask(() => listener(request, response))
     })
+  }
+}
+
+/** Node.js would parse all that the socket has read, and keep a thousand requests of it until the round ends. */
+function cutOff(socket: Socket): void {
+  stopAfterNextHead(socket)
+  socket.destroy()
+}
+
+/** What `onIncoming` returns for a request behind whose head the connection no longer speaks HTTP. */
+const upgraded = 2
+
+/**
+ * Makes the parser of HTTP skip the rest of a read when it has had the head of a request. `parser.onIncoming`
+ * is not documented, but the same in Node.js 20 to 26.
+ */
+export function stopAfterNextHead(socket: Socket): void {
+  const { parser } = socket as { parser?: { onIncoming(...request: unknown[]): number } | null }
+  if (!parser) return
+  const { onIncoming } = parser
+  parser.onIncoming = (...request) => {
+    if (!socket.destroyed) onIncoming(...request)
+    return upgraded
   }
 }

@@ -22,10 +22,10 @@ export class Group {
   /** This includes the sockets that are held. */
   size = 0
   /** Those that were held in this round: for the records of others, and for their own. */
-  readonly passedOver: Socket[] = []
-  readonly served: Socket[] = []
+  readonly passedOver: Set<Socket> = new Set()
+  readonly served: Set<Socket> = new Set()
   /** Those that were held in earlier rounds, in the order in which they go on. */
-  readonly waiting: Socket[] = []
+  readonly waiting: Set<Socket> = new Set()
   /** So many go on in the next round. The cost of each shows only when it is read, so this grows slowly. */
   releases: number = releasesMax
   isReleasing = false
@@ -35,16 +35,20 @@ export class Group {
   }
 }
 
-/** Stops reading the TCP sockets below TLS, and lets a few of each group go on in each round. */
+/** One for each listener. The sockets are those of TCP, also where TLS is on top of them. */
 export class SocketHolds {
   readonly strangers: Group = new Group()
   private readonly pace: Pace
   private readonly users = new Map<string, Group>()
   private readonly groups = new WeakMap<Socket, Group>()
-  private readonly held = new WeakSet<Socket>()
+  private readonly onClose: (this: Socket) => void
 
   constructor(pace: Pace) {
+    const leave = (socket: Socket): void => this.leave(socket)
     this.pace = pace
+    this.onClose = function () {
+      leave(this)
+    }
   }
 
   /** Undefined if the socket is closed. */
@@ -52,9 +56,15 @@ export class SocketHolds {
     return this.groups.get(socket)
   }
 
+  /** If the socket was added before, it counts as being read again. */
   addStranger(socket: Socket): void {
-    this.join(socket, this.strangers)
-    socket.once('close', () => this.leave(socket))
+    this.remove(socket)
+    this.join(socket.on('close', this.onClose), this.strangers)
+  }
+
+  /** The socket goes on, and is never held again. */
+  remove(socket: Socket): void {
+    this.leave(socket.off('close', this.onClose))
   }
 
   onLoggedIn(socket: Socket, user: string): void {
@@ -75,12 +85,10 @@ export class SocketHolds {
     for (const socket of group.reading) this.stop(socket, group, group.passedOver)
   }
 
-  private stop(socket: Socket, group: Group, list: Socket[]): void {
+  private stop(socket: Socket, group: Group, list: Set<Socket>): void {
     handleOf(socket)?.readStop()
-    if (this.held.has(socket)) return
-    this.held.add(socket)
-    group.reading.delete(socket)
-    list.push(socket)
+    if (!group.reading.delete(socket)) return
+    list.add(socket)
     if (!group.isReleasing) this.planReleases(group)
   }
 
@@ -93,36 +101,43 @@ export class SocketHolds {
   /** Sockets are read in the order of their release, so the same ones must not be first again. */
   private releaseSome(group: Group): void {
     const { passedOver, served, waiting } = group
-    for (const list of [passedOver, served])
-      for (const socket of list.splice(0)) waiting.push(socket)
-    for (const socket of waiting.splice(0, group.releases)) this.release(socket)
+    for (const list of [passedOver, served]) {
+      for (const socket of list) waiting.add(socket)
+      list.clear()
+    }
+    let left = group.releases
+    for (const socket of waiting) {
+      if (left-- === 0) break
+      waiting.delete(socket)
+      group.reading.add(socket)
+      resume(socket)
+    }
     group.releases = Math.min(2 * group.releases, releasesMax)
     group.isReleasing = false
-    if (waiting.length > 0) this.planReleases(group)
-  }
-
-  private release(socket: Socket): void {
-    this.held.delete(socket)
-    if (socket.destroyed) return
-    // The TLS socket may have stopped reading by itself, because its buffer is full.
-    const handle = handleOf(socket)
-    if (handle?.reading === true) handle.readStart()
-    this.groupOf(socket)?.reading.add(socket)
+    if (waiting.size > 0) this.planReleases(group)
   }
 
   private join(socket: Socket, group: Group): void {
     this.groups.set(socket, group)
     group.size++
-    if (!this.held.has(socket)) group.reading.add(socket)
+    group.reading.add(socket)
   }
 
   private leave(socket: Socket): void {
     const group = this.groupOf(socket)
     if (group === undefined) return
     this.groups.delete(socket)
-    group.reading.delete(socket)
+    if (!group.reading.delete(socket)) resume(socket)
+    // A closed socket must not stay in line, since it keeps alive all that it has sent.
+    for (const list of [group.passedOver, group.served, group.waiting]) list.delete(socket)
     if (--group.size === 0 && group.user !== undefined) this.users.delete(group.user)
   }
+}
+
+function resume(socket: Socket): void {
+  // The socket may have stopped reading by itself, because it is paused or its buffer is full.
+  const handle = handleOf(socket)
+  if (!socket.destroyed && handle?.reading === true) handle.readStart()
 }
 
 function handleOf(socket: Socket): Handle | null | undefined {

@@ -7,14 +7,12 @@
 // in are no longer read, and go on when the thread has time for them. A client that has logged in is held
 // for its own records, and for very many of other clients of the same user. One of HTTPS logs in with each
 // request, so its socket stays that of a stranger.
-//
-// This uses `_parent` of a TLS socket. It is not documented, but the same in Node.js 20 to 26.
 
 import type { Socket } from 'node:net'
 import type { Server, TLSSocket } from 'node:tls'
 import { TokenBucket } from '../../shared/token-bucket.ts'
-import type { Pace } from './admission.ts'
-import { SocketHolds } from './socket-holds.ts'
+import type { SocketHolds } from './socket-holds.ts'
+import { socketBelow, strangersOf } from './strangers.ts'
 
 export const handshakesPerRound = 4
 /** Each takes about 5 microseconds, however small it is. */
@@ -29,13 +27,13 @@ const excessRecordsPerSocket = 8
 export const keyUpdatesMax = 16
 const keyUpdateMs = 1000
 
-/** A transport emits this on its socket, with the name of the user. */
-export const loggedInEvent = 'warren:loggedIn'
-
 /** `onAbuse` is told of a socket that is about to be closed. */
-export function limitTls(server: Server, pace: Pace, onAbuse: (socket: Socket) => void): void {
+export function limitTls(
+  server: Server,
+  holds: SocketHolds,
+  onAbuse: (socket: Socket) => void,
+): void {
   const round = new Round()
-  const holds = new SocketHolds(pace)
   const keyUpdates = new WeakMap<TLSSocket, TokenBucket>()
 
   const onHandshakeStep = (secure: TLSSocket): void => {
@@ -62,12 +60,12 @@ export function limitTls(server: Server, pace: Pace, onAbuse: (socket: Socket) =
     // A paused socket emits nothing, but its records are decrypted until its buffer is full.
     const push = secure.push.bind(secure)
     secure.push = (chunk) => {
+      strangersOf(socket)?.onRead(socket, chunk?.length ?? 0)
       onRecord(socket)
       return push(chunk)
     }
     // Without a listener, the parser of HTTP would get the records directly.
     secure.prependListener('data', () => {})
-    secure.once(loggedInEvent, (user: string) => holds.onLoggedIn(socket, user))
   }
 
   server.on('connection', (socket: Socket) => holds.addStranger(socket))
@@ -77,7 +75,7 @@ export function limitTls(server: Server, pace: Pace, onAbuse: (socket: Socket) =
   })
   server.on('tlsClientError', (_error, secure) => onHandshakeStep(secure))
   server.on('secureConnection', (secure) => {
-    const { _parent: socket } = secure as { _parent?: Socket }
+    const socket = socketBelow(secure)
     if (socket !== undefined) watchRecords(secure, socket)
     onHandshakeStep(secure)
   })

@@ -3,9 +3,9 @@
 
 import type { SecureContext, Server, TlsOptions } from 'node:tls'
 import type { Log } from '../../shared/log.ts'
-import type { Pace } from './admission.ts'
 import type { TlsPlan } from './listener-plan.ts'
 import { plainAddress } from './peer-address.ts'
+import type { SocketHolds } from './socket-holds.ts'
 import type { TlsFiles } from './tls-files.ts'
 import { readTlsFiles, stampOf } from './tls-files.ts'
 import { limitTls } from './tls-limits.ts'
@@ -17,17 +17,17 @@ const checkMs = 1000
 export class ListenerTls {
   readonly plan: TlsPlan
   private readonly log: Log
-  private readonly pace: Pace
+  private readonly holds: SocketHolds
   private server: Server | undefined
   private files: TlsFiles
   private stamp: string
   private checkedAt = Number.NEGATIVE_INFINITY
 
   /** Throws if the files are unusable. */
-  constructor(plan: TlsPlan, log: Log, pace: Pace) {
+  constructor(plan: TlsPlan, log: Log, holds: SocketHolds) {
     this.plan = plan
     this.log = log
-    this.pace = pace
+    this.holds = holds
     this.stamp = stampOf(plan)
     this.files = readTlsFiles(plan)
   }
@@ -53,7 +53,7 @@ export class ListenerTls {
       this.logFailure(plainAddress(socket.remoteAddress ?? ''), reason)
       socket.destroy()
     })
-    limitTls(server, this.pace, ({ remoteAddress = '' }) =>
+    limitTls(server, this.holds, ({ remoteAddress = '' }) =>
       this.log.warn('closing connection', {
         peer: plainAddress(remoteAddress),
         reason: 'the client changes its TLS key too often',

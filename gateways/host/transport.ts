@@ -5,8 +5,9 @@ import type { Socket } from 'node:net'
 import type { SocketFacts } from './client-facts.ts'
 import type { AcceptedSocket } from './read-buffer.ts'
 import { adoptSocket, descriptorOf } from './read-buffer.ts'
+import type { Strangers } from './strangers.ts'
+import { onLoggedIn, strangersOf } from './strangers.ts'
 import { tlsFactsOf } from './tls-facts.ts'
-import { loggedInEvent } from './tls-limits.ts'
 
 /** The events of a transport. */
 export interface TransportEvents {
@@ -70,6 +71,8 @@ export class SocketTransport implements Transport {
   private readonly plain: boolean
   /** The socket does not count what `writeAtOnce` has sent. */
   private uncountedBytes = 0
+  /** Until the login, these are told of the reads into the shared buffer, which they cannot see. */
+  private strangers: Strangers | undefined
 
   /** `plain` says that the socket is new and paused, so that its way of reading can be chosen. */
   constructor(socket: Socket, plain: boolean) {
@@ -80,13 +83,17 @@ export class SocketTransport implements Transport {
 
   start(events: TransportEvents): void {
     const take = (chunk: Buffer): void => {
+      this.strangers?.onRead(this.socket, chunk.length)
       events.onData(chunk)
       events.onDataEnd()
     }
+    this.strangers = this.plain ? strangersOf(this.socket) : undefined
+    this.strangers?.release(this.socket)
     const { socket, onRead }: AcceptedSocket = this.plain
       ? adoptSocket(this.socket)
       : { socket: this.socket, onRead: undefined }
     this.socket = socket
+    this.strangers?.watch(socket)
     this.reusesBuffer = onRead !== undefined
     if (onRead === undefined) socket.on('data', take)
     else onRead(take, () => events.nextReadSize())
@@ -153,7 +160,8 @@ export class SocketTransport implements Transport {
   }
 
   onLoggedIn(user: string): void {
-    this.socket.emit(loggedInEvent, user)
+    this.strangers = undefined
+    onLoggedIn(this.socket, user)
   }
 
   describe(): TransportFacts {

@@ -3,8 +3,10 @@
 
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
+import { Server as TlsServer } from 'node:tls'
 import { WebSocketServer } from 'ws'
 import type { Pace } from './admission.ts'
+import { stopAfterNextHead } from './http-pipelining.ts'
 import type { WebPlan } from './listener-plan.ts'
 import type { WebFacts } from './protocol.ts'
 import type { MessageKind } from './websocket.ts'
@@ -30,6 +32,7 @@ export function serveWebSockets(
     skipUTF8Validation: true,
     handleProtocols: (offered) => chooseSubprotocol(offered, plan.subprotocols),
   })
+  server.on(server instanceof TlsServer ? 'secureConnection' : 'connection', limitParser)
   server.on('request', (request: IncomingMessage, response: ServerResponse) => {
     const known = isPath(request, plan)
     response.setHeader('connection', 'close')
@@ -56,6 +59,14 @@ export function serveWebSockets(
     socket.on('error', () => {})
     pace('handshake', () => upgrade(request, socket as Socket, head))
   })
+}
+
+/** A client gets one request without a body, since one read can hold thousands of requests or chunks. */
+function limitParser(socket: Socket): void {
+  stopAfterNextHead(socket)
+  // Once a socket has had a listener, the parser no longer reads past it, and past the limits for strangers.
+  const ignore = (): void => {}
+  socket.on('data', ignore).off('data', ignore)
 }
 
 // STOMP is text. A client without a sub-protocol gets the kind of message that it sends.

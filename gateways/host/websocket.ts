@@ -6,7 +6,7 @@ import type { Socket } from 'node:net'
 import type { WebSocket } from 'ws'
 import type { Pace } from './admission.ts'
 import { StepwiseReads } from './stepwise-reads.ts'
-import { loggedInEvent } from './tls-limits.ts'
+import { onLoggedIn } from './strangers.ts'
 import type { Transport, TransportEvents, TransportFacts } from './transport.ts'
 import { transportFactsOf } from './transport.ts'
 
@@ -153,7 +153,7 @@ export class WebSocketTransport implements Transport {
   }
 
   onLoggedIn(user: string): void {
-    this.socket.emit(loggedInEvent, user)
+    onLoggedIn(this.socket, user)
     this.reads?.onLoggedIn()
   }
 

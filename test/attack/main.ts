@@ -15,10 +15,12 @@ import { forgedLine } from './requests.ts'
 import {
   brokenTls,
   bursts,
+  crowd,
   emptyFrames,
   halfOpenSockets,
   hugeFrames,
   recordsOfUser,
+  requestBursts,
   slowSockets,
   tlsRecords,
 } from './sockets.ts'
@@ -34,6 +36,8 @@ const attacks: Readonly<Record<string, Attack>> = {
   'user-records': recordsOfUser,
   'empty-frames': emptyFrames,
   bursts,
+  crowd,
+  'request-bursts': requestBursts,
   logins: wrongLogins,
   pipelining: pipelinedLogins,
   headers: headerBombs,

@@ -135,51 +135,88 @@ export const brokenTls: Attack = async (target) => {
   return `${count} replayed, truncated or damaged sessions at 400 a second; none had an effect`
 }
 
-/** Opens sockets at leisure, and then has all of them ask for the same costly step at one moment. */
-export const bursts: Attack = async (target) => {
-  const count = 1000
-  const allButLastByte = (request: Buffer) => (socket: Socket) => {
+/** Begins a conversation, and returns the bytes that are to be sent in the burst. */
+type Begin = (socket: Socket) => Buffer | Promise<Buffer>
+
+function allButLastByte(request: Buffer): Begin {
+  return (socket) => {
     socket.write(request.subarray(0, -1))
     return request.subarray(-1)
   }
-  const loginInDrops = async (socket: Socket): Promise<Buffer> => {
-    const login = Buffer.concat(amqp091.login)
-    for (let i = 0; i < PROTOCOL_HEADER.length - 1; i++) {
-      socket.write(login.subarray(i, i + 1))
-      await pause(200)
-    }
-    return login.subarray(PROTOCOL_HEADER.length - 1)
+}
+
+const loginInDrops: Begin = async (socket) => {
+  const login = Buffer.concat(amqp091.login)
+  for (let i = 0; i < PROTOCOL_HEADER.length - 1; i++) {
+    socket.write(login.subarray(i, i + 1))
+    await pause(200)
   }
-  const beforeEmptyFrames = async (socket: Socket): Promise<Buffer> => {
-    socket.write(upgradeRequest())
-    await once(socket, 'data')
-    return tenThousandFrames
-  }
-  const openings: readonly [ListenerName, (socket: Socket) => Buffer | Promise<Buffer>][] = [
-    ['amqp/ssl', allButLastByte(await clientHello())],
-    ['amqp/ssl', (socket) => lastFlight(socket, 'TLSv1.2')],
-    ['http/web-stomp', allButLastByte(Buffer.from(upgradeRequest()))],
-    ['amqp', loginInDrops],
-    ['http/web-mqtt', beforeEmptyFrames],
-  ]
-  for (const [listener, begin] of openings) {
-    const begun = await paced(count, 1000, async () => {
-      const socket = target.dial(listener)
-      return { socket, rest: await begin(socket) }
-    })
-    await pause(500)
-    // The broker closes those that have waited for too long.
-    await Promise.all(
-      begun.map(({ socket, rest }) => {
-        if (socket.readableEnded || socket.destroyed) return undefined
-        return new Promise((done) =>
-          socket.on('data', done).on('end', done).on('close', done).write(rest),
-        )
-      }),
-    )
-    for (const { socket } of begun) socket.destroy()
-  }
+  return login.subarray(PROTOCOL_HEADER.length - 1)
+}
+
+const beforeEmptyFrames: Begin = async (socket) => {
+  socket.write(upgradeRequest())
+  await once(socket, 'data')
+  return tenThousandFrames
+}
+
+/** Opens sockets at leisure, and then has all of them ask for the same costly step at one moment. */
+async function burst(
+  target: Target,
+  count: number,
+  listener: ListenerName,
+  begin: Begin,
+): Promise<void> {
+  const begun = await paced(count, Math.max(1000, count / 4), async () => {
+    const socket = target.dial(listener)
+    return { socket, rest: await begin(socket) }
+  })
+  await pause(500)
+  // The broker closes those that have waited for too long.
+  await Promise.all(
+    begun.map(({ socket, rest }) => {
+      if (socket.readableEnded || socket.destroyed) return undefined
+      return new Promise((done) =>
+        socket.on('data', done).on('end', done).on('close', done).write(rest),
+      )
+    }),
+  )
+  for (const { socket } of begun) socket.destroy()
+}
+
+export const bursts: Attack = async (target) => {
+  const count = 1000
+  await burst(target, count, 'amqp/ssl', allButLastByte(await clientHello()))
+  await burst(target, count, 'amqp/ssl', (socket) => lastFlight(socket, 'TLSv1.2'))
+  await burst(target, count, 'http/web-stomp', allButLastByte(Buffer.from(upgradeRequest())))
+  await burst(target, count, 'amqp', loginInDrops)
+  await burst(target, count, 'http/web-mqtt', beforeEmptyFrames)
   return `${count} at one moment of each: first and last steps of TLS, WebSocket upgrades, logins, and 10,000 empty WebSocket frames`
+}
+
+/** Ten times as many sockets as in `bursts`, none of which logs in. */
+export const crowd: Attack = async (target) => {
+  const count = 10_000
+  const unfinishedLogin = Buffer.concat([hex('10 ffff03'), Buffer.alloc(60_000)])
+  await burst(target, count, 'amqp', allButLastByte(PROTOCOL_HEADER))
+  await burst(target, count, 'http/web-stomp', allButLastByte(Buffer.from(upgradeRequest())))
+  await burst(target, count, 'http/web-mqtt', beforeEmptyFrames)
+  await burst(target, count, 'mqtt', () => unfinishedLogin)
+  return `${count} at one moment of each: AMQP headers, WebSocket upgrades, 10,000 empty frames, and 60 KB of an MQTT login`
+}
+
+/** Each socket sends as many requests, chunks of a body or headers as one read holds. */
+export const requestBursts: Attack = async (target) => {
+  const requests = Buffer.from(httpRequest('GET /api/whoami').repeat(1200))
+  const chunks = Buffer.from(
+    httpRequest('POST /api/login', 'Transfer-Encoding: chunked') + '1\r\na\r\n'.repeat(10_000),
+  )
+  const headers = Buffer.from(upgradeRequest('/ws', ...new Array(5000).fill('a:')))
+  await burst(target, 10_000, 'http', () => requests)
+  await burst(target, 1000, 'http/web-stomp', () => requests)
+  await burst(target, 1000, 'http/web-stomp', () => chunks)
+  await burst(target, 1000, 'http/web-stomp', () => headers)
+  return '1200 HTTP requests on each of 10,000 sockets at one moment; the same, 10,000 chunks and 5000 headers on 1000 for WebSockets'
 }
 
 /** Sends the beginning of a frame with one byte in each TLS record, and then key updates. OpenSSL takes those as they come. */
