@@ -17,6 +17,16 @@ describe.each(mqttProfiles)('MQTT [$title]', ({ settings, shards }) => {
   afterEach(() => clients.tidy())
   afterAll(() => broker.stop())
 
+  test('a client subscribes to thousands of filters with one packet, and unsubscribes', async () => {
+    const base = name('t')
+    const filters = Array.from({ length: 8000 }, (_, i) => `${base}/${i}`)
+    const peer = await clients.connect()
+    expect(await peer.client.subscribeAsync(filters)).toHaveLength(filters.length)
+    await peer.client.unsubscribeAsync(filters.slice(0, -1))
+    for (const topic of filters.slice(-2)) await peer.client.publishAsync(topic, 'x', { qos: 1 })
+    expect(await peer.got(1)).toEqual([`${base}/7999 x 0`])
+  })
+
   test('a paced burst to many subscribers arrives whole, although its publisher has left', async () => {
     const topic = name('t')
     const peers = await Promise.all(Array.from({ length: 64 }, () => clients.connect()))

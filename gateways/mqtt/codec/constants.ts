@@ -83,3 +83,5 @@ export const remainingLengthMax = 268_435_455
 export const packetIdMax = 65535
 /** A packet has room for millions, and converting those would stall all other clients. */
 export const userPropertiesMax = 4096
+/** A SUBSCRIBE or UNSUBSCRIBE is parsed in one piece, while all other clients of the thread wait. */
+export const filtersMax = 65535

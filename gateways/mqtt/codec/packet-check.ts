@@ -3,7 +3,14 @@
 // another packet, and bytes after the end.
 
 import type { Buffer } from 'node:buffer'
-import { PacketType, Reason, userPropertiesMax, Version, varintBytesMax } from './constants.ts'
+import {
+  filtersMax,
+  PacketType,
+  Reason,
+  userPropertiesMax,
+  Version,
+  varintBytesMax,
+} from './constants.ts'
 import { fault, malformed, protocolError } from './fault.ts'
 import { checkText } from './property-scan.ts'
 
@@ -65,7 +72,9 @@ export function checkPacket(
     if (isV5)
       reader.properties(type === PacketType.subscribe ? subscribeProperties : userProperties)
     if (reader.left() === 0) protocolError('no topic filter')
-    while (reader.left() > 0) {
+    for (let count = 0; reader.left() > 0; count++) {
+      if (count === filtersMax)
+        fault(Reason.quotaExceeded, `a packet with more than ${filtersMax} topic filters`)
       reader.text('topic filter')
       if (type === PacketType.subscribe) checkOptions(reader.u8(), isV5)
     }

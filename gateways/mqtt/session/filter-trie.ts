@@ -24,8 +24,10 @@ export class FilterTrie<T> {
     if (open) levels.pop()
     let node = this.root
     for (const level of levels) node = childFor(node, level)
-    if (open) node.below = [...node.below, holder]
-    else node.here = [...node.here, holder]
+    const end = open ? 'below' : 'here'
+    // Most filters have one holder, and an array that grows has room for 16 more.
+    if (node[end].length === 0) node[end] = [holder]
+    else node[end].push(holder)
   }
 
   /** Takes back one `add`. */
@@ -94,8 +96,9 @@ function removeBelow<T>(
 ): void {
   const level = levels[at]
   if (level === undefined) {
-    if (open) node.below = without(node.below, holder)
-    else node.here = without(node.here, holder)
+    const holders = open ? node.below : node.here
+    const place = holders.indexOf(holder)
+    if (place >= 0) holders.splice(place, 1)
     return
   }
   const child = level === '+' ? node.plus : node.children.get(level)
@@ -104,11 +107,6 @@ function removeBelow<T>(
   if (!isBare(child)) return
   if (level === '+') node.plus = undefined
   else node.children.delete(level)
-}
-
-function without<T>(holders: readonly T[], holder: T): T[] {
-  const at = holders.indexOf(holder)
-  return at < 0 ? [...holders] : [...holders.slice(0, at), ...holders.slice(at + 1)]
 }
 
 function isBare(node: Node<unknown>): boolean {

@@ -13,6 +13,7 @@ import { FilterTrie } from './filter-trie.ts'
 import type { MessageView } from './message-view.ts'
 import type { PublishForm } from './publish-writer.ts'
 import { packetSize, writePublish } from './publish-writer.ts'
+import { inBatches } from './sequence.ts'
 import type { Subscription, Wish } from './subscription.ts'
 import { wishOf } from './subscription.ts'
 
@@ -142,8 +143,13 @@ export class Qos0Delivery implements DeliveryEvents {
     this.unbind(subscriber.subscription.filter)
   }
 
+  /** The client has left. It may have thousands of subscriptions, so some may be removed only later. */
   removeAll(client: Client): void {
-    for (const name of [...(this.subscribers.get(client)?.keys() ?? [])]) this.remove(client, name)
+    const remove = (names: readonly string[], next: () => void): void => {
+      for (const name of names) this.remove(client, name)
+      next()
+    }
+    inBatches(client, [...(this.subscribers.get(client)?.keys() ?? [])], remove, () => undefined)
   }
 
   /**

@@ -22,6 +22,7 @@ import type { Outbound } from './outbound.ts'
 import type { Qos0Delivery } from './qos0-delivery.ts'
 import { bindQueue, declareQueue, deleteQueue } from './queue-requests.ts'
 import type { RetainedFeed } from './retained-feed.ts'
+import { inBatches, inSequence } from './sequence.ts'
 import type { SessionRows } from './session-rows.ts'
 import type { Subscription } from './subscription.ts'
 
@@ -39,6 +40,15 @@ interface Added {
   readonly isNew: boolean
 }
 
+/** What the client asks for: a subscription, or the reason to refuse it. */
+type Requested = Subscription | number
+
+/** What the filters of a SUBSCRIBE have led to so far. */
+interface Results {
+  readonly reasons: number[]
+  readonly added: Added[]
+}
+
 const noFilters: readonly string[] = []
 
 export class Subscribing {
@@ -52,6 +62,7 @@ export class Subscribing {
   private hasQueue: boolean
   /** Filters of the current SUBSCRIBE that the gateway thread has subscribed to in advance. */
   private prepared: readonly string[]
+  private isClosed = false
 
   constructor(
     client: Client,
@@ -75,7 +86,7 @@ export class Subscribing {
   subscribe(packet: SubscribePacket, bridge: boolean): void {
     const { client } = this
     const id = packet.properties?.subscriptionIdentifier ?? 0
-    const asked = packet.subscriptions.map(({ topic, qos, nl, rap, rh }) =>
+    const read = ({ topic, qos, nl, rap, rh }: SubscribePacket['subscriptions'][number]) =>
       readRequested(
         topic,
         qos,
@@ -83,10 +94,10 @@ export class Subscribing {
         rap === true || bridge,
         rh ?? 0,
         id,
-      ),
-    )
-    const answered = client.bus.awaiting((reasons: readonly number[], added: readonly Added[]) => {
-      this.unprepare()
+      )
+    const results: Results = { reasons: [], added: [] }
+    const answered = client.bus.awaiting(() => {
+      const { reasons, added } = results
       if (!client.live) return
       const { disconnectOnUnauthorized } = client.settings
       if (disconnectOnUnauthorized && reasons.includes(Reason.notAuthorized)) {
@@ -97,10 +108,12 @@ export class Subscribing {
       client.send({ cmd: 'suback', messageId: packet.messageId ?? 0, granted: [...codes] })
       for (const { subscription, isNew } of added) this.retained.add(subscription, isNew)
     })
-    // The gateway subscribes at once, while the shards are asked for permission. So the client also
-    // gets the messages that are published meanwhile.
-    this.prepare(asked)
-    this.checkAll(asked, (granted) => this.addAll(asked, granted, answered))
+    inBatches(
+      client,
+      packet.subscriptions,
+      (batch, next) => this.addBatch(batch.map(read), results, next),
+      answered,
+    )
   }
 
   /** Handles an UNSUBSCRIBE. No further packet is read before its UNSUBACK. */
@@ -112,15 +125,15 @@ export class Subscribing {
       const granted = client.isV5 ? reasons : []
       client.send({ cmd: 'unsuback', messageId: packet.messageId ?? 0, granted })
     })
-    const goOn = (): void => {
-      const name = packet.unsubscriptions[reasons.length]
-      if (name === undefined) return answered()
+    const remove = (name: string, next: () => void): void =>
       this.remove(name, (reason) => {
         reasons.push(reason)
-        goOn()
+        next()
       })
+    const removeBatch = (names: readonly string[], next: () => void): void => {
+      if (!this.isClosed) inSequence(names, remove, next)
     }
-    goOn()
+    inBatches(client, packet.unsubscriptions, removeBatch, answered)
   }
 
   /**
@@ -128,19 +141,16 @@ export class Subscribing {
    */
   resume(subscriptions: readonly Subscription[], queue: boolean, done: () => void): void {
     const { client } = this
-    let left = subscriptions.length + 1
-    const one = (): void => {
-      left--
-      if (left === 0) done()
-    }
-    for (const each of subscriptions) {
-      client.subscriptions.add(each)
-      if (each.shared === undefined && each.qos === 0) {
-        this.qos0.add(client, each, one)
-      } else one()
-    }
     this.hasQueue = queue
-    one()
+    for (const each of subscriptions) client.subscriptions.add(each)
+    const restore = (batch: readonly Subscription[], next: () => void): void => {
+      // Nothing would remove what is added after the connection's end.
+      if (this.isClosed) return
+      let left = batch.length
+      for (const each of batch) this.qos0.add(client, each, () => --left === 0 && next())
+    }
+    const direct = subscriptions.filter(({ qos, shared }) => shared === undefined && qos === 0)
+    inBatches(client, direct, restore, done)
   }
 
   /** Begins to consume the queues of the session, after its CONNACK. */
@@ -158,6 +168,7 @@ export class Subscribing {
 
   /** The connection ends. Removes its subscriptions from the gateway thread. */
   close(): void {
+    this.isClosed = true
     this.unprepare()
     this.qos0.removeAll(this.client)
   }
@@ -165,20 +176,32 @@ export class Subscribing {
   /** The session ends. Deletes the queues of its shared subscriptions that have no other member. */
   leaveAllShared(done: () => void): void {
     const subscriptions = [...this.client.subscriptions.byName.values()]
-    const goOn = (): void => {
-      const each = subscriptions.pop()
-      if (each === undefined) done()
-      else if (each.shared === undefined) goOn()
-      else this.leaveShared(sharedQueue(each.shared), goOn)
-    }
-    goOn()
+    const queues = subscriptions.flatMap(({ shared }) => (shared ? sharedQueue(shared) : []))
+    inSequence(queues, (queue, next) => this.leaveShared(queue, next), done)
+  }
+
+  private addBatch(asked: readonly Requested[], results: Results, done: () => void): void {
+    if (this.isClosed) return
+    // The gateway subscribes at once, while the shards are asked for permission. So the client also
+    // gets the messages that are published meanwhile.
+    this.prepare(asked)
+    this.checkAll(asked, (checked) =>
+      inSequence(
+        checked,
+        (each, next) => this.addChecked(each, results, next),
+        () => {
+          this.unprepare()
+          done()
+        },
+      ),
+    )
   }
 
   /**
    * Subscribes the gateway thread to the QoS 0 filters that the client asks for, before it has
    * them.
    */
-  private prepare(asked: readonly (Subscription | number)[]): void {
+  private prepare(asked: readonly Requested[]): void {
     this.prepared = asked.flatMap((each) => {
       if (typeof each === 'number' || !isDirect(each)) return []
       return each.filter
@@ -200,12 +223,12 @@ export class Subscribing {
   }
 
   /**
-   * Finds for each subscription its QoS, or the reason to refuse it. For subscriptions with a
+   * Replaces each subscription that is not permitted by the reason. For subscriptions with a
    * queue, permissions are checked when the queue is declared and bound.
    */
   private checkAll(
-    asked: readonly (Subscription | number)[],
-    done: (granted: readonly number[]) => void,
+    asked: readonly Requested[],
+    done: (checked: readonly Requested[]) => void,
   ): void {
     const { client } = this
     const questions: AccessQuestion[] = []
@@ -217,10 +240,7 @@ export class Subscribing {
       }
     }
     from.push(questions.length)
-    if (questions.length === 0) {
-      done(asked.map((each) => (typeof each === 'number' ? each : each.qos)))
-      return
-    }
+    if (questions.length === 0) return done(asked)
     const op = { op: 'checkAccess', connection: client.bus.slot, questions } as const
     client.bus.requestMeanwhile(registryShard, op, (reply) => {
       const refused = reply.error === undefined ? reply.refused : []
@@ -228,35 +248,24 @@ export class Subscribing {
         asked.map((each, i) => {
           if (typeof each === 'number') return each
           const first = refused.slice(from[i], from[i + 1]).find((error) => error !== null)
-          return first === undefined || first === null ? each.qos : codeOf(first)
+          return first === undefined || first === null ? each : codeOf(first)
         }),
       )
     })
   }
 
-  private addAll(
-    asked: readonly (Subscription | number)[],
-    granted: readonly number[],
-    done: (reasons: readonly number[], added: readonly Added[]) => void,
-  ): void {
-    const reasons: number[] = []
-    const added: Added[] = []
-    const goOn = (i: number): void => {
-      const each = asked[i]
-      if (each === undefined) return done(reasons, added)
-      const grant = granted[i] as number
-      if (typeof each === 'number' || grant >= Reason.unspecified) {
-        reasons.push(grant)
-        return goOn(i + 1)
-      }
-      const isNew = !this.client.subscriptions.byName.has(each.name)
-      this.add(each, (reason) => {
-        if (reason < Reason.unspecified) added.push({ subscription: each, isNew })
-        reasons.push(reason)
-        goOn(i + 1)
-      })
+  private addChecked(checked: Requested, { added, reasons }: Results, done: () => void): void {
+    if (typeof checked === 'number') {
+      reasons.push(checked)
+      return done()
     }
-    goOn(0)
+    if (this.isClosed) return
+    const isNew = !this.client.subscriptions.byName.has(checked.name)
+    this.add(checked, (reason) => {
+      if (reason < Reason.unspecified) added.push({ subscription: checked, isNew })
+      reasons.push(reason)
+      done()
+    })
   }
 
   /**
@@ -383,7 +392,6 @@ export class Subscribing {
   }
 }
 
-/** Reads what the client asks for. The result is a subscription, or the reason to refuse it. */
 function readRequested(
   name: string,
   qos: number,
@@ -391,7 +399,7 @@ function readRequested(
   retainAsPublished: boolean,
   retainHandling: number,
   id: number,
-): Subscription | number {
+): Requested {
   const shared = sharedParts(name)
   if (shared === 'malformed') return Reason.topicFilterInvalid
   const filter = shared?.filter ?? name

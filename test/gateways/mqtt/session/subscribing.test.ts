@@ -1,6 +1,9 @@
-// The first subscription of a durable session, which has to wait for the disk before its SUBACK.
+// Subscriptions that have to wait before their SUBACK: for the disk, or because they are thousands.
 
+import type { Packet } from 'mqtt-packet'
 import { expect, test } from 'vitest'
+import { filtersMax } from '../../../../gateways/mqtt/codec/constants.ts'
+import { filtersPerBatch } from '../../../../gateways/mqtt/session/sequence.ts'
 import { MqttRig } from './session-rig.ts'
 
 test('a message that is queued while the session is being saved reaches the client', () => {
@@ -18,4 +21,59 @@ test('a message that is queued while the session is being saved reaches the clie
   expect(rig.told).toHaveLength(1)
   rig.answer('keyValueWrite', {})
   expect(rig.told[1]).toMatchObject({ cmd: 'suback', granted: [1] })
+})
+
+const filters = (count: number, end = '#'): string[] =>
+  Array.from({ length: count }, (_, i) => `${i}/${end}`)
+const subscribeTo = (rig: MqttRig, topics: string[]): void =>
+  rig.send({
+    cmd: 'subscribe',
+    messageId: 1,
+    subscriptions: topics.map((topic) => ({ topic, qos: 0 })),
+  })
+const countOf = (rig: MqttRig, name: string): number =>
+  rig.asked.filter(({ op }) => op === name).length
+
+test('the shards get the filters of a SUBSCRIBE in batches, and the client gets their answers in order', () => {
+  const rig = new MqttRig().login()
+  const permit = rig.answers.get('checkAccess') ?? expect.unreachable()
+  rig.answers.set('checkAccess', () => undefined)
+  subscribeTo(rig, [...filters(3 * filtersPerBatch), '#/invalid', 'last'])
+  expect(countOf(rig, 'bindSubscription')).toBe(filtersPerBatch)
+  rig.answers.set('checkAccess', permit)
+  rig.answer('checkAccess', { refused: [] })
+  const granted = [...new Array(3 * filtersPerBatch).fill(0), 0x8f, 0]
+  expect(rig.told).toMatchObject([{ cmd: 'suback', granted }])
+})
+
+test.each([
+  { cmd: 'disconnect' },
+  { cmd: 'unsubscribe', messageId: 2, unsubscriptions: filters(3 * filtersPerBatch) },
+] satisfies Packet[])(
+  'filters are removed in batches, with other work in between: $cmd',
+  (packet) => {
+    const rig = new MqttRig().login()
+    subscribeTo(rig, filters(3 * filtersPerBatch))
+    const steps: (() => void)[] = []
+    rig.port.afterWrites = (step) => void steps.push(step)
+    rig.send(packet)
+    for (let batches = 1; batches <= 3; batches++) {
+      expect(countOf(rig, 'unbindSubscription')).toBe(batches * filtersPerBatch)
+      steps.shift()?.()
+      rig.settle()
+    }
+    expect(steps).toEqual([])
+  },
+)
+
+test('thousands of filters that need no shard are answered, up to a limit', () => {
+  const rig = new MqttRig().login()
+  subscribeTo(rig, filters(20_000, '#/invalid'))
+  rig.send({ cmd: 'unsubscribe', messageId: 2, unsubscriptions: filters(20_000) })
+  subscribeTo(rig, new Array(filtersMax + 1).fill('a'))
+  expect(rig.told).toMatchObject([
+    { cmd: 'suback', granted: { length: 20_000 } },
+    { cmd: 'unsuback', granted: { length: 20_000 } },
+    { cmd: 'disconnect', reasonCode: 0x97 },
+  ])
 })
