@@ -4,7 +4,7 @@
 // work. So a turn has a budget for such messages. Those that exceed it are taken out of the ring into a
 // backlog of their connection, and so is all that the connection publishes or asks for after them, which
 // keeps its order. Backlogs take turns. The gateway stops reading from a connection whose backlog is long.
-// Large transactions and mass requeues use the same backlogs and the same budget.
+// Large transactions, mass requeues and routes that are costly to find use the same backlogs and the same budget.
 
 import type { ControlOp } from '../../shared/bus/control.ts'
 import type { GatewayEnd, ShardConnection } from '../state/connections.ts'
@@ -14,6 +14,8 @@ import type { Pace } from './split-publish.ts'
 
 /** A message to so many queues or more counts against the budget. */
 export const wideRouteMin = 32
+/** So many steps of a search for a route cost as much as one copy. */
+export const stepsPerCopy = 8
 /** The budget of a turn, in messages times queues: about a millisecond of work. */
 export const copiesPerTurn: number = 8 * 1024
 /** Larger turns put more messages into each write to a socket. They are for times without other clients. */
@@ -78,6 +80,13 @@ export class FanOutScheduler {
   charge(copies: number): void {
     this.budget -= copies
     this.discount()
+  }
+
+  /** To find a route has cost as much as so many copies. If the budget is used up, further messages wait. */
+  chargeSearch(connection: ShardConnection, copies: number): void {
+    this.budget -= copies
+    if (this.admits() || connection.backlog !== undefined) this.discount()
+    else this.defer(connection, () => true)
   }
 
   /**

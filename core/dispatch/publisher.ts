@@ -42,7 +42,7 @@ import type { DeduplicatedMessages } from './deduplicated-messages.ts'
 import { addQueue, durableHere, partsOf, queuesPerPart } from './destinations.ts'
 import type { Dispatcher } from './dispatch.ts'
 import type { FanOutScheduler } from './fan-out-scheduler.ts'
-import { copiesPerTurn, wideRouteMin } from './fan-out-scheduler.ts'
+import { copiesPerTurn, stepsPerCopy, wideRouteMin } from './fan-out-scheduler.ts'
 import { allowsSteps, steppedRouteMin, stepsOf } from './fan-out-steps.ts'
 import type { GatewaySubscriptions } from './gateway-subscriptions.ts'
 import { DecodedFacts } from './message-facts.ts'
@@ -83,6 +83,8 @@ export class Publisher {
   private readonly questions: BackendQuestions
   /** Set while an external user's transaction commits: its messages were permitted when they came. */
   private isPermitted = false
+  /** What it has cost to find the route of the last message, in copies. It is read only by commits. */
+  private searchCopies = 0
   /** The message of a channel that only some of its queues have yet. */
   private readonly splits: WeakMap<ShardChannel, SplitPublish>
   /**
@@ -194,6 +196,7 @@ export class Publisher {
     this.isPermitted = channel.connection.rights !== undefined
     for (const { row, flags } of channel.held) {
       messages.writeEntry(row, this.heldWords, 0)
+      this.searchCopies = 0
       const route = this.resolve(channel, this.heldWords, 0)
       if (route.refusal === undefined) {
         const asked = flags | EntryFlag.confirm
@@ -203,7 +206,7 @@ export class Publisher {
       }
       messages.release(row)
       done++
-      copies += commitCopies + route.fanOut
+      copies += commitCopies + route.fanOut + this.searchCopies
       if (copies >= copiesPerTurn) break
     }
     this.isPermitted = false
@@ -470,6 +473,9 @@ export class Publisher {
       this.facts.look(bytes, extraAt + extraSize, words[e + 4] as number)
       const { router } = this.context
       router.route(vhost, bytes, at, extraAt, extraSize, this.facts, this.route)
+      const searchCopies = Math.floor(this.route.steps / stepsPerCopy)
+      this.searchCopies = searchCopies
+      if (searchCopies >= wideRouteMin) this.fanOuts.chargeSearch(channel.connection, searchCopies)
       const isOpen = this.route.deduplicatedBy.length > 0
       if (isOpen) router.routeNow(vhost, bytes, at, extraAt, extraSize, this.facts, this.fullRoute)
       const { queues, cacheable } = isOpen ? this.fullRoute : this.route

@@ -12,7 +12,10 @@ import type {
 } from '../../shared/topology/records.ts'
 import type { BindingDraft, ExchangeType } from './exchange-type.ts'
 import { acceptAll } from './exchange-type.ts'
+import { TargetSet } from './target-set.ts'
 
+/** To decode a header takes about so many steps (see RouteInput). */
+const stepsPerHeader = 16
 const MATCH_KEY = 'x-match'
 const MATCH_MODES: readonly string[] = ['all', 'any', 'all-with-x', 'any-with-x']
 
@@ -43,57 +46,120 @@ interface Pattern {
   readonly target: RouteTarget
   /** Whether all fields have to match. Otherwise one is enough. */
   readonly all: boolean
-  readonly keys: readonly string[]
-  /** The value that each key must have; undefined: any. */
-  readonly values: readonly (FieldValue | undefined)[]
+  readonly fields: readonly Field[]
+  /** The number of the last match that has compared it. */
+  seen: number
 }
 
+interface Field {
+  readonly key: string
+  /** Undefined matches any value. */
+  readonly wanted: FieldValue | undefined
+  readonly token: Token
+}
+
+/** Equal values have the same token, but not only those. Undefined stands for any value. */
+type Token = string | number | boolean | undefined
+
+/**
+ * A message is compared only with the patterns that are listed under one of its headers. A pattern with `any` is
+ * listed under each of its fields. For one with `all`, a single field is enough.
+ */
 class HeadersTable implements BindingTable {
   readonly cacheable = false
   readonly matchesEveryKey = false
   readonly #patterns: Map<BindingRecord, Pattern> = new Map()
+  readonly #lists: Map<string, Map<Token, Set<Pattern>>> = new Map()
+  /** The targets of bindings with `all` and no fields. */
+  readonly #always = new TargetSet()
   readonly #headers: Map<string, FieldValue> = new Map()
+  #stamp = 0
 
   add(binding: BindingRecord): void {
-    this.#patterns.set(binding, patternOf(binding))
+    const pattern = patternOf(binding)
+    this.#patterns.set(binding, pattern)
+    if (pattern.all && pattern.fields.length === 0) this.#always.add(pattern.target)
+    for (const { key, token } of pattern.all ? this.#rarestOf(pattern) : pattern.fields) {
+      const byToken = this.#lists.get(key) ?? new Map<Token, Set<Pattern>>()
+      this.#lists.set(key, byToken.set(token, (byToken.get(token) ?? new Set()).add(pattern)))
+    }
   }
 
   remove(binding: BindingRecord): void {
+    const pattern = this.#patterns.get(binding)
+    if (pattern === undefined) return
     this.#patterns.delete(binding)
+    if (pattern.all && pattern.fields.length === 0) this.#always.remove(pattern.target)
+    for (const { key, token } of pattern.fields) {
+      const byToken = this.#lists.get(key)
+      const list = byToken?.get(token)
+      list?.delete(pattern)
+      if (list?.size === 0) byToken?.delete(token)
+      if (byToken?.size === 0) this.#lists.delete(key)
+    }
   }
 
   match(input: RouteInput, out: TargetSink): void {
-    const headers = this.#headers
+    this.#always.collect(out)
     const table = input.facts.headers()
-    if (table !== undefined) fill(headers, table)
-    for (const pattern of this.#patterns.values()) {
-      if (matches(pattern, headers)) out.push(pattern.target)
+    if (table === undefined) return
+    const headers = this.#headers
+    fill(headers, table)
+    input.steps += stepsPerHeader * table.length
+    this.#stamp = (this.#stamp + 1) | 0
+    for (const [key, value] of table) {
+      const byToken = this.#lists.get(key)
+      if (byToken === undefined) continue
+      this.#compare(byToken.get(undefined), input, out)
+      this.#compare(byToken.get(tokenOf(value)), input, out)
     }
     headers.clear()
   }
+
+  #compare(list: ReadonlySet<Pattern> | undefined, input: RouteInput, out: TargetSink): void {
+    if (list === undefined) return
+    for (const pattern of list) {
+      input.steps++
+      if (pattern.seen === this.#stamp) continue
+      pattern.seen = this.#stamp
+      input.steps += pattern.fields.length
+      if (matches(pattern, this.#headers)) out.push(pattern.target)
+    }
+  }
+
+  /** The field under which the fewest patterns are listed so far, if there is any. */
+  #rarestOf({ fields }: Pattern): readonly Field[] {
+    const sizeOf = ({ key, token }: Field): number => this.#lists.get(key)?.get(token)?.size ?? 0
+    return fields.toSorted((a, b) => sizeOf(a) - sizeOf(b)).slice(0, 1)
+  }
+}
+
+function tokenOf(field: FieldValue): Token {
+  const { value } = field
+  if (typeof value === 'bigint') return Number(value)
+  if (value instanceof Uint8Array) return Buffer.from(value).toString()
+  return typeof value === 'object' || value === undefined ? field.type : value
 }
 
 function patternOf(binding: BindingRecord): Pattern {
   const mode = String(fieldOf(binding.arguments, MATCH_KEY)?.value ?? 'all')
   const withX = mode.endsWith('-with-x')
-  const keys: string[] = []
-  const values: (FieldValue | undefined)[] = []
+  const fields: Field[] = []
   for (const [key, value] of binding.arguments) {
     if (key === MATCH_KEY || (!withX && key.startsWith('x-'))) continue
-    keys.push(key)
-    values.push(value.type === 'V' ? undefined : value)
+    const wanted = value.type === 'V' ? undefined : value
+    fields.push({ key, wanted, token: wanted && tokenOf(wanted) })
   }
-  return { target: binding.destination, all: mode.startsWith('all'), keys, values }
+  return { target: binding.destination, all: mode.startsWith('all'), fields, seen: 0 }
 }
 
 function matches(pattern: Pattern, headers: ReadonlyMap<string, FieldValue>): boolean {
-  for (let i = 0; i < pattern.keys.length; i++) {
-    const header = headers.get(pattern.keys[i] as string)
-    const wanted = pattern.values[i]
+  for (const { key, wanted } of pattern.fields) {
+    const header = headers.get(key)
     const hit = header !== undefined && (wanted === undefined || sameFieldValue(wanted, header))
     if (hit !== pattern.all) return hit
   }
-  // No key has decided it. So all have matched, or none has; a binding without keys matches only with `all`.
+  // No field has decided it. So all have matched, or none has.
   return pattern.all
 }
 

@@ -155,11 +155,11 @@ class TopicTable implements BindingTable {
 
   match(input: RouteInput, out: TargetSink): void {
     const { bytes, keyStart, keyEnd, topicStart, topicEnd } = input
-    this.#trie.match(bytes, keyStart, keyEnd, out)
+    input.steps += this.#trie.match(bytes, keyStart, keyEnd, out)
     if (this.#filters === undefined) return
     // A message that was not published by MQTT has no topic. There the words of the routing key are the
     // levels of the topic.
-    if (topicEnd === 0) this.#filters.match(bytes, keyStart, keyEnd, out, DOT)
-    else this.#filters.match(bytes, topicStart, topicEnd, out, SLASH)
+    if (topicEnd === 0) input.steps += this.#filters.match(bytes, keyStart, keyEnd, out, DOT)
+    else input.steps += this.#filters.match(bytes, topicStart, topicEnd, out, SLASH)
   }
 }

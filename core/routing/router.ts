@@ -12,6 +12,9 @@ import type {
 } from '../../shared/topology/records.ts'
 import { TargetList } from './target-list.ts'
 
+/** A message may pass thousands of exchanges that are bound to each other. */
+const stepsPerExchange = 4
+
 /** Where a message goes. The router fills the same object again for the next message. */
 export interface Route {
   /** The exchange that the message was published to; undefined: it does not exist. */
@@ -26,10 +29,19 @@ export interface Route {
   readonly deduplicatedBy: ExchangeRecord[]
   /** Until the topology changes, all messages with the same exchange and keys have this route. */
   cacheable: boolean
+  /** What it has cost to find the route (see RouteInput). */
+  steps: number
 }
 
 export function newRoute(): Route {
-  return { exchange: undefined, queues: [], delayedBy: [], deduplicatedBy: [], cacheable: true }
+  return {
+    exchange: undefined,
+    queues: [],
+    delayedBy: [],
+    deduplicatedBy: [],
+    cacheable: true,
+    steps: 0,
+  }
 }
 
 /** A message about which deduplicating exchanges were asked whether it is a duplicate. */
@@ -64,6 +76,7 @@ export class Router {
     topicEnd: number
     facts: MessageFacts
     random: () => number
+    steps: number
   }
   readonly #targets = new TargetList()
   #queueCount = 0
@@ -89,6 +102,7 @@ export class Router {
       topicEnd: 0,
       facts: noFacts,
       random,
+      steps: 0,
     }
   }
 
@@ -220,9 +234,11 @@ export class Router {
     into.exchange = exchange
     into.cacheable = true
     this.#queueCount = 0
+    this.#input.steps = 0
     if (into.delayedBy.length > 0) into.delayedBy.length = 0
     if (into.deduplicatedBy.length > 0) into.deduplicatedBy.length = 0
     if (exchange !== undefined) this.#traverse(exchange, bytes, keyStart, keyEnd, facts, into)
+    into.steps = this.#input.steps
     // The array is cut only now. If it were emptied first, it would have to grow again for each message.
     if (into.queues.length !== this.#queueCount) into.queues.length = this.#queueCount
   }
@@ -258,6 +274,7 @@ export class Router {
     const targets = this.#targets
     const table = exchange.table
     targets.clear()
+    input.steps += stepsPerExchange
     input.keyStart = keyStart
     input.keyEnd = keyEnd
     table.match(input, targets)

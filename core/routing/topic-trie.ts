@@ -57,6 +57,7 @@ export class TopicTrie<T = RouteTarget> {
   // The state of the current match: its routing key, its number, and where the targets go.
   readonly #key = new TopicKey()
   #stamp = 0
+  #steps = 0
   #out: TargetSink<T> | undefined = undefined
 
   constructor(syntax: TopicSyntax = amqpTopics) {
@@ -95,7 +96,7 @@ export class TopicTrie<T = RouteTarget> {
 
   /**
    * Appends the targets of all binding keys that match the routing key `bytes[start, end)`. The byte
-   * `separator` is between its words.
+   * `separator` is between its words. Returns how many steps the search has taken.
    */
   // HOT: no allocation but the growth of `out` (bench/micro/topic-trie.ts).
   match(
@@ -104,12 +105,14 @@ export class TopicTrie<T = RouteTarget> {
     end: number,
     out: TargetSink<T>,
     separator: number = DOT,
-  ): void {
+  ): number {
+    this.#steps = 0
     this.#key.read(bytes, start, end, separator, this.#edges)
     this.#stamp = (this.#stamp + 1) | 0
     this.#out = out
     if (this.#syntax.hidesDollar && end > start && bytes[start] === DOLLAR) this.#walkPlain()
     else this.#walk(ROOT, 0)
+    return this.#steps
   }
 
   /** Matches the first word without wildcards. */
@@ -119,6 +122,7 @@ export class TopicTrie<T = RouteTarget> {
   }
 
   #walk(node: number, at: number): void {
+    this.#steps++
     const hash = this.#rows[node * ROW + HASH_CHILD] as number
     if (hash !== NO_CHILD) this.#walkHash(hash, at)
     if (at === this.#key.length) {

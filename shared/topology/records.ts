@@ -140,6 +140,8 @@ export interface RouteInput {
   readonly facts: MessageFacts
   /** Returns the next random number, from 0 to 2^32 - 1. */
   readonly random: () => number
+  /** Tables add what their search has cost, unless that is constant. A step is about one look-up in a map. */
+  steps: number
 }
 
 /** Takes the targets that a binding table finds. */

@@ -45,7 +45,7 @@ function afterBurst(shards: number, width = wideRoute) {
     node.settle()
     return bodies
   }
-  return { node, gateway, wide, other, pauses, turn, bodiesOf }
+  return { node, gateway, first, wide, other, pauses, turn, bodiesOf }
 }
 
 const perTurn = Math.ceil(copiesPerTurn / wideRoute)
@@ -65,6 +65,21 @@ test('a turn makes no more copies for a few queues than a ring of deliveries hol
   expect(wide.confirmed).toBe(copiesPerDrain / 16)
   node.settle()
   expect(wide.confirmed).toBe(burst)
+})
+
+test('routes that are costly to find count against the budget', () => {
+  const { node, wide, other, turn, first } = afterBurst(1, 0)
+  node.settle()
+  const named = { connection: first.slot, queue: 'other', exchange: 'amq.topic', arguments: [] }
+  first.request(0, { op: 'queueBind', ...named, routingKey: `#.${'a.'.repeat(50)}b` })
+  node.settle()
+  for (let i = 0; i < burst; i++) wide.publish('amq.topic', `${'a.'.repeat(100)}${i}`, Buffer.of())
+  other.publish('', 'other', Buffer.from('x'))
+  turn()
+  expect(other.confirmed).toBe(1)
+  expect(wide.confirmed).toBeLessThan(1.1 * burst)
+  node.settle()
+  expect(wide.confirmed).toBe(2 * burst)
 })
 
 test('turns are larger when no other client has been at work for a while', () => {
