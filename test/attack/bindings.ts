@@ -1,0 +1,66 @@
+// Attacks of a user with an account: tens of thousands of bindings and subscriptions.
+
+import assert from 'node:assert'
+import { once } from 'node:events'
+import { generate } from 'mqtt-packet'
+import { password, user } from '../fuzz/input.ts'
+import { amqp091 } from '../fuzz/seeds/amqp091.ts'
+import type { FieldTable } from '../support/amqp-wire.ts'
+import { encodeMethod, encodePublish } from '../support/amqp-wire.ts'
+import { pause } from '../support/wait.ts'
+import type { Attack, ListenerName, Target } from './target.ts'
+
+const times = <T>(count: number, make: (i: number) => T): T[] =>
+  Array.from({ length: count }, (_, i) => make(i))
+
+/** Sends the frames, and waits until the answers have `last` in them. The socket stays open. */
+async function converse(target: Target, listener: ListenerName, frames: Buffer[], last: string) {
+  const socket = target.dial(listener).setEncoding('latin1')
+  let tail = ''
+  const answered = new Promise<void>((resolve) => {
+    socket.on('data', (text) => {
+      if ((tail + text).includes(last)) resolve()
+      tail = (tail + text).slice(-200)
+    })
+  })
+  socket.write(Buffer.concat(frames))
+  await Promise.race([answered, once(socket, 'end').then(() => assert.fail(tail))])
+  return socket
+}
+
+export const costlyRoutes: Attack = async (target) => {
+  const bind = (exchange: string, routingKey: string, args: FieldTable = {}): Buffer =>
+    encodeMethod(1, 'queue.bind', { queue: 'q', exchange, routingKey, arguments: args })
+  const wildcards = (i: number): string =>
+    [...i.toString(2).padStart(12, '0')].map((bit) => (bit === '0' ? '*' : 'a')).join('.')
+  const publish = (exchange: string, i: number): Buffer =>
+    encodePublish(1, { exchange, routingKey: `${'a.'.repeat(100)}${i}` }, Buffer.of(), {
+      headers: { h: i },
+    })
+  const frames = [
+    ...amqp091.login,
+    encodeMethod(1, 'queue.declare', { queue: 'q' }),
+    ...times(4096, (i) => bind('amq.topic', `#.${wildcards(i)}.b`)),
+    ...times(20_000, (i) => bind('amq.headers', '', { 'x-match': 'any', [`h${i}`]: null })),
+    ...times(300, (i) => publish('amq.topic', i)),
+    ...times(5000, (i) => publish('amq.headers', i)),
+    encodeMethod(1, 'queue.declare', { queue: 'the last one' }),
+  ]
+  await converse(target, 'amqp', frames, 'the last one')
+  return '300 keys of 100 words against 4096 bindings with 13 wildcards; 5000 messages against 20,000 bindings of headers'
+}
+
+export const manyFilters: Attack = async (target) => {
+  const filters = times(50_000, (i) => `a/${i}/#`)
+  const subscriptions = filters.map((topic) => ({ topic, qos: 0 as const }))
+  const subscribe = generate({ cmd: 'subscribe', messageId: 1, subscriptions })
+  const unsubscribe = generate({ cmd: 'unsubscribe', messageId: 1, unsubscriptions: filters })
+  const ping = generate({ cmd: 'pingreq' })
+  const who = { clientId: 'c', username: user, password: Buffer.from(password) }
+  const frames = [generate({ cmd: 'connect', ...who }), subscribe, unsubscribe, subscribe, ping]
+  const socket = await converse(target, 'mqtt', frames, '\xd0\0')
+  socket.destroy()
+  // The broker removes the subscriptions meanwhile.
+  await pause(2000)
+  return 'packets with 50,000 MQTT filters: subscribe, unsubscribe, subscribe and leave'
+}
