@@ -49,7 +49,11 @@ async function listen({ isWeb = false, stepwise = true } = {}) {
   }
   const log = createLog((_, __, fields) => seen.lines.push(fields?.['reason']))
   const [listener] = (await openListeners(plan, log, serve, pace)) as [Listener]
-  onTestFinished(() => listener.close())
+  onTestFinished(() => {
+    // The limit on heavy strangers is one for the whole thread, which goes on with other test files.
+    for (const transport of seen.transports) transport.destroy()
+    return listener.close()
+  })
   const until = (isDone: () => boolean): Promise<unknown> =>
     eventually('the listener has got so far', () => {
       for (const step of steps.splice(0)) step()
