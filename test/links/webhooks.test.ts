@@ -37,7 +37,9 @@ interface Receiver {
 async function startReceiver(server: Server = createServer()): Promise<Receiver> {
   const requests: Received[] = []
   server.on('request', async (request, response) => {
-    const text = (await buffer(request)).toString()
+    // A webhook that is deleted may cut off its request.
+    const text = await buffer(request).then(String, () => undefined)
+    if (text === undefined) return
     requests.push({
       url: request.url ?? '',
       headers: request.headers as Received['headers'],
