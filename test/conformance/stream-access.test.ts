@@ -97,8 +97,11 @@ suite('stream protocol: access and addresses', () => {
       })
       await eventually('it has come', () => got.length > 0)
       expect(got[0]?.equals(body)).toBe(true)
-      const [info] = await client.queryMetadata({ streams: [stream] })
-      const { host, port } = info?.leader ?? {}
+      // The broker looks so many names up in several steps.
+      const missing = Array.from({ length: 300 }, (_, i) => `missing-${i}`)
+      const infos = await client.queryMetadata({ streams: [...missing, stream] })
+      expect(infos.filter((each) => each.responseCode === 2)).toHaveLength(missing.length)
+      const { host, port } = infos.at(-1)?.leader ?? {}
       expect([host, port]).toEqual(['127.0.0.1', broker.portOf('stream/ssl')])
     } finally {
       await client.close()

@@ -19,6 +19,8 @@ import { filtersIn, readOffset } from './subscriptions.ts'
 
 /** Says in metadata that no broker leads the stream. */
 const noReference = 0xffff
+/** A frame can name 300,000 streams, and a shard serves nobody else while it looks up those of one request. */
+const streamsPerRequest = 128
 
 export class Commands {
   private readonly client: StreamClient
@@ -222,10 +224,17 @@ export class Commands {
   /** Finds out for each stream why it cannot be used, null if it can. */
   describe(streams: readonly string[], next: (refused: readonly (Refusal | null)[]) => void): void {
     const { bus } = this.client
-    const op = { op: 'describeStreams', connection: bus.slot, streams } as const
-    bus.request(registryShard, op, (answer) => {
-      const { error } = answer
-      next(error === undefined ? answer.refused : streams.map(() => error))
-    })
+    const refused: (Refusal | null)[] = []
+    const ask = (): void => {
+      const part = streams.slice(refused.length, refused.length + streamsPerRequest)
+      const op = { op: 'describeStreams', connection: bus.slot, streams: part } as const
+      bus.request(registryShard, op, (answer) => {
+        const { error } = answer
+        refused.push(...(error === undefined ? answer.refused : part.map(() => error)))
+        if (refused.length < streams.length) ask()
+        else next(refused)
+      })
+    }
+    ask()
   }
 }
