@@ -9,7 +9,7 @@ import { password } from '../fuzz/input.ts'
 import type { Broker } from '../support/broker.ts'
 import { startWarren } from '../support/broker.ts'
 import { pause, within } from '../support/wait.ts'
-import { costlyRoutes, manyFilters } from './bindings.ts'
+import { costlyRoutes, deepFilters, manyFilters } from './bindings.ts'
 import { guessPrefix, pipelinedLogins, wrongLogins } from './logins.ts'
 import { churn, decompressionBombs, headerBombs, pathTricks, patterns } from './payloads.ts'
 import { forgedLine } from './requests.ts'
@@ -46,6 +46,7 @@ const attacks: Readonly<Record<string, Attack>> = {
   patterns,
   routes: costlyRoutes,
   filters: manyFilters,
+  'deep-filters': deepFilters,
   paths: pathTricks,
   churn,
 }

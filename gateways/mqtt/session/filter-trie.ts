@@ -3,19 +3,21 @@
 // here.
 
 interface Node<T> {
-  /** The next levels that are not wildcards. */
-  readonly children: Map<string, Node<T>>
+  readonly level: string
+  /** The next levels that are not wildcards. Most nodes have one, and a map takes three times the room of a node. */
+  first: Node<T> | undefined
+  others: Map<string, Node<T>> | undefined
   plus: Node<T> | undefined
   /** Who holds the filter that ends here, and who holds the filter that goes on with `#`. */
-  here: T[]
-  below: T[]
+  here: T[] | undefined
+  below: T[] | undefined
 }
 
 export class FilterTrie<T> {
   private readonly root: Node<T>
 
   constructor() {
-    this.root = newNode()
+    this.root = newNode('')
   }
 
   add(filter: string, holder: T): void {
@@ -26,7 +28,7 @@ export class FilterTrie<T> {
     for (const level of levels) node = childFor(node, level)
     const end = open ? 'below' : 'here'
     // Most filters have one holder, and an array that grows has room for 16 more.
-    if (node[end].length === 0) node[end] = [holder]
+    if (node[end] === undefined) node[end] = [holder]
     else node[end].push(holder)
   }
 
@@ -46,7 +48,7 @@ export class FilterTrie<T> {
     const levels = topic.split('/')
     // A wildcard in the first level does not match topics that begin with `$` [MQTT-4.7.2-1].
     if (topic.startsWith('$')) {
-      const child = this.root.children.get(levels[0] as string)
+      const child = childOf(this.root, levels[0] as string)
       if (child !== undefined) collect(child, levels, 1, out)
       return
     }
@@ -58,31 +60,39 @@ export class FilterTrie<T> {
   }
 }
 
-function newNode<T>(): Node<T> {
-  return { children: new Map(), plus: undefined, here: [], below: [] }
+function newNode<T>(level: string): Node<T> {
+  return {
+    level,
+    first: undefined,
+    others: undefined,
+    plus: undefined,
+    here: undefined,
+    below: undefined,
+  }
+}
+
+function childOf<T>({ first, others }: Node<T>, level: string): Node<T> | undefined {
+  return first?.level === level ? first : others?.get(level)
 }
 
 function childFor<T>(node: Node<T>, level: string): Node<T> {
-  if (level === '+') {
-    node.plus ??= newNode()
-    return node.plus
-  }
-  let child = node.children.get(level)
-  if (child === undefined) {
-    child = newNode()
-    node.children.set(level, child)
-  }
+  const known = level === '+' ? node.plus : childOf(node, level)
+  if (known !== undefined) return known
+  const child = newNode<T>(level)
+  if (level === '+') node.plus = child
+  else if (node.first === undefined) node.first = child
+  else node.others = (node.others ?? new Map()).set(level, child)
   return child
 }
 
 function collect<T>(node: Node<T>, levels: readonly string[], at: number, out: T[]): void {
   // `a/#` matches `a` too.
-  for (const holder of node.below) out.push(holder)
+  if (node.below !== undefined) for (const holder of node.below) out.push(holder)
   if (at === levels.length) {
-    for (const holder of node.here) out.push(holder)
+    if (node.here !== undefined) for (const holder of node.here) out.push(holder)
     return
   }
-  const child = node.children.get(levels[at] as string)
+  const child = childOf(node, levels[at] as string)
   if (child !== undefined) collect(child, levels, at + 1, out)
   if (node.plus !== undefined) collect(node.plus, levels, at + 1, out)
 }
@@ -96,24 +106,23 @@ function removeBelow<T>(
 ): void {
   const level = levels[at]
   if (level === undefined) {
-    const holders = open ? node.below : node.here
+    const end = open ? 'below' : 'here'
+    const holders = node[end] ?? []
     const place = holders.indexOf(holder)
     if (place >= 0) holders.splice(place, 1)
+    if (holders.length === 0) node[end] = undefined
     return
   }
-  const child = level === '+' ? node.plus : node.children.get(level)
+  const child = level === '+' ? node.plus : childOf(node, level)
   if (child === undefined) return
   removeBelow(child, levels, at + 1, open, holder)
   if (!isBare(child)) return
   if (level === '+') node.plus = undefined
-  else node.children.delete(level)
+  else if (child === node.first) node.first = undefined
+  else if (node.others?.size === 1) node.others = undefined
+  else node.others?.delete(level)
 }
 
-function isBare(node: Node<unknown>): boolean {
-  return (
-    node.children.size === 0 &&
-    node.plus === undefined &&
-    node.here.length === 0 &&
-    node.below.length === 0
-  )
+function isBare({ below, first, here, others, plus }: Node<unknown>): boolean {
+  return (first ?? others ?? plus ?? here ?? below) === undefined
 }

@@ -25,6 +25,7 @@ import type { RetainedFeed } from './retained-feed.ts'
 import { inBatches, inSequence } from './sequence.ts'
 import type { SessionRows } from './session-rows.ts'
 import type { Subscription } from './subscription.ts'
+import { levelsMax } from './subscription.ts'
 
 /** What the connection does when subscriptions change. */
 export interface SubscribingOwner {
@@ -47,6 +48,7 @@ type Requested = Subscription | number
 interface Results {
   readonly reasons: number[]
   readonly added: Added[]
+  hasTooManyLevels?: true
 }
 
 const noFilters: readonly string[] = []
@@ -103,6 +105,13 @@ export class Subscribing {
       if (disconnectOnUnauthorized && reasons.includes(Reason.notAuthorized)) {
         client.owner.disconnect(Reason.notAuthorized, 'may not subscribe there')
         return
+      }
+      if (results.hasTooManyLevels) {
+        const reason = `the filters of a session may have ${levelsMax} levels together`
+        client.host.log.warn('MQTT subscriptions are refused', {
+          client_id: client.session,
+          reason,
+        })
       }
       const codes = client.isV5 ? reasons : reasons.map((reason) => Math.min(reason, 0x80))
       client.send({ cmd: 'suback', messageId: packet.messageId ?? 0, granted: [...codes] })
@@ -254,12 +263,18 @@ export class Subscribing {
     })
   }
 
-  private addChecked(checked: Requested, { added, reasons }: Results, done: () => void): void {
+  private addChecked(checked: Requested, results: Results, done: () => void): void {
+    const { added, reasons } = results
     if (typeof checked === 'number') {
       reasons.push(checked)
       return done()
     }
     if (this.isClosed) return
+    if (!this.client.subscriptions.hasRoomFor(checked)) {
+      results.hasTooManyLevels = true
+      reasons.push(Reason.quotaExceeded)
+      return done()
+    }
     const isNew = !this.client.subscriptions.byName.has(checked.name)
     this.add(checked, (reason) => {
       if (reason < Reason.unspecified) added.push({ subscription: checked, isNew })

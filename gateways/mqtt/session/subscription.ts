@@ -32,12 +32,15 @@ export interface Wish {
 
 /** Up to this number of filters, a loop over all is faster than a tree. */
 const loopMax = 8
+/** The filters of a session may have so many levels together. A level is two bytes, but takes 200 in the broker. */
+export const levelsMax = 500_000
 
 export class SubscriptionSet {
   readonly byName: Map<string, Subscription>
   /** How many subscriptions have a QoS above 0 and are not shared. */
   queued: number
   private trie: FilterTrie<Subscription> | undefined
+  private levels = 0
 
   constructor() {
     this.byName = new Map()
@@ -45,9 +48,14 @@ export class SubscriptionSet {
     this.trie = undefined
   }
 
+  hasRoomFor({ filter, name }: Subscription): boolean {
+    return this.byName.has(name) || this.levels + levelsOf(filter) <= levelsMax
+  }
+
   add(subscription: Subscription): void {
     this.remove(subscription.name)
     this.byName.set(subscription.name, subscription)
+    this.levels += levelsOf(subscription.filter)
     if (subscription.shared !== undefined) return
     if (subscription.qos > 0) this.queued++
     if (this.trie !== undefined) this.trie.add(subscription.filter, subscription)
@@ -58,6 +66,7 @@ export class SubscriptionSet {
     const subscription = this.byName.get(name)
     if (subscription === undefined) return undefined
     this.byName.delete(name)
+    this.levels -= levelsOf(subscription.filter)
     if (subscription.shared !== undefined) return subscription
     if (subscription.qos > 0) this.queued--
     this.trie?.remove(subscription.filter, subscription)
@@ -105,6 +114,10 @@ export class SubscriptionSet {
       if (each.shared === undefined) this.trie.add(each.filter, each)
     }
   }
+}
+
+function levelsOf(filter: string): number {
+  return filter.split('/').length
 }
 
 export function wishOf(subscriptions: readonly Subscription[]): Wish {

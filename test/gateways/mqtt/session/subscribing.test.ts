@@ -4,6 +4,7 @@ import type { Packet } from 'mqtt-packet'
 import { expect, test } from 'vitest'
 import { filtersMax } from '../../../../gateways/mqtt/codec/constants.ts'
 import { filtersPerBatch } from '../../../../gateways/mqtt/session/sequence.ts'
+import { levelsMax } from '../../../../gateways/mqtt/session/subscription.ts'
 import { MqttRig } from './session-rig.ts'
 
 test('a message that is queued while the session is being saved reaches the client', () => {
@@ -76,4 +77,20 @@ test('thousands of filters that need no shard are answered, up to a limit', () =
     { cmd: 'unsuback', granted: { length: 20_000 } },
     { cmd: 'disconnect', reasonCode: 0x97 },
   ])
+})
+
+test('a filter is refused if the session has too many levels, until it unsubscribes from another', () => {
+  const rig = new MqttRig().login()
+  const deepest = filters(levelsMax / 1000, `${'/'.repeat(998)}#`)
+  subscribeTo(rig, deepest)
+  subscribeTo(rig, ['more', ...deepest.slice(0, 1)])
+  rig.send({ cmd: 'unsubscribe', messageId: 2, unsubscriptions: deepest.slice(0, 1) })
+  subscribeTo(rig, ['more'])
+  expect(rig.told).toMatchObject([
+    { granted: deepest.map(() => 0) },
+    { granted: [0x97, 0] },
+    { cmd: 'unsuback' },
+    { granted: [0] },
+  ])
+  expect(rig.lines.filter((line) => line.includes('subscriptions are refused'))).toHaveLength(1)
 })
