@@ -9,6 +9,7 @@
 //          that it lies in one cache line.
 
 import { ByteIndex } from '../../shared/bytes/byte-index.ts'
+import { hashSeed } from '../../shared/bytes/hash-seed.ts'
 
 /** Means that there is no child. The root has the number 0, and is never a child. */
 export const NO_CHILD = 0
@@ -228,7 +229,7 @@ function fourBytes(bytes: Uint8Array, start: number, end: number): number {
 }
 
 function wordHash(length: number, w0: number, w1: number, w2: number, w3: number): number {
-  let h = Math.imul(w0 ^ length, 0x9e3779b1)
+  let h = Math.imul(w0 ^ length ^ hashSeed, 0x9e3779b1)
   h = Math.imul(h ^ (h >>> 15) ^ w1, 0x85ebca6b)
   h = Math.imul(h ^ (h >>> 13) ^ w2, 0xc2b2ae35)
   h = Math.imul(h ^ (h >>> 15) ^ w3, 0x2c1b3c6d)

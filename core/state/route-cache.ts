@@ -38,6 +38,8 @@ export interface PublishRoute {
 
 /** Every declaration empties the cache, so it begins small. It grows when half of its slots are used. */
 const firstSlots = 16
+/** A publisher can choose keys with the same hash. A route is not remembered if so many slots in a row are taken. */
+const probesMax = 64
 const firstKeyBytes = 256
 /** A cache that cannot grow is emptied; then each key that is in use has to be routed once more. */
 const slotsMax = 1 << 16
@@ -79,7 +81,8 @@ export class RouteCache<Remembered> {
     const view = viewOf(bytes)
     const hash = hashKey(scope, view, at, size)
     const mask = routes.length - 1
-    for (let slot = hash & mask; ; slot = (slot + 1) & mask) {
+    for (let probe = 0; probe < probesMax; probe++) {
+      const slot = (hash + probe) & mask
       const route = routes[slot]
       const from = slot * slotWords
       if (
@@ -91,6 +94,7 @@ export class RouteCache<Remembered> {
       )
         return route
     }
+    return undefined
   }
 
   add(scope: number, bytes: Uint8Array, at: number, size: number, route: Remembered): void {
@@ -128,10 +132,13 @@ export class RouteCache<Remembered> {
 
   private insert(words: ArrayLike<number>, route: Remembered): void {
     const mask = this.routes.length - 1
-    let slot = (words[Word.hash] as number) & mask
-    while (this.routes[slot] !== undefined) slot = (slot + 1) & mask
-    this.routes[slot] = route
-    this.words.set(words, slot * slotWords)
+    for (let probe = 0; probe < probesMax; probe++) {
+      const slot = ((words[Word.hash] as number) + probe) & mask
+      if (this.routes[slot] !== undefined) continue
+      this.routes[slot] = route
+      this.words.set(words, slot * slotWords)
+      return
+    }
   }
 }
 

@@ -8,7 +8,7 @@
 //   places   [offset in pool, length] ...  for each number, where its bytes lie
 //   pool     the bytes of all strings; those of removed ones are left out when it has to grow
 
-import { hashBytes } from '../placement.ts'
+import { hashSeed } from './hash-seed.ts'
 
 /** Gives each distinct byte string a small number, reused after `release`. */
 export class ByteIndex {
@@ -29,7 +29,7 @@ export class ByteIndex {
   find(bytes: Uint8Array, start: number, end: number): number {
     const slots = this.#slots
     const mask = this.#mask
-    const hash = hashBytes(bytes, start, end) | 0
+    const hash = hashOf(bytes, start, end)
     let at = spread(hash) & mask
     for (;;) {
       const number = slots[2 * at + 1] as number
@@ -46,7 +46,7 @@ export class ByteIndex {
     if (2 * (this.size + 1) > this.#mask) this.#growSlots()
     const number = this.#free.pop() ?? this.bound++
     this.#store(number, bytes, start, end)
-    this.#insert(hashBytes(bytes, start, end) | 0, number)
+    this.#insert(hashOf(bytes, start, end), number)
     this.size++
     return number
   }
@@ -57,7 +57,7 @@ export class ByteIndex {
     const length = this.#places[2 * number + 1] as number
     const slots = this.#slots
     const mask = this.#mask
-    let at = spread(hashBytes(this.#pool, offset, offset + length) | 0) & mask
+    let at = spread(hashOf(this.#pool, offset, offset + length)) & mask
     while (slots[2 * at + 1] !== number + 1) at = (at + 1) & mask
     this.#shiftBack(at)
     this.#places[2 * number + 1] = 0
@@ -140,7 +140,14 @@ export class ByteIndex {
   }
 }
 
-/** Mixes a hash, since the low bits of FNV hashes are distributed unevenly for short keys. */
+/** Without the shift, only the lowest byte of the seed would decide which keys collide. */
+function hashOf(bytes: Uint8Array, start: number, end: number): number {
+  let h = hashSeed
+  for (let i = start; i < end; i++) h = Math.imul(h ^ (bytes[i] as number) ^ (h >>> 15), 0x9e3779b1)
+  return h
+}
+
+/** Mixes a hash, since its low bits are distributed unevenly for short keys. */
 function spread(hash: number): number {
   const h = Math.imul(hash ^ (hash >>> 15), 0x2c1b3c6d)
   return h ^ (h >>> 13)

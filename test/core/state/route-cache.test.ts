@@ -79,3 +79,17 @@ describe('the route cache', () => {
     expect(kept).toBe(count - 32_768)
   })
 })
+
+test('of thousands of keys with the same hash, only a few are remembered', () => {
+  const cache = new RouteCache<number>()
+  const keys = Array.from({ length: 4096 }, (_, number) => {
+    const key = Buffer.alloc(8 * 12, 'a')
+    // A product keeps a difference in the highest bit where it is, so the next four bytes can undo it.
+    for (let i = 0; i < 12; i++) if ((number >> i) & 1) key.write('616161e1616160e1', 8 * i, 'hex')
+    return key
+  })
+  const find = (key: Buffer) => cache.find(version, 1, key, 0, key.length)
+  for (const [i, key] of keys.entries())
+    if (find(key) === undefined) cache.add(1, key, 0, key.length, i)
+  expect(keys.flatMap((key) => find(key) ?? [])).toEqual([...new Array(64).keys()])
+})
