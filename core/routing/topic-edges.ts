@@ -10,6 +10,7 @@
 
 import { ByteIndex } from '../../shared/bytes/byte-index.ts'
 import { hashSeed } from '../../shared/bytes/hash-seed.ts'
+import { encodeUtf8 } from '../../shared/bytes/utf8.ts'
 
 /** Means that there is no child. The root has the number 0, and is never a child. */
 export const NO_CHILD = 0
@@ -18,12 +19,14 @@ const INLINE_BYTES_MAX = 16
 const LONG = -1
 const UNKNOWN = -2
 
-// A key has 8 integers for each word: [hash, word (5 integers), unused (2)].
+// A key has 8 integers for each word: [hash, word (5 integers), its repeats or 0 until they are known, unused].
 const STRIDE = 8
+const REPEATS = 6
 const SLOT = 8
 const WORD_INTS = 5
 
-const encoder = new TextEncoder()
+/** A set of positions in a key is an integer with a bit for each of so many. */
+export const POSITIONS_PER_SET = 30
 
 /** A routing key, split into words. The same object is used for one key after another. */
 export class TopicKey {
@@ -53,6 +56,23 @@ export class TopicKey {
     this.#readWord(bytes, 0, bytes.length, edges)
   }
 
+  /** The set of positions that have the same word as `index`. Its lowest bit is `index` itself. */
+  repeatsOf(index: number): number {
+    const words = this.words
+    const at = index * STRIDE
+    let repeats = words[at + REPEATS] as number
+    if (repeats !== 0) return repeats
+    repeats = 1
+    const count = Math.min(POSITIONS_PER_SET, this.length - index)
+    for (let bit = 1; bit < count; bit++) {
+      let i = 0
+      while (i < REPEATS && words[at + i] === words[at + bit * STRIDE + i]) i++
+      if (i === REPEATS) repeats |= 1 << bit
+    }
+    words[at + REPEATS] = repeats
+    return repeats
+  }
+
   #readWord(bytes: Uint8Array, start: number, end: number, edges: EdgeTable): void {
     const at = this.length * STRIDE
     if (at === this.words.length) this.#grow()
@@ -77,6 +97,7 @@ export class TopicKey {
     words[at + 3] = w1
     words[at + 4] = w2
     words[at + 5] = w3
+    words[at + REPEATS] = 0
   }
 
   #grow(): void {
@@ -125,13 +146,13 @@ export class EdgeTable {
 
   /** Returns the child of `node` for a word of a binding key, or NO_CHILD. */
   findWord(node: number, word: string): number {
-    this.#scratch.readOne(encoder.encode(word), this)
+    this.#scratch.readOne(encodeUtf8(word), this)
     return this.find(node, this.#scratch, 0)
   }
 
   /** Adds an edge, which must not exist yet. */
   add(node: number, word: string, child: number): void {
-    const bytes = encoder.encode(word)
+    const bytes = encodeUtf8(word)
     if (bytes.length > INLINE_BYTES_MAX) {
       const number = this.longWords.intern(bytes, 0, bytes.length)
       this.#longWordUses[number] = (this.#longWordUses[number] ?? 0) + 1
@@ -144,7 +165,7 @@ export class EdgeTable {
 
   /** Removes an edge, which must exist. */
   delete(node: number, word: string): void {
-    this.#scratch.readOne(encoder.encode(word), this)
+    this.#scratch.readOne(encodeUtf8(word), this)
     const words = this.#scratch.words
     const child = this.find(node, this.#scratch, 0)
     let slot = edgeHash(node, words[0] as number) & this.#mask

@@ -8,7 +8,7 @@
 
 import type { RouteTarget, TargetSink } from '../../shared/topology/records.ts'
 import { TargetSet } from './target-set.ts'
-import { EdgeTable, NO_CHILD, TopicKey } from './topic-edges.ts'
+import { EdgeTable, NO_CHILD, POSITIONS_PER_SET, TopicKey } from './topic-edges.ts'
 
 const ROOT = 0
 const DOT = 0x2e
@@ -143,7 +143,37 @@ export class TopicTrie<T = RouteTarget> {
     }
     // The first visit of a match had the most words left, so a later one can find nothing new.
     if (this.#rows[node * ROW + SEEN] === this.#stamp) return
-    for (let i = at; i <= this.#key.length; i++) this.#walk(node, i)
+    const end = this.#key.length + 1
+    for (let from = at; from < end; from += POSITIONS_PER_SET)
+      this.#walkSet(node, from, (1 << Math.min(end - from, POSITIONS_PER_SET)) - 1)
+  }
+
+  /**
+   * Does what `#walk` does, for a set of positions whose lowest bit stands for `from`. So a long key reaches a node
+   * once for each set, and not once for each word.
+   */
+  #walkSet(node: number, from: number, positions: number): void {
+    const first = from + lowestBit(positions)
+    if ((positions & (positions - 1)) === 0) return this.#walk(node, first)
+    this.#steps++
+    const key = this.#key
+    const hash = this.#rows[node * ROW + HASH_CHILD] as number
+    if (hash !== NO_CHILD) this.#walkHash(hash, first)
+    const atEnd = 1 << Math.min(key.length - from, POSITIONS_PER_SET)
+    if ((positions & atEnd) !== 0) this.#collect(node)
+    let left = positions & ~atEnd
+    const star = this.#rows[node * ROW + STAR_CHILD] as number
+    if (star !== NO_CHILD) this.#walkSet(star, from + 1, left)
+    const wildcards = Number(hash !== NO_CHILD) + Number(star !== NO_CHILD)
+    if (this.#rows[node * ROW + CHILD_COUNT] === wildcards) return
+    while (left !== 0) {
+      this.#steps++
+      const bit = lowestBit(left)
+      const same = (key.repeatsOf(from + bit) << bit) & left
+      left ^= same
+      const child = this.#edges.find(node, key, from + bit)
+      if (child !== NO_CHILD) this.#walkSet(child, from + 1, same)
+    }
   }
 
   #collect(node: number): void {
@@ -232,4 +262,8 @@ export class TopicTrie<T = RouteTarget> {
     if (this.#rows[node * ROW + CHILD_COUNT] !== 0) return false
     return this.#single[node] === undefined && this.#many[node] === undefined
   }
+}
+
+function lowestBit(bits: number): number {
+  return 31 - Math.clz32(bits & -bits)
 }

@@ -2,6 +2,10 @@
 
 import { Buffer } from 'node:buffer'
 
+const encoder = new TextEncoder()
+/** V8 keeps an array of up to so many bytes in its heap. The encoder allocates outside, which takes far longer. */
+const shortTextMax = 64
+
 /** True if `bytes[from..to)` is well-formed UTF-8 (no surrogates, no overlong forms, <= U+10FFFF). */
 export function isUtf8(bytes: Uint8Array, from: number, to: number): boolean {
   // HOT: nearly all names are ASCII, and for those, all bytes joined by OR are below 0x80.
@@ -23,7 +27,14 @@ export function decodeUtf8Lossy(bytes: Uint8Array, from: number, to: number): st
 
 /** `text` as UTF-8, in new memory. */
 export function encodeUtf8(text: string): Uint8Array {
-  return new TextEncoder().encode(text)
+  if (text.length > shortTextMax) return encoder.encode(text)
+  const bytes = new Uint8Array(text.length)
+  for (let i = 0; i < text.length; i++) {
+    const code = text.charCodeAt(i)
+    if (code >= 0x80) return encoder.encode(text)
+    bytes[i] = code
+  }
+  return bytes
 }
 
 /**

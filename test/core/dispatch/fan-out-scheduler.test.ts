@@ -71,7 +71,12 @@ test('routes that are costly to find count against the budget', () => {
   const { node, wide, other, turn, first } = afterBurst(1, 0)
   node.settle()
   const named = { connection: first.slot, queue: 'other', exchange: 'amq.topic', arguments: [] }
-  first.request(0, { op: 'queueBind', ...named, routingKey: `#.${'a.'.repeat(50)}b` })
+  for (let i = 0; i < 20; i++)
+    first.request(0, {
+      op: 'queueBind',
+      ...named,
+      routingKey: `#.${'*.'.repeat(i)}${'a.'.repeat(50)}b`,
+    })
   node.settle()
   for (let i = 0; i < burst; i++) wide.publish('amq.topic', `${'a.'.repeat(100)}${i}`, Buffer.of())
   other.publish('', 'other', Buffer.from('x'))

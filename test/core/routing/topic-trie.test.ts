@@ -94,7 +94,12 @@ const patterns = fc
   .array(patternWord, { minLength: 1, maxLength: 5 })
   .filter((words) => words.filter((one) => one === '#').length <= 2)
   .map((words) => words.join('.'))
-const keys = fc.array(word, { minLength: 1, maxLength: 6 }).map((words) => words.join('.'))
+const keys = fc
+  .oneof(
+    fc.array(word, { minLength: 1, maxLength: 6 }),
+    fc.array(word, { minLength: 25, maxLength: 70, size: 'max' }),
+  )
+  .map((words) => words.join('.'))
 
 test('the trie finds exactly what the definition says, also after removals', () => {
   const property = fc.property(
@@ -165,4 +170,12 @@ test('a key of 256 empty words and one longer than a shortstr are matched', () =
 test('hash words are counted as words, not as characters', () => {
   expect(countHashWords('#.a#.#.##.#')).toBe(3)
   expect(countHashWords('')).toBe(0)
+})
+
+test('a long key does not pass over the bindings behind a # once for each of its words', () => {
+  const trie = new TopicTrie()
+  for (let i = 256; i < 512; i++)
+    trie.add(`#.${i.toString(2).replaceAll('0', '*.').replaceAll('1', 'a.')}b.#`, target('q'))
+  const key = encoder.encode(`${'a.'.repeat(100)}c`)
+  expect(trie.match(key, 0, key.length, new TargetList())).toBeLessThan(10 * trie.nodeCount)
 })
