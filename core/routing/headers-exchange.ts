@@ -107,7 +107,8 @@ class HeadersTable implements BindingTable {
     fill(headers, table)
     input.steps += stepsPerHeader * table.length
     this.#stamp = (this.#stamp + 1) | 0
-    for (const [key, value] of table) {
+    // A key that is repeated must not lead through its lists again.
+    for (const [key, value] of headers) {
       const byToken = this.#lists.get(key)
       if (byToken === undefined) continue
       this.#compare(byToken.get(undefined), input, out)

@@ -1,6 +1,7 @@
 // Compares field values. Headers exchanges match by this, and it decides whether two declarations or two
 // bindings have the same arguments.
 
+import { Buffer } from 'node:buffer'
 import type { FieldTable, FieldValue } from './value.ts'
 import { integerOf } from './value.ts'
 
@@ -31,7 +32,7 @@ export function sameFieldValue(a: FieldValue, b: FieldValue): boolean {
     case 'A':
       return b.type === 'A' && sameArray(a.value, b.value)
     case 'F':
-      return b.type === 'F' && canonicalTable(a.value) === canonicalTable(b.value)
+      return b.type === 'F' && comparableTable(a.value) === comparableTable(b.value)
     case 'V':
       return b.type === 'V'
   }
@@ -43,6 +44,15 @@ export function canonicalTable(table: FieldTable): string {
   const fields: string[] = []
   for (const [key, value] of table) fields.push(`${JSON.stringify(key)}:${canonicalValue(value)}`)
   return `{${fields.sort().join()}}`
+}
+
+/** One large header may be compared with thousands of bindings. */
+const comparedTables = new WeakMap<FieldTable, string>()
+
+function comparableTable(table: FieldTable): string {
+  const text = comparedTables.get(table) ?? canonicalTable(table)
+  comparedTables.set(table, text)
+  return text
 }
 
 function integerValue(field: FieldValue): number | bigint | undefined {
@@ -57,7 +67,9 @@ function sameInteger(a: number | bigint, b: number | bigint | undefined): boolea
 
 function sameText(a: string | Uint8Array, b: string | Uint8Array): boolean {
   if (typeof a === 'string' && typeof b === 'string') return a === b
-  return canonicalBytes(a) === canonicalBytes(b)
+  // The work depends on the shorter one: a unit of a string is at most three bytes.
+  if (a.length > 3 * b.length || b.length > 3 * a.length) return false
+  return Buffer.from(a).equals(Buffer.from(b))
 }
 
 function sameArray(a: readonly FieldValue[], b: readonly FieldValue[]): boolean {
@@ -76,17 +88,10 @@ function canonicalValue(field: FieldValue): string {
       return `F${canonicalTable(field.value)}`
     case 'S':
     case 'x':
-      return `${field.type}${canonicalBytes(field.value)}`
+      return `${field.type}${Buffer.from(field.value).toString('hex')}`
     case 'D':
       return `D${field.value.unscaled}e-${field.value.scale}`
     default:
       return `${field.type}${String(field.value)}`
   }
-}
-
-function canonicalBytes(value: string | Uint8Array): string {
-  const bytes = typeof value === 'string' ? new TextEncoder().encode(value) : value
-  let text = ''
-  for (const byte of bytes) text += byte.toString(16).padStart(2, '0')
-  return text
 }

@@ -81,3 +81,28 @@ test.each(['all', 'any'])('a message is not compared with the bindings of others
   expect([...found]).toEqual([77])
   expect(steps).toBeLessThan(50)
 })
+
+test('a header that is repeated passes over its bindings once', () => {
+  const table = headersExchange.createTable([])
+  const field = ['h', textField('')] as const
+  for (let id = 0; id < 1000; id++) table.add(bindingOf(id, 'all', [field]))
+  const { found, steps } = search(table, new Array(1000).fill(field))
+  expect(found.size).toBe(1000)
+  expect(steps).toBeLessThan(20_000)
+})
+
+test('a table in a header is read once, however many bindings ask for one', () => {
+  const table = headersExchange.createTable([])
+  const nested = (field: FieldValue): FieldTable => [['h', { type: 'F', value: [['n', field]] }]]
+  for (let id = 0; id < 100; id++) table.add(bindingOf(id, 'all', nested({ type: 'I', value: id })))
+  let reads = 0
+  const counting = {
+    type: 'I',
+    get value() {
+      reads++
+      return 7
+    },
+  } as const
+  expect([...search(table, nested(counting)).found]).toEqual([7])
+  expect(reads).toBe(1)
+})
