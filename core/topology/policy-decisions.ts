@@ -5,7 +5,7 @@ import type { CommandOf, CommandReplies, Limits } from '../../shared/bus/command
 import type { Refusal } from '../../shared/errors.ts'
 import { checkLinkParameter } from '../../shared/links/parameters.ts'
 import { erlangPairs, erlangTerm } from '../../shared/topology/erlang-term.ts'
-import { compilePattern } from '../../shared/topology/name-matcher.ts'
+import { compileSearchPattern } from '../../shared/topology/name-matcher.ts'
 import type { Policy } from '../../shared/topology/policies.ts'
 import { effectiveDefinition } from '../../shared/topology/policy-assignment.ts'
 import type { PolicyDefinition } from '../../shared/topology/policy-keys.ts'
@@ -217,7 +217,7 @@ function checkPriority(value: unknown): string | undefined {
 
 function checkPattern(value: unknown): string | undefined {
   if (typeof value !== 'string') return `pattern should be a binary but was ${erlangTerm(value)}`
-  const compiled = compilePattern(value)
+  const compiled = compileSearchPattern(value)
   if (!('problem' in compiled)) return undefined
   return `pattern should be regular expression but is invalid: ${compiled.problem}`
 }

@@ -1,8 +1,9 @@
 // Matches names against the regular expressions of permissions and policies. A bad expression must not make
 // the broker slow, so they are compiled by re2js, whose time is linear in the length of expression and name.
-// Expressions such as `.*` and `^prefix-.*`, which most people use, are compared without it.
+// Expressions such as `.*`, `^prefix-.*` and lists of names, which most people use, are compared without it.
 
 import { RE2JS } from 're2js'
+import { countSteps } from './match-cost.ts'
 import { patternCost } from './pattern-cost.ts'
 
 // For how many names each pattern remembers the result. Then it forgets them all. One result takes about
@@ -12,6 +13,9 @@ const MEMO_MAX = 1024
 // Compiling a pattern of this length takes about 20 ms.
 const lengthMax = 10_000
 
+// So many steps take about 2 ms.
+const stepsPerNameMax = 65_536
+
 /** The registry checks a pattern, and its shard then applies it. That should not compile it twice. */
 let last:
   | { readonly pattern: string; readonly compiled: ReturnType<typeof compileChecked> }
@@ -19,6 +23,8 @@ let last:
 
 export interface NameMatcher {
   test(name: string): boolean
+  /** See `countSteps`. Matchers that are always fast do not have this. */
+  stepsUpTo?(limit: number): number
 }
 
 /**
@@ -35,23 +41,43 @@ export function compilePattern(pattern: string): NameMatcher | { readonly proble
   return last.compiled
 }
 
+/**
+ * Compiles a pattern that somebody other than an administrator may have written, and that is to be matched against
+ * the names of all queues. It is refused if that could stop the thread for long.
+ */
+export function compileSearchPattern(pattern: string): NameMatcher | { readonly problem: string } {
+  const matcher = compilePattern(pattern)
+  if ('problem' in matcher || (matcher.stepsUpTo?.(stepsPerNameMax) ?? 0) <= stepsPerNameMax)
+    return matcher
+  return {
+    problem:
+      'it could take too long to match: begin it with ^, or use fewer repetitions and alternatives',
+  }
+}
+
 /** In permissions, an empty pattern grants nothing. As in RabbitMQ, it matches only an empty name. */
 export function compileAccessPattern(pattern: string): NameMatcher | { readonly problem: string } {
   return compilePattern(pattern === '' ? '^$' : pattern)
 }
 
 function compileChecked(pattern: string): NameMatcher | { readonly problem: string } {
-  const simple = simplePattern(pattern)
+  const simple = simplePattern(pattern) ?? listOfNames(pattern)
   if (simple !== undefined) return simple
   const ahead = /^\^\(\?([!=])/.exec(pattern)
   const end = ahead === null ? -1 : closingParenthesis(pattern, 1)
   if (end > 0) {
-    const looked = compileRegex(`^(?:${pattern.slice(4, end)})`)
+    const looked = compileChecked(`^(?:${pattern.slice(4, end)})`)
     const rest = compileChecked(`^${pattern.slice(end + 1)}`)
     if ('problem' in looked) return looked
     if ('problem' in rest) return rest
     const wanted = ahead?.[1] === '='
-    return { test: (name) => looked.test(name) === wanted && rest.test(name) }
+    return {
+      test: (name) => looked.test(name) === wanted && rest.test(name),
+      stepsUpTo: (limit) => {
+        const first = looked.stepsUpTo?.(limit) ?? 0
+        return first + (rest.stepsUpTo?.(limit - first) ?? 0)
+      },
+    }
   }
   return compileRegex(pattern)
 }
@@ -94,6 +120,17 @@ function simplePattern(pattern: string): NameMatcher | undefined {
   return { test: (name) => name.startsWith(text) }
 }
 
+/** Alternatives without repetitions, as in `^a$|^b\.c$`, or with a group of them at the end, as in `\.(eu|us)$`. */
+const alternatives = String.raw`(?:[\w:/@ .^$|-]|\\\.)*`
+const list = new RegExp(String.raw`^${alternatives}(?:\((?:\?:)?${alternatives}\)\$?)?$`)
+
+/** Scripts write such patterns with hundreds of names. JavaScript's own engine needs only linear time for them. */
+function listOfNames(pattern: string): NameMatcher | undefined {
+  if (!list.test(pattern)) return undefined
+  const regex = new RegExp(pattern.replaceAll(/(?<!\\)\./g, '[^\\n]'), 'u')
+  return { test: (name) => regex.test(name) }
+}
+
 class RegexMatcher implements NameMatcher {
   readonly #regex: RE2JS
   readonly #memo: Map<string, boolean> = new Map()
@@ -106,8 +143,13 @@ class RegexMatcher implements NameMatcher {
     const known = this.#memo.get(name)
     if (known !== undefined) return known
     if (this.#memo.size >= MEMO_MAX) this.#memo.clear()
-    const answer = this.#regex.test(name)
+    // `test` of re2js would build an automaton, which takes up to 8 MB for each pattern.
+    const answer = this.#regex.matcher(name).find()
     this.#memo.set(name, answer)
     return answer
+  }
+
+  stepsUpTo(limit: number): number {
+    return countSteps(this.#regex, limit)
   }
 }

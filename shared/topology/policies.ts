@@ -56,6 +56,11 @@ export class PolicySet {
     return [...this.#byName.values()].map(({ policy }) => policy)
   }
 
+  /** Whether there is a policy called `policy` whose pattern matches `name`. */
+  matches(policy: string, name: string): boolean {
+    return this.#byName.get(policy)?.matcher.test(name) === true
+  }
+
   forQueue(name: string, type: QueueTypeName): Policy | undefined {
     for (const { policy, matcher } of this.#sorted) {
       const { applyTo, definition } = policy

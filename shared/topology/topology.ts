@@ -149,12 +149,18 @@ export class Topology {
     const set = change.operator ? vhost.operatorPolicies : vhost.policies
     if (change.change === 'policySet') set.set(change.policy)
     else set.delete(change.name)
+    const changed = change.change === 'policySet' ? change.policy.name : change.name
+    // A vhost may have a policy for each of its queues, so not all of them are matched against all again.
+    const isAffected = ({ name, operatorPolicy, policy }: QueueRecord | ExchangeRecord): boolean =>
+      (change.operator ? operatorPolicy : policy)?.name === changed || set.matches(changed, name)
     const effects: TopologyEffect[] = []
     for (const exchange of vhost.exchanges.values()) {
-      if (assignExchangePolicies(exchange)) effects.push({ effect: 'exchangeConfigured', exchange })
+      if (isAffected(exchange) && assignExchangePolicies(exchange))
+        effects.push({ effect: 'exchangeConfigured', exchange })
     }
     for (const queue of vhost.queues.values()) {
-      if (assignQueuePolicies(queue)) effects.push({ effect: 'queueConfigured', queue })
+      if (isAffected(queue) && assignQueuePolicies(queue))
+        effects.push({ effect: 'queueConfigured', queue })
     }
     return effects
   }

@@ -1,7 +1,7 @@
 // What a request says about the list that it wants: order, columns, and one page of it.
 
 import type { NameMatcher } from '../../../shared/topology/name-matcher.ts'
-import { compilePattern } from '../../../shared/topology/name-matcher.ts'
+import { compileSearchPattern } from '../../../shared/topology/name-matcher.ts'
 import { ApiError, badRequest } from '../api-error.ts'
 
 export interface ListQuery {
@@ -71,7 +71,7 @@ function matcherOf(name: string, isRegex: boolean): NameMatcher {
     const part = name.toLowerCase()
     return { test: (text) => text.toLowerCase().includes(part) }
   }
-  const compiled = compilePattern(`(?i)${name}`)
+  const compiled = compileSearchPattern(`(?i)${name}`)
   if ('problem' in compiled) throw badRequest(notUnderstood)
   return compiled
 }

@@ -3,7 +3,7 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { Alarm, NodeWord } from '../../../shared/bus/link.ts'
 import { serverCertificateFiles } from '../../../shared/certificates.ts'
-import { compilePattern } from '../../../shared/topology/name-matcher.ts'
+import { compileSearchPattern } from '../../../shared/topology/name-matcher.ts'
 import type { Access } from '../access.ts'
 import type { Api } from '../api.ts'
 import { paramsOf } from '../api.ts'
@@ -182,7 +182,7 @@ function checkQuorum({ host }: Api, { raw }: FastifyRequest): Finding {
 /** During a takeover, the queues of one group of shards have no leader. Only a few are named, since there may be many. */
 function checkLeaders({ host, topology }: Api, request: FastifyRequest): Finding {
   const { vhost, pattern = '' } = paramsOf(request)
-  const matcher = compilePattern(pattern)
+  const matcher = compileSearchPattern(pattern)
   if ('problem' in matcher) throw badRequest(matcher.problem)
   const queues = [...topology.queuesById.values()]
     .filter((queue) => queue.type === 'quorum' && leaderOf(host, queue) === undefined)

@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { bindingTables } from '../../../core/routing/binding-tables.ts'
 import { collectRows } from '../../../core/store/metadata/metadata-rows.ts'
 import { restore } from '../../../core/store/metadata/restoration.ts'
@@ -40,6 +40,24 @@ describe('which policy applies', () => {
     expect(queueNamed(node, 'q').settings.lengthMax).toBe(4)
     node.must({ op: 'clearPolicy', vhost: '/', name: 'top' })
     expect(queueNamed(node, 'q').settings.lengthMax).toBe(3)
+  })
+
+  test('a policy that is replaced leaves the queues that it no longer matches, and looks at no others', () => {
+    const node = newNode()
+    const names = ['a', 'b', 'c']
+    const definition = { expires: 1000 }
+    for (const name of names) node.must(queueDeclare(name))
+    node.must(policy('all', { definition, priority: -1 }))
+    node.must(policy('p', { definition, pattern: 'a' }))
+    const search = vi.spyOn(node.vhost.policies, 'forQueue')
+    node.must(policy('p', { definition, pattern: 'b' }))
+    expect(names.map((name) => appliedTo(node, name))).toEqual(['all', 'p', 'all'])
+    expect(search.mock.calls.map(([name]) => name)).toEqual(['a', 'b'])
+  })
+
+  test('none whose pattern could stop the shard', () => {
+    const fields = { definition: { expires: 1000 }, pattern: '(a?b?){1000}c' }
+    expect(reason(newNode(), fields)).toContain('could take too long to match')
   })
 
   test('by name: the pattern is not anchored', () => {

@@ -1,5 +1,7 @@
+import fc from 'fast-check'
+import { RE2JS } from 're2js'
 import { expect, test } from 'vitest'
-import { compilePattern } from '../../../shared/topology/name-matcher.ts'
+import { compilePattern, compileSearchPattern } from '../../../shared/topology/name-matcher.ts'
 
 test.each([
   '(a?){1000}'.repeat(20),
@@ -14,6 +16,37 @@ test.each([
   '^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$',
   '(?i)^\\p{L}[а-я\\x{4e00}-\\x{9fff}]{1,255}$',
   `^(${Array.from({ length: 500 }, (_, i) => `orders-${i}`).join('|')})\\..{1,200}$`,
+  Array.from({ length: 500 }, (_, i) => `^${i}\\.orders$`).join('|'),
+  '^(?!amq\\.).*-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\\.(retry|dlq|parked)$',
 ])('a pattern that people write is compiled (%#)', (pattern) => {
-  expect(compilePattern(pattern)).not.toHaveProperty('problem')
+  expect(compileSearchPattern(pattern)).not.toHaveProperty('problem')
+})
+
+test.each([
+  '(a?b?){1000}a[ab]{200}[cd]',
+  '^([ab]?){1000}[cd]',
+  `^${'(?!.*a[ab]{200}[cd])'.repeat(10)}`,
+])(
+  '%s takes too long for all queues, but a stored policy or a permission may have it',
+  (pattern) => {
+    expect(compileSearchPattern(pattern)).toEqual({ problem: expect.stringContaining('too long') })
+    expect(compilePattern(pattern)).not.toHaveProperty('problem')
+  },
+)
+
+test('lists of names match as RE2 says', () => {
+  const text = (...units: string[]) => fc.string({ unit: fc.constantFrom(...units), maxLength: 5 })
+  const part = text('a', '-', '/', '.', '\\.', '^', '$', '|')
+  const name = text('a', '-', '.', '\n', '\r', '🥕')
+  fc.assert(
+    fc.property(part, part, name, (head, group, subject) => {
+      for (const pattern of [head, `${head}(${group})`, `${head}(?:${group})$`]) {
+        const matcher = compilePattern(pattern)
+        expect('test' in matcher && matcher.test(subject)).toBe(
+          RE2JS.compile(pattern).test(subject),
+        )
+      }
+    }),
+    { numRuns: 1000 },
+  )
 })
