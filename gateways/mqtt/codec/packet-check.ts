@@ -6,6 +6,7 @@ import type { Buffer } from 'node:buffer'
 import {
   filtersMax,
   PacketType,
+  PropertyId,
   Reason,
   userPropertiesMax,
   Version,
@@ -57,6 +58,38 @@ export function checkConnect(bytes: Buffer, body: number, end: number): ConnectS
   return { version, will }
 }
 
+/** What the check of a SUBSCRIBE or UNSUBSCRIBE finds. */
+export interface FiltersShape {
+  readonly messageId: number
+  /** 0 if there is none. */
+  readonly subscriptionId: number
+  readonly filtersAt: number
+}
+
+/** Checks a SUBSCRIBE or UNSUBSCRIBE. Throws DecodeError. */
+export function checkFilters(
+  isSubscribe: boolean,
+  version: Version,
+  bytes: Buffer,
+  body: number,
+  end: number,
+): FiltersShape {
+  const reader = new CheckingReader(bytes, body, end)
+  const isV5 = version === Version.mqtt5
+  const messageId = reader.u16()
+  if (messageId === 0) protocolError('packet id 0')
+  if (isV5) reader.properties(isSubscribe ? subscribeProperties : userProperties)
+  if (reader.left() === 0) protocolError('no topic filter')
+  const filtersAt = end - reader.left()
+  for (let count = 0; reader.left() > 0; count++) {
+    if (count === filtersMax)
+      fault(Reason.quotaExceeded, `a packet with more than ${filtersMax} topic filters`)
+    reader.text('topic filter')
+    if (isSubscribe) checkOptions(reader.u8(), isV5)
+  }
+  return { messageId, subscriptionId: reader.subscriptionId, filtersAt }
+}
+
 /** Checks all other rare packets. Throws DecodeError. */
 export function checkPacket(
   type: number,
@@ -67,18 +100,7 @@ export function checkPacket(
 ): void {
   const reader = new CheckingReader(bytes, body, end)
   const isV5 = version === Version.mqtt5
-  if (type === PacketType.subscribe || type === PacketType.unsubscribe) {
-    if (reader.u16() === 0) protocolError('packet id 0')
-    if (isV5)
-      reader.properties(type === PacketType.subscribe ? subscribeProperties : userProperties)
-    if (reader.left() === 0) protocolError('no topic filter')
-    for (let count = 0; reader.left() > 0; count++) {
-      if (count === filtersMax)
-        fault(Reason.quotaExceeded, `a packet with more than ${filtersMax} topic filters`)
-      reader.text('topic filter')
-      if (type === PacketType.subscribe) checkOptions(reader.u8(), isV5)
-    }
-  } else if (type === PacketType.disconnect && isV5) {
+  if (type === PacketType.disconnect && isV5) {
     if (reader.left() > 0) reader.u8()
     if (reader.left() > 0) reader.properties(disconnectProperties)
   } else if (type === PacketType.auth) {
@@ -150,6 +172,8 @@ const neverZero: ReadonlySet<number> = new Set([0x21, 0x27, 0x0b])
 
 /** Reads fields one after the other, and throws if the bytes end before. */
 class CheckingReader {
+  /** 0 until `properties` has met one. */
+  subscriptionId = 0
   private readonly bytes: Buffer
   private at: number
   private end: number
@@ -202,6 +226,7 @@ class CheckingReader {
       seen.add(id)
       const value = this.property(kind)
       if (value === 0 && neverZero.has(id)) protocolError(`property 0x${id.toString(16)} is 0`)
+      if (id === PropertyId.subscriptionId) this.subscriptionId = value
     }
     this.end = outer
     return { at, size }

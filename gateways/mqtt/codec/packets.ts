@@ -7,9 +7,7 @@ import type {
   IDisconnectPacket,
   IPingrespPacket,
   ISubackPacket,
-  ISubscribePacket,
   IUnsubackPacket,
-  IUnsubscribePacket,
   Packet,
 } from 'mqtt-packet'
 import { generate, parser, writeToStream } from 'mqtt-packet'
@@ -17,15 +15,16 @@ import type { Version } from './constants.ts'
 import { PacketType } from './constants.ts'
 import type { PacketDecoder } from './decoder.ts'
 import { malformed } from './fault.ts'
+import type { FilterPacket } from './filter-packet.ts'
+import { parseFilterPacket } from './filter-packet.ts'
 import { checkConnect, checkPacket } from './packet-check.ts'
 
 // Otherwise the first packet of a thread makes the library allocate a buffer for each of 65,536 numbers.
 writeToStream.cacheNumbers = false
 
 export type ConnectPacket = IConnectPacket & { readonly bridgeMode?: boolean }
-export type SubscribePacket = ISubscribePacket
-export type UnsubscribePacket = IUnsubscribePacket
 export type DisconnectPacket = IDisconnectPacket
+type OtherPacket = Exclude<Packet, Pick<FilterPacket, 'cmd'>>
 /** The rare packets that a server sends. */
 export type ServerPacket =
   | IConnackPacket
@@ -53,13 +52,16 @@ export function parseConnect(decoder: PacketDecoder): Connect {
 }
 
 /** Parses any other rare packet that the decoder stands at. Throws DecodeError. */
-export function parsePacket(decoder: PacketDecoder): Packet {
+export function parsePacket(decoder: PacketDecoder): FilterPacket | OtherPacket {
   const { bytes, packetAt, packetEnd, version } = decoder
   const type = (bytes[packetAt] as number) >> 4
+  if (type === PacketType.subscribe) return parseFilterPacket('subscribe', decoder, bodyAt(decoder))
+  if (type === PacketType.unsubscribe)
+    return parseFilterPacket('unsubscribe', decoder, bodyAt(decoder))
   checkPacket(type, version, bytes, bodyAt(decoder), packetEnd)
   // mqtt-packet would read beyond the end of a packet without a body.
   if (type === PacketType.disconnect && packetEnd - packetAt === 2) return { cmd: 'disconnect' }
-  return parseOne(decoder, version)
+  return parseOne(decoder, version) as OtherPacket
 }
 
 /** Generates the bytes of a packet. */

@@ -145,11 +145,14 @@ export class Qos0Delivery implements DeliveryEvents {
 
   /** The client has left. It may have thousands of subscriptions, so some may be removed only later. */
   removeAll(client: Client): void {
-    const remove = (names: readonly string[], next: () => void): void => {
-      for (const name of names) this.remove(client, name)
+    inBatches(client, this.subscriptionsOf(client), (batch, next) => {
+      for (const { name } of batch) this.remove(client, name)
       next()
-    }
-    inBatches(client, [...(this.subscribers.get(client)?.keys() ?? [])], remove, () => undefined)
+    })
+  }
+
+  private *subscriptionsOf(client: Client): Generator<Subscription> {
+    for (const { subscription } of this.subscribers.get(client)?.values() ?? []) yield subscription
   }
 
   /**

@@ -51,15 +51,10 @@ export class RetainedFeed {
     this.unsentBytes = 0
   }
 
-  /**
-   * The client has subscribed, for the first time or again. Sends it the retained messages that it
-   * asks for.
-   */
-  add(subscription: Subscription, isNew: boolean): void {
+  /** The client has subscribed, for the first time or again, and wants the retained messages. */
+  add(subscription: Subscription): void {
     const { client } = this
-    const { filter, retainHandling, shared } = subscription
-    if (shared !== undefined || retainHandling === 2 || (retainHandling === 1 && !isNew)) return
-    if (isOwnTopic(filter)) {
+    if (isOwnTopic(subscription.filter)) {
       this.sys.sendCurrent(client, subscription)
       return
     }

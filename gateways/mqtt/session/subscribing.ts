@@ -8,7 +8,7 @@ import { isFilter } from '../../../shared/message/mqtt-topic.ts'
 import { topicToRoutingKey } from '../../../shared/message/native-part.ts'
 import { registryShard } from '../../../shared/placement.ts'
 import { Reason } from '../codec/constants.ts'
-import type { SubscribePacket, UnsubscribePacket } from '../codec/packets.ts'
+import type { FilterPacket, RequestedFilter } from '../codec/filter-packet.ts'
 import { codeOf } from '../mapping/refusal-code.ts'
 import {
   directQueue,
@@ -35,19 +35,14 @@ export interface SubscribingOwner {
 
 type Reply = (reason: number) => void
 
-/** A subscription that was added. `isNew` is false if it has replaced one of the same name. */
-interface Added {
-  readonly subscription: Subscription
-  readonly isNew: boolean
-}
-
 /** What the client asks for: a subscription, or the reason to refuse it. */
 type Requested = Subscription | number
 
 /** What the filters of a SUBSCRIBE have led to so far. */
 interface Results {
   readonly reasons: number[]
-  readonly added: Added[]
+  /** The subscriptions that get retained messages after the SUBACK. */
+  readonly withRetained: Subscription[]
   hasTooManyLevels?: true
 }
 
@@ -85,21 +80,12 @@ export class Subscribing {
   }
 
   /** Handles a SUBSCRIBE. No further packet is read before its SUBACK. */
-  subscribe(packet: SubscribePacket, bridge: boolean): void {
+  subscribe(packet: FilterPacket, bridge: boolean): void {
     const { client } = this
-    const id = packet.properties?.subscriptionIdentifier ?? 0
-    const read = ({ topic, qos, nl, rap, rh }: SubscribePacket['subscriptions'][number]) =>
-      readRequested(
-        topic,
-        qos,
-        nl === true || (bridge && sharedParts(topic) === undefined),
-        rap === true || bridge,
-        rh ?? 0,
-        id,
-      )
-    const results: Results = { reasons: [], added: [] }
+    const read = (filter: RequestedFilter) => readRequested(filter, packet.subscriptionId, bridge)
+    const results: Results = { reasons: [], withRetained: [] }
     const answered = client.bus.awaiting(() => {
-      const { reasons, added } = results
+      const { reasons, withRetained } = results
       if (!client.live) return
       const { disconnectOnUnauthorized } = client.settings
       if (disconnectOnUnauthorized && reasons.includes(Reason.notAuthorized)) {
@@ -114,35 +100,39 @@ export class Subscribing {
         })
       }
       const codes = client.isV5 ? reasons : reasons.map((reason) => Math.min(reason, 0x80))
-      client.send({ cmd: 'suback', messageId: packet.messageId ?? 0, granted: [...codes] })
-      for (const { subscription, isNew } of added) this.retained.add(subscription, isNew)
+      client.send({ cmd: 'suback', messageId: packet.messageId, granted: [...codes] })
+      inBatches(client, withRetained, (batch, next) => {
+        if (!client.live) return
+        for (const subscription of batch) this.retained.add(subscription)
+        next()
+      })
     })
     inBatches(
       client,
-      packet.subscriptions,
+      packet.filters,
       (batch, next) => this.addBatch(batch.map(read), results, next),
       answered,
     )
   }
 
   /** Handles an UNSUBSCRIBE. No further packet is read before its UNSUBACK. */
-  unsubscribe(packet: UnsubscribePacket): void {
+  unsubscribe(packet: FilterPacket): void {
     const { client } = this
     const reasons: number[] = []
     const answered = client.bus.awaiting(() => {
       if (!client.live) return
       const granted = client.isV5 ? reasons : []
-      client.send({ cmd: 'unsuback', messageId: packet.messageId ?? 0, granted })
+      client.send({ cmd: 'unsuback', messageId: packet.messageId, granted })
     })
-    const remove = (name: string, next: () => void): void =>
+    const remove = ({ name }: RequestedFilter, next: () => void): void =>
       this.remove(name, (reason) => {
         reasons.push(reason)
         next()
       })
-    const removeBatch = (names: readonly string[], next: () => void): void => {
-      if (!this.isClosed) inSequence(names, remove, next)
+    const removeBatch = (batch: readonly RequestedFilter[], next: () => void): void => {
+      if (!this.isClosed) inSequence(batch, remove, next)
     }
-    inBatches(client, packet.unsubscriptions, removeBatch, answered)
+    inBatches(client, packet.filters, removeBatch, answered)
   }
 
   /**
@@ -213,7 +203,7 @@ export class Subscribing {
   private prepare(asked: readonly Requested[]): void {
     this.prepared = asked.flatMap((each) => {
       if (typeof each === 'number' || !isDirect(each)) return []
-      return each.filter
+      return this.client.subscriptions.hasRoomFor(each) ? each.filter : []
     })
     for (const filter of this.prepared) this.qos0.bindAhead(filter)
   }
@@ -264,7 +254,7 @@ export class Subscribing {
   }
 
   private addChecked(checked: Requested, results: Results, done: () => void): void {
-    const { added, reasons } = results
+    const { reasons, withRetained } = results
     if (typeof checked === 'number') {
       reasons.push(checked)
       return done()
@@ -277,7 +267,7 @@ export class Subscribing {
     }
     const isNew = !this.client.subscriptions.byName.has(checked.name)
     this.add(checked, (reason) => {
-      if (reason < Reason.unspecified) added.push({ subscription: checked, isNew })
+      if (reason < Reason.unspecified && wantsRetained(checked, isNew)) withRetained.push(checked)
       reasons.push(reason)
       done()
     })
@@ -407,19 +397,20 @@ export class Subscribing {
   }
 }
 
-function readRequested(
-  name: string,
-  qos: number,
-  noLocal: boolean,
-  retainAsPublished: boolean,
-  retainHandling: number,
-  id: number,
-): Requested {
+function readRequested(requested: RequestedFilter, id: number, isBridge: boolean): Requested {
+  const { name, qos, retainHandling } = requested
   const shared = sharedParts(name)
   if (shared === 'malformed') return Reason.topicFilterInvalid
   const filter = shared?.filter ?? name
   if (!isFilter(filter)) return Reason.topicFilterInvalid
+  const noLocal = requested.noLocal || (isBridge && shared === undefined)
+  const retainAsPublished = requested.retainAsPublished || isBridge
   return { name, filter, shared, qos, noLocal, retainAsPublished, retainHandling, id }
+}
+
+/** `isNew` is false if the subscription has replaced one of the same name. */
+function wantsRetained({ retainHandling, shared }: Subscription, isNew: boolean): boolean {
+  return shared === undefined && (retainHandling === 0 || (retainHandling === 1 && isNew))
 }
 
 /** Whether the gateway thread gets the messages from the bus, without a queue. */

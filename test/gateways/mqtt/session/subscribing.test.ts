@@ -94,3 +94,10 @@ test('a filter is refused if the session has too many levels, until it unsubscri
   ])
   expect(rig.lines.filter((line) => line.includes('subscriptions are refused'))).toHaveLength(1)
 })
+
+test('a filter with a thousand levels is a batch by itself', () => {
+  const rig = new MqttRig().login()
+  rig.answers.set('checkAccess', () => undefined)
+  subscribeTo(rig, filters(3, `${'a/'.repeat(998)}#`))
+  expect(countOf(rig, 'bindSubscription')).toBe(1)
+})
