@@ -1,6 +1,7 @@
 // The sections of a message that no 1.0 client published, from its 0-9-1 properties.
 
 import { Writer } from '../bytes/writer.ts'
+import { ConversionCache } from '../message/conversion-cache.ts'
 import { expirationOf } from '../message/expiration.ts'
 import { MqttHeader } from '../message/native-part.ts'
 import { decodeProperties } from '../message/properties.ts'
@@ -38,8 +39,20 @@ export interface Origin {
   readonly died: boolean
 }
 
-/** Converts the properties in `bytes[at..at + size)` as RabbitMQ 4 does. */
+const cache = new ConversionCache<ConvertedProperties>()
+
+/** Converts the properties in `bytes[at..at + size)` as RabbitMQ 4 does. The result must not be changed. */
 export function propertiesToSections(
+  bytes: Uint8Array,
+  at: number,
+  size: number,
+  origin: Origin,
+): ConvertedProperties {
+  const variant = 2 * Number(origin.isMqtt) + Number(origin.died)
+  return cache.get(bytes, at, size, () => convert(bytes, at, size, origin), variant)
+}
+
+function convert(
   bytes: Uint8Array,
   at: number,
   size: number,

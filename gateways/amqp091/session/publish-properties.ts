@@ -8,10 +8,9 @@ import { Writer } from '../../../shared/bytes/writer.ts'
 import type { PeerError } from '../../../shared/errors.ts'
 import { ReplyCode } from '../../../shared/errors.ts'
 import { expirationFault, expiryMsMax } from '../../../shared/message/expiration.ts'
-import { readValue } from '../../../shared/message/field-table.ts'
+import { FieldTag, readValue } from '../../../shared/message/field-table.ts'
 import type { PropertyScan } from '../../../shared/message/properties.ts'
 import { withoutHeader, withReplyTo } from '../../../shared/message/properties.ts'
-import type { FieldValue } from '../../../shared/message/value.ts'
 import { fieldTypeName } from '../../../shared/message/value.ts'
 import {
   invalidExpiration,
@@ -140,9 +139,10 @@ function takeFurtherKeys(scan: PropertyScan, stored: StoredProperties): PeerErro
     ['BCC', scan.bccAt],
   ] as const) {
     if (at < 0) continue
-    const value = readValue(new Reader(props, at, end, ReplyCode.FRAME_ERROR))
-    if (value.type !== 'A') return invalidSelectorHeader(header, fieldTypeName(value.type))
-    const error = addKeys(header, value.value, keys)
+    const reader = new Reader(props, at, end, ReplyCode.FRAME_ERROR)
+    if (props[at] !== FieldTag.array)
+      return invalidSelectorHeader(header, fieldTypeName(readValue(reader).type))
+    const error = addKeys(header, reader, keys)
     if (error !== undefined) return error
   }
   if (keys.length > 0) stored.extra = encodeKeys(keys)
@@ -153,12 +153,16 @@ function takeFurtherKeys(scan: PropertyScan, stored: StoredProperties): PeerErro
   return undefined
 }
 
+/** Reads the array that `reader` stands at, but no further than to the first key that is refused. */
 function addKeys(
   header: string,
-  values: readonly FieldValue[],
+  reader: Reader,
   keys: (string | Uint8Array)[],
 ): PeerError | undefined {
-  for (const value of values) {
+  reader.take(1)
+  const arraySize = reader.u32()
+  for (const end = reader.at + arraySize; reader.at < end; ) {
+    const value = readValue(reader)
     if (value.type !== 'S') continue
     // A routing key is a shortstr everywhere else, and the bus has one byte for the number of keys.
     const size =

@@ -12,6 +12,7 @@ import { topics, unquote } from '../../../shared/amqp10/address-parts.ts'
 import { encodedBodyType } from '../../../shared/amqp10/native-form.ts'
 import { decodeUtf8, decodeUtf8Lossy, encodeUtf8 } from '../../../shared/bytes/utf8.ts'
 import { Writer } from '../../../shared/bytes/writer.ts'
+import { ConversionCache } from '../../../shared/message/conversion-cache.ts'
 import { MqttHeader, topicToRoutingKey } from '../../../shared/message/native-part.ts'
 import type { BasicProperties } from '../../../shared/message/properties.ts'
 import { decodeProperties, encodeProperties } from '../../../shared/message/properties.ts'
@@ -87,6 +88,7 @@ function mqttProperties(properties: BasicProperties): Uint8Array {
   return writer.finish()
 }
 
+const cache = new ConversionCache<Uint8Array>()
 let last: { readonly basic: Buffer; readonly mqtt: Uint8Array } | undefined
 
 /**
@@ -95,7 +97,7 @@ let last: { readonly basic: Buffer; readonly mqtt: Uint8Array } | undefined
  */
 export function translateProperties(bytes: Uint8Array, at: number, size: number): Uint8Array {
   if (last === undefined || last.basic.compare(bytes, at, at + size) !== 0) {
-    const mqtt = mqttProperties(decodeProperties(bytes, at, size))
+    const mqtt = cache.get(bytes, at, size, () => mqttProperties(decodeProperties(bytes, at, size)))
     last = { basic: Buffer.from(bytes.subarray(at, at + size)), mqtt }
   }
   return last.mqtt

@@ -9,6 +9,7 @@ import { encodeUtf8 } from '../../../shared/bytes/utf8.ts'
 import type { ByteView } from '../../../shared/bytes/view.ts'
 import { matchesAt, viewOf } from '../../../shared/bytes/view.ts'
 import { Writer } from '../../../shared/bytes/writer.ts'
+import { ConversionCache, largePropertiesMin } from '../../../shared/message/conversion-cache.ts'
 import { copyOut, inlineMax, writeBody } from '../../bus/message-output.ts'
 import { writeDecimal } from '../codec/frame-writer.ts'
 import { formatDestination } from '../mapping/destination.ts'
@@ -61,18 +62,22 @@ export class MessageWriter {
     const propsAt = entryAt + exchangeAndKeySize + (words[at + 3] as number)
     if (!this.names.equals(entry, entryAt, exchangeAndKeySize))
       this.setNames(entry.bytes.subarray(entryAt, entryAt + exchangeAndKeySize))
-    if (!this.props.equals(entry, propsAt, propsSize))
-      this.setProps(entry.bytes.subarray(propsAt, propsAt + propsSize))
-    const headSize = this.head.size + this.lines.at + this.ackLine.size + fixedSize
+    const lines = this.linesFor(entry, propsAt, propsSize)
+    const headSize = this.head.size + lines.at + this.ackLine.size + fixedSize
     if (headSize + bodySize <= inlineMax && words[at + 6] === 0) {
       out.reserve(headSize + bodySize)
       const view = out.dataView
-      const to = this.writeHead(view, out.at, tag, redelivered, bodySize)
+      const to = this.writeHead(view, out.at, lines, tag, redelivered, bodySize)
       copyViewed(entry, propsAt + propsSize, view, to, bodySize)
       out.at = this.end.copyTo(view, to + bodySize)
     } else {
       const scratch = new Uint8Array(headSize)
-      copyOut(out, scratch, 0, this.writeHead(viewOf(scratch), 0, tag, redelivered, bodySize))
+      copyOut(
+        out,
+        scratch,
+        0,
+        this.writeHead(viewOf(scratch), 0, lines, tag, redelivered, bodySize),
+      )
       writeBody(out, arena, link, words, at)
       copyOut(out, this.end.view.bytes, 0, this.end.size)
     }
@@ -82,11 +87,12 @@ export class MessageWriter {
   private writeHead(
     view: ByteView,
     at: number,
+    lines: Writer,
     tag: number,
     redelivered: boolean,
     bodySize: number,
   ): number {
-    const { head, lines, ackLine } = this
+    const { head, ackLine } = this
     const { bytes } = view
     let to = writeDecimal(bytes, head.copyTo(view, at), tag)
     to = (redelivered ? redeliveredTrue : redeliveredFalse).copyTo(view, to)
@@ -117,10 +123,25 @@ export class MessageWriter {
     this.head.set(encodeUtf8(text + escapeHeader(Buffer.from(this.idPrefix).toString('utf8'))))
   }
 
-  private setProps(source: Uint8Array): void {
-    this.lines.at = 0
-    writeMessageHeaders(this.lines, this.props.set(source), 0, source.length)
+  private linesFor(entry: ByteView, at: number, size: number): Writer {
+    if (size >= largePropertiesMin) return sharedLinesFor(entry.bytes, at, size)
+    if (!this.props.equals(entry, at, size)) {
+      this.lines.at = 0
+      writeMessageHeaders(this.lines, this.props.set(entry.bytes.subarray(at, at + size)), 0, size)
+    }
+    return this.lines
   }
+}
+
+const cache = new ConversionCache<Writer>()
+
+/** If each subscription kept the lines of large properties, a single message could take gigabytes. */
+function sharedLinesFor(bytes: Uint8Array, at: number, size: number): Writer {
+  return cache.get(bytes, at, size, () => {
+    const lines = new Writer(size)
+    writeMessageHeaders(lines, bytes, at, size)
+    return lines
+  })
 }
 
 /** Bytes with their view and their size, because asking an array for those is slow (see `viewOf`). */

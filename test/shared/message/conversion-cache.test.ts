@@ -1,0 +1,30 @@
+import { expect, test } from 'vitest'
+import { propertiesToSections } from '../../../shared/amqp10/properties-to-sections.ts'
+import {
+  ConversionCache,
+  cachedBytesMax,
+  largePropertiesMin,
+} from '../../../shared/message/conversion-cache.ts'
+import { encodeProperties } from '../../../shared/message/properties.ts'
+
+test('large properties are converted once, wherever they lie, until others have taken their room', () => {
+  const cache = new ConversionCache<number>()
+  let conversions = 0
+  const get = (last: number, at = 0, size = largePropertiesMin): number => {
+    const bytes = Buffer.alloc(1 + at + size).subarray(1)
+    bytes[at + size - 1] = last
+    return cache.get(bytes, at, size, () => ++conversions)
+  }
+  expect([get(0xfe), get(0xff), get(0xfe, 7), get(0xff, 9)]).toEqual([1, 2, 1, 2])
+  expect([get(0, 0, cachedBytesMax), get(0xfe)]).toEqual([3, 4])
+  expect([get(0, 0, 10), get(0, 0, 10)]).toEqual([5, 6])
+})
+
+test('the same properties of an MQTT publisher and of another one get their own sections', () => {
+  const value = 'a'.repeat(largePropertiesMin)
+  const bytes = encodeProperties({ correlationId: 'c', headers: [['h', { type: 'S', value }]] })
+  const convert = (isMqtt: boolean) =>
+    propertiesToSections(bytes, 0, bytes.length, { isMqtt, died: false })
+  expect(convert(true)).toBe(convert(true))
+  expect(convert(true).bare).not.toEqual(convert(false).bare)
+})
