@@ -78,6 +78,34 @@ describeBrokers('filters of AMQP 1.0 on streams', (use) => {
       peer.destroy()
     })
 
+    it('serves others beside a slow filter, whose deliveries, drain and detach keep their order', async () => {
+      const { peer, address } = await filled(200)
+      const slow = `'${'a'.repeat(1200)}' LIKE '%${'a'.repeat(600)}b' OR parity = 0`
+      const attach = (handle: number, filter: AmqpMap[number]) => {
+        const source = composite('source', { address: utf8(address), filter: [first, filter] })
+        return peer.attachReceiver(handle, address, 0, { sndSettleMode, source })
+      }
+      await attach(1, sql(slow))
+      peer.grant(1, 500, { deliveryCount: 0, drain: true })
+      const { performative } = await peer.expectWhere('flow', ({ handle }) => handle === 1)
+      expect(performative).toMatchObject({ deliveryCount: 500, linkCredit: 0 })
+      const transfers = () => peer.frames.filter((each) => each.performative.kind === 'transfer')
+      expect(transfers()).toHaveLength(100)
+      expect(await bodies(peer, 100)).toEqual(Array.from({ length: 100 }, (_, i) => `m${2 * i}`))
+
+      const slower = `'${'a'.repeat(2000)}' LIKE '%${'a'.repeat(1000)}b' OR parity = 0`
+      await attach(2, sql(slower))
+      peer.grant(2, 500, { deliveryCount: 0 })
+      await bodies(peer, 1)
+      peer.send(0, 'detach', { handle: 2, closed: true })
+      await peer.expectWhere('detach', ({ handle }) => handle === 2)
+      expect((await bodies(peer, transfers().length)).length).toBeLessThan(99)
+      await attach(3, sql('n = 199'))
+      peer.grant(3, 1, { deliveryCount: 0 })
+      expect(await bodies(peer, 1)).toEqual(['m199'])
+      peer.destroy()
+    })
+
     it('drains to the end of the stream, over what does not pass', async () => {
       const { peer, address } = await filled(40)
       const filter = [first, sql('n > 33 AND parity = 1')]

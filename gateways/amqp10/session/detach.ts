@@ -49,6 +49,7 @@ export function dropLink(session: SessionState, link: OpenLink): void {
   }
   link.onLateDelivery = session.requeue
   session.transfers.drop(link, session.requeue)
+  link.dropBacklog()
   const { unsettled } = session
   for (let place = unsettled.firstPlace(unsettled.oldest()); place >= 0; ) {
     const next = unsettled.nextPlace(place)

@@ -8,8 +8,11 @@ import type { Unsent } from '../../bus/bus-connection.ts'
 import { MessageFields } from '../mapping/filter/message-fields.ts'
 import type { MessageFilter } from '../mapping/filter/message-filter.ts'
 import type { Amqp10Client } from './client.ts'
+import type { Backlog, FilterScheduler } from './filter-scheduler.ts'
+import { filterSchedulerOf } from './filter-scheduler.ts'
 import { FilteredCredit } from './filtered-credit.ts'
 import type { OutgoingTransfers, SendingLink } from './outgoing-transfers.ts'
+import { pinEntry, unpinEntry } from './pinned-entry.ts'
 import { advance, distance } from './serial-number.ts'
 
 /** What the link needs of its session. */
@@ -54,6 +57,9 @@ export class OutgoingLink implements DeliveryEvents, SendingLink, Unsent {
   private readonly owner: OutgoingLinkOwner
   private filter: MessageFilter | undefined
   private filteredCredit: FilteredCredit | undefined
+  /** Only a link with a filter has one. */
+  private scheduler: FilterScheduler | undefined
+  private readonly backlog: Backlog = []
   // The last grant of credit, if it found the ring full.
   private unsentCount: number
   private unsentCredit: number
@@ -87,19 +93,51 @@ export class OutgoingLink implements DeliveryEvents, SendingLink, Unsent {
   setFilter(filter: MessageFilter): void {
     this.filter = filter
     this.filteredCredit = new FilteredCredit()
+    this.scheduler = filterSchedulerOf(this.owner.client.bus.port)
   }
 
   // HOT: once per delivery
   onDeliver(from: GatewayLink, at: number, busId: number, flags: number): void {
+    if (this.live && this.scheduler?.admits() === false) this.deliverLater(from, at, busId, flags)
+    else this.deliver(from, from.words, at, busId, flags)
+  }
+
+  /** The link is no longer live. What has waited for its filter is treated like deliveries that come late. */
+  dropBacklog(): void {
+    for (const work of this.backlog.splice(0)) work()
+  }
+
+  private deliverLater(from: GatewayLink, at: number, busId: number, flags: number): void {
+    const entry = pinEntry(from, from.words, at)
+    this.defer(() => {
+      try {
+        this.deliver(from, entry, 0, busId, flags)
+      } finally {
+        unpinEntry(from, entry)
+      }
+    })
+  }
+
+  private defer(work: () => void): void {
+    this.scheduler?.defer(this.backlog, () => this.owner.client.bus.guard(work))
+  }
+
+  private deliver(
+    from: GatewayLink,
+    words: Int32Array,
+    at: number,
+    busId: number,
+    flags: number,
+  ): void {
     if (!this.live) {
       // The delivery was on its way when the link was detached. It goes back to its queue.
-      this.countSkipped(from, at)
+      this.countSkipped(from, words, at)
       if (busId !== 0) this.onLateDelivery?.(from.shard, busId)
       return
     }
-    if (this.filter !== undefined && !this.passes(this.filter, from, at, busId)) return
+    if (this.filter !== undefined && !this.passes(this.filter, from, words, at, busId)) return
     this.deliveryCount = advance(this.deliveryCount, 1)
-    this.owner.transfers.deliver(this, from, at, busId, flags)
+    this.owner.transfers.deliver(this, from, words, at, busId, flags)
   }
 
   onCancelled(): void {
@@ -107,6 +145,13 @@ export class OutgoingLink implements DeliveryEvents, SendingLink, Unsent {
   }
 
   onLinkState(deliveryCount: number, credit: number, available: number, flags: number): void {
+    // The state counts the deliveries before it, so it must not overtake them.
+    if (this.backlog.length > 0)
+      this.defer(() => this.sendState(deliveryCount, credit, available, flags))
+    else this.sendState(deliveryCount, credit, available, flags)
+  }
+
+  private sendState(deliveryCount: number, credit: number, available: number, flags: number): void {
     if (!this.live) return
     const drain = (flags & LinkFlag.drain) !== 0
     if (this.filteredCredit !== undefined) {
@@ -155,15 +200,25 @@ export class OutgoingLink implements DeliveryEvents, SendingLink, Unsent {
   }
 
   // Whether a delivery passes the filter. If it does not, it takes no credit of the client.
-  private passes(filter: MessageFilter, from: GatewayLink, at: number, busId: number): boolean {
+  private passes(
+    filter: MessageFilter,
+    from: GatewayLink,
+    words: Int32Array,
+    at: number,
+    busId: number,
+  ): boolean {
     const credit = this.filteredCredit as FilteredCredit
     const { bus, host } = this.owner.client
-    if (fields.passes(filter, host, bus.port.arena, from.words, at)) {
+    // The clock of a session stands still during a turn, but that of its gateway does not.
+    const start = host.gateway.now()
+    const hasPassed = fields.passes(filter, host, bus.port.arena, words, at)
+    this.scheduler?.charge(host.gateway.now() - start)
+    if (hasPassed) {
       credit.onPassed()
       return true
     }
     credit.onFiltered()
-    this.countSkipped(from, at)
+    this.countSkipped(from, words, at)
     if (busId !== 0) this.owner.complete(from.shard, busId)
     // During a drain, credit is granted again only after the shard's answer.
     if (!credit.draining && credit.left(this.deliveryCount) > 0) this.grantAgain(credit, 0)
@@ -197,9 +252,9 @@ export class OutgoingLink implements DeliveryEvents, SendingLink, Unsent {
   }
 
   /** Counts a delivery that is not sent, so that its part of the window is given back. */
-  private countSkipped(from: GatewayLink, at: number): void {
+  private countSkipped(from: GatewayLink, words: Int32Array, at: number): void {
     const { bus, out } = this.owner.client
-    bus.countDelivery(from.shard, from.words, at)
+    bus.countDelivery(from.shard, words, at)
     out.touch()
   }
 

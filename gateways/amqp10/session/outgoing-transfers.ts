@@ -8,7 +8,6 @@
 import { EntryToSections } from '../../../shared/amqp10/entry-to-sections.ts'
 import { BodyLayout } from '../../../shared/amqp10/native-form.ts'
 import type { GatewayLink } from '../../../shared/bus/gateway-link.ts'
-import { entryWords, extentWords } from '../../../shared/bus/wire.ts'
 import { copyBytes } from '../../../shared/bytes/copy.ts'
 import {
   encodeFlow,
@@ -19,6 +18,7 @@ import {
 import type { Amqp10Client } from './client.ts'
 import type { IncomingWindow } from './incoming-window.ts'
 import { MessagePieces } from './message-pieces.ts'
+import { pinEntry, unpinEntry } from './pinned-entry.ts'
 import { advance, distance } from './serial-number.ts'
 import type { UnsettledMap } from './unsettled-map.ts'
 
@@ -117,9 +117,15 @@ export class OutgoingTransfers {
 
   // HOT: once per delivery; nothing is allocated for a message that fits a frame
   /** Sends the delivery that is described at `words[at]`, or keeps it until the window is open. */
-  deliver(link: SendingLink, from: GatewayLink, at: number, busId: number, flags: number): void {
+  deliver(
+    link: SendingLink,
+    from: GatewayLink,
+    words: Int32Array,
+    at: number,
+    busId: number,
+    flags: number,
+  ): void {
     if (this.pending.length === 0 && this.window > 0) {
-      const { words } = from
       out.convert(this.client.bus.port.arena, words, at, flags)
       const bodySize = words[at + 5] as number
       const size = out.head.at + bodySize + out.tailSize
@@ -130,18 +136,15 @@ export class OutgoingTransfers {
         words[at + 6] === 0 &&
         out.layout !== BodyLayout.dataList
       ) {
-        this.sendInOneFrame(link, from, at, busId, size)
+        this.sendInOneFrame(link, from, words, at, busId, size)
         return
       }
     }
-    const extents = (from.words[at + 6] as number) * extentWords
-    const words = from.words.slice(at, at + entryWords + extents)
-    pinAll(from, words)
     this.pending.push({
       kind: 'delivery',
       link,
       from,
-      words,
+      words: pinEntry(from, words, at),
       busId,
       flags,
       deliveryId: -1,
@@ -182,7 +185,7 @@ export class OutgoingTransfers {
       if (link !== undefined && item.link !== link) kept.push(item)
       else if (item.kind === 'delivery') {
         this.countDelivery(item)
-        unpinAll(item.from, item.words)
+        unpinEntry(item.from, item.words)
         if (!item.link.settled) requeue(item.from.shard, item.busId)
       }
     }
@@ -192,12 +195,12 @@ export class OutgoingTransfers {
   private sendInOneFrame(
     link: SendingLink,
     from: GatewayLink,
+    words: Int32Array,
     at: number,
     busId: number,
     size: number,
   ): void {
     const { client } = this
-    const { words } = from
     const outbox = client.out
     const id = this.nextDeliveryId
     this.nextDeliveryId = advance(id, 1)
@@ -288,7 +291,7 @@ export class OutgoingTransfers {
       this.unsettled.add(item.deliveryId, link.handle, from.shard, item.busId)
     }
     this.countDelivery(item)
-    unpinAll(from, words)
+    unpinEntry(from, words)
     return true
   }
 
@@ -332,16 +335,6 @@ export class OutgoingTransfers {
     this.client.bus.countDelivery(from.shard, words, 0)
     this.client.out.touch()
   }
-}
-
-function pinAll(from: GatewayLink, words: Int32Array): void {
-  from.pin(words[0] as number)
-  for (let i = entryWords; i < words.length; i += extentWords) from.pin(words[i] as number)
-}
-
-function unpinAll(from: GatewayLink, words: Int32Array): void {
-  from.unpin(words[0] as number)
-  for (let i = entryWords; i < words.length; i += extentWords) from.unpin(words[i] as number)
 }
 
 // Empties the array, so that it can be used again.

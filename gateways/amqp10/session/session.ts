@@ -357,6 +357,7 @@ export class Amqp10Session implements ChannelEvents, SessionState, Describable {
     for (const link of this.links) {
       if (link?.kind === 'incoming') link.drop()
       if (link?.kind !== 'closing' && link !== undefined) link.live = false
+      if (link?.kind === 'outgoing') link.dropBacklog()
     }
   }
 
