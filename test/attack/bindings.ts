@@ -1,36 +1,13 @@
 // Attacks of a user with an account: tens of thousands of bindings and subscriptions.
 
-import assert from 'node:assert'
-import { once } from 'node:events'
 import { generate } from 'mqtt-packet'
 import { password, user } from '../fuzz/input.ts'
-import { amqp091 } from '../fuzz/seeds/amqp091.ts'
-import type { FieldTable } from '../support/amqp-wire.ts'
-import { encodeMethod, encodePublish } from '../support/amqp-wire.ts'
+import { encodePublish } from '../support/amqp-wire.ts'
 import { pause } from '../support/wait.ts'
-import type { Attack, ListenerName, Target } from './target.ts'
-
-const times = <T>(count: number, make: (i: number) => T): T[] =>
-  Array.from({ length: count }, (_, i) => make(i))
-
-/** Sends the frames, and waits until the answers have `last` in them. The socket stays open. */
-async function converse(target: Target, listener: ListenerName, frames: Buffer[], last: string) {
-  const socket = target.dial(listener).setEncoding('latin1')
-  let tail = ''
-  const answered = new Promise<void>((resolve) => {
-    socket.on('data', (text) => {
-      if ((tail + text).includes(last)) resolve()
-      tail = (tail + text).slice(-200)
-    })
-  })
-  socket.write(Buffer.concat(frames))
-  await Promise.race([answered, once(socket, 'end').then(() => assert.fail(tail))])
-  return socket
-}
+import { bind, converse, declare, sendAsUser, times } from './conversations.ts'
+import type { Attack, Target } from './target.ts'
 
 export const costlyRoutes: Attack = async (target) => {
-  const bind = (exchange: string, routingKey: string, args: FieldTable = {}): Buffer =>
-    encodeMethod(1, 'queue.bind', { queue: 'q', exchange, routingKey, arguments: args })
   const wildcards = (i: number): string =>
     [...i.toString(2).padStart(12, '0')].map((bit) => (bit === '0' ? '*' : 'a')).join('.')
   const publish = (exchange: string, i: number): Buffer =>
@@ -38,15 +15,13 @@ export const costlyRoutes: Attack = async (target) => {
       headers: { h: i },
     })
   const frames = [
-    ...amqp091.login,
-    encodeMethod(1, 'queue.declare', { queue: 'q' }),
+    declare('q'),
     ...times(4096, (i) => bind('amq.topic', `#.${wildcards(i)}.b`)),
     ...times(20_000, (i) => bind('amq.headers', '', { 'x-match': 'any', [`h${i}`]: null })),
     ...times(300, (i) => publish('amq.topic', i)),
     ...times(5000, (i) => publish('amq.headers', i)),
-    encodeMethod(1, 'queue.declare', { queue: 'the last one' }),
   ]
-  await converse(target, 'amqp', frames, 'the last one')
+  await sendAsUser(target, frames)
   return '300 keys of 100 words against 4096 bindings with 13 wildcards; 5000 messages against 20,000 bindings of headers'
 }
 

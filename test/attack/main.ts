@@ -12,6 +12,13 @@ import { pause, within } from '../support/wait.ts'
 import { costlyRoutes, deepFilters, manyFilters } from './bindings.ts'
 import { guessPrefix, pipelinedLogins, wrongLogins } from './logins.ts'
 import { churn, decompressionBombs, headerBombs, pathTricks, patterns } from './payloads.ts'
+import {
+  costlyFilters,
+  hashCollisions,
+  headersAgainstBindings,
+  headersToMany,
+  policiesOnMany,
+} from './products.ts'
 import { forgedLine } from './requests.ts'
 import {
   brokenTls,
@@ -47,6 +54,11 @@ const attacks: Readonly<Record<string, Attack>> = {
   routes: costlyRoutes,
   filters: manyFilters,
   'deep-filters': deepFilters,
+  'header-fan-out': headersToMany,
+  'header-bindings': headersAgainstBindings,
+  policies: policiesOnMany,
+  collisions: hashCollisions,
+  'sql-filters': costlyFilters,
   paths: pathTricks,
   churn,
 }
@@ -142,6 +154,6 @@ async function observe(
 
 async function roundTrips(bystander: ChildProcess): Promise<{ p99: number; longest: number }> {
   bystander.send('times')
-  const [times] = await within('the bystander is served', once(bystander, 'message'))
+  const [times] = await within('the bystander is served', once(bystander, 'message'), 120_000)
   return { p99: times[Math.floor(times.length * 0.99)], longest: times.at(-1) }
 }

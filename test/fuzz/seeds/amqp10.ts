@@ -88,11 +88,16 @@ export function sender(address: string | undefined, more: Attach = {}): Buffer {
   })
 }
 
-function receiver(handle: number, fields: CompositeFields<'source'>, more: Attach = {}): Buffer[] {
+function receiver(
+  handle: number,
+  fields: CompositeFields<'source'>,
+  more: Attach = {},
+  linkCredit = 20,
+): Buffer[] {
   const source = composite('source', fields)
   return [
     frame('attach', { name: `r${handle}`, handle, role: true, source, ...more }),
-    frame('flow', { ...windows, nextIncomingId: 0, handle, deliveryCount: 0, linkCredit: 20 }),
+    frame('flow', { ...windows, nextIncomingId: 0, handle, deliveryCount: 0, linkCredit }),
   ]
 }
 
@@ -110,13 +115,16 @@ export function transfer(
   )
 }
 
-function fromStream(filters: Readonly<Record<string, AmqpValue>>): Buffer[] {
+export function fromStream(
+  filters: Readonly<Record<string, AmqpValue>>,
+  credit?: number,
+): Buffer[] {
   const all = Object.entries({ 'rabbitmq:stream-offset-spec': utf8('first'), ...filters })
   const filter = all.map(
     ([name, value]) =>
       [symbol(name.replace('amqp:sql', 'sql')), described(symbol(name), value)] as const,
   )
-  return receiver(2, { address: utf8('/queues/s'), filter })
+  return receiver(2, { address: utf8('/queues/s'), filter }, {}, credit)
 }
 
 function manage(

@@ -1,0 +1,75 @@
+// Attacks of a user who keeps to every limit, but makes the broker multiply two of them: headers times consumers,
+// headers times bindings, patterns times queues, and keys times keys.
+
+import assert from 'node:assert'
+import { utf8 } from '../../shared/amqp10/value.ts'
+import { hashBytes, hashText } from '../../shared/placement.ts'
+import { amqp10, fromStream } from '../fuzz/seeds/amqp10.ts'
+import { declarations } from '../fuzz/seeds/amqp091.ts'
+import { stomp } from '../fuzz/seeds/stomp.ts'
+import type { FieldTable } from '../support/amqp-wire.ts'
+import { encodePublish } from '../support/amqp-wire.ts'
+import { collidingKeys } from '../support/colliding-keys.ts'
+import { pause } from '../support/wait.ts'
+import { bind, converse, declare, sendAsUser, times } from './conversations.ts'
+import { paced } from './requests.ts'
+import type { Attack } from './target.ts'
+
+const publish = (exchange: string, routingKey: string, headers: FieldTable = {}): Buffer =>
+  encodePublish(1, { exchange, routingKey }, Buffer.of(), { headers })
+const numbered = (count: number, value: number): FieldTable =>
+  Object.fromEntries(times(count, (i) => [`k${i.toString(36).padStart(3, '0')}`, value]))
+
+export const headersToMany: Attack = async (target) => {
+  const subscribe = Buffer.from('SUBSCRIBE\nid:1\ndestination:/topic/t\nreceipt:r\n\n\0')
+  await paced(300, 300, () => converse(target, 'stomp', [...stomp.login, subscribe], 'RECEIPT'))
+  await sendAsUser(
+    target,
+    times(3, (i) => publish('amq.topic', 't', numbered(8000, i))),
+  )
+  await pause(2000)
+  return '3 messages with 8000 headers to 300 STOMP subscribers'
+}
+
+export const headersAgainstBindings: Attack = async (target) => {
+  const distinct = publish('amq.headers', '', numbered(8000, 1)).toString('latin1')
+  await sendAsUser(target, [
+    declare('q'),
+    ...times(5000, (i) => bind('amq.headers', `${i}`, { same: 1 })),
+    ...times(1000, (i) => bind('amq.headers', '', { table: { i } })),
+    Buffer.from(distinct.replaceAll(/k\w{3}/g, 'same'), 'latin1'),
+    publish('amq.headers', '', { table: numbered(8000, 1) }),
+  ])
+  return 'a header that is repeated 8000 times against 5000 bindings, and a table of 8000 fields against 1000'
+}
+
+export const policiesOnMany: Attack = async (target) => {
+  const put = (name: string, pattern: string) =>
+    target.api.put(`/policies/%2F/${name}`, { pattern, definition: { 'max-length': 1 } })
+  const longName = (): string => times(250, () => (Math.random() < 0.5 ? 'a' : 'b')).join('')
+  await sendAsUser(
+    target,
+    times(2000, (i) => declare(i < 30 ? longName() : `orders.${i}.eu`)),
+  )
+  for (let i = 0; i < 100; i++) assert.equal((await put(`p${i}`, `s\\.${i}\\.\\w+$`)).status, 201)
+  // The first is about the most that is allowed.
+  assert.equal((await put('evil', '(?:[ab]?){100}a[ab]{40}[cd]')).status, 201)
+  assert((await put('evil', '(a?b?){1000}a[ab]{200}[cd]')).status < 500)
+  return '100 policies for 2000 queues, and two with costly patterns for 30 long names'
+}
+
+export const hashCollisions: Attack = async (target) => {
+  const keys = collidingKeys(14, hashText(''), (hash, block) => hashBytes(block, 0, 8, hash))
+  await sendAsUser(target, [declare('q'), ...keys.map((key) => bind('amq.direct', key))])
+  return `${keys.length} binding keys with the same FNV hash`
+}
+
+export const costlyFilters: Attack = async (target) => {
+  const message = publish('', 's', { s: 'a'.repeat(2000) })
+  await sendAsUser(target, [...declarations, ...times(1000, () => message)])
+  const sql = times(40, () => `s LIKE '%${'a'.repeat(80)}_b%'`).join(' OR ')
+  const reading = fromStream({ 'amqp:sql-filter': utf8(sql) }, 1000)
+  target.dial('amqp').write(Buffer.concat([...amqp10.login, ...reading]))
+  await pause(5000)
+  return 'an SQL filter with 40 times LIKE on a stream of 1000 messages that nearly match'
+}
