@@ -126,8 +126,10 @@ const list = new RegExp(String.raw`^${alternatives}(?:\((?:\?:)?${alternatives}\
 
 /** Scripts write such patterns with hundreds of names. JavaScript's own engine needs only linear time for them. */
 function listOfNames(pattern: string): NameMatcher | undefined {
-  if (!list.test(pattern)) return undefined
-  const regex = new RegExp(pattern.replaceAll(/(?<!\\)\./g, '[^\\n]'), 'u')
+  // Outside of a group, `.*` at the end of an alternative changes nothing.
+  const plain = pattern.includes('(') ? pattern : pattern.replaceAll(/(?<!\\)\.\*(?=\||$)/g, '')
+  if (!list.test(plain)) return undefined
+  const regex = new RegExp(plain.replaceAll(/(?<!\\)\./g, '[^\\n]'), 'u')
   return { test: (name) => regex.test(name) }
 }
 

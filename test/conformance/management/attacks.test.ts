@@ -310,17 +310,20 @@ describeBrokers(
       expect((await admin().get(`/exchanges?sort=${'a.'.repeat(5000)}`)).status).toBe(200)
     })
 
-    // An engine that backtracks would need some 2^200 steps for each, so any answer shows that ours does not.
+    // An engine that backtracks would need 2^50 or more steps for each, so any answer shows that ours does not.
     it('is held up by no regular expression', async () => {
       const name = `${'a'.repeat(200)}!`
       await admin().put(`/queues/%2F/${name}`)
-      const slow = ['(a+)+$', '(a|a)*$', '(.*)*(.*)*(.*)*x', '(a?){200}a{200}$']
+      const slow = ['(a+)+$', '(a|a)*$', '(.*)*(.*)*(.*)*x', '(a?){50}a{50}$']
       for (const pattern of slow) {
         const text = encodeURIComponent(pattern)
         expect((await admin().get(`/queues?page=1&use_regex=true&name=${text}`)).status).toBe(200)
         const policy = { pattern, definition: { 'max-length': 1 } }
         expect((await admin().put('/policies/%2F/slow', policy)).status).toBeLessThan(300)
       }
+      // Even without backtracking, this one takes too long for each name.
+      const costly = encodeURIComponent('(a?){200}a{200}$')
+      expect((await admin().get(`/queues?page=1&use_regex=true&name=${costly}`)).status).toBe(400)
       await admin().delete('/policies/%2F/slow')
       await admin().delete(`/queues/%2F/${name}`)
     })

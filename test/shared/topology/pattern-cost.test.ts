@@ -18,6 +18,8 @@ test.each([
   `^(${Array.from({ length: 500 }, (_, i) => `orders-${i}`).join('|')})\\..{1,200}$`,
   Array.from({ length: 500 }, (_, i) => `^${i}\\.orders$`).join('|'),
   '^(?!amq\\.).*-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\\.(retry|dlq|parked)$',
+  Array.from({ length: 100 }, (_, i) => `^${i}-orders\\..*`).join('|'),
+  Array.from({ length: 40 }, (_, i) => `^${i}-orders\\.\\d+$`).join('|'),
 ])('a pattern that people write is compiled (%#)', (pattern) => {
   expect(compileSearchPattern(pattern)).not.toHaveProperty('problem')
 })
@@ -36,7 +38,7 @@ test.each([
 
 test('lists of names match as RE2 says', () => {
   const text = (...units: string[]) => fc.string({ unit: fc.constantFrom(...units), maxLength: 5 })
-  const part = text('a', '-', '/', '.', '\\.', '^', '$', '|')
+  const part = text('a', '-', '/', '.', '\\.', '^', '$', '|', '.*|', '\\.*|')
   const name = text('a', '-', '.', '\n', '\r', '🥕')
   fc.assert(
     fc.property(part, part, name, (head, group, subject) => {
