@@ -12,7 +12,7 @@ import {
 } from '../../shared/topology/permissions.ts'
 import type { GatewayEnd, ShardConnection } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
-import { noExchange, noSuch } from '../topology/refusals.ts'
+import { closed, noExchange, noSuch } from '../topology/refusals.ts'
 
 type Op<K extends ControlOp['op']> = Extract<ControlOp, { op: K }>
 
@@ -23,7 +23,7 @@ export function answerAccess(
   op: Op<'checkAccess'>,
 ): void {
   const connection = end.connections[op.connection]
-  if (connection === undefined) return state.reply(end, request, { refused: [] })
+  if (connection === undefined) return state.refuse(end, request, closed('connection'))
   const refused = op.questions.map((question) => judge(state, connection, question) ?? null)
   state.reply(end, request, { refused })
 }

@@ -54,6 +54,77 @@ describe('by default', () => {
     expect(await watcher.got(4)).toHaveLength(4)
   })
 
+  test.each([0, 1] as const)(
+    'another user resumes a session only if it may read its topics (QoS %i)',
+    async (qos) => {
+      const leaveSession = async (filterOf: (clientId: string) => string): Promise<string> => {
+        const clientId = name('kept')
+        const { client } = await clients.connect({ clientId, clean: false, protocolVersion: 4 })
+        await client.subscribeAsync(filterOf(clientId), { qos })
+        await client.endAsync()
+        return clientId
+      }
+      const secret = await leaveSession(() => 'secret/#')
+      expect(await resume(secret, login)).toMatchObject({ returnCode: 5 })
+      expect(await resume(secret, {})).toMatchObject({ returnCode: 0, sessionPresent: true })
+      const permitted = await leaveSession((clientId) => `in/${clientId}/#`)
+      expect(await resume(permitted, login)).toMatchObject({ returnCode: 0, sessionPresent: true })
+    },
+  )
+
+  test('a user who may no longer read does not get its subscriptions of QoS 0 back', async () => {
+    await addUser(broker, 'former', '.*', '.*')
+    const clientId = name('former')
+    const who = { username: 'former', password: Buffer.from('former') }
+    const { client } = await clients.connect({ ...who, clientId, clean: false, protocolVersion: 4 })
+    await client.subscribeAsync('news', { qos: 0 })
+    await client.endAsync()
+    await broker.must({
+      op: 'setPermissions',
+      user: 'former',
+      vhost: '/',
+      configure: '.*',
+      write: '.*',
+      read: '',
+    })
+    expect(await resume(clientId, who)).toMatchObject({ returnCode: 5 })
+  })
+
+  test('a user without permissions cannot end the session of another', async () => {
+    await addUser(broker, 'nobody', '', '')
+    await broker.must({
+      op: 'setPermissions',
+      user: 'nobody',
+      vhost: '/',
+      configure: '',
+      write: '',
+      read: '',
+    })
+    const clientId = name('victim')
+    const { client } = await clients.connect({ clientId, clean: false, protocolVersion: 4 })
+    await client.subscribeAsync('orders', { qos: 1 })
+    await client.endAsync()
+    for (const clean of [false, true]) {
+      const who = { username: 'nobody', password: Buffer.from('nobody'), clean }
+      expect(await resume(clientId, who)).toMatchObject({ returnCode: 5 })
+    }
+    expect(await resume(clientId, {})).toMatchObject({ returnCode: 0, sessionPresent: true })
+  })
+
+  test('a will cannot be published to the topics of the broker', async () => {
+    const raw = await clients.raw(5)
+    raw.send(
+      connectPacket(5, { will: { topic: '$SYS/broker/version', payload: Buffer.from('0') } }),
+    )
+    expect((await raw.packet('connack')).reasonCode).toBe(0x90)
+  })
+
+  async function resume(clientId: string, who: object) {
+    const raw = await clients.raw(4)
+    raw.send(connectPacket(4, { clientId, clean: false, ...who }))
+    return raw.packet('connack')
+  }
+
   test.each([
     [
       'a publish',

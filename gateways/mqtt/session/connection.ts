@@ -42,6 +42,8 @@ import { forEver } from './session-record.ts'
 import type { SessionRows } from './session-rows.ts'
 import { SharedQos2 } from './shared-qos2.ts'
 import { Subscribing } from './subscribing.ts'
+import type { Subscription } from './subscription.ts'
+import { checkResume } from './subscription-access.ts'
 import type { SysTopics } from './sys-topics.ts'
 import type { Will } from './will.ts'
 import { willOf } from './will.ts'
@@ -275,9 +277,9 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
   /** For LoginOwner. */
   onAccepted(rows: SessionRows, resumed: SessionRecord | undefined): void {
     const { will } = this
-    if (will === undefined) return this.open(rows, resumed)
+    if (will === undefined) return this.openIfPermitted(rows, resumed)
     mayPublish(this.client, will.topic, (allowed) => {
-      if (allowed) this.open(rows, resumed)
+      if (allowed) this.openIfPermitted(rows, resumed)
       else this.onLoginRefused(Reason.notAuthorized, 'may not publish its will', false)
     })
   }
@@ -390,7 +392,26 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     new Login(this.thread, client, this, connect).start()
   }
 
-  private open(rows: SessionRows, resumed: SessionRecord | undefined): void {
+  /** A session that the client may not resume stays as it is. */
+  private openIfPermitted(rows: SessionRows, resumed: SessionRecord | undefined): void {
+    if (resumed === undefined) return this.open(rows, undefined, [])
+    const { client } = this
+    const isSameUser = client.bus.external === undefined && resumed.user === client.bus.user
+    rows.loadSubscriptions((subscriptions) =>
+      checkResume(client, subscriptions, isSameUser, (refusal) => {
+        if (!this.wanted) return
+        if (refusal === undefined) return this.open(rows, resumed, subscriptions)
+        const text = `it may not resume its session, only start a clean one: ${refusal.text}`
+        this.onLoginRefused(codeOf(refusal), text, false)
+      }),
+    )
+  }
+
+  private open(
+    rows: SessionRows,
+    resumed: SessionRecord | undefined,
+    subscriptions: readonly Subscription[],
+  ): void {
     const { client, thread } = this
     const { deliveries, sessionEnds, view } = thread
     const { user, vhost } = ownerOf(client)
@@ -436,13 +457,10 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
       })
     }
     rows.save(this.record)
-    rows.loadSubscriptions((subscriptions) => {
+    subscribing.resume(subscriptions, resumed.queue, () => {
       if (!this.wanted) return
-      subscribing.resume(subscriptions, resumed.queue, () => {
-        if (!this.wanted) return
-        if (resumed.received) received.resume(() => this.loadInflight(this.parts as Parts))
-        else this.loadInflight(this.parts as Parts)
-      })
+      if (resumed.received) received.resume(() => this.loadInflight(this.parts as Parts))
+      else this.loadInflight(this.parts as Parts)
     })
   }
 

@@ -38,6 +38,7 @@ export class Inbound {
    * for each.
    */
   private retainable: Set<string> | undefined
+  private retainableUntil = 0
   /** Until this time the client is known to have permission for all topics. */
   private retainsAllUntil: number
   /**
@@ -222,10 +223,15 @@ export class Inbound {
       return false
     }
     const now = client.host.now()
+    const { lastRetainable } = this
+    this.lastRetainable = ''
     if (now < this.retainsAllUntil) return true
-    this.retainable ??= new Set()
+    if (this.retainable === undefined || now >= this.retainableUntil) {
+      this.retainable = new Set()
+      this.retainableUntil = now + askAgainMs
+    }
     const topic = this.publishing.head.text()
-    if (this.retainable.has(topic) || this.lastRetainable === topic) return true
+    if (this.retainable.has(topic) || lastRetainable === topic) return true
     const { retainable } = this
     const answered = client.bus.awaiting((allowed: boolean, every: boolean) => {
       if (every) this.retainsAllUntil = now + askAgainMs
@@ -275,7 +281,7 @@ function firstLevels(head: TopicHead): string {
 
 const noKey: Uint8Array = new Uint8Array(0)
 const retainableMax = 1000
-/** After this time, a client with permission for all topics is checked again. */
+/** After this time, the permission for retained messages is checked again, since it may have been revoked. */
 const askAgainMs = 1000
 // One object serves all publishes of the thread, since they are dealt with one at a time.
 const scan = new PropertyScan()

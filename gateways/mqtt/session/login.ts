@@ -20,6 +20,7 @@ import type { SessionEnds, SessionOwner } from './session-ends.ts'
 import type { SessionRecord } from './session-record.ts'
 import { forEver, hasExpired } from './session-record.ts'
 import { SessionRows } from './session-rows.ts'
+import { firstRefusal } from './subscription-access.ts'
 import type { VhostChoice } from './vhost-choice.ts'
 import type { Will } from './will.ts'
 
@@ -200,7 +201,8 @@ export class Login {
     rows.load((record) => {
       if (!owner.wanted) return
       if (record === undefined) return owner.onAccepted(rows, undefined)
-      if (this.clean || hasExpired(record, client.host.wall())) return this.discard(rows, record)
+      if (hasExpired(record, client.host.wall())) return this.discard(rows, record)
+      if (this.clean) return this.discardIfPermitted(rows, record)
       if (!record.queue) return owner.onAccepted(rows, record)
       this.checkQueue(rows, record)
     })
@@ -214,7 +216,19 @@ export class Login {
     bus.request(bus.shardOf(queue), op, ({ error }) => {
       if (error === undefined) this.owner.onAccepted(rows, record)
       else if (error.isElsewhere) this.checkQueue(rows, record)
-      else this.discard(rows, record)
+      else if (error.reason === 'notFound') this.discard(rows, record)
+      else this.refuse(error, error.text)
+    })
+  }
+
+  /** The session may be that of another user, and its messages are lost with it. */
+  private discardIfPermitted(rows: SessionRows, record: SessionRecord): void {
+    if (!record.queue) return this.discard(rows, record)
+    const { client } = this
+    const name = sessionQueue(client.session)
+    firstRefusal(client, [{ kind: 'queue', name, access: 'configure' }], (refusal) => {
+      if (refusal === undefined) this.discard(rows, record)
+      else this.refuse(refusal, refusal.text)
     })
   }
 

@@ -5,18 +5,11 @@
 import type { AccessQuestion } from '../../../shared/bus/control.ts'
 import type { Refusal } from '../../../shared/errors.ts'
 import { isFilter } from '../../../shared/message/mqtt-topic.ts'
-import { topicToRoutingKey } from '../../../shared/message/native-part.ts'
 import { registryShard } from '../../../shared/placement.ts'
 import { Reason } from '../codec/constants.ts'
 import type { FilterPacket, RequestedFilter } from '../codec/filter-packet.ts'
 import { codeOf } from '../mapping/refusal-code.ts'
-import {
-  directQueue,
-  isOwnTopic,
-  sessionQueue,
-  sharedParts,
-  sharedQueue,
-} from '../mapping/topic.ts'
+import { isOwnTopic, sessionQueue, sharedParts, sharedQueue } from '../mapping/topic.ts'
 import type { Client } from './client.ts'
 import type { Outbound } from './outbound.ts'
 import type { Qos0Delivery } from './qos0-delivery.ts'
@@ -26,6 +19,7 @@ import { inBatches, inSequence } from './sequence.ts'
 import type { SessionRows } from './session-rows.ts'
 import type { Subscription } from './subscription.ts'
 import { levelsMax } from './subscription.ts'
+import { isDirect, questionsFor } from './subscription-access.ts'
 
 /** What the connection does when subscriptions change. */
 export interface SubscribingOwner {
@@ -103,7 +97,8 @@ export class Subscribing {
       client.send({ cmd: 'suback', messageId: packet.messageId, granted: [...codes] })
       inBatches(client, withRetained, (batch, next) => {
         if (!client.live) return
-        for (const subscription of batch) this.retained.add(subscription)
+        for (const each of batch)
+          if (client.subscriptions.byName.has(each.name)) this.retained.add(each)
         next()
       })
     })
@@ -242,7 +237,7 @@ export class Subscribing {
     if (questions.length === 0) return done(asked)
     const op = { op: 'checkAccess', connection: client.bus.slot, questions } as const
     client.bus.requestMeanwhile(registryShard, op, (reply) => {
-      const refused = reply.error === undefined ? reply.refused : []
+      const refused = reply.error === undefined ? reply.refused : questions.map(() => reply.error)
       done(
         asked.map((each, i) => {
           if (typeof each === 'number') return each
@@ -411,23 +406,4 @@ function readRequested(requested: RequestedFilter, id: number, isBridge: boolean
 /** `isNew` is false if the subscription has replaced one of the same name. */
 function wantsRetained({ retainHandling, shared }: Subscription, isNew: boolean): boolean {
   return shared === undefined && (retainHandling === 0 || (retainHandling === 1 && isNew))
-}
-
-/** Whether the gateway thread gets the messages from the bus, without a queue. */
-function isDirect({ filter, qos, shared }: Subscription): boolean {
-  return shared === undefined && qos === 0 && !isOwnTopic(filter)
-}
-
-function questionsFor(client: Client, subscription: Subscription): AccessQuestion[] {
-  const { exchange } = client.settings
-  const { filter, qos, shared } = subscription
-  const ofSession = qos > 0 ? sessionQueue(client.session) : directQueue(client.session)
-  const name = shared === undefined ? ofSession : sharedQueue(shared)
-  return [
-    { kind: 'queue', name, access: 'configure' },
-    { kind: 'queue', name, access: 'write' },
-    { kind: 'queue', name, access: 'read' },
-    { kind: 'exchange', name: exchange, access: 'read' },
-    { kind: 'topic', exchange, key: topicToRoutingKey(filter), access: 'read' },
-  ]
 }

@@ -6,6 +6,7 @@ import { DecodeError } from '../../../shared/bytes/decode-error.ts'
 import { isTopic } from '../../../shared/message/mqtt-topic.ts'
 import type { Connect } from '../codec/packets.ts'
 import { PropertyScan } from '../codec/property-scan.ts'
+import { isOwnTopic } from '../mapping/topic.ts'
 
 export interface Will {
   readonly topic: string
@@ -25,7 +26,8 @@ export function willOf({ packet, willProperties }: Connect): Will | 'malformed' 
   const { will } = packet
   if (will === undefined) return undefined
   const properties = withoutDelay(willProperties ?? noProperties)
-  if (!isTopic(will.topic) || !canBePublished(properties)) return 'malformed'
+  if (!isTopic(will.topic) || isOwnTopic(will.topic) || !canBePublished(properties))
+    return 'malformed'
   return {
     topic: will.topic,
     payload: Buffer.from(will.payload),

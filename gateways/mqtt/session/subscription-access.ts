@@ -1,0 +1,71 @@
+// The permissions that subscriptions need.
+
+import type { AccessQuestion } from '../../../shared/bus/control.ts'
+import type { Refusal } from '../../../shared/errors.ts'
+import { topicToRoutingKey } from '../../../shared/message/native-part.ts'
+import { registryShard } from '../../../shared/placement.ts'
+import { directQueue, isOwnTopic, sessionQueue, sharedQueue } from '../mapping/topic.ts'
+import type { Client } from './client.ts'
+import { inBatches } from './sequence.ts'
+import type { Subscription } from './subscription.ts'
+
+/** Whether the gateway thread gets the messages from the bus, without a queue. */
+export function isDirect({ filter, qos, shared }: Subscription): boolean {
+  return shared === undefined && qos === 0 && !isOwnTopic(filter)
+}
+
+export function questionsFor(client: Client, subscription: Subscription): AccessQuestion[] {
+  const { exchange } = client.settings
+  const { filter, qos, shared } = subscription
+  const ofSession = qos > 0 ? sessionQueue(client.session) : directQueue(client.session)
+  const name = shared === undefined ? ofSession : sharedQueue(shared)
+  return [
+    { kind: 'queue', name, access: 'configure' },
+    { kind: 'queue', name, access: 'write' },
+    { kind: 'queue', name, access: 'read' },
+    { kind: 'exchange', name: exchange, access: 'read' },
+    { kind: 'topic', exchange, key: topicToRoutingKey(filter), access: 'read' },
+  ]
+}
+
+/** Asks for permissions. `done` gets nothing if the client has them all. */
+export function firstRefusal(
+  { bus }: Client,
+  questions: readonly AccessQuestion[],
+  done: (refusal?: Refusal) => void,
+): void {
+  bus.request(registryShard, { op: 'checkAccess', connection: bus.slot, questions }, (reply) =>
+    done(reply.error ?? reply.refused.find((each) => each !== null)),
+  )
+}
+
+/**
+ * Finds out whether a client may resume a session, which anybody can ask for who knows its client id. A user other
+ * than the last one needs the permission to read all that the session has subscribed to. The same user keeps the
+ * subscriptions for as long as it may read their queue, as a queue keeps its bindings.
+ */
+export function checkResume(
+  client: Client,
+  subscriptions: readonly Subscription[],
+  isSameUser: boolean,
+  done: (refusal?: Refusal) => void,
+): void {
+  // Queues that exist are checked when they are consumed, and all direct subscriptions have one name.
+  const checked = isSameUser
+    ? subscriptions.filter(isDirect).slice(0, 1)
+    : subscriptions.filter(({ name }) => !isOwnTopic(name))
+  const check = (batch: readonly Subscription[], next: () => void): void => {
+    if (client.bus.closed) return
+    const questions = batch
+      .flatMap((subscription) => questionsFor(client, subscription))
+      .filter(
+        (each) =>
+          'access' in each && each.access === 'read' && (!isSameUser || each.kind === 'queue'),
+      )
+    firstRefusal(client, questions, (refusal) => {
+      if (refusal === undefined) next()
+      else done(refusal)
+    })
+  }
+  inBatches(client, checked, check, done)
+}
