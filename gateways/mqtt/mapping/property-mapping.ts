@@ -13,6 +13,7 @@ import { encodedBodyType } from '../../../shared/amqp10/native-form.ts'
 import { decodeUtf8, decodeUtf8Lossy, encodeUtf8 } from '../../../shared/bytes/utf8.ts'
 import { Writer } from '../../../shared/bytes/writer.ts'
 import { ConversionCache } from '../../../shared/message/conversion-cache.ts'
+import { isTopic } from '../../../shared/message/mqtt-topic.ts'
 import { MqttHeader, topicToRoutingKey } from '../../../shared/message/native-part.ts'
 import type { BasicProperties } from '../../../shared/message/properties.ts'
 import { decodeProperties, encodeProperties } from '../../../shared/message/properties.ts'
@@ -63,10 +64,11 @@ function mqttProperties(properties: BasicProperties): Uint8Array {
   const writer = new Writer(64)
   const { type, correlationId, replyTo, headers = [] } = properties
   const contentType = type === encodedBodyType ? encodedContentType : properties.contentType
-  if (contentType !== undefined) writeText(writer, PropertyId.contentType, encodeUtf8(contentType))
+  if (contentType !== undefined && isMqttText(contentType))
+    writeText(writer, PropertyId.contentType, encodeUtf8(contentType))
   const reply =
     textValue(headers.find(([key]) => key === MqttHeader.responseTopic)?.[1]) ?? topicOf(replyTo)
-  if (reply !== undefined && !/[#+*]/.test(reply)) {
+  if (reply !== undefined && isTopic(reply) && !reply.includes('*')) {
     writeText(writer, PropertyId.responseTopic, encodeUtf8(untopicToRoutingKey(reply)))
   }
   const correlation = headers.find(([key]) => key === MqttHeader.correlationData)?.[1]

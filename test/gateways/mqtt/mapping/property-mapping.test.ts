@@ -41,6 +41,7 @@ test.each<[string, BasicProperties, Record<number, string>]>([
     { replyTo: '/exchanges/amq.topic/a%20b.c' },
     { [responseTopic]: 'a b/c' },
   ],
+  ['texts that MQTT forbids', { contentType: 'a\0', replyTo: '/exchanges/amq.topic/a%00' }, {}],
   ['a queue to answer to', { replyTo: 'answers' }, {}],
   ['a correlation id', { correlationId: 'c' }, { [correlationData]: 'c' }],
   [
