@@ -7,7 +7,7 @@ import type { FastifyInstance } from 'fastify'
 import { Alarm, NodeWord } from '../../../shared/bus/link.ts'
 import { nodeUser } from '../../../shared/topology/permissions.ts'
 import type { ApiUser } from '../access.ts'
-import { hasAccess, seesVhost } from '../access.ts'
+import { hasAccess, readsVhost, seesVhost } from '../access.ts'
 import type { Api } from '../api.ts'
 import { queryOf } from '../api.ts'
 import type { ClientEvent } from '../events/client-events.ts'
@@ -136,8 +136,13 @@ class EventReaders {
 
   private tell({ fields, name, vhost }: TopologyEvent): void {
     const { topology } = this.api
-    const maySee = (user: ApiUser): boolean =>
-      vhost === undefined ? hasAccess(user, 'administrator') : seesVhost(topology, user, vhost)
+    const maySee = (user: ApiUser): boolean => {
+      if (vhost === undefined) return hasAccess(user, 'administrator')
+      // Parameters, such as shovels and webhooks, are listed only for policymakers.
+      if (name.startsWith('parameter.'))
+        return hasAccess(user, 'policymaker') && readsVhost(topology, user, vhost)
+      return seesVhost(topology, user, vhost)
+    }
     this.write(maySee, eventText(name, fields))
   }
 

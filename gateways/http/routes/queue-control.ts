@@ -9,10 +9,12 @@ import type {
   RedriveProgress,
   TailedMessage,
 } from '../../../shared/bus/commands.ts'
-import { checkAccess } from '../access.ts'
+import { hasTopicPermissions } from '../../../shared/topology/permissions.ts'
+import { rightsOf } from '../../../shared/topology/rights.ts'
+import { checkAccess, hasAccess } from '../access.ts'
 import type { Api, Query } from '../api.ts'
 import { answerDone, bodyOf, queryOf } from '../api.ts'
-import { badRequest } from '../api-error.ts'
+import { badRequest, notAuthorised } from '../api-error.ts'
 import { booleanOf, integerOf, requireFields } from '../body-fields.ts'
 import type { Json } from '../lists/list.ts'
 import { payloadToJson, wantsBase64 } from '../messages/payload-json.ts'
@@ -87,8 +89,8 @@ function addMoveRoutes(server: FastifyInstance, api: Api): void {
     if (to !== 'queue' && to !== 'exchange') throw badRequest("to is 'queue' or 'exchange'")
     await api.checkAccess(request, 'queue', name.queue, 'read')
     // Messages tell where they go, so the user has to be allowed to publish there whatever they tell.
-    const exchanges = to === 'queue' ? [''] : api.openVhostOf(request).exchanges.keys()
-    for (const exchange of exchanges) await api.checkAccess(request, 'exchange', exchange, 'write')
+    if (to === 'queue') await api.checkAccess(request, 'exchange', '', 'write')
+    else await checkPublishesAnywhere(api, request)
     const keepDeaths = booleanOf(json['keep_deaths'], false)
     return renderProgress(
       await api.command({
@@ -132,8 +134,8 @@ function addMoveRoutes(server: FastifyInstance, api: Api): void {
 
   for (const path of [redrive, move, remove]) {
     server.get(path, management, async (request) => {
-      const name = queueNameOf(api, request)
-      return renderProgress(await api.command({ op: 'redriveStatus', ...name }))
+      const { name: queue, vhost } = queueOf(api, request)
+      return renderProgress(await api.command({ op: 'redriveStatus', vhost: vhost.name, queue }))
     })
     server.delete(path, management, async (request) => {
       const name = queueNameOf(api, request)
@@ -176,8 +178,27 @@ async function moveByShovel(
   return { shovel: name, messages }
 }
 
+/** Throws a 401 unless the user may publish to every exchange of the vhost, with every routing key. */
+async function checkPublishesAnywhere(api: Api, request: FastifyRequest): Promise<void> {
+  const { exchanges, name: vhost } = api.openVhostOf(request)
+  const { user } = request
+  const who = { user: user.name, rights: user.grant && rightsOf(user.grant) }
+  for (const { name, type } of exchanges.values()) {
+    await api.checkAccess(request, 'exchange', name, 'write')
+    if (
+      type === 'topic' &&
+      !hasAccess(user, 'administrator') &&
+      hasTopicPermissions(api.topology.users, who, vhost, name)
+    )
+      throw notAuthorised(`User is limited by topic permissions on exchange '${name}'`)
+  }
+}
+
+/** An exclusive queue belongs to its connection, so these endpoints are open there only to administrators. */
 function queueNameOf(api: Api, request: FastifyRequest): QueueName {
-  const { name, vhost } = queueOf(api, request)
+  const { name, owner, vhost } = queueOf(api, request)
+  if (owner !== undefined && !hasAccess(request.user, 'administrator'))
+    throw notAuthorised('Only administrators have access to an exclusive queue')
   return { vhost: vhost.name, queue: name }
 }
 

@@ -78,6 +78,24 @@ describeBrokers(
       await api.delete(`/users/${user}`)
     })
 
+    it('tells of parameters only to policymakers', async () => {
+      const { broker } = use()
+      const readerWith = async (tag: string) =>
+        new EventReader().open(broker, (await addAccount(use(), tag, '/')).name)
+      const [maker, monitor] = [await readerWith('policymaker'), await readerWith('monitoring')]
+      const [api, name] = [new HttpApi(broker), use().name('upstream')]
+      await api.put(`/parameters/federation-upstream/%2F/${name}`, {
+        value: { uri: 'amqp://127.0.0.1:1' },
+      })
+      await api.delete(`/parameters/federation-upstream/%2F/${name}`)
+      const { queue } = await (await use().channel()).assertQueue('', { exclusive: true })
+      await eventually('both are up to date', () =>
+        [maker, monitor].every((each) => each.has('queue.created', queue)),
+      )
+      expect(maker.has('parameter.set', name)).toBe(true)
+      expect(monitor.text).not.toContain(name)
+    })
+
     it('tells of connections, channels and consumers to their users and to monitoring', async () => {
       const { broker } = use()
       const user = await addAccount(use(), 'management', '/')

@@ -2,6 +2,7 @@
 
 import type { Channel } from 'amqplib'
 import { expect, it } from 'vitest'
+import { addAccount } from '../../support/api-accounts.ts'
 import { consume, drain, getOne, send } from '../../support/clients.ts'
 import { HttpApi } from '../../support/http-api.ts'
 import { CORE_PROFILES, describeBrokers } from '../../support/profiles.ts'
@@ -26,6 +27,26 @@ describeBrokers(
         const { body } = await api.get(path)
         return body.running === false ? body : undefined
       })
+
+    it('are no way around exclusive use or topic permissions', async () => {
+      const { name } = await addAccount(use(), 'management', '/')
+      const [admin, user] = [new HttpApi(use().broker), new HttpApi(use().broker, name, name)]
+      const channel = await use().channel()
+      const exclusive = `/queues/%2F/${(await channel.assertQueue('', { exclusive: true })).queue}`
+      expect((await admin.get(`${exclusive}/peek`)).status).toBe(200)
+      expect((await user.get(`${exclusive}/peek`)).status).toBe(401)
+      const own = await queueWith(channel)
+      expect((await user.post(`${exclusive}/move`, { destination: own })).status).toBe(401)
+
+      const redrive = () => user.post(`/queues/%2F/${own}/redrive`, { to: 'exchange' })
+      expect((await redrive()).status).toBe(200)
+      await admin.put(`/topic-permissions/%2F/${name}`, {
+        exchange: 'amq.topic',
+        write: '^own',
+        read: '',
+      })
+      expect((await redrive()).body.reason).toContain('topic permissions')
+    })
 
     it('give nothing while they are paused', async () => {
       const api = new HttpApi(use().broker)
