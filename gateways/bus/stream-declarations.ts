@@ -87,3 +87,17 @@ export function requestsToDelete(
     { op: 'exchangeDelete', exchange: name, ...always },
   ]
 }
+
+/** Takes back the requests that have succeeded before one was refused, perhaps for a queue that exists. */
+export function requestsToUndo(succeeded: readonly SuperStreamRequest[]): SuperStreamRequest[] {
+  return succeeded.toReversed().flatMap((request): SuperStreamRequest[] => {
+    const { connection, op } = request
+    if (op === 'queueDeclare')
+      return [
+        { op: 'queueDelete', connection, queue: request.queue, ifEmpty: false, ifUnused: false },
+      ]
+    return op === 'exchangeDeclare'
+      ? [{ op: 'exchangeDelete', connection, exchange: request.exchange, ifUnused: true }]
+      : []
+  })
+}

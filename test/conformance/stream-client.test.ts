@@ -191,6 +191,21 @@ describeBrokers(
       expect(inbox.bodies).toEqual(['pear'])
     })
 
+    it('leaves a queue alone that has the name of a partition of a new super stream', async () => {
+      const [client, channel] = [await streamClient(use), await use().confirmChannel()]
+      const streamName = use().name('super')
+      const { queue } = await channel.assertQueue(`${streamName}-1`)
+      channel.sendToQueue(queue, Buffer.from('precious'))
+      await channel.waitForConfirms()
+      await expect(
+        client.createSuperStream({ streamName, arguments: {} }, undefined, 3),
+      ).rejects.toThrow()
+      expect((await channel.deleteQueue(queue)).messageCount).toBe(1)
+      // Nothing of the first attempt is in the way.
+      await client.createSuperStream({ streamName, arguments: {} }, undefined, 3)
+      expect(await client.queryPartitions({ superStream: streamName })).toHaveLength(3)
+    })
+
     it('has super streams, by hash and by key', async () => {
       const client = await streamClient(use)
       const streamName = use().name('super')

@@ -6,6 +6,7 @@ import type { SuperStreamRequest } from '../../bus/stream-declarations.ts'
 import {
   requestsToCreate,
   requestsToDelete,
+  requestsToUndo,
   streamArguments,
 } from '../../bus/stream-declarations.ts'
 import { Code, Key } from '../codec/commands.ts'
@@ -88,9 +89,10 @@ export class SuperStreams {
       if (code !== Code.ok) return answer(code)
       const { slot } = client.bus
       const wanted = { name, partitions, bindingKeys, arguments: args }
-      this.run(requestsToCreate(slot, wanted), 0, (error) => {
+      const requests = requestsToCreate(slot, wanted)
+      this.run(requests, 0, (error, succeeded) => {
         if (error === undefined) return answer(Code.ok)
-        this.run(requestsToDelete(slot, name, partitions), 0, () => answer(codeOf(error)))
+        this.run(requestsToUndo(requests.slice(0, succeeded)), 0, () => answer(codeOf(error)))
       })
     })
   }
@@ -111,7 +113,11 @@ export class SuperStreams {
         { op: 'describeStreams', connection: bus.slot, streams: partitions },
         (reply) => {
           if (reply.error !== undefined) return next(codeOf(reply.error))
-          return next(reply.refused.includes(null) ? Code.streamExists : Code.ok)
+          // A stream that the user may not see could exist, and must not be deleted if a later step fails.
+          const codes = reply.refused.map((each) =>
+            each === null ? Code.streamExists : codeOf(each),
+          )
+          return next(codes.find((code) => code !== Code.noStream) ?? Code.ok)
         },
       )
     })
@@ -134,12 +140,12 @@ export class SuperStreams {
   private run(
     requests: readonly SuperStreamRequest[],
     index: number,
-    next: (error: Refusal | undefined) => void,
+    next: (error: Refusal | undefined, succeeded: number) => void,
   ): void {
     const op = requests[index]
-    if (op === undefined) return next(undefined)
+    if (op === undefined) return next(undefined, index)
     this.client.bus.request(registryShard, op, ({ error }) => {
-      if (error !== undefined) next(error)
+      if (error !== undefined) next(error, index)
       else this.run(requests, index + 1, next)
     })
   }
