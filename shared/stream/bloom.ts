@@ -38,11 +38,14 @@ export class BloomWriter {
 
 /** The values that a reader looks for. */
 export class BloomMatcher {
+  /** To pass over so many chunks takes about a millisecond. Then a reader should let others have their turn. */
+  readonly chunksPerTurn: number
   private readonly hashes: readonly number[]
   private readonly matchUnfiltered: boolean
 
   constructor(values: readonly string[], matchUnfiltered: boolean) {
     this.matchUnfiltered = matchUnfiltered
+    this.chunksPerTurn = Math.ceil(65_536 / (256 + values.length))
     this.hashes = values.map((value) => {
       const bytes = Buffer.from(value)
       return hashBytes(bytes, 0, bytes.length)

@@ -2,6 +2,7 @@
 
 import type { Replies } from '../../../shared/bus/replies.ts'
 import type { Refusal } from '../../../shared/errors.ts'
+import type { Gradual } from '../../../shared/gradual.ts'
 import { registryShard } from '../../../shared/placement.ts'
 import { BloomMatcher } from '../../../shared/stream/bloom.ts'
 import { ChunkType, chunkHeaderBytes } from '../../../shared/stream/chunk.ts'
@@ -183,28 +184,42 @@ export class Commands {
     const matcher = filters.length === 0 ? undefined : new BloomMatcher(filters, unfiltered)
     const op = { op: 'streamStats', connection: client.bus.slot, stream } as const
     client.bus.request(client.bus.shardOfStream(stream), op, (reply) => {
-      const offset = reply.error === undefined ? this.offsetOf(reply, from, matcher) : 0
-      client
-        .respond(Key.resolveOffsetSpec, correlation, codeOf(reply.error))
-        .u16(OffsetType.offset)
-        .u64(offset)
-        .send()
+      const answer = (offset: number): void => {
+        client
+          .respond(Key.resolveOffsetSpec, correlation, codeOf(reply.error))
+          .u16(OffsetType.offset)
+          .u64(offset)
+          .send()
+      }
+      if (reply.error !== undefined) answer(0)
+      else this.search(this.offsetOf(reply, from, matcher), client.bus.awaiting(answer))
     })
   }
 
+  /** Other clients are served between the steps of the search. */
+  private search(steps: Gradual<number>, done: (offset: number) => void): void {
+    const { bus, host } = this.client
+    const step = bus.closed ? steps.return(0) : steps.next()
+    if (step.done !== true)
+      return bus.port.afterWrites(() => bus.guard(() => this.search(steps, done)))
+    done(step.value)
+    // After a later step, no record from the bus tells the host to read on.
+    if (!bus.closed) host.wakeAt(host.now())
+  }
+
   /** The first offset that a reader with this specification would get. */
-  private offsetOf(
+  private *offsetOf(
     { end, folder }: Replies['streamStats'],
     from: OffsetSpec,
     matcher: BloomMatcher | undefined,
-  ): number {
+  ): Gradual<number> {
     const { host } = this.client
     if (host.files === undefined) return end.next
     const { files, window } = followedStreams(host.port, host.files)
     const cursor = new LogCursor(files, folder)
     try {
       cursor.attach(from, end)
-      while (cursor.look(end, window) === 'chunk') {
+      for (let chunks = 1; cursor.look(end, window) === 'chunk'; chunks++) {
         const { header, fd, position } = cursor
         const size = header.bloomSize
         const at = window.find(fd, position + chunkHeaderBytes, size, cursor.limit(end))
@@ -214,6 +229,7 @@ export class Commands {
           return Math.max(header.firstOffset, cursor.startOffset)
         }
         cursor.pass()
+        if (matcher !== undefined && chunks % matcher.chunksPerTurn === 0) yield
       }
       return end.next
     } finally {

@@ -66,6 +66,8 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
   private consumed: number
   private chunkAt: number
   private chunkSize: number
+  /** It has passed over many chunks, and goes on when other clients have been served. */
+  private isYielding = false
 
   constructor(options: SubscribeOptions, bus: BusConnection, owner: SubscriptionOwner) {
     this.options = options
@@ -165,9 +167,11 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
   sendChunks(): void {
     const { cursor, stream, owner, streams } = this
     if (cursor === undefined || stream === undefined || streams === undefined) return
+    if (this.isYielding) return
     let wrote = false
+    let chunksLeft = this.matcher?.chunksPerTurn ?? Number.POSITIVE_INFINITY
     try {
-      while (this.credit > 0 && owner.room() > 0) {
+      for (; chunksLeft > 0 && this.credit > 0 && owner.room() > 0; chunksLeft--) {
         const found = cursor.look(stream.end, streams.window)
         if (found === 'end') break
         if (found === 'damaged') {
@@ -196,6 +200,16 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
       this.attach({ kind: 'offset', value })
     }
     if (wrote) owner.out.touch()
+    if (chunksLeft === 0) this.yieldToOthers()
+  }
+
+  /** Chunks that a filter passes over take neither credit nor room, and a stream may have millions. */
+  private yieldToOthers(): void {
+    this.isYielding = true
+    this.bus.port.afterWrites(() => {
+      this.isYielding = false
+      this.bus.guard(() => this.sendChunks())
+    })
   }
 
   /** For ConnectionPart. */
