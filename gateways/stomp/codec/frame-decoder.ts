@@ -212,7 +212,7 @@ class PartialFrame {
   /** Takes bytes from `chunk[at..)`, and returns how many. */
   take(chunk: Uint8Array, at: number): number {
     const left = chunk.length - at
-    const piece = Math.min(left, this.missing > 0 ? this.missing : pieceBytes)
+    const piece = Math.min(left, this.missing > 0 ? this.missing : Math.max(pieceBytes, this.size))
     this.reserve(this.size + piece + Math.max(this.missing - piece, 0))
     const taken = chunk.subarray(at, at + piece)
     this.bytes.set(taken, this.size)
@@ -253,7 +253,10 @@ function isFiller(byte: number): boolean {
 const lf = 0x0a
 const tooLarge = 'it is larger than stomp.max_frame_size'
 
-/** How many bytes are taken at a time while the size of the frame is not known. */
+/**
+ * How many bytes are taken at first while the size of the frame is not known. The pieces then grow with the frame,
+ * since all of it may be parsed again after each.
+ */
 const pieceBytes = 2048
 
 /** How much memory a connection keeps for the next incomplete frame. */

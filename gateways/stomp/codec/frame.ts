@@ -12,6 +12,11 @@ import { Header, headerCount, headerId } from './header-name.ts'
 
 /** A frame with more headers ends the connection, as in RabbitMQ. */
 export const headersMax = 100
+/** Names are compared with each other, and no longer one fits into the header of a message. */
+const nameBytesMax = 512
+/** The values of these headers are parsed, or repeated in each MESSAGE. */
+const shortHeaders: readonly number[] = [Header.destination, Header.replyTo, Header.expiration]
+const shortValueBytesMax = 2048
 
 /** What `parse` has found. */
 export const Parsed = {
@@ -220,8 +225,9 @@ export class Frame {
     if (trim) while (valueFrom < valueTo && bytes[valueFrom] === space) valueFrom++
     if (this.count === headersMax) malformed('too many headers')
     const { at } = this
-    const place = this.count++
     const id = (escaped & Escaped.name) === 0 ? headerId(bytes, from, nameTo) : Header.other
+    if (valueTo - from > nameBytesMax) checkLongHeader(id, nameTo - from, valueTo - valueFrom)
+    const place = this.count++
     this.ids[place] = id
     this.nameFrom[place] = from - at
     this.nameTo[place] = nameTo - at
@@ -328,3 +334,9 @@ const letterR = 0x72
 const letterC = 0x63
 
 const noBytes = new Uint8Array(0)
+
+function checkLongHeader(id: number, nameBytes: number, valueBytes: number): void {
+  if (nameBytes > nameBytesMax) malformed(`a header name of more than ${nameBytesMax} bytes`)
+  if (valueBytes > shortValueBytesMax && shortHeaders.includes(id))
+    malformed(`a destination, reply-to or expiration of more than ${shortValueBytesMax} bytes`)
+}

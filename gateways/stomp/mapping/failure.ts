@@ -130,6 +130,10 @@ export function reservedSubscriptionId(command: string): Failure {
   return failure('Invalid id', `${command} 'id' may not start with /temp-queue/\n`)
 }
 
+export function longSubscriptionId(command: string, bytesMax: number): Failure {
+  return failure('Invalid id', `${command} 'id' may not have more than ${bytesMax} bytes\n`)
+}
+
 export function missingTransaction(command: string): Failure {
   return failure('Missing transaction', `"${command}" must include a 'transaction' header\n`)
 }

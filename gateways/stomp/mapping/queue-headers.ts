@@ -66,6 +66,9 @@ export function isDurable(frame: Frame): boolean {
   return frame.flag(Header.durable) === true || frame.flag(Header.persistent) === true
 }
 
+/** About as many as fit into a frame of AMQP. */
+const filterValuesMax = 10_000
+
 /** The arguments of the consumer. */
 export function consumerArguments(frame: Frame): FieldTable | Failure {
   const found: FieldEntry[] = []
@@ -82,7 +85,8 @@ export function consumerArguments(frame: Frame): FieldTable | Failure {
   }
   const filter = frame.other('x-stream-filter')
   if (filter !== undefined) {
-    const words = filter.split(',').map((word) => textField(word))
+    const words = filter.split(',', filterValuesMax + 1).map((word) => textField(word))
+    if (words.length > filterValuesMax) return badValue('x-stream-filter')
     const [only] = words
     const value: FieldValue =
       words.length === 1 && only !== undefined ? only : { type: 'A', value: words }

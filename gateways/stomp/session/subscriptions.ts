@@ -1,6 +1,7 @@
 // Handles SUBSCRIBE, UNSUBSCRIBE, ACK and NACK, and the queues that belong to subscriptions.
 
 import { Outcome } from '../../../shared/bus/wire.ts'
+import { utf8Size } from '../../../shared/bytes/utf8.ts'
 import type { FieldTable } from '../../../shared/message/value.ts'
 import { EMPTY_TABLE } from '../../../shared/message/value.ts'
 import { registryShard } from '../../../shared/placement.ts'
@@ -13,6 +14,7 @@ import type { Failure } from '../mapping/failure.ts'
 import {
   duplicateSubscription,
   invalidHeader,
+  longSubscriptionId,
   missingDestination,
   missingHeader,
   missingIdForDurable,
@@ -361,6 +363,9 @@ function planDeclare(frame: Frame, destination: Destination): QueuePlan | Failur
   return undefined
 }
 
+/** Each MESSAGE has the id up to three times, and the window of a connection does not count that. */
+const idBytesMax = 512
+
 // The name of a subscription: its id, or without one its destination.
 function tagOf(
   frame: Frame,
@@ -369,6 +374,7 @@ function tagOf(
   const id = frame.text(Header.id)
   if (id !== undefined) {
     if (id.startsWith('/temp-queue/')) return reservedSubscriptionId(command)
+    if (utf8Size(id) > idBytesMax) return longSubscriptionId(command, idBytesMax)
     return { tag: `T_${id}`, name: id, description: `id='${id}'` }
   }
   const destination = frame.text(Header.destination)

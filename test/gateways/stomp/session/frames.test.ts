@@ -1,5 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { Outcome, Record } from '../../../../shared/bus/wire.ts'
+import { encodeProperties } from '../../../../shared/message/properties.ts'
+import { textField } from '../../../../shared/message/value.ts'
 import { makeEntry } from '../../../shared/bus/fake-shard.ts'
 import { StompRig } from './session-rig.ts'
 
@@ -10,6 +12,31 @@ function send(body: string, more = ''): string {
 }
 
 describe('a subscription', () => {
+  test.each([
+    ['may not have more than 512 bytes', `id:${'ä'.repeat(257)}`],
+    ['Processing error', `id:s\nx-stream-filter:${','.repeat(10_000)}`],
+  ])('is refused if a header would be multiplied: %s', (reason, headers) => {
+    const rig = new StompRig().login()
+    rig.write(`SUBSCRIBE\n${headers}\ndestination:/amq/queue/q\n\n\0`)
+    expect(rig.text()).toContain(reason)
+    expect(rig.askedOf('consume')).toEqual([])
+  })
+
+  test('gets the right headers when large and small ones take turns', () => {
+    const rig = new StompRig().login()
+    rig.write('SUBSCRIBE\nid:s\ndestination:/amq/queue/q\n\n\0')
+    const values = ['a', 'b'.repeat(5000), 'a', 'c'.repeat(5000), 'b'.repeat(5000)]
+    for (const [id, value] of values.entries()) {
+      const props = Buffer.from(encodeProperties({ headers: [['h', textField(value)]] }))
+      rig.deliver(Number(rig.askedOf('consume')[0]?.['consumer']), id, {
+        ...entry,
+        props: props.toString('latin1'),
+      })
+    }
+    rig.drain()
+    expect(rig.text().match(/(?<=^h:).*/gm)).toEqual(values)
+  })
+
   test('with ack:client settles a range by one record', () => {
     const rig = new StompRig().login()
     rig.write('SUBSCRIBE\nid:s\ndestination:/amq/queue/q\nack:client\n\n\0')
