@@ -10,8 +10,7 @@ import { Writer } from '../bytes/writer.ts'
 import { writeValue } from '../message/field-table.ts'
 import { NativePart } from '../message/native-part.ts'
 import { decodeHeaders, PropertyFlag, PropertyScan } from '../message/properties.ts'
-import type { FieldTable } from '../message/value.ts'
-import { fieldOf } from '../message/value.ts'
+import type { FieldValue } from '../message/value.ts'
 import { Code } from './constructors.ts'
 import { writeField } from './field-writer.ts'
 import { Amqp10Form, BodyLayout } from './native-form.ts'
@@ -24,8 +23,8 @@ import {
 } from './properties-to-sections.ts'
 import { ElementCursor, Section, SectionScan } from './sections.ts'
 import { offsetName } from './stored-annotations.ts'
-import type { AmqpMap } from './value.ts'
-import { ValueReader } from './value-reader.ts'
+import type { AmqpMap, AmqpValue } from './value.ts'
+import { VALUES_MAX, ValueReader } from './value-reader.ts'
 import { encodeValue } from './value-writer.ts'
 
 /**
@@ -268,9 +267,16 @@ export class EntryToSections {
     flags: number,
   ): void {
     const headers = decodeHeaders(bytes, propsAt, propsSize)
-    const own = this.ownAnnotations(bytes, flags).filter((entry) => isUnchanged(entry, headers))
+    // Of equal keys the first counts, and is compared only once.
+    const fields = new Map(headers.toReversed())
+    const own = this.ownAnnotations(bytes, flags).filter(([key, value]) => {
+      const field = fields.get(String(key.value))
+      fields.delete(String(key.value))
+      return isUnchanged(value, field)
+    })
     const known = new Set([...own.map(([key]) => key.value), ...idHeaders])
-    for (const [key] of this.applicationProperties(bytes)) known.add(key.value)
+    for (const [key] of readLastMap(bytes, this.form.bareAt, this.form.bareSize))
+      known.add(key.value)
     const made = annotationsOf(headers, (flags & EntryFlag.died) !== 0)
     const all = [...own, ...made.filter(([key]) => !known.has(key.value))]
     const { annotations, annotationValues } = encodeEntries(all)
@@ -282,16 +288,8 @@ export class EntryToSections {
     const { annotationsAt, annotationsSize } = this.form
     if (annotationsSize === 0) return []
     const names = [...madeAnew(flags), ...((flags & EntryFlag.died) === 0 ? [] : ['x-opt-deaths'])]
-    const entries = readMap(new ValueReader(bytes, annotationsAt, annotationsAt + annotationsSize))
+    const entries = readLastMap(bytes, annotationsAt, annotationsSize)
     return entries.filter(([key]) => !names.includes(String(key.value)))
-  }
-
-  private applicationProperties(bytes: Uint8Array): AmqpMap {
-    const { bareAt, bareSize } = this.form
-    const sections = new ValueReader(bytes, bareAt, bareAt + bareSize)
-    let entries: AmqpMap = []
-    while (!sections.done()) entries = readMap(sections)
-    return entries
   }
 
   // HOT: once per delivery
@@ -376,15 +374,24 @@ function isBody(bytes: Uint8Array, at: number, end: number): boolean {
   return scan.bodyAt === at
 }
 
-/** The entries of the section that comes next; none where it is no map. */
-function readMap(sections: ValueReader): AmqpMap {
-  const section = sections.read()
-  return section.type === 'described' && section.value.type === 'map' ? section.value.value : []
+/**
+ * The entries of the last section in `bytes[at, at + size)`; none where it is no map. Values are not checked when
+ * a message is published, and a malformed one must not close the connection of each consumer that gets it.
+ */
+function readLastMap(bytes: Uint8Array, at: number, size: number): AmqpMap {
+  const sections = new ValueReader(bytes, at, at + size, VALUES_MAX)
+  let section: AmqpValue | undefined
+  try {
+    while (!sections.done()) section = sections.read()
+  } catch (error) {
+    if (error instanceof DecodeError) return []
+    throw error
+  }
+  return section?.type === 'described' && section.value.type === 'map' ? section.value.value : []
 }
 
 /** Whether the header that a publisher's annotation was made into is still what it was, or not there. */
-function isUnchanged([key, value]: AmqpMap[number], headers: FieldTable): boolean {
-  const field = fieldOf(headers, String(key.value))
+function isUnchanged(value: AmqpValue, field: FieldValue | undefined): boolean {
   if (field === undefined) return true
   const encoded = encodeValue(value)
   ownField.at = 0

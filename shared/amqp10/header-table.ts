@@ -9,12 +9,16 @@ import { FieldTag, writeValue } from '../message/field-table.ts'
 import { Code } from './constructors.ts'
 import { fromAmqp10Deaths } from './deaths.ts'
 import { FaultCode } from './fault.ts'
-import { writeField, writeKey } from './field-writer.ts'
+import { checkHeadSize, writeField, writeKey } from './field-writer.ts'
 import type { SectionScan } from './sections.ts'
 import { ElementCursor } from './sections.ts'
 import { offsetName } from './stored-annotations.ts'
 import { asciiOf, idFits, textAt, textSize, writeText } from './texts.ts'
 import { ValueReader } from './value-reader.ts'
+
+const smallTableBytes = 16 * 1024
+/** Outside of arrays, no value grows by more: a ulong of 0 has one byte, and nine in a table. */
+const growthMax = 9
 
 /** Writes one table after another; the fields are of the last. */
 export class HeaderTable {
@@ -79,6 +83,7 @@ export class HeaderTable {
       }
     }
     const size = out.at - begin - 4
+    if (size > smallTableBytes && !isStored) checkGrowth(size, scan)
     if (size === 0) out.at = begin
     else out.view.setUint32(begin, size)
     return size > 0
@@ -133,12 +138,13 @@ export class HeaderTable {
   }
 
   private writeDeaths(bytes: Uint8Array, at: number): void {
-    const deaths = fromAmqp10Deaths(new ValueReader(bytes, at).read())
+    const deaths = fromAmqp10Deaths(new ValueReader(bytes, at, this.cursor.at).read())
     if (deaths === undefined) return
     const writer = new Writer(256)
     writeValue(writer, deaths)
     writeText(this.out, 'x-death')
     this.out.copy(writer.bytes, 0, writer.at)
+    checkHeadSize(this.out)
   }
 
   // An id that is binary, or text that no shortstr holds, goes into a header.
@@ -152,6 +158,17 @@ export class HeaderTable {
     // RabbitMQ's type for binary ids; elsewhere binary becomes text.
     if (code === Code.binary8 || code === Code.binary32) out.view.setUint8(from, FieldTag.bytes)
   }
+}
+
+/** An array of a few bytes can have a thousand elements, so a message of 1 KB could become one of 1 MB. */
+function checkGrowth(tableBytes: number, scan: SectionScan): void {
+  const sizeOf = (at: number, end: number): number => (at < 0 ? 0 : end - at)
+  const given =
+    sizeOf(scan.annotationsAt, scan.annotationsEnd) +
+    sizeOf(scan.propertiesAt, scan.propertiesEnd) +
+    sizeOf(scan.applicationAt, scan.applicationEnd)
+  if (tableBytes > smallTableBytes + growthMax * given)
+    throw new DecodeError(FaultCode.invalidField, 'the properties of the message are too large')
 }
 
 /** Annotations that brokers make: they are not to come back as a client's own headers. */

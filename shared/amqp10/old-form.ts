@@ -17,7 +17,7 @@ import type { SectionScan } from './sections.ts'
 import { Section } from './sections.ts'
 import type { AmqpMap } from './value.ts'
 import { entryOf, list, map, NULL, symbol } from './value.ts'
-import { ValueReader } from './value-reader.ts'
+import { VALUES_MAX, ValueReader } from './value-reader.ts'
 
 /** The message in `bytes[at..end)`, which `scan` has scanned, as it is written now; undefined: it is. */
 export function renewOldForm(
@@ -31,7 +31,7 @@ export function renewOldForm(
   if (!isOld || !movedNames.some((name) => bytes.subarray(at, bodyAt).includes(name))) {
     return undefined
   }
-  const section = new ValueReader(bytes, annotationsAt, annotationsEnd).read()
+  const section = new ValueReader(bytes, annotationsAt, annotationsEnd, VALUES_MAX).read()
   if (section.type !== 'described' || section.value.type !== 'map') return undefined
   const annotations = section.value.value
   const writer = new Writer(end - at + 256)

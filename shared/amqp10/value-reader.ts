@@ -20,11 +20,17 @@ export const VALUES_MAX = 16_384
 /** Reads values from `bytes[at..end)`; `at` moves on. Any fault is a DecodeError with code 0. */
 export class ValueReader {
   readonly reader: Reader
-  private made: number
+  private valuesLeft: number
 
-  constructor(bytes: Uint8Array, at = 0, end: number = bytes.length) {
+  /** Only the elements of an array can take no bytes, so by default there may be few more values than bytes. */
+  constructor(
+    bytes: Uint8Array,
+    at = 0,
+    end: number = bytes.length,
+    valuesMax: number = Math.min(end - at + 64, VALUES_MAX),
+  ) {
     this.reader = new Reader(bytes, at, end)
-    this.made = 0
+    this.valuesLeft = valuesMax
   }
 
   /** Whether there is nothing left. */
@@ -44,7 +50,7 @@ export class ValueReader {
   }
 
   private readBody(code: number, depth: number): AmqpValue {
-    if (++this.made > VALUES_MAX) return this.fail('too many values')
+    if (--this.valuesLeft < 0) return this.fail('too many values')
     const found = constructorOf(code)
     if (found === undefined) return unknownCode(code)
     switch (found.form) {

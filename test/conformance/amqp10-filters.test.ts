@@ -94,12 +94,17 @@ describeBrokers('filters of AMQP 1.0 on streams', (use) => {
       expect(await bodies(peer, 100)).toEqual(Array.from({ length: 100 }, (_, i) => `m${2 * i}`))
 
       const slower = `'${'a'.repeat(2000)}' LIKE '%${'a'.repeat(1000)}b' OR parity = 0`
+      // This is seconds of work, of which little is done before the detach.
+      for (let from = 200; from < 2000; from += 200) {
+        publish(peer, from, 200)
+        await settled(peer, 200)
+      }
       await attach(2, sql(slower))
-      peer.grant(2, 500, { deliveryCount: 0 })
+      peer.grant(2, 2000, { deliveryCount: 0 })
       await bodies(peer, 1)
       peer.send(0, 'detach', { handle: 2, closed: true })
       await peer.expectWhere('detach', ({ handle }) => handle === 2)
-      expect((await bodies(peer, transfers().length)).length).toBeLessThan(99)
+      expect((await bodies(peer, transfers().length)).length).toBeLessThan(900)
       await attach(3, sql('n = 199'))
       peer.grant(3, 1, { deliveryCount: 0 })
       expect(await bodies(peer, 1)).toEqual(['m199'])

@@ -52,6 +52,24 @@ describeBrokers(
       peer.send(0, 'disposition', { role: true, first, settled: true, state })
     }
 
+    it('ends the session if large ones are for many deliveries at once, which go back to their queue', async () => {
+      const { peer, queue, address } = await start('quorum')
+      await peer.attachReceiver(1, address, 50)
+      for (let id = 0; id < 50; id++) peer.transfer(0, id, dataMessage('m'))
+      for (let id = 0; id < 50; id++) await peer.expect('transfer')
+      const state = modified([[symbol('x-a'), utf8('a'.repeat(30_000))]])
+      peer.send(0, 'disposition', { role: true, first: 0, last: 49, settled: true, state })
+      expect(JSON.stringify((await peer.expect('end')).performative)).toContain(
+        'too large for 50 deliveries',
+      )
+      const channel = await use().channel()
+      await eventually(
+        'all are back',
+        async () => (await channel.checkQueue(queue)).messageCount === 50,
+      )
+      peer.destroy()
+    })
+
     it('shows them at the next delivery, and in dead letters, whoever reads them', async () => {
       const { peer, dead, address } = await start('quorum')
       const own = section(

@@ -28,6 +28,8 @@ export function newManagementPairs(): ManagementPairs {
   return new Map()
 }
 
+const waitingBytesMax = 1024 * 1024
+
 export class ManagementLink implements SendingLink {
   readonly kind: 'management'
   readonly name: string
@@ -154,6 +156,12 @@ export class ManagementLink implements SendingLink {
       return amqpError(
         Condition.preconditionFailed,
         'received transfer on half open management link pair',
+      )
+    }
+    if (this.session.transfers.waitingMessageBytes > waitingBytesMax) {
+      return amqpError(
+        Condition.resourceLimitExceeded,
+        'too many responses wait for the incoming-window of the session',
       )
     }
     // RabbitMQ does not wait for credit at all. So a client may grant it a moment after its

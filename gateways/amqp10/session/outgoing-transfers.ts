@@ -83,6 +83,8 @@ export class OutgoingTransfers {
   /** What waits, from `pendingAt` on. Empty if nothing does. */
   private pending: Pending[]
   private pendingAt: number
+  /** The size of the broker's own messages that wait. No window of a shard limits those. */
+  waitingMessageBytes = 0
 
   constructor(
     client: Amqp10Client,
@@ -167,6 +169,7 @@ export class OutgoingTransfers {
 
   /** Sends a message of the broker itself. */
   message(link: SendingLink, bytes: Uint8Array): void {
+    this.waitingMessageBytes += bytes.length
     this.pending.push({ kind: 'message', link, bytes, deliveryId: -1, sent: 0 })
     this.sendPending()
   }
@@ -241,6 +244,7 @@ export class OutgoingTransfers {
       if (item.kind === 'flow') this.sendFlow(item)
       else if (item.kind === 'message') {
         if (!this.sendMessage(item)) break
+        this.waitingMessageBytes -= item.bytes.length
       } else if (!this.sendDelivery(item)) break
       // A message that is too large ends its link, which removes everything that waits for it.
       if (this.pending[this.pendingAt] === item) this.pendingAt++

@@ -14,6 +14,10 @@ import { modifiedHeaders, modifiedOutcome } from '../mapping/outcome.ts'
 import { distance } from './serial-number.ts'
 import type { SessionState } from './session-state.ts'
 
+/** Each delivery gets its own copy of the annotations. Unless they are small, those copies have a limit. */
+const smallStateBytes = 256
+const repeatedBytesMax = 1024 * 1024
+
 // HOT: once per disposition
 /** Settles the deliveries that a disposition names. */
 export function settleDeliveries(session: SessionState, decoder: FrameDecoder): void {
@@ -57,7 +61,7 @@ function outcomeOf(session: SessionState, state: number): number {
   }
 }
 
-// Settles deliveries with the outcome `modified`. False if it is malformed, which ends the session.
+// Settles deliveries with the outcome `modified`. False if it is malformed or too large, which ends the session.
 function settleModified(session: SessionState, decoder: FrameDecoder): boolean {
   const { first, last, bytes, stateAt, stateEnd } = decoder
   const state = asComposite('modified', decodeValue(bytes, stateAt, stateEnd) as Described)
@@ -68,25 +72,40 @@ function settleModified(session: SessionState, decoder: FrameDecoder): boolean {
   }
   const headers = modifiedHeaders(state)
   if (headers.length === 0) settleRange(session, first, last, outcome)
-  else modifyRange(session, first, last, outcome, headers)
+  else {
+    const places = placesIn(session, first, last)
+    if (
+      (places.length - 1) * Math.max(0, stateEnd - stateAt - smallStateBytes) >
+      repeatedBytesMax
+    ) {
+      const text = `message annotations of 'modified' are too large for ${places.length} deliveries at once`
+      session.fail(amqpError(Condition.resourceLimitExceeded, text))
+      return false
+    }
+    modifyAll(session, places, outcome, headers)
+  }
   return true
 }
 
-function modifyRange(
-  session: SessionState,
-  first: number,
-  last: number,
+function placesIn({ unsettled }: SessionState, first: number, last: number): number[] {
+  const places: number[] = []
+  let place = unsettled.firstPlace(first)
+  while (place >= 0 && distance(unsettled.idAt(place), last) <= 0) {
+    places.push(place)
+    place = unsettled.nextPlace(place)
+  }
+  return places
+}
+
+function modifyAll(
+  { busChannel, unsettled }: SessionState,
+  places: readonly number[],
   outcome: number,
   headers: FieldTable,
 ): void {
-  const { busChannel, unsettled } = session
-  let place = unsettled.firstPlace(first)
-  while (place >= 0 && distance(unsettled.idAt(place), last) <= 0) {
-    const shard = unsettled.shardAt(place)
-    const delivery = unsettled.busIdAt(place)
-    busChannel.modify(shard, delivery, outcome, headers)
+  for (const place of places) {
+    busChannel.modify(unsettled.shardAt(place), unsettled.busIdAt(place), outcome, headers)
     unsettled.take(place)
-    place = unsettled.nextPlace(place)
   }
   unsettled.trim()
 }

@@ -5,7 +5,7 @@ import { writeSection } from '../../../shared/amqp10/properties-to-sections.ts'
 import { Section, SectionScan } from '../../../shared/amqp10/sections.ts'
 import type { AmqpMap, AmqpValue } from '../../../shared/amqp10/value.ts'
 import { binary, list, map, NULL, symbol, uint, utf8 } from '../../../shared/amqp10/value.ts'
-import { decodeValue } from '../../../shared/amqp10/value-reader.ts'
+import { VALUES_MAX, ValueReader } from '../../../shared/amqp10/value-reader.ts'
 import { Writer } from '../../../shared/bytes/writer.ts'
 import type { AddressDestination, ShovelDefinition } from '../../../shared/links/shovel.ts'
 import { amqp10PropertyNames } from '../../../shared/links/shovel.ts'
@@ -40,7 +40,7 @@ export function sectionEdits(
     const rewrite = (code: number, at: number, to: number, merge: Merge | undefined): void => {
       if (merge === undefined) writer.raw(bytes.subarray(at, to))
       else {
-        const section = at < 0 ? NULL : decodeValue(bytes, at, to)
+        const section = at < 0 ? NULL : new ValueReader(bytes, at, to, VALUES_MAX).read()
         writeSection(writer, code, merge(section.type === 'described' ? section.value : NULL))
       }
     }

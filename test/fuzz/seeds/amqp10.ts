@@ -127,7 +127,7 @@ export function fromStream(
   return receiver(2, { address: utf8('/queues/s'), filter }, {}, credit)
 }
 
-function manage(
+export function manage(
   ...requests: (readonly [method: string, path: string, body?: AmqpValue])[]
 ): Buffer[] {
   const paired: Attach = {

@@ -18,7 +18,7 @@ const command = (key: number, ...fields: Buffer[]): Buffer =>
   sized(join(u16(key), u16(1), ...fields))
 const request = (key: number, ...fields: Buffer[]): Buffer => command(key, u32(1), ...fields)
 
-const subscribe = (properties: Readonly<Record<string, string>>): Buffer =>
+export const subscribe = (properties: Readonly<Record<string, string>>): Buffer =>
   request(
     Key.subscribe,
     u8(1),

@@ -520,3 +520,29 @@ test('any message cut short, or with a byte changed, ends in a message or a Deco
     { numRuns: 5000 },
   )
 })
+
+describe('annotations that are meant to do harm', () => {
+  const annotated = (entries: AmqpMap): Buffer =>
+    Buffer.concat([section(0x72, map(entries)), dataMessage('b')])
+  const nulls: AmqpValue = { type: 'array', element: 0x40, value: new Array(1000).fill(NULL) }
+
+  test('are refused if a few bytes stand for very many values', () => {
+    expect(basicOf(annotated([[symbol('x-a'), nulls]])).headers?.[0]?.[1].value).toHaveLength(1000)
+    expect(() => take(annotated([[symbol('x-a'), list(new Array(50).fill(nulls))]]))).toThrow(
+      'too large',
+    )
+    expect(() => take(annotated([[symbol('x-opt-deaths'), nulls]]))).toThrow('too many values')
+  })
+
+  test.each([0, EntryFlag.died])(
+    'do not keep their message from being delivered (flags %i)',
+    (flags) => {
+      const message = annotated([
+        [symbol('x-exchange'), utf8('e')],
+        [symbol('x-a'), utf8('?')],
+      ])
+      message[message.indexOf('?')] = 0xff
+      expect(decodeSections(give(take(message), flags)).get(0x75)?.value).toHaveLength(1)
+    },
+  )
+})

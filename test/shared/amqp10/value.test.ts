@@ -105,6 +105,12 @@ describe('bombs', () => {
     expect(() => decodeValue(bomb)).toThrow('nested too deep')
   })
 
+  test('far more values than bytes', () => {
+    const nulls = (count: number): Uint8Array => Uint8Array.of(0xe0, 2, count, 0x40)
+    expect(decodeValue(nulls(64)).value).toHaveLength(64)
+    expect(() => decodeValue(nulls(255))).toThrow('too many values')
+  })
+
   test('more values than any frame needs', () => {
     const flat = list(new Array<AmqpValue>(VALUES_MAX).fill(NULL))
     expect(() => decodeValue(encodeValue(flat))).toThrow('too many values')
