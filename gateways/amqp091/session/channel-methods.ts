@@ -103,10 +103,18 @@ function commit(channel: Channel): PeerError | undefined {
   return undefined
 }
 
+/** A rollback sorts all unacknowledged tags, and one read can hold thousands of rollbacks. */
+const quickRollbackTags = 64
+
+/** Reads nothing more until the other clients of the thread have been served. */
+function yieldToOthers({ bus, host }: Channel['client']): void {
+  bus.port.afterWrites(bus.awaiting(() => host.wakeAt(host.now())))
+}
+
 function rollback(channel: Channel): PeerError | undefined {
   const { client, transaction } = channel
   if (transaction === undefined) return notTransactional()
-  transaction.restore(channel.unacked)
+  if (transaction.restore(channel.unacked) > quickRollbackTags) yieldToOthers(client)
   if (transaction.published) endTransaction(channel, transaction, 'txRollback', 'tx.rollback')
   else client.send(channel.number, { kind: 'tx.rollback-ok' })
   return undefined

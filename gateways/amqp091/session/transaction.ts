@@ -47,14 +47,16 @@ export class Transaction {
     for (const item of items) settle(item.shard, item.deliveryId, item.counted, item.outcome)
   }
 
-  /** At a rollback: the deliveries are unacknowledged again, in the order of their tags. */
-  restore(unacked: UnackedTags): void {
+  /** At a rollback: the deliveries are unacknowledged again, in the order of their tags. Returns how many tags were sorted. */
+  restore(unacked: UnackedTags): number {
     const items = this.deferred
+    if (items.length === 0) return 0
     this.deferred = []
     unacked.takeAll((tag, shard, deliveryId, counted) => {
       items.push({ tag, shard, deliveryId, counted, outcome: 0 })
     })
     items.sort((a, b) => a.tag - b.tag)
     for (const item of items) unacked.add(item.tag, item.shard, item.deliveryId, item.counted)
+    return items.length
   }
 }
