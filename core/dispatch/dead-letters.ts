@@ -25,12 +25,16 @@ import { CountedAnswers } from './counted-answers.ts'
 import { DeathCycles } from './death-cycles.ts'
 import type { DeduplicatedMessages } from './deduplicated-messages.ts'
 import { needsParts, without } from './destinations.ts'
+import { stepsPerCopy, stepsPerTurn } from './fan-out-scheduler.ts'
 import { DecodedFacts } from './message-facts.ts'
 import type { Death, OpenDeath, Redirect } from './open-death.ts'
 import type { SplittingDispatcher } from './splitting-dispatcher.ts'
 
-/** The most dead letters that are sent in one turn of the shard. */
-const deathsPerTurn = 512
+/** The most dead letters that are sent in one turn of the shard, and the most that are retried. */
+export const deathsPerTurn = 512
+/** To copy so many bytes of a message costs as much as a step of routing. Its headers are read too. */
+const bodyBytesPerStep = 64
+const headerBytesPerStep = 4
 /**
  * The wait before the first retry of an at-least-once dead letter. It doubles with each further
  * retry, up to `retryMsMax`.
@@ -59,7 +63,12 @@ export class DeadLetters implements DeathSink, TimerOwner {
   private pending: Death[]
   private head: number
   /** At-least-once dead letters that have not reached all their targets. */
-  private undelivered: OpenDeath[]
+  private readonly undelivered: OpenDeath[]
+  /** Those whose next attempt is due. The last one is next. */
+  private due: OpenDeath[] = []
+  /** What dead letters may still cost in this turn. */
+  private stepsLeft = 0
+  private timerAt = Number.POSITIVE_INFINITY
   /** Handle of the timer for the next retry; -1 if there is none. */
   private timer: number
   private retriedVersion: number
@@ -111,13 +120,23 @@ export class DeadLetters implements DeathSink, TimerOwner {
 
   /** Sends messages that have died. Returns whether any was handled. */
   turn(): boolean {
-    if (this.undelivered.length > 0 && this.retriedVersion !== this.state.topology.version) {
-      this.retry(Number.POSITIVE_INFINITY)
-    }
+    const { version } = this.state.topology
+    if (this.undelivered.length > 0 && this.due.length === 0 && this.retriedVersion !== version)
+      this.takeDue(Number.POSITIVE_INFINITY)
+    this.stepsLeft = stepsPerTurn
     this.starved = false
+    const hasRetried = this.retry()
+    // New dead letters must not overtake those that were kept. After those, they have a budget of their own.
+    if (this.due.length > 0) return hasRetried
+    this.stepsLeft = stepsPerTurn
     const from = this.head
     const end = Math.min(this.pending.length, from + deathsPerTurn)
-    while (this.head < end && this.publish(this.pending[this.head] as Death, undefined)) this.head++
+    while (
+      this.head < end &&
+      this.stepsLeft > 0 &&
+      this.publish(this.pending[this.head] as Death, undefined)
+    )
+      this.head++
     const any = this.head > from
     if (this.head === this.pending.length) {
       if (this.head > 0) this.pending = []
@@ -126,13 +145,15 @@ export class DeadLetters implements DeathSink, TimerOwner {
       this.pending.splice(0, this.head)
       this.head = 0
     }
-    return any
+    return any || hasRetried
   }
 
-  /** Implements TimerOwner: retries the dead letters that are due. */
+  /** Implements TimerOwner: the next turns retry the dead letters that are due. */
   onTimer(_key: number): number {
     this.timer = -1
-    return this.retry(this.state.clock.now)
+    this.timerAt = Number.POSITIVE_INFINITY
+    this.takeDue(this.state.clock.now)
+    return 1
   }
 
   /** Publishes a dead letter. Returns false, without any effect, if there is no room for it yet. */
@@ -150,11 +171,19 @@ export class DeadLetters implements DeathSink, TimerOwner {
     }
     this.build(death, name, settings.deadLetterRoutingKey)
     const { exchangeAndKeySize, extraSize, propsSize } = this.entry
+    this.stepsLeft -= Math.floor(propsSize / headerBytesPerStep)
     if (exchangeAndKeySize + extraSize + propsSize > this.state.arena.slabBytes) {
       this.reportOnce(death, 'the headers of a dead letter have grown too large')
       return this.giveUp(death, open)
     }
     const to = this.resolve(death, exchange, open)
+    if (to === undefined) {
+      this.reportOnce(death, 'the route of a dead letter takes too long to find')
+      if (open === undefined) return this.end(death)
+      // This counts as a refusal, since some targets may have it already and others not.
+      this.onAnswered(open, true)
+      return true
+    }
     if (to.local.length === 0 && to.remote.length === 0) return this.giveUp(death, open)
     return this.send(death, open, to)
   }
@@ -187,11 +216,12 @@ export class DeadLetters implements DeathSink, TimerOwner {
     )
   }
 
+  /** Undefined if the search for the route was given up. */
   private resolve(
     death: Death,
     exchange: ExchangeRecord,
     open: OpenDeath | undefined,
-  ): Destinations {
+  ): Destinations | undefined {
     const { topology, router } = this.state
     const { entry } = this
     const { vhost } = death.record
@@ -202,6 +232,8 @@ export class DeadLetters implements DeathSink, TimerOwner {
     if (found === undefined) {
       this.facts.look(bytes, exchangeAndKeySize + extraSize, entry.propsSize)
       router.route(vhost, bytes, 0, exchangeAndKeySize, extraSize, this.facts, this.route)
+      this.stepsLeft -= this.route.steps
+      if (this.route.isTooCostly) return undefined
       found = this.deduplicated.destinationsOf(this.route, { exchange })
       if (this.route.cacheable) this.cache.add(vhost.id, bytes, 0, keysEnd, found)
     }
@@ -225,6 +257,8 @@ export class DeadLetters implements DeathSink, TimerOwner {
     if (!dispatcher.hasRoom(to, words, flags, 1)) return false
     this.starved = !copier.copyUnder(words, 0, this.entry)
     if (this.starved) return false
+    this.stepsLeft -=
+      Math.floor((words[5] as number) / bodyBytesPerStep) + to.local.length * stepsPerCopy
     const receipt = this.receiptFor(death, open, to)
     dispatcher.send(to, copier.words, flags, -1, receipt)
     if (receipt === undefined) this.end(death)
@@ -282,35 +316,47 @@ export class DeadLetters implements DeathSink, TimerOwner {
   }
 
   private keep(open: OpenDeath): void {
-    const { clock, timers, topology } = this.state
-    const wait = Math.min(retryMs * 2 ** Math.min(open.tries, 16), retryMsMax)
+    const waitMs = Math.min(retryMs * 2 ** Math.min(open.tries, 16), retryMsMax)
     open.tries++
-    open.dueAt = clock.now + wait
-    this.undelivered.push(open)
-    this.retriedVersion = topology.version
-    if (this.timer < 0) this.timer = timers.add(open.dueAt, this, 0)
+    const { clock, topology } = this.state
+    open.dueAt = clock.now + waitMs
+    if (this.undelivered.push(open) === 1) this.retriedVersion = topology.version
+    this.wakeAt(open.dueAt)
   }
 
-  /** Retries the dead letters that are due at `now`. Returns how many. */
-  private retry(now: number): number {
-    const { undelivered } = this
-    const { clock, timers, topology } = this.state
-    this.undelivered = []
-    this.retriedVersion = topology.version
-    let tried = 0
-    for (const open of undelivered) {
-      if (open.dueAt > now && !open.death.queue.deleted) this.undelivered.push(open)
-      else if (this.publish(open.death, open)) tried++
+  private wakeAt(at: number): void {
+    if (at >= this.timerAt) return
+    const { timers } = this.state
+    if (this.timer >= 0) timers.cancel(this.timer)
+    this.timer = timers.add(at, this, 0)
+    this.timerAt = at
+  }
+
+  /** Moves the dead letters that are due at `now` from `undelivered` to `due`. */
+  private takeDue(now: number): void {
+    const due: OpenDeath[] = []
+    let next = Number.POSITIVE_INFINITY
+    for (const open of this.undelivered.splice(0)) {
+      if (open.dueAt <= now || open.death.queue.deleted) due.push(open)
       else {
-        open.dueAt = clock.now + roomRetryMs
         this.undelivered.push(open)
+        next = Math.min(next, open.dueAt)
       }
     }
-    let next = Number.POSITIVE_INFINITY
-    for (const { dueAt } of this.undelivered) if (dueAt < next) next = dueAt
-    if (this.timer >= 0) timers.cancel(this.timer)
-    this.timer = this.undelivered.length === 0 ? -1 : timers.add(next, this, 0)
-    return tried
+    this.due = due.reverse().concat(this.due)
+    this.wakeAt(Math.max(next, now + retryMsMin))
+  }
+
+  /** Returns whether any dead letter was handled. One for which there is no room stays the next. */
+  private retry(): boolean {
+    const { due } = this
+    let count = 0
+    for (; due.length > 0 && count < deathsPerTurn && this.stepsLeft > 0; count++) {
+      const open = due.at(-1) as OpenDeath
+      if (!this.publish(open.death, open)) break
+      due.pop()
+    }
+    return count > 0
   }
 
   private reportOnce({ record }: Death, text: string): void {
@@ -331,5 +377,5 @@ function newOpenDeath(death: Death): OpenDeath {
   return { death, reached: new Set(), tries: 0, dueAt: 0 }
 }
 
-/** The wait before another attempt if there was no room for a retry. */
-const roomRetryMs = 50
+/** The shortest wait between two looks at all that wait. */
+const retryMsMin = 50

@@ -85,6 +85,8 @@ export class DeduplicatedMessage implements Asker, JudgedMessage {
   readonly flags: number
   /** The number of exchanges that were asked about the message and have not answered yet. */
   questions: number
+  /** Implements JudgedMessage. */
+  earlierSteps = 0
   isSent: boolean
   refused: boolean
   /**
@@ -104,6 +106,7 @@ export class DeduplicatedMessage implements Asker, JudgedMessage {
   /** The number of earlier messages with the same id whose outcome is not known yet. */
   private openFirsts: number
   private hasEnded: boolean
+  private randoms: Map<ExchangeRecord, number> | undefined
   private readonly listeners: AnswerListener[]
   private readonly sequences: number[]
 
@@ -141,10 +144,15 @@ export class DeduplicatedMessage implements Asker, JudgedMessage {
     return isThrough
   }
 
-  /**
-   * Withdraws the message from exchanges that are no longer on its route. The route can change each
-   * time it is computed, since some exchanges choose a queue at random.
-   */
+  /** Implements JudgedMessage. If exchanges drew again each time, they could lead to new questions for ever. */
+  randomFor(exchange: ExchangeRecord, draw: () => number): number {
+    this.randoms ??= new Map()
+    const random = this.randoms.get(exchange) ?? draw()
+    this.randoms.set(exchange, random)
+    return random
+  }
+
+  /** Withdraws the message from exchanges that are no longer on its route, since bindings have changed. */
   leaveUnvisited(): void {
     for (const [id, first] of this.firsts) {
       if (this.visited.has(id)) continue

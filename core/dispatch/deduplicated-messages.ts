@@ -13,11 +13,13 @@ import { newRoute } from '../routing/router.ts'
 import type { Destinations } from '../state/destinations.ts'
 import { newDestinations } from '../state/destinations.ts'
 import type { ShardState } from '../state/shard-state.ts'
+import { routeTooCostly } from '../topology/refusals.ts'
 import { CountedAnswers } from './counted-answers.ts'
 import type { DeduplicatedMessage, MessageEvents, Origin } from './deduplicated-message.ts'
 import { DeduplicatedRoute } from './deduplicated-message.ts'
 import type { DeduplicatingExchanges } from './deduplicating-exchanges.ts'
 import { destinationsOf, without } from './destinations.ts'
+import { stepsPerTurn } from './fan-out-scheduler.ts'
 import { DecodedFacts } from './message-facts.ts'
 import type { SplittingDispatcher } from './splitting-dispatcher.ts'
 
@@ -48,6 +50,8 @@ export class DeduplicatedMessages implements MessageEvents {
   private isDeciding: boolean
   /** Messages that all their queues have accepted, but that may not be committed to the log yet. */
   private readonly unsynced: DeduplicatedMessage[]
+  /** What searches for routes may still cost in this turn. */
+  private stepsLeft = 0
   private readonly route: Route
   private readonly facts: DecodedFacts
   private readonly words: Int32Array
@@ -107,12 +111,19 @@ export class DeduplicatedMessages implements MessageEvents {
     const { pending } = this
     const from = this.head
     const end = Math.min(pending.length, from + messagesPerTurn)
-    while (this.head < end && this.send(pending[this.head] as DeduplicatedMessage)) this.head++
+    this.stepsLeft = stepsPerTurn
+    while (
+      this.head < end &&
+      this.stepsLeft > 0 &&
+      this.send(pending[this.head] as DeduplicatedMessage)
+    )
+      this.head++
     // Exchanges are asked about later messages in advance, so that no message has to wait for the
     // answers about another.
     for (const message of this.answered.splice(0)) if (!message.isSent) this.decide(message)
     this.askedTo = Math.max(this.askedTo, this.head)
-    while (this.askedTo < end) this.decide(pending[this.askedTo++] as DeduplicatedMessage)
+    while (this.askedTo < end && this.stepsLeft > 0)
+      this.decide(pending[this.askedTo++] as DeduplicatedMessage)
     const any = this.head > from
     if (this.head === pending.length || this.head > 4096) {
       pending.splice(0, this.head)
@@ -136,8 +147,15 @@ export class DeduplicatedMessages implements MessageEvents {
     const to = origin.isOut === undefined ? all : without(all, origin.isOut)
     if (!dispatcher.hasRoom(to, words, flags, 0)) return false
     message.isSent = true
+    const { isTooCostly } = this.route
+    if (isTooCostly)
+      this.state.report(
+        'warn',
+        routeTooCostly(origin.exchange.name, origin.exchange.vhost.name).text,
+        {},
+      )
     const onAll = ({ refused, logPosition }: CountedAnswers): void => {
-      message.refused = refused || (isNowhere(to) && message.mustArrive())
+      message.refused = refused || isTooCostly || (isNowhere(to) && message.mustArrive())
       message.logPosition = logPosition
       this.unsynced.push(message)
     }
@@ -161,6 +179,7 @@ export class DeduplicatedMessages implements MessageEvents {
         isAsked = this.ask(exchange, message)
         if (!isAsked) break
       }
+      if (isAsked && this.route.deduplicatedBy.length > 0) message.earlierSteps = this.route.steps
       // Exchanges of this shard have answered at once, and the route may go on to further ones.
     } while (isAsked && message.questions === 0 && this.route.deduplicatedBy.length > 0)
     this.isDeciding = false
@@ -177,6 +196,7 @@ export class DeduplicatedMessages implements MessageEvents {
     facts.look(bytes, extraAt + extraSize, words[4] as number)
     message.visited.clear()
     state.router.routeJudged(message, bytes, at, extraAt, extraSize, facts, route)
+    this.stepsLeft -= route.steps - message.earlierSteps
     message.leaveUnvisited()
   }
 

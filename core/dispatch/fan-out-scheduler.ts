@@ -18,6 +18,8 @@ export const wideRouteMin = 32
 export const stepsPerCopy = 8
 /** The budget of a turn, in messages times queues: about a millisecond of work. */
 export const copiesPerTurn: number = 8 * 1024
+/** Dead letters and deduplicated messages each have the same budget for their routes. */
+export const stepsPerTurn: number = copiesPerTurn * stepsPerCopy
 /** Larger turns put more messages into each write to a socket. They are for times without other clients. */
 const copiesPerQuietTurn: number = 96 * 1024
 const quietAfterMs = 100

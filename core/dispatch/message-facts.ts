@@ -7,12 +7,15 @@ import type { FieldTable } from '../../shared/message/value.ts'
 import type { MessageFacts } from '../../shared/topology/records.ts'
 import { delayOf } from '../delay/delay-header.ts'
 
+const bytesPerStep = 8
+
 /** Serves one message after another; `look` selects the message. */
 export class DecodedFacts implements MessageFacts {
   private bytes: Uint8Array
   private at: number
   private size: number
   private decoded: BasicProperties | undefined
+  private delayMs: number | undefined
 
   constructor() {
     this.bytes = new Uint8Array(0)
@@ -27,6 +30,11 @@ export class DecodedFacts implements MessageFacts {
     this.at = at
     this.size = size
     this.decoded = undefined
+    this.delayMs = undefined
+  }
+
+  get stepsPerRead(): number {
+    return Math.floor(this.size / bytesPerStep)
   }
 
   headers(): FieldTable | undefined {
@@ -34,7 +42,8 @@ export class DecodedFacts implements MessageFacts {
   }
 
   delay(): number {
-    return delayOf(this.bytes, this.at, this.size)
+    this.delayMs ??= delayOf(this.bytes, this.at, this.size)
+    return this.delayMs
   }
 
   property(name: 'message_id' | 'correlation_id' | 'timestamp'): string | undefined {

@@ -36,7 +36,7 @@ import { RouteCache } from '../state/route-cache.ts'
 import { smallBody } from '../state/shard-counters.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import { SharedRoutes } from '../state/shared-routes.ts'
-import { internalExchange, noExchange } from '../topology/refusals.ts'
+import { internalExchange, noExchange, routeTooCostly } from '../topology/refusals.ts'
 import type { BackendQuestions } from './backend-questions.ts'
 import type { DeduplicatedMessages } from './deduplicated-messages.ts'
 import { addQueue, durableHere, partsOf, queuesPerPart } from './destinations.ts'
@@ -396,7 +396,7 @@ export class Publisher {
     this.facts.look(bytes, extraAt + extraSize, words[e + 4] as number)
     const { vhost } = channel.connection
     this.context.router.routeNow(vhost, bytes, at, extraAt, extraSize, this.facts, this.route)
-    return this.route.queues.length > 0
+    return this.route.queues.length > 0 || this.route.isTooCostly
   }
 
   /** Returns a mandatory message that reaches no queue to its publisher, and confirms it. */
@@ -473,12 +473,15 @@ export class Publisher {
       this.facts.look(bytes, extraAt + extraSize, words[e + 4] as number)
       const { router } = this.context
       router.route(vhost, bytes, at, extraAt, extraSize, this.facts, this.route)
-      const searchCopies = Math.floor(this.route.steps / stepsPerCopy)
+      const isOpen = this.route.deduplicatedBy.length > 0
+      if (isOpen) {
+        router.routeNow(vhost, bytes, at, extraAt, extraSize, this.facts, this.fullRoute)
+        this.route.isTooCostly = this.fullRoute.isTooCostly
+      }
+      const { queues, cacheable, steps } = isOpen ? this.fullRoute : this.route
+      const searchCopies = Math.floor(steps / stepsPerCopy)
       this.searchCopies = searchCopies
       if (searchCopies >= wideRouteMin) this.fanOuts.chargeSearch(channel.connection, searchCopies)
-      const isOpen = this.route.deduplicatedBy.length > 0
-      if (isOpen) router.routeNow(vhost, bytes, at, extraAt, extraSize, this.facts, this.fullRoute)
-      const { queues, cacheable } = isOpen ? this.fullRoute : this.route
       found = this.build(channel, bytes, at, extraAt, extraSize, queues)
       if (!this.route.cacheable || !cacheable || this.isPermitted) return found
       if (found.refusal !== undefined && channel.connection.rights !== undefined) return found
@@ -593,6 +596,7 @@ export class Publisher {
     if (refused !== undefined) return refused
     if (exchange === undefined) return noExchange(name, vhost.name)
     if (exchange.internal) return internalExchange(name, vhost.name)
+    if (this.route.isTooCostly) return routeTooCostly(name, vhost.name)
     if (exchange.type === 'topic' && hasTopicPermissions(users, who, vhost.name, name)) {
       this.dependsOnClient = clientId !== undefined
       for (const key of keys) {

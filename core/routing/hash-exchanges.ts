@@ -87,8 +87,9 @@ class ConsistentHashTable implements BindingTable {
   readonly matchesEveryKey = false
   readonly #header: string | undefined
   readonly #property: HashProperty | undefined
-  readonly #bindings: BindingRecord[] = []
-  readonly #targets: WeightedTarget[] = []
+  readonly #byBinding = new Map<BindingRecord, WeightedTarget>()
+  /** Undefined from a change of the bindings until the next message. */
+  #targets: readonly WeightedTarget[] | undefined = undefined
   #evenWeights = true
 
   constructor(args: FieldTable) {
@@ -100,21 +101,18 @@ class ConsistentHashTable implements BindingTable {
   add(binding: BindingRecord): void {
     const seed = hashText(binding.destination.name, hashText(binding.destination.kind))
     const weight = Number(binding.routingKey)
-    this.#bindings.push(binding)
-    this.#targets.push({ target: binding.destination, weight, seed: mixHash(seed) })
-    this.#compareWeights()
+    this.#byBinding.set(binding, { target: binding.destination, weight, seed: mixHash(seed) })
+    this.#targets = undefined
   }
 
   remove(binding: BindingRecord): void {
-    const at = this.#bindings.indexOf(binding)
-    if (at < 0) return
-    this.#bindings.splice(at, 1)
-    this.#targets.splice(at, 1)
-    this.#compareWeights()
+    this.#byBinding.delete(binding)
+    this.#targets = undefined
   }
 
   match(input: RouteInput, out: TargetSink): void {
-    const targets = this.#targets
+    const targets = this.#targets ?? this.#listTargets()
+    input.steps += targets.length
     if (targets.length === 0) return
     const hash = this.#hash(input)
     let best = targets[0] as WeightedTarget
@@ -132,6 +130,7 @@ class ConsistentHashTable implements BindingTable {
 
   #hash(input: RouteInput): number {
     if (this.#header !== undefined) {
+      input.steps += input.facts.stepsPerRead ?? 0
       const headers = input.facts.headers()
       const value = headers === undefined ? undefined : fieldOf(headers, this.#header)
       return value === undefined ? 0 : hashField(value)
@@ -142,9 +141,11 @@ class ConsistentHashTable implements BindingTable {
     return hashBytes(input.bytes, input.keyStart, input.keyEnd)
   }
 
-  #compareWeights(): void {
-    const first = this.#targets[0]
-    this.#evenWeights = this.#targets.every((target) => target.weight === first?.weight)
+  #listTargets(): readonly WeightedTarget[] {
+    const targets = [...this.#byBinding.values()]
+    this.#evenWeights = targets.every(({ weight }) => weight === targets[0]?.weight)
+    this.#targets = targets
+    return targets
   }
 }
 

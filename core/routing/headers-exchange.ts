@@ -105,7 +105,7 @@ class HeadersTable implements BindingTable {
     if (table === undefined) return
     const headers = this.#headers
     fill(headers, table)
-    input.steps += stepsPerHeader * table.length
+    input.steps += Math.max(stepsPerHeader * table.length, input.facts.stepsPerRead ?? 0)
     this.#stamp = (this.#stamp + 1) | 0
     // A key that is repeated must not lead through its lists again.
     for (const [key, value] of headers) {

@@ -14,6 +14,9 @@ import { TargetList } from './target-list.ts'
 
 /** A message may pass thousands of exchanges that are bound to each other. */
 const stepsPerExchange = 4
+const stepsPerJudgement = 16
+/** The search for one message cannot be divided, so it is given up after so many steps: some tenths of a second. */
+const routeStepsMax = 8_000_000
 
 /** Where a message goes. The router fills the same object again for the next message. */
 export interface Route {
@@ -31,6 +34,8 @@ export interface Route {
   cacheable: boolean
   /** What it has cost to find the route (see RouteInput). */
   steps: number
+  /** The search was given up, so the route leads nowhere. */
+  isTooCostly: boolean
 }
 
 export function newRoute(): Route {
@@ -41,6 +46,7 @@ export function newRoute(): Route {
     deduplicatedBy: [],
     cacheable: true,
     steps: 0,
+    isTooCostly: false,
   }
 }
 
@@ -52,8 +58,12 @@ export interface JudgedMessage {
     /** The exchange has delayed the message until now, and must not delay it again. */
     readonly isReleased?: boolean
   }
+  /** What the searches have cost that led to its questions. They count towards `routeStepsMax`. */
+  readonly earlierSteps: number
   /** Whether `exchange` lets the message pass; undefined: it has not answered yet. */
   judgementOf(exchange: ExchangeRecord): boolean | undefined
+  /** The number that `exchange` has drawn for the message before, or else one from `draw`. */
+  randomFor(exchange: ExchangeRecord, draw: () => number): number
 }
 
 /** The facts of a message without headers and properties. */
@@ -81,6 +91,7 @@ export class Router {
   readonly #targets = new TargetList()
   #queueCount = 0
   readonly #work: ExchangeRecord[] = []
+  #current: ExchangeRecord | undefined = undefined
   #stamp = 0
   /** Exchanges neither delay nor drop anything (see `routeNow`). */
   #ignoresDelays = false
@@ -101,7 +112,7 @@ export class Router {
       topicStart: 0,
       topicEnd: 0,
       facts: noFacts,
-      random,
+      random: () => this.#judged?.randomFor(this.#current as ExchangeRecord, random) ?? random(),
       steps: 0,
     }
   }
@@ -233,8 +244,9 @@ export class Router {
   ): void {
     into.exchange = exchange
     into.cacheable = true
+    into.isTooCostly = false
     this.#queueCount = 0
-    this.#input.steps = 0
+    this.#input.steps = this.#judged?.earlierSteps ?? 0
     if (into.delayedBy.length > 0) into.delayedBy.length = 0
     if (into.deduplicatedBy.length > 0) into.deduplicatedBy.length = 0
     if (exchange !== undefined) this.#traverse(exchange, bytes, keyStart, keyEnd, facts, into)
@@ -261,10 +273,26 @@ export class Router {
     this.#work.push(exchange)
     for (;;) {
       const next = this.#work.pop()
+      this.#current = next
       if (next === undefined) break
       this.#visit(next, keyStart, keyEnd, into)
+      if (this.#isExhausted()) this.#giveUp(into)
     }
     input.facts = noFacts
+  }
+
+  /** A message that was delayed has been confirmed, and can no longer be refused. So it has no limit. */
+  #isExhausted(): boolean {
+    return this.#input.steps > routeStepsMax && this.#releasedBy === undefined
+  }
+
+  #giveUp(into: Route): void {
+    this.#work.length = 0
+    this.#queueCount = 0
+    into.delayedBy.length = 0
+    into.deduplicatedBy.length = 0
+    into.cacheable = false
+    into.isTooCostly = true
   }
 
   #visit(exchange: ExchangeRecord, keyStart: number, keyEnd: number, into: Route): void {
@@ -289,6 +317,7 @@ export class Router {
     if (this.#ignoresDelays || exchange === this.#releasedBy) return false
     const isThrough = this.#judged?.judgementOf(exchange)
     if (isThrough === undefined) into.deduplicatedBy.push(exchange)
+    this.#input.steps += stepsPerJudgement + (this.#input.facts.stepsPerRead ?? 0)
     return isThrough !== true
   }
 
@@ -302,7 +331,7 @@ export class Router {
   #matchExtraKeys(exchange: ExchangeRecord): void {
     const input = this.#input
     const keys = this.#extraKeys
-    for (let i = 0; i < keys.length; i += 2) {
+    for (let i = 0; i < keys.length && !this.#isExhausted(); i += 2) {
       input.keyStart = keys[i] as number
       input.keyEnd = keys[i + 1] as number
       exchange.table.match(input, this.#targets)

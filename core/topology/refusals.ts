@@ -12,6 +12,12 @@ export function noExchange(name: string, vhost: string): Refusal {
   return channelRefusal('notFound', 'NOT_FOUND', `no ${resourceText('exchange', name, vhost)}`)
 }
 
+/** Refuses a publish, since the search for its queues would hold up all other clients. */
+export function routeTooCostly(name: string, vhost: string): Refusal {
+  const text = `a message to ${resourceText('exchange', name, vhost)} takes too long to route: use fewer bindings, exchanges or headers`
+  return channelRefusal('precondition', 'PRECONDITION_FAILED', text)
+}
+
 /** Refuses a publish, since only other exchanges can send messages to an internal exchange. */
 export function internalExchange(name: string, vhost: string): Refusal {
   return channelRefusal(

@@ -120,6 +120,8 @@ export interface BindingRecord {
 
 /** What some exchange types need to know of a message. Reading it takes time, so the others don't. */
 export interface MessageFacts {
+  /** What it costs to read all its properties once (see RouteInput). Undefined counts as nothing. */
+  readonly stepsPerRead?: number
   /** The headers of the message; undefined: it has none. */
   headers(): FieldTable | undefined
   /** The header x-delay, in milliseconds. 0: there is none; negative: the message was delayed already. */

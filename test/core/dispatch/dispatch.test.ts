@@ -1,16 +1,20 @@
 // Messages on their way over exchanges that deduplicate, on whatever shards those are.
 
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
+import { deathsPerTurn } from '../../../core/dispatch/dead-letters.ts'
 import { queuesPerPart } from '../../../core/dispatch/destinations.ts'
 import type { OpOf } from '../../../shared/bus/control.ts'
 import { EntryFlag } from '../../../shared/bus/wire.ts'
 import { encodeProperties } from '../../../shared/message/properties.ts'
 import type { FieldTable } from '../../../shared/message/value.ts'
+import { textField } from '../../../shared/message/value.ts'
 import { placeQueue } from '../../../shared/placement.ts'
 import { SimNode } from '../../support/sim-node.ts'
 import { SimChannel, SimConnection } from '../../support/sim-session.ts'
 
 type Declaration = 'exchangeDeclare' | 'queueDeclare' | 'exchangeBind' | 'queueBind'
+
+const deduplicating: FieldTable = [['x-message-deduplication', { type: 't', value: true }]]
 
 class Client {
   readonly node: SimNode
@@ -19,9 +23,9 @@ class Client {
   private readonly connection: SimConnection
   private last = 0
 
-  constructor(shards: number, ringWords = 4096) {
+  constructor(shards: number, ringWords = 4096, slabBytes = 16 * 1024) {
     this.shards = shards
-    this.node = new SimNode({ shards, ringWords })
+    this.node = new SimNode({ shards, ringWords, slabBytes })
     this.connection = new SimConnection(this.node.startGateway().port, 'connection')
     this.node.settle()
     this.channel = new SimChannel(this.connection)
@@ -36,16 +40,15 @@ class Client {
     }
   }
 
-  exchange(shard: number): string {
+  exchange(shard: number, type = 'fanout', args: FieldTable = deduplicating): string {
     const { slot: connection } = this.connection
     const exchange = this.nameOn(shard)
     const flags = { passive: false, durable: true, autoDelete: false, internal: false } as const
-    const args: FieldTable = [['x-message-deduplication', { type: 't', value: true }]]
     this.request({
       op: 'exchangeDeclare',
       connection,
       exchange,
-      type: 'fanout',
+      type,
       ...flags,
       arguments: args,
     })
@@ -77,10 +80,10 @@ class Client {
     this.request({ op: 'queueBind', connection, exchange, queue, routingKey: '', arguments: [] })
   }
 
-  publish(exchange: string, id: string | undefined, body: string): void {
+  publish(exchange: string, id: string | undefined, body: string, more: FieldTable = []): void {
     const headers: FieldTable =
       id === undefined ? [] : [['x-deduplication-header', { type: 'S', value: id }]]
-    const props = Buffer.from(encodeProperties({ headers }))
+    const props = Buffer.from(encodeProperties({ headers: [...headers, ...more] }))
     expect(this.channel.publish(exchange, '', Buffer.from(body), { props })).toBe(true)
   }
 
@@ -175,13 +178,105 @@ test('dead letters and deduplicated messages reach more queues than a ring can n
     ['x-dead-letter-exchange', { type: 'S', value: 'amq.fanout' }],
   ])
   client.bindQueue('amq.direct', dying)
-  const deduplicating = client.exchange(0)
-  client.bindExchange(deduplicating, 'amq.fanout')
-  for (const exchange of ['amq.direct', deduplicating]) {
+  const first = client.exchange(0)
+  client.bindExchange(first, 'amq.fanout')
+  for (const exchange of ['amq.direct', first]) {
     for (const id of ['a', 'b']) client.publish(exchange, id, id)
     client.node.settle()
   }
   expect(client.channel.confirmed).toBe(4)
   expect([...new Set(queues.map((queue) => client.count(queue)))]).toEqual([4])
   expect(client.node.shard(0).state.messages.count).toBe(0)
+})
+
+test.each([1, 2])(
+  'exchanges that choose by chance do so once for a message (%i shards)',
+  (shards) => {
+    const client = new Client(shards)
+    const queues = Array.from({ length: 40 }, () => {
+      const [random, queue] = [client.exchange(0, 'x-random', []), client.queue(0)]
+      client.bindExchange('amq.fanout', random)
+      for (const exchange of [client.exchange(0), client.exchange(1)]) {
+        client.bindExchange(random, exchange)
+        client.bindQueue(exchange, queue)
+      }
+      return queue
+    })
+    client.publish('amq.fanout', 'a', 'm')
+    client.node.settle()
+    expect(client.channel.confirmed).toBe(1)
+    expect(queues.map((queue) => client.count(queue))).toEqual(queues.map(() => 1))
+  },
+)
+
+const largeHeader: FieldTable = [['large', textField('a'.repeat(120_000))]]
+
+/** A chain of exchanges from amq.fanout to the queue that is returned. */
+function chain(client: Client, length: number, type: string, args?: FieldTable): string {
+  let last = 'amq.fanout'
+  for (let i = 0; i < length; i++) {
+    const next = client.exchange(0, type, args)
+    client.bindExchange(last, next)
+    last = next
+  }
+  const queue = client.queue(0)
+  client.bindQueue(last, queue)
+  return queue
+}
+
+test('a message whose route takes too long is refused, but not if it was delayed and confirmed', () => {
+  const client = new Client(1, 4096, 512 * 1024)
+  const queue = chain(client, 600, 'headers', [])
+  const delaying = client.exchange(0, 'fanout', [
+    ['x-delayed-exchange', { type: 't', value: true }],
+  ])
+  client.bindExchange(delaying, 'amq.fanout')
+  client.publish('amq.fanout', undefined, 'small')
+  client.publish(delaying, undefined, 'late', [
+    ...largeHeader,
+    ['x-delay', { type: 'I', value: 5 }],
+  ])
+  client.node.settle()
+  client.publish('amq.fanout', undefined, 'refused', largeHeader)
+  client.node.settle()
+  client.node.pass(10)
+  expect(client.channel.failed).toContain('takes too long to route')
+  expect([client.channel.confirmed, client.count(queue)]).toEqual([2, 2])
+})
+
+test('the same holds for all passes over deduplicating exchanges together, which forget its id', () => {
+  const client = new Client(1, 4096, 512 * 1024)
+  const queue = chain(client, 50, 'fanout')
+  client.publish('amq.fanout', 'a', 'refused', largeHeader)
+  client.node.settle()
+  expect([client.channel.nacked, client.count(queue)]).toEqual([1, 0])
+  client.publish('amq.fanout', 'a', 'small')
+  client.node.settle()
+  expect([client.channel.confirmed, client.count(queue)]).toEqual([1, 1])
+})
+
+test('dead letters that were kept are retried over several turns', () => {
+  const client = new Client(1, 64 * 1024)
+  const dying = client.queue(0, [
+    ['x-queue-type', textField('quorum')],
+    ['x-message-ttl', { type: 'I', value: 5 }],
+    ['x-overflow', textField('reject-publish')],
+    ['x-dead-letter-strategy', textField('at-least-once')],
+    ['x-dead-letter-exchange', textField('amq.fanout')],
+  ])
+  client.bindQueue('amq.direct', dying)
+  for (let i = 0; i < 3 * deathsPerTurn; i++) client.publish('amq.direct', undefined, 'm')
+  client.node.settle()
+  // A queue lets a thousand messages expire at a time.
+  for (let i = 0; i < 2; i++) client.node.pass(10)
+  const target = client.queue(0)
+  const shard = client.node.shard(0)
+  const turn = shard.turn.bind(shard)
+  const counts = new Set<number>()
+  vi.spyOn(shard, 'turn').mockImplementation((now, wall) => {
+    counts.add(Math.max(0, client.count(target)) / deathsPerTurn)
+    return turn(now, wall)
+  })
+  client.bindQueue('amq.fanout', target)
+  expect([...counts]).toEqual([0, 1, 2, 3])
 })
