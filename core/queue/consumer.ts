@@ -177,7 +177,7 @@ export class ConsumerRing {
   aside: boolean
   /** Hears of each delivery. Undefined unless the vhost is traced. */
   tap: DeliveryTap | undefined
-  /** Highest priority first. */
+  /** Highest priority first. A level without consumers in turn is removed, unless it is the only one. */
   private readonly levels: Level[]
   /** Undefined until the first one comes. */
   private members: Set<Consumer> | undefined
@@ -204,11 +204,7 @@ export class ConsumerRing {
   /** `pick` for a queue with message groups. */
   pickAny(): Consumer | undefined {
     if (this.paused) return undefined
-    for (let i = 0; i < this.levels.length; i++) {
-      const first = (this.levels[i] as Level).first
-      if (first !== undefined) return first
-    }
-    return undefined
+    return this.levels[0]?.first
   }
 
   // HOT: once per delivery
@@ -217,13 +213,8 @@ export class ConsumerRing {
    */
   served(consumer: Consumer): void {
     if (consumer.following === consumer) return
-    for (let i = 0; i < this.levels.length; i++) {
-      const level = this.levels[i] as Level
-      if (level.first === consumer) {
-        level.first = consumer.following
-        return
-      }
-    }
+    const level = this.levels[this.placeOf(consumer.priority)]
+    if (level?.first === consumer) level.first = consumer.following
   }
 
   /** The consumer that registered first. */
@@ -276,10 +267,13 @@ export class ConsumerRing {
   }
 
   private unlink(consumer: Consumer): void {
-    const level = this.level(consumer.priority)
+    const place = this.placeOf(consumer.priority)
+    const level = this.levels[place] as Level
     const { previous, following } = consumer as { previous: Consumer; following: Consumer }
-    if (following === consumer) level.first = undefined
-    else {
+    if (following === consumer) {
+      level.first = undefined
+      if (this.levels.length > 1) this.levels.splice(place, 1)
+    } else {
       previous.following = following
       following.previous = previous
       if (level.first === consumer) level.first = following
@@ -289,12 +283,25 @@ export class ConsumerRing {
   }
 
   private level(priority: number): Level {
-    let i = 0
-    while (i < this.levels.length && (this.levels[i] as Level).priority > priority) i++
-    const found = this.levels[i]
-    if (found !== undefined && found.priority === priority) return found
+    const { levels } = this
+    const place = this.placeOf(priority)
+    const found = levels[place]
+    if (found?.priority === priority) return found
     const made: Level = { priority, first: undefined }
-    this.levels.splice(i, 0, made)
+    if (levels[0]?.first === undefined) levels[0] = made
+    else levels.splice(place, 0, made)
     return made
+  }
+
+  /** Where the level with this priority is, or would belong. */
+  private placeOf(priority: number): number {
+    let low = 0
+    let high = this.levels.length
+    while (low < high) {
+      const middle = (low + high) >> 1
+      if ((this.levels[middle] as Level).priority > priority) low = middle + 1
+      else high = middle
+    }
+    return low
   }
 }

@@ -194,7 +194,7 @@ export class Declarations {
           return
         }
         this.persist(decision.changes)
-        changes.push(...decision.changes)
+        for (const change of decision.changes) changes.push(change)
         changed++
       } else if (decision.kind === 'refused') {
         if ('binding' in item && decision.error.reason === 'notFound') dangling.push(index)

@@ -103,7 +103,7 @@ export function closeConnection(
   const { state, streamClients } = parts
   const unused: QueueRecord[] = []
   for (const channel of [...connection.channels]) {
-    unused.push(...closeChannel(parts, end, channel))
+    for (const queue of closeChannel(parts, end, channel)) unused.push(queue)
   }
   streamClients.dropConnection(end, connection)
   setTokenExpiry(state, connection, undefined)

@@ -324,9 +324,7 @@ export class StreamClients {
     const count = (stream.followers.get(end) ?? 1) - 1
     if (count === 0) stream.followers.delete(end)
     else stream.followers.set(end, count)
-    if (group === undefined) return
-    group.remove(subscription)
-    stream.sweepGroups()
+    group?.remove(subscription)
   }
 
   private readonly onTurn = ({ end, slot }: Subscription, active: boolean): void => {

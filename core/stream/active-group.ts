@@ -20,12 +20,14 @@ export class ActiveGroup {
   readonly members: GroupMember[]
   active: GroupMember | undefined
   private readonly partition: number
+  private readonly onEmpty: () => void
   /** When each member came to an earlier leader of a cluster; `Infinity` if it is new. */
   private readonly firstCame: WeakMap<GroupMember, number> = new WeakMap()
   /** The active consumer was told to stop, and has not answered yet. */
   private changing: boolean
 
-  constructor(partition: number) {
+  constructor(partition: number, onEmpty: () => void = () => {}) {
+    this.onEmpty = onEmpty
     this.members = []
     this.active = undefined
     this.partition = partition
@@ -46,6 +48,7 @@ export class ActiveGroup {
     const at = this.members.indexOf(member)
     if (at < 0) return
     this.members.splice(at, 1)
+    if (this.members.length === 0) this.onEmpty()
     if (this.active === member) {
       this.active = undefined
       this.changing = false

@@ -246,24 +246,16 @@ export class StreamQueue implements Queue, StreamOwner {
     const reader = this.readers.get(consumer)
     this.readers.delete(consumer)
     reader?.end()
-    this.sweepGroups()
   }
 
   /** The group of consumers with this name, made if it is missing; see ActiveGroup. */
   group(name: string, partition: number): ActiveGroup {
     let group = this.groups.get(name)
     if (group === undefined) {
-      group = new ActiveGroup(partition)
+      group = new ActiveGroup(partition, () => this.groups.delete(name))
       this.groups.set(name, group)
     }
     return group
-  }
-
-  /** Forgets groups without members. */
-  sweepGroups(): void {
-    for (const [name, group] of this.groups) {
-      if (group.members.length === 0) this.groups.delete(name)
-    }
   }
 
   storeOffset(name: string, offset: number): void {

@@ -25,7 +25,7 @@ export function exchangesLeftUnused(
     if (ofSource.size < source.outbound.size) continue
     gone.add(source)
     changes.push({ change: 'exchangeDeleted', vhost: source.vhost.id, name: source.name })
-    work.push(...source.inbound)
+    for (const inbound of source.inbound) work.push(inbound)
   }
   return changes
 }
