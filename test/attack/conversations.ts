@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import { amqp091 } from '../fuzz/seeds/amqp091.ts'
 import type { FieldTable } from '../support/amqp-wire.ts'
-import { encodeMethod } from '../support/amqp-wire.ts'
+import { encodeMethod, encodePublish } from '../support/amqp-wire.ts'
 import type { ListenerName, Target } from './target.ts'
 
 export const times = <T>(count: number, make: (i: number) => T): T[] =>
@@ -35,6 +35,16 @@ export const declare = (queue: string): Buffer => encodeMethod(1, 'queue.declare
 
 export const bind = (exchange: string, routingKey: string, args: FieldTable = {}): Buffer =>
   encodeMethod(1, 'queue.bind', { queue: 'q', exchange, routingKey, arguments: args })
+
+export const publish = (
+  exchange: string,
+  routingKey: string,
+  headers: FieldTable = {},
+  channel = 1,
+): Buffer => encodePublish(channel, { exchange, routingKey }, Buffer.of(), { headers })
+
+export const numbered = (count: number, value: number): FieldTable =>
+  Object.fromEntries(times(count, (i) => [`k${i.toString(36).padStart(3, '0')}`, value]))
 
 /** Sends frames of AMQP 0-9-1 after a login, and waits until the broker has handled them. */
 export async function sendAsUser(target: Target, frames: readonly Buffer[]): Promise<void> {

@@ -14,10 +14,12 @@ import { guessPrefix, pipelinedLogins, wrongLogins } from './logins.ts'
 import { churn, decompressionBombs, headerBombs, pathTricks, patterns } from './payloads.ts'
 import {
   costlyFilters,
+  growingFrames,
   hashCollisions,
   headersAgainstBindings,
   headersToMany,
   policiesOnMany,
+  skippedChunks,
 } from './products.ts'
 import { forgedLine } from './requests.ts'
 import {
@@ -34,6 +36,7 @@ import {
 } from './sockets.ts'
 import type { Attack } from './target.ts'
 import { Target } from './target.ts'
+import { keptDeadLetters, manyExchanges, massRemovals, randomExchanges } from './topologies.ts'
 
 const attacks: Readonly<Record<string, Attack>> = {
   'half-open': halfOpenSockets,
@@ -59,6 +62,12 @@ const attacks: Readonly<Record<string, Attack>> = {
   policies: policiesOnMany,
   collisions: hashCollisions,
   'sql-filters': costlyFilters,
+  'skipped-chunks': skippedChunks,
+  'growing-frames': growingFrames,
+  'random-exchanges': randomExchanges,
+  'many-exchanges': manyExchanges,
+  'dead-letters': keptDeadLetters,
+  removals: massRemovals,
   paths: pathTricks,
   churn,
 }

@@ -2,27 +2,24 @@
 // headers times bindings, patterns times queues, and keys times keys.
 
 import assert from 'node:assert'
-import { utf8 } from '../../shared/amqp10/value.ts'
+import { connect } from 'amqplib'
+import type { AmqpValue, Described } from '../../shared/amqp10/value.ts'
+import { list, NULL, ulong, utf8 } from '../../shared/amqp10/value.ts'
 import { hashBytes, hashText } from '../../shared/placement.ts'
 import { amqp10, fromStream } from '../fuzz/seeds/amqp10.ts'
 import { declarations } from '../fuzz/seeds/amqp091.ts'
 import { stomp } from '../fuzz/seeds/stomp.ts'
-import type { FieldTable } from '../support/amqp-wire.ts'
-import { encodePublish } from '../support/amqp-wire.ts'
+import { stream, subscribe } from '../fuzz/seeds/stream.ts'
+import { frameBytes } from '../support/amqp10-peer.ts'
 import { collidingKeys } from '../support/colliding-keys.ts'
 import { pause } from '../support/wait.ts'
-import { bind, converse, declare, sendAsUser, times } from './conversations.ts'
+import { bind, converse, declare, numbered, publish, sendAsUser, times } from './conversations.ts'
 import { paced } from './requests.ts'
 import type { Attack } from './target.ts'
 
-const publish = (exchange: string, routingKey: string, headers: FieldTable = {}): Buffer =>
-  encodePublish(1, { exchange, routingKey }, Buffer.of(), { headers })
-const numbered = (count: number, value: number): FieldTable =>
-  Object.fromEntries(times(count, (i) => [`k${i.toString(36).padStart(3, '0')}`, value]))
-
 export const headersToMany: Attack = async (target) => {
-  const subscribe = Buffer.from('SUBSCRIBE\nid:1\ndestination:/topic/t\nreceipt:r\n\n\0')
-  await paced(300, 300, () => converse(target, 'stomp', [...stomp.login, subscribe], 'RECEIPT'))
+  const frame = Buffer.from('SUBSCRIBE\nid:1\ndestination:/topic/t\nreceipt:r\n\n\0')
+  await paced(300, 300, () => converse(target, 'stomp', [...stomp.login, frame], 'RECEIPT'))
   await sendAsUser(
     target,
     times(3, (i) => publish('amq.topic', 't', numbered(8000, i))),
@@ -72,4 +69,39 @@ export const costlyFilters: Attack = async (target) => {
   target.dial('amqp').write(Buffer.concat([...amqp10.login, ...reading]))
   await pause(5000)
   return 'an SQL filter with 40 times LIKE on a stream of 1000 messages that nearly match'
+}
+
+export const skippedChunks: Attack = async (target) => {
+  await sendAsUser(target, declarations)
+  const connection = await connect(`amqp://127.0.0.1:${target.broker.port}`, { noDelay: true })
+  const channel = await connection.createConfirmChannel()
+  for (let i = 0; i < 3000; i++) {
+    channel.sendToQueue('s', Buffer.of(), {
+      headers: { 'x-stream-filter-value': i < 2999 ? 'apple' : 'pear' },
+    })
+    await channel.waitForConfirms()
+  }
+  await connection.close()
+  const filters = Object.fromEntries(times(45_000, (i) => [`filter.${i}`, 'pear']))
+  await converse(target, 'stream', [...stream.login, subscribe(filters)], 'pear')
+  return 'a reader with 45,000 filter values that passes over 3000 chunks'
+}
+
+export const growingFrames: Attack = async (target) => {
+  await sendAsUser(target, [declare('q'), ...times(1000, () => publish('', 'q'))])
+  const nulls: AmqpValue = { type: 'array', element: 0x40, value: new Array(16_000).fill(NULL) }
+  const state: Described = { type: 'described', descriptor: ulong(0x24), value: list([nulls]) }
+  const disposition = frameBytes(0, 0, 'disposition', { role: true, first: 0, state })
+  await target.exchange('amqp', Buffer.concat([...amqp10.login, ...times(500, () => disposition)]))
+  for (const frame of [
+    `SUBSCRIBE\nid:${'a'.repeat(500_000)}\ndestination:/amq/queue/q\n\n\0`,
+    `SEND\ndestination:/topic/t\nexpiration:${'1'.repeat(3_000_000)}\n\n\0`,
+  ]) {
+    target
+      .dial('stomp')
+      .pause()
+      .write(Buffer.concat([...stomp.login, Buffer.from(frame)]))
+    await pause(1000)
+  }
+  return '500 AMQP 1.0 frames of 16,000 nulls; a STOMP id of 500 KB for 1000 messages; an expiration of 3 million digits'
 }
