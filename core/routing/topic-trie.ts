@@ -13,6 +13,8 @@ import { EdgeTable, NO_CHILD, POSITIONS_PER_SET, TopicKey } from './topic-edges.
 const ROOT = 0
 const DOT = 0x2e
 const DOLLAR = 0x24
+/** Up to so many positions of a key, it is faster to try each by itself than to look for repeated words. */
+const FEW_POSITIONS = 10
 
 /** How binding keys or topic filters are written. */
 export interface TopicSyntax {
@@ -144,6 +146,10 @@ export class TopicTrie<T = RouteTarget> {
     // The first visit of a match had the most words left, so a later one can find nothing new.
     if (this.#rows[node * ROW + SEEN] === this.#stamp) return
     const end = this.#key.length + 1
+    if (end - at <= FEW_POSITIONS) {
+      for (let i = at; i < end; i++) this.#walk(node, i)
+      return
+    }
     for (let from = at; from < end; from += POSITIONS_PER_SET)
       this.#walkSet(node, from, (1 << Math.min(end - from, POSITIONS_PER_SET)) - 1)
   }

@@ -18,8 +18,18 @@ const stepsPerNameMax = 65_536
 
 /** The registry checks a pattern, and its shard then applies it. That should not compile it twice. */
 let last:
-  | { readonly pattern: string; readonly compiled: ReturnType<typeof compileChecked> }
+  | {
+      readonly pattern: string
+      readonly search: Search
+      readonly compiled: ReturnType<typeof compileChecked>
+    }
   | undefined
+
+type Search = (regex: RE2JS, name: string) => boolean
+
+/** This is three times as fast, but takes up to 8 MB for a pattern. So it is for those that administrators write. */
+const withAutomaton: Search = (regex, name) => regex.test(name)
+const withLittleMemory: Search = (regex, name) => regex.matcher(name).find()
 
 export interface NameMatcher {
   test(name: string): boolean
@@ -33,12 +43,7 @@ export interface NameMatcher {
  * is at the beginning. There it is compiled as a pattern of its own, and the name is matched against both.
  */
 export function compilePattern(pattern: string): NameMatcher | { readonly problem: string } {
-  if (pattern === last?.pattern) return last.compiled
-  if (pattern.length > lengthMax) return { problem: `it has more than ${lengthMax} characters` }
-  if (patternCost(pattern) > lengthMax)
-    return { problem: 'it is too complex: use fewer repetitions and Unicode ranges' }
-  last = { pattern, compiled: compileChecked(pattern) }
-  return last.compiled
+  return compileFor(pattern, withLittleMemory)
 }
 
 /**
@@ -57,17 +62,29 @@ export function compileSearchPattern(pattern: string): NameMatcher | { readonly 
 
 /** In permissions, an empty pattern grants nothing. As in RabbitMQ, it matches only an empty name. */
 export function compileAccessPattern(pattern: string): NameMatcher | { readonly problem: string } {
-  return compilePattern(pattern === '' ? '^$' : pattern)
+  return compileFor(pattern === '' ? '^$' : pattern, withAutomaton)
 }
 
-function compileChecked(pattern: string): NameMatcher | { readonly problem: string } {
+function compileFor(pattern: string, search: Search): NameMatcher | { readonly problem: string } {
+  if (pattern === last?.pattern && search === last.search) return last.compiled
+  if (pattern.length > lengthMax) return { problem: `it has more than ${lengthMax} characters` }
+  if (patternCost(pattern) > lengthMax)
+    return { problem: 'it is too complex: use fewer repetitions and Unicode ranges' }
+  last = { pattern, search, compiled: compileChecked(pattern, search) }
+  return last.compiled
+}
+
+function compileChecked(
+  pattern: string,
+  search: Search,
+): NameMatcher | { readonly problem: string } {
   const simple = simplePattern(pattern) ?? listOfNames(pattern)
   if (simple !== undefined) return simple
   const ahead = /^\^\(\?([!=])/.exec(pattern)
   const end = ahead === null ? -1 : closingParenthesis(pattern, 1)
   if (end > 0) {
-    const looked = compileChecked(`^(?:${pattern.slice(4, end)})`)
-    const rest = compileChecked(`^${pattern.slice(end + 1)}`)
+    const looked = compileChecked(`^(?:${pattern.slice(4, end)})`, search)
+    const rest = compileChecked(`^${pattern.slice(end + 1)}`, search)
     if ('problem' in looked) return looked
     if ('problem' in rest) return rest
     const wanted = ahead?.[1] === '='
@@ -79,12 +96,12 @@ function compileChecked(pattern: string): NameMatcher | { readonly problem: stri
       },
     }
   }
-  return compileRegex(pattern)
+  return compileRegex(pattern, search)
 }
 
-function compileRegex(pattern: string): NameMatcher | { readonly problem: string } {
+function compileRegex(pattern: string, search: Search): NameMatcher | { readonly problem: string } {
   try {
-    return new RegexMatcher(RE2JS.compile(pattern))
+    return new RegexMatcher(RE2JS.compile(pattern), search)
   } catch (cause) {
     return { problem: cause instanceof Error ? cause.message : String(cause) }
   }
@@ -135,9 +152,11 @@ function listOfNames(pattern: string): NameMatcher | undefined {
 
 class RegexMatcher implements NameMatcher {
   readonly #regex: RE2JS
+  readonly #search: Search
   readonly #memo: Map<string, boolean> = new Map()
 
-  constructor(regex: RE2JS) {
+  constructor(regex: RE2JS, search: Search) {
+    this.#search = search
     this.#regex = regex
   }
 
@@ -145,8 +164,7 @@ class RegexMatcher implements NameMatcher {
     const known = this.#memo.get(name)
     if (known !== undefined) return known
     if (this.#memo.size >= MEMO_MAX) this.#memo.clear()
-    // `test` of re2js would build an automaton, which takes up to 8 MB for each pattern.
-    const answer = this.#regex.matcher(name).find()
+    const answer = this.#search(this.#regex, name)
     this.#memo.set(name, answer)
     return answer
   }
