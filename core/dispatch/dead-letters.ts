@@ -151,7 +151,6 @@ export class DeadLetters implements DeathSink, TimerOwner {
   /** Implements TimerOwner: the next turns retry the dead letters that are due. */
   onTimer(_key: number): number {
     this.timer = -1
-    this.timerAt = Number.POSITIVE_INFINITY
     this.takeDue(this.state.clock.now)
     return 1
   }
@@ -321,14 +320,13 @@ export class DeadLetters implements DeathSink, TimerOwner {
     const { clock, topology } = this.state
     open.dueAt = clock.now + waitMs
     if (this.undelivered.push(open) === 1) this.retriedVersion = topology.version
-    this.wakeAt(open.dueAt)
+    if (open.dueAt < this.timerAt) this.setTimer(open.dueAt)
   }
 
-  private wakeAt(at: number): void {
-    if (at >= this.timerAt) return
+  private setTimer(at: number): void {
     const { timers } = this.state
     if (this.timer >= 0) timers.cancel(this.timer)
-    this.timer = timers.add(at, this, 0)
+    this.timer = at === Number.POSITIVE_INFINITY ? -1 : timers.add(at, this, 0)
     this.timerAt = at
   }
 
@@ -344,7 +342,7 @@ export class DeadLetters implements DeathSink, TimerOwner {
       }
     }
     this.due = due.reverse().concat(this.due)
-    this.wakeAt(Math.max(next, now + retryMsMin))
+    this.setTimer(Math.max(next, now + retryMsMin))
   }
 
   /** Returns whether any dead letter was handled. One for which there is no room stays the next. */
