@@ -4,14 +4,18 @@ import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { CommandName, CommandOf, CommandReplies } from '../../shared/bus/commands.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { Refusal } from '../../shared/errors.ts'
-import { checkAccess, permissionFor } from '../../shared/topology/permissions.ts'
-import type { VhostRecord } from '../../shared/topology/records.ts'
+import {
+  checkAccess,
+  hasTopicPermissions,
+  permissionFor,
+} from '../../shared/topology/permissions.ts'
+import type { ExchangeRecord, VhostRecord } from '../../shared/topology/records.ts'
 import type { Access as ResourceAccess, ResourceKind } from '../../shared/topology/rights.ts'
 import { rightsOf } from '../../shared/topology/rights.ts'
 import type { Topology } from '../../shared/topology/topology.ts'
 import type { HttpHost } from '../host/http-app.ts'
 import type { Access, ApiUser } from './access.ts'
-import { readsVhost, visibleVhost, visibleVhosts } from './access.ts'
+import { hasAccess, readsVhost, visibleVhost, visibleVhosts } from './access.ts'
 import { notAuthorised, notFound, refusedError } from './api-error.ts'
 import { BusSession } from './bus-session.ts'
 import type { Catalog } from './catalog.ts'
@@ -121,6 +125,20 @@ export class Api {
     const vhost = this.openVhostOf(request)
     const refusal = await this.refusalOf(request.user, vhost.name, kind, name, access)
     if (refusal !== undefined) throw refusedError(refusal)
+  }
+
+  /** As `checkAccess`, for messages of an exchange with any routing key. Administrators could lift their own limits. */
+  async checkEveryKey(
+    request: FastifyRequest,
+    { name, type, vhost }: ExchangeRecord,
+    access: ResourceAccess,
+  ): Promise<void> {
+    await this.checkAccess(request, 'exchange', name, access)
+    const { user } = request
+    if (type !== 'topic' || hasAccess(user, 'administrator')) return
+    const who = { user: user.name, rights: user.grant && rightsOf(user.grant) }
+    if (hasTopicPermissions(this.topology.users, who, vhost.name, name))
+      throw notAuthorised(`User is limited by topic permissions on exchange '${name}'`)
   }
 
   /** Why a user does not have that access to a queue or exchange; undefined if they do. */

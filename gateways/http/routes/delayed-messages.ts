@@ -16,7 +16,7 @@ export function addDelayedMessageRoutes(server: FastifyInstance, api: Api): void
 
   server.get(path, management, async (request) => {
     const name = exchangeNameOf(api, request)
-    await api.checkAccess(request, 'exchange', name.exchange, 'read')
+    await api.checkEveryKey(request, exchangeOf(api, request), 'read')
     const { limit } = queryOf(request)
     const { count, items } = await api.command<'listDelayed'>({
       op: 'listDelayed',
@@ -32,6 +32,8 @@ export function addDelayedMessageRoutes(server: FastifyInstance, api: Api): void
     op: 'cancelDelayed' | 'deliverDelayed',
   ): Promise<void> => {
     const name = exchangeNameOf(api, request)
+    // The message may be that of another user, and ids can be guessed.
+    await api.checkEveryKey(request, exchangeOf(api, request), 'read')
     await api.checkAccess(request, 'exchange', name.exchange, 'write')
     const id = paramsOf(request)['id'] as string
     const { done } = await api.command({ op, ...name, id })

@@ -9,8 +9,6 @@ import type {
   RedriveProgress,
   TailedMessage,
 } from '../../../shared/bus/commands.ts'
-import { hasTopicPermissions } from '../../../shared/topology/permissions.ts'
-import { rightsOf } from '../../../shared/topology/rights.ts'
 import { checkAccess, hasAccess } from '../access.ts'
 import type { Api, Query } from '../api.ts'
 import { answerDone, bodyOf, queryOf } from '../api.ts'
@@ -90,7 +88,10 @@ function addMoveRoutes(server: FastifyInstance, api: Api): void {
     await api.checkAccess(request, 'queue', name.queue, 'read')
     // Messages tell where they go, so the user has to be allowed to publish there whatever they tell.
     if (to === 'queue') await api.checkAccess(request, 'exchange', '', 'write')
-    else await checkPublishesAnywhere(api, request)
+    else {
+      for (const exchange of api.openVhostOf(request).exchanges.values())
+        await api.checkEveryKey(request, exchange, 'write')
+    }
     const keepDeaths = booleanOf(json['keep_deaths'], false)
     return renderProgress(
       await api.command({
@@ -176,22 +177,6 @@ async function moveByShovel(
   }
   await setParameter(api, request, { vhost, component: 'shovel', name, value })
   return { shovel: name, messages }
-}
-
-/** Throws a 401 unless the user may publish to every exchange of the vhost, with every routing key. */
-async function checkPublishesAnywhere(api: Api, request: FastifyRequest): Promise<void> {
-  const { exchanges, name: vhost } = api.openVhostOf(request)
-  const { user } = request
-  const who = { user: user.name, rights: user.grant && rightsOf(user.grant) }
-  for (const { name, type } of exchanges.values()) {
-    await api.checkAccess(request, 'exchange', name, 'write')
-    if (
-      type === 'topic' &&
-      !hasAccess(user, 'administrator') &&
-      hasTopicPermissions(api.topology.users, who, vhost, name)
-    )
-      throw notAuthorised(`User is limited by topic permissions on exchange '${name}'`)
-  }
 }
 
 /** An exclusive queue belongs to its connection, so these endpoints are open there only to administrators. */

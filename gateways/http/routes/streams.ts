@@ -7,6 +7,7 @@ import type { SuperStream, SuperStreamRequest } from '../../bus/stream-declarati
 import {
   requestsToCreate,
   requestsToDelete,
+  requestsToUndo,
   streamArguments,
 } from '../../bus/stream-declarations.ts'
 import { integer } from '../../host/setting-lookup.ts'
@@ -29,12 +30,14 @@ export function addStreamRoutes(server: FastifyInstance, api: Api): void {
       const partitionsMax = integer(api.host.settings, 'stream.max_super_stream_partitions')
       const wanted = superStreamFrom(name, bodyOf(request), partitionsMax)
       checkIsNew(vhost, wanted)
+      const succeeded: SuperStreamRequest[] = []
       try {
-        await run(session, requestsToCreate(session.bus.slot, wanted))
+        for (const step of requestsToCreate(session.bus.slot, wanted)) {
+          await run(session, [step])
+          succeeded.push(step)
+        }
       } catch (error) {
-        const created = wanted.partitions.filter((partition) => vhost.queues.has(partition))
-        const undo = requestsToDelete(session.bus.slot, name, created)
-        if (vhost.exchanges.has(name)) await run(session, undo).catch(() => undefined)
+        await run(session, requestsToUndo(succeeded)).catch(() => undefined)
         throw error
       }
       return answerDone(reply)

@@ -46,6 +46,10 @@ describeBrokers(
         read: '',
       })
       expect((await redrive()).body.reason).toContain('topic permissions')
+
+      expect((await user.get('/exchanges/%2F/amq.topic/delayed')).status).toBe(401)
+      await admin.put(`/permissions/%2F/${name}`, { configure: '', write: '.*', read: '' })
+      expect((await user.delete('/exchanges/%2F/amq.direct/delayed/0-1')).status).toBe(401)
     })
 
     it('give nothing while they are paused', async () => {
