@@ -137,16 +137,19 @@ function simplePattern(pattern: string): NameMatcher | undefined {
   return { test: (name) => name.startsWith(text) }
 }
 
-/** Alternatives without repetitions, as in `^a$|^b\.c$`, or with a group of them at the end, as in `\.(eu|us)$`. */
-const alternatives = String.raw`(?:[\w:/@ .^$|-]|\\\.)*`
+/** Alternatives without wildcards, as in `^a$|^b\.c$`, or with a group of them at the end, as in `\.(eu|us)$`. */
+const alternatives = String.raw`(?:[\w:/@ ^$|-]|\\\.)*`
 const list = new RegExp(String.raw`^${alternatives}(?:\((?:\?:)?${alternatives}\)\$?)?$`)
 
-/** Scripts write such patterns with hundreds of names. JavaScript's own engine needs only linear time for them. */
+/**
+ * Scripts write such patterns with hundreds of names, and JavaScript's own engine needs only linear time for them.
+ * It must get no `.`: thousands of those take it a second for a name beyond Latin-1, or overflow its stack.
+ */
 function listOfNames(pattern: string): NameMatcher | undefined {
   // Outside of a group, `.*` at the end of an alternative changes nothing.
   const plain = pattern.includes('(') ? pattern : pattern.replaceAll(/(?<!\\)\.\*(?=\||$)/g, '')
   if (!list.test(plain)) return undefined
-  const regex = new RegExp(plain.replaceAll(/(?<!\\)\./g, '[^\\n]'), 'u')
+  const regex = new RegExp(plain)
   return { test: (name) => regex.test(name) }
 }
 

@@ -52,3 +52,10 @@ test('lists of names match as RE2 says', () => {
     { numRuns: 1000 },
   )
 })
+
+test('thousands of wildcards are not taken for a list of names', () => {
+  const matcher = compilePattern('.'.repeat(9900))
+  expect('test' in matcher && matcher.test('€')).toBe(false)
+  const alternatives = Array.from({ length: 90 }, (_, i) => `${i}${'.'.repeat(100)}`)
+  expect(compileSearchPattern(alternatives.join('|'))).toHaveProperty('problem')
+})
