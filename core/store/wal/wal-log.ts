@@ -140,6 +140,9 @@ export class WalLog implements Log, StreamAppender {
    * queue, only a short target record is added, so the bytes are written to disk once.
    */
   private openRow: number
+  /** Where the bytes of that message are, since its row may have been released and used again. */
+  private openSlab = 0
+  private openAt = 0
   private openTargets: number
   /**
    * Where the last record begins in the ring if it is a settle record, or -1. If the messages
@@ -283,7 +286,7 @@ export class WalLog implements Log, StreamAppender {
     const { ring } = this
     ;(log as WalQueue).alive.add(position)
     this.openSettle = -1
-    if (row === this.openRow && this.openTargets < targetsMax) {
+    if (row === this.openRow && this.takesTarget(row)) {
       this.addTarget(log.queue, position, expiry)
       return ring.total
     }
@@ -309,6 +312,8 @@ export class WalLog implements Log, StreamAppender {
     this.lastReference[to[index + enqueueEntryAt] as number] = total
     if (extents !== undefined) this.refer(extents, total)
     this.openRow = row
+    this.openSlab = this.messages.slab[row] as number
+    this.openAt = this.messages.at[row] as number
     this.openTargets = 1
     const bytes = (enqueueHeadWords + timedTargetWords) * 4 + this.messages.entrySize(row)
     this.generationSize += bytes
@@ -474,6 +479,11 @@ export class WalLog implements Log, StreamAppender {
   /** Whether everything that was appended is durable. */
   isSettled(): boolean {
     return this.overflow.length === 0 && this.ring.releasedTotal() === this.ring.total
+  }
+
+  private takesTarget(row: number): boolean {
+    const { slab, at } = this.messages
+    return slab[row] === this.openSlab && at[row] === this.openAt && this.openTargets < targetsMax
   }
 
   private addTarget(queue: number, position: number, expiry: number): void {
