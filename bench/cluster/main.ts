@@ -93,6 +93,17 @@ const rows: Readonly<Record<string, (cluster: Cluster) => Promise<number>>> = {
   // nats-server compresses what it replicates.
   'throughput, 1 KiB of random bytes, msg/s': async (cluster) =>
     (await load(cluster, { size: 1024, random: true })).deliveredPerS,
+  'fan-out to 10 queues, 4 KiB of random bytes, deliveries/s': async (cluster) =>
+    (
+      await load(cluster, {
+        size: 4096,
+        random: true,
+        exchange: 'fanout',
+        queues: 10,
+        consumers: 10,
+        confirm: 100,
+      })
+    ).deliveredPerS,
   'a queue on each node, 1 KiB, msg/s': async (cluster) => (await loadAllNodes(cluster)).perS,
   'a queue on each node, 1 KiB, µs for a message in the busiest main process': async (cluster) =>
     (await loadAllNodes(cluster)).busiestUs,

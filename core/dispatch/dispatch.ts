@@ -74,12 +74,14 @@ export class Dispatcher {
     let kept = row < 0 ? row : this.sameRow(row, flags)
     let position = 0
     let refused = false
+    if (to.durable > 1) this.state.log.beginFanOut()
     for (let i = 0; i < local.length; i++) {
       const target = local[i] as MessageTarget
       kept = target.accept(words, at, flags, kept)
       if (target.logPosition > position) position = target.logPosition
       if (target.refused) refused = true
     }
+    if (to.durable > 1) this.state.log.endFanOut()
     let sequence = 0
     if (receipt !== undefined) {
       const { late } = to

@@ -117,6 +117,12 @@ export interface Log {
    */
   enqueue(log: QueueLog, position: number, row: number, expiry: number): number
   /**
+   * One message is about to go to several queues. What they settle or deliver is logged only at
+   * `endFanOut`, since after each record in between, the bytes of the message would be written again.
+   */
+  beginFanOut(): void
+  endFanOut(): void
+  /**
    * Logs that the messages in [from, from + count) have left the queue. Some of these positions may
    * be empty.
    */
@@ -244,6 +250,10 @@ export class MemoryLog implements Log {
   hasRoom(_extents: number, _queues: number): boolean {
     return true
   }
+
+  beginFanOut(): void {}
+
+  endFanOut(): void {}
 
   enqueue(_log: QueueLog, _position: number, _row: number, _expiry: number): number {
     return ++this.appended

@@ -88,6 +88,12 @@ export class RingWriter {
     this.total += count
   }
 
+  /** What `total` will be behind a record of `count` words that is written when it is `before`. */
+  totalAfter(before: number, count: number): number {
+    const rest = this.capacity - ((this.position + (before - this.total)) & this.mask)
+    return before + (count <= rest ? count : rest + count)
+  }
+
   /** True when `count` words could be reserved now. */
   hasRoom(count: number): boolean {
     // Twice the size covers the padding that a wrap may need.

@@ -36,14 +36,14 @@ import {
 export interface StreamAppender {
   /**
    * Reserves room for the record of a message, after `hasRoom` has said that there is some. Returns
-   * the index in the ring.
+   * its index in `words`.
    */
   reserveEntry(words: number): number
   /**
-   * Appends the record at `index`, whose words are all written. Its entry is at `e`, and its
+   * Appends that record, whose words are all written. Its entry is at `e`, and its
    * messages have `bytes`. Returns the log position at which they are safe.
    */
-  commitEntry(index: number, words: number, e: number, bytes: number): number
+  commitEntry(words: number, e: number, bytes: number): number
   /** Appends a record (its type, then its words from the second on) now or when there is room. */
   putRecord(words: readonly number[]): void
   readonly words: Int32Array
@@ -255,7 +255,7 @@ class DiskStream implements StreamLog {
       (words[e + 3] as number) +
       (words[e + 4] as number) +
       (words[e + 5] as number)
-    return appender.commitEntry(index, size, at, bytes)
+    return appender.commitEntry(size, at, bytes)
   }
 
   // HOT: once per batch of a stream client
@@ -284,7 +284,7 @@ class DiskStream implements StreamLog {
     const at = index + streamBatchEntryAt
     for (let i = 0; i < entrySize; i++) to[at + i] = words[e + i] as number
     const bytes = (words[e + 4] as number) + (words[e + 5] as number)
-    return appender.commitEntry(index, size, at, bytes)
+    return appender.commitEntry(size, at, bytes)
   }
 
   writer(reference: string): number {

@@ -43,6 +43,7 @@ import { levelKey, WalQueue } from '../format/wal-queue.ts'
 import { Segments } from '../segments/segments.ts'
 import type { ShardStreams, StreamAppender } from '../streams/shard-streams.ts'
 import { Checkpoint } from './checkpoint.ts'
+import { RingOverflow } from './ring-overflow.ts'
 
 export interface WalLogParts {
   readonly ring: RingWriter
@@ -98,19 +99,16 @@ export class WalLog implements Log, StreamAppender {
    * to it.
    */
   streams: ShardStreams | undefined
-  /** The words of the ring, into which streams write their records (see StreamAppender). */
-  readonly words: Int32Array
+  /** Where the record is written that `reserveEntry` has begun. */
+  words: Int32Array
   private readonly ring: RingWriter
   private readonly bell: Doorbell
   private readonly messages: MessageTable
   private readonly lastReference: Float64Array
-  /**
-   * Records that found no room in the ring, in order. A publisher can be made to wait, but an
-   * acknowledgement or a deletion has already happened and must be logged. Each record is here as
-   * its type, its size in words, and its words from the second on.
-   */
-  private overflow: number[]
-  private overflowFrom: number
+  private readonly overflow: RingOverflow
+  private isInFanOut = false
+  /** Records that wait for the end of the fan-out (see `Log.beginFanOut`). */
+  private readonly deferred: (readonly number[])[] = []
   private generation: number
   private generationSize: number
   private readonly generationBytes: number
@@ -187,8 +185,7 @@ export class WalLog implements Log, StreamAppender {
     this.collected = 0
     this.collectedAt = 0
     this.flushes = 0
-    this.overflow = []
-    this.overflowFrom = 0
+    this.overflow = new RingOverflow(ring)
     this.generation = 0
     this.generationSize = 0
     this.generationBytes = parts.generationBytes
@@ -260,17 +257,14 @@ export class WalLog implements Log, StreamAppender {
     const words = enqueueEntryAt + entryWords + extents * extentWords + expiryWords + targets
     // A message for more than `targetsMax` queues takes several enqueue records.
     const wanted = words + Math.ceil(queues / targetsMax) * 1024
-    const has =
-      (this.overflow.length === 0 || this.drained()) &&
-      this.unsynced.bytes <= unsyncedBytesMax &&
-      this.hasWords(wanted)
+    const has = this.drained() && this.unsynced.bytes <= unsyncedBytesMax && this.hasWords(wanted)
     if (!has) this.refusedRoom = true
     return has
   }
 
   rest(isAwaited: boolean): boolean {
     const wants =
-      isAwaited || this.refusedRoom || this.overflow.length > 0 || this.checkpoint !== undefined
+      isAwaited || this.refusedRoom || !this.overflow.isEmpty || this.checkpoint !== undefined
     this.refusedRoom = false
     if (wants !== this.wantsCommits) {
       this.wantsCommits = wants
@@ -283,19 +277,18 @@ export class WalLog implements Log, StreamAppender {
 
   // HOT: once per persistent message and durable queue
   enqueue(log: QueueLog, position: number, row: number, expiry: number): number {
-    const { ring } = this
     ;(log as WalQueue).alive.add(position)
-    this.openSettle = -1
-    if (row === this.openRow && this.takesTarget(row)) {
+    if (
+      row === this.openRow &&
+      this.takesTarget(row) &&
       this.addTarget(log.queue, position, expiry)
-      return ring.total
-    }
+    )
+      return this.ring.total
     const extents = this.messages.extentsOf(row)
     const entry = entryWords + (extents === undefined ? 0 : extents.length)
     const size = enqueueEntryAt + entry + (expiry === 0 ? 0 : expiryWords)
-    const index = ring.reserve(size)
-    assert(index >= 0, 'whoever enqueues has asked for room')
-    const to = ring.words
+    const index = this.reserveEntry(size)
+    const to = this.words
     to[index] = (size << 8) | (expiry === 0 ? LogRecord.enqueue : LogRecord.enqueueTimed)
     to[index + 1] = (this.messages.flags[row] as number) & keptFlags
     to[index + 2] = log.queue
@@ -306,19 +299,25 @@ export class WalLog implements Log, StreamAppender {
       to[index + size - 2] = lowWord(expiry)
       to[index + size - 1] = highWord(expiry)
     }
-    ring.commit(size)
-    this.urgent = true
-    const { total } = ring
-    this.lastReference[to[index + enqueueEntryAt] as number] = total
-    if (extents !== undefined) this.refer(extents, total)
-    this.openRow = row
+    const bytes = (enqueueHeadWords + timedTargetWords) * 4 + this.messages.entrySize(row)
+    this.generationSize += bytes
+    const total = this.commitEntry(size, index + enqueueEntryAt, bytes)
+    // Targets must reach the log thread together with their message, which `overflow` does not promise.
+    if (this.overflow.isEmpty) this.openRow = row
     this.openSlab = this.messages.slab[row] as number
     this.openAt = this.messages.at[row] as number
     this.openTargets = 1
-    const bytes = (enqueueHeadWords + timedTargetWords) * 4 + this.messages.entrySize(row)
-    this.generationSize += bytes
-    this.unsynced.add(bytes, total)
     return total
+  }
+
+  beginFanOut(): void {
+    this.isInFanOut = true
+  }
+
+  endFanOut(): void {
+    this.isInFanOut = false
+    if (this.deferred.length === 0) return
+    for (const record of this.deferred.splice(0)) this.putRecord(record)
   }
 
   // HOT: once per settled delivery
@@ -333,7 +332,6 @@ export class WalLog implements Log, StreamAppender {
       alive.removeRange(from, from + count)
       if (alive.count === before) return
     }
-    this.openRow = -1
     if (this.openSettle >= 0 && this.settleQueue === log.queue && this.openEnd === from) {
       const to = this.ring.words
       const merged = from + count - this.settleFrom()
@@ -350,24 +348,24 @@ export class WalLog implements Log, StreamAppender {
     return this.streams.open(queue, name, settings, owner)
   }
 
-  // HOT: once per message published to a stream
-  reserveEntry(words: number): number {
-    const index = this.ring.reserve(words)
-    assert(index >= 0, 'whoever appends has asked for room')
-    return index
+  // HOT: once per logged message
+  reserveEntry(size: number): number {
+    const index = this.overflow.isEmpty ? this.ring.reserve(size) : -1
+    this.words = index < 0 ? new Int32Array(size) : this.ring.words
+    return Math.max(index, 0)
   }
 
-  // HOT: once per message published to a stream
-  commitEntry(index: number, words: number, e: number, bytes: number): number {
-    const { ring } = this
+  // HOT: once per logged message
+  commitEntry(size: number, e: number, bytes: number): number {
+    const { ring, words } = this
     this.openRow = -1
     this.openSettle = -1
-    ring.commit(words)
-    const { total } = ring
-    this.lastReference[ring.words[e] as number] = total
-    const extentsEnd = index + words
-    for (let i = e + entryWords; i < extentsEnd; i += extentWords) {
-      this.lastReference[ring.words[i] as number] = total
+    const isInRing = words === ring.words
+    if (isInRing) ring.commit(size)
+    const total = isInRing ? ring.total : this.overflow.add(words, size)
+    this.lastReference[words[e] as number] = total
+    for (let i = 0; i < (words[e + 6] as number); i++) {
+      this.lastReference[words[e + entryWords + i * extentWords] as number] = total
     }
     this.urgent = true
     this.unsynced.add(bytes, total)
@@ -383,7 +381,7 @@ export class WalLog implements Log, StreamAppender {
     // either.
     if (!(log as WalQueue).alive.has(position)) return
     this.generationSize += markWords * 4
-    this.put([LogRecord.mark, log.queue, lowWord(position), highWord(position), word], markWords)
+    this.putOrDefer([LogRecord.mark, log.queue, lowWord(position), highWord(position), word])
   }
 
   logDelivery(log: QueueLog, position: number, word: number): void {
@@ -436,7 +434,7 @@ export class WalLog implements Log, StreamAppender {
     this.streams?.flush()
     this.openRow = -1
     this.openSettle = -1
-    if (this.overflow.length > 0) this.drained()
+    this.drained()
     if (this.generationSize >= this.generationBytes && this.checkpoint === undefined) this.roll()
     if (this.checkpoint !== undefined) this.stepCheckpoint(this.checkpoint)
     const busy = this.ring.publish()
@@ -450,7 +448,7 @@ export class WalLog implements Log, StreamAppender {
   }
 
   barrier(): number {
-    if (this.overflow.length > 0 && !this.drained()) return -1
+    if (!this.drained()) return -1
     // The log thread may read the published records from now on, so they can't be extended any
     // more.
     this.openRow = -1
@@ -478,7 +476,7 @@ export class WalLog implements Log, StreamAppender {
 
   /** Whether everything that was appended is durable. */
   isSettled(): boolean {
-    return this.overflow.length === 0 && this.ring.releasedTotal() === this.ring.total
+    return this.overflow.isEmpty && this.ring.releasedTotal() === this.ring.total
   }
 
   private takesTarget(row: number): boolean {
@@ -486,10 +484,12 @@ export class WalLog implements Log, StreamAppender {
     return slab[row] === this.openSlab && at[row] === this.openAt && this.openTargets < targetsMax
   }
 
-  private addTarget(queue: number, position: number, expiry: number): void {
+  /** False if the ring is full. */
+  private addTarget(queue: number, position: number, expiry: number): boolean {
     const { ring } = this
     const size = targetRecordWords + (expiry === 0 ? 0 : expiryWords)
     const index = ring.reserve(size)
+    if (index < 0) return false
     const to = ring.words
     to[index] = (size << 8) | (expiry === 0 ? LogRecord.target : LogRecord.targetTimed)
     to[index + 1] = queue
@@ -502,12 +502,7 @@ export class WalLog implements Log, StreamAppender {
     ring.commit(size)
     this.openTargets++
     this.generationSize += timedTargetWords * 4
-  }
-
-  private refer(extents: Int32Array, total: number): void {
-    for (let i = 0; i < extents.length; i += extentWords) {
-      this.lastReference[extents[i] as number] = total
-    }
+    return true
   }
 
   private settleFrom(): number {
@@ -518,11 +513,10 @@ export class WalLog implements Log, StreamAppender {
     const { ring } = this
     this.generationSize += settleWords * 4
     this.quietSettles++
-    const index = this.overflow.length > 0 ? -1 : ring.reserve(settleWords)
+    const index = this.overflow.isEmpty && !this.isInFanOut ? ring.reserve(settleWords) : -1
     if (index < 0) {
-      this.openSettle = -1
-      this.overflow.push(LogRecord.settle, settleWords, queue)
-      this.overflow.push(lowWord(from), highWord(from), lowWord(count), highWord(count))
+      const range = [lowWord(from), highWord(from), lowWord(count), highWord(count)]
+      this.putOrDefer([LogRecord.settle, queue, ...range])
       return
     }
     const to = ring.words
@@ -533,6 +527,7 @@ export class WalLog implements Log, StreamAppender {
     to[index + 4] = lowWord(count)
     to[index + 5] = highWord(count)
     ring.commit(settleWords)
+    this.openRow = -1
     this.openSettle = index
     this.settleQueue = queue
     this.openEnd = from + count
@@ -545,9 +540,13 @@ export class WalLog implements Log, StreamAppender {
   private put(record: readonly number[], size: number): void {
     this.openRow = -1
     this.openSettle = -1
-    this.overflow.push(record[0] as number, size)
-    for (let i = 1; i < size; i++) this.overflow.push(record[i] as number)
+    this.overflow.add(record, size)
     this.drained()
+  }
+
+  private putOrDefer(record: readonly number[]): void {
+    if (this.isInFanOut) this.deferred.push(record)
+    else this.putRecord(record)
   }
 
   /**
@@ -555,23 +554,8 @@ export class WalLog implements Log, StreamAppender {
    * the shard after its next commit, and the shard tries again.
    */
   private drained(): boolean {
-    const { overflow, ring } = this
-    let from = this.overflowFrom
-    while (from < overflow.length) {
-      const size = overflow[from + 1] as number
-      if (!this.hasWords(size)) break
-      const index = ring.reserve(size)
-      ring.words[index] = (size << 8) | (overflow[from] as number)
-      for (let i = 1; i < size; i++) ring.words[index + i] = overflow[from + 1 + i] as number
-      ring.commit(size)
-      this.urgent = true
-      from += size + 1
-    }
-    this.overflowFrom = from
-    if (from < overflow.length) return false
-    this.overflow = []
-    this.overflowFrom = 0
-    return true
+    if (!this.overflow.isEmpty && this.overflow.drain()) this.urgent = true
+    return this.overflow.isEmpty
   }
 
   private hasWords(words: number): boolean {
@@ -603,7 +587,7 @@ export class WalLog implements Log, StreamAppender {
    * or 0 if there is no room now.
    */
   private sayDropped(generation: number, number: number): number {
-    if (this.overflow.length > 0 || !this.hasWords(segmentWords)) return 0
+    if (!this.overflow.isEmpty || !this.hasWords(segmentWords)) return 0
     this.put([LogRecord.segmentDropped, generation, number], segmentWords)
     return this.ring.total
   }
@@ -613,7 +597,7 @@ export class WalLog implements Log, StreamAppender {
    * older records that said so first may be deleted.
    */
   private stepCheckpoint(checkpoint: Checkpoint): void {
-    while (this.overflow.length === 0 && this.hasWords(checkpointRoom)) {
+    while (this.overflow.isEmpty && this.hasWords(checkpointRoom)) {
       if (!checkpoint.next()) {
         this.put([LogRecord.retire, checkpoint.generation], retireWords)
         this.checkpoint = undefined

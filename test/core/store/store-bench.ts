@@ -3,12 +3,15 @@
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { withLocal } from '../../../core/dispatch/destinations.ts'
+import { Dispatcher } from '../../../core/dispatch/dispatch.ts'
 import type { ConsumerChannel } from '../../../core/queue/consumer.ts'
 import { Consumer } from '../../../core/queue/consumer.ts'
 import type { DeathSink } from '../../../core/queue/death.ts'
 import type { DeliveryHolder } from '../../../core/queue/delivery-holder.ts'
 import { MessageQueue } from '../../../core/queue/message-queue.ts'
 import { Unacked } from '../../../core/queue/unacked.ts'
+import { newDestinations } from '../../../core/state/destinations.ts'
 import { QueueFactory } from '../../../core/state/queue-factory.ts'
 import { createShardMemory } from '../../../core/state/shard-memory.ts'
 import { ShardState } from '../../../core/state/shard-state.ts'
@@ -263,7 +266,7 @@ export class StoreBench {
     persistent = true,
     priority = 0,
   ): void {
-    const { slabs, messages, arena } = this.state
+    const { slabs, arena } = this.state
     const bytes = Buffer.concat([prefix, Buffer.from(body as string)])
     const words = entry.fill(0)
     let at = 0
@@ -289,14 +292,12 @@ export class StoreBench {
     words[4] = propsSize
     words[5] = bytes.length - prefix.length
     words[6] = extents
-    let row = -1
     const flags = (persistent ? EntryFlag.persistent : 0) | (priority << priorityShift)
-    for (const id of typeof ids === 'number' ? [ids] : ids) {
-      if (!this.log.hasRoom(extents, 1)) this.commit()
-      row = this.queue(id).accept(words, 0, flags, row)
-    }
+    const local = [ids].flat().map((id) => this.queue(id))
+    if (!this.log.hasRoom(extents, local.length)) this.commit()
+    const to = withLocal(newDestinations(), local)
+    new Dispatcher(this.state).send(to, words, 0, flags, -1, undefined)
     for (const slab of rooms) slabs.close(slab)
-    if (row >= 0 && !messages.isAlive(row)) throw new Error('lost the message')
   }
 
   /** Lets time pass, and what is due happen. */
