@@ -74,7 +74,7 @@ export class IdJournal implements BacklogOwner {
   private readonly owner: JournalOwner
   private readonly words: Int32Array
   private next: number
-  private unwritten: SeenId[]
+  private readonly unwritten: Set<SeenId>
   /** After a restart: how many ids on disk have not been read. */
   private unread: number
   private readTo: number
@@ -86,7 +86,7 @@ export class IdJournal implements BacklogOwner {
     this.owner = owner
     this.words = new Int32Array(entryWords)
     this.next = 0
-    this.unwritten = []
+    this.unwritten = new Set()
     this.unread = 0
     this.readTo = 0
     this.reading = false
@@ -98,20 +98,22 @@ export class IdJournal implements BacklogOwner {
    * next one.
    */
   add(seen: SeenId): void {
-    const late = this.unwritten
-    this.unwritten = []
-    for (const each of late) this.write(each)
-    this.write(seen)
+    const { context, unwritten } = this
+    if (unwritten.size === 0 && this.write(seen)) return
+    unwritten.add(seen)
+    if (!context.log.hasRoom(0, 1)) return
+    for (const each of unwritten) {
+      if (!this.write(each)) return
+      unwritten.delete(each)
+    }
   }
 
-  private write(seen: SeenId): void {
+  /** False if there is no room. */
+  private write(seen: SeenId): boolean {
     const { log, slabs, arena, messages, clock } = this.context
     const text = Buffer.from(seen.id)
     const size = headBytes + fixedBytes + text.length
-    if (!log.hasRoom(0, 1) || !slabs.take(size)) {
-      this.unwritten.push(seen)
-      return
-    }
+    if (!log.hasRoom(0, 1) || !slabs.take(size)) return false
     const { slab, at } = slabs
     const bytes = arena.slab(slab)
     bytes.fill(0, at, at + headBytes)
@@ -126,13 +128,12 @@ export class IdJournal implements BacklogOwner {
     log.enqueue(this.log, seen.journal, row, 0)
     // The log has its own copy, and the id is in memory as a string.
     messages.release(row)
+    return true
   }
 
   remove(seen: SeenId): void {
     if (seen.journal >= 0) this.context.log.settle(this.log, seen.journal, 1)
-    else if (this.unwritten.length > 0) {
-      this.unwritten = this.unwritten.filter((each) => each !== seen)
-    }
+    else this.unwritten.delete(seen)
     seen.journal = -1
   }
 

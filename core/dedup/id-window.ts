@@ -12,11 +12,21 @@ export interface SeenId {
   journal: number
 }
 
+/** A Map in which entries come and go cannot have more than 2^23. */
+const idsMax = 8_000_000
+/** With this many, at most about a third of the ids in memory have expired. */
+const sweptPerLookup = 4
+
 export class IdWindow {
-  /** How many ids are remembered at most; undefined: any number. */
+  /** How many ids are remembered at most; undefined: `idsMax`. */
   sizeMax: number | undefined
   private readonly ids: Map<string, SeenId>
   private readonly onForgotten: (seen: SeenId) => void
+  /** Gives the oldest id. A new iterator for each would have to step over all that were deleted. */
+  private oldest: Iterator<SeenId, undefined> | undefined = undefined
+  private addsSinceFull = 0
+  /** How far `sweep` has come; undefined until there is an id that expires. */
+  private swept: Iterator<SeenId, undefined> | undefined = undefined
 
   /** `onForgotten` is called for each id that goes. */
   constructor(sizeMax: number | undefined, onForgotten: (seen: SeenId) => void) {
@@ -31,6 +41,7 @@ export class IdWindow {
 
   /** Looks up an id at the time `now`. Undefined if it is not known, or has expired. */
   find(id: string, now: number): SeenId | undefined {
+    this.sweep(now)
     const seen = this.ids.get(id)
     if (seen === undefined || seen.expiresAt > now) return seen
     this.forget(seen)
@@ -53,6 +64,7 @@ export class IdWindow {
     const known = this.ids.get(id)
     if (known !== undefined) this.forget(known)
     this.ids.set(id, seen)
+    if (expiresAt !== Number.POSITIVE_INFINITY) this.swept ??= this.ids.values()
     return seen
   }
 
@@ -79,10 +91,22 @@ export class IdWindow {
   }
 
   private shrink(): void {
-    if (this.sizeMax === undefined) return
-    for (const oldest of this.ids.values()) {
-      if (this.ids.size <= this.sizeMax) return
-      this.forget(oldest)
+    const sizeMax = Math.min(this.sizeMax ?? idsMax, idsMax)
+    while (this.ids.size > sizeMax) {
+      this.oldest ??= this.ids.values()
+      this.addsSinceFull = 0
+      this.forget(this.oldest.next().value as SeenId)
+    }
+    // An iterator that is not used keeps all earlier tables of its map in memory.
+    if (this.oldest !== undefined && this.addsSinceFull++ > sizeMax) this.oldest = undefined
+  }
+
+  /** Looks at the next few ids, and forgets those that have expired. */
+  private sweep(now: number): void {
+    for (let i = 0; i < sweptPerLookup && this.swept !== undefined; i++) {
+      const { value: seen } = this.swept.next()
+      if (seen === undefined) this.swept = this.ids.values()
+      else if (seen.expiresAt <= now) this.forget(seen)
     }
   }
 }

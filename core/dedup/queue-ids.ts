@@ -89,7 +89,8 @@ export class QueueIds implements JournalOwner {
     const { id, ttlMs = this.settings.ttlMs } = this.identity
     if (id === undefined || this.byMessage()) return
     const expiresAt = this.context.clock.now + (ttlMs ?? Number.POSITIVE_INFINITY)
-    this.journal?.add(this.window.add(id, expiresAt))
+    const seen = this.window.add(id, expiresAt)
+    this.journal?.add(seen)
   }
 
   /** The message at `position` has left the queue. */

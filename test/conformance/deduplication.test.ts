@@ -53,6 +53,21 @@ describe.each([1, 3])('deduplication with %i shards', (shards) => {
     rmSync(dataDir, { recursive: true, force: true })
   })
 
+  test('a queue that is not durable remembers the ids of messages that need no acknowledgement', async () => {
+    const channel = await clients.confirmChannel()
+    const args = { 'x-message-deduplication': true, 'x-cache-size': 10 }
+    const { queue } = await channel.assertQueue('', {
+      durable: false,
+      exclusive: true,
+      arguments: args,
+    })
+    const got: string[] = []
+    await channel.consume(queue, (message) => got.push(`${message?.content}`), { noAck: true })
+    for (const id of ['a', 'a', 'b']) await publish(channel, '', queue, id, id)
+    await expect.poll(() => got.at(-1)).toBe('b')
+    expect(got).toEqual(['a', 'b'])
+  })
+
   test('an exchange lets each id through once, to all its queues, and what has none always', async () => {
     const channel = await clients.confirmChannel()
     const args = { 'x-message-deduplication': true, 'x-cache-size': 100 }

@@ -25,6 +25,27 @@ test('an id is forgotten when its time is up', () => {
   expect(gone).toEqual(['a'])
 })
 
+test('expired ids go although they never come again, also behind one that does not expire', () => {
+  const window = new IdWindow(undefined, () => {})
+  window.add('kept', Number.POSITIVE_INFINITY)
+  for (let now = 0; now < 10_000; now++) {
+    if (window.find(`${now}`, now) === undefined) window.add(`${now}`, now + 100)
+  }
+  expect(window.size()).toBeLessThan(200)
+  expect(window.find('kept', 10_000)).toBeDefined()
+})
+
+test('a large window that is full takes ids about as fast as an empty one', () => {
+  const window = new IdWindow(150_000, () => {})
+  const [filling = 0, full = 0] = ['a', 'b'].map((prefix) => {
+    const before = process.cpuUsage()
+    for (let i = 0; i < 150_000; i++) window.add(prefix + i, Number.POSITIVE_INFINITY)
+    return process.cpuUsage(before).user
+  })
+  expect(full).toBeLessThan(20 * filling)
+  expect(window.all()[0]?.id).toBe('b0')
+})
+
 function idOf(value: FieldValue, more: FieldValue = { type: 'V', value: null }) {
   const headers = [['x-deduplication-header', value] as const, ['x-cache-ttl', more] as const]
   const props = encodeProperties({ headers })
