@@ -6,6 +6,7 @@
 // groups. It goes back to its place when the consumer has room or the group is free. When too many
 // are set aside, the queue waits.
 
+import { createHash } from 'node:crypto'
 import { Reader } from '../../shared/bytes/reader.ts'
 import { encodeUtf8 } from '../../shared/bytes/utf8.ts'
 import { ReplyCode } from '../../shared/errors.ts'
@@ -125,7 +126,10 @@ export class MessageGroups {
     if (valueAt < 0) return undefined
     const end = scan.headersAt + scan.headersSize
     const { value } = readValue(new Reader(bytes, valueAt, end, ReplyCode.FRAME_ERROR))
-    return typeof value === 'object' ? undefined : String(value)
+    if (typeof value === 'object') return undefined
+    const key = String(value)
+    // Long keys are slow to compare. A digest has 64 characters, so it is never taken for a short key.
+    return key.length < 64 ? key : createHash('sha256').update(key).digest('hex')
   }
 
   /** Whether an earlier message of the group is set aside, and has to be delivered first. */

@@ -28,18 +28,21 @@ describeBrokers(
       return { channel, held, bodies }
     }
 
-    it('go to one consumer while it holds any of them', async () => {
-      const channel = await use().channel()
-      const queue = await declare(channel)
-      const [one, two] = [await consumer(queue, 10), await consumer(queue, 10)]
-      for (let i = 0; i < 5; i++)
-        for (const key of ['a', 'b']) publish(channel, queue, key, key + i)
-      await eventually('all are delivered', () => one.held.length + two.held.length === 10)
-      expect([one.bodies().join(), two.bodies().join()].sort()).toEqual([
-        'a0,a1,a2,a3,a4',
-        'b0,b1,b2,b3,b4',
-      ])
-    })
+    it.for([1, 20_000])(
+      'go to one consumer while it holds any of them, with keys of %i bytes',
+      async (size) => {
+        const channel = await use().channel()
+        const queue = await declare(channel)
+        const [one, two] = [await consumer(queue, 10), await consumer(queue, 10)]
+        for (let i = 0; i < 5; i++)
+          for (const key of ['a', 'b']) publish(channel, queue, key.padStart(size), key + i)
+        await eventually('all are delivered', () => one.held.length + two.held.length === 10)
+        expect([one.bodies().join(), two.bodies().join()].sort()).toEqual([
+          'a0,a1,a2,a3,a4',
+          'b0,b1,b2,b3,b4',
+        ])
+      },
+    )
 
     it('let others pass while their consumer is busy', async () => {
       const channel = await use().channel()
