@@ -4,7 +4,7 @@
 // it is due (a little-endian Float64, milliseconds since 1970). That counts as part of the entry's
 // first region, exchange and routing key, so the log stores it without knowing of it.
 //
-// The times of all messages are in memory, 16 bytes each. So are the messages that are due first,
+// The times and sizes of all messages are in memory, 20 bytes each. So are the messages that are due first,
 // up to a budget. The other persistent ones are on disk only. Before they are due, a pass over the
 // disk reads them back.
 
@@ -59,6 +59,8 @@ export const dueBytes = 8
 const leadMs = 5000
 /** The most messages that one pass over the disk brings back. */
 const wantedMax = 200_000
+/** A pass may bring so many bytes even if the budget is smaller. */
+const passBytesMin = 1024 * 1024
 /**
  * To find a time before which a given share of the messages is due, only so many of them are looked
  * at.
@@ -90,6 +92,7 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
   hurried: boolean
   private readonly context: DelayContext
   private readonly log: QueueLog | undefined
+  /** Its values are the sizes of the messages. */
   private readonly heap: DueHeap
   /** Rows of the messages that are in memory, by position. */
   private readonly rows: Map<number, number>
@@ -98,8 +101,8 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
   /** Bytes of the messages that are in memory. */
   private bytes: number
   private next: number
-  /** Messages on disk only are due later than this, or are being read back now. */
-  private horizon: number
+  /** When the next messages have to be read back from disk. */
+  private nextPassAt: number
   private timer: number
   private timerDue: number
   /**
@@ -132,7 +135,7 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
     this.gone = new Set()
     this.bytes = 0
     this.next = 0
-    this.horizon = Number.POSITIVE_INFINITY
+    this.nextPassAt = Number.POSITIVE_INFINITY
     this.timer = -1
     this.timerDue = Number.POSITIVE_INFINITY
     this.unindexed = 0
@@ -190,7 +193,7 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
       this.logPosition = this.context.log.enqueue(this.log, position, row, 0)
     }
     this.keep(row, position)
-    this.heap.push(due, position)
+    this.heap.push(due, position, this.context.messages.entrySize(row))
     this.arm()
   }
 
@@ -210,9 +213,10 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
     while (heap.size > 0 && gone.delete(heap.first())) heap.pop()
     if (heap.size > 0 && heap.due() <= now) {
       if (this.rows.has(heap.first())) return heap.first()
-      this.readBack(true)
+      this.readBack()
       return -1
     }
+    if (this.nextPassAt <= now) this.readBack()
     this.arm()
     return -1
   }
@@ -267,9 +271,11 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
    * message is on disk only.
    */
   soonest(count: number, onMessage: (position: number, due: number, row: number) => void): void {
-    for (const i of this.heap.soonest(count + this.gone.size)) {
+    let left = count
+    for (const i of this.heap.inOrder()) {
       const position = this.heap.positionAt(i)
       if (this.gone.has(position)) continue
+      if (left-- <= 0) return
       onMessage(position, this.heap.dueAt(i), this.rows.get(position) ?? -1)
     }
   }
@@ -278,7 +284,6 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
   onTimer(_key: number): number {
     this.timer = -1
     this.timerDue = Number.POSITIVE_INFINITY
-    if (this.horizon - leadMs <= this.context.clock.now) this.readBack(false)
     this.context.wake(this)
     return 1
   }
@@ -296,7 +301,7 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
   /** BacklogOwner: after a restart, a delayed message is in memory again. */
   restore(row: number, position: number): void {
     this.keep(row, position)
-    this.heap.push(this.restoredDue(row), position)
+    this.heap.push(this.restoredDue(row), position, this.context.messages.entrySize(row))
   }
 
   /** BacklogOwner: these messages have to be read, because their times are on disk only. */
@@ -342,7 +347,7 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
       this.forget(position, row)
       messages.release(row)
     }
-    this.horizon = Math.min(this.horizon, limit)
+    this.nextPassAt = Math.min(this.nextPassAt, limit - leadMs)
     this.arm()
   }
 
@@ -363,10 +368,10 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
     if (this.unindexed > 0) {
       const due = this.restoredDue(row)
       this.unindexed--
-      this.heap.push(due, position)
+      this.heap.push(due, position, messages.entrySize(row))
       if (this.bytes <= memoryBudget) this.keep(row, position)
       else {
-        this.horizon = Math.min(this.horizon, due - 1)
+        this.nextPassAt = Math.min(this.nextPassAt, due - leadMs)
         messages.release(row)
       }
       return
@@ -382,6 +387,8 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
   loadEnd(exhausted: boolean): number {
     if (this.deleted) return 0
     if (!exhausted) {
+      // What is due leaves meanwhile, and makes room for the next piece.
+      if (this.unindexed === 0) this.context.wake(this)
       if (this.log !== undefined) this.context.log.fetch(this.log)
       return 0
     }
@@ -409,26 +416,17 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
     if (lost > 0) this.context.lost(this, lost)
   }
 
-  /** Starts to read messages from disk; `must`: one of them is due already. */
-  private readBack(must: boolean): void {
-    const { heap, rows, log } = this
+  /** Starts a pass over the disk, unless one is under way. */
+  private readBack(): void {
+    const { log } = this
     if (this.reading || log === undefined) return
     if (this.unindexed > 0) {
       this.reading = true
       this.context.log.fetch(log)
       return
     }
-    const limit = this.nextHorizon()
-    const found: number[] = []
-    for (let i = 0; i < heap.size && found.length < wantedMax; i++) {
-      if (heap.dueAt(i) <= limit && !rows.has(heap.positionAt(i))) found.push(heap.positionAt(i))
-    }
-    if (must && !rows.has(heap.first()) && !found.includes(heap.first())) found.push(heap.first())
-    this.horizon = limit
-    if (found.length === 0) {
-      this.arm()
-      return
-    }
+    const found = this.planPass()
+    if (found.length === 0) return
     this.wanted = Float64Array.from(found).sort()
     this.wantedAt = 0
     this.readTo = (this.wanted[this.wanted.length - 1] as number) + 1
@@ -438,21 +436,28 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
   }
 
   /**
-   * The next pass brings the messages that are due up to this time: as many as half of the budget
-   * holds, and in any case those that are due now.
+   * Looks at as many of the messages that are due first as half the budget holds, and returns the positions
+   * of those that are on disk only. The next pass begins no sooner than half of them have left.
    */
-  private nextHorizon(): number {
-    const { heap, rows, bytes } = this
-    const onDisk = heap.size - rows.size
-    const each = rows.size === 0 ? 1024 : Math.max(64, bytes / rows.size)
-    const many = Math.min(wantedMax, this.context.memoryBudget / 2 / each)
-    if (onDisk <= many) return Number.POSITIVE_INFINITY
-    const sample: number[] = []
-    const step = Math.max(1, Math.floor(heap.size / sampleSize))
-    for (let i = 0; i < heap.size; i += step) {
-      if (!rows.has(heap.positionAt(i))) sample.push(heap.dueAt(i))
+  private planPass(): number[] {
+    const { heap, rows, gone } = this
+    const budget = Math.max(this.context.memoryBudget / 2, passBytesMin)
+    const found: number[] = []
+    let bytes = 0
+    let halfDue = 0
+    this.nextPassAt = Number.POSITIVE_INFINITY
+    for (const i of heap.inOrder()) {
+      if (bytes >= budget) {
+        this.nextPassAt = Math.max(halfDue, heap.dueAt(i) - leadMs)
+        break
+      }
+      if (bytes <= budget / 2) halfDue = heap.dueAt(i)
+      const position = heap.positionAt(i)
+      if (gone.has(position)) continue
+      bytes += Math.max(heap.valueAt(i), budget / wantedMax)
+      if (!rows.has(position)) found.push(position)
     }
-    return Math.max(quantile(sample, many / onDisk), this.context.clock.now)
+    return found
   }
 
   private keep(row: number, position: number): void {
@@ -489,8 +494,8 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
 
   private arm(): void {
     const { timers } = this.context
-    if (this.unindexed > 0 && !this.reading) this.readBack(false)
-    const due = Math.min(this.heap.due(), this.horizon - leadMs)
+    if (this.unindexed > 0) this.readBack()
+    const due = this.reading ? this.heap.due() : Math.min(this.heap.due(), this.nextPassAt)
     if (due >= this.timerDue || due === Number.POSITIVE_INFINITY) return
     if (this.timer >= 0) timers.cancel(this.timer)
     this.timerDue = due

@@ -1,5 +1,5 @@
 // A heap of positions, ordered by the time at which their messages are due; of equal times, the
-// lower position comes first. An entry costs 16 bytes, in two columns.
+// lower position comes first. Each has an integer as its value. An entry costs 20 bytes, in three columns.
 
 const firstCapacity = 64
 
@@ -7,17 +7,19 @@ export class DueHeap {
   size: number
   private dues: Float64Array
   private positions: Float64Array
+  private values: Int32Array
 
   constructor() {
     this.size = 0
     this.dues = new Float64Array(firstCapacity)
     this.positions = new Float64Array(firstCapacity)
+    this.values = new Int32Array(firstCapacity)
   }
 
   // HOT: once per delayed message
-  push(due: number, position: number): void {
+  push(due: number, position: number, value: number): void {
     if (this.size === this.dues.length) this.grow()
-    this.rise(this.size++, due, position)
+    this.rise(this.size++, due, position, value)
   }
 
   /** The time at which the first is due; `Infinity`: there is none. */
@@ -36,7 +38,7 @@ export class DueHeap {
     const last = --this.size
     const due = this.dues[last] as number
     const position = this.positions[last] as number
-    if (last > 0) this.sink(due, position)
+    if (last > 0) this.sink(due, position, this.valueAt(last))
   }
 
   /**
@@ -51,6 +53,10 @@ export class DueHeap {
     return this.positions[i] as number
   }
 
+  valueAt(i: number): number {
+    return this.values[i] as number
+  }
+
   /** The index of a position, or -1. Slow: it looks at all entries. */
   indexOf(position: number): number {
     const { positions, size } = this
@@ -60,25 +66,23 @@ export class DueHeap {
 
   /** Makes the entry with index `i` due before all others. */
   hurry(i: number): void {
-    this.rise(i, Number.NEGATIVE_INFINITY, this.positions[i] as number)
+    this.rise(i, Number.NEGATIVE_INFINITY, this.positionAt(i), this.valueAt(i))
   }
 
-  /** Indices of the `count` entries that are due first, in order. */
-  soonest(count: number): number[] {
-    const found: number[] = []
-    const candidates = this.size === 0 ? [] : [0]
-    while (found.length < count && candidates.length > 0) {
-      let best = 0
-      for (let c = 1; c < candidates.length; c++) {
-        if (this.isBefore(candidates[c] as number, candidates[best] as number)) best = c
-      }
-      const i = candidates[best] as number
-      const last = candidates.pop() as number
-      if (best < candidates.length) candidates[best] = last
-      found.push(i)
-      for (const child of [2 * i + 1, 2 * i + 2]) if (child < this.size) candidates.push(child)
+  /** The indices of all entries, in the order in which they are due. The heap must not change meanwhile. */
+  *inOrder(): Generator<number> {
+    const candidates = new DueHeap()
+    const offer = (i: number): void => {
+      if (i < this.size) candidates.push(this.dueAt(i), this.positionAt(i), i)
     }
-    return found
+    offer(0)
+    while (candidates.size > 0) {
+      const i = candidates.valueAt(0)
+      candidates.pop()
+      yield i
+      offer(2 * i + 1)
+      offer(2 * i + 2)
+    }
   }
 
   private isBefore(i: number, j: number): boolean {
@@ -87,8 +91,8 @@ export class DueHeap {
     return a < b || (a === b && (this.positions[i] as number) < (this.positions[j] as number))
   }
 
-  private rise(from: number, due: number, position: number): void {
-    const { dues, positions } = this
+  private rise(from: number, due: number, position: number, value: number): void {
+    const { dues, positions, values } = this
     let i = from
     while (i > 0) {
       const parent = (i - 1) >> 1
@@ -96,14 +100,16 @@ export class DueHeap {
       if (other < due || (other === due && (positions[parent] as number) < position)) break
       dues[i] = other
       positions[i] = positions[parent] as number
+      values[i] = values[parent] as number
       i = parent
     }
     dues[i] = due
     positions[i] = position
+    values[i] = value
   }
 
-  private sink(due: number, position: number): void {
-    const { dues, positions, size } = this
+  private sink(due: number, position: number, value: number): void {
+    const { dues, positions, values, size } = this
     let i = 0
     for (;;) {
       let child = 2 * i + 1
@@ -113,19 +119,24 @@ export class DueHeap {
       if (due < other || (due === other && position < (positions[child] as number))) break
       dues[i] = other
       positions[i] = positions[child] as number
+      values[i] = values[child] as number
       i = child
     }
     dues[i] = due
     positions[i] = position
+    values[i] = value
   }
 
   private grow(): void {
     const capacity = this.dues.length * 2
     const dues = new Float64Array(capacity)
     const positions = new Float64Array(capacity)
+    const values = new Int32Array(capacity)
+    values.set(this.values)
     dues.set(this.dues)
     positions.set(this.positions)
     this.dues = dues
     this.positions = positions
+    this.values = values
   }
 }

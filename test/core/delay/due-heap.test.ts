@@ -11,18 +11,18 @@ test('a heap gives positions in order of time, then of position', () => {
   for (let position = 0; position < 2000; position++) {
     random = (Math.imul(random, 1103515245) + 12345) >>> 0
     const due = (random >>> 8) % 300
-    heap.push(due, position)
+    heap.push(due, position, position + 1)
     expected.push([due, position])
   }
   expected.sort((a, b) => a[0] - b[0] || a[1] - b[1])
-  const soonest = heap.soonest(50).map((i) => [heap.dueAt(i), heap.positionAt(i)])
-  expect(soonest).toEqual(expected.slice(0, 50))
+  const soonest = [...heap.inOrder()].map((i) => [heap.dueAt(i), heap.positionAt(i)])
+  expect(soonest).toEqual(expected)
   heap.hurry(heap.indexOf(1234))
   expect(heap.first()).toBe(1234)
   const rest = expected.filter(([, position]) => position !== 1234)
   heap.pop()
   for (const [due, position] of rest) {
-    expect([heap.due(), heap.first()]).toEqual([due, position])
+    expect([heap.due(), heap.first(), heap.valueAt(0)]).toEqual([due, position, position + 1])
     heap.pop()
   }
   expect(heap.due()).toBe(Number.POSITIVE_INFINITY)

@@ -69,3 +69,22 @@ test.each(storeSeeds(2))('each delayed message comes once: seed %i', (seed) => {
   expect([...waiting.keys()]).toEqual([])
   expect(bench.delayed.count()).toBe(0)
 })
+
+test('overdue messages come back from disk in order, and no more at once than the budget holds', () => {
+  const folder = newFolder()
+  const options = { generationBytes: 500_000, queueMemoryBudget: 1_000_000 }
+  const bench = new DelayedBench(folder, options)
+  const names = Array.from({ length: 200 }, (_, i) => `${i}`)
+  for (const name of names) {
+    bench.hold(60_000 - Number(name), name, 100_000)
+    bench.store.commit()
+  }
+  bench.store.pass(60_000)
+  const found: string[] = []
+  for (let turn = 0; turn < 1000 && bench.delayed.count() > 0; turn++) {
+    found.push(...bench.takeDue())
+    bench.store.commit()
+    expect(bench.store.state.messages.count).toBeLessThan(40)
+  }
+  expect(found).toEqual(names.reverse())
+})
