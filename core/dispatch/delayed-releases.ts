@@ -14,6 +14,7 @@ import { newRoute } from '../routing/router.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import { CountedAnswers } from './counted-answers.ts'
 import type { DeduplicatedMessages } from './deduplicated-messages.ts'
+import { stepsPerCopy, stepsPerTurn } from './fan-out-scheduler.ts'
 import { DecodedFacts } from './message-facts.ts'
 import type { SplittingDispatcher } from './splitting-dispatcher.ts'
 
@@ -29,6 +30,8 @@ export class DelayedReleases {
   private readonly exchanges: Map<number, ExchangeRecord>
   /** The messages of exchanges that have something to do in the next turn. */
   private woken: DelayedMessages[]
+  /** What releases may still cost in this turn. */
+  private stepsLeft = 0
   private readonly route: Route
   private readonly facts: DecodedFacts
   private readonly words: Int32Array
@@ -57,8 +60,23 @@ export class DelayedReleases {
       if (!exchange.delayed) known.hurry()
       return
     }
-    if (!exchange.delayed) return
+    if (exchange.delayed) this.open(exchange)
+  }
+
+  /** Exchanges that do not delay, by id. The log may still have messages of one whose policy was removed. */
+  undelayed(): Map<number, ExchangeRecord> {
+    const found = new Map<number, ExchangeRecord>()
+    for (const { exchanges } of this.state.topology.vhosts.values()) {
+      for (const exchange of exchanges.values()) {
+        if (isStored(exchange) && this.of(exchange) === undefined) found.set(exchange.id, exchange)
+      }
+    }
+    return found
+  }
+
+  open(exchange: ExchangeRecord): void {
     const messages = new DelayedMessages(exchange.id, isStored(exchange), this.contextOf(exchange))
+    messages.hurried = !exchange.delayed
     this.exchanges.set(exchange.id, exchange)
     this.state.delayed.set(exchange.id, messages)
   }
@@ -80,12 +98,13 @@ export class DelayedReleases {
     const { woken } = this
     this.woken = []
     let left = releasesPerTurn
+    this.stepsLeft = stepsPerTurn
     for (const messages of woken) {
       messages.woken = false
       const exchange = this.exchanges.get(messages.id)
       if (exchange === undefined || messages.deleted) continue
       while (messages.due() >= 0) {
-        if (left > 0 && this.release(exchange, messages)) left--
+        if (left > 0 && this.stepsLeft > 0 && this.release(exchange, messages)) left--
         else {
           this.wake(messages)
           break
@@ -138,6 +157,7 @@ export class DelayedReleases {
     state.router.routeReleased(exchange, bytes, at, extraAt, extraSize, this.facts, this.route)
     const to = this.deduplicated.destinationsOf(this.route, { exchange, isReleased: true })
     if (!this.dispatcher.hasRoom(to, words, flags, 0)) return false
+    this.stepsLeft -= this.route.steps + to.local.length * stepsPerCopy
     const position = messages.due()
     messages.take()
     const receipt = new CountedAnswers(() => messages.end(row, position))

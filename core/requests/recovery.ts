@@ -17,11 +17,19 @@ export class Recovery {
 
   /** Restores the messages, and the ids by which the shard finds duplicates, unless that has been done. */
   run(done: () => void): void {
-    const { state, queues } = this.parts
+    const { state, queues, delayed } = this.parts
     this.whenDone(done)
     if (this.hasBegun) return
     this.hasBegun = true
-    this.storage.recover(queues)
+    const exchanges = delayed.undelayed()
+    this.storage.recover({
+      durableIds: () => [...queues.durableIds(), ...exchanges.keys()],
+      load: (id) => {
+        const exchange = exchanges.get(id)
+        if (exchange === undefined) queues.load(id)
+        else delayed.open(exchange)
+      },
+    })
     state.justRecovered = true
     state.unreadIds.read(() => {
       const { waiting = [] } = this
