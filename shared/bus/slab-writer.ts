@@ -72,7 +72,7 @@ export class SlabWriter {
       return this.take(whole)
     }
     const rest = this.current < 0 ? 0 : this.slabBytes - this.used
-    if (rest < prefix + bodyPieceMin && !this.nextSlab(prefix)) return false
+    if (rest < usableRest(prefix, body) && !this.nextSlab(prefix)) return false
     const size = Math.min(whole, this.slabBytes - this.used)
     this.size = size
     return this.take(size)
@@ -83,7 +83,7 @@ export class SlabWriter {
     const whole = prefix + body
     const rest = this.current < 0 ? 0 : this.slabBytes - this.used
     if (whole <= this.contiguousMax) return whole > rest ? 1 : 0
-    const here = rest < prefix + bodyPieceMin ? 0 : rest
+    const here = rest < usableRest(prefix, body) ? 0 : rest
     return Math.ceil(Math.max(0, whole - here) / this.slabBytes)
   }
 
@@ -109,3 +109,11 @@ export class SlabWriter {
 
 /** If fewer bytes than this would be left for the body behind its prefix, a new slab is taken. */
 const bodyPieceMin = 4096
+
+/**
+ * How much of a slab has to be left for a large message to use it. A further piece has no prefix, and takes a
+ * rest only if it is the last. Otherwise the rests that other messages leave could make more than `extentsMax`.
+ */
+function usableRest(prefix: number, body: number): number {
+  return prefix === 0 ? body : prefix + bodyPieceMin
+}

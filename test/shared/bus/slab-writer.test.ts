@@ -32,6 +32,13 @@ describe('the arena', () => {
 })
 
 describe('the slab writer', () => {
+  test('does not cut a body into the small rests that other messages leave meanwhile', () => {
+    const writer = new SlabWriter(makeArena(), 1, 0, () => {})
+    writer.take(slabBytes - 5000)
+    writer.takeSome(0, 3 * slabBytes)
+    expect(writer.size).toBe(slabBytes)
+  })
+
   test('reports a slab once it is full and nothing in it is open', () => {
     const sealed: number[] = []
     const writer = new SlabWriter(makeArena(), 1, 0, (slab) => sealed.push(slab))
