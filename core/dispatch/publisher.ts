@@ -203,7 +203,7 @@ export class Publisher {
         if (!this.dispatchTraced(channel, route, this.heldWords, 0, asked, row)) break
         this.count(route, flags, this.heldWords[5] as number)
         channel.commitOpen++
-      }
+      } else channel.commitRefused = true
       messages.release(row)
       done++
       copies += commitCopies + route.fanOut + this.searchCopies

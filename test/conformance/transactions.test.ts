@@ -30,6 +30,17 @@ describeBrokers('transactions', (use) => {
     expect(await drain(watcher, queue)).toEqual(['a', 'b'])
   })
 
+  it('does not answer commit-ok for a message that it drops because its exchange is gone', async () => {
+    const { raw, queue, watcher } = await begin()
+    const { exchange } = await watcher.assertExchange(use().name('gone'), 'fanout')
+    await watcher.bindQueue(queue, exchange, '')
+    raw.publish(1, { exchange, routingKey: '', body: 'a' })
+    await raw.call(1, 'exchange.delete', { exchange })
+    const { name } = await raw.call(1, 'tx.commit')
+    // RabbitMQ has routed the message already, and delivers it.
+    expect(await drain(watcher, queue)).toEqual(name === 'tx.commit-ok' ? ['a'] : [])
+  })
+
   it('drops publishes at a rollback and goes on', async () => {
     const { raw, queue, watcher } = await begin()
     raw.publish(1, { routingKey: queue, body: 'dropped' })
