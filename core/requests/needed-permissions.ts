@@ -25,7 +25,6 @@ export function neededPermissions(op: ControlOp, vhost: VhostRecord): Permission
     case 'queueBind':
     case 'queueUnbind':
       return toBind(vhost, op.exchange, 'queue', op.queue, op.routingKey)
-    case 'consume':
     case 'get':
     case 'queuePurge':
       return on('queue', op.queue, 'read')
@@ -36,6 +35,8 @@ export function neededPermissions(op: ControlOp, vhost: VhostRecord): Permission
     case 'checkAccess':
       return op.questions.flatMap(toAnswer)
     // A backend was asked under the last leader, and messages follow before it could answer again.
+    case 'consume':
+      return op.resumed ? [] : on('queue', op.queue, 'read')
     case 'declarePublisher':
       return op.resumed ? [] : on('queue', op.stream, 'write')
     case 'streamSubscribe':

@@ -54,7 +54,16 @@ function readable(
 ): OwnQueue | Refusal {
   const { vhost } = connection
   const refused = checkAccess(state.topology.users, connection, vhost.name, 'queue', name, 'read')
-  if (refused !== undefined) return refused
+  return refused ?? ownQueue(state, end, connection, name)
+}
+
+function ownQueue(
+  state: ShardState,
+  end: GatewayEnd,
+  connection: ShardConnection,
+  name: string,
+): OwnQueue | Refusal {
+  const { vhost } = connection
   const record = vhost.queues.get(name)
   if (record === undefined) return noQueue(name, vhost.name)
   const locked = checkExclusive(record, connection.owner)
@@ -94,7 +103,9 @@ export function consume(
     return
   }
   if (op.queue === replies.pseudoName) return consumeReplies(parts, channel, request, op)
-  const found = readable(state, end, channel.connection, op.queue)
+  // A backend has allowed this under an earlier leader, and cannot be asked during a takeover.
+  const isAllowed = op.resumed !== undefined && channel.connection.rights?.answers !== undefined
+  const found = (isAllowed ? ownQueue : readable)(state, end, channel.connection, op.queue)
   if ('code' in found) {
     state.refuse(end, request, found)
     return

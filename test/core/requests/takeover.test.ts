@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest'
 import type { SimGateway } from '../../support/sim-node.ts'
 import { SimNode } from '../../support/sim-node.ts'
-import { SimConnection } from '../../support/sim-session.ts'
+import { SimChannel, SimConnection } from '../../support/sim-session.ts'
 
 const waitMs = 1500
 
@@ -135,4 +135,20 @@ test('a gateway whose link breaks loses its queues, unless it moves to the next 
   expect(queues()).toContain('alive exclusive')
   lose(gateway, false)
   expect(queues()).not.toContain('alive exclusive')
+})
+
+test('the consumer of a user from a backend is back in time to keep an auto-delete queue', () => {
+  const { node, queues, restore } = newLeader()
+  const gateway = node.startGateway()
+  const connection = new SimConnection(gateway.port, 'consumer')
+  node.settle()
+  for (const { state } of [node.shard(0), node.shard(1)]) {
+    for (const each of state.ends.flatMap(({ connections }) => connections))
+      if (each !== undefined) state.setGrant(each, { kind: 'backend', vhosts: ['/'] })
+  }
+  const resumed = { noAck: false, resumed: {} }
+  const consumer = new SimChannel(connection).consume('dead autoDelete', resumed)
+  for (const each of [gateway, node.startGateway()]) restore(each)
+  expect(queues()).toContain('dead autoDelete')
+  expect(consumer.ready).toBe(true)
 })
