@@ -136,8 +136,10 @@ export class GatewayUplinks {
       uplink.localPath,
       uplink.succession,
     )
-    // The shards send no more than the windows of the connections allow, so this needs no backpressure.
-    readWhile(socket, uplink.hasLease, (chunk) => {
+    // The windows of connections limit most of what the shards send, but not MQTT's messages of QoS 0.
+    const mayRead = (): boolean =>
+      uplink.hasLease() && this.parts.socket.writableLength < heldBytesMax
+    readWhile(socket, mayRead, (chunk) => {
       reader.push(chunk)
       this.flushAfter(chunk)
     })

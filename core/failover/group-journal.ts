@@ -8,7 +8,8 @@ import { ReplicaWait } from './replica-wait.ts'
 import type { JournalParts } from './shard-journal.ts'
 import { ShardJournal } from './shard-journal.ts'
 
-export interface GroupParts extends Pick<JournalParts, 'toGateway' | 'close' | 'withLocalPlace'> {
+export interface GroupParts
+  extends Pick<JournalParts, 'toGateway' | 'close' | 'onConsumerEnded' | 'withLocalPlace'> {
   readonly shards: readonly number[]
   /** Whether a new leader waits for this gateway (see core/requests/takeover.ts). */
   readonly isAwaited: boolean
@@ -52,6 +53,7 @@ export class GroupJournal {
       toLeader: this.toLeader,
       toGateway: parts.toGateway,
       withLocalPlace: parts.withLocalPlace,
+      onConsumerEnded: parts.onConsumerEnded,
       replica: this.replica,
       isServing: () => this.isServing,
       localPath: (path) => this.localPath(path),

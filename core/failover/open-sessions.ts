@@ -83,6 +83,11 @@ export class OpenSessions {
   readonly streamSubscriptions: Map<number, StreamSubscription> = new Map()
   watchesClients = false
   private lastSerial: number = nobody
+  private readonly onConsumerEnded: (connection: number, queue: string) => void
+
+  constructor(onConsumerEnded: (connection: number, queue: string) => void) {
+    this.onConsumerEnded = onConsumerEnded
+  }
 
   /** Notes an op that the shard has carried out. A notice has an empty reply. */
   apply(op: ControlOp, reply: object): void {
@@ -158,8 +163,13 @@ export class OpenSessions {
     if (consumer === undefined) return
     const { channel, op } = consumer
     channel.consumers.delete(consumer)
-    const { exclusiveQueues } = channel.connection
-    if (exclusiveQueues.get(op.queue) === true) exclusiveQueues.delete(op.queue)
+    this.onConsumerEnded(channel.op.connection, op.queue)
+  }
+
+  /** An exclusive queue that is auto-delete may be gone when one of its consumers has ended, on whichever shard. */
+  forgetIfAutoDelete(connection: number, queue: string): void {
+    const queues = this.connections.get(connection)?.exclusiveQueues
+    if (queues?.get(queue) === true) queues.delete(queue)
   }
 
   removeConnection(slot: number): void {

@@ -4,7 +4,13 @@ import { randomBytes } from 'node:crypto'
 import type { BridgeMeta } from '../../shared/bus/bridge-wire.ts'
 import type { ThreadReport } from '../../shared/bus/mail.ts'
 import { connectionRefusal } from '../../shared/errors.ts'
-import { groupOfShard, placeQueue, registryGroup, shardsOfGroup } from '../../shared/placement.ts'
+import {
+  groupOfShard,
+  placeQueue,
+  registryGroup,
+  registryShard,
+  shardsOfGroup,
+} from '../../shared/placement.ts'
 import { generatedName } from '../topology/names.ts'
 import { ItemReader, ItemWriter } from './bridge-items.ts'
 import { GroupJournal } from './group-journal.ts'
@@ -36,6 +42,11 @@ export class SessionJournal {
         toGateway,
         close: (connection, reason) => this.close(connection, reason),
         withLocalPlace: (op, vhost) => this.withLocalPlace(op, vhost, plan),
+        onConsumerEnded: (connection, queue) =>
+          groups
+            .get(registryGroup)
+            ?.shards.get(registryShard)
+            ?.open.forgetIfAutoDelete(connection, queue),
         onAlarms: () => this.tellAlarms(),
         onProgress: () => this.proceed(),
       })

@@ -26,6 +26,7 @@ export interface JournalParts extends Pick<StreamJournalParts, 'replica' | 'loca
   readonly isServing: () => boolean
   /** The connection cannot go on with the new leader. */
   readonly close: (connection: number, reason: string) => void
+  readonly onConsumerEnded: (connection: number, queue: string) => void
   /** Adds what the registry needs to put a new queue on this node. */
   readonly withLocalPlace: (op: Declaration, vhost: string) => Declaration
 }
@@ -34,7 +35,7 @@ export interface JournalParts extends Pick<StreamJournalParts, 'replica' | 'loca
 const firstOwnRequest = 2 ** 30
 
 export class ShardJournal {
-  readonly open: OpenSessions = new OpenSessions()
+  readonly open: OpenSessions
   /** The leader has stored all that it was sent, and is sent nothing more. */
   isStored = false
   private readonly shard: number
@@ -53,6 +54,7 @@ export class ShardJournal {
   constructor(shard: number, parts: JournalParts) {
     this.shard = shard
     this.parts = parts
+    this.open = new OpenSessions(parts.onConsumerEnded)
     this.streams = new StreamJournal({
       ...parts,
       open: this.open,
@@ -92,7 +94,7 @@ export class ShardJournal {
       const channel = this.open.channels.get(slot)
       if (channel === undefined || channel.hasFailed) return
       const flags = wordOf(record, 2)
-      if ((flags & EntryFlag.transactional) !== 0) channel.uncommitted.push(record)
+      if ((flags & EntryFlag.transactional) !== 0) channel.uncommitted.push(ownCopy(record))
       else if ((flags & EntryFlag.confirm) !== 0) channel.unconfirmed.push(record)
     } else if (type === Record.streamPublish) {
       const channel = this.open.channels.get(slot)
@@ -372,6 +374,13 @@ export class ShardJournal {
   }
 }
 
+/** A transaction may stay open for long, and its record must not keep a large chunk or Buffer's pool in memory. */
+function ownCopy(record: Buffer): Buffer {
+  const copy = Buffer.allocUnsafeSlow(record.length)
+  record.copy(copy)
+  return copy
+}
+
 function whyIncomplete({ isAsked, channels }: OpenConnection): string | undefined {
   if (isAsked) return 'a check of permissions was under way'
   const isOnce = (record: Buffer): boolean => (wordOf(record, 2) & EntryFlag.once) !== 0
@@ -395,7 +404,7 @@ function countDelivery(consumer: OpenConsumer, record: Buffer): void {
   if (reply?.hasOffsets === true) consumer.nextOffset = position + 1
 }
 
-/** The consumers that can keep their deliveries. Those whose permissions a backend has to confirm come back too late. */
+/** The consumers that can keep their deliveries. A leader of an older version opens those of a backend's users too late. */
 function ownersIn({ connection, consumers }: OpenChannel): DeliveryOwner[] {
   if (connection.op.grant?.kind === 'backend') return []
   return [...consumers].flatMap(({ op, serial, reply }) =>

@@ -3,6 +3,9 @@
 import { expect, test } from 'vitest'
 import type { ItemWriter } from '../../../core/failover/bridge-items.ts'
 import { recordOf, wordOf } from '../../../core/failover/bridge-items.ts'
+import type { GroupJournal } from '../../../core/failover/group-journal.ts'
+import { SessionJournal } from '../../../core/failover/session-journal.ts'
+import { pack } from '../../../shared/bus/control.ts'
 import { EntryFlag, Record } from '../../../shared/bus/wire.ts'
 import type { Item } from './journal-rig.ts'
 import { itemsOf, rig, withEntry } from './journal-rig.ts'
@@ -129,4 +132,29 @@ test.each([
     { said: { event: 'connectionClosed', connection: 1, error: { code: 320 } } },
     ...(request === undefined ? [] : [{ request, said: { error: { code: 320 } } }]),
   ])
+})
+
+test('an auto-delete queue whose consumer was on another shard is not asked for either', () => {
+  const group = new SessionJournal({ shards: 2, groups: 1 }, () => {}).groups.get(0) as GroupJournal
+  const call = (shard: number, op: object, reply: object = {}): void => {
+    group.shards.get(shard)?.onGatewayRequest(1, Buffer.from(pack(op)))
+    group.shards.get(shard)?.onShardReply(1, pack(reply))
+  }
+  for (const shard of [0, 1]) call(shard, { op: 'openConnection', connection: 1 })
+  call(0, { op: 'queueDeclare', connection: 1, exclusive: true, autoDelete: true }, { queue: 'q' })
+  call(1, { op: 'openChannel', connection: 1, channel: 1 })
+  call(1, { op: 'consume', channel: 1, consumer: 1, queue: 'q' })
+  call(1, { op: 'closeChannel', channel: 1 })
+  group.toLeader.take()
+  group.attach((path) => path)
+  expect(itemsOf(group.toLeader)).toMatchObject([{ said: { exclusiveQueues: [] } }])
+})
+
+test('an open transaction keeps only the bytes of its own messages', () => {
+  const { journal, gateway } = rig()
+  const item = withEntry(Record.publish, [1, EntryFlag.transactional], 'x')
+  gateway(item)
+  const [kept] = journal.shards.get(0)?.open.channels.get(1)?.uncommitted ?? []
+  expect(kept).toEqual(item.record)
+  expect(kept?.buffer.byteLength).toBe(kept?.length)
 })
