@@ -50,6 +50,7 @@ export class DeduplicatedMessages implements MessageEvents {
   private isDeciding: boolean
   /** Messages that all their queues have accepted, but that may not be committed to the log yet. */
   private readonly unsynced: DeduplicatedMessage[]
+  private readonly fences: { readonly last: DeduplicatedMessage; readonly next: () => void }[] = []
   /** What searches for routes may still cost in this turn. */
   private stepsLeft = 0
   private readonly route: Route
@@ -130,7 +131,15 @@ export class DeduplicatedMessages implements MessageEvents {
       this.askedTo -= this.head
       this.head = 0
     }
+    while (this.fences[0]?.last.isSent === true) this.fences.shift()?.next()
     return this.endSafe() || any
+  }
+
+  /** Calls `next` when all messages that are waiting now have been dispatched. */
+  afterPending(next: () => void): void {
+    const last = this.pending.at(-1)
+    if (last === undefined || last.isSent) next()
+    else this.fences.push({ last, next })
   }
 
   /** Whether a dispatched message waits for a commit of the log. */
@@ -155,7 +164,7 @@ export class DeduplicatedMessages implements MessageEvents {
         {},
       )
     const onAll = ({ refused, logPosition }: CountedAnswers): void => {
-      message.refused = refused || isTooCostly || (isNowhere(to) && message.mustArrive())
+      message.refused ||= refused || isTooCostly || (isNowhere(to) && message.mustArrive())
       message.logPosition = logPosition
       this.unsynced.push(message)
     }

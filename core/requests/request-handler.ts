@@ -453,7 +453,9 @@ export class RequestHandler {
 
   private onFence(end: GatewayEnd, request: RequestId<'fence'>): void {
     const { state } = this
-    this.peers.askAll(state.peers, { peer: 'fence' }, () => state.reply(end, request, {}))
+    this.parts.deduplicated.afterPending(() =>
+      this.peers.askAll(state.peers, { peer: 'fence' }, () => state.reply(end, request, {})),
+    )
   }
 
   private onTakeClientId(
@@ -664,6 +666,6 @@ export class RequestHandler {
   }
 
   private deleteUnused(queue: number, done: () => void): void {
-    this.declarations?.run({ op: 'queueGone', queueId: queue }, undefined, done)
+    this.declarations?.run({ op: 'queueGone', queueId: queue, ifUnused: true }, undefined, done)
   }
 }

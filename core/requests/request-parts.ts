@@ -1,6 +1,7 @@
 // The parts of a shard that carry out what gateways ask for. Shard builds each of them once.
 
 import type { BackendQuestions } from '../dispatch/backend-questions.ts'
+import type { DeduplicatedMessages } from '../dispatch/deduplicated-messages.ts'
 import type { DeduplicatingExchanges } from '../dispatch/deduplicating-exchanges.ts'
 import type { DelayedReleases } from '../dispatch/delayed-releases.ts'
 import type { FanOutScheduler } from '../dispatch/fan-out-scheduler.ts'
@@ -19,6 +20,7 @@ export interface RequestParts {
   readonly backendQuestions: BackendQuestions
   readonly queues: QueueFactory
   readonly delayed: DelayedReleases
+  readonly deduplicated: DeduplicatedMessages
   readonly deduplicating: DeduplicatingExchanges
   readonly redrives: Redrives
   readonly timeouts: DeliveryTimeouts

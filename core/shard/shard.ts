@@ -169,6 +169,7 @@ export class Shard {
       backlogs: this.fanOuts,
       backendQuestions: new BackendQuestions(state, this.fanOuts),
       queues,
+      deduplicated,
       delayed: new DelayedReleases(state, splitting, deduplicated),
       deduplicating,
       redrives: new Redrives(state, deadLetters),

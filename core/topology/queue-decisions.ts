@@ -31,7 +31,7 @@ import {
   notSupported,
   preconditionFailed,
 } from './refusals.ts'
-import type { Actor, QueueDeclare, QueueDelete } from './registry-op.ts'
+import type { Actor, QueueDeclare, QueueDelete, RegistryOpOf } from './registry-op.ts'
 
 const QUEUE_TYPE = 'x-queue-type'
 const DEAD_LETTER_EXCHANGE = 'x-dead-letter-exchange'
@@ -108,10 +108,19 @@ export function deleteOwnedQueues(context: RegistryContext, owner: string): Deci
   return some.length === 0 ? unchanged() : decided(queueDeletion(some))
 }
 
-/** Deletes a queue that has expired, or whose last consumer has left (auto-delete). */
-export function deleteEndedQueue(context: RegistryContext, queueId: number): Decision {
+/**
+ * Deletes a queue that has expired, or whose last consumer has left (auto-delete). It may have got a new consumer
+ * while the request waited for the disk or for a new leader.
+ */
+export function deleteEndedQueue(
+  context: RegistryContext,
+  { queueId, ifUnused }: RegistryOpOf<'queueGone'>,
+  stats: QueueStats | undefined,
+): Decision {
   const queue = context.topology.queuesById.get(queueId)
-  return queue === undefined ? unchanged() : decided(queueDeletion([queue]))
+  if (queue === undefined || (stats?.consumers ?? 0) > 0) return unchanged()
+  if (ifUnused === true && stats === undefined) return { kind: 'needsQueueStats', queue }
+  return decided(queueDeletion([queue]))
 }
 
 function queueDeletion(queues: readonly QueueRecord[]): TopologyChange[] {

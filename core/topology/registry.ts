@@ -119,7 +119,7 @@ const decisions: { readonly [K in RegistryOpName]: Decide<K> } = {
   openConnection,
   openUserChannel,
   ownerGone: (context, { owner }) => deleteOwnedQueues(context, owner),
-  queueGone: (context, { queueId }) => deleteEndedQueue(context, queueId),
+  queueGone: (context, op, { stats }) => deleteEndedQueue(context, op, stats),
   exchangeDeclare: inVhost(declareExchange),
   exchangeDelete: inVhost(deleteExchange),
   exchangeBind: inVhost(bind),

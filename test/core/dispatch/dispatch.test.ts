@@ -20,7 +20,7 @@ class Client {
   readonly node: SimNode
   readonly channel: SimChannel
   private readonly shards: number
-  private readonly connection: SimConnection
+  readonly connection: SimConnection
   private last = 0
 
   constructor(shards: number, ringWords = 4096, slabBytes = 16 * 1024) {
@@ -279,4 +279,53 @@ test('dead letters that were kept are retried over several turns', () => {
   })
   client.bindQueue('amq.fanout', target)
   expect([...counts]).toEqual([0, 1, 2, 3])
+})
+
+test('a duplicate is refused with its first message, whatever other queues answer later', () => {
+  const client = new Client(2)
+  const ingress = client.channel.slot % 2
+  const [first, plain] = [client.exchange(ingress), client.exchange(ingress, 'fanout', [])]
+  const full = client.queue(ingress, [
+    ['x-max-length', { type: 'I', value: 0 }],
+    ['x-overflow', textField('reject-publish')],
+  ])
+  client.bindQueue(first, full)
+  client.bindExchange(plain, first)
+  client.bindQueue(plain, client.queue(ingress + 1))
+  client.publish(first, 'earlier', 'm')
+  client.node.settle()
+  const before = client.channel.confirmed
+  for (const exchange of [first, plain]) client.publish(exchange, 'a', 'm')
+  client.node.settle()
+  expect(client.channel.confirmed).toBe(before)
+})
+
+test('a fence waits for the messages in front of a deduplicating exchange', () => {
+  const client = new Client(1, 64 * 1024)
+  const [exchange, queue] = [client.exchange(0), client.queue(0)]
+  client.bindQueue(exchange, queue)
+  for (let i = 0; i < 2000; i++) client.publish(exchange, undefined, 'm')
+  const counts: number[] = []
+  const fence = { op: 'fence', channel: client.channel.slot } as const
+  client.connection.request(0, fence, () => counts.push(client.count(queue)))
+  client.node.settle()
+  expect(counts).toEqual([2000])
+})
+
+test('an expired queue stays if it gets a consumer before the registry has heard of it', () => {
+  const client = new Client(2)
+  const { node, channel, connection } = client
+  const queue = client.queue(1, [['x-expires', { type: 'I', value: 100 }]])
+  const registryAway = vi.spyOn(node.shard(0), 'turn').mockReturnValue(false)
+  node.pass(200)
+  const consumer = channel.consume(queue)
+  node.settle()
+  expect(consumer.ready).toBe(true)
+  registryAway.mockRestore()
+  node.settle()
+  expect(client.count(queue)).toBe(0)
+  connection.close()
+  node.settle()
+  node.pass(200)
+  expect(client.count(queue)).toBe(-1)
 })
