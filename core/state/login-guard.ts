@@ -18,6 +18,10 @@ type Login = Extract<ControlOp, { op: 'authenticate' }>
 type LoginAnswer = Answer<'authenticate'>
 
 const busyRetryMs = 1000
+/** This leaves room for the DN of a certificate. */
+const nameBytesMax = 2048
+/** Normalizing sorts a run of marks in quadratic time. No language needs more than 30 (UAX #15). */
+const longRunOfMarks = /(?<![\p{M}\p{Grapheme_Extend}])[\p{M}\p{Grapheme_Extend}]{31}/u
 
 export class LoginGuard {
   readonly throttle: LoginThrottle
@@ -45,8 +49,16 @@ export class LoginGuard {
     this.audit = audit
   }
 
-  /** The refusal of a login that is throttled, whether its password is right or wrong. */
+  /** The refusal of a login that is throttled or has an unfit name, whether its password is right or wrong. */
   refusalOf(login: Login, now: number): LoginAnswer | undefined {
+    const refusal = this.refusalOfThrottle(login, now)
+    if (refusal !== undefined || isFoldable(login.user)) return refusal
+    const fields = { user: boundedName(login.user), address: login.address }
+    this.warn('the user name is too long, or has too many combining marks', fields, now)
+    return this.conclude(login, { error: loginRefused('login', login.mechanism) }, now)
+  }
+
+  private refusalOfThrottle(login: Login, now: number): LoginAnswer | undefined {
     if (!this.isGuessable(login)) return undefined
     const [source, name] = [sourceOf(login.address), claimedName(login)]
     if (login.claimedUser !== undefined) this.throttle.endCheck(source, name, login.password ?? '')
@@ -137,11 +149,22 @@ function claimedName({ claimedUser, user }: Login): string {
   return foldedName(claimedUser ?? user)
 }
 
+function isFoldable(name: string): boolean {
+  return Buffer.byteLength(name) <= nameBytesMax && !longRunOfMarks.test(name)
+}
+
+/** One login needs its folded name several times. */
+let last = { name: '', folded: '' }
+
 /** Directories take `Ada ` for `ada`, so another spelling must not get around a limit or a range. */
 function foldedName(name: string): string {
+  if (name === last.name) return last.folded
+  // Such a name is always refused, and only has to be counted.
+  if (!isFoldable(name)) return boundedName(name)
   if (/^[!-~]*$/.test(name)) return boundedName(name.toLowerCase())
   const plain = name
     .normalize('NFKC')
     .replaceAll(/\p{Default_Ignorable_Code_Point}|(?!\s)\p{Cc}/gu, '')
-  return boundedName(plain.replaceAll(/\s+/g, ' ').trim().toLowerCase())
+  last = { name, folded: boundedName(plain.replaceAll(/\s+/g, ' ').trim().toLowerCase()) }
+  return last.folded
 }

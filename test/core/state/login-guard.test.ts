@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { loadConfig } from '../../../core/config/load.ts'
 import { LoginGuard } from '../../../core/state/login-guard.ts'
 import { loginRefused } from '../../../core/topology/logins.ts'
@@ -30,7 +30,8 @@ class Node {
       loopback: false,
       wall: 0,
     } as const
-    if (this.guard.refusalOf(op, this.now) !== undefined) return 'throttled'
+    const early = this.guard.refusalOf(op, this.now)?.error
+    if (early !== undefined) return early.retryAfterMs === undefined ? 'unchecked' : 'throttled'
     const error = loginRefused(password.startsWith('down') ? 'unavailable' : 'login', mechanism)
     const checked = password === 'right' ? { user, tags: [] } : { error }
     return this.guard.conclude(op, checked, this.now).error?.reason ?? 'ok'
@@ -106,4 +107,18 @@ test('another spelling does not get a user of a directory around loopback_users'
   const node = new Node('auth_backends.1=ldap', 'auth_ldap.servers.1=a', 'loopback_users.ada=true')
   expect(node.login('10.0.0.1', 'ADA ')).toBe('notFromHere')
   expect(new Node().login('10.0.0.1', 'Guest')).toBe('ok')
+})
+
+test.each([
+  `ada${'\u00ad'.repeat(2100)}`,
+  `a${'\u0301'.repeat(300)}${'\u0316'.repeat(300)}`,
+  `a${'\u0301\uff9e'.repeat(300)}`,
+])('a name that is costly to fold is refused before any check (%#)', (name) => {
+  const node = new Node()
+  const normalize = vi.spyOn(String.prototype, 'normalize')
+  onTestFinished(() => normalize.mockRestore())
+  for (const address of ['10.0.0.1', '127.0.0.1'])
+    expect(node.login(address, name)).toBe('unchecked')
+  expect(normalize).not.toHaveBeenCalled()
+  expect(node.login('10.0.0.1', 'OU=Vie\u0323\u0302t,'.repeat(150), 'right', 'EXTERNAL')).toBe('ok')
 })
