@@ -27,7 +27,9 @@ export class LoginGuard {
   readonly throttle: LoginThrottle
   private readonly isThrottling: boolean
   private readonly exempt: readonly AddressRange[]
-  private readonly rangesByUser: ReadonlyMap<string, readonly AddressRange[]>
+  private readonly ignoresDomain: boolean
+  /** If several entries of `allowed_addresses` spell the same user, each of them holds. */
+  private readonly rangesByUser = new Map<string, readonly (readonly AddressRange[])[]>()
   private readonly takesTokens: boolean
   /** The folded names of `loopback_users`, if a backend may accept other spellings of them. */
   private readonly loopbackUsers: readonly string[]
@@ -39,12 +41,14 @@ export class LoginGuard {
     this.throttle = new LoginThrottle(config)
     this.isThrottling = config['login_throttle.enabled']
     this.exempt = config['login_throttle.exempt'].flatMap((text) => parseRanges(text) ?? [])
-    this.rangesByUser = new Map(
-      config.allowed_addresses.map(([user, text]) => [foldedName(user), parseRanges(text) ?? []]),
-    )
+    this.ignoresDomain = ignoresDomain(config)
+    for (const [user, text] of config.allowed_addresses) {
+      const name = this.nameOf(user)
+      this.rangesByUser.set(name, [...(this.rangesByUser.get(name) ?? []), parseRanges(text) ?? []])
+    }
     this.takesTokens = usesBackend(config, 'oauth2')
     const mayFold = usesBackend(config, 'ldap') || usesBackend(config, 'http')
-    this.loopbackUsers = mayFold ? config.loopback_users.map(foldedName) : []
+    this.loopbackUsers = mayFold ? config.loopback_users.map((user) => this.nameOf(user)) : []
     this.report = report
     this.audit = audit
   }
@@ -60,7 +64,7 @@ export class LoginGuard {
 
   private refusalOfThrottle(login: Login, now: number): LoginAnswer | undefined {
     if (!this.isGuessable(login)) return undefined
-    const [source, name] = [sourceOf(login.address), claimedName(login)]
+    const [source, name] = [sourceOf(login.address), this.claimedName(login)]
     if (login.claimedUser !== undefined) this.throttle.endCheck(source, name, login.password ?? '')
     const retryAfterMs = this.throttle.check(source, name, now)
     if (retryAfterMs === 0) return undefined
@@ -74,7 +78,7 @@ export class LoginGuard {
     if (!this.isGuessable(login)) return undefined
     const isBegun = this.throttle.beginCheck(
       sourceOf(login.address),
-      claimedName(login),
+      this.claimedName(login),
       login.password ?? '',
       now,
     )
@@ -85,9 +89,8 @@ export class LoginGuard {
   conclude(login: Login, checked: LoginAnswer, now: number): LoginAnswer {
     const { address, mechanism, protocol } = login
     const user = boundedName(login.user)
-    const folded = foldedName(login.user)
-    const ranges = this.rangesByUser.get(folded)
-    const isOutside = ranges !== undefined && !isInRanges(address, ranges)
+    const folded = this.nameOf(login.user)
+    const isOutside = this.rangesByUser.get(folded)?.some((ranges) => !isInRanges(address, ranges))
     let answer = checked
     // Who is outside does not learn whether the password was right.
     if (isOutside) answer = { error: loginRefused('login', mechanism) }
@@ -109,7 +112,7 @@ export class LoginGuard {
       })
     }
     if (!this.isGuessable(login)) return answer
-    if (reason === undefined) this.throttle.onSuccess(sourceOf(address), claimedName(login))
+    if (reason === undefined) this.throttle.onSuccess(sourceOf(address), this.claimedName(login))
     else if (answer.error?.reason === 'login') this.countFailure(login, now)
     return answer
   }
@@ -118,7 +121,7 @@ export class LoginGuard {
     const { password = '', protocol } = login
     const reached = this.throttle.onFailure(
       sourceOf(login.address),
-      claimedName(login),
+      this.claimedName(login),
       password,
       now,
     )
@@ -136,6 +139,15 @@ export class LoginGuard {
     return this.isThrottling && !isSigned && !isInRanges(address, this.exempt)
   }
 
+  private claimedName({ claimedUser, user }: Login): string {
+    return this.nameOf(claimedUser ?? user)
+  }
+
+  /** The name under which limits and ranges know a user. */
+  private nameOf(user: string): string {
+    return foldedName(this.ignoresDomain ? user.slice(user.indexOf('\\') + 1) : user)
+  }
+
   private warn(text: string, fields: object, now: number): void {
     if (this.warnings.take(now)) this.report('warn', text, { code: 'login_refused', ...fields })
   }
@@ -145,8 +157,13 @@ function throttled({ mechanism }: Login, retryAfterMs: number): LoginAnswer {
   return { error: { ...loginRefused('login', mechanism), retryAfterMs } }
 }
 
-function claimedName({ claimedUser, user }: Login): string {
-  return foldedName(claimedUser ?? user)
+/** Whether the directory finds the same entry for `DOMAIN\user`, whatever the domain is. */
+function ignoresDomain(config: Config): boolean {
+  const patterns = [config['auth_ldap.user_dn_pattern'], config['auth_ldap.user_bind_pattern']]
+  return (
+    usesBackend(config, 'ldap') &&
+    patterns.some((each) => each.includes('{ad_user}') && !each.includes('{ad_domain}'))
+  )
 }
 
 function isFoldable(name: string): boolean {

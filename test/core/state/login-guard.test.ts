@@ -2,6 +2,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { loadConfig } from '../../../core/config/load.ts'
 import { LoginGuard } from '../../../core/state/login-guard.ts'
 import { loginRefused } from '../../../core/topology/logins.ts'
+import { withVariables } from '../../support/directory.ts'
 
 const withTokens = [
   'auth_backends.1=oauth2',
@@ -121,4 +122,24 @@ test.each([
     expect(node.login(address, name)).toBe('unchecked')
   expect(normalize).not.toHaveBeenCalled()
   expect(node.login('10.0.0.1', 'OU=Vie\u0323\u0302t,'.repeat(150), 'right', 'EXTERNAL')).toBe('ok')
+})
+
+test.each(['dn', 'bind'])('a domain that user_%s_pattern ignores makes no other user', (kind) => {
+  const nodeWith = (pattern: string): Node =>
+    new Node(
+      'auth_backends.1=ldap',
+      'auth_ldap.servers.1=a',
+      withVariables(`auth_ldap.user_${kind}_pattern=${pattern}`),
+      'allowed_addresses.corp\\ada=10.0.0.0/8',
+      'allowed_addresses.ada=10.0.0.0/7',
+      'loopback_users.bob=true',
+    )
+  const node = nodeWith('cn=$ad_user,o=test')
+  for (const domain of ['corp', 'any', ' ', '\uff3c', 'x'.repeat(300)]) {
+    expect(node.login('11.0.0.1', `${domain}\\ Ada`)).toBe('login')
+    expect(node.login('10.0.0.1', `${domain}\\ada`)).toBe('ok')
+    expect(node.login('10.0.0.1', `${domain}\\bob`)).toBe('notFromHere')
+  }
+  expect(node.guess((i) => ['10.0.0.2', `${i}\\eve`])).toBe(10)
+  expect(nodeWith('cn=$ad_user,o=$ad_domain').login('12.0.0.1', 'other\\ada')).toBe('ok')
 })
