@@ -597,7 +597,7 @@ export class Publisher {
     if (exchange === undefined) return noExchange(name, vhost.name)
     if (exchange.internal) return internalExchange(name, vhost.name)
     if (this.route.isTooCostly) return routeTooCostly(name, vhost.name)
-    if (exchange.type === 'topic' && hasTopicPermissions(users, who, vhost.name, name)) {
+    if (exchange.type === 'topic' && hasTopicPermissions(users, who, vhost.name, name, 'write')) {
       this.dependsOnClient = clientId !== undefined
       for (const key of keys) {
         const denied = checkTopicAccess(users, who, vhost.name, name, key, 'write', clientId)

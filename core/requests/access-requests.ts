@@ -44,7 +44,7 @@ function judge(
   const { vhost, clientId } = connection
   const { kind } = question
   if (kind === 'every topic') {
-    const limited = hasTopicPermissions(users, connection, vhost.name, question.exchange)
+    const limited = hasTopicPermissions(users, connection, vhost.name, question.exchange, 'write')
     return limited
       ? channelRefusal('access', 'ACCESS_REFUSED', 'topic permissions hold')
       : undefined

@@ -137,7 +137,7 @@ export class Api {
     const { user } = request
     if (type !== 'topic' || hasAccess(user, 'administrator')) return
     const who = { user: user.name, rights: user.grant && rightsOf(user.grant) }
-    if (hasTopicPermissions(this.topology.users, who, vhost.name, name))
+    if (hasTopicPermissions(this.topology.users, who, vhost.name, name, access))
       throw notAuthorised(`User is limited by topic permissions on exchange '${name}'`)
   }
 

@@ -132,8 +132,9 @@ export function hasTopicPermissions(
   { rights, user }: Principal,
   vhost: string,
   exchange: string,
+  access: Access,
 ): boolean {
-  if (rights !== undefined) return !rights.writesEveryTopic(vhost, exchange)
+  if (rights !== undefined) return !rights.allowsEveryTopic(vhost, exchange, access)
   return users.get(user)?.topicPermissions.get(vhost)?.has(exchange) === true
 }
 

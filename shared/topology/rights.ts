@@ -36,8 +36,8 @@ export type Grant =
 export interface Rights {
   entersVhost(vhost: string): boolean
   allows(vhost: string, permission: Permission): boolean
-  /** Whether it is certain that all keys of a topic exchange may be written. */
-  writesEveryTopic(vhost: string, exchange: string): boolean
+  /** Whether it is certain that the access is allowed for all keys of a topic exchange. */
+  allowsEveryTopic(vhost: string, exchange: string, access: Access): boolean
   /** Undefined if no backend has to be asked. */
   readonly answers?: BackendAnswers
 }
@@ -94,7 +94,7 @@ function rightsOfBackend(vhosts: readonly string[]): Rights {
     answers,
     entersVhost: (vhost) => vhosts.includes(vhost),
     allows: (vhost, permission) => vhosts.includes(vhost) && answers.allows(permission),
-    writesEveryTopic: () => false,
+    allowsEveryTopic: () => false,
   }
 }
 
@@ -112,8 +112,8 @@ function rightsOfScopes(scopes: readonly Scope[]): Rights {
       covering(vhost, access, name).some(
         (scope) => key === undefined || matches(inVhost(scope.key, vhost), key),
       ),
-    writesEveryTopic: (vhost, exchange) =>
-      covering(vhost, 'write', exchange).some(({ key }) => key.length > 1 && key.join('') === ''),
+    allowsEveryTopic: (vhost, exchange, access) =>
+      covering(vhost, access, exchange).some(({ key }) => key.length > 1 && key.join('') === ''),
   }
 }
 

@@ -34,7 +34,7 @@ export function addDelayedMessageRoutes(server: FastifyInstance, api: Api): void
     const name = exchangeNameOf(api, request)
     // The message may be that of another user, and ids can be guessed.
     await api.checkEveryKey(request, exchangeOf(api, request), 'read')
-    await api.checkAccess(request, 'exchange', name.exchange, 'write')
+    await api.checkEveryKey(request, exchangeOf(api, request), 'write')
     const id = paramsOf(request)['id'] as string
     const { done } = await api.command({ op, ...name, id })
     if (done === 0) throw notFound()

@@ -430,6 +430,20 @@ describe('a token', () => {
     },
   )
 
+  it.each([
+    ['nothing', 200, 404],
+    ['topic-read', 401, 401],
+    ['topic-write', 200, 401],
+  ])(
+    'that lacks %s gets %i for delayed messages, and %i for a change',
+    async (lacking, list, change) => {
+      const api = new HttpApi(broker, '', tokenLacking(lacking))
+      const path = '/exchanges/%2F/amq.topic/delayed'
+      expect((await api.get(path)).status).toBe(list)
+      expect((await api.delete(`${path}/0-1`)).status).toBe(change)
+    },
+  )
+
   it('gives nothing of an internal user who has the same name', async () => {
     const api = new HttpApi(broker, '', tokenLacking('read', { sub: 'guest' }))
     expect((await api.get('/whoami')).body).toMatchObject({

@@ -196,10 +196,10 @@ describe('checks', () => {
     const check = (key: string, access: 'write' | 'read') =>
       checkTopicAccess(users, { user: 'a.b' }, '/', 't', key, access) === undefined
     expect(check('anything', 'write')).toBe(true)
-    expect(hasTopicPermissions(users, { user: 'a.b' }, '/', 't')).toBe(false)
+    expect(hasTopicPermissions(users, { user: 'a.b' }, '/', 't', 'write')).toBe(false)
     const patterns = { write: '^{username}\\.{vhost}$', read: '^r' }
     node.must({ op: 'setTopicPermissions', user: 'a.b', vhost: '/', exchange: 't', ...patterns })
-    expect(hasTopicPermissions(users, { user: 'a.b' }, '/', 't')).toBe(true)
+    expect(hasTopicPermissions(users, { user: 'a.b' }, '/', 't', 'write')).toBe(true)
     expect(check('a.b./', 'write')).toBe(true)
     expect(check('axb./', 'write')).toBe(false)
     expect(check('r', 'read')).toBe(true)
