@@ -84,7 +84,7 @@ const checks: Readonly<Record<string, Check>> = {
 const openChecks: Readonly<Record<string, Check>> = {
   'is-in-service': checkService,
   'below-node-connection-limit': checkConnections,
-  'ready-to-serve-clients': async (api, request) => {
+  'ready-to-serve-clients': (api, request) => {
     const service = checkService(api, request)
     if (service.wrong !== undefined) return service
     const serves = api.host.listening.some(({ protocol }) => /^amqp(\/ssl)?$/.test(protocol))
@@ -199,10 +199,10 @@ function checkService({ host }: Api, { raw }: FastifyRequest): Finding {
   return { wrong: 'this rabbit node is not currently available to serve' }
 }
 
-async function checkConnections(api: Api): Promise<Finding> {
+function checkConnections(api: Api): Finding {
   const max = api.settings.max_connections
   if (max === Number.POSITIVE_INFINITY) return fine
-  const connections = (await api.clients.read('connection', {})).length
+  const { connections } = api.statistics.clientCounts()
   if (connections < max) return fine
   return { wrong: 'node connection limit is reached', facts: { connections } }
 }

@@ -24,3 +24,17 @@ test.each([
   const url = `/api/health/checks/quorum-queues-without-elected-leaders/${path}`
   expect((await server.inject(url)).statusCode).toBe(status)
 })
+
+test.each([
+  [1, 200],
+  [2, 503],
+])(
+  '%i connections are counted without asking the gateways for them',
+  async (connections, status) => {
+    const statistics = { clientCounts: () => ({ connections }) }
+    const server = Fastify()
+    addHealthRoutes(server, { settings: { max_connections: 2 }, statistics } as unknown as Api)
+    const answer = await server.inject('/api/health/checks/below-node-connection-limit')
+    expect(answer.statusCode).toBe(status)
+  },
+)
