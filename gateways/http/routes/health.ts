@@ -5,6 +5,7 @@ import { Alarm, NodeWord } from '../../../shared/bus/link.ts'
 import { serverCertificateFiles } from '../../../shared/certificates.ts'
 import { compileSearchPattern } from '../../../shared/topology/name-matcher.ts'
 import type { Access } from '../access.ts'
+import { visibleVhost } from '../access.ts'
 import type { Api } from '../api.ts'
 import { paramsOf } from '../api.ts'
 import { badRequest, notFound } from '../api-error.ts'
@@ -29,6 +30,9 @@ const namedQueuesMax = 100
 export function addHealthRoutes(server: FastifyInstance, api: Api): void {
   for (const [path, check] of Object.entries(checks)) {
     addCheck(server, api, `/api/health/checks/${path}`, 'management', check)
+  }
+  for (const [path, check] of Object.entries(monitoringChecks)) {
+    addCheck(server, api, `/api/health/checks/${path}`, 'monitoring', check)
   }
   for (const [path, check] of Object.entries(openChecks)) {
     addCheck(server, api, `/api/health/checks/${path}`, undefined, check)
@@ -66,8 +70,6 @@ const checks: Readonly<Record<string, Check>> = {
   'protocol-listener/:protocols': checkProtocols,
   // A vhost is there as long as its node runs.
   'virtual-hosts': () => fine,
-  'quorum-queues-without-elected-leaders/all-vhosts': checkLeaders,
-  'quorum-queues-without-elected-leaders/all-vhosts/pattern/:pattern': checkLeaders,
   'quorum-queues-without-elected-leaders/vhost/:vhost': checkLeaders,
   'quorum-queues-without-elected-leaders/vhost/:vhost/pattern/:pattern': checkLeaders,
   'node-is-quorum-critical': checkQuorum,
@@ -78,6 +80,12 @@ const checks: Readonly<Record<string, Check>> = {
       : {
           wrong: 'Metadata store has not yet been initialized: it reports to have no virtual hosts',
         },
+}
+
+/** These name queues of every vhost. */
+const monitoringChecks: Readonly<Record<string, Check>> = {
+  'quorum-queues-without-elected-leaders/all-vhosts': checkLeaders,
+  'quorum-queues-without-elected-leaders/all-vhosts/pattern/:pattern': checkLeaders,
 }
 
 /** Load balancers ask for these without a login. */
@@ -182,6 +190,7 @@ function checkQuorum({ host }: Api, { raw }: FastifyRequest): Finding {
 /** During a takeover, the queues of one group of shards have no leader. Only a few are named, since there may be many. */
 function checkLeaders({ host, topology }: Api, request: FastifyRequest): Finding {
   const { vhost, pattern = '' } = paramsOf(request)
+  if (vhost !== undefined) visibleVhost(topology, request.user, vhost)
   const matcher = compileSearchPattern(pattern)
   if ('problem' in matcher) throw badRequest(matcher.problem)
   const queues = [...topology.queuesById.values()]

@@ -59,6 +59,22 @@ describeBrokers(
       expect((await api.get('/aliveness-test/%2F')).status).toBe(401)
     })
 
+    itOnWarren('that names queues is for those who may see them', async () => {
+      const statusesOf = async (tag: string, ...vhosts: string[]): Promise<number[]> => {
+        const { api } = await addAccount(use(), tag, ...vhosts)
+        const answers = [
+          'all-vhosts',
+          'all-vhosts/pattern/q',
+          'vhost/%2F',
+          'vhost/%2F/pattern/q',
+        ].map((path) => api.get(`/health/checks/quorum-queues-without-elected-leaders/${path}`))
+        return (await Promise.all(answers)).map(({ status }) => status)
+      }
+      expect(await statusesOf('management')).toEqual([401, 401, 404, 404])
+      expect(await statusesOf('management', '/')).toEqual([401, 401, 200, 200])
+      expect(await statusesOf('monitoring')).toEqual([200, 200, 200, 200])
+    })
+
     it('needs a login', async () => {
       const anonymous = { authorization: '' }
       const path = '/health/checks/alarms'

@@ -20,6 +20,7 @@ test.each([
   const { config } = loadConfig({ env: {}, set: [...set, `cluster.secret=${'s'.repeat(32)}`] })
   const host = { members: [{ name: 'a@one', groups: [0, 2] }], settings: config }
   const server = Fastify()
+  server.decorateRequest('user', { getter: () => ({ name: 'ann', tags: ['monitoring'] }) })
   addHealthRoutes(server, { host, topology: node.topology } as unknown as Api)
   const url = `/api/health/checks/quorum-queues-without-elected-leaders/${path}`
   expect((await server.inject(url)).statusCode).toBe(status)
