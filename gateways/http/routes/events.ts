@@ -3,13 +3,14 @@
 // browser). With the parameter `rates`, it also tells each second how fast messages come and go.
 
 import type { ServerResponse } from 'node:http'
-import type { FastifyInstance } from 'fastify'
+import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { Alarm, NodeWord } from '../../../shared/bus/link.ts'
 import { nodeUser } from '../../../shared/topology/permissions.ts'
 import type { ApiUser } from '../access.ts'
 import { hasAccess, readsVhost, seesVhost } from '../access.ts'
 import type { Api } from '../api.ts'
 import { queryOf } from '../api.ts'
+import { authenticate } from '../authentication.ts'
 import type { ClientEvent } from '../events/client-events.ts'
 import { clientEventOf } from '../events/client-events.ts'
 import { LiveRates } from '../events/live-rates.ts'
@@ -17,11 +18,13 @@ import { rateSources } from '../events/rate-sources.ts'
 import type { TopologyEvent } from '../events/topology-events.ts'
 import { eventOf } from '../events/topology-events.ts'
 import type { Json } from '../lists/list.ts'
+import { tokensFor } from '../login-tokens.ts'
 
 /** Proxies close connections on which nothing is said for a minute or so. */
 const silenceMs = 15_000
 const alarmLookMs = 500
 const ratesMs = 1000
+const loginAgainMs = 60_000
 /** A reader that is so far behind is disconnected, and may come back. */
 const unreadBytesMax = 1024 * 1024
 /** What all readers together may leave unread. */
@@ -44,8 +47,29 @@ export function addEventRoutes(server: FastifyInstance, api: Api): void {
     })
     reply.raw.write(': events follow\n\n')
     readers.add(user, reply.raw)
+    if (user.external !== undefined) repeatLogin(api, request, reply.raw)
     if (paths.length > 0) sendRates(reply.raw, rates)
   })
+}
+
+/** Backends do not tell of changes. So they are asked again, and the stream ends if its user has lost anything. */
+function repeatLogin(api: Api, request: FastifyRequest, response: ServerResponse): void {
+  const { user } = request
+  const check = async (): Promise<void> => {
+    const found = await authenticate(api.host, tokensFor(api.settings), request.raw)
+    const current = await api.withGrant(request, found)
+    const { topology } = api
+    const hasLostVhost = [...topology.vhosts.keys()].some(
+      (vhost) => readsVhost(topology, user, vhost) && !readsVhost(topology, current, vhost),
+    )
+    if (hasLostVhost || !hasTags(current, user.tags)) response.destroy()
+  }
+  const timer = setInterval(() => void check().catch(() => response.destroy()), loginAgainMs)
+  response.on('close', () => clearInterval(timer))
+}
+
+function hasTags(user: Pick<ApiUser, 'tags'> | undefined, tags: readonly string[]): boolean {
+  return user !== undefined && tags.every((tag) => user.tags.includes(tag))
 }
 
 /** Sends an event `rates` each second, unless the reader is too slow for it. */
@@ -63,9 +87,14 @@ function eventText(name: string, fields: Json): string {
   return `event: ${name}\ndata: ${JSON.stringify(fields)}\n\n`
 }
 
+interface Reader extends ApiUser {
+  /** The tags that come from the broker's own database; undefined if that has no say about the user. */
+  readonly internalTags: readonly string[] | undefined
+}
+
 class EventReaders {
   private readonly api: Api
-  private readonly readers: Map<ServerResponse, ApiUser>
+  private readonly readers: Map<ServerResponse, Reader>
   private readonly vhostNames: Map<number, string>
   private timers: readonly NodeJS.Timeout[]
   private alarms: number
@@ -91,7 +120,7 @@ class EventReaders {
 
   add(user: ApiUser, response: ServerResponse): void {
     if (this.readers.size === 0) this.start()
-    this.readers.set(response, user)
+    this.readers.set(response, { ...user, internalTags: this.internalTagsOf(user) })
     response.on('close', () => {
       this.readers.delete(response)
       if (this.readers.size === 0) this.stop()
@@ -101,6 +130,11 @@ class EventReaders {
   close(): void {
     for (const response of this.readers.keys()) response.end()
     this.stop()
+  }
+
+  private internalTagsOf({ external, grant, name, tags }: ApiUser): Reader['internalTags'] {
+    if (grant !== undefined || name === nodeUser) return undefined
+    return external === undefined ? tags : (this.api.topology.users.get(name)?.tags ?? tags)
   }
 
   private start(): void {
@@ -149,11 +183,11 @@ class EventReaders {
   /** A stream does not outlive the token, the user or the tags that it was opened with. */
   private endExpired(): void {
     const now = this.api.host.wall()
-    for (const [response, { external, name, tags }] of this.readers) {
-      const current =
-        external !== undefined || name === nodeUser ? tags : this.api.topology.users.get(name)?.tags
+    for (const [response, { external, internalTags, name }] of this.readers) {
+      const isRevoked =
+        internalTags !== undefined && !hasTags(this.api.topology.users.get(name), internalTags)
       const hasExpired = external?.expiresAt !== undefined && external.expiresAt <= now
-      if (hasExpired || !tags.every((tag) => current?.includes(tag))) response.destroy()
+      if (hasExpired || isRevoked) response.destroy()
     }
   }
 
