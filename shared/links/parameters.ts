@@ -6,12 +6,13 @@ import { readHttpSource } from './http-source.ts'
 import { DefinitionError } from './keys.ts'
 import { readBridge } from './mqtt-bridge.ts'
 import { readShovel } from './shovel.ts'
+import type { Upstreams } from './upstream.ts'
 import { checkUpstreamSet, readUpstream } from './upstream.ts'
 import type { LinkUri } from './uri.ts'
 import { maskedUri, withoutPasswords } from './uri.ts'
 
 /** Throws DefinitionError for a wrong value. Gives the vhosts of this node that its link enters. */
-type Check = (value: unknown, vhost: string) => string[]
+type Check = (value: unknown, vhost: string, upstreams?: Upstreams) => string[]
 
 /** The vhost of a shovel's URI that names none, as in RabbitMQ. */
 export const shovelDefaultVhost = '/'
@@ -22,7 +23,8 @@ const checks: Readonly<Record<string, Check>> = {
     return localVhosts([...source.uris, ...destination.uris], shovelDefaultVhost)
   },
   'federation-upstream': (value, vhost) => localVhosts(readUpstream(value).uris, vhost),
-  'federation-upstream-set': (value, vhost) => localVhosts(checkUpstreamSet(value), vhost),
+  'federation-upstream-set': (value, vhost, upstreams) =>
+    localVhosts(checkUpstreamSet(value, upstreams), vhost),
   'mqtt-bridge': inOwnVhost(readBridge),
   'http-source': inOwnVhost(readHttpSource),
 }
@@ -38,11 +40,12 @@ export function checkLinkParameter(
   component: string,
   value: unknown,
   vhost: string,
+  upstreams?: Upstreams,
 ): CheckedParameter {
   try {
     if (!Object.hasOwn(checks, component))
       throw new DefinitionError(`component ${component} not found`)
-    return { localVhosts: (checks[component] as Check)(value, vhost) }
+    return { localVhosts: (checks[component] as Check)(value, vhost, upstreams) }
   } catch (error) {
     if (error instanceof DefinitionError) return { problem: error.message, localVhosts: [] }
     throw error

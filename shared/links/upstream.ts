@@ -73,14 +73,24 @@ export function membersOf(json: unknown): SetMember[] | undefined {
   return json.map(({ upstream: name, ...overrides }) => ({ name, overrides }))
 }
 
-/** Gives the URIs that members have of their own. Throws DefinitionError. */
-export function checkUpstreamSet(json: unknown): LinkUri[] {
+/** The values of the upstreams of a vhost, by their names. */
+export type Upstreams = ReadonlyMap<string, unknown>
+
+/** Gives the URIs of the members that override any key: their own, or else those of their upstreams. Throws DefinitionError. */
+export function checkUpstreamSet(json: unknown, upstreams?: Upstreams): LinkUri[] {
   const members = membersOf(json)
   if (members === undefined) {
     throw new DefinitionError('the value must be a list such as [{"upstream": "name"}]')
   }
-  return members.flatMap(({ overrides }) => {
+  const own = members.flatMap(({ overrides }) => {
     const { uris } = readUpstream({ uri: 'amqp://', ...overrides })
     return 'uri' in overrides ? uris : []
   })
+  const heirs = members.filter(
+    ({ overrides }) => Object.keys(overrides).length > 0 && !('uri' in overrides),
+  )
+  const inherited = [...new Set(heirs.map(({ name }) => name))].flatMap((name) =>
+    upstreams?.has(name) ? readUris(new Keys(upstreams.get(name)), 'uri') : [],
+  )
+  return [...own, ...inherited]
 }

@@ -274,6 +274,26 @@ describe('federation', () => {
   federationOfAnyBroker(pair)
   ringsOfAnyBroker(pair)
 
+  it('lets a set change a local upstream only for those who may enter its vhost', async () => {
+    const [near] = await sitesOf(pair)
+    const { api } = await addAccount(near.clients, 'policymaker', near.vhost)
+    await near.set('federation-upstream', 'other', { uri: 'amqp:///%2F', queue: 'public' })
+    await near.set('federation-upstream', 'own', { uri: 'amqp://' })
+    const put = (...value: object[]) =>
+      api.put(`/parameters/federation-upstream-set/${near.vhost}/s`, { value })
+    const changed = { upstream: 'other', queue: 'secret' }
+    expect(await put(changed)).toMatchObject({
+      body: { reason: expect.stringContaining('may not connect to vhost "/"') },
+    })
+    const harmless = [
+      { upstream: 'other' },
+      { ...changed, uri: 'amqp://' },
+      { ...changed, upstream: 'own' },
+    ]
+    expect((await put(...harmless)).status).toBe(201)
+    await near.set('federation-upstream-set', 's', [changed])
+  })
+
   it('has a link for each upstream of a set or pattern', async () => {
     const [near, far] = await sitesOf(pair)
     await federate(near, far)

@@ -122,7 +122,8 @@ export async function setParameter(
       `The value has the mask ${hidden} in place of a secret. Write the secret, or see management.show_secrets`,
     )
   }
-  const { localVhosts, problem } = checkLinkParameter(component, value, vhost)
+  const upstreams = api.topology.vhosts.get(vhost)?.parameters.get('federation-upstream')
+  const { localVhosts, problem } = checkLinkParameter(component, value, vhost, upstreams)
   const isWebhook =
     component === 'shovel' &&
     problem === undefined &&
