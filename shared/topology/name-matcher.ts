@@ -80,23 +80,48 @@ function compileChecked(
 ): NameMatcher | { readonly problem: string } {
   const simple = simplePattern(pattern) ?? listOfNames(pattern)
   if (simple !== undefined) return simple
-  const ahead = /^\^\(\?([!=])/.exec(pattern)
-  const end = ahead === null ? -1 : closingParenthesis(pattern, 1)
-  if (end > 0) {
-    const looked = compileChecked(`^(?:${pattern.slice(4, end)})`, search)
-    const rest = compileChecked(`^${pattern.slice(end + 1)}`, search)
-    if ('problem' in looked) return looked
-    if ('problem' in rest) return rest
-    const wanted = ahead?.[1] === '='
-    return {
-      test: (name) => looked.test(name) === wanted && rest.test(name),
-      stepsUpTo: (limit) => {
-        const first = looked.stepsUpTo?.(limit) ?? 0
-        return first + (rest.stepsUpTo?.(limit - first) ?? 0)
-      },
-    }
+  return lookAheadEnd(pattern) > 0
+    ? compileLookAheads(pattern, search)
+    : compileRegex(pattern, search)
+}
+
+/** Returns where the look-ahead at the beginning of a pattern ends, or -1 if there is none. */
+function lookAheadEnd(pattern: string): number {
+  return /^\^\(\?[!=]/.test(pattern) ? closingParenthesis(pattern, 1) : -1
+}
+
+/** No name matches this, since none begins after its first character. */
+const impossibleStart = '^a^a'
+
+function compileLookAheads(
+  pattern: string,
+  search: Search,
+): NameMatcher | { readonly problem: string } {
+  const looks: { readonly matcher: NameMatcher; readonly wanted: boolean }[] = []
+  let rest = pattern
+  for (let end = lookAheadEnd(rest); end > 0; end = lookAheadEnd(rest)) {
+    const matcher = compileChecked(`^(?:${rest.slice(4, end)})`, search)
+    if ('problem' in matcher) return matcher
+    looks.push({ matcher, wanted: rest[3] === '=' })
+    rest = `^${rest.slice(end + 1)}`
   }
-  return compileRegex(pattern, search)
+  const all = compileChecked(rest, search)
+  if ('problem' in all) return all
+  // Look-aheads belong to the first alternative. It is disabled and not cut off, since its flags hold for the others.
+  const others = rest.includes('|')
+    ? compileChecked(impossibleStart + rest.slice(1), search)
+    : { test: () => false }
+  if ('problem' in others) return others
+  // A name is matched against either `all` or `others`, and `all` is the costlier.
+  const counted = [...looks.map(({ matcher }) => matcher), all]
+  return {
+    test: (name) =>
+      (looks.every(({ matcher, wanted }) => matcher.test(name) === wanted) ? all : others).test(
+        name,
+      ),
+    stepsUpTo: (limit) =>
+      counted.reduce((sum, each) => sum + (each.stepsUpTo?.(limit - sum) ?? 0), 0),
+  }
 }
 
 function compileRegex(pattern: string, search: Search): NameMatcher | { readonly problem: string } {

@@ -59,3 +59,22 @@ test('thousands of wildcards are not taken for a list of names', () => {
   const alternatives = Array.from({ length: 90 }, (_, i) => `${i}${'.'.repeat(100)}`)
   expect(compileSearchPattern(alternatives.join('|'))).toHaveProperty('problem')
 })
+
+test('a look-ahead holds only for the first alternative', () => {
+  const names = ['', 'a', 'aa', 'b', 'c', 'ab', 'ac', 'bc', 'cb', 'aC', 'a|', '|']
+  const matched = (pattern: string): string[] => {
+    const matcher = compileSearchPattern(pattern)
+    if ('problem' in matcher) throw new Error(matcher.problem)
+    return names.filter((name) => matcher.test(name))
+  }
+  for (const ahead of ['(?!a)', '(?=a)', '(?!a|b)', '(?!a)(?=.c)']) {
+    for (const rest of ['b|c', '|c', 'b|', '.*|^ab', '(a|b)', '(a|b)c|.b|C', '.[|]', 'a\\|', '']) {
+      const pattern = `^${ahead}${rest}`
+      expect(matched(pattern), pattern).toEqual(
+        names.filter((name) => new RegExp(pattern).test(name)),
+      )
+    }
+  }
+  // As in PCRE, a flag also holds for the alternatives after it.
+  expect(matched('^(?!a)(?i)x|ac')).toEqual(['ac', 'aC'])
+})
