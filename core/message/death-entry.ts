@@ -11,6 +11,7 @@ import { viewOf } from '../../shared/bytes/view.ts'
 import { Writer, writeU16, writeU32 } from '../../shared/bytes/writer.ts'
 import { ReplyCode } from '../../shared/errors.ts'
 import { FieldTag, readValue, skipValue, writeValue } from '../../shared/message/field-table.ts'
+import { hasPacketIdKey } from '../../shared/message/native-part.ts'
 import { PropertyFlag, PropertyScan, withHeaders } from '../../shared/message/properties.ts'
 import type { FieldTable, FieldValue } from '../../shared/message/value.ts'
 import { fieldOf, longField } from '../../shared/message/value.ts'
@@ -135,11 +136,11 @@ export class DeathEntry {
 
   /**
    * The message keeps its further keys, unless the target sets a routing key. The native part stays
-   * in any case.
+   * in any case. The key of a packet id never does, since the client may be using that id again.
    */
   private writeExtra(target: DeathTarget, at: number, size: number): void {
     if (size === 0) return
-    if (target.routingKey === undefined) {
+    if (target.routingKey === undefined && !hasPacketIdKey(this.source, at, size)) {
       this.writer.raw(this.source.subarray(at, at + size))
       return
     }

@@ -1,11 +1,13 @@
 // The routing keys that a message has in addition to its own: those in the headers CC and BCC.
 
+import { hasPacketIdKey } from '../../shared/message/native-part.ts'
+
 /**
  * Reads the keys from the extra region of an entry (see shared/bus/wire.ts), `size` bytes at
  * `bytes[at..]`.
  */
 export function furtherKeysOf(bytes: Uint8Array, at: number, size: number): readonly string[] {
-  if (size === 0 || bytes[at] === 0) return none
+  if (size === 0 || bytes[at] === 0 || hasPacketIdKey(bytes, at, size)) return none
   const keys: string[] = []
   let from = at + 1
   for (let left = bytes[at] as number; left > 0; left--) {

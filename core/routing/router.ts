@@ -2,7 +2,7 @@
 // and the further routing keys in the headers CC and BCC. Each queue is found once, even if several bindings
 // lead to it.
 
-import { isFolded, NativePart } from '../../shared/message/native-part.ts'
+import { hasPacketIdKey, isFolded, NativePart } from '../../shared/message/native-part.ts'
 import type {
   ExchangeRecord,
   MessageFacts,
@@ -101,6 +101,8 @@ export class Router {
   #judged: JudgedMessage | undefined = undefined
   // The routing keys from CC and BCC: start and end of each in the bytes of the input.
   readonly #extraKeys: number[] = []
+  /** Whether the only one of these keys is that of an MQTT packet id. It is not valid if there are none. */
+  #isPacketIdKey = false
   readonly #native = new NativePart()
 
   /** `random` gives whole numbers from 0 to 2^32 - 1, for exchange types that choose by chance. */
@@ -202,13 +204,14 @@ export class Router {
     this.#extraKeys.length = 0
     this.#input.topicEnd = 0
     if (extraSize > 0) {
-      this.#readExtraKeys(bytes, extraAt)
+      if (bytes[extraAt] !== 0) this.#readExtraKeys(bytes, extraAt, extraSize)
       this.#findTopic(bytes, extraAt, extraSize, keyStart, keyEnd)
     }
     this.#start(exchange, bytes, keyStart, keyEnd, facts, into)
   }
 
-  #readExtraKeys(bytes: Uint8Array, extraAt: number): void {
+  #readExtraKeys(bytes: Uint8Array, extraAt: number, extraSize: number): void {
+    this.#isPacketIdKey = hasPacketIdKey(bytes, extraAt, extraSize)
     const count = bytes[extraAt] as number
     let at = extraAt + 1
     for (let i = 0; i < count; i++) {
@@ -306,7 +309,7 @@ export class Router {
     input.keyStart = keyStart
     input.keyEnd = keyEnd
     table.match(input, targets)
-    if (this.#extraKeys.length > 0 && table.matchesEveryKey) this.#matchExtraKeys(exchange)
+    if (this.#extraKeys.length > 0) this.#matchExtraKeys(exchange)
     if (!table.cacheable) into.cacheable = false
     if (targets.count === 0) this.#visitAlternate(exchange)
     for (let i = 0; i < targets.count; i++) this.#reach(targets.items[i] as RouteTarget, into)
@@ -329,12 +332,14 @@ export class Router {
   }
 
   #matchExtraKeys(exchange: ExchangeRecord): void {
+    const table = this.#isPacketIdKey ? exchange.packetIdTable : exchange.table
+    if (table === undefined || !table.matchesEveryKey) return
     const input = this.#input
     const keys = this.#extraKeys
     for (let i = 0; i < keys.length && !this.#isExhausted(); i += 2) {
       input.keyStart = keys[i] as number
       input.keyEnd = keys[i + 1] as number
-      exchange.table.match(input, this.#targets)
+      table.match(input, this.#targets)
     }
   }
 

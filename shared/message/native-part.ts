@@ -100,6 +100,16 @@ export function routingSize(
 }
 
 /**
+ * Whether the extra region `bytes[at, at + size)` has the key of the queues that remember a packet id
+ * of QoS 2. It is the only further key that a message of MQTT can have, and it is no routing key.
+ */
+export function hasPacketIdKey(bytes: Uint8Array, at: number, size: number): boolean {
+  if (size === 0 || bytes[at] !== 1) return false
+  const formAt = at + 2 + (bytes[at + 1] as number)
+  return formAt < at + size && bytes[formAt] === EntryForm.mqtt
+}
+
+/**
  * Whether a topic of its own still is the message's: its routing key begins the key that `topicToRoutingKey`
  * makes of it. A dead-lettered message, for one, may have got another key.
  */

@@ -96,6 +96,8 @@ export interface ExchangeRecord {
   readonly inbound: Set<BindingRecord>
   /** The bindings from this exchange again, in the form by which its type finds the ones that match. */
   readonly table: BindingTable
+  /** The bindings of MQTT's queues for packet ids are here instead, so that no routing key matches them. */
+  packetIdTable: BindingTable | undefined
   deleted: boolean
   routeMark: number
 }

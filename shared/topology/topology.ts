@@ -373,7 +373,10 @@ export class Topology {
     }
     source.outbound.set(identityOf(binding), binding)
     destination.inbound.add(binding)
-    source.table.add(binding)
+    if (isForPacketIds(binding)) {
+      source.packetIdTable ??= this.#tables.forExchange('direct', EMPTY_TABLE)
+      source.packetIdTable.add(binding)
+    } else source.table.add(binding)
     return nothingToDo
   }
 
@@ -472,6 +475,7 @@ function addExchange(
     operatorPolicy: undefined,
     delayed: false,
     deduplication: undefined,
+    packetIdTable: undefined,
     wasDelayed: false,
     alternate: undefined,
     outbound: new Map(),
@@ -510,5 +514,15 @@ function identityOf(binding: BindingRecord): string {
 /** Removes a binding from its source, but not from its destination. */
 function removeOutbound(binding: BindingRecord): void {
   binding.source.outbound.delete(identityOf(binding))
-  binding.source.table.remove(binding)
+  if (isForPacketIds(binding)) binding.source.packetIdTable?.remove(binding)
+  else binding.source.table.remove(binding)
+}
+
+const packetIdQueue = /^mqtt-subscription-(.*)qos2(?:-\d+)?$/s
+
+/** An MQTT session binds its queues for packet ids with the name of one (gateways/mqtt/session/received-ids.ts). */
+function isForPacketIds({ destination, routingKey }: BindingRecord): boolean {
+  const session = packetIdQueue.exec(routingKey)?.[1]
+  if (session === undefined || destination.kind !== 'queue') return false
+  return session === packetIdQueue.exec(destination.name)?.[1]
 }

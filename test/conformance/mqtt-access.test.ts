@@ -3,7 +3,8 @@
 import { connect as connectTls } from 'node:tls'
 import { connect as amqpConnect } from 'amqplib'
 import type { IClientOptions } from 'mqtt'
-import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { receivedQueue } from '../../gateways/mqtt/mapping/topic.ts'
 import type { Broker } from '../support/broker.ts'
 import { startWarren } from '../support/broker.ts'
 import type { Certificates } from '../support/certificates.ts'
@@ -117,6 +118,76 @@ describe('by default', () => {
       connectPacket(5, { will: { topic: '$SYS/broker/version', payload: Buffer.from('0') } }),
     )
     expect((await raw.packet('connack')).reasonCode).toBe(0x90)
+  })
+
+  describe('the packet ids of QoS 2', () => {
+    const publish = { cmd: 'publish', qos: 2, dup: false, retain: false } as const
+
+    async function durableClient(who: object = {}) {
+      const clientId = name('once')
+      const raw = await clients.login(4, { clientId, clean: false, ...who })
+      const send = async (topic: string, messageId: number): Promise<void> => {
+        raw.send({ ...publish, topic, messageId, payload: '' })
+        await raw.packet('pubrec')
+        raw.send({ cmd: 'pubrel', messageId })
+        await raw.packet('pubcomp')
+      }
+      return { clientId, idQueue: receivedQueue(clientId), raw, send }
+    }
+
+    async function amqpChannel() {
+      const amqp = await amqpConnect(`amqp://guest:guest@127.0.0.1:${broker.port}`)
+      onTestFinished(() => amqp.close())
+      return amqp.createConfirmChannel()
+    }
+
+    test('lead no message to the bindings of others', async () => {
+      const { idQueue, send } = await durableClient()
+      const channel = await amqpChannel()
+      const { queue } = await channel.assertQueue('', { exclusive: true })
+      for (const key of ['*', idQueue]) await channel.bindQueue(queue, 'amq.topic', key)
+      await channel.bindQueue(queue, 'amq.topic', '*', { 'x-mqtt-topic-filter': '+' })
+      await send('private/x', 1)
+      expect((await channel.checkQueue(queue)).messageCount).toBe(0)
+    })
+
+    test('need no permission to write to a topic', async () => {
+      await addUser(broker, 'writer', '^out', '.*')
+      const { send } = await durableClient({ username: 'writer', password: Buffer.from('writer') })
+      await send('out/x', 1)
+    })
+
+    test.each(['topic', 'binding'])('cannot be forged by a %s', async (way) => {
+      const topic = name('t')
+      const [victim, forger] = [await durableClient(), await durableClient()]
+      const channel = await amqpChannel()
+      const { queue } = await channel.assertQueue('', { exclusive: true })
+      await channel.bindQueue(queue, 'amq.topic', topic)
+      await victim.send(topic, 1)
+      victim.raw.send({ cmd: 'disconnect' })
+      await victim.raw.untilClosed()
+      if (way === 'binding') await channel.bindQueue(victim.idQueue, 'amq.topic', 'forged')
+      await forger.send(way === 'topic' ? victim.idQueue : 'forged', 7)
+      expect((await channel.checkQueue(victim.idQueue)).messageCount).toBe(way === 'topic' ? 0 : 1)
+      await (await durableClient({ clientId: victim.clientId })).send(topic, 7)
+      expect((await channel.checkQueue(queue)).messageCount).toBe(2)
+    })
+
+    test.each(['amq.topic', ''])('do not come back with a dead letter to "%s"', async (to) => {
+      const topic = name('t')
+      const { clientId, idQueue, send } = await durableClient()
+      const channel = await amqpChannel()
+      const key = to === '' ? { deadLetterRoutingKey: idQueue } : {}
+      const options = { exclusive: true, deadLetterExchange: to, ...key }
+      const { queue } = await channel.assertQueue('', options)
+      await channel.bindQueue(queue, 'amq.topic', topic)
+      await send(topic, 7)
+      await channel.get(queue)
+      channel.nackAll(false)
+      await channel.checkQueue(queue)
+      await (await durableClient({ clientId })).send(topic, 7)
+      expect((await channel.checkQueue(queue)).messageCount).toBe(to === '' ? 1 : 2)
+    })
   })
 
   async function resume(clientId: string, who: object) {

@@ -5,7 +5,7 @@ import { Buffer } from 'node:buffer'
 import type { GatewayPort } from '../../../shared/bus/gateway-port.ts'
 import { EntryForm } from '../../../shared/bus/wire.ts'
 import { expirationOf } from '../../../shared/message/expiration.ts'
-import { isFolded, NativePart } from '../../../shared/message/native-part.ts'
+import { hasPacketIdKey, isFolded, NativePart } from '../../../shared/message/native-part.ts'
 import { PropertyScan } from '../../../shared/message/properties.ts'
 import type { Clock } from '../../host/protocol.ts'
 import { MqttForm, noExpiry } from '../mapping/native-form.ts'
@@ -145,6 +145,12 @@ export class MessageView {
       if (publisher[i] !== this.bytes[this.publisherAt + i]) return false
     }
     return true
+  }
+
+  /** Whether the client with this hash has published it with a packet id to remember. A dead letter has none. */
+  hasPacketIdOf(publisher: Uint8Array): boolean {
+    const extraSize = this.words[this.at + 3] as number
+    return hasPacketIdKey(this.bytes, this.basicAt - extraSize, extraSize) && this.isFrom(publisher)
   }
 
   private readForm(): void {

@@ -68,7 +68,7 @@ class IdQueue implements DeliveryEvents {
 export class ReceivedIds {
   /** Whether ids are kept in the queues. */
   queued: boolean
-  /** The routing key that leads to all these queues, as a shortstr. */
+  /** The key that leads to all these queues and to no others, as a shortstr. */
   key: Uint8Array
   count: number
   private readonly client: Client
@@ -214,20 +214,10 @@ export class ReceivedIds {
     if (this.failed) return
     const { view } = this
     view.look(words, at)
-    const { packetId } = view
-    const { shard } = queue
     const isOld = queue.missing > 0
-    let entry = this.entries.get(packetId)
-    if (entry === undefined) {
-      // The id is from an earlier connection, or its publish is just about to be noted.
-      entry = this.newEntry(isOld ? 0 : this.queues.length)
-      this.entries.set(packetId, entry)
-      if (isOld) this.count++
-    }
-    entry.deliveryIds[shard] = deliveryId
-    if (isOld) entry.expected++
-    else if (entry.resentTo?.has(shard) === true) this.awaitRepair(shard, packetId)
-    if (entry.released) this.settle(queue, packetId, entry)
+    // Others can put messages into the queue too, for example through the default exchange.
+    if (view.hasPacketIdOf(client.publisherHash)) this.onId(queue, view.packetId, deliveryId, isOld)
+    else client.settle(queue.shard, deliveryId, Outcome.complete)
     if (isOld) {
       queue.missing--
       this.completeIfAll()
@@ -240,6 +230,21 @@ export class ReceivedIds {
     this.failed = true
     for (const [packetId, { released }] of this.entries) if (released) this.finish(packetId)
     this.complete()
+  }
+
+  private onId(queue: IdQueue, packetId: number, deliveryId: number, isOld: boolean): void {
+    const { shard } = queue
+    let entry = this.entries.get(packetId)
+    if (entry === undefined) {
+      // The id is from an earlier connection, or its publish is just about to be noted.
+      entry = this.newEntry(isOld ? 0 : this.queues.length)
+      this.entries.set(packetId, entry)
+      if (isOld) this.count++
+    }
+    entry.deliveryIds[shard] = deliveryId
+    if (isOld) entry.expected++
+    else if (entry.resentTo?.has(shard) === true) this.awaitRepair(shard, packetId)
+    if (entry.released) this.settle(queue, packetId, entry)
   }
 
   private newEntry(expected: number): ReceivedId {
