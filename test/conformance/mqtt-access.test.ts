@@ -68,6 +68,9 @@ describe('by default', () => {
       const secret = await leaveSession(() => 'secret/#')
       expect(await resume(secret, login)).toMatchObject({ returnCode: 5 })
       expect(await resume(secret, {})).toMatchObject({ returnCode: 0, sessionPresent: true })
+      expect(await resume(await leaveSession(() => '$SYS/#'), login)).toMatchObject({
+        returnCode: 5,
+      })
       const permitted = await leaveSession((clientId) => `in/${clientId}/#`)
       expect(await resume(permitted, login)).toMatchObject({ returnCode: 0, sessionPresent: true })
     },
@@ -353,6 +356,17 @@ describe('with limits', () => {
     ])
     raw.send({ cmd: 'subscribe', messageId: 3, subscriptions })
     expect((await raw.packet('suback')).granted).toEqual([0x87, 0, 0x87, 1])
+  })
+
+  test('topic permissions hold for the topics of the broker', async () => {
+    await addUser(broker, 'monitor', '', '^\\$SYS\\.broker\\.uptime$')
+    const raw = await clients.login(5, { username: 'monitor', password: Buffer.from('monitor') })
+    const subscriptions = ([0, 1] as const).flatMap((qos) => [
+      { topic: '$SYS/#', qos },
+      { topic: '$SYS/broker/uptime', qos },
+    ])
+    raw.send({ cmd: 'subscribe', messageId: 1, subscriptions })
+    expect((await raw.packet('suback')).granted).toEqual([0x87, 0, 0x87, 0])
   })
 
   test('without credentials there is no way in, and who says nothing is not waited for', async () => {

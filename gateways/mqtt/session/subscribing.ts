@@ -229,7 +229,8 @@ export class Subscribing {
     const from: number[] = []
     for (const each of asked) {
       from.push(questions.length)
-      if (typeof each !== 'number' && (isDirect(each) || each.shared !== undefined)) {
+      if (typeof each === 'number') continue
+      if (isDirect(each) || isOwnTopic(each.name) || each.shared !== undefined) {
         questions.push(...questionsFor(client, each))
       }
     }

@@ -17,6 +17,9 @@ export function isDirect({ filter, qos, shared }: Subscription): boolean {
 export function questionsFor(client: Client, subscription: Subscription): AccessQuestion[] {
   const { exchange } = client.settings
   const { filter, qos, shared } = subscription
+  const topic = { kind: 'topic', exchange, key: topicToRoutingKey(filter), access: 'read' } as const
+  // The broker's own topics pass through no exchange and no queue.
+  if (isOwnTopic(subscription.name)) return [topic]
   const ofSession = qos > 0 ? sessionQueue(client.session) : directQueue(client.session)
   const name = shared === undefined ? ofSession : sharedQueue(shared)
   return [
@@ -24,7 +27,7 @@ export function questionsFor(client: Client, subscription: Subscription): Access
     { kind: 'queue', name, access: 'write' },
     { kind: 'queue', name, access: 'read' },
     { kind: 'exchange', name: exchange, access: 'read' },
-    { kind: 'topic', exchange, key: topicToRoutingKey(filter), access: 'read' },
+    topic,
   ]
 }
 
@@ -51,9 +54,7 @@ export function checkResume(
   done: (refusal?: Refusal) => void,
 ): void {
   // Queues that exist are checked when they are consumed, and all direct subscriptions have one name.
-  const checked = isSameUser
-    ? subscriptions.filter(isDirect).slice(0, 1)
-    : subscriptions.filter(({ name }) => !isOwnTopic(name))
+  const checked = isSameUser ? subscriptions.filter(isDirect).slice(0, 1) : subscriptions
   const check = (batch: readonly Subscription[], next: () => void): void => {
     if (client.bus.closed) return
     const questions = batch
