@@ -293,13 +293,18 @@ export class Amqp10Peer {
       this.heartbeats++
       return
     }
-    const values = new ValueReader(bytes, from)
-    const value = values.read()
-    const performative = value.type === 'described' ? asPerformative(value) : undefined
-    if (performative === undefined) throw new Error(`not a performative: ${bytes.toString('hex')}`)
-    const payload = Buffer.from(bytes.subarray(values.reader.at))
-    this.frames.push({ channel: bytes.readUInt16BE(6), performative, payload })
+    this.frames.push(readFrame(bytes))
   }
+}
+
+/** Reads a frame that is not empty. */
+export function readFrame(bytes: Buffer): Frame {
+  const values = new ValueReader(bytes, bytes.readUInt8(4) * 4)
+  const value = values.read()
+  const performative = value.type === 'described' ? asPerformative(value) : undefined
+  if (performative === undefined) throw new Error(`not a performative: ${bytes.toString('hex')}`)
+  const payload = Buffer.from(bytes.subarray(values.reader.at))
+  return { channel: bytes.readUInt16BE(6), performative, payload }
 }
 
 const paired: AmqpMap = [[symbol('paired'), bool(true)]]

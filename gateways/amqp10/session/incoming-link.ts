@@ -7,6 +7,7 @@ import type { GatewayLink } from '../../../shared/bus/gateway-link.ts'
 import { EntryFlag } from '../../../shared/bus/wire.ts'
 import { DecodeError } from '../../../shared/bytes/decode-error.ts'
 import { decodeUtf8Lossy, shortstrBytes, utf8Size } from '../../../shared/bytes/utf8.ts'
+import { Writer } from '../../../shared/bytes/writer.ts'
 import type { BusChannel } from '../../bus/bus-channel.ts'
 import { Wait } from '../../bus/bus-connection.ts'
 import type { FrameDecoder } from '../codec/frame.ts'
@@ -59,8 +60,8 @@ export interface IncomingLinkOptions {
 
 /** The transfers that have come of a delivery that is not complete. */
 interface PartialDelivery {
-  readonly parts: Uint8Array[]
-  size: number
+  /** Their payloads are in one buffer, so that tiny ones cost no more than their bytes. */
+  readonly payload: Writer
   readonly deliveryId: number
   readonly settled: boolean
   /** The whole message, once its last part is there. */
@@ -138,7 +139,7 @@ export class IncomingLink {
 
   /** Forgets a delivery that has come in part. */
   drop(): void {
-    if (this.partial !== undefined) this.owner.client.partialBytes -= this.partial.size
+    if (this.partial !== undefined) this.owner.client.partialBytes -= this.partial.payload.at
     this.partial = undefined
   }
 
@@ -171,8 +172,7 @@ export class IncomingLink {
       return TransferResult.ok
     }
     const partial = first ?? {
-      parts: [],
-      size: 0,
+      payload: new Writer(2 * decoder.payloadSize),
       deliveryId: decoder.deliveryId,
       settled: decoder.settled === 1,
       whole: undefined,
@@ -183,7 +183,7 @@ export class IncomingLink {
       if (error !== undefined) return error
     }
     if (decoder.more === 1) return TransferResult.ok
-    const whole = partial.whole ?? Buffer.concat(partial.parts)
+    const whole = partial.whole ?? Buffer.from(partial.payload.bytes.buffer, 0, partial.payload.at)
     partial.whole = whole
     const refused = this.check(decoder, partial.settled, whole.length)
     if (refused !== undefined) return refused
@@ -196,7 +196,7 @@ export class IncomingLink {
   private addPart(decoder: FrameDecoder, partial: PartialDelivery): AmqpError | undefined {
     const { client } = this.owner
     const { payloadAt, payloadSize, bytes } = decoder
-    const size = partial.size + payloadSize
+    const size = partial.payload.at + payloadSize
     if (size > client.settings.messageSizeMax) return this.tooLarge(size)
     if (
       client.partialBytes + payloadSize >
@@ -207,8 +207,7 @@ export class IncomingLink {
         'too much of unfinished messages on this connection',
       )
     }
-    partial.parts.push(Uint8Array.prototype.slice.call(bytes, payloadAt, payloadAt + payloadSize))
-    partial.size = size
+    partial.payload.raw(bytes.subarray(payloadAt, payloadAt + payloadSize))
     client.partialBytes += payloadSize
     return undefined
   }

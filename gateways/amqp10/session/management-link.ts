@@ -1,6 +1,7 @@
 // The two links of a management link pair. Requests come on one, responses go out on the other.
 
 import { DecodeError } from '../../../shared/bytes/decode-error.ts'
+import { Writer } from '../../../shared/bytes/writer.ts'
 import type { FrameDecoder } from '../codec/frame.ts'
 import { ABSENT } from '../codec/frame.ts'
 import type { AmqpError } from '../mapping/conditions.ts'
@@ -44,8 +45,8 @@ export class ManagementLink implements SendingLink {
   private readonly session: ManagementOwner
   /** Responses for which the client has not given credit yet. */
   private readonly waiting: Uint8Array[]
-  private readonly parts: Uint8Array[]
-  private size: number
+  /** What has come of a request that is not complete. */
+  private partial: Writer | undefined
 
   constructor(
     session: ManagementOwner,
@@ -66,8 +67,7 @@ export class ManagementLink implements SendingLink {
     this.deliveryCount = deliveryCount
     this.credit = incoming ? creditMax : 0
     this.waiting = []
-    this.parts = []
-    this.size = 0
+    this.partial = undefined
     const pair = session.pairs.get(name) ?? {}
     if (incoming) pair.in = this
     else pair.out = this
@@ -82,16 +82,14 @@ export class ManagementLink implements SendingLink {
       return
     }
     if (aborted === 1) {
-      this.parts.length = 0
-      this.size = 0
+      this.partial = undefined
       return
     }
-    this.parts.push(Uint8Array.prototype.slice.call(bytes, payloadAt, payloadAt + payloadSize))
-    this.size += payloadSize
+    this.partial ??= new Writer(payloadSize)
+    this.partial.raw(bytes.subarray(payloadAt, payloadAt + payloadSize))
     if (more === 1) return
-    const request = Buffer.concat(this.parts)
-    this.parts.length = 0
-    this.size = 0
+    const request = Buffer.from(this.partial.bytes.buffer, 0, this.partial.at)
+    this.partial = undefined
     this.deliveryCount = advance(this.deliveryCount, 1)
     this.credit--
     if (this.credit <= creditMax >> 1) {
@@ -144,7 +142,7 @@ export class ManagementLink implements SendingLink {
         `insufficient credit (${this.credit}) for management link from client to broker`,
       )
     }
-    const whole = this.size + size
+    const whole = (this.partial?.at ?? 0) + size
     if (whole > requestBytesMax) {
       return amqpError(
         Condition.messageSizeExceeded,

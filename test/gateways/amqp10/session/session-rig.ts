@@ -5,7 +5,14 @@ import { composite } from '../../../../gateways/amqp10/codec/composite.ts'
 import { Descriptor } from '../../../../gateways/amqp10/codec/spec.ts'
 import { amqp10 } from '../../../../gateways/amqp10/index.ts'
 import { ulong, utf8 } from '../../../../shared/amqp10/value.ts'
-import { AMQP_HEADER, dataMessage, frameBytes, SASL_HEADER } from '../../../support/amqp10-peer.ts'
+import type { Frame } from '../../../support/amqp10-peer.ts'
+import {
+  AMQP_HEADER,
+  dataMessage,
+  frameBytes,
+  readFrame,
+  SASL_HEADER,
+} from '../../../support/amqp10-peer.ts'
 import type { RigOptions } from '../../gateway-rig.ts'
 import { GatewayRig } from '../../gateway-rig.ts'
 
@@ -15,6 +22,8 @@ const receiverHandle = 1
 const pieceBytes = 64 * 1024
 
 export class Amqp10Rig extends GatewayRig {
+  /** The frames that the client has got. */
+  readonly told: Frame[] = []
   private deliveries = 0
 
   constructor(options: RigOptions = {}) {
@@ -76,5 +85,17 @@ export class Amqp10Rig extends GatewayRig {
       return frameBytes(0, 0, 'disposition', { role: true, first, settled: true, state })
     })
     return Buffer.concat(frames)
+  }
+
+  toldOf(kind: Frame['performative']['kind']): Frame[] {
+    return this.told.filter(({ performative }) => performative.kind === kind)
+  }
+
+  protected override onOutput(bytes: Buffer): void {
+    for (let at = 0; at < bytes.length; ) {
+      const size = bytes.toString('latin1', at, at + 4) === 'AMQP' ? 8 : bytes.readUInt32BE(at)
+      if (size > 8) this.told.push(readFrame(bytes.subarray(at, at + size)))
+      at += size
+    }
   }
 }
