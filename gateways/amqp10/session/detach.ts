@@ -36,6 +36,7 @@ export function detachByClient(session: SessionState, handle: number): void {
 export function dropLink(session: SessionState, link: OpenLink): void {
   link.live = false
   if (link.kind === 'management') {
+    session.transfers.drop(link, session.requeue)
     link.close()
     return
   }

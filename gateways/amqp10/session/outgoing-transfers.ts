@@ -53,10 +53,10 @@ interface PendingDelivery {
 interface PendingFlow {
   readonly kind: 'flow'
   readonly link: SendingLink
-  readonly deliveryCount: number
-  readonly credit: number
-  readonly available: number
-  readonly drain: boolean
+  deliveryCount: number
+  credit: number
+  available: number
+  drain: boolean
 }
 
 /** A message of the broker itself, which is sent settled. */
@@ -83,6 +83,8 @@ export class OutgoingTransfers {
   /** What waits, from `pendingAt` on. Empty if nothing does. */
   private pending: Pending[]
   private pendingAt: number
+  /** For each link, its waiting flow, if no transfer of the link waits behind that. */
+  private lastFlows: Map<SendingLink, PendingFlow> | undefined = undefined
   /** The size of the broker's own messages that wait. No window of a shard limits those. */
   waitingMessageBytes = 0
 
@@ -142,6 +144,7 @@ export class OutgoingTransfers {
         return
       }
     }
+    this.lastFlows?.delete(link)
     this.pending.push({
       kind: 'delivery',
       link,
@@ -155,7 +158,10 @@ export class OutgoingTransfers {
     this.sendPending()
   }
 
-  /** Sends the state of a link, after the deliveries that wait. */
+  /**
+   * Sends the state of a link, after the deliveries that wait. It replaces a waiting state that
+   * counts the same deliveries, since a client can ask for any number of them.
+   */
   flow(
     link: SendingLink,
     deliveryCount: number,
@@ -163,13 +169,20 @@ export class OutgoingTransfers {
     available: number,
     drain: boolean,
   ): void {
-    this.pending.push({ kind: 'flow', link, deliveryCount, credit, available, drain })
+    const flow: PendingFlow = { kind: 'flow', link, deliveryCount, credit, available, drain }
+    this.lastFlows ??= new Map()
+    const last = this.lastFlows.get(link)
+    if (last === undefined) {
+      this.pending.push(flow)
+      this.lastFlows.set(link, flow)
+    } else Object.assign(last, flow)
     this.sendPending()
   }
 
   /** Sends a message of the broker itself. */
   message(link: SendingLink, bytes: Uint8Array): void {
     this.waitingMessageBytes += bytes.length
+    this.lastFlows?.delete(link)
     this.pending.push({ kind: 'message', link, bytes, deliveryId: -1, sent: 0 })
     this.sendPending()
   }
@@ -186,7 +199,9 @@ export class OutgoingTransfers {
     this.pendingAt = 0
     for (const item of waiting) {
       if (link !== undefined && item.link !== link) kept.push(item)
-      else if (item.kind === 'delivery') {
+      else if (item.kind === 'flow') this.lastFlows?.delete(item.link)
+      else if (item.kind === 'message') this.waitingMessageBytes -= item.bytes.length
+      else {
         this.countDelivery(item)
         unpinEntry(item.from, item.words)
         if (!item.link.settled) requeue(item.from.shard, item.busId)
@@ -256,6 +271,7 @@ export class OutgoingTransfers {
   }
 
   private sendFlow(item: PendingFlow): void {
+    if (this.lastFlows?.get(item.link) === item) this.lastFlows.delete(item.link)
     if (!item.link.live) return
     const { out: outbox } = this.client
     outbox.reserve(FLOW_SIZE_MAX)
