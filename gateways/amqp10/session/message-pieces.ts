@@ -42,8 +42,14 @@ export class MessagePieces {
 
   /**
    * Sets the message that is described in `words`, with the sections that `out` has made for it.
+   * A message with several data sections has to be joined. That copy is returned, for later calls of `set`.
    */
-  setEntry(arena: Arena, out: EntryToSections, link: GatewayLink, words: Int32Array): void {
+  setEntry(
+    arena: Arena,
+    out: EntryToSections,
+    link: GatewayLink,
+    words: Int32Array,
+  ): Uint8Array | undefined {
     this.pieces = []
     this.size = 0
     this.arena = arena
@@ -64,10 +70,12 @@ export class MessagePieces {
       const body = Buffer.concat(
         this.pieces.slice(1).map(({ bytes, at, size }) => bytes.subarray(at, at + size)),
       )
-      this.set(joinDataSections(out, arena.slab(slab), body))
-      return
+      const joined = joinDataSections(out, arena.slab(slab), body)
+      this.set(joined)
+      return joined
     }
     this.add(out.tail, out.tailAt, out.tailSize, -1)
+    return undefined
   }
 
   /**

@@ -47,6 +47,8 @@ interface PendingDelivery {
   deliveryId: number
   /** How many bytes of the message are sent. */
   sent: number
+  /** The whole message, if it has several data sections and sending has begun. */
+  joined: Uint8Array | undefined
 }
 
 /** The state of a link. It is sent after the deliveries that it counts. */
@@ -154,6 +156,7 @@ export class OutgoingTransfers {
       flags,
       deliveryId: -1,
       sent: 0,
+      joined: undefined,
     })
     this.sendPending()
   }
@@ -300,13 +303,17 @@ export class OutgoingTransfers {
   private sendDelivery(item: PendingDelivery): boolean {
     const { link, from, words } = item
     if (this.window === 0) return false
-    out.convert(this.client.bus.port.arena, words, 0, item.flags)
-    pieces.setEntry(this.client.bus.port.arena, out, from, words)
+    if (item.joined === undefined) {
+      out.convert(this.client.bus.port.arena, words, 0, item.flags)
+      item.joined = pieces.setEntry(this.client.bus.port.arena, out, from, words)
+    } else pieces.set(item.joined)
     if (pieces.size > link.messageSizeMax) {
       link.onTooLarge(pieces.size)
       return true
     }
     if (!this.sendFrames(item, link.settled)) return false
+    // The item may stay in the list for a while.
+    item.joined = undefined
     if (!link.settled) {
       this.unsettled.add(item.deliveryId, link.handle, from.shard, item.busId)
     }

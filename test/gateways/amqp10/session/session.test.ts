@@ -1,8 +1,9 @@
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { MessagePieces } from '../../../../gateways/amqp10/session/message-pieces.ts'
 import { fromStream, manage, sender, transfer } from '../../../fuzz/seeds/amqp10.ts'
 import type { Entry } from '../../../shared/bus/fake-shard.ts'
 import { makeEntry } from '../../../shared/bus/fake-shard.ts'
-import { frameBytes } from '../../../support/amqp10-peer.ts'
+import { dataMessage, frameBytes } from '../../../support/amqp10-peer.ts'
 import { Amqp10Rig } from './session-rig.ts'
 
 function rigAfter(...frames: Buffer[]): Amqp10Rig {
@@ -73,4 +74,20 @@ test('responses do not wait for a link that is detached', () => {
   for (let i = 0; i < 30; i++) for (const frame of frames) rig.write(frame)
   expect(rig.toldOf('detach')).toHaveLength(60)
   expect(rig.toldOf('end')).toEqual([])
+})
+
+test('data sections are joined once, however often the window opens', () => {
+  const sections = ['a', 'b', 'c'].map((letter) => dataMessage(letter.repeat(100_000)))
+  const parts = sections.map((bytes, i) => transfer(0, bytes, { more: i < 2 }))
+  const rig = rigAfter(sender('/queues/q'), ...parts)
+  rig.receive('q')
+  rig.write(flow(0, 0))
+  const setEntry = vi.spyOn(MessagePieces.prototype, 'setEntry')
+  onTestFinished(() => setEntry.mockRestore())
+  deliver(rig, rig.published()[0] as Entry)
+  for (let id = 0; id < 4; id++) rig.write(flow(id, 1))
+  const got = Buffer.concat(rig.toldOf('transfer').map(({ payload }) => payload))
+  const body = Buffer.concat(sections)
+  expect(got.subarray(-body.length).equals(body)).toBe(true)
+  expect(setEntry).toHaveBeenCalledTimes(1)
 })
