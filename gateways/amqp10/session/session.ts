@@ -171,13 +171,15 @@ export class Amqp10Session implements ChannelEvents, SessionState, Describable {
       return
     }
     const { client } = this
-    const answer = client.bus.awaiting(() => {
-      client.send(this.channel, 'end', {})
+    const answer = client.bus.awaiting((hasFailed: boolean) => {
+      if (!hasFailed) client.send(this.channel, 'end', {})
       this.onForgotten(this)
     })
     this.busChannel.fence(() => {
+      // If the session has failed meanwhile, it has sent its end and closed the channel.
+      if (!this.open) return answer(true)
       this.shut()
-      this.busChannel.close(answer)
+      this.busChannel.close(() => answer(false))
     })
   }
 

@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { MessagePieces } from '../../../../gateways/amqp10/session/message-pieces.ts'
+import { channelRefusal } from '../../../../shared/errors.ts'
 import { fromStream, manage, sender, transfer } from '../../../fuzz/seeds/amqp10.ts'
 import type { Entry } from '../../../shared/bus/fake-shard.ts'
 import { makeEntry } from '../../../shared/bus/fake-shard.ts'
@@ -90,4 +91,20 @@ test('data sections are joined once, however often the window opens', () => {
   const body = Buffer.concat(sections)
   expect(got.subarray(-body.length).equals(body)).toBe(true)
   expect(setEntry).toHaveBeenCalledTimes(1)
+})
+
+test('the connection goes on if a session fails while the client ends it', () => {
+  const rig = new Amqp10Rig().login()
+  rig.answers.set('fence', ({ channel }) => {
+    const error = channelRefusal('access', 'ACCESS_REFUSED', 'not permitted')
+    rig.shards[0]?.event({ event: 'publishRefused', channel, sequence: 0, exchange: '', error })
+    return {}
+  })
+  rig.told.length = 0
+  rig.write(Buffer.concat([rig.publishBytes('x'), frameBytes(0, 0, 'end', {})]))
+  rig.write(frameBytes(0, 0, 'begin', { nextOutgoingId: 0, incomingWindow: 9, outgoingWindow: 9 }))
+  expect(rig.told.map(({ performative }) => performative)).toMatchObject([
+    { kind: 'end', error: { condition: 'amqp:unauthorized-access' } },
+    { kind: 'begin' },
+  ])
 })
