@@ -348,8 +348,8 @@ export class OutgoingTransfers {
       pieces.write(outbox, item.sent, size)
       item.sent += size
       this.countFrame()
+      outbox.touch()
     }
-    client.out.touch()
     return true
   }
 

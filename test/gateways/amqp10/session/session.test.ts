@@ -108,3 +108,13 @@ test('the connection goes on if a session fails while the client ends it', () =>
     { kind: 'begin' },
   ])
 })
+
+test('the beginning of a delivery that outlasts the window is flushed', () => {
+  const rig = rigAfter()
+  rig.receive('q')
+  rig.write(flow(0, 1))
+  const touch = vi.spyOn(rig.outbox, 'touch')
+  deliver(rig, entryOf(200_000))
+  expect(rig.toldOf('transfer')).toHaveLength(1)
+  expect(touch).toHaveBeenCalled()
+})
