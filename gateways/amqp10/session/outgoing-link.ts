@@ -179,7 +179,8 @@ export class OutgoingLink implements DeliveryEvents, SendingLink, Unsent {
   }
 
   retry(): boolean {
-    if (this.unsentCredit < 0 || this.slot === 0) return true
+    // The number of a link that has ended may belong to another consumer by now.
+    if (this.unsentCredit < 0 || !this.live) return true
     const link = this.owner.client.bus.port.link(this.shard)
     if (!link.linkCredit(this.slot, this.unsentCount, this.unsentCredit, this.unsentFlags))
       return false

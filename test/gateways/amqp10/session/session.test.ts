@@ -1,5 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { MessagePieces } from '../../../../gateways/amqp10/session/message-pieces.ts'
+import { utf8 } from '../../../../shared/amqp10/value.ts'
+import { Record } from '../../../../shared/bus/wire.ts'
 import { channelRefusal } from '../../../../shared/errors.ts'
 import { fromStream, manage, sender, transfer } from '../../../fuzz/seeds/amqp10.ts'
 import type { Entry } from '../../../shared/bus/fake-shard.ts'
@@ -117,4 +119,16 @@ test('the beginning of a delivery that outlasts the window is flushed', () => {
   deliver(rig, entryOf(200_000))
   expect(rig.toldOf('transfer')).toHaveLength(1)
   expect(touch).toHaveBeenCalled()
+})
+
+test('a link of a session that has failed grants no more credit', () => {
+  const rig = rigAfter()
+  rig.answers.set('describeQueue', () => ({ type: 'stream' }))
+  for (const frame of fromStream({ 'amqp:sql-filter': utf8('n = 1') })) rig.write(frame)
+  expect(rig.ofType(Record.linkCredit)).toHaveLength(1)
+  // The credit for a message that is filtered out is granted again when the socket is flushed.
+  deliver(rig, entryOf(1))
+  rig.write(flow(0, 9, { handle: 9 }))
+  expect(rig.toldOf('end')).toHaveLength(1)
+  expect(rig.ofType(Record.linkCredit)).toHaveLength(1)
 })
