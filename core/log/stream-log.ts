@@ -3,6 +3,7 @@
 
 import type { StreamEnd } from '../../shared/stream/chunk.ts'
 import type { OffsetSpec } from '../../shared/stream/log-cursor.ts'
+import type { PublishingId } from '../../shared/stream/publishing-id.ts'
 
 /** Limits of a stream; undefined: there is none. */
 export interface StreamSettings {
@@ -19,7 +20,7 @@ export interface StreamOwner {
    * After a restart: the last publishing id of each publisher reference, and the stored offset of
    * each consumer name.
    */
-  restored(sequences: ReadonlyMap<string, number>, offsets: ReadonlyMap<string, number>): void
+  restored(sequences: ReadonlyMap<string, PublishingId>, offsets: ReadonlyMap<string, number>): void
   /** The stream is committed up to `end`, and its oldest message has offset `first`. */
   advanced(end: StreamEnd, first: number): void
 }
@@ -73,7 +74,7 @@ export interface StreamLog {
     entries: number,
     records: number,
     writer: number,
-    sequence: number,
+    sequence: PublishingId,
   ): number
   /** The number by which `appendBatch` knows a publisher reference, from 1 on. */
   writer(reference: string): number

@@ -10,7 +10,7 @@ import { highWord, lowWord } from '../../shared/bytes/words.ts'
 import type { Refusal } from '../../shared/errors.ts'
 import { fieldOf, integerOf } from '../../shared/message/value.ts'
 import { ProtocolColumn } from '../../shared/statistics/columns.ts'
-import { readU64 } from '../../shared/stream/chunk.ts'
+import { readId } from '../../shared/stream/publishing-id.ts'
 import { checkAccess, checkAnyAccess } from '../../shared/topology/permissions.ts'
 import type { ExchangeRecord, QueueRecord } from '../../shared/topology/records.ts'
 import { chargePublish, ratesOf } from '../dispatch/publish-pauses.ts'
@@ -105,7 +105,8 @@ export class StreamClients {
       case 'streamTracking':
         return this.answer(end, request, op, 'read', ({ offsets, sequences }) => ({
           offsets: [...offsets],
-          sequences: [...sequences],
+          // These become JSON, for which a gateway cannot take a bigint.
+          sequences: [...sequences].map(([reference, id]) => [reference, Number(id)] as const),
         }))
       case 'streamStats':
         return this.answer(end, request, op, 'read', (stream) => ({
@@ -444,7 +445,7 @@ export class StreamClients {
     const entries = words[i + 2] as number
     const last = stream.sequences.get(reference) ?? -1
     let known = 0
-    while (known < entries && readU64(view, idsAt + 8 * known) <= last) known++
+    while (known < entries && readId(view, idsAt + 8 * known) <= last) known++
     // The batch is confirmed when the messages that were published before are safe.
     if (known === entries) return stream.lastPosition
     let skipped = 0
@@ -458,7 +459,7 @@ export class StreamClients {
       skipped += size
       at += size
     }
-    const sequence = readU64(view, idsAt + 8 * (entries - 1))
+    const sequence = readId(view, idsAt + 8 * (entries - 1))
     return stream.acceptBatchOf(reference, sequence, words, e, skipped, entries - known, messages)
   }
 }

@@ -4,6 +4,7 @@
 
 import type { QueueSettings } from '../../shared/queue-settings.ts'
 import type { StreamEnd } from '../../shared/stream/chunk.ts'
+import type { PublishingId } from '../../shared/stream/publishing-id.ts'
 import type { Log } from '../log/log.ts'
 import type { StreamLog, StreamOwner, StreamSettings } from '../log/stream-log.ts'
 import type { MessageTable } from '../message/message-table.ts'
@@ -59,7 +60,7 @@ export class StreamQueue implements Queue, StreamOwner {
    * The last publishing id of each publisher reference, for deduplication, and the stored offset of
    * each consumer name.
    */
-  readonly sequences: Map<string, number>
+  readonly sequences: Map<string, PublishingId>
   readonly offsets: Map<string, number>
   readonly log: StreamLog
   /**
@@ -110,7 +111,10 @@ export class StreamQueue implements Queue, StreamOwner {
   /** Streams are not deleted when nobody uses them. */
   used(): void {}
 
-  restored(sequences: ReadonlyMap<string, number>, offsets: ReadonlyMap<string, number>): void {
+  restored(
+    sequences: ReadonlyMap<string, PublishingId>,
+    offsets: ReadonlyMap<string, number>,
+  ): void {
     for (const [reference, id] of sequences) this.sequences.set(reference, id)
     for (const [name, offset] of offsets) this.offsets.set(name, offset)
   }
@@ -165,7 +169,7 @@ export class StreamQueue implements Queue, StreamOwner {
   /** `acceptBatch` for a named publisher, whose last publishing id is `sequence` now. */
   acceptBatchOf(
     reference: string,
-    sequence: number,
+    sequence: PublishingId,
     words: Int32Array,
     e: number,
     skipped: number,

@@ -111,7 +111,7 @@ export interface Replies {
   }
   readonly declarePublisher: Done
   /** The last publishing id; 0 if the publisher has published nothing. */
-  readonly publisherSequence: { readonly sequence: number }
+  readonly publisherSequence: { readonly sequence: number | bigint }
   /** From then on, streamAdvanced records with that id say how far the stream is committed. */
   readonly streamSubscribe: {
     readonly id: number

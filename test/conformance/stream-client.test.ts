@@ -108,20 +108,21 @@ describeBrokers(
       expect(next.bodies).toEqual(['more'])
     })
 
-    it('takes each publishing id of a named publisher once', async () => {
+    const bases = [0n, 2n ** 53n - 3n, 2n ** 60n, 2n ** 64n - 5n]
+    it.each(bases)('takes each id of a named publisher once, above %s', async (base) => {
       const client = await streamClient(use)
       const stream = use().name('stream')
       await client.createStream({ stream, arguments: {} })
       const publisherRef = 'writer'
       const publisher = await client.declarePublisher({ stream, publisherRef })
       for (const id of [1n, 2n, 3n, 2n, 3n, 4n, 4n]) {
-        await publisher.send(Buffer.from(String(id)), { publishingId: id })
+        await publisher.send(Buffer.from(String(id)), { publishingId: base + id })
       }
       await publisher.flush()
       const inbox = await read(client, stream, Offset.first())
       await eventually('the last one has come', () => inbox.bodies.at(-1) === '4')
       expect(inbox.bodies).toEqual(['1', '2', '3', '4'])
-      expect(await publisher.getLastPublishingId()).toBe(4n)
+      expect(await publisher.getLastPublishingId()).toBe(base + 4n)
     })
 
     it('takes batches, packed or not, and gives them back', async () => {

@@ -43,6 +43,38 @@ it('keeps what it confirmed when it is killed under load', { timeout: 90_000 }, 
   }
 })
 
+it('knows all 64 bits of publishing ids after a restart', async () => {
+  const dataDir = await mkdtemp(join(tmpdir(), 'warren-streams-'))
+  let broker = await start(dataDir, 0)
+  try {
+    const before = await client(broker)
+    await before.createStream({ stream, arguments: { 'stream-max-segment-size-bytes': 100 } })
+    // Each begins a segment, so the last id is found in a trailer and the others in a snapshot.
+    const ids = [2n ** 60n + 1n, 2n ** 64n - 1n, 2n ** 63n + 2n ** 31n + 1n]
+    for (const publishingId of ids) {
+      const publisher = await before.declarePublisher({ stream, publisherRef: `${publishingId}` })
+      const confirmed = new Promise((resolve) => publisher.on('publish_confirm', resolve))
+      await publisher.send(Buffer.alloc(100), { publishingId })
+      await publisher.flush()
+      await confirmed
+    }
+    await before.close()
+    await broker.stop()
+    broker = await start(dataDir, 0)
+    const after = await client(broker)
+    const found: bigint[] = []
+    for (const id of ids) {
+      const publisher = await after.declarePublisher({ stream, publisherRef: `${id}` })
+      found.push(await publisher.getLastPublishingId())
+    }
+    await after.close()
+    expect(found).toEqual(ids)
+  } finally {
+    await broker.stop()
+    await rm(dataDir, { recursive: true, force: true })
+  }
+})
+
 it('leaves out what is damaged, says so, and gives all the rest', async () => {
   const dataDir = await mkdtemp(join(tmpdir(), 'warren-streams-'))
   try {

@@ -7,6 +7,7 @@ import type { Arena } from '../../../shared/bus/arena.ts'
 import { viewOf } from '../../../shared/bytes/view.ts'
 import { BloomWriter } from '../../../shared/stream/bloom.ts'
 import { chunkHeaderBytes, TrackingType } from '../../../shared/stream/chunk.ts'
+import type { PublishingId } from '../../../shared/stream/publishing-id.ts'
 import { EntrySource } from '../../message/entry-source.ts'
 import { checksumRecordBytes, sealTrailer, trackingRecord } from './stream-tracking.ts'
 import type { StreamWriter } from './stream-writer.ts'
@@ -30,7 +31,7 @@ export class ChunkBuilder {
   private readonly form: StoredFormWriter
   private readonly blooms: Map<number, BloomWriter>
   /** Publishers in the chunk, with their last publishing ids. */
-  private readonly sequences: Map<string, number>
+  private readonly sequences: Map<string, PublishingId>
   private bytes: Buffer
   private at: number
   private entries: number
@@ -112,7 +113,7 @@ export class ChunkBuilder {
   }
 
   /** Notes the last publishing id of a publisher, for the trailer of the chunk. */
-  addSequence(reference: string, id: number): void {
+  addSequence(reference: string, id: PublishingId): void {
     this.sequences.delete(reference)
     this.sequences.set(reference, id)
   }

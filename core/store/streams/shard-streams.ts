@@ -13,6 +13,8 @@ import { entryWords, extentWords } from '../../../shared/bus/wire.ts'
 import { highWord, joinWords, lowWord } from '../../../shared/bytes/words.ts'
 import type { StreamEnd } from '../../../shared/stream/chunk.ts'
 import type { OffsetSpec } from '../../../shared/stream/log-cursor.ts'
+import type { PublishingId } from '../../../shared/stream/publishing-id.ts'
+import { putId } from '../../../shared/stream/publishing-id.ts'
 import type {
   CursorOptions,
   CursorOwner,
@@ -95,7 +97,7 @@ export class ShardStreams {
     id: number,
     end: StreamEnd,
     first: number,
-    sequences: ReadonlyMap<string, number>,
+    sequences: ReadonlyMap<string, PublishingId>,
     offsets: ReadonlyMap<string, number>,
   ): void {
     const stream = this.streams.get(id)
@@ -266,7 +268,7 @@ class DiskStream implements StreamLog {
     entries: number,
     records: number,
     writer: number,
-    sequence: number,
+    sequence: PublishingId,
   ): number {
     const { appender } = this.streams
     const entrySize = entryWords + (words[e + 6] as number) * extentWords
@@ -279,8 +281,7 @@ class DiskStream implements StreamLog {
     to[index + 3] = entries
     to[index + 4] = records
     to[index + 5] = writer
-    to[index + 6] = lowWord(sequence)
-    to[index + 7] = highWord(sequence)
+    putId(to, index + 6, sequence)
     const at = index + streamBatchEntryAt
     for (let i = 0; i < entrySize; i++) to[at + i] = words[e + i] as number
     const bytes = (words[e + 4] as number) + (words[e + 5] as number)

@@ -3,6 +3,7 @@
 
 import { join } from 'node:path'
 import type { WriteLog } from '../../../shared/log.ts'
+import type { PublishingId } from '../../../shared/stream/publishing-id.ts'
 import type { Disk } from '../files/disk.ts'
 import {
   asideFolder,
@@ -57,7 +58,7 @@ export function recoverStreams(
       })
       disk.remove(streamMark(folder, id))
     }
-    const sequences = new Map<string, number>()
+    const sequences = new Map<string, PublishingId>()
     for (const [reference, sequence] of tracking.sequences) sequences.set(reference, sequence.id)
     streams.restore(id, end, first, sequences, tracking.offsets)
   }

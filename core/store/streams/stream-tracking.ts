@@ -6,6 +6,8 @@ import { crc32 } from 'node:zlib'
 import { decodeUtf8Lossy } from '../../../shared/bytes/utf8.ts'
 import { viewOf } from '../../../shared/bytes/view.ts'
 import { readU64, TrackingType, writeU64 } from '../../../shared/stream/chunk.ts'
+import type { PublishingId } from '../../../shared/stream/publishing-id.ts'
+import { readId } from '../../../shared/stream/publishing-id.ts'
 
 /** A snapshot has the ids of at most this many publishers: those that published last. */
 export const sequencesMax = 255
@@ -13,7 +15,7 @@ export const sequencesMax = 255
 /** The last publishing id of a publisher, and the chunk that it came in. */
 export interface WriterSequence {
   readonly chunk: number
-  readonly id: number
+  readonly id: PublishingId
 }
 
 export class StreamTracking {
@@ -35,7 +37,7 @@ export class StreamTracking {
    * To be called only when the chunk is written. A snapshot with the id of a message that is not
    * there would, after a crash, make the broker drop that message as a duplicate.
    */
-  setSequence(reference: string, chunk: number, id: number): void {
+  setSequence(reference: string, chunk: number, id: PublishingId): void {
     if (!this.uncommitted.has(reference))
       this.uncommitted.set(reference, this.sequences.get(reference))
     this.putSequence(reference, chunk, id)
@@ -54,7 +56,7 @@ export class StreamTracking {
     this.uncommitted.clear()
   }
 
-  private putSequence(reference: string, chunk: number, id: number): void {
+  private putSequence(reference: string, chunk: number, id: PublishingId): void {
     // Put at the end, so that the first ones are those that published longest ago.
     this.sequences.delete(reference)
     this.sequences.set(reference, { chunk, id })
@@ -111,7 +113,7 @@ export class StreamTracking {
       const name = decodeUtf8Lossy(bytes, at + 2, nameEnd)
       if (type === TrackingType.offset) this.offsets.set(name, readU64(view, nameEnd))
       else if (type === TrackingType.sequence) {
-        const id = readU64(view, next - 8)
+        const id = readId(view, next - 8)
         this.putSequence(name, twoValues ? readU64(view, nameEnd) : chunk, id)
       }
       at = next
@@ -120,14 +122,22 @@ export class StreamTracking {
 }
 
 /** One record of tracking. */
-export function trackingRecord(type: number, name: string, ...values: readonly number[]): Buffer {
+export function trackingRecord(
+  type: number,
+  name: string,
+  ...values: readonly (number | bigint)[]
+): Buffer {
   const text = Buffer.from(name)
   const record = Buffer.alloc(2 + text.length + 8 * values.length)
   record[0] = type
   record[1] = text.length
   text.copy(record, 2)
   const view = viewOf(record)
-  for (const [i, value] of values.entries()) writeU64(view, 2 + text.length + 8 * i, value)
+  for (const [i, value] of values.entries()) {
+    const at = 2 + text.length + 8 * i
+    if (typeof value === 'bigint') view.setBigUint64(at, value)
+    else writeU64(view, at, value)
+  }
   return record
 }
 

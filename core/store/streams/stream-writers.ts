@@ -5,6 +5,7 @@ import type { Arena } from '../../../shared/bus/arena.ts'
 import type { RingWriter } from '../../../shared/bus/ring.ts'
 import { highWord, joinWords, lowWord } from '../../../shared/bytes/words.ts'
 import { TrackingType } from '../../../shared/stream/chunk.ts'
+import { joinId } from '../../../shared/stream/publishing-id.ts'
 import type { StreamSettings } from '../../log/stream-log.ts'
 import type { Disk } from '../files/disk.ts'
 import { streamFolder, streamMark } from '../files/layout.ts'
@@ -201,7 +202,9 @@ export class StreamWriters {
       const at = i + streamBatchEntryAt
       const skipped = words[i + 2] as number
       builder.addBatch(words, at, skipped, words[i + 3] as number, words[i + 4] as number)
-      if (reference !== undefined) builder.addSequence(reference, numberAt(words, i + 6))
+      if (reference !== undefined) {
+        builder.addSequence(reference, joinId(words[i + 6] as number, words[i + 7] as number))
+      }
     } else {
       const offset = numberAt(words, i + 2)
       const name = textAt(words, i + 4)

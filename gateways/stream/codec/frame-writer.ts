@@ -36,8 +36,8 @@ export class FrameWriter {
     return this
   }
 
-  /** Clients may have stored any 64 bits. From 2^53 on, what comes back is rounded. */
-  u64(value: number): this {
+  /** Clients may have stored any 64 bits. From 2^53 on, only a bigint comes back exactly. */
+  u64(value: number | bigint): this {
     const isExact = value <= Number.MAX_SAFE_INTEGER
     this.writer.u64(isExact ? value : value < 2 ** 64 ? BigInt(value) : 2n ** 64n - 1n)
     return this

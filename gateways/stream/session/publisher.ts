@@ -8,7 +8,8 @@ import { contiguousMax } from '../../../shared/bus/slab-writer.ts'
 import { extentWords } from '../../../shared/bus/wire.ts'
 import { copyBytes } from '../../../shared/bytes/copy.ts'
 import { viewOf } from '../../../shared/bytes/view.ts'
-import { batchHeaderBytes, readU64 } from '../../../shared/stream/chunk.ts'
+import { batchHeaderBytes } from '../../../shared/stream/chunk.ts'
+import { isIdAbove } from '../../../shared/stream/publishing-id.ts'
 import type { ChannelEvents } from '../../bus/bus-channel.ts'
 import { BusChannel } from '../../bus/bus-channel.ts'
 import type { BusConnection, Unsent } from '../../bus/bus-connection.ts'
@@ -168,7 +169,7 @@ export class Publisher implements ChannelEvents, Unsent, Describable {
     let messages = 0
     let bodySize = 0
     let filterBytes = 0
-    let lastId = -1
+    let lastIdAt = from
     while (at < end && entries < entriesMax) {
       const entryAt = messageAt(view, at, end, filters)
       const size = entryAt < 0 ? -1 : this.checkedSize(view, entryAt, end)
@@ -181,11 +182,8 @@ export class Publisher implements ChannelEvents, Unsent, Describable {
         const whole = bodySize + size + filterBytes + filterSize + 8 * (entries + 1)
         if (whole > recordBytesMax) break
       }
-      if (hasReference) {
-        const id = readU64(view, at)
-        if (id <= lastId) break
-        lastId = id
-      }
+      if (hasReference && entries > 0 && !isIdAbove(view, at, lastIdAt)) break
+      lastIdAt = at
       bodySize += size
       filterBytes += filterSize
       entries++

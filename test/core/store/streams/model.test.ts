@@ -46,7 +46,7 @@ class Stream {
     this.log = log.openStream(id, `${id}`, settings, {
       restored: (sequences) => {
         // The broker confirms all ids up to this one without storing them again.
-        this.sent = (sequences.get('publisher') ?? -1) + 1
+        this.sent = Number(sequences.get('publisher') ?? -1) + 1
       },
       advanced: (end) => {
         this.end = end
