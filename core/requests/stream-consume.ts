@@ -2,6 +2,7 @@
 
 import type { ControlOp } from '../../shared/bus/control.ts'
 import type { Replies } from '../../shared/bus/replies.ts'
+import { fitsShortstr } from '../../shared/bytes/utf8.ts'
 import type { Refusal } from '../../shared/errors.ts'
 import { resourceText } from '../../shared/errors.ts'
 import type { FieldTable } from '../../shared/message/value.ts'
@@ -45,11 +46,15 @@ export function streamReadOptions(
   if (typeof from === 'string') {
     return preconditionFailed(`failed consuming from stream ${resource}: ${from}`)
   }
+  const consumerName = textOf(fieldOf(op.arguments, 'x-stream-consumer-name'))
+  if (consumerName !== undefined && !fitsShortstr(consumerName)) {
+    return preconditionFailed(`x-stream-consumer-name is longer than 255 bytes for ${resource}`)
+  }
   return {
     from,
     filter: filterOf(op.arguments),
     matchUnfiltered: fieldOf(op.arguments, 'x-stream-match-unfiltered')?.value === true,
-    name: textOf(fieldOf(op.arguments, 'x-stream-consumer-name')),
+    name: consumerName,
     singleActive: fieldOf(op.arguments, 'x-single-active-consumer')?.value === true,
   }
 }

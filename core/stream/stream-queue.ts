@@ -2,6 +2,7 @@
 // each consumer has its own place. Published messages go straight to the log and are not kept in
 // memory. What consumers read comes back from the log, a little ahead of what they may be sent.
 
+import { fitsShortstr } from '../../shared/bytes/utf8.ts'
 import type { QueueSettings } from '../../shared/queue-settings.ts'
 import type { StreamEnd } from '../../shared/stream/chunk.ts'
 import type { PublishingId } from '../../shared/stream/publishing-id.ts'
@@ -263,6 +264,8 @@ export class StreamQueue implements Queue, StreamOwner {
   }
 
   storeOffset(name: string, offset: number): void {
+    // A gateway of an earlier build passes on any name.
+    if (!fitsShortstr(name)) return
     this.offsets.set(name, offset)
     if (!this.deleted) this.log.storeOffset(name, offset)
   }

@@ -229,6 +229,14 @@ describeBrokers(
       }
     })
 
+    itOnWarren('refuses a consumer name that is too long to be stored', async () => {
+      const [queue, channel] = await filled(use, 0)
+      await channel.prefetch(1)
+      const args = { 'x-stream-consumer-name': 'é'.repeat(128) }
+      channel.on('error', () => {})
+      await expect(consume(channel, queue, { arguments: args })).rejects.toThrow(/406.*255 bytes/)
+    })
+
     itOnWarren('stores the progress of a named consumer, one of which is active', async () => {
       const [queue] = await filled(use, 10)
       const args = {

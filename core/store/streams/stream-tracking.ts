@@ -121,13 +121,17 @@ export class StreamTracking {
   }
 }
 
-/** One record of tracking. */
+/**
+ * One record of tracking. It is empty if the name does not fit its length byte. Clients cannot store
+ * such a name, but decoding what an earlier build has written can produce one.
+ */
 export function trackingRecord(
   type: number,
   name: string,
   ...values: readonly (number | bigint)[]
 ): Buffer {
   const text = Buffer.from(name)
+  if (text.length > 255) return Buffer.alloc(0)
   const record = Buffer.alloc(2 + text.length + 8 * values.length)
   record[0] = type
   record[1] = text.length

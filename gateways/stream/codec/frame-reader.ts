@@ -6,7 +6,7 @@
 
 import { Buffer } from 'node:buffer'
 import { DecodeError } from '../../../shared/bytes/decode-error.ts'
-import { decodeUtf8Lossy } from '../../../shared/bytes/utf8.ts'
+import { decodeUtf8, decodeUtf8Lossy } from '../../../shared/bytes/utf8.ts'
 import { viewOf } from '../../../shared/bytes/view.ts'
 import { Code } from './commands.ts'
 import { LongPublish } from './long-publish.ts'
@@ -192,6 +192,16 @@ export class FieldReader {
     if (size < 0) return ''
     const at = this.take(size)
     return decodeUtf8Lossy(this.bytes, at, at + size)
+  }
+
+  /**
+   * The name of a publisher or consumer. Undefined if it is too long to be stored, or is not UTF-8, in
+   * which case different names would become the same text.
+   */
+  reference(): string | undefined {
+    const size = Math.max(0, viewOf(this.bytes).getInt16(this.take(2)))
+    const at = this.take(size)
+    return size > 255 ? undefined : decodeUtf8(this.bytes, at, at + size)
   }
 
   /** Copies the bytes. Null is read as no bytes. */

@@ -26,6 +26,7 @@ const streamsPerRequest = 128
 export class Commands {
   private readonly client: StreamClient
   private readonly subscriptions: Subscriptions
+  private hasWarnedOfName = false
 
   constructor(client: StreamClient, subscriptions: Subscriptions) {
     this.client = client
@@ -62,10 +63,17 @@ export class Commands {
   }
 
   storeOffset(fields: FieldReader): void {
-    const name = fields.string()
+    const name = fields.reference()
     const stream = fields.string()
     const offset = fields.u64()
-    const { bus } = this.client
+    const { bus, host } = this.client
+    if (name === undefined) {
+      // This command has no response, so only the log can tell.
+      const text = 'an offset is not stored: its name must be UTF-8 of at most 255 bytes'
+      if (!this.hasWarnedOfName) host.log.warn(text, { connection: host.peer.name })
+      this.hasWarnedOfName = true
+      return
+    }
     const op = { op: 'streamStoreOffset', connection: bus.slot, stream, name, offset } as const
     bus.port.notify(bus.shardOfStream(stream), op)
   }

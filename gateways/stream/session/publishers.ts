@@ -39,7 +39,7 @@ export class Publishers implements PublisherOwner {
   /** Handles a command that wants an answer. False if it is not about publishers. */
   onCommand(key: number, correlation: number, fields: FieldReader): boolean {
     if (key === Key.declarePublisher) {
-      this.declare(correlation, fields.u8(), fields.string(), fields.string())
+      this.declare(correlation, fields.u8(), fields.reference(), fields.string())
     } else if (key === Key.deletePublisher) {
       this.delete(correlation, fields.u8())
     } else if (key === Key.queryPublisherSequence) {
@@ -120,14 +120,18 @@ export class Publishers implements PublisherOwner {
     this.mustWait = false
   }
 
-  private declare(correlation: number, id: number, reference: string, stream: string): void {
+  private declare(
+    correlation: number,
+    id: number,
+    reference: string | undefined,
+    stream: string,
+  ): void {
     const { client } = this
     const { bus, settings } = client
     const isTaken = [...this.publishers.values()].some(
       (other) => reference !== '' && other.reference === reference && other.stream === stream,
     )
-    const isLong = Buffer.byteLength(reference) > 255
-    if (this.publishers.has(id) || isTaken || isLong) {
+    if (this.publishers.has(id) || isTaken || reference === undefined) {
       client.respond(Key.declarePublisher, correlation, Code.preconditionFailed).send()
       return
     }

@@ -11,7 +11,7 @@ import { streamFolder, streamMark, streamMarksFolder } from '../../../core/store
 import type { ShardStreams } from '../../../core/store/streams/shard-streams.ts'
 import { recoverStreams } from '../../../core/store/streams/stream-recovery.ts'
 import { inspectSegment, scanStream } from '../../../core/store/streams/stream-scan.ts'
-import { trackingRecord } from '../../../core/store/streams/stream-tracking.ts'
+import { StreamTracking, trackingRecord } from '../../../core/store/streams/stream-tracking.ts'
 import { StreamWriter } from '../../../core/store/streams/stream-writer.ts'
 import { chunkHeaderBytes, TrackingType } from '../../../shared/stream/chunk.ts'
 import type { LogFiles, OffsetSpec } from '../../../shared/stream/log-cursor.ts'
@@ -230,6 +230,18 @@ describe('recovery of a stream', () => {
     const { tracking } = scanStream(nodeDisk, folder, true)
     expect(tracking.sequences.get('writer')?.id).toBe(18)
     expect(tracking.offsets.get('reader')).toBe(6)
+  })
+
+  test('reads no records out of a name that is too long', () => {
+    const tracking = new StreamTracking()
+    const forged = trackingRecord(TrackingType.sequence, 'p', 0, 99)
+    tracking.offsets.set(`12345678${forged}`.padEnd(256, 'x'), 1)
+    tracking.offsets.set('é'.repeat(128), 2)
+    tracking.offsets.set('x'.repeat(255), 3)
+    const snapshot = tracking.snapshot(0)
+    tracking.restore(snapshot, 0, snapshot.length)
+    expect([...tracking.sequences]).toEqual([])
+    expect([...tracking.offsets]).toEqual([['x'.repeat(255), 3]])
   })
 
   test('keeps a chunk of an earlier build, whose trailer has no checksum', () => {
