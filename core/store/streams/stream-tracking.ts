@@ -11,6 +11,11 @@ import { readId } from '../../../shared/stream/publishing-id.ts'
 
 /** A snapshot has the ids of at most this many publishers: those that published last. */
 export const sequencesMax = 255
+/**
+ * A snapshot has at most this many offsets whose messages are deleted: the highest. Without its offset,
+ * a consumer would begin like a new one and miss the messages that are left.
+ */
+const outdatedOffsetsMax = 1000
 
 /** The last publishing id of a publisher, and the chunk that it came in. */
 export interface WriterSequence {
@@ -75,11 +80,13 @@ export class StreamTracking {
   }
 
   /**
-   * The bytes of a snapshot. It leaves out offsets before `firstOffset`, whose messages are
-   * deleted, and publishers beyond `sequencesMax`.
+   * The bytes of a snapshot. It leaves out offsets before `firstOffset` beyond
+   * `outdatedOffsetsMax`, and publishers beyond `sequencesMax`.
    */
   snapshot(firstOffset: number): Buffer {
-    for (const [name, offset] of this.offsets) if (offset < firstOffset) this.offsets.delete(name)
+    const outdated = [...this.offsets].filter(([, offset]) => offset < firstOffset)
+    outdated.sort(([, a], [, b]) => b - a)
+    for (const [name] of outdated.slice(outdatedOffsetsMax)) this.offsets.delete(name)
     for (const name of this.sequences.keys()) {
       if (this.sequences.size <= sequencesMax) break
       this.sequences.delete(name)

@@ -307,6 +307,18 @@ describe('retention of a stream', () => {
     expect(readFrom(folder, { kind: 'offset', value: 0 })[0]).toBe(first)
   })
 
+  test('keeps the highest 1000 of the stored offsets whose messages are deleted', () => {
+    const folder = newFolder()
+    const writer = write(folder, 4, { settings: { ...unlimited, bytesMax: 1 }, records: 1000 })
+    expect(writer.first()).toBe(3000)
+    for (let i = 1001; i > 0; i--) writer.tracking.offsets.set(`${i}`, i)
+    writer.tracking.offsets.set('within', 3000)
+    for (let i = 0; i < 3; i++) appendOne(writer)
+    writer.close()
+    const { offsets } = scanStream(nodeDisk, folder, true).tracking
+    expect([offsets.size, offsets.get('1'), offsets.get('2')]).toEqual([1001, undefined, 2])
+  })
+
   test('by age lets go of segments whose last chunk is too old, but not of the last one', () => {
     const folder = newFolder()
     const settings = { ...unlimited, ageMaxMs: 5000 }
