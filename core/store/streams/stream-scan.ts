@@ -223,6 +223,13 @@ function copyBytes(disk: Disk, fd: number, from: number, to: number, path: strin
   }
 }
 
+/** The size of all segments of a stream, with the zeros at the end of the last one. */
+export function streamBytes(disk: Disk, folder: string): number {
+  let total = 0
+  for (const base of segmentBases(disk, folder)) total += sizeOf(disk, segmentPath(folder, base))
+  return total
+}
+
 function sizeOf(disk: Disk, path: string): number {
   const fd = disk.open(path, false)
   try {

@@ -17,11 +17,12 @@ import {
   streamEntryAt,
 } from '../format/log-wire.ts'
 import { ChunkBuilder } from './chunk-builder.ts'
+import { streamBytes } from './stream-scan.ts'
 import { trackingRecord } from './stream-tracking.ts'
 import { StreamWriter } from './stream-writer.ts'
 
 /**
- * Milliseconds between two checks of age limits. Size limits are checked whenever a segment is
+ * Milliseconds between two checks of limits. Size limits are also checked whenever a segment is
  * full.
  */
 const retainMs = 5000
@@ -42,6 +43,8 @@ interface OpenStream {
   settings: StreamSettings
   /** Opened when it is first needed, since opening many streams would delay a start. */
   writer: StreamWriter | undefined
+  /** The size of its files, which does not change while it has no writer. Measured when first needed. */
+  unopenedBytes: number | undefined
   readonly references: string[]
   /** Indexes of records in the ring. */
   readonly records: number[]
@@ -134,7 +137,7 @@ export class StreamWriters {
     this.dirty = []
   }
 
-  /** Deletes segments that are older than their stream allows. */
+  /** Deletes segments that are beyond the limits of their stream. */
   retain(): void {
     const now = this.parts.clock()
     // The next check can be further away than `retainMs` only if the clock was set back: then check
@@ -142,8 +145,8 @@ export class StreamWriters {
     if (now < this.retainAt && this.retainAt - now <= retainMs) return
     this.retainAt = now + retainMs
     for (const stream of this.streams.values()) {
-      if (stream.writer === undefined && stream.settings.ageMaxMs === undefined) continue
       try {
+        if (stream.writer === undefined && !this.mayExceedLimits(stream)) continue
         if (this.writerOf(stream).retain(now)) this.markChanged(stream)
       } catch {
         // A stream that can't be opened now is tried again later.
@@ -166,6 +169,16 @@ export class StreamWriters {
     this.changed.splice(0, told)
     replies.publish()
     return told > 0
+  }
+
+  /** Opening a stream reads its whole last segment, so one that is small enough stays closed. */
+  private mayExceedLimits(stream: OpenStream): boolean {
+    const { ageMaxMs, bytesMax } = stream.settings
+    if (ageMaxMs !== undefined) return true
+    if (bytesMax === undefined) return false
+    const { disk, folder } = this.parts
+    stream.unopenedBytes ??= streamBytes(disk, streamFolder(folder, stream.id))
+    return stream.unopenedBytes > bytesMax
   }
 
   private tell({ id, writer }: OpenStream): boolean {
@@ -226,6 +239,7 @@ export class StreamWriters {
         id,
         settings,
         writer: undefined,
+        unopenedBytes: undefined,
         references: [],
         records: [],
         dirty: false,

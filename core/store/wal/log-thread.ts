@@ -165,6 +165,9 @@ export class LogThread {
     } catch (error) {
       this.recoverFrom(error)
       background.serve()
+      // On a full disk, retention may free the space that the commit needs.
+      if (this.wal !== undefined) streams.retain()
+      streams.announce()
       this.parts.shardBell.ring()
       return 'failed'
     }

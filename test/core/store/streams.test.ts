@@ -4,8 +4,8 @@
 import { randomBytes } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { afterEach, describe, expect, test } from 'vitest'
-import type { StreamSettings } from '../../../core/log/stream-log.ts'
+import { afterEach, describe, expect, test, vi } from 'vitest'
+import type { StreamLog, StreamSettings } from '../../../core/log/stream-log.ts'
 import { nodeDisk } from '../../../core/store/files/disk.ts'
 import { streamFolder, streamMark, streamMarksFolder } from '../../../core/store/files/layout.ts'
 import type { ShardStreams } from '../../../core/store/streams/shard-streams.ts'
@@ -17,7 +17,7 @@ import { chunkHeaderBytes, TrackingType } from '../../../shared/stream/chunk.ts'
 import type { LogFiles, OffsetSpec } from '../../../shared/stream/log-cursor.ts'
 import { LogCursor } from '../../../shared/stream/log-cursor.ts'
 import { ReadWindow } from '../../../shared/stream/read-window.ts'
-import { newFolder, removeFolders } from './store-bench.ts'
+import { newFolder, removeFolders, StoreBench } from './store-bench.ts'
 
 afterEach(removeFolders)
 
@@ -332,6 +332,38 @@ describe('retention of a stream', () => {
     expect(existsSync(folder)).toBe(false)
   })
 })
+
+describe('a lowered limit of size', () => {
+  test.each(['an idle stream', 'a full disk'])('frees space: %s', (where) => {
+    const folder = newFolder()
+    const path = streamFolder(folder, 1)
+    write(path, 12).close()
+    const disk = { ...nodeDisk }
+    const owner = { restored: () => {}, advanced: vi.fn() }
+    let log: StreamLog | undefined
+    const store = new StoreBench(folder, [], {
+      disk,
+      prepare: (state) => {
+        log = state.log.openStream(1, 's', { ...unlimited, bytesMax: 1_000_000 }, owner)
+      },
+    })
+    if (where === 'a full disk') {
+      disk.write = (...args) =>
+        segments(path).length > 1 ? fail('ENOSPC') : nodeDisk.write(...args)
+      log?.storeOffset('reader', 1)
+      expect(store.commit()).toBe('failed')
+    }
+    log?.configure({ ...unlimited, bytesMax: 1 })
+    store.commit()
+    expect(segments(path)).toHaveLength(1)
+    expect(owner.advanced).toHaveBeenLastCalledWith(expect.anything(), 90)
+    expect(store.commit()).toBe('idle')
+  })
+})
+
+function fail(code: string): never {
+  throw Object.assign(new Error(code), { code, syscall: 'any' })
+}
 
 describe('a stream that has vanished', () => {
   const [kept, gone, deleted, blank] = [3, 4, 5, 6]
