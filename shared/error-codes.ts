@@ -13,6 +13,7 @@ export const errorCodes = [
   'audit_log_failed',
   'disk_alarm',
   'disk_write_failed',
+  'disk_read_failed',
   'memory_alarm',
   // Stored data
   'data_damaged',

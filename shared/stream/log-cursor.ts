@@ -26,6 +26,14 @@ export interface LogFiles {
   read(fd: number, bytes: Buffer, at: number, size: number, position: number): number
 }
 
+/** Whether a file is not there. After any other error it may still be, and must not be passed over. */
+export function isMissing(error: unknown): boolean {
+  return error instanceof Error && 'code' in error && error.code === 'ENOENT'
+}
+
+/** Milliseconds until a reader tries again after the system has refused to open or read a file. */
+export const readRetryMs = 1000
+
 /**
  * Where to begin. A timestamp is in milliseconds since 1970; `fromEnd` counts messages from the
  * end.
@@ -102,7 +110,7 @@ export class LogCursor {
   // HOT: once per chunk
   /**
    * Reads what is at `position`, by way of `window`. At the end of a segment, it goes on to the
-   * next one.
+   * next one. If this throws, the cursor keeps its place.
    */
   look(end: StreamEnd, window: ReadWindow): AtCursor {
     for (;;) {
@@ -135,10 +143,10 @@ export class LogCursor {
    * the next segment. False if there is nothing behind the damage yet.
    */
   skipDamage(end: StreamEnd): boolean {
-    const index = this.openIndex(this.base)
-    const behind = index.search((record) => record.getUint32(24) <= this.position)
-    const found = behind < index.count ? index.record(behind).getUint32(24) : 0
-    index.close()
+    const found = this.withIndex(this.base, (index) => {
+      const behind = index.search((record) => record.getUint32(24) <= this.position)
+      return index.positionOf(behind) ?? 0
+    })
     if (found > this.position && found < this.limit(end)) {
       this.position = found
       return true
@@ -167,7 +175,8 @@ export class LogCursor {
       try {
         this.enter(base, fileHeaderBytes)
         return true
-      } catch {
+      } catch (error) {
+        if (!isMissing(error)) throw error
         // The segment has just been deleted, since the stream was too long or too old.
       }
     }
@@ -183,10 +192,12 @@ export class LogCursor {
     if (offset >= end.next) return this.toEnd(end)
     this.startOffset = offset
     const base = bases.findLast((candidate) => candidate <= offset) ?? bases[0] ?? 0
-    const index = this.openIndex(base)
-    // The offset lies in the last chunk that begins at it or before it.
-    const behind = index.search((view) => readU64(view, 0) <= offset)
-    this.enterAt(base, index, Math.max(0, behind - 1))
+    const position = this.withIndex(base, (index) => {
+      // The offset lies in the last chunk that begins at it or before it.
+      const behind = index.search((view) => readU64(view, 0) <= offset)
+      return index.positionOf(Math.max(0, behind - 1))
+    })
+    this.enter(base, position ?? fileHeaderBytes)
   }
 
   private toTimestamp(bases: readonly number[], end: StreamEnd, time: number): void {
@@ -194,24 +205,15 @@ export class LogCursor {
     // later is in this segment, or it is the first one of the next.
     for (let i = bases.length - 1; i >= 0; i--) {
       const base = bases[i] as number
-      const index = this.openIndex(base)
       const isBefore = (view: DataView): boolean => readU64(view, 8) < time
-      if (i > 0 && (index.count === 0 || !isBefore(index.record(0)))) {
-        index.close()
-        continue
-      }
-      const found = index.search(isBefore)
-      if (found < index.count) return this.enterAt(base, index, found)
-      index.close()
+      const beginsBefore = (index: IndexFile): boolean =>
+        index.count > 0 && isBefore(index.record(0))
+      if (i > 0 && !this.withIndex(base, beginsBefore)) continue
+      const position = this.withIndex(base, (index) => index.positionOf(index.search(isBefore)))
+      if (position !== undefined) return this.enter(base, position)
       const next = bases[i + 1]
       return next === undefined ? this.toEnd(end) : this.enter(next, fileHeaderBytes)
     }
-  }
-
-  private enterAt(base: number, index: IndexFile, record: number): void {
-    const position = record < index.count ? index.record(record).getUint32(24) : fileHeaderBytes
-    index.close()
-    this.enter(base, position)
   }
 
   private enter(base: number, position: number): void {
@@ -231,8 +233,13 @@ export class LogCursor {
     return found.sort((a, b) => a - b)
   }
 
-  private openIndex(base: number): IndexFile {
-    return new IndexFile(this.files, `${this.folder}/${segmentBaseName(base)}.index`)
+  private withIndex<T>(base: number, use: (index: IndexFile) => T): T {
+    const index = new IndexFile(this.files, `${this.folder}/${segmentBaseName(base)}.index`)
+    try {
+      return use(index)
+    } finally {
+      index.close()
+    }
   }
 }
 
@@ -252,7 +259,9 @@ class IndexFile {
     try {
       fd = files.open(path)
       count = Math.floor((files.size(fd) - fileHeaderBytes) / indexRecordBytes)
-    } catch {
+    } catch (error) {
+      if (fd >= 0) files.close(fd)
+      if (fd >= 0 || !isMissing(error)) throw error
       // Without an index, the segment is read from its beginning.
     }
     this.fd = fd
@@ -264,6 +273,11 @@ class IndexFile {
     const position = fileHeaderBytes + index * indexRecordBytes
     this.files.read(this.fd, this.bytes, 0, indexRecordBytes, position)
     return viewOf(this.bytes)
+  }
+
+  /** Where the chunk of a record begins; undefined behind the last record. */
+  positionOf(index: number): number | undefined {
+    return index < this.count ? this.record(index).getUint32(24) : undefined
   }
 
   /** How many records there are before the first one for which `isBefore` is false. */

@@ -42,6 +42,13 @@ const readers = new StreamReaders({
       position,
     })
   },
+  onRefused: (folder, cause) => {
+    tell('error', 'a stream cannot be read now: its consumer waits', {
+      code: 'disk_read_failed',
+      folder,
+      cause,
+    })
+  },
   onPacked: (folder, offset, messages, codec) => {
     // Once for each stream is enough: its publishers are likely to send more such batches.
     if (packed.has(folder)) return

@@ -24,7 +24,7 @@ import {
   chunkHeaderBytes,
 } from '../../../shared/stream/chunk.ts'
 import type { OffsetSpec } from '../../../shared/stream/log-cursor.ts'
-import { LogCursor } from '../../../shared/stream/log-cursor.ts'
+import { isMissing, LogCursor, readRetryMs } from '../../../shared/stream/log-cursor.ts'
 import { ReadWindow } from '../../../shared/stream/read-window.ts'
 import { SharedFiles } from '../../../shared/stream/shared-files.ts'
 import type { Disk } from '../files/disk.ts'
@@ -70,6 +70,8 @@ export interface StreamReadersParts {
    */
   readonly messageBytesMax: number
   readonly onDamage: (folder: string, position: number) => void
+  /** The system refuses to open or read a file. Called once for a cursor, until it reads again. */
+  readonly onRefused?: (folder: string, cause: string) => void
   /** Called for a batch of `messages` from `offset` on that cannot be decompressed, or is too large. */
   readonly onPacked: (folder: string, offset: number, messages: number, codec: number) => void
 }
@@ -105,6 +107,8 @@ class ReadCursor {
   toldOffset: number
   /** Position of the damage that was reported last, so that it is reported only once. */
   damageAt: number
+  /** When to try again after the system has refused a file; -1 if it has not. */
+  retryAt: number
   closed: boolean
 
   constructor(open: OpenCursor, stream: ReadStream, files: SharedFiles) {
@@ -126,6 +130,7 @@ class ReadCursor {
     this.batchAt = 0
     this.toldOffset = -1
     this.damageAt = -1
+    this.retryAt = -1
     this.closed = false
   }
 }
@@ -171,7 +176,7 @@ export class StreamReaders {
 
   /**
    * Handles requests, and reads for all cursors that have work. 'waiting': there is work but no
-   * free slab. Nobody wakes the thread when there is one, so it must look again by itself.
+   * free slab, or a file was refused. Nobody wakes the thread then, so it must look again by itself.
    */
   turn(): 'busy' | 'idle' | 'waiting' {
     const any = this.takeRequests()
@@ -257,32 +262,39 @@ export class StreamReaders {
     this.busy.push(cursor)
   }
 
-  /** Reads for one cursor until it has enough, or until it is the turn of the next. */
   private step(cursor: ReadCursor): Step {
+    if (cursor.retryAt >= 0 && performance.now() < cursor.retryAt) return 'full'
     try {
-      if (cursor.from !== undefined) this.attach(cursor)
-      const share = Math.floor(bytesOutMax / Math.max(1, this.cursors.size))
-      const bytesMax = Math.min(cursorBytesMax, Math.max(cursorBytesMin, share))
-      for (let count = 0; count < entriesPerStep && cursor.allowed > 0; ) {
-        if (cursor.bytesOut >= bytesMax) return 'end'
-        if (!cursor.inChunk) {
-          const found = this.nextChunk(cursor)
-          if (found === 'end') return this.sayCaughtUp(cursor)
-          if (found === 'skipped') {
-            count += 16
-            continue
-          }
-        }
-        const before = cursor.allowed
-        if (!this.readChunk(cursor, Math.min(cursor.allowed, entriesPerStep - count), bytesMax)) {
-          return 'full'
-        }
-        count += Math.max(1, before - cursor.allowed)
-      }
-      return cursor.allowed > 0 ? 'more' : 'end'
+      const step = this.read(cursor)
+      cursor.retryAt = -1
+      return step
     } catch (error) {
       return this.onTrouble(cursor, error)
     }
+  }
+
+  /** Reads for one cursor until it has enough, or until it is the turn of the next. */
+  private read(cursor: ReadCursor): Step {
+    if (cursor.from !== undefined) this.attach(cursor)
+    const share = Math.floor(bytesOutMax / Math.max(1, this.cursors.size))
+    const bytesMax = Math.min(cursorBytesMax, Math.max(cursorBytesMin, share))
+    for (let count = 0; count < entriesPerStep && cursor.allowed > 0; ) {
+      if (cursor.bytesOut >= bytesMax) return 'end'
+      if (!cursor.inChunk) {
+        const found = this.nextChunk(cursor)
+        if (found === 'end') return this.sayCaughtUp(cursor)
+        if (found === 'skipped') {
+          count += 16
+          continue
+        }
+      }
+      const before = cursor.allowed
+      if (!this.readChunk(cursor, Math.min(cursor.allowed, entriesPerStep - count), bytesMax)) {
+        return 'full'
+      }
+      count += Math.max(1, before - cursor.allowed)
+    }
+    return cursor.allowed > 0 ? 'more' : 'end'
   }
 
   private attach(cursor: ReadCursor): void {
@@ -294,16 +306,18 @@ export class StreamReaders {
 
   /**
    * A segment that can't be found was deleted by retention just before it was opened. The cursor
-   * tries again, with the oldest segment if it had begun to read. Any other error is reported as
-   * damage.
+   * tries again, with the oldest segment if it had begun to read. After another error of the system,
+   * it waits and goes on from the same place. Anything else is reported as damage.
    */
   private onTrouble(cursor: ReadCursor, error: unknown): Step {
-    const gone = error instanceof Error && 'code' in error && error.code === 'ENOENT'
-    if (!gone) {
+    if (isMissing(error)) cursor.from ??= { kind: 'first' }
+    else if (error instanceof Error && 'syscall' in error) {
+      if (cursor.retryAt < 0) this.parts.onRefused?.(cursor.folder, error.message)
+      cursor.retryAt = performance.now() + readRetryMs
+    } else {
       this.parts.onDamage(cursor.folder, cursor.log.position)
       return 'end'
     }
-    cursor.from ??= { kind: 'first' }
     return 'full'
   }
 

@@ -111,12 +111,14 @@ export class StreamConnection implements Session, HandshakeOwner {
       this.client.bus.deadline(),
       this.heartbeat.deadline(),
       this.subscriptions.deadline(),
+      this.subscriptions.retryAt,
     )
   }
 
   onDeadline(now: number): void {
     const { host } = this
     if (this.client.bus.waits !== 0) this.resume()
+    if (now >= this.subscriptions.retryAt) this.subscriptions.retry()
     if (now >= this.subscriptions.deadline()) {
       this.close(Code.internalError, 'a consumer update was not answered')
     }

@@ -7,7 +7,7 @@ import { viewOf } from '../../../shared/bytes/view.ts'
 import { BloomMatcher } from '../../../shared/stream/bloom.ts'
 import { ChunkType, chunkHeaderBytes, writeU64 } from '../../../shared/stream/chunk.ts'
 import type { OffsetSpec } from '../../../shared/stream/log-cursor.ts'
-import { LogCursor } from '../../../shared/stream/log-cursor.ts'
+import { fixedStart, isMissing, LogCursor } from '../../../shared/stream/log-cursor.ts'
 import type { BusConnection, ConnectionPart } from '../../bus/bus-connection.ts'
 import type { ClientFilter, Describable, SubscriptionFacts } from '../../host/client-facts.ts'
 import type { Outbox } from '../../host/protocol.ts'
@@ -32,6 +32,8 @@ export interface SubscriptionOwner {
   onGone(subscription: Subscription): void
   onActive(subscription: Subscription, active: boolean): void
   onDamage(subscription: Subscription, reason: string): void
+  /** A file cannot be read now, so `sendChunks` must be called again later. */
+  onRefused(subscription: Subscription, error: unknown): void
 }
 
 /** What a client asks for. */
@@ -60,6 +62,8 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
   private streams: FollowedStreams | undefined
   private stream: FollowedStream | undefined
   private cursor: LogCursor | undefined
+  /** Where the cursor has to go before it reads; undefined once it is there. */
+  private from: OffsetSpec | undefined
   /** Where the last damage was found, so that the log tells it only once. */
   private damageAt: number
   /** How many messages it was sent, and where the last chunk of them began. */
@@ -81,6 +85,7 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
     this.streams = undefined
     this.stream = undefined
     this.cursor = undefined
+    this.from = undefined
     this.damageAt = -1
     this.consumed = 0
     this.chunkAt = 0
@@ -101,7 +106,7 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
     this.active = true
     this.cursor?.close()
     this.cursor = new LogCursor(streams.files, stream.folder)
-    this.attach(from)
+    this.from = fixedStart(from, stream.end)
     this.sendChunks()
   }
 
@@ -171,6 +176,7 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
     let wrote = false
     let chunksLeft = this.matcher?.chunksPerTurn ?? Number.POSITIVE_INFINITY
     try {
+      this.attach(cursor, stream)
       for (; chunksLeft > 0 && this.credit > 0 && owner.room() > 0; chunksLeft--) {
         const found = cursor.look(stream.end, streams.window)
         if (found === 'end') break
@@ -194,10 +200,7 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
         cursor.pass()
       }
     } catch (error) {
-      // Retention has deleted the file. Goes on with the oldest that is left.
-      owner.onDamage(this, error instanceof Error ? error.message : String(error))
-      const value = Math.max(cursor.header.firstOffset, cursor.startOffset)
-      this.attach({ kind: 'offset', value })
+      owner.onRefused(this, error)
     }
     if (wrote) owner.out.touch()
     if (chunksLeft === 0) this.yieldToOthers()
@@ -223,19 +226,14 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
     this.owner.onDamage(this, `no chunk at ${position}`)
   }
 
-  private attach(from: OffsetSpec): void {
-    const { cursor, stream } = this
-    if (cursor === undefined || stream === undefined) return
-    for (let tries = 0; ; tries++) {
+  private attach(cursor: LogCursor, { end }: FollowedStream): void {
+    for (let tries = 0; this.from !== undefined; tries++) {
       try {
-        cursor.attach(from, stream.end)
-        return
+        cursor.attach(this.from, end)
+        this.from = undefined
       } catch (error) {
         // Retention may delete a file after the folder was listed and before the file is opened.
-        if (tries === 3) {
-          this.owner.onDamage(this, error instanceof Error ? error.message : String(error))
-          return
-        }
+        if (tries === 3 || !isMissing(error)) throw error
       }
     }
   }

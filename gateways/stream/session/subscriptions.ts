@@ -2,6 +2,7 @@
 
 import type { Replies } from '../../../shared/bus/replies.ts'
 import type { LogFiles, OffsetSpec } from '../../../shared/stream/log-cursor.ts'
+import { readRetryMs } from '../../../shared/stream/log-cursor.ts'
 import type { Outbox } from '../../host/protocol.ts'
 import { Code, Key, OffsetType } from '../codec/commands.ts'
 import type { FieldReader } from '../codec/frame-reader.ts'
@@ -28,6 +29,8 @@ interface OpenUpdate {
 export class Subscriptions implements SubscriptionOwner {
   readonly out: Outbox
   deliverVersion: number
+  /** When to call `retry`; Infinity if no subscription waits for a file. */
+  retryAt: number
   private readonly client: StreamClient
   private readonly onStreamGone: (stream: string) => void
   private readonly subscriptions: Map<number, Subscription>
@@ -38,6 +41,7 @@ export class Subscriptions implements SubscriptionOwner {
   constructor(client: StreamClient, onStreamGone: (stream: string) => void) {
     this.out = client.host.out
     this.deliverVersion = 1
+    this.retryAt = Number.POSITIVE_INFINITY
     this.client = client
     this.onStreamGone = onStreamGone
     this.subscriptions = new Map()
@@ -136,6 +140,24 @@ export class Subscriptions implements SubscriptionOwner {
       code: 'data_damaged',
       reason,
     })
+  }
+
+  onRefused({ options }: Subscription, error: unknown): void {
+    const { host } = this.client
+    if (this.retryAt === Number.POSITIVE_INFINITY) {
+      host.log.error(`stream '${options.stream}' cannot be read now: its consumer waits`, {
+        code: 'disk_read_failed',
+        cause: error instanceof Error ? error.message : String(error),
+      })
+    } else if (this.retryAt > host.now()) return
+    this.retryAt = host.now() + readRetryMs
+  }
+
+  /** Lets subscriptions try again whose files were refused. */
+  retry(): void {
+    const { retryAt } = this
+    this.sendChunks()
+    if (this.retryAt === retryAt) this.retryAt = Number.POSITIVE_INFINITY
   }
 
   /** When the oldest consumer update without an answer is overdue. */

@@ -1,4 +1,4 @@
-// What a session of the stream protocol does with input that client libraries and sound disks do not produce.
+// What a session of the stream protocol does with input that client libraries do not produce.
 
 import { expect, test } from 'vitest'
 import { Key } from '../../../../gateways/stream/codec/commands.ts'
