@@ -50,7 +50,7 @@ export class Follower {
   private committed: BlockId
   private writing: boolean
   /** For each stream, the read that is under way in search of a block. */
-  private readonly reading: (Promise<unknown> | undefined)[] = []
+  private readonly reading: (Promise<readonly StoredRecord[]> | undefined)[] = []
   /** This member can neither follow nor lead (see `onLeftBehind`). */
   isLeftBehind: boolean
 
@@ -81,7 +81,11 @@ export class Follower {
     const { log, pause } = this.parts
     while (isBefore(log.id, this.committed) && !this.isLeftBehind) {
       const next = this.next()
-      const block = next?.block ?? (await this.fetch(next))
+      if (next === undefined) {
+        await this.search()
+        continue
+      }
+      const block = next.block ?? (await this.fetch(next))
       if (block === undefined || this.isLeftBehind || !this.writeOne(block)) await pause(retryMs)
     }
     this.writing = false
@@ -105,22 +109,33 @@ export class Follower {
     return this.pending.get(id.epoch, id.number + 1)
   }
 
-  /** Reads a block whose place is known, or else reads on in the streams to find it. */
-  private async fetch(pending: PendingBlock | undefined): Promise<FeedBlock | undefined> {
-    const { streams } = this.parts.feed
-    if (pending?.place !== undefined) {
-      const { stream, sequence } = pending.place
-      const found = await streams[stream]?.read(sequence)
-      if (found !== undefined && found.sequence > sequence) this.leaveBehind()
-      const record = found?.sequence === sequence ? found.record : undefined
-      return record?.kind === 'block' ? record : undefined
-    }
-    // A stream that does not answer must not slow down the reading of the other.
-    await Promise.race(streams.map((_, stream) => this.readAhead(stream)))
-    return this.next()?.block
+  /** Reads a block whose place is known. */
+  private async fetch({ place }: PendingBlock): Promise<FeedBlock | undefined> {
+    if (place === undefined) return undefined
+    const { stream, sequence } = place
+    const found = await this.parts.feed.streams[stream]?.read(sequence)
+    if (found !== undefined && found.sequence > sequence) this.leaveBehind()
+    const record = found?.sequence === sequence ? found.record : undefined
+    return record?.kind === 'block' ? record : undefined
   }
 
-  private readAhead(stream: number): Promise<unknown> {
+  /**
+   * Reads on in the streams, until there is something new or it is time to ask again. A stream that has
+   * nothing, or does not answer, must not slow down the reading of the other.
+   */
+  private search(): Promise<void> {
+    const { feed, pause } = this.parts
+    return new Promise((resolve) => {
+      void pause(retryMs).then(resolve)
+      for (const stream of feed.streams.keys()) {
+        void this.readAhead(stream).then((found) => {
+          if (found.length > 0 || this.next() !== undefined) resolve()
+        })
+      }
+    })
+  }
+
+  private readAhead(stream: number): Promise<readonly StoredRecord[]> {
     this.reading[stream] ??= this.readOn(stream).finally(() => {
       this.reading[stream] = undefined
     })

@@ -1,0 +1,50 @@
+// Single situations of a member, on the streams and in the time of the simulator.
+
+import { expect, test, vi } from 'vitest'
+import { Member } from '../../../core/cluster/member.ts'
+import { buildBlock, feedStart } from '../../../core/store/format/feed-record.ts'
+import { Random } from '../random.ts'
+import { MemoryFeeds, salt } from './memory-feed.ts'
+import { MemoryLog } from './memory-log.ts'
+import { SimProcess, VirtualTime } from './virtual-time.ts'
+
+function startMember(log = new MemoryLog(() => {})) {
+  const time = new VirtualTime()
+  const process = new SimProcess(time)
+  const feeds = new MemoryFeeds(time, new Random(1))
+  feeds.faults = 0
+  const parts = {
+    number: 1,
+    members: () => [1, 2, 3],
+    feed: feeds.of(1, process),
+    log,
+    syncsPerPurge: 1,
+    salt,
+    pause: (ms: number) => process.pause(ms),
+    random: () => 1,
+    onLead: vi.fn(),
+    onDeposed: vi.fn(),
+    onCommitted: vi.fn(),
+    onLeftBehind: vi.fn(),
+  }
+  return { ...parts, time, feeds, member: new Member(parts) }
+}
+
+test.each(['idle', 'silent'])(
+  'a follower catches up without pauses while the other stream is %s',
+  async (other) => {
+    const { time, feeds, feed, member, log } = startMember()
+    if (other === 'silent')
+      for (const stream of feed.streams.slice(1)) stream.read = () => new Promise(() => {})
+    let id = feedStart
+    for (let count = 0; count < 320; count++) {
+      const after = count % 160 === 0 ? id : undefined
+      id = after ? { epoch: id.epoch + 66, number: 1 } : { ...id, number: id.number + 1 }
+      feeds.streams[0]?.append(buildBlock(salt, { id, seen: [count, 0], after }, []).bytes, count)
+    }
+    member.onNotice({ about: 'committed', id })
+    // It takes 4 ms to read 16 records.
+    await time.pass(100)
+    expect(log.blocks.length).toBe(320)
+  },
+)
