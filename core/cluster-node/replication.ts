@@ -30,6 +30,7 @@ export interface ReplicationParts extends ReplicaEvents {
   readonly log: Log
   readonly onLead: (leader: Leader) => void
   readonly onDeposed: () => void
+  readonly onFatal: (text: string) => void
   /** The files of the replica are about to be replaced. */
   readonly onCopying: () => void
   /** Connects to a node that sends its replica. */
@@ -115,7 +116,7 @@ export class Replication {
   }
 
   private follow(feed: JetStreamFeed): void {
-    const { nats, plan, onLead, onDeposed } = this.parts
+    const { nats, plan, onLead, onDeposed, onFatal } = this.parts
     const files = new StreamFileSync(
       feed.streams.map(({ name }) => streamFolder(nats.folder, name)),
     )
@@ -134,6 +135,10 @@ export class Replication {
       // The broker goes on when its writes are in the local files too, which the replica reports.
       onCommitted: () => {},
       onLeftBehind: () => void this.copyFromLeader(feed),
+      onFeedLost: () =>
+        onFatal(
+          'the replication log ends before what this node has read of it, so the nats-servers have lost their data: stop all nodes, run `warren backup` on the one with the latest data, and restore the cluster from that backup',
+        ),
     })
   }
 

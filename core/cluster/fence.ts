@@ -14,7 +14,7 @@ const retryMs = 20
 export interface Candidate {
   readonly epoch: number
   readonly nonce: number
-  /** Another member leads, or will. */
+  /** Another member leads or will, or the feed was lost. */
   isBeaten: boolean
 }
 
@@ -23,6 +23,8 @@ export interface FenceParts {
   readonly salt: number
   readonly pause: (ms: number) => Promise<void>
   readonly follower: Follower
+  /** A stream ends before what this member has read of it, so it was lost and made anew. */
+  readonly onFeedLost: () => void
 }
 
 /** Takes the lead. Undefined if the candidate was beaten. */
@@ -32,7 +34,7 @@ export async function takeLead(parts: FenceParts, candidate: Candidate): Promise
   const bytes = buildFence(salt, epoch, nonce)
   const fences = await Promise.all(
     feed.streams.map(async (stream, index) => {
-      const fence = await place(parts, candidate, stream, bytes)
+      const fence = await place(parts, candidate, stream, bytes, follower.readTo(index))
       await readTo(parts, candidate, index, fence)
       return fence
     }),
@@ -43,18 +45,23 @@ export async function takeLead(parts: FenceParts, candidate: Candidate): Promise
 
 /**
  * Appends a fence and returns its sequence number. If an answer is lost, there are two of them, which
- * does no harm.
+ * does no harm. The stream is known to reach to `known`.
  */
 async function place(
-  { pause }: FenceParts,
+  { pause, onFeedLost }: FenceParts,
   candidate: Candidate,
   stream: FeedStream,
   bytes: Uint8Array,
+  known: number,
 ): Promise<number> {
   while (!candidate.isBeaten) {
     const answer = await stream.append(bytes, undefined)
-    if (answer.outcome === 'taken') return answer.sequence
-    await pause(retryMs)
+    if (answer.outcome !== 'taken') await pause(retryMs)
+    else if (answer.sequence > known) return answer.sequence
+    else {
+      candidate.isBeaten = true
+      onFeedLost()
+    }
   }
   return 0
 }

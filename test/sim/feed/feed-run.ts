@@ -112,6 +112,7 @@ class FeedSimulation {
         for (const group of running.pending.splice(0, groups)) this.ledger.onConfirmed(group, epoch)
       },
       onLeftBehind: () => this.ledger.violations.push(`member ${number} is left behind`),
+      onFeedLost: () => this.ledger.violations.push(`member ${number} takes the feed for lost`),
     })
     const running: Running = { process, member, leader: undefined, pending: [] }
     this.running.set(number, running)

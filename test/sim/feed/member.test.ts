@@ -2,7 +2,7 @@
 
 import { expect, test, vi } from 'vitest'
 import { Member } from '../../../core/cluster/member.ts'
-import { buildBlock, feedStart } from '../../../core/store/format/feed-record.ts'
+import { buildBlock, feedStart, restoredEpoch } from '../../../core/store/format/feed-record.ts'
 import { Random } from '../random.ts'
 import { MemoryFeeds, salt } from './memory-feed.ts'
 import { MemoryLog } from './memory-log.ts'
@@ -26,6 +26,7 @@ function startMember(log = new MemoryLog(() => {})) {
     onDeposed: vi.fn(),
     onCommitted: vi.fn(),
     onLeftBehind: vi.fn(),
+    onFeedLost: vi.fn(),
   }
   return { ...parts, time, feeds, member: new Member(parts) }
 }
@@ -46,5 +47,22 @@ test.each(['idle', 'silent'])(
     // It takes 4 ms to read 16 records.
     await time.pass(100)
     expect(log.blocks.length).toBe(320)
+  },
+)
+
+test.each([
+  { epoch: 66, seen: [500, 3], leads: false },
+  { epoch: 66, seen: [0, 1], leads: false },
+  { epoch: restoredEpoch, seen: [0, 0], leads: true },
+])(
+  'only a member that has read nothing leads on empty streams ($seen)',
+  async ({ epoch, seen, leads }) => {
+    const log = new MemoryLog(() => {})
+    log.write(buildBlock(salt, { id: { epoch, number: 7 }, seen, after: undefined }, []))
+    const { time, member, onLead, onFeedLost } = startMember(log)
+    void member.lead()
+    await time.pass(100)
+    expect(onLead).toHaveBeenCalledTimes(leads ? 1 : 0)
+    expect(onFeedLost.mock.calls.length === 0).toBe(leads)
   },
 )
