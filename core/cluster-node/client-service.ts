@@ -14,6 +14,7 @@ export class ClientService {
   isOpen = false
   private readonly parts: ServiceParts
   private wasOpen = false
+  private restart: NodeJS.Timeout | undefined
   /** Changes happen one after the other, since they use the same ports. */
   private changes: Promise<void> = Promise.resolve()
 
@@ -22,12 +23,13 @@ export class ClientService {
   }
 
   open(): Promise<void> {
-    return this.change(() => this.startGateway())
+    return this.change(() => this.tryStart())
   }
 
   close(reason: string): Promise<void> {
     return this.change(async () => {
       const { gateway } = this
+      clearTimeout(this.restart)
       this.gateway = undefined
       this.isOpen = false
       await gateway?.stop(reason)
@@ -39,6 +41,14 @@ export class ClientService {
       .then(work)
       .catch(({ message }: Error) => this.parts.onFatal(message))
     return this.changes
+  }
+
+  private tryStart(): void {
+    try {
+      this.startGateway()
+    } catch (error) {
+      this.restartLater(error as Error)
+    }
   }
 
   private startGateway(): void {
@@ -53,13 +63,15 @@ export class ClientService {
     }
     const gateway = new NodeGateway({ ...this.parts, onServing })
     this.gateway = gateway
-    void gateway.ended.then(() => {
-      if (!isCurrent()) return
-      this.isOpen = false
-      log.error(`the gateway has ended, starting it again in ${restartMs} ms`, {
-        code: 'gateway_crashed',
-      })
-      setTimeout(() => isCurrent() && this.startGateway(), restartMs)
+    void gateway.ended.then((failure) => isCurrent() && this.restartLater(failure))
+  }
+
+  private restartLater(failure: Error | undefined): void {
+    this.isOpen = false
+    const what = failure === undefined ? 'has ended' : `has failed (${failure.message})`
+    this.parts.log.error(`the gateway ${what}, starting it again in ${restartMs} ms`, {
+      code: 'gateway_crashed',
     })
+    this.restart = setTimeout(() => this.tryStart(), restartMs)
   }
 }

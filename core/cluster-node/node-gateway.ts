@@ -35,8 +35,8 @@ const stopMs = 3600
 const replicaWaitMs = 15_000
 
 export class NodeGateway {
-  /** Resolves when the process has ended. */
-  readonly ended: Promise<unknown>
+  /** Resolves when the process has ended, or with the error if it could not be started. */
+  readonly ended: Promise<Error | undefined>
   private readonly parts: GatewayParts
   private readonly child: ChildProcess
   private readonly uplinks: GatewayUplinks
@@ -57,11 +57,16 @@ export class NodeGateway {
       () => this.uplinks.journal?.toGateway.meta({ meta: 'heartbeat', ms }),
       ms / 10,
     )
-    this.ended = once(child, 'exit').finally(() => {
-      clearInterval(timer)
-      clearInterval(heartbeats)
-      this.uplinks.close()
-    })
+    this.ended = once(child, 'exit')
+      .then(
+        () => undefined,
+        (error: Error) => error,
+      )
+      .finally(() => {
+        clearInterval(timer)
+        clearInterval(heartbeats)
+        this.uplinks.close()
+      })
   }
 
   post(mail: GatewayMail): void {

@@ -16,6 +16,11 @@ export function spawnGateway(env: NodeJS.ProcessEnv): { child: ChildProcess; soc
     env,
     stdio: ['ignore', 'inherit', 'inherit', 'pipe'],
   })
+  if (child.stdio === undefined) {
+    // Node.js reports this by an event too, which would end the process if nobody listened.
+    child.on('error', () => {})
+    throw new Error('no file descriptors are left to start a gateway')
+  }
   const socket = child.stdio[3]
   assert(socket instanceof Socket, 'the fourth descriptor is a socket pair')
   return { child, socket }
