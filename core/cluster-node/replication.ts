@@ -15,7 +15,7 @@ import { StreamFileSync, streamFolder } from '../feed/stream-file-sync.ts'
 import type { ReplicaEvents } from '../replica/replica.ts'
 import { Replica } from '../replica/replica.ts'
 import { receiveSnapshot, sendSnapshot } from '../replica/snapshot.ts'
-import { nodeDisk } from '../store/files/disk.ts'
+import { isNoSpace, nodeDisk } from '../store/files/disk.ts'
 import type { BlockId } from '../store/format/feed-record.ts'
 import { restoredEpoch } from '../store/format/feed-record.ts'
 import type { ClusterDirectory } from './cluster-directory.ts'
@@ -40,6 +40,9 @@ export interface ReplicationParts extends ReplicaEvents {
 /** Clients cannot write to the feed, so its checksums need no secret to start from. */
 const salt = 0
 const retryMs = 1000
+/** A copy that finds no room has filled the disk and burdened the leader, so the pauses double within these bounds. */
+const noRoomMs = 10_000
+const noRoomMaxMs = 300_000
 /** That is two seconds. Each purge makes nats-server read and write megabytes again, however little it removes. */
 const syncsPerPurge = 8
 
@@ -147,24 +150,39 @@ export class Replication {
     this.stop()
     this.parts.onCopying()
     log.info('this node has missed too much, so it copies the data from the leader')
-    while (!(await this.tryCopy())) await delay(retryMs)
+    await this.copyUntilDone()
     this.replica = new Replica(nodeDisk, directory.replica, this.parts)
     log.info('the copy of the data is complete')
     this.follow(feed)
   }
 
-  private async tryCopy(): Promise<boolean> {
-    const { directory, log, openSnapshot } = this.parts
-    try {
-      const socket = await openSnapshot()
-      const { replica, scratch } = directory
-      await receiveSnapshot(nodeDisk, replica, scratch, () => readFrame(socket)).finally(() =>
-        socket.destroy(),
-      )
-      return true
-    } catch (error) {
-      log.warn('the data cannot be copied yet', { reason: (error as Error).message })
-      return false
+  private async copyUntilDone(): Promise<void> {
+    const { directory, log } = this.parts
+    for (let pauseMs = noRoomMs; ; ) {
+      try {
+        return await this.copy()
+      } catch (error) {
+        const reason = (error as Error).message
+        if (isNoSpace(error)) {
+          log.warn(
+            `the disk has no room for a copy of the data beside the old one: make room, or if all other nodes are in sync, stop this one, remove ${directory.replica} and start it again`,
+            { reason, pauseMs },
+          )
+          await delay(pauseMs)
+          pauseMs = Math.min(2 * pauseMs, noRoomMaxMs)
+        } else {
+          log.warn('the data cannot be copied yet', { reason })
+          await delay(retryMs)
+        }
+      }
     }
+  }
+
+  private async copy(): Promise<void> {
+    const { replica, scratch } = this.parts.directory
+    const socket = await this.parts.openSnapshot()
+    await receiveSnapshot(nodeDisk, replica, scratch, () => readFrame(socket)).finally(() =>
+      socket.destroy(),
+    )
   }
 }

@@ -3,7 +3,14 @@
 // The files are hard-linked at one position of the feed, and read while they go on changing. So the copy may
 // contain parts of later writes, as a replica does after a crash, and following the feed makes it exact.
 
-import { createReadStream, linkSync, mkdirSync, mkdtempSync, readdirSync } from 'node:fs'
+import {
+  createReadStream,
+  existsSync,
+  linkSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+} from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { Disk } from '../store/files/disk.ts'
@@ -55,7 +62,7 @@ export async function receiveSnapshot(
   receive: () => Promise<SnapshotPart>,
 ): Promise<void> {
   const work = mkdtempSync(join(scratch, 'snapshot-'))
-  const copy = join(work, 'new')
+  const [copy, old] = [join(work, 'new'), join(work, 'old')]
   const tree = new FileTree(disk, replicaFiles(copy))
   try {
     let part = await receive()
@@ -66,11 +73,13 @@ export async function receiveSnapshot(
     await tree.syncInBackground()
     await syncIfThere(writeCheckpoint(disk, copy, part))
     disk.syncFolder(copy)
-    disk.rename(folder, join(work, 'old'))
+    if (existsSync(folder)) disk.rename(folder, old)
     disk.rename(copy, folder)
     disk.syncFolder(dirname(folder))
   } finally {
     tree.close()
+    // If the old replica cannot be put back either, this throws, and nothing is removed.
+    if (existsSync(old) && !existsSync(folder)) disk.rename(old, folder)
     await rm(work, { recursive: true, force: true })
   }
 }

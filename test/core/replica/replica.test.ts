@@ -149,6 +149,26 @@ test.each(seeds)(
   },
 )
 
+test.each([1, 2])(
+  'a snapshot costs no data if %i renames fail, and can be repeated',
+  async (count) => {
+    const [folder, scratch] = [newFolder(), newFolder()]
+    const replica = new Replica(fastDisk, folder, events)
+    replica.write(blockOf(1, [{ kind: FileOpKind.create, path: 'kept' }]))
+    let failures = 0
+    const rename: Disk['rename'] = (from, to) => {
+      if (to === folder && failures++ < count) throw new Error('refused')
+      nodeDisk.rename(from, to)
+    }
+    const copy = () =>
+      receiveSnapshot({ ...fastDisk, rename }, folder, scratch, async () => replica.position)
+    await expect(copy()).rejects.toThrow('refused')
+    expect(contentOf(count === 1 ? folder : scratch).join()).toContain('kept')
+    await copy()
+    expect(contentOf(replicaFiles(folder))).toEqual([])
+  },
+)
+
 test('a checkpoint covers only what was synced before it, and never replaces a later one', async () => {
   const folder = newFolder()
   const replica = new Replica(fastDisk, folder, events)
