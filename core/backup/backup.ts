@@ -20,6 +20,8 @@ export interface ClusterSource {
   readonly files: readonly string[]
   /** The folder by whose lock the broker of a group is reached. Throws unless the node leads it. */
   leaderLock(group: number): string
+  /** Whether the node was stopped between copying the data from its leader and catching up. */
+  isInexact(): boolean
   forSingleNode(file: SnapshotFile, room: string): Promise<SnapshotFile>
 }
 
@@ -40,6 +42,11 @@ export async function backUp(
   const { brokers, folders, release } = await openSource(dataDir, options.cluster)
   const snapshot = new Snapshot()
   try {
+    if (brokers.length === 0 && options.cluster?.isInexact()) {
+      throw new Error(
+        'this node had not caught up after copying the data from its leader, so even old messages may be missing: back up another node, or run this one until `warren cluster status` shows it in sync',
+      )
+    }
     const paused = await Promise.all(brokers.map((ask) => ask('pause')))
     const time = paused[0]?.time ?? Date.now()
     for (const [group, folder] of folders.entries())

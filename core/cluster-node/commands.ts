@@ -2,7 +2,7 @@
 
 import type { Config } from '../../shared/config/schema.ts'
 import type { ClusterSource } from '../backup/backup.ts'
-import { replicaFiles } from '../replica/replica.ts'
+import { isInexact, replicaFiles } from '../replica/replica.ts'
 import { replicaFolder } from '../store/files/layout.ts'
 import { printError } from '../supervisor/node.ts'
 import { forSingleNode, leaderLock } from './backup.ts'
@@ -33,8 +33,10 @@ function checkSettings(config: Config): boolean {
 /** For `warren backup`. */
 export function backupSource(dataDir: string): ClusterSource {
   const length = readClusterFacts(replicaFolder(dataDir))?.groups ?? 1
+  const replicas = Array.from({ length }, (_, group) => replicaFolder(dataDir, group))
   return {
-    files: Array.from({ length }, (_, group) => replicaFiles(replicaFolder(dataDir, group))),
+    files: replicas.map(replicaFiles),
+    isInexact: () => replicas.some(isInexact),
     leaderLock: (group) => leaderLock(dataDir, group, length),
     forSingleNode,
   }

@@ -108,7 +108,7 @@ export class Replication {
 
   async sendSnapshot(socket: Socket): Promise<void> {
     const { replica, scratch } = this.parts.directory
-    await sendSnapshot(replica, this.replica.position, scratch, (part) => writeFrame(socket, part))
+    await sendSnapshot(replica, this.replica, scratch, (part) => writeFrame(socket, part))
     socket.destroySoon()
   }
 

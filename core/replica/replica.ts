@@ -10,7 +10,7 @@ import type { SyncedLog } from '../cluster/member.ts'
 import type { Disk } from '../store/files/disk.ts'
 import { DataDirectoryError } from '../store/files/node-directory.ts'
 import type { BlockId, FeedBlock } from '../store/format/feed-record.ts'
-import { feedStart } from '../store/format/feed-record.ts'
+import { feedStart, isBefore } from '../store/format/feed-record.ts'
 import { decodeOp, FileOpKind, splitOps } from './file-op.ts'
 import type { SyncPath } from './file-tree.ts'
 import { FileTree, syncIfThere } from './file-tree.ts'
@@ -21,6 +21,8 @@ export interface ReplicaPosition {
   readonly seen: readonly number[]
   /** How many ops of the next block are applied. */
   readonly ops: number
+  /** The files are from a snapshot, and are not exact before this block is applied. Older leaders do not say. */
+  readonly exactAt?: BlockId
 }
 
 export interface ReplicaEvents {
@@ -74,7 +76,9 @@ export class Replica implements SyncedLog {
       throw error
     }
     this.failure = undefined
-    this.position = { id, seen, ops: 0 }
+    const { exactAt } = this.position
+    this.position =
+      exactAt && isBefore(id, exactAt) ? { id, seen, ops: 0, exactAt } : { id, seen, ops: 0 }
     this.events.onApplied(id, ops.length, words.byteLength)
   }
 
@@ -142,6 +146,18 @@ export function writeCheckpoint(disk: Disk, folder: string, position: ReplicaPos
     return path
   } finally {
     disk.close(fd)
+  }
+}
+
+/** Whether the replica of a stopped node is known to be a snapshot that the feed has not made exact yet. */
+export function isInexact(folder: string): boolean {
+  try {
+    const { id, exactAt = id } = readCheckpoint(folder)
+    return isBefore(id, exactAt)
+  } catch (error) {
+    // A damaged checkpoint must not prevent the backup of the last node.
+    if (error instanceof DataDirectoryError) return false
+    throw error
   }
 }
 

@@ -17,19 +17,20 @@ import type { Disk } from '../store/files/disk.ts'
 import type { FileOp } from './file-op.ts'
 import { dataBytesMax, decodeOp, encodeOp, FileOpKind, wordsOfOp, writeOps } from './file-op.ts'
 import { FileTree, syncIfThere } from './file-tree.ts'
-import type { ReplicaPosition } from './replica.ts'
+import type { Replica, ReplicaPosition } from './replica.ts'
 import { replicaFiles, writeCheckpoint } from './replica.ts'
 
 /** The words of a file op, or as the last part the position of the snapshot. */
 export type SnapshotPart = Uint8Array | ReplicaPosition
 
-/** `folder` is that of a replica which is at `position` now. The links are made in `scratch`. */
+/** `folder` is that of `replica`. The links are made in `scratch`. */
 export async function sendSnapshot(
   folder: string,
-  position: ReplicaPosition,
+  replica: Replica,
   scratch: string,
   send: (part: SnapshotPart) => Promise<void>,
 ): Promise<void> {
+  const { position } = replica
   const links = mkdtempSync(join(scratch, 'snapshot-'))
   const sendOp = (op: FileOp): Promise<void> => {
     const words = new Int32Array(wordsOfOp(op))
@@ -48,7 +49,12 @@ export async function sendSnapshot(
         at += data.length
       }
     }
-    await send(position)
+    const { id, failure } = replica
+    // A block that the disk has refused may be in the files in part.
+    await send({
+      ...position,
+      exactAt: failure === undefined ? id : { ...id, number: id.number + 1 },
+    })
   } finally {
     await rm(links, { recursive: true, force: true })
   }

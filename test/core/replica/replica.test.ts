@@ -14,6 +14,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { afterAll, expect, test } from 'vitest'
+import { backUp } from '../../../core/backup/backup.ts'
+import { backupSource } from '../../../core/cluster-node/commands.ts'
 import type { FileOp } from '../../../core/replica/file-op.ts'
 import { encodeOp, FileOpKind, wordsOfOp } from '../../../core/replica/file-op.ts'
 import { Replica, replicaFiles } from '../../../core/replica/replica.ts'
@@ -137,7 +139,7 @@ test.each(seeds)(
     }
     goOn(blocks.length - 6)
     const parts: SnapshotPart[] = []
-    await sendSnapshot(from, source.position, root, async (part) => {
+    await sendSnapshot(from, source, root, async (part) => {
       parts.push(part)
       goOn(1)
     })
@@ -168,6 +170,32 @@ test.each([1, 2])(
     expect(contentOf(replicaFiles(folder))).toEqual([])
   },
 )
+
+test('a snapshot is not backed up before the feed has made it exact', async () => {
+  const [from, dataDir] = [newFolder(), newFolder()]
+  const to = join(dataDir, 'replica')
+  const write = (replica: Replica, number: number): void =>
+    replica.write(
+      blockOf(number, [
+        { kind: FileOpKind.write, path: 'node.json', data: Buffer.from('{"shards":1}') },
+      ]),
+    )
+  const source = new Replica(fastDisk, from, events)
+  write(source, 1)
+  const parts: SnapshotPart[] = []
+  await sendSnapshot(from, source, root, async (part) => {
+    if (parts.push(part) === 1) for (const number of [2, 3]) write(source, number)
+  })
+  await receiveSnapshot(fastDisk, to, root, async () => parts.shift() as SnapshotPart)
+  const options = { cluster: backupSource(dataDir), diskLimitBytes: 0, onSnapshot: () => {} }
+  for (const number of [2, 3]) {
+    await expect(backUp(dataDir, newFolder(), options)).rejects.toThrow(/had not caught up/)
+    const copy = new Replica(fastDisk, to, events)
+    write(copy, number)
+    copy.close()
+  }
+  expect((await backUp(dataDir, newFolder(), options)).files).toHaveLength(1)
+})
 
 test('a checkpoint covers only what was synced before it, and never replaces a later one', async () => {
   const folder = newFolder()
