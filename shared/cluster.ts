@@ -154,3 +154,6 @@ export interface ClientOrigin {
 
 /** The key is followed by the JSON of the origin, padded with spaces to this size. */
 export const originBytes = 640
+
+/** A connection on loopback is closed if it has not sent its key or token after so many milliseconds. */
+export const loopbackKeyMs = 10_000

@@ -11,7 +11,7 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { MessageChannel, parentPort, setEnvironmentData, workerData } from 'node:worker_threads'
 import { assert } from '../../shared/assert.ts'
-import { lowFollowers } from '../../shared/cluster.ts'
+import { loopbackKeyMs, lowFollowers } from '../../shared/cluster.ts'
 import { createLog } from '../../shared/log.ts'
 import { registryGroup } from '../../shared/placement.ts'
 import type { MemberList } from '../cluster/member-list.ts'
@@ -138,7 +138,10 @@ async function serve(supervisor: Supervisor, taken: Promise<unknown>): Promise<v
   }
   const server = createServer({ noDelay: true, allowHalfOpen: true }, (socket) => {
     socket.on('error', () => {})
-    accept(socket).catch(() => socket.destroy())
+    const timer = setTimeout(() => socket.destroy(), loopbackKeyMs)
+    void accept(socket)
+      .catch(() => socket.destroy())
+      .finally(() => clearTimeout(timer))
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const { port } = server.address() as AddressInfo

@@ -146,12 +146,11 @@ export class Replication {
   }
 
   private async copyFromLeader(feed: JetStreamFeed): Promise<void> {
-    const { directory, log } = this.parts
+    const { log } = this.parts
     this.stop()
     this.parts.onCopying()
     log.info('this node has missed too much, so it copies the data from the leader')
     await this.copyUntilDone()
-    this.replica = new Replica(nodeDisk, directory.replica, this.parts)
     log.info('the copy of the data is complete')
     this.follow(feed)
   }
@@ -184,5 +183,6 @@ export class Replication {
     await receiveSnapshot(nodeDisk, replica, scratch, () => readFrame(socket)).finally(() =>
       socket.destroy(),
     )
+    this.replica = new Replica(nodeDisk, replica, this.parts)
   }
 }

@@ -8,6 +8,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { SyncedLog } from '../cluster/member.ts'
 import type { Disk } from '../store/files/disk.ts'
+import { isOutOfDescriptors } from '../store/files/disk.ts'
 import { DataDirectoryError } from '../store/files/node-directory.ts'
 import type { BlockId, FeedBlock } from '../store/format/feed-record.ts'
 import { feedStart, isBefore } from '../store/format/feed-record.ts'
@@ -45,6 +46,7 @@ export class Replica implements SyncedLog {
   private readonly tree: FileTree
   private synced: ReplicaPosition
   private isSyncing = false
+  private isClosed = false
 
   constructor(disk: Disk, folder: string, events: ReplicaEvents) {
     this.disk = disk
@@ -85,46 +87,60 @@ export class Replica implements SyncedLog {
   /** Begins a checkpoint, and returns what the last one covers. Commits and pings do not wait for the disk. */
   sync(): readonly number[] {
     if (this.synced !== this.position && !this.isSyncing) {
-      this.checkpointInBackground().catch((error) => this.events.onBroken(error))
+      this.checkpointInBackground().catch((error) => {
+        // A file that was not opened has lost nothing, and is synced the next time.
+        if (isOutOfDescriptors(error)) this.isSyncing = false
+        else this.events.onBroken(error)
+      })
     }
     return this.synced.seen
   }
 
   close(): void {
-    this.checkpoint()
+    if (this.isClosed) return
+    this.isClosed = true
     this.tree.close()
+    try {
+      this.checkpoint()
+    } catch (error) {
+      // The last checkpoint still holds, as after a crash.
+      if (!isOutOfDescriptors(error)) throw error
+    }
   }
 
   async checkpointInBackground(syncPath: SyncPath = syncIfThere): Promise<void> {
     const { position, synced, folder } = this
     this.isSyncing = true
     await this.tree.syncInBackground(syncPath)
+    // The folder may belong to a snapshot by now.
+    if (this.isClosed) return
     // A rename may have made a later checkpoint meanwhile.
     if (this.synced === synced) await syncPath(writeCheckpoint(this.disk, folder, position))
     if (this.synced === synced) this.synced = position
     this.isSyncing = false
   }
 
-  private checkpoint(): void {
+  private checkpoint(position: ReplicaPosition = this.position): void {
     try {
       this.tree.sync()
-      this.disk.syncFolder(writeCheckpoint(this.disk, this.folder, this.position))
+      this.disk.syncFolder(writeCheckpoint(this.disk, this.folder, position))
     } catch (error) {
-      this.events.onBroken(error)
+      if (!isOutOfDescriptors(error)) this.events.onBroken(error)
       throw error
     }
-    this.synced = this.position
+    this.synced = position
   }
 
   private apply(words: Int32Array): void {
     const op = decodeOp(words)
     // An op that is applied again across a rename would change the wrong file. So there is a checkpoint on
-    // either side of it.
+    // either side of it, and the rename counts only when both are made.
     const isRename = op.kind === FileOpKind.rename
     if (isRename) this.checkpoint()
     this.tree.apply(op)
-    this.position = { ...this.position, ops: this.position.ops + 1 }
-    if (isRename) this.checkpoint()
+    const position = { ...this.position, ops: this.position.ops + 1 }
+    if (isRename) this.checkpoint(position)
+    this.position = position
   }
 }
 

@@ -5,7 +5,7 @@ import { timingSafeEqual } from 'node:crypto'
 import type { Server, Socket } from 'node:net'
 import { createServer } from 'node:net'
 import type { ClientOrigin } from '../../shared/cluster.ts'
-import { originBytes } from '../../shared/cluster.ts'
+import { loopbackKeyMs, originBytes } from '../../shared/cluster.ts'
 
 /**
  * `onSocket` gets each connection paused, with the bytes of the client still to be read. A connection has to
@@ -14,9 +14,12 @@ import { originBytes } from '../../shared/cluster.ts'
 export function forwardingServer(key: string, onSocket: (socket: Socket) => void): Server {
   return createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
     const drop = (): void => void socket.destroy()
+    const timer = setTimeout(drop, loopbackKeyMs)
+    socket.once('close', () => clearTimeout(timer))
     const onReadable = (): void => {
       const bytes: Buffer | null = socket.read(key.length + originBytes)
       if (bytes === null) return
+      clearTimeout(timer)
       socket.off('readable', onReadable).off('end', drop)
       try {
         if (!timingSafeEqual(bytes.subarray(0, key.length), Buffer.from(key))) return drop()

@@ -57,6 +57,11 @@ export function isNoSpace(error: unknown): boolean {
 
 const noSpaceCodes: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT'])
 
+/** Whether a file could not be opened because too many are. Later that may succeed. */
+export function isOutOfDescriptors(error: unknown): boolean {
+  return error instanceof Error && 'code' in error && /^E[MN]FILE$/.test(String(error.code))
+}
+
 /** O_RDWR | O_CREAT, without truncation. */
 const createFlags: number = constants.O_RDWR | constants.O_CREAT
 

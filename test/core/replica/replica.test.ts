@@ -13,7 +13,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
-import { afterAll, expect, test } from 'vitest'
+import { afterAll, expect, test, vi } from 'vitest'
 import { backUp } from '../../../core/backup/backup.ts'
 import { backupSource } from '../../../core/cluster-node/commands.ts'
 import type { FileOp } from '../../../core/replica/file-op.ts'
@@ -215,6 +215,46 @@ test('a checkpoint covers only what was synced before it, and never replaces a l
   expect(await checkpointDuring(write)).toEqual(['/files/a 0', '/files/a/b 0', '/checkpoint 1'])
   expect(await checkpointDuring({ ...write, kind: FileOpKind.rename })).toEqual(['/files/a/b 2'])
   expect(stored()).toMatchObject({ id: { number: 2 }, ops: 1 })
+})
+
+test.each(['EMFILE', 'ENFILE', 'EIO'])(
+  'a checkpoint is repeated only if it lacked a file descriptor (%s)',
+  async (code) => {
+    const [disk, onBroken] = [{ ...fastDisk }, vi.fn()]
+    const replica = new Replica(disk, newFolder(), { ...events, onBroken })
+    replica.write(blockOf(1, []))
+    vi.spyOn(disk, 'open').mockImplementationOnce(() => {
+      throw Object.assign(new Error(code), { code })
+    })
+    await vi.waitUntil(() => onBroken.mock.lastCall || replica.sync()[0] === 1, {
+      interval: 5,
+      timeout: 30_000,
+    })
+    expect(onBroken).toHaveBeenCalledTimes(code === 'EIO' ? 1 : 0)
+  },
+)
+
+test.each([1, 2])('a rename waits for its checkpoint %i if that lacks a file descriptor', (nth) => {
+  const [disk, folder, onBroken] = [{ ...fastDisk }, newFolder(), vi.fn()]
+  const replica = new Replica(disk, folder, { ...events, onBroken })
+  let countdown = nth
+  disk.open = (path, create) => {
+    if (path.endsWith('checkpoint') && --countdown === 0)
+      throw Object.assign(new Error('too many'), { code: 'EMFILE' })
+    return nodeDisk.open(path, create)
+  }
+  const block = blockOf(1, [
+    { kind: FileOpKind.write, path: 'a', data: Buffer.from('x') },
+    { kind: FileOpKind.rename, path: 'a', data: Buffer.from('b') },
+    { kind: FileOpKind.create, path: 'a' },
+  ])
+  expect(() => replica.write(block)).toThrow('too many')
+  replica.write(block)
+  expect(onBroken).not.toHaveBeenCalled()
+  countdown = 1
+  replica.close()
+  new Replica(fastDisk, folder, events).write(block)
+  expect(readFileSync(join(replicaFiles(folder), 'b'), 'utf8')).toBe('x')
 })
 
 test('an op outside of the replica is refused', () => {
