@@ -14,9 +14,10 @@ const record = Buffer.alloc(1024, 'x')
 /** How to reach the nats-server of the node with this data directory. */
 export function natsLogin(dataDir: string): NatsLogin {
   const file = join(natsFolder(dataDir), 'nats-server.conf')
-  const { listen, authorization } = JSON.parse(readFileSync(file, 'utf8'))
-  const [host, port] = listen.split(':')
-  return { host, port: Number(port), ...authorization.users[0] }
+  const read = () => JSON.parse(readFileSync(file, 'utf8'))
+  const [host, port] = read().listen.split(':')
+  const login = () => read().authorization.users[0]
+  return { host, port: Number(port), user: login().user, password: () => login().password }
 }
 
 /**

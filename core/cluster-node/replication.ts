@@ -11,6 +11,7 @@ import type { MemberList } from '../cluster/member-list.ts'
 import { findNode } from '../cluster/member-list.ts'
 import { JetStreamFeed } from '../feed/jetstream.ts'
 import type { NatsServerParts } from '../feed/nats-server.ts'
+import { loginTo } from '../feed/nats-server.ts'
 import { StreamFileSync, streamFolder } from '../feed/stream-file-sync.ts'
 import type { ReplicaEvents } from '../replica/replica.ts'
 import { Replica } from '../replica/replica.ts'
@@ -75,7 +76,7 @@ export class Replication {
   async start(): Promise<void> {
     const { nats, plan, log, group } = this.parts
     this.feed = await JetStreamFeed.open({
-      login: nats,
+      login: loginTo(nats),
       name: group === registryGroup ? 'warren' : `warren-${group}`,
       // A node that has data never creates the streams: empty ones would hide that they were lost.
       replicas:

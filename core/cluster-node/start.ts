@@ -156,7 +156,7 @@ function natsParts(config: Config, plan: ClusterPlan, folder: string): NatsServe
     tls: { authority: authority.certificate, ...authority.forPeer(own.host) },
     routes: () => plan.members.nodes.map(({ host, port }) => `${host}:${port + 2}`),
     user: 'warren',
-    password: deriveKey(config, 'nats').toString('hex'),
+    routePassword: deriveKey(config, 'nats').toString('hex'),
   }
 }
 

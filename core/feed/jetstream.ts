@@ -8,6 +8,7 @@ import type { FeedBlock } from '../store/format/feed-record.ts'
 import { parseRecord } from '../store/format/feed-record.ts'
 import type { NatsLogin } from './nats-connection.ts'
 import { NatsConnection } from './nats-connection.ts'
+import type { NatsMessage } from './nats-reader.ts'
 import { jsonOf, NatsRequests } from './nats-requests.ts'
 import type { ServerState, StreamInfo } from './server-state.ts'
 import { canTakeLead, stateIn, worstState } from './server-state.ts'
@@ -126,7 +127,10 @@ export class JetStreamFeed implements Feed {
         if (record?.kind === 'block') onOffer(record)
       })
     }
-    connection.subscribe(notices, (message) => onNotice(jsonOf(message)))
+    connection.subscribe(notices, (message) => {
+      const notice = noticeOf(message)
+      if (notice !== undefined) onNotice(notice)
+    })
     return new JetStreamFeed(connection, streams, notices)
   }
 
@@ -191,6 +195,17 @@ export class JetStreamFeed implements Feed {
 
   tell(notice: FeedNotice): void {
     this.connection.publish(this.notices, JSON.stringify(notice))
+  }
+}
+
+/** Undefined if the message is no notice. */
+function noticeOf(message: NatsMessage): FeedNotice | undefined {
+  try {
+    const notice = jsonOf<FeedNotice>(message)
+    const numbers = notice.about === 'synced' ? notice.seen : [notice.id.epoch, notice.id.number]
+    return numbers.every(Number.isInteger) ? notice : undefined
+  } catch {
+    return undefined
   }
 }
 

@@ -11,7 +11,8 @@ export interface NatsLogin {
   readonly host: string
   readonly port: number
   readonly user: string
-  readonly password: string
+  /** Undefined unless the port is known to belong to the server. Any user of the machine could listen there. */
+  readonly password: () => string | undefined
 }
 
 interface Subscription {
@@ -33,13 +34,13 @@ export class NatsConnection {
   private readonly login: NatsLogin
   private readonly subscriptions: Subscription[] = []
   private readonly timer: NodeJS.Timeout = setInterval(() => this.ping(), pingMs)
-  private socket: Socket
+  private socket: Socket | undefined
   private unanswered = 0
   private isClosed = false
 
   constructor(login: NatsLogin) {
     this.login = login
-    this.socket = this.open()
+    this.open()
   }
 
   /** Returns the reason if the server has not accepted the login after `ms`. */
@@ -72,13 +73,13 @@ export class NatsConnection {
   close(): void {
     this.isClosed = true
     clearInterval(this.timer)
-    this.socket.destroy()
+    this.socket?.destroy()
   }
 
   /** All that is written in one tick leaves in one system call. */
   private write(bytes: Uint8Array | string): void {
     const { socket } = this
-    if (!socket.writable) return
+    if (!socket?.writable || socket.connecting) return
     if (socket.writableCorked === 0) {
       socket.cork()
       process.nextTick(() => socket.uncork())
@@ -86,8 +87,15 @@ export class NatsConnection {
     socket.write(bytes)
   }
 
-  private open(): Socket {
-    const { host, port, user, password } = this.login
+  private open(): void {
+    if (this.isClosed) return
+    const { host, port } = this.login
+    const password = this.login.password()
+    if (password === undefined) {
+      this.failure = 'it does not listen yet'
+      setTimeout(() => this.open(), reconnectMs)
+      return
+    }
     const reader = new NatsReader({
       onMessage: (number, message) => this.subscriptions[number]?.onMessage(message),
       onLine: (line) => this.onLine(line),
@@ -103,19 +111,24 @@ export class NatsConnection {
     })
     socket.once('close', () => {
       this.openSince = undefined
-      setTimeout(() => this.reopen(), reconnectMs)
+      setTimeout(() => this.open(), reconnectMs)
     })
+    socket.once('connect', () => {
+      // If the same server has had the port before and after, it is the one that has answered.
+      if (this.login.password() === password) this.logIn(password)
+      else socket.destroy(new Error('it has ended'))
+    })
+    this.socket = socket
+    this.unanswered = 1
+  }
+
+  private logIn(password: string): void {
+    const { user } = this.login
     // The server answers a request at once with the status 503 if nobody has subscribed to it.
     const wishes = { verbose: false, echo: false, headers: true, no_responders: true }
     const subscriptions = this.subscriptions.map(({ subject }, n) => `SUB ${subject} ${n}\r\n`)
     const hello = JSON.stringify({ user, pass: password, ...wishes })
-    socket.write(`CONNECT ${hello}\r\n${subscriptions.join('')}PING\r\n`)
-    this.unanswered = 1
-    return socket
-  }
-
-  private reopen(): void {
-    if (!this.isClosed) this.socket = this.open()
+    this.write(`CONNECT ${hello}\r\n${subscriptions.join('')}PING\r\n`)
   }
 
   private onLine(line: string): void {
@@ -123,11 +136,11 @@ export class NatsConnection {
     else if (line === 'PONG') {
       this.unanswered = 0
       this.openSince ??= performance.now()
-    } else if (line.startsWith('-ERR')) this.socket.destroy(new Error(`it says ${line.slice(5)}`))
+    } else if (line.startsWith('-ERR')) this.socket?.destroy(new Error(`it says ${line.slice(5)}`))
   }
 
   private ping(): void {
     if (this.unanswered++ < unansweredMax) this.write('PING\r\n')
-    else this.socket.destroy(new Error('it does not answer'))
+    else this.socket?.destroy(new Error('it does not answer'))
   }
 }

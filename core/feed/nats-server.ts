@@ -1,12 +1,22 @@
 // Runs a nats-server as a process of its own, with the settings that a feed needs.
 
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
-import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs'
+import { randomBytes } from 'node:crypto'
+import {
+  closeSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { extname, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Worker } from 'node:worker_threads'
 import type { Log } from '../../shared/log.ts'
+import type { NatsLogin } from './nats-connection.ts'
 import { payloadBytesMax } from './nats-reader.ts'
 
 /** Older ones do not let us say where the leader of a stream should be. */
@@ -40,7 +50,8 @@ export interface NatsServerParts {
   /** `host:port` of all servers, as they reach each other. */
   readonly routes: () => readonly string[]
   readonly user: string
-  readonly password: string
+  /** The servers send it to each other inside TLS. Clients have another one (see `loginTo`). */
+  readonly routePassword: string
 }
 
 /** What the thread that watches the disk tells (see disk-stall.ts). */
@@ -76,6 +87,9 @@ export class NatsServer {
   private readonly log: Log
   private readonly configFile: string
   private stopping = false
+  private password = ''
+  /** How long a server may take until it says that it listens. */
+  private listenMs = 60_000
 
   constructor(parts: NatsServerParts, log: Log) {
     this.parts = parts
@@ -86,14 +100,11 @@ export class NatsServer {
   /** Starts or adopts the server, and starts it again whenever it ends. */
   async start(): Promise<void> {
     const { folder } = this.parts
-    const config = this.config()
+    this.password = storedPassword(folder) ?? ''
     mkdirSync(folder, { recursive: true, mode: 0o700 })
     // The last broker may have ended while it had paused the server.
     signalNatsServer(folder, 'SIGCONT')
-    if (readText(this.configFile) !== config) {
-      await this.terminate()
-      writeFileSync(this.configFile, config, { mode: 0o600 })
-    }
+    if (readText(this.configFile) !== this.config()) await this.terminate()
     for (const name of pemNames)
       writeFileSync(pemFileIn(folder, name), this.parts.tls[name], { mode: 0o600 })
     void this.watch()
@@ -118,12 +129,12 @@ export class NatsServer {
 
   /** The routes have changed. */
   reload(): void {
-    writeFileSync(this.configFile, this.config())
+    writeFileSync(this.configFile, this.config(), { mode: 0o600 })
     signalNatsServer(this.parts.folder, 'SIGHUP')
   }
 
   private config(): string {
-    return JSON.stringify(configOf(this.parts), undefined, 2)
+    return JSON.stringify(configOf(this.parts, this.password), undefined, 2)
   }
 
   async stop(): Promise<void> {
@@ -135,7 +146,9 @@ export class NatsServer {
     const { folder } = this.parts
     while (!this.stopping) {
       const startedAt = performance.now()
+      const timer = setTimeout(() => this.endUnlessListening(), this.listenMs)
       const cause = signalNatsServer(folder, 0) ? await this.awaitEnd() : await this.run()
+      clearTimeout(timer)
       if (this.stopping) return
       const lastLine = readText(logFileIn(folder)).trimEnd().split('\n').at(-1)
       this.log.warn('nats-server has ended, and is started again', { cause, lastLine })
@@ -143,10 +156,20 @@ export class NatsServer {
     }
   }
 
+  /** A server tries only once to write its file of ports. But it may just be slow, so the next one gets more time. */
+  private endUnlessListening(): void {
+    const { folder } = this.parts
+    if (hasListened(folder) === false && signalNatsServer(folder, 'SIGKILL')) this.listenMs *= 2
+  }
+
   /** Resolves with the cause when the server has ended. */
   private run(): Promise<string> {
     const { binary, folder } = this.parts
     return new Promise<string>((resolve, reject) => {
+      rmSync(portsFolderIn(folder), { recursive: true, force: true })
+      mkdirSync(portsFolderIn(folder))
+      this.password = randomBytes(32).toString('hex')
+      writeFileSync(this.configFile, this.config(), { mode: 0o600 })
       const output = openSync(logFileIn(folder), 'a', 0o600)
       const child = spawn(binary, ['-c', this.configFile], {
         stdio: ['ignore', output, output],
@@ -175,6 +198,33 @@ export class NatsServer {
     const timer = setTimeout(() => signalNatsServer(folder, 'SIGKILL'), stopMs)
     await this.awaitEnd(20)
     clearTimeout(timer)
+  }
+}
+
+/**
+ * Each process of the server has its own password for clients, which is used only while that process has the port.
+ * So whoever takes the port in between learns nothing, and is not taken for the server.
+ */
+export function loginTo({ folder, host, port, user }: NatsServerParts): NatsLogin {
+  const password = (): string | undefined =>
+    hasListened(folder) && signalNatsServer(folder, 0) ? storedPassword(folder) : undefined
+  return { host, port, user, password }
+}
+
+/** The server writes a file when it has opened all of its ports. Undefined if that cannot be looked up now. */
+function hasListened(folder: string): boolean | undefined {
+  try {
+    return readdirSync(portsFolderIn(folder)).length > 0
+  } catch {
+    return undefined
+  }
+}
+
+function storedPassword(folder: string): string | undefined {
+  try {
+    return JSON.parse(readText(configFileIn(folder))).authorization.users[0].password
+  } catch {
+    return undefined
   }
 }
 
@@ -225,25 +275,30 @@ const configFileIn = (folder: string): string => join(folder, 'nats-server.conf'
 const logFileIn = (folder: string): string => join(folder, 'nats-server.log')
 const pemFileIn = (folder: string, name: string): string => join(folder, `${name}.pem`)
 const pidFileIn = (folder: string): string => join(folder, 'nats-server.pid')
+const portsFolderIn = (folder: string): string => join(folder, 'ports')
 
-function configOf({
-  folder,
-  name,
-  host,
-  port,
-  routeAddress,
-  ownRoute,
-  routes,
-  user,
-  password,
-}: NatsServerParts) {
-  const authorization = { user, password, timeout: 10 }
-  const login = `${encodeURIComponent(user)}:${encodeURIComponent(password)}`
+function configOf(
+  {
+    folder,
+    name,
+    host,
+    port,
+    routeAddress,
+    ownRoute,
+    routes,
+    user,
+    routePassword,
+  }: NatsServerParts,
+  password: string,
+) {
+  const authorization = { user, password: routePassword, timeout: 10 }
+  const login = `${encodeURIComponent(user)}:${encodeURIComponent(routePassword)}`
   return {
     server_name: name,
     listen: `${host}:${port}`,
     authorization: { users: [{ user, password }], timeout: authorization.timeout },
     accounts: { $SYS: { users: [{ user: systemUser, password }] } },
+    ports_file_dir: portsFolderIn(folder),
     log_file: logFileIn(folder),
     logfile_size_limit: 8 * 1024 * 1024,
     logfile_max_num: 2,

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto'
 import { NatsConnection } from './nats-connection.ts'
 import { jsonOf, NatsRequests } from './nats-requests.ts'
 import type { NatsServerParts } from './nats-server.ts'
-import { systemUser } from './nats-server.ts'
+import { loginTo, systemUser } from './nats-server.ts'
 
 const answerMs = 4000
 const notAMember = 10044
@@ -15,7 +15,7 @@ export async function removeServers(
   names: readonly string[],
 ): Promise<string | undefined> {
   if (names.length === 0) return undefined
-  const connection = new NatsConnection({ ...own, user: systemUser })
+  const connection = new NatsConnection(loginTo({ ...own, user: systemUser }))
   const requests = new NatsRequests(connection)
   try {
     const problem = await connection.awaitOpen(answerMs)

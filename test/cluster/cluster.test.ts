@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { readdirSync, readFileSync } from 'node:fs'
 import { Agent, get as getPlain } from 'node:http'
 import { get } from 'node:https'
-import { connect as connectSocket } from 'node:net'
+import { connect as connectSocket, createServer } from 'node:net'
 import { finished } from 'node:stream/promises'
 import { connect as connectTls } from 'node:tls'
 import type { ConsumeMessage, GetMessage } from 'amqplib'
@@ -340,6 +340,34 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
     expect(await ready(leader)).toBe(503)
     await leader.api(`/nodes/${leader.name}/drain`, 'DELETE')
     await cluster.until('it is ready', async () => (await ready(leader)) === 200)
+  })
+
+  test('tells nothing to a program that takes the port of its nats-server, and changes the password', async () => {
+    const [, , node] = await cluster.healthy()
+    const passwords = (): string[] => {
+      const config = JSON.parse(readFileSync(`${node.dataDir}/nats/nats-server.conf`, 'utf8'))
+      return [config.authorization.users[0].password, config.cluster.authorization.password]
+    }
+    const [before, printed] = [passwords(), node.output.length]
+    let heard = ''
+    const stranger = createServer((socket) =>
+      socket
+        .on('error', () => {})
+        .on('data', (chunk) => {
+          heard += chunk
+          socket.destroy()
+        }),
+    )
+    await cluster.until('the port is taken', async () => {
+      node.signalNats('SIGKILL')
+      const listening = once(stranger.listen(node.ports.cluster + 1, node.host), 'listening')
+      return listening.catch(() => undefined)
+    })
+    await cluster.until('nats-server fails', () => node.output.includes('exit code', printed))
+    stranger.close()
+    expect(heard).toBe('')
+    await cluster.healthy()
+    expect(before).not.toContain(passwords()[0])
   })
 
   test('confirms nothing in a minority, closes its clients and says why', async () => {

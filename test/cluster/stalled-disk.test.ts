@@ -34,7 +34,7 @@ function mountStreams(node: TestNode): void {
 /** Returns a function that asks the nats-server of a node about a stream. It gives nothing if no answer comes. */
 async function askerAt(node: TestNode): Promise<(stream: string) => Promise<StreamInfo>> {
   const { host, port, user, password } = natsLogin(node.dataDir)
-  const connection = await connect({ servers: `${host}:${port}`, user, pass: password })
+  const connection = await connect({ servers: `${host}:${port}`, user, pass: password() ?? '' })
   onTestFinished(() => connection.close())
   return (stream) =>
     connection.request(`$JS.API.STREAM.INFO.${stream}`).then(

@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import type { AddressInfo, Socket } from 'node:net'
 import { createServer } from 'node:net'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { JetStreamFeed } from '../../../core/feed/jetstream.ts'
 import { NatsConnection } from '../../../core/feed/nats-connection.ts'
 import { NatsReader, payloadBytesMax } from '../../../core/feed/nats-reader.ts'
 import { NatsRequests } from '../../../core/feed/nats-requests.ts'
@@ -52,11 +53,11 @@ test.each([
 })
 
 /** `accept` resolves to the next connection when its login has come. */
-async function scriptedServer() {
+async function scriptedServer(password: () => string | undefined = () => 'p') {
   const server = createServer()
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const { port } = server.address() as AddressInfo
-  const connection = new NatsConnection({ host: '127.0.0.1', port, user: 'u', password: 'p' })
+  const connection = new NatsConnection({ host: '127.0.0.1', port, user: 'u', password })
   onTestFinished(() => {
     connection.close()
     server.close()
@@ -74,7 +75,7 @@ async function scriptedServer() {
     await hears('PING\r\n')
     return { socket, hears }
   }
-  return { connection, accept }
+  return { server, connection, accept }
 }
 
 test('a connection that ends is opened again with its subscriptions, and repeats no message', async () => {
@@ -91,6 +92,17 @@ test('a connection that ends is opened again with its subscriptions, and repeats
   const heard = await second.hears('HPUB late reply 25 27\r\nNATS/1.0\r\nName: value\r\n\r\nä\r\n')
   expect(heard).toMatch(/^CONNECT {"user":"u","pass":"p".*\r\nSUB news 0\r\n.*PONG\r\n/s)
   expect(heard).not.toContain('early')
+})
+
+test('a password is sent only if the same server has had the port before and after connecting', async () => {
+  const passwords = [undefined, 'first', 'second']
+  const { server } = await scriptedServer(() =>
+    passwords.length > 0 ? passwords.shift() : 'third',
+  )
+  const heard = await new Promise((resolve) =>
+    server.on('connection', (socket) => socket.on('error', () => {}).once('data', resolve)),
+  )
+  expect(`${heard}`).toMatch(/^CONNECT {"user":"u","pass":"third"/)
 })
 
 test('a request has no answer if nobody listens to its subject', async () => {
@@ -123,4 +135,20 @@ test('a slow answer lengthens the timeout of requests, but not for long if no ot
   subscribe.mock.lastCall?.[1]({ subject: publish.mock.lastCall?.[2], header: '' })
   expect(await msUntilTimeout()).toBeCloseTo(4000, -1)
   expect(await msUntilTimeout()).toBeCloseTo(250, -1)
+})
+
+test('what is no notice is ignored', async () => {
+  const { prototype } = NatsConnection
+  onTestFinished(() => void vi.restoreAllMocks())
+  vi.spyOn(prototype, 'awaitOpen').mockImplementation(async function (this: NatsConnection) {
+    return void this.close()
+  })
+  const [subscribe, onNotice] = [vi.spyOn(prototype, 'subscribe'), vi.fn()]
+  const login = { host: '127.0.0.1', port: 1, user: 'u', password: () => undefined }
+  const events = { onNotice, onOffer: () => {}, onSlowStart: () => {} }
+  await JetStreamFeed.open({ login, name: 'feed', replicas: undefined, salt: 0, ...events })
+  const notice = { about: 'committed', id: { epoch: 65, number: 1 } }
+  for (const text of ['x', 'null', '{"about":"committed"}', JSON.stringify(notice)])
+    subscribe.mock.lastCall?.[1]({ subject: '', header: '', data: Buffer.from(text) })
+  expect(onNotice.mock.calls).toEqual([[notice]])
 })
