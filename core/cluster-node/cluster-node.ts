@@ -16,6 +16,7 @@ import type { NodeFacts, NodeStatus } from '../cluster/membership.ts'
 import type { LoadedConfig } from '../config/load.ts'
 import type { NatsServerParts } from '../feed/nats-server.ts'
 import { replicaFolder } from '../store/files/layout.ts'
+import { residentBytes } from '../supervisor/resident-bytes.ts'
 import { BrokerMemory } from './broker-memory.ts'
 import type { ClientService } from './client-service.ts'
 import type { ClusterDirectory } from './cluster-directory.ts'
@@ -328,8 +329,7 @@ export class ClusterNode {
 
   private facts(now: number): NodeFacts {
     const { plan, service, listening, localToken } = this.parts
-    if (now - this.resident.at >= residentMs)
-      this.resident = { bytes: process.memoryUsage.rss(), at: now }
+    if (now - this.resident.at >= residentMs) this.resident = { bytes: residentBytes(), at: now }
     return {
       name: plan.own.name,
       members: plan.members,

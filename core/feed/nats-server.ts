@@ -16,6 +16,7 @@ import { extname, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Worker } from 'node:worker_threads'
 import type { Log } from '../../shared/log.ts'
+import { isOutOfDescriptors } from '../store/files/disk.ts'
 import type { NatsLogin } from './nats-connection.ts'
 import { payloadBytesMax } from './nats-reader.ts'
 
@@ -147,7 +148,7 @@ export class NatsServer {
     while (!this.stopping) {
       const startedAt = performance.now()
       const timer = setTimeout(() => this.endUnlessListening(), this.listenMs)
-      const cause = signalNatsServer(folder, 0) ? await this.awaitEnd() : await this.run()
+      const cause = findServer(folder) === 'none' ? await this.run() : await this.awaitEnd()
       clearTimeout(timer)
       if (this.stopping) return
       const lastLine = readText(logFileIn(folder)).trimEnd().split('\n').at(-1)
@@ -189,15 +190,15 @@ export class NatsServer {
   }
 
   private async awaitEnd(lookMs = 250): Promise<undefined> {
-    while (signalNatsServer(this.parts.folder, 0)) await delay(lookMs)
+    while (findServer(this.parts.folder) !== 'none') await delay(lookMs)
   }
 
   private async terminate(): Promise<void> {
     const { folder } = this.parts
     signalNatsServer(folder, 'SIGINT')
-    const timer = setTimeout(() => signalNatsServer(folder, 'SIGKILL'), stopMs)
+    const timer = setInterval(() => signalNatsServer(folder, 'SIGKILL'), stopMs)
     await this.awaitEnd(20)
-    clearTimeout(timer)
+    clearInterval(timer)
   }
 }
 
@@ -241,9 +242,20 @@ function runtimeDefaults(): NodeJS.ProcessEnv {
 
 /** Sends a signal to the server that uses `folder`. False if none is running. */
 export function signalNatsServer(folder: string, signal: NodeJS.Signals | 0): boolean {
-  const pid = Number(readText(pidFileIn(folder)))
-  // After a reboot, the number may be that of any other process.
-  return pid > 0 && commandLineOf(pid).includes(configFileIn(folder)) && signalProcess(pid, signal)
+  const pid = findServer(folder)
+  return typeof pid === 'number' && signalProcess(pid, signal)
+}
+
+/** The id of its process. Only `none` allows a new server, which takes the password away from the one before. */
+function findServer(folder: string): number | 'none' | 'unknown' {
+  try {
+    const pid = Number(readFileSync(pidFileIn(folder), 'utf8'))
+    // After a reboot, the number may be that of any other process.
+    const isServer = pid > 0 && commandLineOf(pid).includes(configFileIn(folder))
+    return isServer && signalProcess(pid, 0) ? pid : 'none'
+  } catch (error) {
+    return isOutOfDescriptors(error) ? 'unknown' : 'none'
+  }
 }
 
 /** False if there is no such process. */
@@ -256,7 +268,7 @@ export function signalProcess(pid: number, signal: NodeJS.Signals | 0): boolean 
 }
 
 function commandLineOf(pid: number): string {
-  if (process.platform === 'linux') return readText(`/proc/${pid}/cmdline`)
+  if (process.platform === 'linux') return readFileSync(`/proc/${pid}/cmdline`, 'utf8')
   return (
     spawnSync('ps', ['-ww', '-o', 'args=', '-p', String(pid)], { encoding: 'utf8' }).stdout ?? ''
   )

@@ -9,6 +9,7 @@ import { freeBytes } from '../store/files/free-space.ts'
 import type { DiskSample } from './disk-watch.ts'
 import { DiskWatch } from './disk-watch.ts'
 import { MemoryWatch } from './memory-watch.ts'
+import { residentBytes } from './resident-bytes.ts'
 
 export interface AlarmOptions {
   readonly config: Config
@@ -84,7 +85,7 @@ export class Alarms {
   private watchMemory(): void {
     const { memoryNeighbours } = this.options
     const change = this.memoryWatch.look({
-      residentBytes: process.memoryUsage.rss(),
+      residentBytes: residentBytes(),
       slabsUsed: this.arena.used(),
       slabsTouched: this.arena.slabsUpToHighestUsed(),
       idleElsewhere: memoryNeighbours?.idleSlabs() ?? 0,
