@@ -5,11 +5,11 @@ import { Alarm, NodeWord } from '../../shared/bus/link.ts'
 import { shardGroups } from '../../shared/config/cluster-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { Log } from '../../shared/log.ts'
+import { residentBytes } from '../../shared/resident-bytes.ts'
 import { freeBytes } from '../store/files/free-space.ts'
 import type { DiskSample } from './disk-watch.ts'
 import { DiskWatch } from './disk-watch.ts'
 import { MemoryWatch } from './memory-watch.ts'
-import { residentBytes } from './resident-bytes.ts'
 
 export interface AlarmOptions {
   readonly config: Config

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { residentBytes } from '../../../core/supervisor/resident-bytes.ts'
+import { residentBytes } from '../../shared/resident-bytes.ts'
 
 test('the last size of the process holds while no file descriptor is left', () => {
   const before = residentBytes()
