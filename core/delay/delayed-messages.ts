@@ -235,6 +235,12 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
     this.heap.pop()
   }
 
+  /** Drops the message that `due` has returned, and reports it as lost. */
+  dropDamaged(): void {
+    this.cancel(this.heap.first())
+    this.context.lost(this, 1)
+  }
+
   /** A message that was taken has reached its targets. */
   end(row: number, position: number): void {
     const { context, log } = this

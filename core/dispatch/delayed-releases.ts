@@ -149,6 +149,11 @@ export class DelayedReleases {
   private release(exchange: ExchangeRecord, messages: DelayedMessages): boolean {
     const { state, words } = this
     const row = messages.dueRow()
+    // Earlier builds could store the id of a deduplicated message in place of this one.
+    if ((state.messages.exchangeAndKeySize[row] as number) < dueBytes) {
+      messages.dropDamaged()
+      return true
+    }
     const { bytes, at } = this.read(row)
     const flags = publishFlagsOf(state.messages, row)
     const extraSize = words[3] as number
