@@ -83,5 +83,6 @@ function deleteQueue(session: SessionState, queue: string, done: () => void): vo
 }
 
 function answer(session: SessionState, handle: number): void {
-  session.client.send(session.channel, 'detach', { handle, closed: true })
+  // A session that has failed meanwhile has sent its end, which nothing may follow.
+  if (session.open) session.client.send(session.channel, 'detach', { handle, closed: true })
 }
