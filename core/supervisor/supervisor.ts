@@ -40,6 +40,7 @@ import { until } from './until.ts'
 
 /** Exit code after a crash of a shard (EX_SOFTWARE of sysexits.h). */
 export const shardCrashExitCode = 70
+const readerRetryMs = 1000
 
 // A stop may take 5 s in all. Most of that is for clients to answer `connection.close`.
 const gatewayStopMs = 3600
@@ -353,9 +354,20 @@ export class Supervisor {
       shardBell: bellOf(shardStart),
       messageBytesMax,
     }
+    let isReady = false
     const thread = startThread(readerUrl, `reader ${shard}`, start, {
-      onReport: (report) => this.onCommonReport(report),
-      onEnd: (cause) => this.onShardEnd(shard, cause),
+      onReport: (report) => {
+        if (report.report === 'ready') isReady = true
+        else this.onCommonReport(report)
+      },
+      onEnd: (cause) => {
+        if (isReady || this.phase === 'stopping') return this.onShardEnd(shard, cause)
+        // It has taken no request yet. A flood of connections may have left no file descriptor for it.
+        const text = 'the thread that reads streams cannot be started now: their consumers wait'
+        this.options.log.error(text, { code: 'disk_read_failed', cause })
+        this.readers.splice(this.readers.indexOf(thread), 1)
+        setTimeout(() => this.startReader(shard), readerRetryMs)
+      },
     })
     this.readers.push(thread)
   }

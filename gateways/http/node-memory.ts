@@ -1,5 +1,7 @@
 // What the memory of the node is used for, with RabbitMQ's names where they mean the same.
 
+import { getHeapStatistics } from 'node:v8'
+import { residentBytes } from '../../shared/resident-bytes.ts'
 import type { HttpHost } from '../host/http-app.ts'
 
 /** Parts of the resident memory in bytes. Together they are all of it. */
@@ -13,8 +15,8 @@ export interface MemoryParts {
 }
 
 export function readMemoryParts({ port }: HttpHost): MemoryParts {
-  const { heapTotal, rss } = process.memoryUsage()
-  return memoryParts(rss, heapTotal, port.arena.used() * port.arena.slabBytes)
+  const heapTotal = getHeapStatistics().total_heap_size
+  return memoryParts(residentBytes(), heapTotal, port.arena.used() * port.arena.slabBytes)
 }
 
 /** Slabs can be in use without having been filled, so the resident memory is the most that they take. */

@@ -3,6 +3,7 @@
 import { readdir, readFile, statfs } from 'node:fs/promises'
 import { Alarm, NodeWord } from '../../shared/bus/link.ts'
 import type { Config } from '../../shared/config/schema.ts'
+import { residentBytes } from '../../shared/resident-bytes.ts'
 import type { HttpHost } from '../host/http-app.ts'
 
 export interface NodeStatus {
@@ -29,7 +30,7 @@ export async function readNodeStatus(host: HttpHost): Promise<NodeStatus> {
   ])
   return {
     uptimeMs: Date.now() - startedAt,
-    memoryUsed: process.memoryUsage.rss(),
+    memoryUsed: residentBytes(),
     memoryLimit,
     memoryAlarm: (alarms & Alarm.memory) !== 0,
     diskFree: disk.bavail * disk.bsize,

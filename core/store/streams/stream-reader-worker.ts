@@ -59,6 +59,7 @@ const readers = new StreamReaders({
   },
 })
 
+port.postMessage({ report: 'ready' } satisfies ThreadReport)
 for (;;) {
   const seen = bell.seen()
   const outcome = readers.turn()

@@ -2,6 +2,7 @@
 // the clients of this thread get them, and they do not go over the bus.
 
 import { Buffer } from 'node:buffer'
+import { getHeapStatistics } from 'node:v8'
 import type { MqttSettings } from '../mapping/settings.ts'
 import { matches } from '../mapping/topic.ts'
 import type { Client } from './client.ts'
@@ -57,7 +58,8 @@ export class SysTopics {
 
   private values(): readonly (readonly [topic: string, value: string])[] {
     const { counters, settings } = this
-    const { external, heapUsed } = process.memoryUsage()
+    // process.memoryUsage would throw while no file descriptor is left.
+    const { external_memory: external, used_heap_size: heapUsed } = getHeapStatistics()
     const uptime = Math.floor((this.now - this.startedAt) / 1000)
     const broker = '$SYS/broker'
     return [
