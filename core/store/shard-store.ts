@@ -252,6 +252,8 @@ export class ShardStore implements ShardStorage {
       if (walQueue === undefined) continue
       const queue = walQueue.owner
       const alive = replayed.stored
+      // A queue may settle a message as it gets it back. The first checkpoint makes that durable.
+      walQueue.alive = alive
       const stored = alive.count
       if (stored > 0)
         queue.restoreStored(stored, alive.firstAlive(0), replayed.storedTo, replayed.bytesStored())
@@ -267,7 +269,6 @@ export class ShardStore implements ShardStorage {
         queue.restore(row, position)
       })
       alive.skipTo(replayed.next)
-      walQueue.alive = alive
       walQueue.trackedFrom = this.deliveredTo(
         replayed,
         replay.isTracked && queue.history !== undefined,

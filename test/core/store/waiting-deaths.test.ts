@@ -207,3 +207,25 @@ describe('a look at what is on disk only', () => {
     expect(bodies.map(Number).sort((a, b) => a - b)).toEqual(all)
   })
 })
+
+describe('dead letters that a restart finds in the log', () => {
+  function reject(total: number): string {
+    const store = new StoreBench(newFolder(), [1], { settings, onDeath: () => {} })
+    for (let i = 0; i < total; i++) store.publish(1, `${i}`)
+    while (store.get(1) !== undefined) store.settle(Outcome.discard)
+    store.commit()
+    return store.folder
+  }
+
+  test('are gone for good if the queue has no dead-letter exchange any more', () => {
+    const folder = reject(1)
+    for (let i = 0; i < 2; i++)
+      expect(new StoreBench(folder, [1], { settings: { type: 'quorum' } }).drain(1)).toEqual([])
+  })
+
+  test('do not all set out at once', () => {
+    const { store, dying } = open(reject(dyingMax + 10))
+    expect(dying.length).toBe(dyingMax)
+    expect(deadLetter(store, dying)).toHaveLength(dyingMax + 10)
+  })
+})
