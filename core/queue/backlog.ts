@@ -43,7 +43,10 @@ export class Backlog implements BacklogOwner {
   private readonly context: BacklogContext
   /** Messages that are to be dead-lettered and have to wait. Undefined until it is needed. */
   waitingDeaths: WaitingDeaths | undefined
-  /** Positions of messages that were on disk only and are being moved out of the queue. */
+  /**
+   * Positions of messages that the log has but `list` does not count, because they are being moved
+   * or dead-lettered, or wait for that. They may lie among those that wait on disk only.
+   */
   private inTransit: AliveSet | undefined
   /**
    * Of the messages that a restart has put into memory, the lowest position. `Infinity`: there are
@@ -74,9 +77,16 @@ export class Backlog implements BacklogOwner {
   takeStored(position: number): boolean {
     if (!this.isStored(position)) return false
     this.list.remove(position, true)
+    this.beginTransit(position)
+    return true
+  }
+
+  // HOT: once per dead letter
+  /** A message was taken out of `list` to go elsewhere. `forget` or `takeBack` must follow. */
+  beginTransit(position: number): void {
+    if (this.log === undefined || !this.context.log.isAlive(this.log, position)) return
     this.inTransit ??= new AliveSet()
     this.inTransit.add(position)
-    return true
   }
 
   /** Whether the message at `position` waits for a consumer, and is on disk only. */
@@ -86,18 +96,17 @@ export class Backlog implements BacklogOwner {
       log !== undefined &&
       this.list.stored.spans(position) &&
       this.context.log.isAlive(log, position) &&
-      this.waitingDeaths?.firstStored(position) !== position &&
       this.inTransit?.has(position) !== true
     )
   }
 
-  /** A message that `takeStored` has taken was moved. */
+  /** A message that was in transit has left the queue. */
   forget(position: number): void {
     this.inTransit?.remove(position)
   }
 
   /**
-   * A message that `takeStored` has taken could not be moved. It is on disk only again, and `row`
+   * A message that was in transit could not be moved. It is on disk only again, and `row`
    * is released. Returns false if it has to stay in memory.
    */
   takeBack(row: number, position: number): boolean {
@@ -119,7 +128,7 @@ export class Backlog implements BacklogOwner {
     for (;;) {
       at = this.context.log.nextAlive(this.log, at)
       if (at >= stored.to) return Number.POSITIVE_INFINITY
-      if (this.waitingDeaths?.firstStored(at) !== at && this.inTransit?.has(at) !== true) return at
+      if (this.inTransit?.has(at) !== true) return at
       at++
     }
   }

@@ -224,7 +224,7 @@ export class Bounds implements ExpiryOwner, TimerOwner {
     return position < levelSpan && this.runs.isDue(position)
   }
 
-  /** As `taken`, for a message that a consumer has already. It does not expire before it is given back. */
+  /** As `taken`, for a message that a consumer has or that is being moved. It can't expire meanwhile. */
   held(row: number, position: number): void {
     this.left(row)
     this.expiry.hide(position)

@@ -202,7 +202,6 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
   /** Lets a message that was taken out of `ready` die if its TTL is over; true if so. */
   isLate(row: number, position: number): boolean {
     if (this.bounds?.taken(row, position) !== true) return false
-    this.levels.at(position)?.forget(position)
     this.die(row, position, 'expired')
     return true
   }
@@ -210,7 +209,6 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
   /** Puts a message that was set aside back in its place, unless it has expired meanwhile. */
   putBack(row: number, position: number): void {
     if (this.bounds?.returned(row, position) === true) {
-      this.levels.at(position)?.forget(position)
       this.die(row, position, 'expired')
       return
     }
@@ -324,10 +322,13 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
     this.queue.readyCountChanged()
     this.countDeath(reason)
     this.queue.consumers.tap?.died(row, reason)
+    const level = position === nowhere ? undefined : this.levels.at(position)
     if (this.settings.deadLetterExchange === undefined) {
+      level?.forget(position)
       this.drop(row, position)
       return
     }
+    level?.beginTransit(position)
     this.bytes -= this.table.bodySize[row] as number
     if (this.atLeastOnce() && position !== nowhere) {
       this.counts?.setDying(position, reason)
@@ -428,7 +429,8 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
   takeAt(position: number): boolean {
     const row = takeOut(this.ready, position)
     if (row < 0) return false
-    this.bounds?.left(row)
+    this.levels.at(position)?.beginTransit(position)
+    this.bounds?.held(row, position)
     this.bytes -= this.table.bodySize[row] as number
     this.dyingCount++
     this.queue.readyCountChanged()
@@ -445,6 +447,7 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
       this.table.release(row)
       found = takeOut(this.ready, position)
       if (found < 0) return found
+      this.levels.at(position)?.beginTransit(position)
     }
     if (this.isLate(found, position)) return -1
     this.bytes -= this.table.bodySize[found] as number

@@ -27,6 +27,8 @@ export interface WaitingDeathsLevel {
   /** Undefined in a transient queue. */
   readonly log: QueueLog | undefined
   annotated(row: number, position: number): number
+  beginTransit(position: number): void
+  forget(position: number): void
 }
 
 export interface WaitingDeathsContext {
@@ -112,6 +114,7 @@ export class WaitingDeaths implements SomeSink, TimerOwner {
 
   /** `put` for a message that is on disk only and has been taken out of its list. */
   putStored(position: number, reason: DeathReason): void {
+    this.level.beginTransit(position)
     this.stored.add(position)
     if (reason === 'maxlen') this.overLength.add(position)
     if (this.readOn === undefined) this.wait()
@@ -241,6 +244,7 @@ export class WaitingDeaths implements SomeSink, TimerOwner {
     for (let at = stored.firstAlive(0); log !== undefined && at < Number.POSITIVE_INFINITY; ) {
       stored.remove(at)
       this.overLength.remove(at)
+      this.level.forget(at)
       this.context.log.settle(log, at, 1)
       at = stored.firstAlive(at + 1)
     }

@@ -3,6 +3,7 @@
 
 import { afterEach, describe, expect, test } from 'vitest'
 import type { DeathReason } from '../../../core/log/delivery-history.ts'
+import { browse } from '../../../core/queue/browse.ts'
 import type { DeathSink, DyingQueue } from '../../../core/queue/death.ts'
 import { DiskScan } from '../../../core/queue/disk-scan.ts'
 import { dyingMax } from '../../../core/queue/waiting-deaths.ts'
@@ -34,7 +35,7 @@ function open(folder: string): { store: StoreBench; dying: Death[] } {
   const onDeath: DeathSink['add'] = (queue, row, position, reason) => {
     dying.push({ queue, row, position, reason })
   }
-  return { store: new StoreBench(folder, [1], { ...small, onDeath }), dying }
+  return { store: new StoreBench(folder, [1, 2], { ...small, onDeath }), dying }
 }
 
 /** Lets everything that dies go, until nothing more comes; what it was, by position. */
@@ -59,6 +60,36 @@ function fill(store: StoreBench): void {
     if (i % 300 === 299) store.commit()
   }
   store.commit()
+}
+
+/** Ends the generation, so that what queue 1 has in the log leaves memory. */
+function pageOut(store: StoreBench): void {
+  store.publish(2, 'x'.repeat(small.generationBytes))
+  store.commit()
+  store.commit()
+}
+
+/** Publishes the messages 0 to 9, of which only 5 expires, after 10 ms. */
+function publishTen(store: StoreBench): void {
+  const queue = store.queue(1)
+  const plain = queue.settings
+  for (let i = 0; i < 10; i++) {
+    queue.configure(i === 5 ? { ...plain, messageTtlMs: 10 } : plain)
+    store.publish(1, `${i}`)
+  }
+}
+
+/** Lets message 5 expire, and be read from disk if it is there. */
+function expire(store: StoreBench): void {
+  for (let i = 0; i < 3; i++, store.commit()) store.pass(25)
+}
+
+/** Begins to move a message that is in memory, and returns its row. */
+function takeAt(store: StoreBench, position: number): number {
+  const { messages } = store.queue(1)
+  const [found] = browse(messages.ready, position, 1)
+  expect(messages.takeAt(position)).toBe(true)
+  return found?.row as number
 }
 
 describe('at-least-once without a place to go', () => {
@@ -227,5 +258,35 @@ describe('dead letters that a restart finds in the log', () => {
     const { store, dying } = open(reject(dyingMax + 10))
     expect(dying.length).toBe(dyingMax)
     expect(deadLetter(store, dying)).toHaveLength(dyingMax + 10)
+  })
+})
+
+describe('a message that is on its way out, among others on disk', () => {
+  const move = (store: StoreBench) => takeAt(store, 5)
+
+  test.each([
+    ['has expired on disk', [pageOut, expire]],
+    ['has expired in memory', [expire, pageOut]],
+    ['is being moved', [move, pageOut]],
+    ['is being moved when its time is over', [move, pageOut, expire]],
+  ])('is not delivered if it %s', (_, steps) => {
+    const { store } = open(newFolder())
+    publishTen(store)
+    for (const step of steps) step(store)
+    expect(store.queue(1).messages.onDiskCount()).toBe(9)
+    expect(store.drain(1).join('')).toBe('012346789')
+  })
+
+  test('is not delivered if it was rejected before a restart', () => {
+    const { store } = open(newFolder())
+    for (const body of 'abc') store.publish(1, body)
+    store.drain(1)
+    store.keepUnsettled()
+    store.settle(Outcome.discard)
+    pageOut(store)
+    const after = open(store.folder)
+    expire(after.store)
+    expect(after.dying).toHaveLength(1)
+    expect(after.store.drain(1)).toEqual(['a', 'c'])
   })
 })
