@@ -133,15 +133,12 @@ export class Backlog implements BacklogOwner {
     }
   }
 
-  /**
-   * Drops the messages that wait on disk only, without reading them. Those that are to be
-   * dead-lettered stay.
-   */
+  /** Drops the messages that wait on disk only, without reading them. Those in transit stay. */
   dropStored(): void {
     const { diskFrom, to } = this.list.stored
     if (this.list.stored.drop() === 0 || this.log === undefined) return
     for (let at = diskFrom; at < to; ) {
-      const end = Math.min(to, this.waitingDeaths?.firstStored(at) ?? to)
+      const end = Math.min(to, this.inTransit?.firstAlive(at) ?? to)
       if (end > at) this.context.log.settle(this.log, at, end - at)
       at = end + 1
     }

@@ -146,14 +146,6 @@ export class WaitingDeaths implements SomeSink, TimerOwner {
     return true
   }
 
-  /**
-   * The first position from `from` on whose message is on disk only and waits here; `Infinity`:
-   * there is none.
-   */
-  firstStored(from: number): number {
-    return this.stored.count === 0 ? Number.POSITIVE_INFINITY : this.stored.firstAlive(from)
-  }
-
   /** Other messages have reached their dead-letter queues, so those that wait here may go on. */
   goOn(): void {
     const { inMemory } = this

@@ -289,4 +289,19 @@ describe('a message that is on its way out, among others on disk', () => {
     expect(after.dying).toHaveLength(1)
     expect(after.store.drain(1)).toEqual(['a', 'c'])
   })
+
+  test.each([
+    ['dead letter', expire],
+    ['moved message', move],
+  ])('outlives a purge and a restart as a %s', (_, leave) => {
+    const { store } = open(newFolder())
+    publishTen(store)
+    leave(store)
+    pageOut(store)
+    expect(store.queue(1).purge()).toBe(9)
+    store.commit()
+    const after = open(store.folder)
+    expire(after.store)
+    expect(after.dying.map(({ position }) => position)).toEqual([5])
+  })
 })
