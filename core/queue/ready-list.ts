@@ -367,7 +367,14 @@ export class ReadyList implements WaitingList {
 
   /** Puts a message that was taken back in its place. */
   giveBack(row: number, position: number): void {
-    this.returned.push(row, position)
+    const place = position - this.base
+    if (place < 0 || place >= this.count) {
+      this.returned.push(row, position)
+      return
+    }
+    // It was removed from the middle of the ring. In the heap it would overtake those before it.
+    this.ring[(this.head + place) & (this.ring.length - 1)] = row
+    this.holes--
   }
 
   private grow(): void {

@@ -304,4 +304,14 @@ describe('a message that is on its way out, among others on disk', () => {
     expire(after.store)
     expect(after.dying.map(({ position }) => position)).toEqual([5])
   })
+
+  test.each(['in memory', 'on disk'])('is in its place %s after a move that failed', (where) => {
+    const { store } = open(newFolder())
+    publishTen(store)
+    store.queue(1).messages.cancelMove(move(store), 5)
+    if (where === 'on disk') pageOut(store)
+    for (const body of '0123456789')
+      expect([store.get(1), store.redelivered]).toEqual([body, false])
+    expect(store.get(1)).toBeUndefined()
+  })
 })
