@@ -98,6 +98,13 @@ export class DeliveryCounts {
     if (this.annotations !== undefined) this.annotations.tables.delete(position)
   }
 
+  /** Forgets the messages for which `isGone` is true. Those without notes cost no time. */
+  forgetIf(isGone: (position: number) => boolean): void {
+    const noted = [...(this.annotations?.tables.keys() ?? [])]
+    this.history.each((position) => noted.push(position))
+    for (const position of noted) if (isGone(position)) this.forget(position)
+  }
+
   /** Whether there is nothing to `forget` of any message. */
   isEmpty(): boolean {
     return this.history.count === 0 && (this.annotations?.tables.size ?? 0) === 0

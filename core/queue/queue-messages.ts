@@ -287,6 +287,7 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
   purge(): number {
     this.retries?.putBackAll()
     const count = this.ready.size()
+    this.counts?.forgetIf((position) => this.levels.at(position)?.isStored(position) === true)
     this.levels.dropStored()
     this.ids?.emptied((position) => this.isLogged(position))
     const hasNotes =
@@ -363,7 +364,7 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
     this.bytes -= this.ready.removedBytes
     this.ids?.gone(position)
     if (this.settings.deadLetterExchange === undefined) {
-      this.bounds?.gone(position)
+      this.forget(position)
       this.context.log.settle(log, position, 1)
       return
     }

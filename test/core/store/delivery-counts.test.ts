@@ -118,6 +118,28 @@ describe('what consumers have put into messages', () => {
     }
   })
 
+  test.each(['purged', 'expired'])('goes, as the count does, when they are %s on disk', (how) => {
+    const options = {
+      settings: { type: 'quorum', messageTtlMs: 10 },
+      generationBytes: 5000,
+    } as const
+    const store = new StoreBench(newFolder(), [1], options)
+    for (const body of 'ab') store.publish(1, body.repeat(3000))
+    for (const body of store.drain(1)) store.settle(Outcome.requeueFailed, note(body.slice(0, 1)))
+    store.commit()
+    const after = new StoreBench(store.folder, [1], options)
+    const { messages } = after.queue(1)
+    const kept = () => [
+      messages.onDiskCount(),
+      messages.history?.count,
+      messages.annotations?.tables.size,
+    ]
+    expect(kept()).toEqual([2, 2, 2])
+    if (how === 'purged') messages.purge()
+    else after.pass(25)
+    expect(kept()).toEqual([0, 0, 0])
+  })
+
   test('is left out where it is too much, and where a queue keeps no such things', () => {
     const quorum = new StoreBench(newFolder(), [1], { settings: { type: 'quorum' } })
     const classic = new StoreBench(newFolder(), [1])
