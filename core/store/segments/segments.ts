@@ -333,8 +333,19 @@ export class Segments {
       this.postponed.push(queue)
       return
     }
-    if (outcome === 'end' && queue.runs[0] === run) queue.runs.shift()
+    if (outcome === 'end' && queue.runs[0] === run) {
+      const wasRewritten = size === ReadFailure.missing && run.segment.runs.length === 0
+      if (wasRewritten) this.renewRuns(queue)
+      else queue.runs.shift()
+    }
     this.end(queue, this.currentRun(queue) === undefined)
+  }
+
+  /** A pass of `readSome` has a list of runs of its own, in which a rewriting replaces nothing. */
+  private renewRuns(pass: WalQueue): void {
+    const queue = this.parts.queues.get(levelKey(pass.queue, pass.base))
+    pass.runs.length = 0
+    if (queue !== undefined) this.collectRuns(queue, pass.runs)
   }
 
   private end(queue: WalQueue, exhausted: boolean): void {

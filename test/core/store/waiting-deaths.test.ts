@@ -178,6 +178,7 @@ describe('a look at what is on disk only', () => {
     store: StoreBench,
     from: number,
     most: number,
+    beforeRead?: () => void,
   ): { row: number; position: number }[] {
     const found: { row: number; position: number }[] = []
     const queue = store.queue(1)
@@ -191,6 +192,7 @@ describe('a look at what is on disk only', () => {
       found.push({ row, position })
     }
     const disk = new DiskScan(queue.messages, store.state.log, stored, most, take, onEnd)
+    beforeRead?.()
     disk.read()
     for (let i = 0; i < 100 && !over; i++) store.commit()
     expect(over).toBe(true)
@@ -210,6 +212,17 @@ describe('a look at what is on disk only', () => {
     }
     expect(store.state.messages.count).toBe(kept)
     expect(store.drain(1)).toEqual(Array.from({ length: count }, (_, i) => `${i}`))
+  })
+
+  test('finds messages whose segment is rewritten meanwhile', () => {
+    const { store } = open(newFolder())
+    const { messages } = store.queue(1)
+    for (let i = 0; i < 100; i++) store.publish(1, `${i}`)
+    pageOut(store)
+    for (const { row, position } of look(store, 0, 97))
+      messages.completeMove(messages.takeStored(row, position), position)
+    const found = look(store, 0, 3, () => pageOut(store))
+    expect(found.map(({ position }) => position)).toEqual([97, 98, 99])
   })
 
   test('takes messages out, and puts them back where they were', () => {
