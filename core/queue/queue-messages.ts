@@ -273,7 +273,7 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
   }
 
   drop(row: number, position: number): void {
-    this.forget(position)
+    if (position !== nowhere) this.forget(position)
     this.bytes -= this.table.bodySize[row] as number
     const persistent = ((this.table.flags[row] as number) & EntryFlag.persistent) !== 0
     if (this.log !== undefined && position !== nowhere && persistent) {

@@ -38,6 +38,17 @@ describe('delivery counts', () => {
     expect(after.queue(1).messages.history?.count).toBe(1)
   })
 
+  test('stay when a message dies that never entered the queue', () => {
+    const settings = { type: 'quorum', deadLetterExchange: 'dlx' } as const
+    const store = new StoreBench(newFolder(), [1], { settings })
+    store.publish(1, 'a')
+    store.get(1)
+    store.settle(Outcome.requeueFailed)
+    store.queue(1).configure({ ...store.queue(1).settings, messageTtlMs: 0 })
+    store.publish(1, 'late')
+    expect(countsOf(store, 0)).toEqual([1, 1])
+  })
+
   test('outlive the files of the log that they were written to', () => {
     const folder = newFolder()
     const options = {
