@@ -2,6 +2,10 @@
 
 import assert from 'node:assert/strict'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import type { WaitingMessage } from '../../../core/queue/browse.ts'
+import { browse } from '../../../core/queue/browse.ts'
+import { DiskScan } from '../../../core/queue/disk-scan.ts'
+import { dyingMax } from '../../../core/queue/waiting-deaths.ts'
 import { Outcome } from '../../../shared/bus/wire.ts'
 import type { QueueSettings } from '../../../shared/queue-settings.ts'
 import { Random } from '../../sim/random.ts'
@@ -63,6 +67,11 @@ interface Delivery {
   readonly tag: number
 }
 
+/** A message whose row the test holds. */
+interface Held extends WaitingMessage {
+  readonly queue: number
+}
+
 function bodyOf({ number, size }: Message): string {
   return `${number}-`.padEnd(size, String(number))
 }
@@ -86,11 +95,21 @@ class Model {
   /** What should have been dead-lettered and what was, as `queue:message`. */
   private readonly dead = new Set<string>()
   private readonly deadLettered = new Set<string>()
+  /** Dead letters and moved messages are on their way until a later step. */
+  private dying: Held[] = []
+  private moving: (Held & { readonly message: Message })[] = []
+  /** What was read from disk in order to be moved. */
+  private scanned: Held[] = []
+  /** The dead letters of `jam`. */
+  private jammed: Held[] = []
+  /** The share of messages with a TTL of their own, which expire in the middle of their queue. */
+  private readonly ownTtlShare: number
 
   constructor(random: Random, settings: Partial<QueueSettings>, largeShare: number) {
     this.random = random
     this.settings = settings
     this.largeShare = largeShare
+    this.ownTtlShare = settings.messageTtlMs !== undefined && random.chance(0.5) ? 0.5 : 0
     const generationBytes = random.between(4000, 64_000) * (largeShare > 0 ? 64 : 1)
     this.options = {
       disk: this.faults.disk,
@@ -122,6 +141,11 @@ class Model {
       tick: () => this.tick(),
       restart: () => this.restart(),
       purge: () => this.purge(queue()),
+      arrive: () => this.arrive(this.takeAny(this.dying)),
+      jam: () => this.jam(),
+      scan: () => this.scan(queue()),
+      move: () => this.beginMove(queue()),
+      endMove: () => this.endMove(),
     }
     const weights = {
       publish: 400,
@@ -134,7 +158,12 @@ class Model {
       fail: 6 * rare,
       tick: 3 * rare,
       restart: 2 * rare,
-      purge: 1,
+      purge: 2,
+      arrive: 30,
+      jam: 2,
+      scan: 8,
+      move: 50,
+      endMove: 35,
     }
     for (let step = 0; step < steps; step++) actions[random.weighted(weights)]()
     this.restart()
@@ -142,26 +171,98 @@ class Model {
     for (const id of ids) while (this.get(id)) this.settle()
     this.finishDeadLetters()
     expect(this.deadLettered).toEqual(this.dead)
+    for (const id of ids) expect(this.store.queue(id).messages.history?.count ?? 0).toBe(0)
     this.expectNoErrors()
     this.faults.losePower(random)
   }
 
   private open(): StoreBench {
-    let state: StoreBench['state']
+    this.dying = []
+    this.jammed = []
+    this.scanned = []
     return new StoreBench(this.folder, ids, {
       ...this.options,
       wall: this.wall,
-      prepare: (made) => {
-        state = made
-      },
-      onDeath: (queue, row, position) => {
-        const { arena, messages } = state
-        const at = (messages.at[row] as number) + 5
-        const number = arena.slab(messages.slab[row] as number).toString('latin1', at, at + 8)
-        this.deadLettered.add(`${queue.id}:${Number.parseInt(number, 10)}`)
-        queue.completeMove(row, position)
+      onDeath: ({ id }, row, position) => {
+        const list = position < 0 ? this.jammed : this.dying
+        list.push({ queue: id, row, position })
       },
     })
+  }
+
+  private numberOf(row: number): number {
+    const { arena, messages } = this.store.state
+    const at = (messages.at[row] as number) + 5
+    const text = arena.slab(messages.slab[row] as number).toString('latin1', at, at + 8)
+    return Number.parseInt(text, 10)
+  }
+
+  private takeAny<T>(list: T[]): T | undefined {
+    return list.splice(this.random.below(list.length || 1), 1)[0]
+  }
+
+  private arrive(death: Held | undefined): void {
+    if (death === undefined) return
+    const { queue, row, position } = death
+    if (position >= 0) {
+      const key = `${queue}:${this.numberOf(row)}`
+      assert(this.dead.has(key), `${key} should not have died`)
+      assert(!this.deadLettered.has(key), `${key} has died twice`)
+      this.deadLettered.add(key)
+    }
+    this.store.queue(queue).messages.completeMove(row, position)
+  }
+
+  /** Ends the last jam. Then a queue gets so many dead letters that further ones have to wait. */
+  private jam(): void {
+    for (const death of this.jammed.splice(0)) this.arrive(death)
+    const [some] = this.dying
+    for (let i = 0; some !== undefined && i < dyingMax; i++) {
+      this.store.state.messages.hold(some.row)
+      this.store.queue(some.queue).messages.die(some.row, -1, 'maxlen')
+    }
+  }
+
+  private scan(queue: number): void {
+    const { messages } = this.store.queue(queue)
+    const first = messages.nextStored(0)
+    if (first === undefined) return
+    const scan: DiskScan = new DiskScan(
+      messages,
+      this.store.log,
+      messages.nextStored(first.position + this.random.below(20)) ?? first,
+      3,
+      (row, position) => this.scanned.push({ queue, row, position }),
+      (exhausted) => exhausted || scan.read(),
+    )
+    scan.read()
+  }
+
+  /** Takes out a message that was read from disk, or else any that `other` has in memory. */
+  private beginMove(other: number): void {
+    const read = this.takeAny(this.scanned)
+    const queue = read?.queue ?? other
+    const { messages } = this.store.queue(queue)
+    const found = read ?? this.takeAny(browse(messages.ready, 0, this.published))
+    if (found === undefined) return
+    const { position } = found
+    const number = this.numberOf(found.row)
+    const index = this.readyIn(queue).findIndex((message) => message.number === number)
+    const row = read === undefined ? found.row : messages.takeStored(found.row, position)
+    if (read !== undefined) assert.equal(row >= 0, index >= 0)
+    if (index < 0) return
+    if (read === undefined) assert(messages.takeAt(position))
+    const [message] = this.readyIn(queue).splice(index, 1) as [Message]
+    this.moving.push({ queue, row, position, message })
+  }
+
+  private endMove(): void {
+    const move = this.takeAny(this.moving)
+    if (move === undefined) return
+    const { messages } = this.store.queue(move.queue)
+    if (this.random.chance(0.3)) return messages.completeMove(move.row, move.position)
+    messages.cancelMove(move.row, move.position)
+    this.add(move.queue, move.message)
   }
 
   private readyIn(queue: number): Message[] {
@@ -171,12 +272,17 @@ class Model {
   private publish(queues: readonly number[]): void {
     const { random, settings } = this
     const isLarge = random.chance(this.largeShare)
+    const messageTtlMs = random.chance(this.ownTtlShare)
+      ? (random.below(6) + 0.5) * tickMs
+      : settings.messageTtlMs
+    for (const queue of queues.map((id) => this.store.queue(id)))
+      if (messageTtlMs !== undefined) queue.configure({ ...queue.settings, messageTtlMs })
     const message = {
       number: this.published++,
       size: isLarge ? random.between(100_000, 1_200_000) : random.between(0, 200),
       priority: random.between(0, settings.priorityMax ?? 0),
       isPersistent: settings.deadLetterExchange !== undefined || random.chance(0.9),
-      expiresAt: this.wall + (settings.messageTtlMs ?? Number.POSITIVE_INFINITY),
+      expiresAt: this.wall + (messageTtlMs ?? Number.POSITIVE_INFINITY),
     }
     this.store.publish(queues, bodyOf(message), message.isPersistent, message.priority)
     for (const queue of queues) this.add(queue, message)
@@ -203,9 +309,14 @@ class Model {
 
   /** Settles in any order, which leaves gaps in segments. */
   private settle(): void {
-    const { random, unsettled } = this
-    const [delivery] = unsettled.splice(random.below(unsettled.length || 1), 1)
+    const { random } = this
+    const delivery = this.takeAny(this.unsettled)
     if (delivery === undefined) return
+    if (this.settings.deadLetterExchange !== undefined && random.chance(0.2)) {
+      this.dead.add(`${delivery.queue}:${delivery.message.number}`)
+      this.store.settleTag(delivery.tag, Outcome.discard)
+      return
+    }
     const requeues = random.chance(0.25)
     this.store.settleTag(delivery.tag, requeues ? Outcome.requeue : Outcome.complete)
     if (requeues) this.add(delivery.queue, delivery.message)
@@ -219,13 +330,15 @@ class Model {
 
   private finishDeadLetters(): void {
     for (let i = 0; i < 20; i++) {
+      for (const death of [...this.jammed.splice(0), ...this.dying.splice(0)]) this.arrive(death)
       this.store.commit()
       this.store.pass(25)
     }
   }
 
   private purge(queue: number): void {
-    this.finishDeadLetters()
+    // Returned messages expire a moment late.
+    for (let i = 0; i < 2; i++) this.store.pass(25)
     expect(this.store.queue(queue).purge()).toBe(this.readyIn(queue).splice(0).length)
   }
 
@@ -252,6 +365,7 @@ class Model {
     faults.crash(random)
     this.store = this.open()
     this.keepSome(store)
+    for (const { queue, message } of this.moving.splice(0)) this.add(queue, message)
     for (const id of ids) {
       const kept = this.readyIn(id).filter(({ isPersistent }) => isPersistent)
       this.ready.set(id, kept)
