@@ -237,6 +237,9 @@ export class Bounds implements ExpiryOwner, TimerOwner {
   returned(row: number, position: number): boolean {
     const at = this.timeOf(position)
     if (at <= this.context.clock.now) return true
+    // After a move that failed, it may be on disk again where the length limit has passed already.
+    if (position < this.droppedTo && this.queue.lowest.stored.spans(position))
+      this.droppedTo = position
     if (at < never) {
       this.expiry.show(position)
       if (at < this.runsDue) this.armRuns(at)

@@ -327,4 +327,16 @@ describe('a message that is on its way out, among others on disk', () => {
       expect([store.get(1), store.redelivered]).toEqual([body, false])
     expect(store.get(1)).toBeUndefined()
   })
+
+  test('is the oldest for the length limit again after a move that failed', () => {
+    const { store } = open(newFolder())
+    const queue = store.queue(1)
+    publishTen(store)
+    const row = move(store)
+    pageOut(store)
+    queue.configure({ ...queue.settings, overflow: 'drop-head', lengthMax: 3 })
+    queue.messages.cancelMove(row, 5)
+    queue.pump()
+    expect(store.drain(1).join('')).toBe('789')
+  })
 })
