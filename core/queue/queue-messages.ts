@@ -317,24 +317,32 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
    * is dropped. Its row is held for the queue until then.
    */
   die(row: number, position: number, reason: DeathReason): void {
+    this.countDeath(reason)
+    this.bytes -= this.table.bodySize[row] as number
+    this.deadLetter(row, position, reason)
+  }
+
+  /** The rest of `die`, for a message whose death is counted already. */
+  deadLetter(row: number, position: number, reason: DeathReason): void {
     this.bounds?.dying(position)
     // Its dead letter may come back to this queue.
     this.ids?.gone(position)
     this.queue.readyCountChanged()
-    this.countDeath(reason)
-    this.queue.consumers.tap?.died(row, reason)
     const level = position === nowhere ? undefined : this.levels.at(position)
     if (this.settings.deadLetterExchange === undefined) {
+      this.queue.consumers.tap?.died(row, reason)
       level?.forget(position)
+      // `drop` subtracts them again.
+      this.bytes += this.table.bodySize[row] as number
       this.drop(row, position)
       return
     }
     level?.beginTransit(position)
-    this.bytes -= this.table.bodySize[row] as number
     if (this.atLeastOnce() && position !== nowhere) {
       this.counts?.setDying(position, reason)
       if (this.dyingCount >= dyingMax && this.levels.postponeDeath(row, position)) return
     }
+    this.queue.consumers.tap?.died(row, reason)
     this.dyingCount++
     this.context.deaths.add(this, row, position, reason)
   }

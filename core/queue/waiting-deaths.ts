@@ -20,6 +20,7 @@ export interface WaitingDeathsQueue {
   /** Why the message is to be dead-lettered; undefined: its delivery history does not say. */
   dyingOf(position: number): DeathReason | undefined
   die(row: number, position: number, reason: DeathReason): void
+  deadLetter(row: number, position: number, reason: DeathReason): void
 }
 
 /** The priority level that the messages belong to. */
@@ -152,7 +153,7 @@ export class WaitingDeaths implements SomeSink, TimerOwner {
     while (inMemory.count > 0 && this.queue.dyingCount < dyingMax) {
       const position = inMemory.position()
       const row = inMemory.pop()
-      this.queue.die(row, position, this.reasonOf(position))
+      this.queue.deadLetter(row, position, this.reasonOf(position))
     }
     if (this.stored.count === 0 || this.isFull()) return
     if (this.readOn === undefined) this.wait()
@@ -208,7 +209,7 @@ export class WaitingDeaths implements SomeSink, TimerOwner {
     this.found = true
     this.taking = true
     const reason = this.overLength.remove(position) ? 'maxlen' : this.reasonOf(position)
-    this.queue.die(row, position, reason)
+    this.queue.deadLetter(row, position, reason)
     this.taking = false
   }
 

@@ -340,3 +340,13 @@ describe('a message that is on its way out, among others on disk', () => {
     expect(store.drain(1).join('')).toBe('789')
   })
 })
+
+test('a message that expires on disk is counted once', () => {
+  const { store, dying } = open(newFolder())
+  publishTen(store)
+  pageOut(store)
+  expire(store)
+  expect(dying).toHaveLength(1)
+  expect(store.queue(1).counts).toMatchObject({ expired: 1, deadLettered: 1 })
+  expect(store.queue(1).messages.bytes).toBe(9)
+})
