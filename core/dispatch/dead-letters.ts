@@ -83,7 +83,7 @@ export class DeadLetters implements DeathSink, TimerOwner {
     this.state = state
     this.dispatcher = dispatcher
     this.deduplicated = deduplicated
-    this.cycles = new DeathCycles(state)
+    this.cycles = new DeathCycles(state, (record, text) => this.reportOnce({ record }, text))
     this.entry = new DeathEntry()
     this.cache = new RouteCache()
     this.route = newRoute()
@@ -242,7 +242,8 @@ export class DeadLetters implements DeathSink, TimerOwner {
     const reached = open?.reached
     const isOut = (id: number): boolean =>
       reached?.has(id) === true || this.cycles.isCycle(deaths, id)
-    if (found.late.length === 0) return without(found, isOut)
+    if (found.late.length === 0)
+      return this.cycles.limitCopies(deaths, found, without(found, isOut))
     return this.deduplicated.destinationsFrom({ exchange, isOut, reached })
   }
 
@@ -357,7 +358,7 @@ export class DeadLetters implements DeathSink, TimerOwner {
     return count > 0
   }
 
-  private reportOnce({ record }: Death, text: string): void {
+  private reportOnce({ record }: Pick<Death, 'record'>, text: string): void {
     const key = `${record.id} ${text}`
     if (this.reported.has(key)) return
     if (this.reported.size >= reportedMax) this.reported.clear()

@@ -1,32 +1,50 @@
 // Detects dead-letter cycles. As in RabbitMQ, a dead letter does not return to a queue in which it
 // has died before, unless a consumer has rejected it since.
 
+import type { QueueRecord } from '../../shared/topology/records.ts'
 import type { PastDeath } from '../message/death-entry.ts'
 import { isDeathCycle } from '../message/death-entry.ts'
+import type { Destinations } from '../state/destinations.ts'
 import type { ShardState } from '../state/shard-state.ts'
+import { idsOf, without } from './destinations.ts'
 
-/** The most queues that are remembered as reported, so that each cycle is logged only once. */
-const reportedMax = 1000
+/** With up to six queues that dead-letter to each other, a message never reaches this. */
+const copiesMax = 1000
 
 export class DeathCycles {
   private readonly state: ShardState
-  /** Ids of the queues whose cycles were logged. */
-  private readonly reported: Set<number>
+  private readonly reportOnce: (queue: QueueRecord, text: string) => void
 
-  constructor(state: ShardState) {
+  constructor(state: ShardState, reportOnce: (queue: QueueRecord, text: string) => void) {
     this.state = state
-    this.reported = new Set()
+    this.reportOnce = reportOnce
   }
 
   /** Whether the queue `id` must not get a message with these deaths (newest first) again. */
   isCycle(deaths: readonly PastDeath[], id: number): boolean {
     const queue = this.state.topology.queuesById.get(id)
     if (queue === undefined || !isDeathCycle(deaths, queue.name)) return false
-    if (this.reported.has(id)) return true
-    if (this.reported.size >= reportedMax) this.reported.clear()
-    this.reported.add(id)
-    const text = `queue '${queue.name}': dead letters that come back to it are dropped`
-    this.state.report('warn', text, { vhost: queue.vhost.name })
+    this.reportOnce(queue, 'dead letters that come back to it are dropped')
     return true
+  }
+
+  /**
+   * Queues that all dead-letter to each other pass a message on in every possible order, which makes over a billion
+   * copies in 12 queues. `route` is where a dead letter would go, and `to` is that without its cycles. Returns `to`, but
+   * without the queues that dead-letter if there are very many copies by now.
+   */
+  limitCopies(deaths: readonly PastDeath[], route: Destinations, to: Destinations): Destinations {
+    if (to === route || deaths.length < 2) return to
+    const { queuesById } = this.state.topology
+    const queues = idsOf(route)
+      .flatMap((id) => queuesById.get(id) ?? [])
+      .filter(({ settings }) => settings.deadLetterExchange !== undefined)
+    const passed = queues.filter(({ name }) => isDeathCycle(deaths, name))
+    const copies = passed.reduce((product, _, i) => product * (queues.length - i), 1)
+    if (passed.length < 2 || copies <= copiesMax) return to
+    const text = `its dead letters multiply in a cycle, so copies beyond ${copiesMax} are not passed on`
+    this.reportOnce(queues[0] as QueueRecord, text)
+    const ids = new Set(queues.map(({ id }) => id))
+    return without(to, (id) => ids.has(id))
   }
 }

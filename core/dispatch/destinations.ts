@@ -100,9 +100,13 @@ export function needsParts({ local, remote }: Destinations): boolean {
   return local.length > queuesPerPart || remote.some(({ queues }) => queues.length > queuesPerPart)
 }
 
+export function idsOf({ local, remote }: Destinations): number[] {
+  return [...local.map(({ id }) => id), ...remote.flatMap(({ queues }) => queues)]
+}
+
 /** Divides `to` into parts that each fit into the rings. */
 export function partsOf(to: Destinations): Destinations[] {
-  const ids = [...to.local.map(({ id }) => id), ...to.remote.flatMap(({ queues }) => queues)]
+  const ids = idsOf(to)
   const parts: Destinations[] = []
   for (let from = 0; from < ids.length; from += queuesPerPart) {
     const some = new Set(ids.slice(from, from + queuesPerPart))

@@ -329,3 +329,23 @@ test('an expired queue stays if it gets a consumer before the registry has heard
   node.pass(200)
   expect(client.count(queue)).toBe(-1)
 })
+
+test.each([
+  [3, 3 + 3 * 2 + 3 * 2],
+  [12, 12 + 12 * 11 + 12 * 11 * 10],
+])(
+  '%i queues that dead-letter to each other make %i dead letters of one message',
+  (count, copies) => {
+    const client = new Client(1, 4096, 256 * 1024)
+    const args: FieldTable = [
+      ['x-message-ttl', { type: 'I', value: 0 }],
+      ['x-dead-letter-exchange', textField('amq.fanout')],
+    ]
+    for (let i = 0; i < count; i++) client.bindQueue('amq.fanout', client.queue(0, args))
+    const witness = client.queue(0)
+    client.bindQueue('amq.fanout', witness)
+    client.publish('amq.fanout', undefined, 'm')
+    client.node.settle()
+    expect(client.count(witness)).toBe(1 + copies)
+  },
+)
