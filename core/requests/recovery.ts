@@ -24,10 +24,11 @@ export class Recovery {
     const exchanges = delayed.undelayed()
     this.storage.recover({
       durableIds: () => [...queues.durableIds(), ...exchanges.keys()],
-      load: (id) => {
+      load: (id, isForgotten) => {
         const exchange = exchanges.get(id)
         if (exchange === undefined) queues.load(id)
-        else delayed.open(exchange)
+        // Earlier builds have left such exchanges out of their checkpoints.
+        else if (!isForgotten) delayed.open(exchange)
       },
     })
     state.justRecovered = true

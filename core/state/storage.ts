@@ -8,8 +8,8 @@ import type { ShardMemory } from './shard-memory.ts'
 /** The queues that the log does not know yet, since they are not loaded (see QueueTable). */
 export interface UnloadedQueues {
   durableIds(): number[]
-  /** Does nothing if the queue is loaded already. */
-  load(id: number): void
+  /** Does nothing if the queue is loaded already. `isForgotten`: its messages may have been settled long ago. */
+  load(id: number, isForgotten: boolean): void
 }
 
 export interface ShardStorage {

@@ -132,7 +132,10 @@ export class ShardStore implements ShardStorage {
       for (const [queue, some] of expiries) replay.addExpiries(queue, some)
     }
     const end = new WalRecovery(this.place(asideFolder(folder)), replay).run()
-    for (const key of replay.queues.keys()) unloaded?.load(queueOfKey(key))
+    for (const key of replay.queues.keys()) {
+      const id = queueOfKey(key)
+      unloaded?.load(id, replay.isForgotten(id))
+    }
     const messages = this.putBack(log, replay)
     this.recoverStreams(log)
     let last = -1

@@ -43,6 +43,8 @@ export class Replay {
   readonly segments: Set<string>
   /** The generations of which the log names a segment, also if that was dropped later. */
   readonly segmentGenerations: Set<number> = new Set()
+  /** The queues that a checkpoint names. */
+  private readonly checkpointed: Set<number> = new Set()
   private readonly keeper: MessageKeeper
   private readonly ids: ReadonlySet<number>
   private readonly parts: MessageParts
@@ -97,6 +99,11 @@ export class Replay {
     this.queueAt(run.queue, run.from)?.addStored(run)
   }
 
+  /** Whether segments have messages of a queue of which the log no longer says what is settled. */
+  isForgotten(id: number): boolean {
+    return (this.queues.get(id)?.storedTo ?? 0) > 0 && !this.checkpointed.has(id)
+  }
+
   private noteSegment(words: Int32Array, w: number): void {
     this.segments.add(segmentAt(words, w))
     this.segmentGenerations.add(words[w + 1] as number)
@@ -149,6 +156,7 @@ export class Replay {
     const from = joinWords(words[w + 2] as number, words[w + 3] as number)
     const count = joinWords(words[w + 4] as number, words[w + 5] as number)
     // A checkpoint names every queue, also those that never had a message.
+    if (from === 0) this.checkpointed.add(words[w + 1] as number)
     if (from + count > 0) this.queueAt(words[w + 1] as number, from)?.settle(from, count)
   }
 

@@ -4,7 +4,7 @@
 import { afterEach, expect, test } from 'vitest'
 import { Random } from '../../sim/random.ts'
 import { DelayedBench } from './delayed-bench.ts'
-import { newFolder, removeFolders, storeSeeds } from './store-bench.ts'
+import { newFolder, removeFolders, StoreBench, storeSeeds } from './store-bench.ts'
 
 afterEach(removeFolders)
 
@@ -87,4 +87,17 @@ test('overdue messages come back from disk in order, and no more at once than th
     expect(bench.store.state.messages.count).toBeLessThan(40)
   }
   expect(found).toEqual(names.reverse())
+})
+
+test('recovery tells messages that wait from those whose owner a start has left out', () => {
+  const folder = newFolder()
+  const store = new StoreBench(folder, [1, 2], { generationBytes: 1000 })
+  store.publish([1, 2], 'x'.repeat(2000))
+  for (let i = 0; i < 3; i++) store.commit()
+  const forgotten: boolean[] = []
+  const load = (id: number, isForgotten: boolean): unknown =>
+    id === 2 && forgotten.push(isForgotten)
+  for (let start = 0; start < 2; start++)
+    new StoreBench(folder, [1], { unloaded: { durableIds: () => [2], load } }).commit()
+  expect(forgotten).toEqual([false, true])
 })

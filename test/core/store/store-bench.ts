@@ -15,6 +15,7 @@ import { newDestinations } from '../../../core/state/destinations.ts'
 import { QueueFactory } from '../../../core/state/queue-factory.ts'
 import { createShardMemory } from '../../../core/state/shard-memory.ts'
 import { ShardState } from '../../../core/state/shard-state.ts'
+import type { UnloadedQueues } from '../../../core/state/storage.ts'
 import type { Disk } from '../../../core/store/files/disk.ts'
 import { nodeDisk } from '../../../core/store/files/disk.ts'
 import { asideFolder, logMark, segmentFolder, walFolder } from '../../../core/store/files/layout.ts'
@@ -74,6 +75,7 @@ export interface StoreOptions {
   readonly settings?: Partial<QueueSettings>
   /** Wall clock at the start; the monotonic clock begins at 1000. */
   readonly wall?: number
+  readonly unloaded?: UnloadedQueues
   /** Called before there are queues. */
   readonly prepare?: (state: ShardState) => void
   /** See StoreBench. */
@@ -142,6 +144,7 @@ export class StoreBench {
       settings = {},
       wall = 1_700_000_000_000,
       prepare,
+      unloaded,
       onDeath = (queue, row, position) => queue.completeMove(row, position),
     }: StoreOptions = {},
   ) {
@@ -243,7 +246,7 @@ export class StoreBench {
       tokens: 0,
       starved: [],
     }
-    this.store.recover()
+    this.store.recover(unloaded)
     this.commit()
   }
 
