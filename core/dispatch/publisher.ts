@@ -350,6 +350,7 @@ export class Publisher {
   ): boolean {
     const { dispatcher } = this
     const receipt = (flags & EntryFlag.confirm) === 0 ? undefined : channel
+    if (to.late.length > 0) channel.usesDeduplication = true
     if (route.counts.copies >= steppedRouteMin) {
       const split =
         this.splits.get(channel) ?? this.split(channel, route, to, words[e + 5] as number, flags)

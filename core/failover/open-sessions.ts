@@ -163,7 +163,7 @@ export class OpenSessions {
     if (consumer === undefined) return
     const { channel, op } = consumer
     channel.consumers.delete(consumer)
-    this.onConsumerEnded(channel.op.connection, op.queue)
+    if (consumer.reply !== undefined) this.onConsumerEnded(channel.op.connection, op.queue)
   }
 
   /** An exclusive queue that is auto-delete may be gone when one of its consumers has ended, on whichever shard. */

@@ -231,7 +231,7 @@ export class RequestHandler {
       case 'modify':
         return modify(this.state, end, op)
       case 'fence':
-        return this.onFence(end, request)
+        return this.onFence(end, request, op)
       case 'txCommit':
       case 'txRollback':
         return this.onTransaction(end, request, op)
@@ -451,11 +451,12 @@ export class RequestHandler {
     else this.endConnection(end, connection, done)
   }
 
-  private onFence(end: GatewayEnd, request: RequestId<'fence'>): void {
+  private onFence(end: GatewayEnd, request: RequestId<'fence'>, op: Op<'fence'>): void {
     const { state } = this
-    this.parts.deduplicated.afterPending(() =>
-      this.peers.askAll(state.peers, { peer: 'fence' }, () => state.reply(end, request, {})),
-    )
+    const askPeers = (): void =>
+      this.peers.askAll(state.peers, { peer: 'fence' }, () => state.reply(end, request, {}))
+    if (end.channels[op.channel]?.usesDeduplication) this.parts.deduplicated.afterPending(askPeers)
+    else askPeers()
   }
 
   private onTakeClientId(
@@ -666,6 +667,8 @@ export class RequestHandler {
   }
 
   private deleteUnused(queue: number, done: () => void): void {
-    this.declarations?.run({ op: 'queueGone', queueId: queue, ifUnused: true }, undefined, done)
+    // An exclusive queue whose connection has missed a takeover may still have that one's consumer on another leader.
+    const ifUnused = this.state.topology.queuesById.get(queue)?.owner === undefined
+    this.declarations?.run({ op: 'queueGone', queueId: queue, ifUnused }, undefined, done)
   }
 }

@@ -173,6 +173,8 @@ export class ShardChannel implements ConsumerChannel, Receipt {
   commitRequest: number
   commitOpen: number
   commitRefused: boolean
+  /** It has published through a deduplicating exchange, which routes messages later. */
+  usesDeduplication = false
   /** Set while a requeue is spread over turns. It has to be called before another range is settled. */
   finishRequeue: (() => void) | undefined = undefined
 

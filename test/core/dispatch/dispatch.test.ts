@@ -300,16 +300,16 @@ test('a duplicate is refused with its first message, whatever other queues answe
   expect(client.channel.confirmed).toBe(before)
 })
 
-test('a fence waits for the messages in front of a deduplicating exchange', () => {
+test('a fence waits only for its own channel in front of a deduplicating exchange', () => {
   const client = new Client(1, 64 * 1024)
   const [exchange, queue] = [client.exchange(0), client.queue(0)]
   client.bindQueue(exchange, queue)
   for (let i = 0; i < 2000; i++) client.publish(exchange, undefined, 'm')
   const counts: number[] = []
-  const fence = { op: 'fence', channel: client.channel.slot } as const
-  client.connection.request(0, fence, () => counts.push(client.count(queue)))
+  for (const { slot: channel } of [client.channel, new SimChannel(client.connection)])
+    client.connection.request(0, { op: 'fence', channel }, () => counts.push(client.count(queue)))
   client.node.settle()
-  expect(counts).toEqual([2000])
+  expect(counts.map((count) => count === 2000)).toEqual([false, true])
 })
 
 test('an expired queue stays if it gets a consumer before the registry has heard of it', () => {

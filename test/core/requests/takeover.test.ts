@@ -152,3 +152,12 @@ test('the consumer of a user from a backend is back in time to keep an auto-dele
   expect(queues()).toContain('dead autoDelete')
   expect(consumer.ready).toBe(true)
 })
+
+test('an exclusive queue of a dead connection goes although its shard still counts a consumer', () => {
+  const { node, queues, restore } = newLeader()
+  const record = node.shard(0).state.topology.vhosts.get('/')?.queues.get('dead exclusive')
+  const queue = node.shard(record?.shard ?? 0).state.queues.get(record?.id ?? 0)
+  Object.defineProperty(queue?.consumers.all, 'size', { value: 1 })
+  for (const each of [node.startGateway(), node.startGateway()]) restore(each)
+  expect(queues()).not.toContain('dead exclusive')
+})
