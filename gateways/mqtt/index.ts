@@ -15,6 +15,7 @@ import { Qos0Deliveries } from './session/qos0-delivery.ts'
 import { RetainedStore } from './session/retained-store.ts'
 import { Retries } from './session/retries.ts'
 import { SessionEnds } from './session/session-ends.ts'
+import { SharedQueues } from './session/shared-queues.ts'
 import { SysTopics } from './session/sys-topics.ts'
 import { VhostChoice } from './session/vhost-choice.ts'
 
@@ -58,6 +59,7 @@ function createThread(
 ): MqttThread {
   const store = new KeyValueClient(port)
   const retained = new RetainedStore(store, clock)
+  const sharedQueues = new SharedQueues(store, clock)
   const retries = new Retries()
   const counters = new Counters()
   const view = new MessageView(port, clock)
@@ -70,10 +72,20 @@ function createThread(
     store,
     retained,
     retries,
+    sharedQueues,
     bans: new BanList(settings),
     vhosts: new VhostChoice(port, clock, settings.vhost),
     sys: new SysTopics(counters, deliveries, settings, clock.now()),
-    sessionEnds: new SessionEnds({ port, log, clock, settings, store, retained, retries }),
+    sessionEnds: new SessionEnds({
+      port,
+      log,
+      clock,
+      settings,
+      store,
+      retained,
+      retries,
+      sharedQueues,
+    }),
   }
 }
 

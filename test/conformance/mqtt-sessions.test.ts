@@ -276,6 +276,54 @@ describe.each(mqttProfiles)('MQTT sessions [$title]', ({ settings, shards }) => 
     },
   )
 
+  const durableMember = () => ({
+    protocolVersion: 5 as const,
+    clientId: name('member'),
+    clean: false,
+    properties: { sessionExpiryInterval: 100 },
+  })
+
+  test.each([
+    'unsubscribes',
+    'starts clean',
+    'ends its session',
+    'resumes without expiry',
+    'expires',
+  ])('a shared subscription keeps messages for an absent member until it %s', async (how) => {
+    const topic = name('t')
+    const filter = `$share/g/${topic}`
+    const options = durableMember()
+    const away = await clients.connect(options)
+    await away.client.subscribeAsync(filter, { qos: 1 })
+    await away.client.endAsync()
+    const other = await clients.login(5)
+    const isRouted = async (): Promise<boolean> => {
+      const flags = { qos: 1, dup: false, retain: false } as const
+      other.send({ cmd: 'publish', topic, payload: 'kept', messageId: 1, ...flags })
+      return !(await other.packet('puback')).reasonCode
+    }
+    await isRouted()
+    const clientId = name('passing')
+    const passing = await clients.login(5, { clientId })
+    const subscriptions = [{ topic: filter, qos: 1 as const }]
+    passing.send({ cmd: 'subscribe', messageId: 1, subscriptions })
+    passing.send({ cmd: 'unsubscribe', messageId: 2, unsubscriptions: [filter] })
+    passing.send({ cmd: 'subscribe', messageId: 3, subscriptions })
+    for (const cmd of ['suback', 'suback'] as const) await passing.packet(cmd)
+    await clients.login(5, { clientId })
+    expect(await isRouted()).toBe(true)
+
+    if (how === 'resumes without expiry') options.properties.sessionExpiryInterval = 0
+    if (how === 'expires') options.properties.sessionExpiryInterval = 1
+    const { client, got } = await clients.connect(options)
+    expect(await got(2)).toHaveLength(2)
+    if (how === 'unsubscribes') await client.unsubscribeAsync(filter)
+    else if (how === 'starts clean') await clients.connect({ ...options, clean: true })
+    else if (how !== 'ends its session') await client.endAsync()
+    else await client.endAsync(false, { properties: { sessionExpiryInterval: 0 } })
+    await eventually('the queue is gone', async () => !(await isRouted()))
+  })
+
   test('shared subscriptions share, and others get all', async () => {
     const topic = name('t')
     const members = [

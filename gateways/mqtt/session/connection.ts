@@ -423,6 +423,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     const retained = new RetainedFeed(client, outbound, rows, thread.retained, thread.sys)
     const subscribing = new Subscribing(client, deliveries.in(vhost), outbound, retained, rows, {
       onQueue: (done) => this.changeRecord({ queue: true }, done),
+      onSharedLeft: (left, done) => thread.sharedQueues.deleteAbandoned(client.bus, [left], done),
     })
     const sharedQos2 = new SharedQos2(client, {
       consumeGiven: (queue, shard, done) => outbound.consume(queue, undefined, done, shard),
@@ -670,10 +671,12 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
    * session which was to stay ends after all.
    */
   private endSession(parts: Parts, record: SessionRecord, done: () => void): void {
-    const { bus, session } = this.client
-    parts.subscribing.leaveAllShared(() => {
-      if (record.expirySeconds === 0) return done()
-      parts.rows.discard(() => deleteSessionQueues(bus, session, record, done))
+    const { bus, session, subscriptions } = this.client
+    const left = [...subscriptions.byName.values()]
+    const leave = (): void => this.thread.sharedQueues.deleteAbandoned(bus, left, done)
+    parts.subscribing.cancelAllShared(() => {
+      if (record.expirySeconds === 0) return leave()
+      parts.rows.discard(() => deleteSessionQueues(bus, session, record, leave))
     })
   }
 

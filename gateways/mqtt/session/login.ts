@@ -20,6 +20,7 @@ import type { SessionEnds, SessionOwner } from './session-ends.ts'
 import type { SessionRecord } from './session-record.ts'
 import { forEver, hasExpired } from './session-record.ts'
 import { SessionRows } from './session-rows.ts'
+import type { SharedQueues } from './shared-queues.ts'
 import { firstRefusal } from './subscription-access.ts'
 import type { VhostChoice } from './vhost-choice.ts'
 import type { Will } from './will.ts'
@@ -47,6 +48,7 @@ export interface LoginContext {
   readonly vhosts: VhostChoice
   readonly store: KeyValueClient
   readonly sessionEnds: SessionEnds
+  readonly sharedQueues: SharedQueues
 }
 
 const protocolNames = {
@@ -235,7 +237,7 @@ export class Login {
   /** Ends the earlier session. Its will is published now, without waiting for its delay. */
   private discard(rows: SessionRows, record: SessionRecord): void {
     const { client, owner } = this
-    const { sessionEnds } = this.context
+    const { sessionEnds, sharedQueues } = this.context
     const of = ownerOf(client)
     if (record.willAt > 0) {
       sessionEnds.takeWill(of, record.willAt, (will) => {
@@ -243,10 +245,10 @@ export class Login {
       })
     }
     sessionEnds.cancel(of, 0, record.endAt)
-    rows.discard(() => {
+    rows.discard((left) => {
       if (!owner.wanted) return
       deleteSessionQueues(client.bus, client.session, record, () => {
-        owner.onAccepted(rows, undefined)
+        sharedQueues.deleteAbandoned(client.bus, left, () => owner.onAccepted(rows, undefined))
       })
     })
   }

@@ -18,6 +18,7 @@ import type { Retries } from './retries.ts'
 import type { StoredSession } from './session-record.ts'
 import { forEver, hasExpired } from './session-record.ts'
 import { SessionRows, scanSessions } from './session-rows.ts'
+import type { SharedQueues } from './shared-queues.ts'
 import type { Will } from './will.ts'
 import { decodeWill, encodeWill } from './will.ts'
 import { willAttempt } from './will-publish.ts'
@@ -48,6 +49,7 @@ export interface SessionEndsContext {
   readonly store: KeyValueClient
   readonly retained: RetainedStore
   readonly retries: Retries
+  readonly sharedQueues: SharedQueues
 }
 
 export class SessionEnds {
@@ -179,7 +181,7 @@ export class SessionEnds {
    */
   private endIfExpired(client: AbsentClient, done: () => void = () => undefined): void {
     const { bus, session } = client
-    const { clock, store } = this.context
+    const { clock, sharedQueues, store } = this.context
     const close = (): void => bus.close(done)
     bus.takeFreeClientId(session, (taken) => {
       if (!taken) return close()
@@ -188,7 +190,11 @@ export class SessionEnds {
         const now = clock.wall()
         if (record === undefined) return close()
         if (hasExpired(record, now)) {
-          return rows.discard(() => deleteSessionQueues(bus, session, record, close))
+          return rows.discard((left) =>
+            deleteSessionQueues(bus, session, record, () =>
+              sharedQueues.deleteAbandoned(bus, left, close),
+            ),
+          )
         }
         if (record.leftAt !== 0) return close()
         const endAt = now + record.expirySeconds * 1000

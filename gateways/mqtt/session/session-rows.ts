@@ -3,6 +3,7 @@
 //
 //   mqtt.session    vhost id | 0 | session                    expiry, when it was left, queues in use
 //   mqtt.filter     vhost id | 0 | session | 0 | filter       one subscription
+//   mqtt.member     vhost id | 0 | hash of filter | session   empty: an index of the shared subscriptions
 //   mqtt.released   vhost id | 0 | session | 0 | packet id    position of a QoS 2 message that the client
 //                                                             has received and not completed
 //   mqtt.sent       vhost id | 0 | session | 0 | packet id    a retained message of QoS 1 or 2 that the
@@ -11,6 +12,7 @@
 // `session` is the name that `sessionName` gives.
 
 import { Buffer } from 'node:buffer'
+import { createHash } from 'node:crypto'
 import { sharedParts } from '../mapping/topic.ts'
 import type { KeyValueClient, RowStore } from './key-value-client.ts'
 import type {
@@ -20,10 +22,12 @@ import type {
   SessionRecord,
   StoredSession,
 } from './session-record.ts'
+import { hasExpired } from './session-record.ts'
 import type { Subscription } from './subscription.ts'
 
 const sessions = 'mqtt.session'
 const filters = 'mqtt.filter'
+const members = 'mqtt.member'
 const released = 'mqtt.released'
 const sent = 'mqtt.sent'
 /** Bytes in front of a message: its QoS and the subscription identifier. */
@@ -35,9 +39,13 @@ export class SessionRows implements InflightStore {
   private readonly store: RowStore
   private readonly key: Buffer
   private readonly prefix: Buffer
+  private readonly vhostId: number
+  private readonly session: string
 
   constructor(store: RowStore, vhostId: number, session: string) {
     this.store = store
+    this.vhostId = vhostId
+    this.session = session
     this.key = Buffer.from(`${vhostId}\0${session}`)
     this.prefix = Buffer.from(`${vhostId}\0${session}\0`)
   }
@@ -59,11 +67,22 @@ export class SessionRows implements InflightStore {
   saveSubscription(subscription: Subscription, done: () => void): void {
     const { id, name, noLocal, qos, retainAsPublished, retainHandling } = subscription
     const value = { name, qos, noLocal, retainAsPublished, retainHandling, id }
+    this.writeMember(name, noBytes)
     this.store.write(filters, this.filterKey(name), Buffer.from(JSON.stringify(value)), done)
   }
 
   removeSubscription(name: string, done: () => void): void {
     this.store.write(filters, this.filterKey(name), null, done)
+    this.writeMember(name, null)
+  }
+
+  /** Finds out whether the session has a subscription, and keeps it while its client is away. */
+  keeps(name: string, now: number, done: (isKept: boolean) => void): void {
+    this.load((record) => {
+      if (record === undefined || record.expirySeconds === 0 || hasExpired(record, now))
+        return done(false)
+      this.store.get(filters, this.filterKey(name), (value) => done(value !== undefined))
+    })
   }
 
   loadReleased(done: (messages: readonly ReleasedMessage[]) => void): void {
@@ -102,8 +121,8 @@ export class SessionRows implements InflightStore {
     this.store.write(sent, this.packetKey(packetId), null, nothing)
   }
 
-  /** Deletes everything about the session. */
-  discard(done: () => void = nothing): void {
+  /** Deletes everything about the session. `done` gets the subscriptions that it had. */
+  discard(done: (left: readonly Subscription[]) => void): void {
     this.store.write(sessions, this.key, null, nothing)
     const drop = (table: string, next: () => void): void => {
       this.store.scanAll(table, this.prefix, (rows) => {
@@ -113,7 +132,15 @@ export class SessionRows implements InflightStore {
         next()
       })
     }
-    drop(filters, () => drop(released, () => drop(sent, done)))
+    this.loadSubscriptions((left) => {
+      for (const { name } of left) this.removeSubscription(name, nothing)
+      drop(released, () => drop(sent, () => done(left)))
+    })
+  }
+
+  private writeMember(name: string, value: Uint8Array | null): void {
+    if (sharedParts(name) === undefined) return
+    this.store.write(members, memberKey(this.vhostId, name, this.session), value, nothing)
   }
 
   private filterKey(name: string): Buffer {
@@ -142,6 +169,44 @@ export function scanSessions(
     })
     done(found, next)
   })
+}
+
+/** Reads a page of the members of a shared subscription. Some may have left: `keeps` tells. */
+export function scanMembers(
+  store: KeyValueClient,
+  vhostId: number,
+  name: string,
+  after: Uint8Array | null,
+  done: (sessions: readonly string[], next: Uint8Array | null) => void,
+): void {
+  store.scan(members, memberKey(vhostId, name, ''), null, after, pageBytes, (rows, next) => {
+    const found = rows.map(([key]) => Buffer.from(key).toString('utf8'))
+    done(found, next)
+  })
+}
+
+/** Adds all shared subscriptions of a vhost to the index, which earlier builds did not write. */
+export function indexMembers(
+  store: KeyValueClient,
+  vhostId: number,
+  after: Uint8Array | null,
+  done: () => void,
+): void {
+  store.scan(filters, Buffer.from(`${vhostId}\0`), null, after, pageBytes, (rows, next) => {
+    for (const [key, value] of rows) {
+      const subscription = readSubscription(value)
+      if (subscription?.shared === undefined) continue
+      const session = Buffer.from(key).toString('utf8', 0, key.indexOf(0))
+      store.write(members, memberKey(vhostId, subscription.name, session), noBytes, nothing)
+    }
+    if (next === null) done()
+    else indexMembers(store, vhostId, next, done)
+  })
+}
+
+/** The filter is hashed, since the store cuts long keys off. */
+function memberKey(vhostId: number, name: string, session: string): Buffer {
+  return Buffer.from(`${vhostId}\0${createHash('sha256').update(name).digest('hex')}${session}`)
 }
 
 function splitKey(key: Uint8Array): readonly [vhostId: number, session: string | undefined] {

@@ -13,7 +13,7 @@ import { isOwnTopic, sessionQueue, sharedParts, sharedQueue } from '../mapping/t
 import type { Client } from './client.ts'
 import type { Outbound } from './outbound.ts'
 import type { Qos0Delivery } from './qos0-delivery.ts'
-import { bindQueue, declareQueue, deleteQueue } from './queue-requests.ts'
+import { bindQueue, declareQueue } from './queue-requests.ts'
 import type { RetainedFeed } from './retained-feed.ts'
 import { inBatches, inSequence } from './sequence.ts'
 import type { SessionRows } from './session-rows.ts'
@@ -25,6 +25,8 @@ import { isDirect, questionsFor } from './subscription-access.ts'
 export interface SubscribingOwner {
   /** The session has a queue from now on. `done` is called when that is on disk. */
   onQueue(done: () => void): void
+  /** The session is no member of this shared subscription any more. */
+  onSharedLeft(subscription: Subscription, done: () => void): void
 }
 
 type Reply = (reason: number) => void
@@ -167,11 +169,11 @@ export class Subscribing {
     this.qos0.removeAll(this.client)
   }
 
-  /** The session ends. Deletes the queues of its shared subscriptions that have no other member. */
-  leaveAllShared(done: () => void): void {
+  /** The session ends. Stops consuming the queues of its shared subscriptions. */
+  cancelAllShared(done: () => void): void {
     const subscriptions = [...this.client.subscriptions.byName.values()]
     const queues = subscriptions.flatMap(({ shared }) => (shared ? sharedQueue(shared) : []))
-    inSequence(queues, (queue, next) => this.leaveShared(queue, next), done)
+    inSequence(queues, (queue, next) => this.outbound.cancel(queue, next), done)
   }
 
   private addBatch(asked: readonly Requested[], results: Results, done: () => void): void {
@@ -207,13 +209,6 @@ export class Subscribing {
   private unprepare(): void {
     for (const filter of this.prepared) this.qos0.unbindAhead(filter)
     this.prepared = noFilters
-  }
-
-  /**
-   * Stops consuming the queue of a shared subscription, and deletes it if nobody else consumes it.
-   */
-  private leaveShared(queue: string, done: () => void): void {
-    this.outbound.cancel(queue, () => deleteQueue(this.client.bus, queue, true, done))
   }
 
   /**
@@ -376,13 +371,15 @@ export class Subscribing {
     if (old === undefined) return done(Reason.noSubscriptionExisted)
     this.qos0.forget()
     outbound.forgetWishes()
+    const answer = (): void => done(Reason.success)
+    const removed = old.shared === undefined ? answer : () => this.owner.onSharedLeft(old, answer)
     const gone = (): void => {
-      if (!client.durable) done(Reason.success)
-      else this.rows.removeSubscription(name, () => done(Reason.success))
+      if (!client.durable) removed()
+      else this.rows.removeSubscription(name, removed)
     }
     this.qos0.remove(client, name)
     if (old.shared !== undefined) {
-      this.leaveShared(sharedQueue(old.shared), gone)
+      outbound.cancel(sharedQueue(old.shared), gone)
     } else if (old.qos > 0 && !isOwnTopic(old.filter)) this.unbind(old.filter, gone)
     else gone()
   }

@@ -24,10 +24,31 @@ test('the queue of a shared subscription is deleted when its last member ends', 
   const rig = new MqttRig().login()
   rig.subscribe('$share/group/q', 1)
   rig.send({ cmd: 'disconnect' })
-  const ops = rig.asked.map(({ op }) => op)
+  const ops = rig.asked.map(({ op }) => op).filter((op) => op !== 'keyValueScan')
   expect(deleted(rig)).toEqual([sharedQueue({ group: 'group', filter: 'q' })])
   // A queue that is consumed would be in use, and not deleted.
   expect(ops.slice(-3)).toEqual(['cancel', 'queueDelete', 'closeConnection'])
+})
+
+test('a member that an earlier build has stored keeps the queue of a shared subscription', () => {
+  const rig = new MqttRig().login()
+  const name = '$share/group/q'
+  const subscription = Buffer.from(JSON.stringify({ name, qos: 1 }))
+  const record = Buffer.from(JSON.stringify({ expirySeconds: 100 }))
+  rig.answers.set('keyValueGet', ({ table }) => ({
+    values: [table === 'mqtt.filter' ? subscription : record],
+  }))
+  rig.answers.set('keyValueScan', ({ table, prefix }) => {
+    if (table === 'mqtt.filter')
+      return { rows: [[Buffer.from(`old\0${name}`), subscription]], next: null }
+    const written = rig.askedOf('keyValueWrite').flatMap(({ rows }) => rows as [Buffer, Buffer][])
+    const rows = written.map(([key, value]) => [key.subarray((prefix as Buffer).length), value])
+    return { rows, next: null }
+  })
+  rig.subscribe(name, 1)
+  rig.send({ cmd: 'disconnect' })
+  expect(deleted(rig)).toEqual([])
+  expect(rig.askedOf('closeConnection')).toHaveLength(1)
 })
 
 test('a session that goes on keeps its queues', () => {

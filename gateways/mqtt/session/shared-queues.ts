@@ -1,0 +1,68 @@
+// Deletes the queue of a shared subscription when its last member has left. Members that are
+// connected consume the queue, and those that are away are found in the store (session-rows.ts).
+
+import type { BusConnection } from '../../bus/bus-connection.ts'
+import type { Clock } from '../../host/protocol.ts'
+import { sharedQueue } from '../mapping/topic.ts'
+import type { KeyValueClient } from './key-value-client.ts'
+import { deleteQueue } from './queue-requests.ts'
+import { inSequence } from './sequence.ts'
+import { indexMembers, SessionRows, scanMembers } from './session-rows.ts'
+import type { Subscription } from './subscription.ts'
+
+export class SharedQueues {
+  private readonly store: KeyValueClient
+  private readonly clock: Clock
+  /** Who waits for the index of the members, by vhost id. The list is empty once it is complete. */
+  private readonly indexing: Map<number, (() => void)[]> = new Map()
+
+  constructor(store: KeyValueClient, clock: Clock) {
+    this.store = store
+    this.clock = clock
+  }
+
+  /** The session that has left these subscriptions must have no consumers or rows for them any more. */
+  deleteAbandoned(bus: BusConnection, left: readonly Subscription[], done: () => void): void {
+    const { vhostId } = bus
+    const step = ({ name, shared }: Subscription, next: () => void): void => {
+      if (shared === undefined) return next()
+      const decide = (hasMember: boolean): void => {
+        if (bus.closed) return
+        bus.guard(hasMember ? next : () => deleteQueue(bus, sharedQueue(shared), true, next))
+      }
+      this.whenIndexed(vhostId, () => this.findMember(vhostId, name, null, decide))
+    }
+    inSequence(left, step, done)
+  }
+
+  /** The index is completed once after each start, since an earlier build may have run before. */
+  private whenIndexed(vhostId: number, done: () => void): void {
+    const known = this.indexing.get(vhostId)
+    if (known?.length === 0) return done()
+    const waiting = known ?? []
+    waiting.push(done)
+    if (known !== undefined) return
+    this.indexing.set(vhostId, waiting)
+    indexMembers(this.store, vhostId, null, () => {
+      for (const each of waiting.splice(0)) each()
+    })
+  }
+
+  private findMember(
+    vhostId: number,
+    name: string,
+    after: Uint8Array | null,
+    done: (hasMember: boolean) => void,
+  ): void {
+    const { clock, store } = this
+    scanMembers(store, vhostId, name, after, (sessions, more) => {
+      const check = (session: string, next: () => void): void =>
+        new SessionRows(store, vhostId, session).keeps(name, clock.wall(), (isKept) =>
+          isKept ? done(true) : next(),
+        )
+      inSequence(sessions, check, () =>
+        more === null ? done(false) : this.findMember(vhostId, name, more, done),
+      )
+    })
+  }
+}
