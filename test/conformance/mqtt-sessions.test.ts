@@ -4,7 +4,7 @@ import { connect as amqpConnect } from 'amqplib'
 import type { Packet } from 'mqtt-packet'
 import { generate } from 'mqtt-packet'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
-import { receivedQueue, receivedQueues } from '../../gateways/mqtt/mapping/topic.ts'
+import { givenQueues, receivedQueue, receivedQueues } from '../../gateways/mqtt/mapping/topic.ts'
 import type { Broker } from '../support/broker.ts'
 import { startWarren } from '../support/broker.ts'
 import {
@@ -344,6 +344,29 @@ describe.each(mqttProfiles)('MQTT sessions [$title]', ({ settings, shards }) => 
     const payloads = members.flatMap(({ inbox }) => inbox.map(({ payload }) => payload))
     expect(new Set(payloads).size).toBe(20)
   })
+
+  test.each(['gateway', 'shard'])(
+    'a shared subscription of QoS 2 goes on after the %s has dropped many messages',
+    async (who) => {
+      const topic = name('t')
+      const options = durableMember()
+      if (who === 'shard') {
+        const amqp = await amqpConnect(`amqp://guest:guest@127.0.0.1:${broker.port}`)
+        const channel = await amqp.createChannel()
+        const limit = { 'x-max-length-bytes': 200, 'x-overflow': 'reject-publish' }
+        for (const queue of givenQueues('/', options.clientId, shards))
+          await channel.assertQueue(queue, { arguments: limit })
+        await amqp.close()
+      }
+      const properties = { ...options.properties, maximumPacketSize: 200 }
+      const member = await clients.connect(who === 'shard' ? options : { ...options, properties })
+      await member.client.subscribeAsync(`$share/g/${topic}`, { qos: 2 })
+      const { client } = await clients.connect()
+      const payloads = [...new Array<string>(45).fill('x'.repeat(300)), 'small']
+      await Promise.all(payloads.map((each) => client.publishAsync(topic, each, { qos: 2 })))
+      expect(await member.got(1)).toEqual([`${topic} small 2`])
+    },
+  )
 
   test('of a shared subscription, QoS 2 stays with the member it was sent to, QoS 1 does not', async () => {
     const topic = name('t')

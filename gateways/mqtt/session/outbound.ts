@@ -235,6 +235,7 @@ export class Outbound {
     client.bus.countDelivery(link.shard, words, at)
     client.out.touch()
     if (!client.live) return
+    if (consumed.givenShard >= 0) this.sharedQos2?.onDelivered()
     if (consumed.shared === undefined && client.durable) {
       consumed.arrivedTo = Math.max(consumed.arrivedTo, positionIn(words, at) + 1)
     }
@@ -401,7 +402,7 @@ export class Outbound {
     view.look(words, at)
     const wish = view.hasTopic && !view.expired ? this.wishFor(consumed) : undefined
     if (wish === undefined || (wish.noLocal && view.isFrom(client.publisherHash))) {
-      client.settle(link.shard, deliveryId, Outcome.complete)
+      this.complete(consumed, link, deliveryId)
       return true
     }
     form.version = client.version
@@ -437,10 +438,10 @@ export class Outbound {
       client.dropAlias(form)
       client.dropped++
       client.counters.dropped++
-      client.settle(link.shard, deliveryId, Outcome.complete)
+      this.complete(consumed, link, deliveryId)
       return true
     }
-    if (form.qos === 0) client.settle(link.shard, deliveryId, Outcome.complete)
+    if (form.qos === 0) this.complete(consumed, link, deliveryId)
     else {
       const id = form.packetId
       const state = InflightState.published
@@ -495,7 +496,7 @@ export class Outbound {
     link: GatewayLink,
   ): void {
     if (packetId < 0) {
-      this.client.settle(link.shard, deliveryId, Outcome.complete)
+      this.complete(consumed, link, deliveryId)
       this.settled.push({ shard: link.shard, packetId: -packetId })
       this.sync()
       return
@@ -563,6 +564,12 @@ export class Outbound {
     if (consumed?.shared === undefined || inflight.qos[slot] !== 2) return
     const deliveryId = inflight.deliveryIds[slot] as number
     if (deliveryId !== 0) this.client.settle(consumed.shard, deliveryId, Outcome.complete)
+  }
+
+  /** Settles a delivery for which no acknowledgement will come. */
+  private complete(consumed: ConsumedQueue, link: GatewayLink, deliveryId: number): void {
+    this.client.settle(link.shard, deliveryId, Outcome.complete)
+    if (consumed.givenShard >= 0) this.sharedQos2?.onCompleted()
   }
 
   private settleAndForget(slot: number, outcome: number): void {

@@ -6,6 +6,7 @@
 
 import { Outcome } from '../../../shared/bus/wire.ts'
 import type { Refusal } from '../../../shared/errors.ts'
+import { Reason } from '../codec/constants.ts'
 import { givenQueues } from '../mapping/topic.ts'
 import type { Client } from './client.ts'
 import { declareQueue } from './queue-requests.ts'
@@ -37,6 +38,10 @@ export class SharedQos2 {
   private readonly opened: number[]
   /** Deliveries that are still to be taken over. */
   private readonly waiting: Delivery[]
+  /**
+   * Counts the transfers under way, and the unsettled deliveries from the session's queues. A message
+   * does not count in between, since its queue may drop it without telling the gateway.
+   */
   private uncompleted: number
 
   constructor(client: Client, owner: SharedQos2Owner) {
@@ -64,7 +69,11 @@ export class SharedQos2 {
       if (error !== undefined) return done(error)
       this.opened.push(shard)
       this.owner.onGiven(shard, () => {
-        this.owner.consumeGiven(queue, shard, () => done(undefined))
+        this.owner.consumeGiven(queue, shard, (ok) => {
+          // Without deliveries, nothing would limit how many messages the member takes over.
+          if (ok) done(undefined)
+          else client.owner.disconnect(Reason.notAuthorized, 'may not read its session’s queue')
+        })
       })
     })
   }
@@ -75,7 +84,12 @@ export class SharedQos2 {
     this.goOn()
   }
 
-  /** The client has completed a message. */
+  /** A message that was taken over has come from the session's queue. */
+  onDelivered(): void {
+    this.uncompleted++
+  }
+
+  /** Such a message is settled, whether it was sent or not, or a transfer has ended. */
   onCompleted(): void {
     this.uncompleted = Math.max(0, this.uncompleted - 1)
     this.goOn()
@@ -97,12 +111,9 @@ export class SharedQos2 {
     const op = { op: 'transfer', channel, deliveryId, queue } as const
     client.bus.requestMeanwhile(shard, op, (reply) => {
       if (!client.live) return
-      if (reply.error === undefined) {
-        if (!reply.moved) this.transfer({ shard, deliveryId })
-        return
-      }
+      if (reply.error !== undefined) client.settle(shard, deliveryId, Outcome.requeue)
+      else if (!reply.moved) return this.transfer({ shard, deliveryId })
       this.onCompleted()
-      client.settle(shard, deliveryId, Outcome.requeue)
     })
   }
 }
