@@ -77,35 +77,45 @@ describeBrokers(
       expect(await hub.texts('q', 1)).toEqual(['second'])
     })
 
-    it('is not taken in by packet ids that are left of an earlier session', async () => {
-      const { far, near, remote, set } = await open()
-      const earlier = await RawMqtt.connect(remote.port, 4)
-      earlier.send(
-        connectPacket(4, {
-          clientId: 'same',
-          clean: false,
-          username: remote.username,
-          password: 'guest',
-        }),
-      )
-      for (const messageId of [1, 2]) {
-        earlier.send({
-          cmd: 'publish',
-          topic: 'old',
-          payload: '',
-          qos: 2,
-          messageId,
-          dup: false,
-          retain: false,
-        })
-        await earlier.packet('pubrec')
-      }
-      earlier.close()
-      await far.client.subscribeAsync('a', { qos: 1 })
-      await set({ topics: 'a out 2', 'client-id': 'same' })
-      await publish(near, 'a', ['a', 'b', 'c'], 2)
-      expect(await until(far, 'c')).toEqual(['a', 'b', 'c'])
-    })
+    it.each(['at once', 'later'])(
+      'is not taken in by packet ids of an earlier session if it gets through %s',
+      async (when) => {
+        const { far, near, remote, set, site } = await open()
+        const earlier = await RawMqtt.connect(remote.port, 4)
+        earlier.send(
+          connectPacket(4, {
+            clientId: 'same',
+            clean: false,
+            username: remote.username,
+            password: 'guest',
+          }),
+        )
+        for (const messageId of [1, 2]) {
+          earlier.send({
+            cmd: 'publish',
+            topic: 'old',
+            payload: '',
+            qos: 2,
+            messageId,
+            dup: false,
+            retain: false,
+          })
+          await earlier.packet('pubrec')
+        }
+        earlier.close()
+        await far.client.subscribeAsync('a', { qos: 1 })
+        if (when === 'later') {
+          await set(
+            { topics: 'a out 2', 'client-id': 'same', uri: 'mqtt://127.0.0.1:1' },
+            'terminated',
+          )
+          await site.bindingKeys('amq.topic', ['a'])
+        }
+        await set({ topics: 'a out 2', 'client-id': 'same' })
+        await publish(near, 'a', ['a', 'b', 'c'], 2)
+        expect(await until(far, 'c')).toEqual(['a', 'b', 'c'])
+      },
+    )
 
     it('has a session that no client can take over', async () => {
       const { connect, site } = await open()

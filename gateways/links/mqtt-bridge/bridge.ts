@@ -18,6 +18,11 @@ import { Relay } from './relay.ts'
 /** Messages of QoS 1 and 2 that the remote broker may have in flight. */
 const windowMax = 1000
 const neverExpires = 0xffff_ffff
+/**
+ * The local session has this mark until the remote broker has forgotten the packet ids of earlier sessions. It
+ * is kept in the session, so that it outlasts a restart and a new definition.
+ */
+const newSessionMark = '$SYS/bridge/new-session'
 
 export class MqttBridge implements LinkTask {
   readonly reconnectDelayMs: number
@@ -59,8 +64,14 @@ export class MqttBridge implements LinkTask {
     attempt.defer(() => this.collect(attempt))
     const remote = await this.uris.open((uri) => this.connectRemote(attempt, uri, isCleanSession))
     const local = await this.connectLocal(attempt, remote.receiveMaximum, false)
-    await forgetStaleIds(remote, local, incoming)
-    await forgetStaleIds(local, remote, outgoing)
+    const isLocalNew = !local.hasSession || (await local.unmark(newSessionMark))
+    // Only removing the mark tells whether it is there, and this attempt may still fail.
+    if (isLocalNew) await local.mark(newSessionMark)
+    if (!remote.hasSession) await forgetStaleIds(local, incoming)
+    if (isLocalNew) {
+      await forgetStaleIds(remote, outgoing)
+      await local.unmark(newSessionMark)
+    }
     const isResumed = local.hasSession && remote.hasSession
     await Promise.all([
       local.subscribe(subscriptionsOf(outgoing, isResumed && this.phase !== 'collecting')),
@@ -88,6 +99,7 @@ export class MqttBridge implements LinkTask {
     if (this.phase !== 'new' || ending !== 'failed') return
     await Attempt.once(host, title, async (attempt) => {
       const local = await this.connectLocal(attempt, 1, false)
+      if (!local.hasSession) await local.mark(newSessionMark)
       await local.subscribe(
         subscriptionsOf(this.definition.outgoing, false).map((each) => ({
           ...each,
@@ -167,13 +179,9 @@ function subscriptionsOf(rules: readonly TopicRule[], isResumed: boolean): ISubs
 }
 
 /** A source that has lost its session uses packet ids again, and the target would take those for duplicates. */
-async function forgetStaleIds(
-  source: MqttClient,
-  target: MqttClient,
-  rules: readonly TopicRule[],
-): Promise<void> {
+async function forgetStaleIds(target: MqttClient, rules: readonly TopicRule[]): Promise<void> {
   const hasQos2 = target.qosMax === 2 && rules.some(({ qos }) => qos === 2)
-  if (hasQos2 && target.hasSession && !source.hasSession) await target.releaseAll()
+  if (hasQos2 && target.hasSession) await target.releaseAll()
 }
 
 function startRelays(client: MqttClient, from: Relay, to: Relay): void {

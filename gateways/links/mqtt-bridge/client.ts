@@ -111,6 +111,19 @@ export class MqttClient implements ClientProtocol {
     this.socket.setPaused(true)
   }
 
+  /** Leaves a mark in the session: a subscription to a topic that has no messages. */
+  async mark(topic: string): Promise<void> {
+    await this.subscribe([{ topic, qos: 0 }])
+    this.socket.setPaused(false)
+  }
+
+  /** Removes a mark. With MQTT 5, the result tells whether the session had it. */
+  async unmark(topic: string): Promise<boolean> {
+    this.send({ cmd: 'unsubscribe', messageId: packetIdMax, unsubscriptions: [topic] })
+    const { granted } = await this.expect('unsuback')
+    return granted[0] === Reason.success
+  }
+
   /** Makes the broker forget the packet ids of all QoS 2 messages that it has got in this session. */
   async releaseAll(): Promise<void> {
     for (let id = 1; id <= packetIdMax; id++) this.acknowledge(PacketType.pubrel, id)
@@ -173,7 +186,7 @@ export class MqttClient implements ClientProtocol {
   }
 
   /** Waits for `count` packets of a type, and gives the last. */
-  private expect<K extends 'connack' | 'suback' | 'pubcomp'>(
+  private expect<K extends 'connack' | 'suback' | 'unsuback' | 'pubcomp'>(
     name: K,
     count = 1,
   ): Promise<Packet & { cmd: K }> {
