@@ -3,8 +3,13 @@
 import { connect as amqpConnect } from 'amqplib'
 import type { Packet } from 'mqtt-packet'
 import { generate } from 'mqtt-packet'
-import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
-import { givenQueues, receivedQueue, receivedQueues } from '../../gateways/mqtt/mapping/topic.ts'
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import {
+  givenQueues,
+  receivedQueue,
+  receivedQueues,
+  sessionQueue,
+} from '../../gateways/mqtt/mapping/topic.ts'
 import type { Broker } from '../support/broker.ts'
 import { startWarren } from '../support/broker.ts'
 import {
@@ -413,5 +418,25 @@ describe.each(mqttProfiles)('MQTT sessions [$title]', ({ settings, shards }) => 
     await third.packet('unsuback')
     await other.client.publishAsync(topic, 'end', { qos: 2 })
     expect(await other.got(1)).toEqual([`${topic} end 2`])
+  })
+
+  test('end with their connection if that has resumed them without an expiry interval', async () => {
+    const options = { protocolVersion: 5, clientId: name('session'), clean: false } as const
+    const lasting = { ...options, properties: { sessionExpiryInterval: 1000 } }
+    const first = await clients.connect(lasting)
+    await first.client.subscribeAsync(name('t'), { qos: 1 })
+    await first.client.endAsync()
+    const second = await clients.connect(options)
+    expect(second.connack.sessionPresent).toBe(true)
+    const amqp = await amqpConnect({ hostname: broker.host, port: broker.port })
+    onTestFinished(() => amqp.close())
+    const hasQueue = async (): Promise<boolean> => {
+      const channel = (await amqp.createChannel()).on('error', () => {})
+      return channel.checkQueue(sessionQueue(options.clientId)).then(Boolean, () => false)
+    }
+    expect(await hasQueue()).toBe(true)
+    await second.client.endAsync()
+    await expect.poll(hasQueue, { timeout: 10_000 }).toBe(false)
+    expect((await clients.connect(lasting)).connack.sessionPresent).toBe(false)
   })
 })

@@ -86,6 +86,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
   private phase: Phase
   private connect: Connect | undefined
   private parts: Parts | undefined
+  private isResumed = false
   private record: SessionRecord | undefined
   private will: Will | undefined
   private bridge: boolean
@@ -457,6 +458,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
         if (this.wanted && this.parts !== undefined) this.accept(this.parts, false)
       })
     }
+    this.isResumed = true
     rows.save(this.record)
     subscribing.resume(subscriptions, resumed.queue, () => {
       if (!this.wanted) return
@@ -667,15 +669,15 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
   }
 
   /**
-   * Ends the session. It may have rows on disk: a client can decide in its DISCONNECT that a
-   * session which was to stay ends after all.
+   * Ends the session. It may have rows on disk: a client can decide in its CONNECT or DISCONNECT
+   * that a session which was to stay ends after all.
    */
   private endSession(parts: Parts, record: SessionRecord, done: () => void): void {
     const { bus, session, subscriptions } = this.client
     const left = [...subscriptions.byName.values()]
     const leave = (): void => this.thread.sharedQueues.deleteAbandoned(bus, left, done)
     parts.subscribing.cancelAllShared(() => {
-      if (record.expirySeconds === 0) return leave()
+      if (record.expirySeconds === 0 && !this.isResumed) return leave()
       parts.rows.discard(() => deleteSessionQueues(bus, session, record, leave))
     })
   }
