@@ -43,6 +43,7 @@ const tickMs = 20
 const movesPerTick = 512
 /** The most messages that one scan of the disk looks for. */
 const storedPerScan = 65_536
+const routingKeyBytesMax = 255
 
 /** The redrives of a shard. Only the last one of each queue is kept. */
 export class Redrives {
@@ -318,6 +319,7 @@ export class Redrive implements TimerOwner {
     if (exchange === undefined || routingKey === undefined || !exchanges.has(exchange)) {
       return undefined
     }
-    return { exchange, routingKey }
+    // A client may have written the header, with a key that no message can have.
+    return Buffer.byteLength(routingKey) > routingKeyBytesMax ? undefined : { exchange, routingKey }
   }
 }

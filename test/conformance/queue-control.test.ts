@@ -158,6 +158,24 @@ describeBrokers(
       expect(death?.count).toBe(2)
     })
 
+    it('skips a message whose forged x-death has names that are too long', async () => {
+      const channel = await use().channel()
+      const { queue, dead } = await deadLetters(channel, 0)
+      const long = 'é'.repeat(128)
+      for (const [exchange, key] of [
+        ['', long],
+        [long, queue],
+      ]) {
+        const headers = { 'x-death': [{ queue: long, exchange, 'routing-keys': [key] }] }
+        channel.sendToQueue(dead, Buffer.from('forged'), { headers })
+      }
+      await eventually('both wait', async () => (await channel.checkQueue(dead)).messageCount === 2)
+      for (const to of ['queue', 'exchange'] as const) {
+        await must({ op: 'redriveQueue', vhost, queue: dead, to })
+        expect(await over(dead)).toMatchObject({ moved: 0, skipped: 2 })
+      }
+    })
+
     it('cancels a redrive', async () => {
       const channel = await use().channel()
       const { dead } = await deadLetters(channel, 10)
