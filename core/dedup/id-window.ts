@@ -48,7 +48,7 @@ export class IdWindow {
     return undefined
   }
 
-  /** Remembers an id that is not known. */
+  /** Remembers an id. If it is known already, it begins anew. */
   add(id: string, expiresAt: number): SeenId {
     const seen = this.restore(id, expiresAt)
     this.shrink()

@@ -47,7 +47,7 @@ export class QueueIds implements JournalOwner {
   }
 
   /**
-   * Whether the message with entry words at `words[e..]` is a duplicate. If not, and the queue
+   * Whether the message with entry words at `words[e..]` is a duplicate. If the queue
    * takes it, `kept` or `passed` has to be called next.
    */
   isDuplicate(words: Int32Array, e: number): boolean {

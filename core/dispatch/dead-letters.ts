@@ -282,7 +282,8 @@ export class DeadLetters implements DeathSink, TimerOwner {
 
   private flagsOf({ row, redirect }: Death): number {
     const flags = publishFlagsOf(this.state.messages, row)
-    if (redirect !== undefined) return redirect.keepDeaths ? flags : flags & ~EntryFlag.died
+    if (redirect !== undefined)
+      return (redirect.keepDeaths ? flags : flags & ~EntryFlag.died) | EntryFlag.moved
     return (flags & ~EntryFlag.expiration) | EntryFlag.headers | EntryFlag.died
   }
 

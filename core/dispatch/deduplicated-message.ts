@@ -139,6 +139,7 @@ export class DeduplicatedMessage implements Asker, JudgedMessage {
 
   /** Implements JudgedMessage: whether the exchange has let the message through. */
   judgementOf({ id }: ExchangeRecord): boolean | undefined {
+    if ((this.flags & EntryFlag.moved) !== 0) return true
     const isThrough = this.judgements.get(id)
     if (isThrough !== undefined) this.visited.add(id)
     return isThrough

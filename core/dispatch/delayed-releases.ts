@@ -2,7 +2,7 @@
 // published to its exchange. The exchange keeps the message, in the log too, until all destinations
 // have it. So a crash may deliver a message twice, but loses none.
 
-import { entryWords, extentsMax } from '../../shared/bus/wire.ts'
+import { EntryFlag, entryWords, extentsMax } from '../../shared/bus/wire.ts'
 import type { ExchangeRecord } from '../../shared/topology/records.ts'
 import { isStored } from '../../shared/topology/records.ts'
 import type { DelayContext } from '../delay/delayed-messages.ts'
@@ -155,7 +155,8 @@ export class DelayedReleases {
       return true
     }
     const { bytes, at } = this.read(row)
-    const flags = publishFlagsOf(state.messages, row)
+    const moved = (state.messages.flags[row] as number) & EntryFlag.moved
+    const flags = publishFlagsOf(state.messages, row) | moved
     const extraSize = words[3] as number
     const extraAt = at + (words[2] as number)
     this.facts.look(bytes, extraAt + extraSize, words[4] as number)

@@ -1,7 +1,7 @@
 // A classic or quorum queue. Messages wait in order, consumers take turns, and a message is gone
 // once it is acknowledged. How it keeps its messages is in queue-messages.ts.
 
-import { Outcome } from '../../shared/bus/wire.ts'
+import { EntryFlag, Outcome } from '../../shared/bus/wire.ts'
 import type { FieldTable } from '../../shared/message/value.ts'
 import type { QueueSettings } from '../../shared/queue-settings.ts'
 import type { Consumer, ConsumerChannel } from './consumer.ts'
@@ -167,10 +167,11 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
     return kept
   }
 
-  /** Drops a message whose id was seen before; gives all others to `acceptBounded`. */
+  /** Drops a message whose id was seen before, unless it is moved; gives all others to `acceptBounded`. */
   private acceptNew(words: Int32Array, e: number, flags: number, row: number): number {
     const { ids } = this.messages
-    if (ids?.isDuplicate(words, e) !== true) return this.acceptBounded(words, e, flags, row)
+    if (ids?.isDuplicate(words, e) !== true || (flags & EntryFlag.moved) !== 0)
+      return this.acceptBounded(words, e, flags, row)
     this.refused = false
     this.counts.published--
     this.logPosition = ids.coveredBy()

@@ -175,6 +175,8 @@ export const EntryFlag = {
   here: 1024,
   /** In `publish`, in a cluster: the message must not be sent to the next leader again, since it could arrive twice. */
   once: 2048,
+  /** Within and between shards: an operator moves the message, so it is never dropped as a duplicate. */
+  moved: 4096,
 } as const
 
 /**

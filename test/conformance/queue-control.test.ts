@@ -113,6 +113,34 @@ describeBrokers(
       expect(await drain(channel, queue)).toEqual(Array.from({ length: 29 }, (_, i) => `${i + 1}`))
     })
 
+    it.each([
+      ['queue', 0],
+      ['exchange', 0],
+      ['exchange', 1],
+    ] as const)('redrives to the %s that knows the id, with a delay of %i', async (to, delay) => {
+      const channel = await use().channel()
+      const [exchange, queue, dead] = [use().name('x'), use().name('work'), use().name('dead')]
+      const cache = { 'x-message-deduplication': true, 'x-cache-size': 10 }
+      await channel.assertExchange(exchange, 'fanout', {
+        arguments: { ...cache, 'x-delayed-exchange': delay > 0 },
+      })
+      await channel.assertQueue(dead)
+      await channel.assertQueue(queue, {
+        arguments: { ...cache, 'x-dead-letter-exchange': '', 'x-dead-letter-routing-key': dead },
+      })
+      await channel.bindQueue(queue, exchange, '')
+      const headers = { 'x-deduplication-header': 'id', 'x-delay': delay }
+      channel.publish(exchange, '', Buffer.from('only'), { headers })
+      channel.reject(await take(channel, queue), false)
+      await eventually('it is dead', async () => (await channel.checkQueue(dead)).messageCount > 0)
+      await must({ op: 'redriveQueue', vhost, queue: dead, to })
+      expect(await over(dead)).toMatchObject({ moved: 1 })
+      expect((await take(channel, queue)).content.toString()).toBe('only')
+      channel.sendToQueue(queue, Buffer.from('duplicate'), { headers })
+      send(channel, queue, 'next')
+      expect((await take(channel, queue)).content.toString()).toBe('next')
+    })
+
     it('redrives by exchange and key, keeping the deaths, so many a second', async () => {
       const channel = await use().channel()
       const exchange = use().name('x')
