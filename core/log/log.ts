@@ -34,9 +34,15 @@ export interface BacklogOwner {
   restore(row: number, position: number): void
   /**
    * After a restart: `count` messages in [from, to) are on disk only. Their bodies have about
-   * `bytes` together.
+   * `bytes` together; `spans` tell what they have at least.
    */
-  restoreStored(count: number, from: number, to: number, bytes: number): void
+  restoreStored(
+    count: number,
+    from: number,
+    to: number,
+    bytes: number,
+    spans: readonly SizedSpan[],
+  ): void
   /**
    * After a restart: new messages get positions from `next` on. Those below `deliveredTo` may have
    * been delivered before.
@@ -288,4 +294,13 @@ export class MemoryLog implements Log {
   flush(): void {
     this.committedUpTo = this.appended
   }
+}
+
+/** The messages on disk from the end of the span before this one up to position `to`. */
+export interface SizedSpan {
+  readonly to: number
+  /** Their bodies have at least this size together. */
+  bytes: number
+  /** No body that counts in `bytes` is larger. */
+  largest: number
 }

@@ -5,7 +5,7 @@
 import { AliveSet } from '../log/alive-set.ts'
 import type { DeathReason, DeliveryHistory } from '../log/delivery-history.ts'
 import { reasonOf } from '../log/delivery-history.ts'
-import type { BacklogOwner, Log, QueueLog } from '../log/log.ts'
+import type { BacklogOwner, Log, QueueLog, SizedSpan } from '../log/log.ts'
 import type { MessageTable } from '../message/message-table.ts'
 import type { ShardClock } from '../time/clock.ts'
 import type { TimerWheel } from '../time/timer-wheel.ts'
@@ -74,9 +74,9 @@ export class Backlog implements BacklogOwner {
    * it elsewhere. `forget` or `takeBack` must follow. Returns false if no such message waits at
    * `position`.
    */
-  takeStored(position: number): boolean {
+  takeStored(position: number, bytes: number): boolean {
     if (!this.isStored(position)) return false
-    this.list.remove(position, true)
+    this.list.stored.remove(position, true, bytes)
     this.beginTransit(position)
     return true
   }
@@ -180,8 +180,14 @@ export class Backlog implements BacklogOwner {
     this.list.restore(row, position)
   }
 
-  restoreStored(count: number, from: number, to: number, bytes: number): void {
-    this.list.restoreStored(count, from, to, bytes)
+  restoreStored(
+    count: number,
+    from: number,
+    to: number,
+    bytes: number,
+    spans: readonly SizedSpan[],
+  ): void {
+    this.list.restoreStored(count, from, to, bytes, spans)
   }
 
   restoreEnd(next: number, deliveredTo: number): void {

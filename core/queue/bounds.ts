@@ -291,6 +291,11 @@ export class Bounds implements ExpiryOwner, TimerOwner {
     this.limit.bytes = this.queue.ready.bytes(this.context.messages)
   }
 
+  /** A single message was read from disk. It has `bytes`, and was counted with `estimate`. */
+  measured(bytes: number, estimate: number): void {
+    if (this.limit?.countsBytes === true) this.limit.bytes += bytes - estimate
+  }
+
   /** The message of `row` does not count for the limit in bytes any more. */
   left(row: number): void {
     if (this.limit?.countsBytes === true) {
@@ -320,7 +325,9 @@ export class Bounds implements ExpiryOwner, TimerOwner {
     const { limit, queue } = this
     if (limit === undefined || !limit.dropsHead) return
     const { ready } = queue
-    while (limit.isOver(ready.size())) {
+    // No message is dropped for bytes that may not be there.
+    const doubtful = limit.countsBytes ? ready.doubtfulBytes() : 0
+    while (limit.isOver(ready.size(), doubtful)) {
       if (!ready.take()) {
         if (this.dropStored(limit)) continue
         queue.fetch()

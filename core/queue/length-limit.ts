@@ -23,9 +23,9 @@ export class LengthLimit {
     this.bytes = bytes
   }
 
-  /** Whether `count` waiting messages are too many. */
-  isOver(count: number): boolean {
-    return count > this.lengthMax || this.bytes > this.bytesMax
+  /** Whether `count` waiting messages are too many, even without `doubtfulBytes`. */
+  isOver(count: number, doubtfulBytes: number = 0): boolean {
+    return count > this.lengthMax || this.bytes - doubtfulBytes > this.bytesMax
   }
 
   /**

@@ -144,6 +144,12 @@ export class PriorityList implements WaitingList {
     return bytes
   }
 
+  doubtfulBytes(): number {
+    let bytes = 0
+    for (const list of this.levels) bytes += list?.doubtfulBytes() ?? 0
+    return bytes
+  }
+
   /** The list that has the next message to deliver. */
   private next(): ReadyList | undefined {
     const { levels } = this

@@ -452,11 +452,15 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
    */
   takeStored(row: number, position: number): number {
     let found = row
-    if (this.levels.at(position)?.takeStored(position) !== true) {
+    const level = this.levels.at(position)
+    const bytes = this.table.bodySize[row] as number
+    if (level?.takeStored(position, bytes) === true) {
+      this.bounds?.measured(bytes, level.list.stored.removedBytes)
+    } else {
       this.table.release(row)
       found = takeOut(this.ready, position)
       if (found < 0) return found
-      this.levels.at(position)?.beginTransit(position)
+      level?.beginTransit(position)
     }
     if (this.isLate(found, position)) return -1
     this.bytes -= this.table.bodySize[found] as number

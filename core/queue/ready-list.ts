@@ -9,6 +9,7 @@
 
 import { EntryFlag } from '../../shared/bus/wire.ts'
 import { noInts } from '../../shared/bytes/empty.ts'
+import type { SizedSpan } from '../log/log.ts'
 import { levelOf } from '../log/log.ts'
 import type { MessageTable } from '../message/message-table.ts'
 import type { ClearedMessages } from './cleared-messages.ts'
@@ -176,6 +177,10 @@ export class ReadyList implements WaitingList {
     return bytes
   }
 
+  doubtfulBytes(): number {
+    return this.stored.doubtfulBytes()
+  }
+
   /** The row that `take` would take; -1: there is none, or it has to be read from disk first. */
   first(): number {
     const { returned, stored } = this
@@ -240,8 +245,14 @@ export class ReadyList implements WaitingList {
   }
 
   /** After a restart: the `count` messages in [from, to) that are on disk only. */
-  restoreStored(count: number, from: number, to: number, bytes: number): void {
-    this.stored.extend(count, bytes, from, to)
+  restoreStored(
+    count: number,
+    from: number,
+    to: number,
+    bytes: number,
+    spans: readonly SizedSpan[],
+  ): void {
+    this.stored.extend(count, bytes, from, to, spans)
   }
 
   /**
@@ -262,11 +273,13 @@ export class ReadyList implements WaitingList {
     const from = dropped > 0 ? stored.to : this.base
     const end = Math.min(to, this.base + this.count)
     let bytes = this.droppedBytes
+    let largest = bytes
     while (this.base < end) {
       const row = this.ring[this.head] as number
       if (row < 0) this.holes--
       else if (((messages.flags[row] as number) & EntryFlag.persistent) !== 0) {
         bytes += messages.bodySize[row] as number
+        largest = Math.max(largest, messages.bodySize[row] as number)
         stored.noteArrival(this.base, messages.arrivedAt[row] as number)
         messages.release(row)
         dropped++
@@ -276,7 +289,9 @@ export class ReadyList implements WaitingList {
       this.base++
     }
     if (this.holes > 0) this.skipHoles()
-    if (dropped > 0) stored.extend(dropped, bytes, from, Math.max(end, stored.to))
+    if (dropped === 0) return
+    const span = { to: Math.max(end, stored.to), bytes, largest }
+    stored.extend(dropped, bytes, from, span.to, [span])
   }
 
   private dropReturned(to: number, messages: MessageTable): number {

@@ -3,9 +3,11 @@
 // at once.
 
 import { noDoubles, noInts } from '../../shared/bytes/empty.ts'
+import type { SizedSpan } from '../log/log.ts'
 import type { MessageTable } from '../message/message-table.ts'
 import { ArrivalMarks } from './arrival-marks.ts'
 import type { ClearedMessages } from './cleared-messages.ts'
+import { SureBytes } from './sure-bytes.ts'
 import { notThere, removedOnDisk } from './waiting-list.ts'
 
 const firstCapacity = 16
@@ -22,6 +24,8 @@ export class StoredPart {
   onDisk: number
   /** Size of their bodies together; an estimate after a restart or `remove`. */
   diskBytes: number
+  /** What they have at least. Undefined until a message is on disk only. */
+  private sure: SureBytes | undefined = undefined
   /** When the messages came that are on disk only. */
   arrivals: ArrivalMarks | undefined
   /**
@@ -75,6 +79,11 @@ export class StoredPart {
     return this.count > 0 ? (this.rows[this.head] as number) : -1
   }
 
+  /** By how much `diskBytes` may be too high. */
+  doubtfulBytes(): number {
+    return this.onDisk === 0 ? 0 : this.diskBytes - (this.sure?.total ?? 0)
+  }
+
   wantsMore(): boolean {
     return this.onDisk > 0 && this.count * 2 <= this.lastRead
   }
@@ -92,12 +101,13 @@ export class StoredPart {
 
   /**
    * Removes the message at `position`. Returns its row, `removedOnDisk` or `notThere`. `logged`:
-   * the log has the message, and it is not settled.
+   * the log has the message, and it is not settled. `bytes` is the size of its body, if known.
    */
-  remove(position: number, logged: boolean): number {
+  remove(position: number, logged: boolean, bytes?: number): number {
     if (logged && this.onDisk > 0 && position >= this.diskFrom && position < this.to) {
-      // The size of a single message on disk is not known, so the average is taken.
-      this.removedBytes = this.diskBytes / this.onDisk
+      // The estimate goes down by the average, so that it ends at 0 with the last message.
+      this.removedBytes = Math.round(this.diskBytes / this.onDisk)
+      this.sure?.remove(position, bytes)
       this.onDisk--
       this.diskBytes = this.onDisk === 0 ? 0 : this.diskBytes - this.removedBytes
       return removedOnDisk
@@ -122,10 +132,20 @@ export class StoredPart {
 
   /**
    * `count` more messages, whose bodies have `bytes` together, are on disk only. They are in [from,
-   * to).
+   * to), which `spans` cover.
    */
-  extend(count: number, bytes: number, from: number, to: number): void {
-    if (this.onDisk === 0) this.diskFrom = from
+  extend(
+    count: number,
+    bytes: number,
+    from: number,
+    to: number,
+    spans: readonly SizedSpan[],
+  ): void {
+    if (this.onDisk === 0) {
+      this.diskFrom = from
+      this.sure = new SureBytes()
+    }
+    for (const span of spans) this.sure?.extend(span)
     this.onDisk += count
     this.diskBytes += bytes
     this.to = to
@@ -151,6 +171,7 @@ export class StoredPart {
     this.append(row, position)
     this.onDisk--
     this.diskBytes = this.onDisk === 0 ? 0 : Math.max(0, this.diskBytes - bytes)
+    this.sure?.remove(position, bytes)
     this.thisRead++
     this.skipTo(position + 1)
   }
@@ -171,6 +192,7 @@ export class StoredPart {
   putBack(position: number, bytes: number): boolean {
     if (!this.spans(position)) return false
     this.onDisk++
+    this.sure?.add(position, bytes)
     this.diskBytes += bytes
     return true
   }
@@ -191,6 +213,7 @@ export class StoredPart {
   /** Notes that no message below `position` is on disk only. */
   skipTo(position: number): void {
     if (position > this.diskFrom) this.diskFrom = position
+    this.sure?.forgetBefore(position)
   }
 
   loadEnd(exhausted: boolean): number {

@@ -53,6 +53,8 @@ export interface WaitingList {
    * restart.
    */
   bytes(messages: MessageTable): number
+  /** By how much `bytes` may be too high. */
+  doubtfulBytes(): number
 }
 
 /** What `remove` returns when there is no row. */

@@ -259,7 +259,13 @@ export class ShardStore implements ShardStorage {
       walQueue.alive = alive
       const stored = alive.count
       if (stored > 0)
-        queue.restoreStored(stored, alive.firstAlive(0), replayed.storedTo, replayed.bytesStored())
+        queue.restoreStored(
+          stored,
+          alive.firstAlive(0),
+          replayed.storedTo,
+          replayed.bytesStored(),
+          replayed.sizedSpans(),
+        )
       replayed.history.each((position, word) => queue.restoreHistory(position, word))
       for (const [position, table] of replayed.annotations) {
         queue.restoreAnnotation?.(position, table)

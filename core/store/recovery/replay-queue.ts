@@ -4,6 +4,7 @@
 import { noDoubles, noInts } from '../../../shared/bytes/empty.ts'
 import { AliveSet } from '../../log/alive-set.ts'
 import { DeliveryHistory } from '../../log/delivery-history.ts'
+import type { SizedSpan } from '../../log/log.ts'
 import type { MessageKeeper } from '../format/entry-keeper.ts'
 import type { Run } from '../segments/segment-writer.ts'
 
@@ -23,6 +24,7 @@ export class ReplayQueue {
   /** Messages that segments hold, settled or not, and bytes of their bodies. */
   private runCount: number
   private runBytes: number
+  private readonly runs: Run[] = []
   /** One more than the highest position that a segment may hold. */
   storedTo: number
   /** The delivery history of messages that are not settled. */
@@ -71,7 +73,9 @@ export class ReplayQueue {
     }
   }
 
-  addStored({ from, to, count, bytes }: Run): void {
+  addStored(run: Run): void {
+    const { from, to, count, bytes } = run
+    this.runs.push(run)
     this.runCount += count
     this.runBytes += bytes
     for (let position = from; position < to; position++) this.stored.add(position)
@@ -82,7 +86,22 @@ export class ReplayQueue {
   /** Estimates how many bytes the bodies of messages in segments have that are not settled. */
   bytesStored(): number {
     if (this.runCount === 0) return 0
-    return (this.runBytes * Math.min(this.stored.count, this.runCount)) / this.runCount
+    return Math.round((this.runBytes * Math.min(this.stored.count, this.runCount)) / this.runCount)
+  }
+
+  /**
+   * What those bodies have at least. A run counts only if it overlaps no other and none of its
+   * messages is settled, since a single one may have had all its bytes.
+   */
+  sizedSpans(): SizedSpan[] {
+    const runs = this.runs.sort((one, other) => one.from - other.from)
+    let end = 0
+    return runs.map(({ from, to, count, bytes }, i) => {
+      const isAlone = from >= end && to <= (runs[i + 1]?.from ?? to)
+      const sure = isAlone && this.stored.countIn(from, to) === count ? bytes : 0
+      end = Math.max(end, to)
+      return { to: end, bytes: sure, largest: sure }
+    })
   }
 
   /** The message at `position` expires at `at`; 0: never. */

@@ -222,6 +222,37 @@ test('a limit of bytes knows what a restart finds on disk only', () => {
   expect(after.queue(1).readyCount()).toBe(2000)
 })
 
+test.each(['before a restart', 'on disk'])(
+  'a limit of bytes does not count large messages that have left %s',
+  (when) => {
+    const folder = newFolder()
+    let store = new StoreBench(folder, [1], { ...small, generationBytes: 2_000_000 })
+    const publish = (count: number): void => {
+      for (let i = 0; i < count; i++) {
+        store.publish(1, 'x'.repeat(1000))
+        if (i % 50 === 49) store.commit()
+      }
+    }
+    const countWithin = (bytesMax: number): number => {
+      store.queue(1).configure({ ...plainSettings, bytesMax })
+      for (let i = 0; i < 50; i++) {
+        store.commit()
+        store.queue(1).pump()
+      }
+      return store.queue(1).readyCount()
+    }
+    store.queue(1).configure({ ...plainSettings, messageTtlMs: 10 })
+    for (let i = 0; i < 10; i++) store.publish(1, 'x'.repeat(50_000))
+    store.queue(1).configure(plainSettings)
+    publish(7000)
+    store.pass(100)
+    store.commit()
+    if (when === 'before a restart') store = new StoreBench(folder, [1], small)
+    expect(countWithin(7_000_000)).toBe(7000)
+    expect(countWithin(4_000_000)).toBe(4000)
+  },
+)
+
 test('a limit of messages drops what is on disk only, at once and unread', () => {
   const folder = newFolder()
   const store = new StoreBench(folder, [1], small)
