@@ -38,7 +38,9 @@ export function messagesAt(queue: MessageQueue, positions: readonly number[]): M
       for (let i = firstFrom(sorted, from); i < sorted.length && found.length < count; i++) {
         const position = sorted[i] as number
         const [message] = browse(queue.messages.ready, position, 1)
-        if (message?.position === position) found.push(message)
+        if (message === undefined) break
+        if (message.position === position) found.push(message)
+        else i = firstFrom(sorted, message.position) - 1
       }
       return found
     },

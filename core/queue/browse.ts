@@ -21,12 +21,6 @@ export function browse(list: WaitingList, from: number, count: number): WaitingM
  */
 export function takeOut(list: WaitingList, position: number): number {
   // `false` makes `remove` look in memory alone, so that a message on disk only stays there.
-  let row = list.remove(position, false)
-  if (row !== notThere) return row
-  list.removeReturned((other, at) => {
-    if (at !== position) return false
-    row = other
-    return true
-  })
-  return row
+  const row = list.remove(position, false)
+  return row === notThere ? list.removeReturnedAt(position) : row
 }

@@ -74,13 +74,6 @@ export class PositionHeap {
     return bytes
   }
 
-  each(from: number, onMessage: (row: number, position: number) => void): void {
-    for (let i = 0; i < this.count; i++) {
-      const position = this.positions[i] as number
-      if (position >= from) onMessage(this.rows[i] as number, position)
-    }
-  }
-
   /** Removes the messages for which `gone` returns true. */
   removeIf(gone: (row: number, position: number) => boolean): void {
     const { rows, positions, count } = this

@@ -130,6 +130,10 @@ export class PriorityList implements WaitingList {
     return count
   }
 
+  removeReturnedAt(position: number): number {
+    return this.level(levelOf(position)).removeReturnedAt(position)
+  }
+
   removeReturned(go: (row: number, position: number) => boolean): void {
     for (const list of this.levels) list?.removeReturned(go)
   }

@@ -13,7 +13,7 @@ import type { SizedSpan } from '../log/log.ts'
 import { levelOf } from '../log/log.ts'
 import type { MessageTable } from '../message/message-table.ts'
 import type { ClearedMessages } from './cleared-messages.ts'
-import { PositionHeap } from './position-heap.ts'
+import { ReturnedMessages } from './returned-messages.ts'
 import { StoredPart } from './stored-part.ts'
 import type { WaitingList } from './waiting-list.ts'
 import { notThere, removedOnDisk } from './waiting-list.ts'
@@ -47,7 +47,7 @@ export class ReadyList implements WaitingList {
   private count: number
   private holes: number
   private base: number
-  private readonly returned: PositionHeap
+  private readonly returned: ReturnedMessages
   readonly stored: StoredPart
   /** Size of the bodies that the last `dropReturned` has released. */
   private droppedBytes: number
@@ -70,7 +70,7 @@ export class ReadyList implements WaitingList {
     this.count = 0
     this.holes = 0
     this.base = base
-    this.returned = new PositionHeap()
+    this.returned = new ReturnedMessages()
     this.stored = new StoredPart()
     this.droppedBytes = 0
     this.deliveredTo = base
@@ -152,12 +152,16 @@ export class ReadyList implements WaitingList {
     return this.returned.count
   }
 
+  removeReturnedAt(position: number): number {
+    return this.returned.remove(position)
+  }
+
   removeReturned(go: (row: number, position: number) => boolean): void {
     this.returned.removeIf(go)
   }
 
   each(from: number, most: number, onMessage: (row: number, position: number) => void): void {
-    this.returned.each(from, onMessage)
+    this.returned.each(from, most, onMessage)
     this.stored.each(from, most, onMessage)
     let left = most
     for (let i = Math.max(0, from - this.base); i < this.count && left > 0; i++) {

@@ -35,12 +35,14 @@ export interface WaitingList {
   oldestArrival(messages: MessageTable): number
   /**
    * Removes the message at `position`. Returns its row, `removedOnDisk`, or `notThere`; messages
-   * that consumers gave back are found by `removeReturned` alone. `logged`: the log has the
+   * that consumers gave back are left to the methods below. `logged`: the log has the
    * message, and it is not settled.
    */
   remove(position: number, logged: boolean): number
   /** How many of the waiting messages were given back by consumers. */
   returnedCount(): number
+  /** Removes the returned message at `position`. Returns its row, or `notThere`. */
+  removeReturnedAt(position: number): number
   /** Removes those of the returned messages for which `go` returns true. */
   removeReturned(go: (row: number, position: number) => boolean): void
   /**

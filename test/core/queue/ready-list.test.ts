@@ -1,7 +1,9 @@
 // The ready list against a sorted array: order of positions, whatever comes back when.
 
 import fc from 'fast-check'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
+import { browse, takeOut } from '../../../core/queue/browse.ts'
+import { PositionHeap } from '../../../core/queue/position-heap.ts'
 import { ReadyList } from '../../../core/queue/ready-list.ts'
 
 interface Place {
@@ -70,10 +72,11 @@ test('the list does what a sorted array does', () => {
   const command = fc.oneof(
     { weight: 4, arbitrary: fc.constant('push' as const) },
     { weight: 4, arbitrary: fc.constant('take' as const) },
+    { weight: 2, arbitrary: fc.record({ remove: fc.nat() }) },
     { weight: 3, arbitrary: fc.nat() },
   )
   fc.assert(
-    fc.property(fc.array(command, { maxLength: 400 }), (commands) => {
+    fc.property(fc.array(command, { maxLength: 400, size: 'max' }), (commands) => {
       const list = new ReadyList()
       const waiting: Place[] = []
       const out: Place[] = []
@@ -92,6 +95,14 @@ test('the list does what a sorted array does', () => {
           expect(got?.position).toBe(first?.position)
           expect(got?.row).toBe(first?.row)
           if (first !== undefined) out.push(first)
+        } else if (typeof command === 'object') {
+          const at = command.remove % (list.returnedCount() + 1)
+          const found = waiting[at]
+          if (found === undefined) continue
+          expect(browse(list, found.position, 3)).toEqual(waiting.slice(at, at + 3))
+          expect(takeOut(list, found.position)).toBe(found.row)
+          expect(takeOut(list, found.position)).toBeLessThan(0)
+          out.push(...waiting.splice(at, 1))
         } else if (out.length > 0) {
           const [back] = out.splice(command % out.length, 1) as [Place]
           list.giveBack(back.row, back.position)
@@ -102,4 +113,22 @@ test('the list does what a sorted array does', () => {
       }
     }),
   )
+})
+
+test('returned messages are found and taken out without a pass over all for each', () => {
+  const count = 500
+  const list = new ReadyList(count)
+  for (let i = count - 1; i >= 0; i--) list.giveBack(i, i)
+  const pushes = vi.spyOn(PositionHeap.prototype, 'push')
+  let steps = 0
+  for (let i = 0; i < count; i++) {
+    list.each(i, 1, () => steps++)
+    expect(takeOut(list, i)).toBe(i)
+    // Every other move fails.
+    if (i % 2 === 0) list.giveBack(i, i)
+  }
+  steps += pushes.mock.calls.length
+  pushes.mockRestore()
+  expect(steps).toBe(count)
+  expect(list.size()).toBe(count / 2)
 })
