@@ -5,6 +5,7 @@
 // are skipped stay on disk. A job can also delete messages instead of moving them.
 
 import type { RedriveProgress } from '../../shared/bus/commands.ts'
+import { fitsShortstr } from '../../shared/bytes/utf8.ts'
 import { decodeHeaders } from '../../shared/message/properties.ts'
 import { fieldOf, textOf } from '../../shared/message/value.ts'
 import type { QueueRecord } from '../../shared/topology/records.ts'
@@ -43,7 +44,6 @@ const tickMs = 20
 const movesPerTick = 512
 /** The most messages that one scan of the disk looks for. */
 const storedPerScan = 65_536
-const routingKeyBytesMax = 255
 
 /** The redrives of a shard. Only the last one of each queue is kept. */
 export class Redrives {
@@ -320,6 +320,6 @@ export class Redrive implements TimerOwner {
       return undefined
     }
     // A client may have written the header, with a key that no message can have.
-    return Buffer.byteLength(routingKey) > routingKeyBytesMax ? undefined : { exchange, routingKey }
+    return fitsShortstr(routingKey) ? { exchange, routingKey } : undefined
   }
 }
