@@ -130,7 +130,18 @@ describePage('queues on the management page', (use) => {
     await use().photograph(page, 'queue-busy')
 
     const plot = page.locator('.u-over').first()
-    await plot.dragTo(plot, { sourcePosition: { x: 50, y: 50 }, targetPosition: { x: 200, y: 50 } })
+    await plot.hover({ position: { x: 50, y: 50 } })
+    await page.mouse.down()
+    await plot.hover({ position: { x: 200, y: 50 } })
+    // The drag ends at the worst moment: new figures are shown, and the chart has not drawn them yet.
+    await page.evaluate(`new MutationObserver((_, observer) => {
+      if (!document.querySelector('.figures').textContent.includes('301')) return
+      observer.disconnect()
+      document.dispatchEvent(new MouseEvent('mouseup'))
+    }).observe(document.querySelector('.figures'), { subtree: true, characterData: true })`)
+    channel.sendToQueue(name, Buffer.from('work'))
+    await figure.getByText('301').waitFor()
+    await page.mouse.up()
     const reset = page.locator('.chart').first().getByText('Reset zoom')
     await reset.click()
     await reset.waitFor({ state: 'detached' })
@@ -142,7 +153,7 @@ describePage('queues on the management page', (use) => {
     await use().check(page, 'queue-tail')
     await page.keyboard.press('Escape')
 
-    await figure.getByText('301').waitFor()
+    await figure.getByText('302').waitFor()
     await page.getByText('● Live').click()
     channel.ackAll()
     await page.getByText('Paused').click()

@@ -34,6 +34,7 @@ export function Chart({ lines, text, times, title }: Props): VNode {
   const values = [times, ...lines.map((line) => line.values)] as uPlot.AlignedData
   const latest = useRef(values)
   latest.current = values
+  const showLatest = (): void => plot.current?.setData(latest.current)
 
   useEffect(() => {
     const element = place.current
@@ -49,8 +50,9 @@ export function Chart({ lines, text, times, title }: Props): VNode {
   }, [shape])
 
   useEffect(() => {
-    // While somebody looks at a range, it stays.
-    if (!isZoomed) plot.current?.setData(latest.current)
+    // While somebody looks at a range, it stays. An effect runs a frame after its render, so `isZoomed`
+    // would miss a range that was chosen in between.
+    if (plot.current !== undefined && !hasRange(plot.current)) showLatest()
   }, [times, lines, isZoomed])
 
   // The pointer is over what is drawn, which is not the latest while a range is held.
@@ -71,7 +73,7 @@ export function Chart({ lines, text, times, title }: Props): VNode {
           )}
         </ul>
         {isZoomed && (
-          <button type="button" class="button small" onClick={() => setZoomed(false)}>
+          <button type="button" class="button small" onClick={showLatest}>
             Reset zoom
           </button>
         )}
