@@ -93,7 +93,7 @@ export function channelRefusal(reason: Reason, name: ReplyName, explanation: str
 
 /** A refusal that closes the connection in AMQP 0-9-1. */
 export function connectionRefusal(reason: Reason, name: ReplyName, explanation: string): Refusal {
-  return { ...peerError('connection', name, explanation), reason }
+  return { scope: 'connection', code: ReplyCode[name], text: replyText(name, explanation), reason }
 }
 
 /** Builds the error value a peer is told; `explanation` is what follows `NAME - `. */

@@ -12,26 +12,28 @@ interface Attempt {
   readonly user: string
 }
 
+type Counts = { -readonly [Key in keyof LoginCounts]: LoginCounts[Key] }
+
 export class LoginAttempts {
-  private readonly byProtocol: Map<string, LoginCounts> = new Map()
-  /** The one that has tried last is at the end. */
-  private readonly bySource = new RecentMap<LoginCounts>(sourcesMax)
+  private readonly byProtocol: Map<string, Counts> = new Map()
+  private readonly bySource = new RecentMap<Counts>(sourcesMax)
 
   count(attempt: Attempt, succeeded: boolean): void {
     const { address, protocol } = attempt
     const user = boundedName(attempt.user)
-    this.byProtocol.set(protocol, {
-      protocol,
-      ...increased(this.byProtocol.get(protocol), succeeded),
-    })
-    const key = JSON.stringify([protocol, address, user])
-    const before = this.bySource.get(key)
-    this.bySource.put(key, { protocol, address, user, ...increased(before, succeeded) })
+    const key = `${protocol} ${address} ${user}`
+    const ofProtocol = this.byProtocol.get(protocol) ?? { protocol, succeeded: 0, failed: 0 }
+    const ofSource = this.bySource.get(key) ?? { protocol, address, user, succeeded: 0, failed: 0 }
+    this.byProtocol.set(protocol, ofProtocol)
+    this.bySource.set(key, ofSource)
+    const outcome = succeeded ? 'succeeded' : 'failed'
+    ofProtocol[outcome]++
+    ofSource[outcome]++
   }
 
   /** Counts of each protocol, or of each source: a user name, and the address that it came from. */
   list(bySource: boolean): readonly LoginCounts[] {
-    return [...(bySource ? this.bySource : this.byProtocol).values()]
+    return bySource ? [...this.bySource.values()].reverse() : [...this.byProtocol.values()]
   }
 
   forget(): void {
@@ -43,14 +45,4 @@ export class LoginAttempts {
 /** Cuts a name that a stranger has chosen. It is copied, since a slice would keep the whole text alive. */
 export function boundedName(name: string): string {
   return Buffer.from(name.slice(0, 255)).toString()
-}
-
-function increased(
-  before: LoginCounts | undefined,
-  succeeded: boolean,
-): { readonly succeeded: number; readonly failed: number } {
-  return {
-    succeeded: (before?.succeeded ?? 0) + (succeeded ? 1 : 0),
-    failed: (before?.failed ?? 0) + (succeeded ? 0 : 1),
-  }
 }

@@ -13,6 +13,7 @@ import { TokenBucket } from '../../shared/token-bucket.ts'
 import { loginRefused } from '../topology/logins.ts'
 import { boundedName } from './login-attempts.ts'
 import { LoginThrottle } from './login-throttle.ts'
+import { RecentMap } from './recent-map.ts'
 
 type Login = Extract<ControlOp, { op: 'authenticate' }>
 type LoginAnswer = Answer<'authenticate'>
@@ -27,6 +28,8 @@ export class LoginGuard {
   readonly throttle: LoginThrottle
   private readonly isThrottling: boolean
   private readonly exempt: readonly AddressRange[]
+  /** Every HTTP request is a login, which would parse its address twice. */
+  private readonly exemptions = new RecentMap<boolean>(1000)
   private readonly ignoresDomain: boolean
   /** If several entries of `allowed_addresses` spell the same user, each of them holds. */
   private readonly rangesByUser = new Map<string, readonly (readonly AddressRange[])[]>()
@@ -136,7 +139,16 @@ export class LoginGuard {
     const isSigned =
       mechanism === 'EXTERNAL' ||
       (this.takesTokens && /^eyJ[\w-]+\.[\w-]+\.[\w-]{40}/.test(password))
-    return this.isThrottling && !isSigned && !isInRanges(address, this.exempt)
+    return this.isThrottling && !isSigned && !this.isExempt(address)
+  }
+
+  private isExempt(address: string): boolean {
+    let isExempt = this.exemptions.get(address)
+    if (isExempt === undefined) {
+      isExempt = isInRanges(address, this.exempt)
+      this.exemptions.set(address, isExempt)
+    }
+    return isExempt
   }
 
   private claimedName({ claimedUser, user }: Login): string {
@@ -154,7 +166,7 @@ export class LoginGuard {
 }
 
 function throttled({ mechanism }: Login, retryAfterMs: number): LoginAnswer {
-  return { error: { ...loginRefused('login', mechanism), retryAfterMs } }
+  return { error: Object.assign(loginRefused('login', mechanism), { retryAfterMs }) }
 }
 
 /** Whether the directory finds the same entry for `DOMAIN\user`, whatever the domain is. */

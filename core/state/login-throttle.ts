@@ -67,7 +67,7 @@ export class LoginThrottle {
     const isCurrent = open !== undefined && now - open.at < this.config['login_throttle.period']
     const digests = isCurrent ? open.digests : new Set<number>()
     if (digests.size >= checksMax) return false
-    this.checks.put(key, { digests: digests.add(this.digestOf(password)), at: now })
+    this.checks.set(key, { digests: digests.add(this.digestOf(password)), at: now })
     return true
   }
 
@@ -78,7 +78,7 @@ export class LoginThrottle {
   }
 
   onSuccess(address: string, user: string): void {
-    this.familiar.put(keyOf({ address, user }), true)
+    this.familiar.set(keyOf({ address, user }), true)
   }
 
   /** Counts a wrong password, and returns what is newly throttled. */
@@ -107,6 +107,7 @@ export class LoginThrottle {
   /** Those that are at their limit, or were within the last period. The 100 with most refusals. */
   list(now: number): ThrottledLogins[] {
     return [...this.counters.values()]
+      .reverse()
       .filter((counter) => counter.bucket.waitMs(now) > 0 || this.isRecent(counter, now))
       .sort((a, b) => b.refused - a.refused)
       .slice(0, 100)
@@ -140,7 +141,7 @@ export class LoginThrottle {
       refused: 0,
       reportedAt: Number.NEGATIVE_INFINITY,
     }
-    this.counters.put(keyOf(scope), counter)
+    this.counters.set(keyOf(scope), counter)
     return counter
   }
 }

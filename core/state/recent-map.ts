@@ -1,17 +1,11 @@
-// A map of limited size, for keys that clients choose.
+// A map of limited size, for keys that clients choose. When it is full, it forgets what was not used for longest.
+// The order of a plain Map is too slow for that: V8 walks over all deleted entries to find the oldest one.
 
-export class RecentMap<V> extends Map<string, V> {
-  private readonly sizeMax: number
+import { LRUCache } from 'lru-cache'
 
+export class RecentMap<V extends object | boolean> extends LRUCache<string, V> {
   constructor(sizeMax: number) {
-    super()
-    this.sizeMax = sizeMax
-  }
-
-  /** Sets the newest entry. If the map is full, it forgets the oldest. */
-  put(key: string, value: V): void {
-    this.delete(key)
-    this.set(key, value)
-    if (this.size > this.sizeMax) this.delete(this.keys().next().value as string)
+    // With `max`, the memory for all entries would be taken at once.
+    super({ maxSize: sizeMax, sizeCalculation: () => 1 })
   }
 }

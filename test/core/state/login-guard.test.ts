@@ -60,6 +60,17 @@ test('an address has ten guesses for a user, then one every six seconds, however
   expect(node.guess(() => ['2001:db8::1', 'ada'])).toBe(1)
 })
 
+test('guesses from very many addresses push out only the limits that nobody runs into', () => {
+  const node = new Node()
+  node.guess(() => ['10.0.0.1', 'ada'])
+  node.guess(() => ['10.0.0.2', 'bob'])
+  for (let round = 0; round < 40; round++) {
+    node.guess((i) => [`11.${round}.${i >> 8}.${i & 255}`, `user-${round}-${i}`])
+    expect(node.login('10.0.0.1', 'ada')).toBe('throttled')
+  }
+  expect(node.login('10.0.0.2', 'bob')).toBe('ok')
+})
+
 test('guesses for many users or from many addresses lock nobody out where they have logged in', () => {
   const node = new Node(...withTokens)
   node.login('10.0.0.1', 'ada')
