@@ -15,7 +15,7 @@ export class AliveSet {
   count: number
   /** One more than the highest position ever added or skipped. */
   next: number
-  private readonly pages: (Int32Array | undefined)[]
+  private pages: (Int32Array | undefined)[]
   /** Number of the page that is in `pages[0]`. Pages before it were freed. */
   private firstPage: number
   /** The page that was used last, and its first position. */
@@ -128,6 +128,7 @@ export class AliveSet {
    * that is not. The result may be `limit` or higher, which means that there is none below.
    */
   private scan(from: number, skip: number, limit: number = Number.POSITIVE_INFINITY): number {
+    this.trim()
     const end = Math.min(limit, (this.firstPage + this.pages.length) * pagePositions)
     let at = Math.max(from, skip === 0 ? this.firstPage * pagePositions : 0)
     while (at < end) {
@@ -153,11 +154,15 @@ export class AliveSet {
   /** Makes the page of `position` the one used last, and creates it if it is missing. */
   private turnTo(position: number): Int32Array {
     const number = Math.floor(position / pagePositions)
-    if (number - this.firstPage >= this.pages.length) this.dropEmptyLast()
+    if (number - this.firstPage >= this.pages.length) {
+      this.dropEmptyLast()
+      this.trim()
+    }
     if (this.pages.length === 0) this.firstPage = number
-    while (number < this.firstPage) {
-      this.pages.unshift(undefined)
-      this.firstPage--
+    if (number < this.firstPage) {
+      const gap = new Array<Int32Array | undefined>(this.firstPage - number).fill(undefined)
+      this.pages = gap.concat(this.pages)
+      this.firstPage = number
     }
     const at = number - this.firstPage
     while (this.pages.length <= at) this.pages.push(undefined)
@@ -186,8 +191,16 @@ export class AliveSet {
     this.pages[index] = undefined
     this.page = none
     this.pageStart = -1
+  }
+
+  /**
+   * Cuts off the places of freed pages at the front. That waits until the set is searched or grows at
+   * its end, so that positions which come and go far below the others find their place still there.
+   */
+  private trim(): void {
     let empty = 0
     while (empty < this.pages.length && this.pages[empty] === undefined) empty++
+    if (empty === 0) return
     this.pages.splice(0, empty)
     this.firstPage += empty
   }

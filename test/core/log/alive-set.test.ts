@@ -45,3 +45,22 @@ test('a range over whole pages leaves its neighbours, and no bits in pages that 
   set.add(9001)
   expect([set.count, set.firstAlive(0)]).toEqual([1, 9001])
 })
+
+test.each([0, 1])(
+  'positions come and go cheaply far below the highest, with %i left there',
+  (left) => {
+    const set = new AliveSet()
+    const tail = 10_000_000
+    set.add(tail)
+    if (left === 0) set.remove(tail)
+    const { user } = process.cpuUsage()
+    for (let position = 0; position < 20_000; position++) {
+      set.add(position)
+      set.remove(position)
+      if (position % 100 === 99) expect(process.cpuUsage().user - user).toBeLessThan(300_000)
+    }
+    expect(set.firstAlive(0)).toBe(left === 0 ? Number.POSITIVE_INFINITY : tail)
+    set.add(5)
+    expect([set.count, set.firstAlive(0), set.has(tail)]).toEqual([left + 1, 5, left === 1])
+  },
+)
