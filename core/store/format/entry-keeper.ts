@@ -6,7 +6,7 @@ import type { SlabWriter } from '../../../shared/bus/slab-writer.ts'
 import { entryWords } from '../../../shared/bus/wire.ts'
 import { EntryCopier } from '../../message/entry-copier.ts'
 import type { MessageTable } from '../../message/message-table.ts'
-import { inParts, timed } from './wal-format.ts'
+import { messageFlagsOf } from './wal-format.ts'
 
 /**
  * Keeps messages that are read from disk. Each gets a row, which is held once for every queue that
@@ -39,7 +39,7 @@ export class EntryKeeper implements MessageKeeper {
   keep(words: Int32Array, w: number, source: Buffer, from: number): number {
     const { copier } = this
     const copied = copier.copyFrom(source, from, words, w + 2)
-    const row = copied ? this.add(copier.words, flagsOf(words, w)) : -1
+    const row = copied ? this.add(copier.words, messageFlagsOf(words[w + 1] as number)) : -1
     copier.close()
     return row
   }
@@ -60,7 +60,7 @@ export class EntryKeeper implements MessageKeeper {
     entry[1] = at
     for (let i = 2; i < 6; i++) entry[i] = words[w + i] as number
     entry[6] = 0
-    return this.add(entry, flagsOf(words, w))
+    return this.add(entry, messageFlagsOf(words[w + 1] as number))
   }
 
   private add(entry: Int32Array, flags: number): number {
@@ -69,9 +69,4 @@ export class EntryKeeper implements MessageKeeper {
     this.messages.arrivedAt[row] = 0
     return row
   }
-}
-
-/** The flags of the message, without those that are about the op. */
-function flagsOf(words: Int32Array, w: number): number {
-  return (words[w + 1] as number) & 255 & ~(inParts | timed)
 }

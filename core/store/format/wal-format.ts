@@ -60,6 +60,7 @@
 //   footer  +0 magic "WRNF"   +4 generation   +8 offset of the run blocks (2 words)
 //           +16 their bytes   +20 CRC-32 of the bytes before it
 
+import { EntryFlag } from '../../../shared/bus/wire.ts'
 import { highWord, lowWord } from '../../../shared/bytes/words.ts'
 
 export const blockMagic = 0x314e5257
@@ -146,6 +147,20 @@ export const segmentBlockBytes: number = 128 * 1024
 export const inParts = 128
 /** Flag of an enqueue op: each target says when the message expires there. */
 export const timed = 1
+/** Flag of an enqueue op that stands for `EntryFlag.moved`, which does not fit into the byte. */
+const moved = 4
+/** The flags of a message that are logged as they are. */
+const keptFlags: number = EntryFlag.persistent | EntryFlag.headers | EntryFlag.died
+
+/** What an enqueue op keeps of a message's flags, because it is needed again after recovery. */
+export function loggedFlagsOf(flags: number): number {
+  return (flags & keptFlags) | ((flags & EntryFlag.moved) === 0 ? 0 : moved)
+}
+
+/** The flags of the message in an enqueue op, by its second word. */
+export function messageFlagsOf(flagsWord: number): number {
+  return (flagsWord & keptFlags) | ((flagsWord & moved) === 0 ? 0 : EntryFlag.moved)
+}
 
 /** Words of each target of an enqueue op, by its second word. */
 export function targetWordsOf(flagsWord: number): number {

@@ -11,7 +11,7 @@ import { DurableWord } from '../../../shared/bus/link.ts'
 import type { RingReader, RingWriter } from '../../../shared/bus/ring.ts'
 import type { SlabReclaimer } from '../../../shared/bus/slab-reclaimer.ts'
 import type { SlabWriter } from '../../../shared/bus/slab-writer.ts'
-import { EntryFlag, entryWords, extentWords } from '../../../shared/bus/wire.ts'
+import { entryWords, extentWords } from '../../../shared/bus/wire.ts'
 import { highWord, lowWord, numberAt } from '../../../shared/bytes/words.ts'
 import type { AliveSet } from '../../log/alive-set.ts'
 import type { BacklogOwner, Log, QueueLog, SomeSink } from '../../log/log.ts'
@@ -30,6 +30,7 @@ import {
   annotateRecord,
   deliveredWords,
   enqueueHeadWords,
+  loggedFlagsOf,
   markWords,
   queueDeletedWords,
   segmentWords,
@@ -81,8 +82,6 @@ export interface LogStart {
  * leave memory only after their generation has ended.
  */
 export const generationBytes: number = walFileBytes / 2 - 2 * 1024 * 1024
-/** The flags of a message that are logged, because a queue needs them again after recovery. */
-const keptFlags: number = EntryFlag.persistent | EntryFlag.headers | EntryFlag.died
 /**
  * The number by which the slab reclaimer knows the ring to the log thread. Links to gateways have
  * numbers from 1 up, and links to other shards from -1 down.
@@ -290,7 +289,7 @@ export class WalLog implements Log, StreamAppender {
     const index = this.reserveEntry(size)
     const to = this.words
     to[index] = (size << 8) | (expiry === 0 ? LogRecord.enqueue : LogRecord.enqueueTimed)
-    to[index + 1] = (this.messages.flags[row] as number) & keptFlags
+    to[index + 1] = loggedFlagsOf(this.messages.flags[row] as number)
     to[index + 2] = log.queue
     to[index + 3] = lowWord(position)
     to[index + 4] = highWord(position)

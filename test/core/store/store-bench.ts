@@ -268,6 +268,7 @@ export class StoreBench {
     body: string | Buffer,
     persistent = true,
     priority = 0,
+    moreFlags = 0,
   ): void {
     const { slabs, arena } = this.state
     const bytes = Buffer.concat([prefix, Buffer.from(body as string)])
@@ -295,7 +296,7 @@ export class StoreBench {
     words[4] = propsSize
     words[5] = bytes.length - prefix.length
     words[6] = extents
-    const flags = (persistent ? EntryFlag.persistent : 0) | (priority << priorityShift)
+    const flags = (persistent ? EntryFlag.persistent : 0) | (priority << priorityShift) | moreFlags
     const local = [ids].flat().map((id) => this.queue(id))
     if (!this.log.hasRoom(extents, local.length)) this.commit()
     const to = withLocal(newDestinations(), local)
