@@ -301,6 +301,8 @@ export interface SizedSpan {
   readonly to: number
   /** Their bodies have at least this size together. */
   bytes: number
+  /** They may have so many bytes more. */
+  unmeasured: number
   /** No body that counts in `bytes` is larger. */
   largest: number
 }

@@ -53,6 +53,7 @@ export class Backlog implements BacklogOwner {
    * none.
    */
   private restoredFrom: number
+  private isMeasuring = false
 
   constructor(queue: BacklogQueue, list: ReadyList, context: BacklogContext) {
     this.queue = queue
@@ -131,6 +132,33 @@ export class Backlog implements BacklogOwner {
       if (this.inTransit?.has(at) !== true) return at
       at++
     }
+  }
+
+  /** Reads the first span on disk whose size is uncertain, unless one is being read already. */
+  measure(): void {
+    const { log, context } = this
+    const { stored } = this.list
+    if (this.isMeasuring || log === undefined || stored.unmeasuredBytes() === 0) return
+    const span = stored.sure?.recount((from) =>
+      context.log.nextAlive(log, Math.max(from, stored.diskFrom)),
+    )
+    if (span === undefined) return
+    const wanted = new AliveSet()
+    for (let at = span.from; at < span.to; at++) if (this.isStored(at)) wanted.add(at)
+    const readOn = context.log.readSome(log, wanted, {
+      loadSome: (row, position) => {
+        const bytes = context.messages.bodySize[row] as number
+        if (this.isStored(position)) stored.sure?.add(position, bytes)
+        context.messages.release(row)
+      },
+      someEnd: (exhausted) => {
+        if (!exhausted && stored.spans(span.to - 1)) return readOn()
+        this.isMeasuring = false
+        this.queue.readBack()
+      },
+    })
+    this.isMeasuring = true
+    readOn()
   }
 
   /** Drops the messages that wait on disk only, without reading them. Those in transit stay. */

@@ -46,6 +46,8 @@ export interface BoundedQueue {
   nextStored(from: number): { readonly position: number } | undefined
   /** Has the next messages of `ready` read from disk, if they are not in memory. */
   fetch(): void
+  /** Has messages on disk measured, if they may have over `room` bytes more than is certain. */
+  measureBeyond(room: number): void
 }
 
 export interface BoundsContext {
@@ -337,6 +339,7 @@ export class Bounds implements ExpiryOwner, TimerOwner {
       const late = this.isLate(ready.takenPosition)
       queue.die(ready.takenRow, ready.takenPosition, late ? 'expired' : 'maxlen')
     }
+    if (limit.countsBytes) queue.measureBeyond(limit.bytesLeft() + doubtful)
   }
 
   /**

@@ -63,6 +63,13 @@ export class PriorityLevels {
     if (log !== undefined) this.context.log.fetch(log)
   }
 
+  /** Has messages on disk measured, if they may have over `room` bytes more than is certain. */
+  measureBeyond(room: number): void {
+    let bytes = 0
+    for (const backlog of this.backlogs) bytes += backlog?.list.stored.unmeasuredBytes() ?? 0
+    if (bytes > room) for (const backlog of this.backlogs) backlog?.measure()
+  }
+
   /** Messages that are on disk only. */
   onDiskCount(): number {
     let count = 0

@@ -394,6 +394,10 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
     this.levels.fetch(this.ready.levelToRead())
   }
 
+  measureBeyond(room: number): void {
+    this.levels.measureBeyond(room)
+  }
+
   /** Prepares `takeRecalled`. False while some of the messages are being read from disk. */
   recall(positions: readonly number[]): boolean {
     // The last one usually lies furthest back, so a call that has to wait is over at once.

@@ -294,7 +294,7 @@ export class ReadyList implements WaitingList {
     }
     if (this.holes > 0) this.skipHoles()
     if (dropped === 0) return
-    const span = { to: Math.max(end, stored.to), bytes, largest }
+    const span = { to: Math.max(end, stored.to), bytes, unmeasured: 0, largest }
     stored.extend(dropped, bytes, from, span.to, [span])
   }
 

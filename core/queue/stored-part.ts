@@ -24,8 +24,8 @@ export class StoredPart {
   onDisk: number
   /** Size of their bodies together; an estimate after a restart or `remove`. */
   diskBytes: number
-  /** What they have at least. Undefined until a message is on disk only. */
-  private sure: SureBytes | undefined = undefined
+  /** What they have at least and at most. Undefined until a message is on disk only. */
+  sure: SureBytes | undefined = undefined
   /** When the messages came that are on disk only. */
   arrivals: ArrivalMarks | undefined
   /**
@@ -82,6 +82,11 @@ export class StoredPart {
   /** By how much `diskBytes` may be too high. */
   doubtfulBytes(): number {
     return this.onDisk === 0 ? 0 : this.diskBytes - (this.sure?.total ?? 0)
+  }
+
+  /** How many bytes may be on disk beyond those that are certain. */
+  unmeasuredBytes(): number {
+    return this.onDisk === 0 ? 0 : (this.sure?.unmeasured ?? 0)
   }
 
   wantsMore(): boolean {
@@ -227,6 +232,7 @@ export class StoredPart {
     const dropped = this.onDisk
     this.onDisk = 0
     this.diskBytes = 0
+    this.sure = undefined
     return dropped
   }
 

@@ -100,7 +100,7 @@ export class ReplayQueue {
       const isAlone = from >= end && to <= (runs[i + 1]?.from ?? to)
       const sure = isAlone && this.stored.countIn(from, to) === count ? bytes : 0
       end = Math.max(end, to)
-      return { to: end, bytes: sure, largest: sure }
+      return { to: end, bytes: sure, unmeasured: bytes - sure, largest: sure }
     })
   }
 

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'
 import fc from 'fast-check'
-import { afterEach, describe, expect, test } from 'vitest'
+import { afterEach, describe, expect, test, vi } from 'vitest'
 import { Outcome } from '../../../shared/bus/wire.ts'
 import { plainSettings } from '../../../shared/topology/effective-settings.ts'
 import { BoundsModel } from '../../support/bounds-model.ts'
@@ -250,6 +250,48 @@ test.each(['before a restart', 'on disk'])(
     if (when === 'before a restart') store = new StoreBench(folder, [1], small)
     expect(countWithin(7_000_000)).toBe(7000)
     expect(countWithin(4_000_000)).toBe(4000)
+  },
+)
+
+test.each([
+  { restarts: false, priority: 0 },
+  { restarts: true, priority: 0 },
+  { restarts: false, priority: 1 },
+])(
+  'a limit of bytes holds while messages expire all over the disk: %o',
+  ({ restarts, priority }) => {
+    const folder = newFolder()
+    const settings = { ...plainSettings, priorityMax: priority }
+    let store = new StoreBench(folder, [1], { ...small, settings })
+    const countWithin = (bytesMax: number, rounds = 100): number => {
+      store.queue(1).configure({ ...settings, bytesMax })
+      for (let i = 0; i < rounds; i++) {
+        store.commit()
+        store.queue(1).pump()
+      }
+      return store.queue(1).readyCount()
+    }
+    // Of every four messages, a large one stays and three small ones expire one after the other.
+    for (let i = 0; i < 800; i++) {
+      store.queue(1).configure({ ...settings, messageTtlMs: [undefined, 50, 150, 250][i % 4] })
+      store.publish(1, 'x'.repeat(i % 4 === 0 ? 2000 : 10), true, priority)
+      if (i % 40 === 39) store.commit()
+    }
+    store.pass(100)
+    store.commit()
+    if (restarts) store = new StoreBench(folder, [1], { ...small, settings, wall: wall + 100 })
+    const reads = vi.spyOn(store.log, 'readSome')
+    expect(countWithin(500_000)).toBe(600)
+    expect(reads).not.toHaveBeenCalled()
+    expect(countWithin(200 * 2020, 0)).toBe(600)
+    // These expire while a read is under way.
+    store.pass(100)
+    expect(countWithin(200 * 2010)).toBe(400)
+    expect(countWithin(150 * 2010)).toBe(300)
+    reads.mockClear()
+    store.pass(100)
+    expect(countWithin(100 * 2000)).toBe(100)
+    expect(reads).not.toHaveBeenCalled()
   },
 )
 
