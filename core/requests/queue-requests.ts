@@ -87,7 +87,8 @@ export function transferTo(
     state.refuse(end, request, noQueue(op.queue, vhost))
     return
   }
-  state.reply(end, request, { moved: transfer(state, channel, op.deliveryId, queue) })
+  const moved = transfer(state, channel, op.deliveryId, queue)
+  state.reply(end, request, { moved, ready: queue.readyCount() })
 }
 
 export function consume(

@@ -242,7 +242,7 @@ export type ControlOp =
   | { readonly op: 'setPrefetch'; readonly consumer: number; readonly prefetch: number }
   /** [owner] Reply when what the channel has settled there is as durable as its messages were. */
   | { readonly op: 'sync'; readonly channel: number }
-  /** [owner] Moves an unsettled delivery to a queue of the same shard, in one commit. */
+  /** [owner] Moves an unsettled delivery to a queue of the same shard, in one commit. May be repeated. */
   | {
       readonly op: 'transfer'
       readonly channel: number

@@ -65,8 +65,8 @@ export interface Replies {
   /** For each question why the user may not, or null where the user may. */
   readonly checkAccess: { readonly refused: readonly (Refusal | null)[] }
   readonly sync: Done
-  /** False: the log has no room now. */
-  readonly transfer: { readonly moved: boolean }
+  /** `moved` is false if the log has no room now. `ready` messages wait in the target queue. */
+  readonly transfer: { readonly moved: boolean; readonly ready: number }
   readonly bindSubscription: Done
   readonly unbindSubscription: Done
   /** The keys are left out if the version is that of the request. Version 0 has none. */

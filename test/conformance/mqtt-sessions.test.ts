@@ -25,7 +25,7 @@ describe.each(mqttProfiles)('MQTT sessions [$title]', ({ settings, shards }) => 
   let broker: Broker
   let clients: MqttClients
   beforeAll(async () => {
-    broker = await startWarren({ listen: ['mqtt'], settings })
+    broker = await startWarren({ listen: ['mqtt'], settings, admin: true })
     clients = new MqttClients(broker)
   }, 30_000)
   afterEach(() => clients.tidy())
@@ -370,6 +370,40 @@ describe.each(mqttProfiles)('MQTT sessions [$title]', ({ settings, shards }) => 
       const payloads = [...new Array<string>(45).fill('x'.repeat(300)), 'small']
       await Promise.all(payloads.map((each) => client.publishAsync(topic, each, { qos: 2 })))
       expect(await member.got(1)).toEqual([`${topic} small 2`])
+    },
+  )
+
+  test.each(['kept', 'purged'])(
+    'a member whose queue is paused takes over 20 messages, and goes on when they were %s',
+    async (fate) => {
+      const topic = name('t')
+      const options = durableMember()
+      const amqp = await amqpConnect(`amqp://guest:guest@127.0.0.1:${broker.port}`)
+      onTestFinished(() => amqp.close())
+      const channel = await amqp.createChannel()
+      const queues = givenQueues('/', options.clientId, shards)
+      for (const queue of queues) {
+        await channel.assertQueue(queue)
+        await broker.must({ op: 'pauseQueue', vhost: '/', queue })
+      }
+      const member = await clients.connect(options)
+      await member.client.subscribeAsync(`$share/g/${topic}`, { qos: 2 })
+      const { client } = await clients.connect()
+      const payloads = Array.from({ length: 60 }, (_, i) => `${i}`)
+      await Promise.all(payloads.map((each) => client.publishAsync(topic, each, { qos: 2 })))
+      const taken = async (): Promise<number> => {
+        let count = 0
+        for (const queue of queues) count += (await channel.checkQueue(queue)).messageCount
+        return count
+      }
+      await eventually('they are taken over', async () => (await taken()) >= 20)
+      expect(await taken()).toBe(20)
+      for (const queue of queues) {
+        if (fate === 'purged') await channel.purgeQueue(queue)
+        await broker.must({ op: 'resumeQueue', vhost: '/', queue })
+      }
+      const left = payloads.slice(fate === 'purged' ? 20 : 0)
+      expect(await member.got(left.length)).toEqual(left.map((each) => `${topic} ${each} 2`))
     },
   )
 

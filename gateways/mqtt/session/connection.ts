@@ -163,6 +163,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
   }
 
   deadline(): number {
+    if (this.phase === 'open' && this.parts?.sharedQos2.isHeldUp) return 0
     const silence = this.keepAliveMs === 0 ? forEverMs : this.heardAt + this.keepAliveMs
     return Math.min(this.client.bus.deadline(), this.giveUpAt, silence)
   }
@@ -170,6 +171,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
   onDeadline(now: number): void {
     if (now >= this.giveUpAt) return this.onLoginDeadline()
     if (this.phase !== 'open') return
+    this.parts?.sharedQos2.recount()
     if (this.client.bus.waits !== 0) {
       this.heardAt = now
       this.resume()

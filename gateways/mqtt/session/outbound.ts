@@ -235,7 +235,7 @@ export class Outbound {
     client.bus.countDelivery(link.shard, words, at)
     client.out.touch()
     if (!client.live) return
-    if (consumed.givenShard >= 0) this.sharedQos2?.onDelivered()
+    if (consumed.givenShard >= 0) this.sharedQos2?.onDelivered(consumed.givenShard)
     if (consumed.shared === undefined && client.durable) {
       consumed.arrivedTo = Math.max(consumed.arrivedTo, positionIn(words, at) + 1)
     }

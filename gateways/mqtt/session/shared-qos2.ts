@@ -38,11 +38,10 @@ export class SharedQos2 {
   private readonly opened: number[]
   /** Deliveries that are still to be taken over. */
   private readonly waiting: Delivery[]
-  /**
-   * Counts the transfers under way, and the unsettled deliveries from the session's queues. A message
-   * does not count in between, since its queue may drop it without telling the gateway.
-   */
+  /** Counts the transfers under way, and the unsettled deliveries from the session's queues. */
   private uncompleted: number
+  /** By shard: how many messages wait in the session's queue, and the transfer whose reply said so. */
+  private readonly queued: ({ count: number; readonly last: Delivery } | undefined)[] = []
 
   constructor(client: Client, owner: SharedQos2Owner) {
     this.client = client
@@ -55,6 +54,24 @@ export class SharedQos2 {
 
   get isInUse(): boolean {
     return this.queues.length > 0
+  }
+
+  /** Whether only messages that wait in the session's queues keep others from being taken over. */
+  get isHeldUp(): boolean {
+    return this.waiting.length > 0 && this.uncompleted < uncompletedMax
+  }
+
+  /**
+   * A queue may drop messages without telling the gateway, so a member that is held up asks at each
+   * tick. It repeats the last transfer, which moves nothing and is answered with the new count.
+   */
+  recount(): void {
+    if (!this.isHeldUp) return
+    for (const queued of this.queued) {
+      if (queued === undefined || queued.count === 0) continue
+      this.uncompleted++
+      this.transfer(queued.last)
+    }
   }
 
   /** Declares the session's queue on `shard`, for a shared subscription whose queue is there. */
@@ -70,7 +87,7 @@ export class SharedQos2 {
       this.opened.push(shard)
       this.owner.onGiven(shard, () => {
         this.owner.consumeGiven(queue, shard, (ok) => {
-          // Without deliveries, nothing would limit how many messages the member takes over.
+          // Without deliveries, the messages that the member takes over would reach nobody.
           if (ok) done(undefined)
           else client.owner.disconnect(Reason.notAuthorized, 'may not read its session’s queue')
         })
@@ -85,7 +102,9 @@ export class SharedQos2 {
   }
 
   /** A message that was taken over has come from the session's queue. */
-  onDelivered(): void {
+  onDelivered(shard: number): void {
+    const queued = this.queued[shard]
+    if (queued !== undefined && queued.count > 0) queued.count--
     this.uncompleted++
   }
 
@@ -96,7 +115,9 @@ export class SharedQos2 {
   }
 
   private goOn(): void {
-    while (this.uncompleted < uncompletedMax) {
+    let queuedCount = 0
+    for (const queued of this.queued) queuedCount += queued?.count ?? 0
+    while (this.uncompleted + queuedCount < uncompletedMax) {
       const next = this.waiting.shift()
       if (next === undefined) return
       this.uncompleted++
@@ -113,6 +134,8 @@ export class SharedQos2 {
       if (!client.live) return
       if (reply.error !== undefined) client.settle(shard, deliveryId, Outcome.requeue)
       else if (!reply.moved) return this.transfer({ shard, deliveryId })
+      const count = reply.error === undefined ? reply.ready : 0
+      this.queued[shard] = count > 0 ? { count, last: { shard, deliveryId } } : undefined
       this.onCompleted()
     })
   }
