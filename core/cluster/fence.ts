@@ -2,9 +2,9 @@
 // to there. An earlier leader commits nothing behind a fence, so the member then knows all that was
 // ever committed. It has to withdraw if it finds a fence of the same or a later epoch before its own.
 
-import { buildFence } from '../store/format/feed-record.ts'
+import { buildFence, epochOf } from '../store/format/feed-record.ts'
 import type { Feed, FeedStream } from './feed.ts'
-import type { Follower } from './follower.ts'
+import type { Follower, ReplicaLog } from './follower.ts'
 import type { Lead } from './leader.ts'
 
 /** Milliseconds until an append or a read that was not answered is tried again. */
@@ -23,7 +23,8 @@ export interface FenceParts {
   readonly salt: number
   readonly pause: (ms: number) => Promise<void>
   readonly follower: Follower
-  /** A stream ends before what this member has read of it, so it was lost and made anew. */
+  readonly log: ReplicaLog
+  /** A stream does not have what this member has read of it, so it was lost and made anew. */
   readonly onFeedLost: () => void
 }
 
@@ -35,7 +36,10 @@ export async function takeLead(parts: FenceParts, candidate: Candidate): Promise
   const fences = await Promise.all(
     feed.streams.map(async (stream, index) => {
       const fence = await place(parts, candidate, stream, bytes, follower.readTo(index))
-      await readTo(parts, candidate, index, fence)
+      await Promise.all([
+        checkHistory(parts, candidate, stream, index),
+        readTo(parts, candidate, index, fence),
+      ])
       return fence
     }),
   )
@@ -64,6 +68,29 @@ async function place(
     }
   }
   return 0
+}
+
+/**
+ * The fences of failed attempts make a new stream as long as the lost one in the end. They are told by their
+ * epoch: no record that a block covers is of a later epoch than that block.
+ */
+async function checkHistory(
+  { log, pause, onFeedLost }: FenceParts,
+  candidate: Candidate,
+  stream: FeedStream,
+  index: number,
+): Promise<void> {
+  const { epoch } = log.id
+  const covered = log.seen[index] as number
+  while (covered > 0 && !candidate.isBeaten) {
+    const found = await stream.read(covered)
+    if (found === undefined) await pause(retryMs)
+    else if (found.sequence > covered || epochOf(found.record) <= epoch) return
+    else {
+      candidate.isBeaten = true
+      onFeedLost()
+    }
+  }
 }
 
 async function readTo(

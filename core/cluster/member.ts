@@ -83,12 +83,12 @@ export class Member {
   /** Tries to take the lead. False if another member is there first: then it may try again later. */
   async lead(): Promise<boolean> {
     if (this.candidate !== undefined || this.follower.isLeftBehind) return false
-    const { feed, salt, pause, random, number, onFeedLost } = this.parts
+    const { feed, log, salt, pause, random, number, onFeedLost } = this.parts
     const epoch = (Math.floor(this.epoch / memberSpan) + 1) * memberSpan + number
     const candidate = { epoch, nonce: random(), isBeaten: false }
     this.candidate = candidate
     const { follower } = this
-    const lead = await takeLead({ feed, salt, pause, follower, onFeedLost }, candidate)
+    const lead = await takeLead({ feed, log, salt, pause, follower, onFeedLost }, candidate)
     if (lead === undefined || follower.isLeftBehind) {
       this.candidate = undefined
       return false

@@ -8,10 +8,12 @@ import { MemoryFeeds, salt } from './memory-feed.ts'
 import { MemoryLog } from './memory-log.ts'
 import { SimProcess, VirtualTime } from './virtual-time.ts'
 
-function startMember(log = new MemoryLog(() => {})) {
-  const time = new VirtualTime()
+function startMember(
+  log = new MemoryLog(() => {}),
+  time = new VirtualTime(),
+  feeds = new MemoryFeeds(time, new Random(1)),
+) {
   const process = new SimProcess(time)
-  const feeds = new MemoryFeeds(time, new Random(1))
   feeds.faults = 0
   const parts = {
     number: 1,
@@ -66,3 +68,17 @@ test.each([
     expect(onFeedLost.mock.calls.length === 0).toBe(leads)
   },
 )
+
+test('the fences of earlier starts do not hide that the streams were lost', async () => {
+  const log = new MemoryLog(() => {})
+  log.write(buildBlock(salt, { id: { epoch: 66, number: 3 }, seen: [3, 1], after: undefined }, []))
+  const { time, feeds } = startMember()
+  for (let starts = 0; starts < 6; starts++) {
+    const { member, onLead, onFeedLost } = startMember(log, time, feeds)
+    void member.lead()
+    await time.pass(100)
+    expect(onLead).not.toHaveBeenCalled()
+    expect(onFeedLost).toHaveBeenCalled()
+    member.stop()
+  }
+})
