@@ -9,7 +9,7 @@ import type { JournalParts } from './shard-journal.ts'
 import { ShardJournal } from './shard-journal.ts'
 
 export interface GroupParts
-  extends Pick<JournalParts, 'toGateway' | 'close' | 'onConsumerEnded' | 'withLocalPlace'> {
+  extends Pick<JournalParts, 'toGateway' | 'close' | 'onLastConsumerEnded' | 'withLocalPlace'> {
   readonly shards: readonly number[]
   /** Whether a new leader waits for this gateway (see core/requests/takeover.ts). */
   readonly isAwaited: boolean
@@ -53,7 +53,7 @@ export class GroupJournal {
       toLeader: this.toLeader,
       toGateway: parts.toGateway,
       withLocalPlace: parts.withLocalPlace,
-      onConsumerEnded: parts.onConsumerEnded,
+      onLastConsumerEnded: parts.onLastConsumerEnded,
       replica: this.replica,
       isServing: () => this.isServing,
       localPath: (path) => this.localPath(path),

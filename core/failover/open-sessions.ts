@@ -3,6 +3,7 @@
 
 import type { ControlOp, OpOf } from '../../shared/bus/control.ts'
 import type { Replies } from '../../shared/bus/replies.ts'
+import { CountsByName } from '../state/open-counts.ts'
 import { nobody, UnsettledDeliveries } from './unsettled-deliveries.ts'
 
 export interface OpenConnection {
@@ -82,11 +83,13 @@ export class OpenSessions {
   readonly subscriptions: Map<number, OpenSubscription> = new Map()
   readonly streamSubscriptions: Map<number, StreamSubscription> = new Map()
   watchesClients = false
+  /** The consumers that the shard has accepted, by `queueKey`. */
+  private readonly consumerCounts: CountsByName = new CountsByName()
   private lastSerial: number = nobody
-  private readonly onConsumerEnded: (connection: number, queue: string) => void
+  private readonly onLastConsumerEnded: (connection: number, queue: string) => void
 
-  constructor(onConsumerEnded: (connection: number, queue: string) => void) {
-    this.onConsumerEnded = onConsumerEnded
+  constructor(onLastConsumerEnded: (connection: number, queue: string) => void) {
+    this.onLastConsumerEnded = onLastConsumerEnded
   }
 
   /** Notes an op that the shard has carried out. A notice has an empty reply. */
@@ -163,10 +166,13 @@ export class OpenSessions {
     if (consumer === undefined) return
     const { channel, op } = consumer
     channel.consumers.delete(consumer)
-    if (consumer.reply !== undefined) this.onConsumerEnded(channel.op.connection, op.queue)
+    if (consumer.reply === undefined) return
+    const key = queueKey(consumer)
+    this.consumerCounts.remove(key)
+    if (this.consumerCounts.of(key) === 0) this.onLastConsumerEnded(channel.op.connection, op.queue)
   }
 
-  /** An exclusive queue that is auto-delete may be gone when one of its consumers has ended, on whichever shard. */
+  /** An exclusive queue that is auto-delete is gone when its last consumer has ended, on whichever shard. */
   forgetIfAutoDelete(connection: number, queue: string): void {
     const queues = this.connections.get(connection)?.exclusiveQueues
     if (queues?.get(queue) === true) queues.delete(queue)
@@ -210,8 +216,10 @@ export class OpenSessions {
   private changeConsumer(op: OpOf<'consume' | 'setPrefetch'>, reply: object): void {
     const consumer = this.consumers.get(op.consumer)
     if (consumer === undefined) return
-    if (op.op === 'consume') consumer.reply = reply
-    else consumer.op = { ...consumer.op, prefetch: op.prefetch }
+    if (op.op === 'consume') {
+      consumer.reply = reply
+      this.consumerCounts.add(queueKey(consumer))
+    } else consumer.op = { ...consumer.op, prefetch: op.prefetch }
   }
 
   private setLimit(op: OpOf<'globalPrefetch'>): void {
@@ -282,6 +290,10 @@ export class OpenSessions {
     channel?.connection.channels.delete(channel)
     this.channels.delete(slot)
   }
+}
+
+function queueKey({ channel, op }: OpenConsumer): string {
+  return `${channel.op.connection} ${op.queue}`
 }
 
 const changes: ReadonlySet<ControlOp['op']> = new Set([

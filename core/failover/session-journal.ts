@@ -42,7 +42,7 @@ export class SessionJournal {
         toGateway,
         close: (connection, reason) => this.close(connection, reason),
         withLocalPlace: (op, vhost) => this.withLocalPlace(op, vhost, plan),
-        onConsumerEnded: (connection, queue) =>
+        onLastConsumerEnded: (connection, queue) =>
           groups
             .get(registryGroup)
             ?.shards.get(registryShard)

@@ -26,7 +26,7 @@ export interface JournalParts extends Pick<StreamJournalParts, 'replica' | 'loca
   readonly isServing: () => boolean
   /** The connection cannot go on with the new leader. */
   readonly close: (connection: number, reason: string) => void
-  readonly onConsumerEnded: (connection: number, queue: string) => void
+  readonly onLastConsumerEnded: (connection: number, queue: string) => void
   /** Adds what the registry needs to put a new queue on this node. */
   readonly withLocalPlace: (op: Declaration, vhost: string) => Declaration
 }
@@ -54,7 +54,7 @@ export class ShardJournal {
   constructor(shard: number, parts: JournalParts) {
     this.shard = shard
     this.parts = parts
-    this.open = new OpenSessions(parts.onConsumerEnded)
+    this.open = new OpenSessions(parts.onLastConsumerEnded)
     this.streams = new StreamJournal({
       ...parts,
       open: this.open,

@@ -158,3 +158,14 @@ test('an open transaction keeps only the bytes of its own messages', () => {
   expect(kept).toEqual(item.record)
   expect(kept?.buffer.byteLength).toBe(kept?.length)
 })
+
+test('an exclusive auto-delete queue is asked for until its last consumer has ended', () => {
+  const { call, takeOver, restored } = rig()
+  call({ op: 'queueDeclare', connection: 1, exclusive: true, autoDelete: true }, { queue: 'q' })
+  for (const consumer of [1, 2]) call({ op: 'consume', channel: 1, consumer, queue: 'q' })
+  for (const consumer of [1, 2]) {
+    call({ op: 'cancel', channel: 1, consumer })
+    takeOver()
+    expect(restored[0]).toMatchObject({ exclusiveQueues: consumer === 1 ? ['q'] : [] })
+  }
+})
