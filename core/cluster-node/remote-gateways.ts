@@ -64,7 +64,7 @@ export class RemoteGateways {
     const greeting = frameOf({
       shards: memory.links.length,
       replica,
-      succession,
+      succession: { ...succession, resumesAtOnce: true },
     } satisfies BridgeGreeting)
     let counters: CounterSource | undefined
     const onMeta = (meta: BridgeMeta): void => {

@@ -23,6 +23,8 @@ export interface Succession {
   readonly epoch: number
   readonly previous: number
   readonly stoppedCleanly: boolean
+  /** It opens consumers again without asking their users' backend. Older versions do not say. */
+  readonly resumesAtOnce?: boolean
 }
 
 /** A record or request that is held costs about so many bytes besides its own. */
@@ -157,7 +159,8 @@ export class GroupJournal {
     for (const shard of shards) shard.setServing(true)
     for (const [connection, { op }] of first.open.connections) {
       const isMqtt = op.clientId !== undefined
-      const keeps = isMqtt ? isInOrder && !incomplete.has(connection) : isNext
+      const isInTime = op.grant?.kind !== 'backend' || succession?.resumesAtOnce === true
+      const keeps = isInTime && (isMqtt ? isInOrder && !incomplete.has(connection) : isNext)
       if (!keeps) for (const shard of shards) shard.forgetDeliveries(connection)
       if (!isMqtt) continue
       first.tellGateway({

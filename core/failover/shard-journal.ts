@@ -404,9 +404,8 @@ function countDelivery(consumer: OpenConsumer, record: Buffer): void {
   if (reply?.hasOffsets === true) consumer.nextOffset = position + 1
 }
 
-/** The consumers that can keep their deliveries. A leader of an older version opens those of a backend's users too late. */
-function ownersIn({ connection, consumers }: OpenChannel): DeliveryOwner[] {
-  if (connection.op.grant?.kind === 'backend') return []
+/** The consumers that can keep their deliveries. */
+function ownersIn({ consumers }: OpenChannel): DeliveryOwner[] {
   return [...consumers].flatMap(({ op, serial, reply }) =>
     reply?.queueId === undefined ? [] : { serial, slot: op.consumer, queue: reply.queueId },
   )

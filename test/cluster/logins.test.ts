@@ -104,10 +104,24 @@ test.runIf(process.env['CLUSTER_LONG'])(
     await peer.call(Command.declarePublisher, id, text(''), stream)
     await peer.call(Command.subscribe, id, stream, fromFirst, u16(10), u32(0))
 
+    const holder = await connect(`amqp://ada:secret@${host}:${ports.amqp}`)
+    const channel = await holder.createConfirmChannel()
+    const bodies: string[] = []
+    await channel.assertQueue('ada-held')
+    await channel.assertExchange('ada-in', 'fanout')
+    await channel.bindQueue('ada-held', 'ada-in', '')
+    await channel.consume('ada-held', (message) => bodies.push(String(message?.content)))
+    channel.publish('ada-in', '', Buffer.from('kept'), { persistent: true })
+    await channel.waitForConfirms()
+    await expect.poll(() => bodies).toEqual(['kept'])
+
     await leader.killMachine()
     peer.send(Command.publish, oneMessage(1, 0, 'x'))
     await useAll(await cluster.healthy(followers))
     await peer.next(Command.confirm)
     await peer.next(Command.deliver)
+    channel.publish('ada-in', '', Buffer.from('next'))
+    await expect.poll(() => bodies, { timeout: 20_000 }).toEqual(['kept', 'next'])
+    await holder.close()
   },
 )

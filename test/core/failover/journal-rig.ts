@@ -58,7 +58,7 @@ export interface Rig {
   /** What the last leader got before the gateway was allowed to go on. */
   readonly restored: readonly object[]
   /** What the next leader will say of the one before it. */
-  readonly succession: { epoch: number; stoppedCleanly: boolean }
+  readonly succession: { epoch: number; stoppedCleanly: boolean; resumesAtOnce?: boolean }
 }
 
 /** A journal that knows connection 1 with channel 1. */

@@ -64,8 +64,12 @@ test('a consumer does not inherit the deliveries of an earlier one with its numb
   expect(next()).toMatchObject({ lastId: 1, claims: [{ positions: [50] }] })
 })
 
-test('nothing is kept for a user whose consumers have to wait for a backend', () => {
-  expect(consuming({ grant: { kind: 'backend' } }).next()).toBeUndefined()
+test('a user from a backend keeps deliveries, unless the leader is of an older version', () => {
+  const { succession, next } = consuming({ grant: { kind: 'backend' } })
+  succession.resumesAtOnce = true
+  expect(next()).toMatchObject({ claims: [{ positions: [10, 20, 30, 40] }] })
+  delete succession.resumesAtOnce
+  expect(next()).toBeUndefined()
 })
 
 test.each([
