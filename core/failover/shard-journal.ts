@@ -120,19 +120,20 @@ export class ShardJournal {
   }
 
   onGatewayRequest(request: number, payload: Buffer): void {
-    const op = unpack<ControlOp>(payload)
-    if (op.op === 'consume') {
-      const resumable = { ...op, resumable: true }
-      this.open.addConsumer(resumable)
-      this.requests.set(request, resumable)
-      return this.send(request, resumable)
-    }
+    const given = unpack<ControlOp>(payload)
+    const op = this.resumable(given)
+    if (op.op === 'consume') this.open.addConsumer(op)
     if (op.op === 'txCommit' || op.op === 'txRollback')
       this.open.channels.get(op.channel)?.uncommitted.splice(0)
     if (request === 0) this.open.apply(op, {})
     else this.requests.set(request, op)
     const sent = this.withLocalPlace(this.withLeadersIds(op))
-    this.send(request, sent, sent === op ? payload : undefined)
+    this.send(request, sent, sent === given ? payload : undefined)
+  }
+
+  /** Adds what makes the shard provide for a takeover. */
+  private resumable(op: ControlOp): ControlOp {
+    return op.op === 'consume' || op.op === 'openConnection' ? { ...op, resumable: true } : op
   }
 
   // HOT: once per delivery and confirm
@@ -198,6 +199,8 @@ export class ShardJournal {
   onShardEvent(payload: Buffer): void {
     let event = unpack<ShardEvent>(payload)
     if (this.streams.takesEvent(event)) return
+    if (event.event === 'exclusiveQueueDeleted')
+      return void this.open.connections.get(event.connection)?.exclusiveQueues.delete(event.queue)
     const channel = 'channel' in event ? this.open.channels.get(event.channel) : undefined
     const connection = 'connection' in event && this.open.connections.get(event.connection)
     if (event.event === 'consumerCancelled') this.open.removeConsumer(event.consumer)

@@ -46,6 +46,8 @@ export function openConnection(
   state.setGrant(connection, op.grant)
   setTokenExpiry(state, connection, op.expiresAt)
   end.connections[op.connection] = connection
+  if (state.shard === registryShard && op.resumable === true)
+    state.resumableConnections.set(op.owner, connection)
   // Every shard hears of connections and channels, and one of them tells.
   if (state.shard === registryShard) state.clients.onConnection('connectionOpened', connection)
   return true
@@ -110,6 +112,9 @@ export function closeConnection(
   // A gateway that has crashed answers no question any more.
   parts.backendQuestions.onAnswer(connection, [])
   end.connections[connection.id] = undefined
+  // Its gateway may have opened it again on a new link.
+  if (state.resumableConnections.get(connection.owner) === connection)
+    state.resumableConnections.delete(connection.owner)
   end.connectionCount--
   state.counters.onNode(NodeColumn.connectionsClosed)
   if (state.shard === registryShard) state.clients.onConnection('connectionClosed', connection)

@@ -35,6 +35,7 @@ export function applyEffect(parts: RequestParts, effect: TopologyEffect): void {
     state.wake(queue)
   } else if (effect.effect === 'queueDeleted') {
     state.counters.onNode(NodeColumn.queuesDeleted)
+    tellOwner(state, effect.queue)
     destroyQueue(parts, effect.queue)
   } else if (effect.effect === 'vhostDeleted') {
     parts.subscriptions.dropVhost(effect.vhost)
@@ -46,6 +47,14 @@ export function applyEffect(parts: RequestParts, effect: TopologyEffect): void {
   } else if (effect.effect === 'userDeleted') {
     closeConnections(state, (c) => c.user === effect.user, `user '${effect.user}' is deleted`)
   }
+}
+
+/** Otherwise the next leader of a cluster would miss an exclusive queue, and close its connection. */
+function tellOwner(state: ShardState, { owner, name }: QueueRecord): void {
+  const connection = owner === undefined ? undefined : state.resumableConnections.get(owner)
+  if (connection === undefined) return
+  const { end, id } = connection
+  state.event(end, { event: 'exclusiveQueueDeleted', connection: id, queue: name })
 }
 
 function destroyQueue(parts: RequestParts, record: QueueRecord): void {

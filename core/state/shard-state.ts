@@ -113,6 +113,8 @@ export class ShardState implements ShardMemory {
   readonly unreadIds: UnreadIds
   /** Counts for the whole node: every connection is open on every shard. */
   readonly openCounts: OpenCounts
+  /** On the registry's shard: the connections that a journal follows, by their `owner`. */
+  readonly resumableConnections: Map<string, ShardConnection> = new Map()
   /** All of the node's are on the registry's shard. */
   readonly loginAttempts: LoginAttempts
   readonly loginGuard: LoginGuard | undefined

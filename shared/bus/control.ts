@@ -70,6 +70,8 @@ export type ControlOp =
       readonly window: number
       /** In a cluster: queues that the connection has declared under an earlier leader, and must still have. */
       readonly exclusiveQueues?: readonly string[]
+      /** In a cluster: a journal follows the connection, and wants the event `exclusiveQueueDeleted`. */
+      readonly resumable?: boolean
     })
   /**
    * [all] In a cluster: the gateway has opened again what it had under the last leader, which is nothing if it
@@ -397,6 +399,8 @@ export type ShardEvent =
       readonly shard: number
       readonly permissions: readonly Permission[]
     }
+  /** For the journal of a `resumable` connection, which does not pass it on. */
+  | { readonly event: 'exclusiveQueueDeleted'; readonly connection: number; readonly queue: string }
   /** Another connection wants the client id that this one has. */
   | { readonly event: 'clientIdWanted'; readonly connection: number }
   /**

@@ -169,3 +169,14 @@ test('an exclusive auto-delete queue is asked for until its last consumer has en
     expect(restored[0]).toMatchObject({ exclusiveQueues: consumer === 1 ? ['q'] : [] })
   }
 })
+
+test('the new leader is not asked for an exclusive queue that the last one has deleted', () => {
+  const { journal, leader, call, takeOver, restored } = rig()
+  expect(itemsOf(journal.toLeader)[0]).toMatchObject({ said: { resumable: true } })
+  call({ op: 'queueDeclare', connection: 1, exclusive: true }, { queue: 'q' })
+  journal.toGateway.take()
+  leader({ said: { event: 'exclusiveQueueDeleted', connection: 1, queue: 'q' } })
+  expect(itemsOf(journal.toGateway)).toEqual([])
+  takeOver()
+  expect(restored[0]).toMatchObject({ exclusiveQueues: [], resumable: true })
+})

@@ -1,6 +1,6 @@
 // The shards of a new leader wait for the gateways of all nodes, and then delete what belongs to none of them.
 
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import type { SimGateway } from '../../support/sim-node.ts'
 import { SimNode } from '../../support/sim-node.ts'
 import { SimChannel, SimConnection } from '../../support/sim-session.ts'
@@ -157,7 +157,37 @@ test('an exclusive queue of a dead connection goes although its shard still coun
   const { node, queues, restore } = newLeader()
   const record = node.shard(0).state.topology.vhosts.get('/')?.queues.get('dead exclusive')
   const queue = node.shard(record?.shard ?? 0).state.queues.get(record?.id ?? 0)
-  Object.defineProperty(queue?.consumers.all, 'size', { value: 1 })
+  Object.defineProperty(queue?.consumers, 'all', {
+    value: Object.defineProperty(new Set(), 'size', { value: 1 }),
+  })
   for (const each of [node.startGateway(), node.startGateway()]) restore(each)
   expect(queues()).not.toContain('dead exclusive')
 })
+
+test.each([true, false])(
+  'only a journal hears that an exclusive queue has expired (%s)',
+  (resumable) => {
+    const node = new SimNode({ shards: 2 })
+    const { port } = node.startGateway()
+    const connection = port.connections.add({ onClosed: () => {} })
+    const login = { connection, owner: 'o', user: 'guest', vhost: '/', window: 1, resumable }
+    const flags = { passive: false, durable: false, exclusive: true, autoDelete: false }
+    port.notify(0, { op: 'openConnection', ...login })
+    port.notify(0, {
+      op: 'queueDeclare',
+      connection,
+      queue: 'q',
+      ...flags,
+      arguments: [['x-expires', { type: 'I', value: 100 }]],
+    })
+    node.settle()
+    const told = vi.spyOn(node.shard(0).state, 'event')
+    const { queuesByOwner } = node.shard(0).state.topology
+    expect(queuesByOwner.size).toBe(1)
+    node.pass(1000)
+    expect(queuesByOwner.size).toBe(0)
+    expect(told.mock.calls.map(([, event]) => event)).toEqual(
+      resumable ? [{ event: 'exclusiveQueueDeleted', connection, queue: 'q' }] : [],
+    )
+  },
+)
