@@ -13,6 +13,7 @@ import type { ItemWriter } from './bridge-items.ts'
 import { addToWord, recordOf, wordOf } from './bridge-items.ts'
 import type { OpenChannel, OpenConnection, OpenConsumer } from './open-sessions.ts'
 import { isChange, OpenSessions } from './open-sessions.ts'
+import { changesRows, Receipts } from './receipts.ts'
 import type { StreamJournalParts } from './stream-journal.ts'
 import { leadsToFiles, StreamJournal } from './stream-journal.ts'
 import type { DeliveryOwner } from './unsettled-deliveries.ts'
@@ -41,6 +42,7 @@ export class ShardJournal {
   private readonly shard: number
   private readonly parts: JournalParts
   private readonly streams: StreamJournal
+  private readonly receipts: Receipts = new Receipts()
   /** Requests of the gateway that have no answer yet, oldest first. */
   private readonly requests: Map<number, ControlOp> = new Map()
   /** The same for those of the journal, with the connection that cannot go on if one is refused. */
@@ -133,6 +135,7 @@ export class ShardJournal {
 
   /** Adds what makes the shard provide for a takeover. */
   private resumable(op: ControlOp): ControlOp {
+    if (changesRows(op)) return this.receipts.addTo(op)
     return op.op === 'consume' || op.op === 'openConnection' ? { ...op, resumable: true } : op
   }
 
@@ -188,6 +191,7 @@ export class ShardJournal {
     }
     const op = this.requests.get(request)
     this.requests.delete(request)
+    this.receipts.onAnswer(op, reply)
     if (op !== undefined && error === undefined) this.open.apply(op, reply)
     else if (op?.op === 'consume') this.open.removeConsumer(op.consumer)
     const answer = (bytes: Uint8Array): void =>
@@ -297,7 +301,16 @@ export class ShardJournal {
     }
     if (this.open.watchesClients) this.send(0, { op: 'watchClients', isWatching: true })
     this.streams.restoreActive()
+    this.repeatRowChanges()
     this.awaited.add(this.ask(undefined, { op: 'restored', isNew }))
+  }
+
+  /** An MQTT client that has moved to another node must find what this one has written about its session. */
+  private repeatRowChanges(): void {
+    for (const [request, op] of this.requests) {
+      if (op.op === 'keyValueWrite') this.send(request, { ...op, isRepeated: true })
+      else if (op.op === 'keyValueTake') this.send(request, op)
+    }
   }
 
   private restoreChannel(channel: OpenChannel): void {
@@ -336,7 +349,8 @@ export class ShardJournal {
       for (const record of [...unconfirmed, ...uncommitted])
         this.parts.toLeader.record(this.shard, record)
     }
-    for (const [request, op] of this.requests) this.send(request, this.withLeadersIds(op))
+    for (const [request, op] of this.requests)
+      if (!changesRows(op)) this.send(request, this.withLeadersIds(op))
     for (const consumer of consumers.values()) this.sendCredit(consumer)
   }
 

@@ -3,7 +3,7 @@
 import type { KeyValueOp } from '../../shared/bus/control.ts'
 import { pack } from '../../shared/bus/control.ts'
 import type { Answer } from '../../shared/bus/replies.ts'
-import { tableKey } from '../store/metadata/key-value-key.ts'
+import { collectWrite } from '../store/metadata/key-value-changes.ts'
 import type { MetadataStore } from '../store/metadata/metadata-store.ts'
 import { RowBatch } from '../store/metadata/row-batch.ts'
 
@@ -26,11 +26,8 @@ export class KeyValueRequests {
   }
 
   run(op: KeyValueOp, answer: (reply: Answer<KeyValueOp['op']>) => void): void {
-    if (op.op === 'keyValueWrite') {
-      for (const [key, value] of op.rows) {
-        if (value === null) this.batch.remove(tableKey(op.table, key))
-        else this.batch.put(tableKey(op.table, key), value)
-      }
+    if (op.op === 'keyValueWrite' && op.isRepeated !== true) {
+      collectWrite(op, this.batch)
       this.writes.push({ position: this.store.writeKeyed(this.batch.take()), answer })
       this.turn()
     } else {

@@ -312,6 +312,13 @@ export type ControlOp =
   /** [registry] Answers the event `question`. A notice. */
   | { readonly op: 'answerQuestion'; readonly question: number; readonly answer: Uint8Array }
 
+/** In a cluster, it is stored with a change, so that a repetition has no effect (core/failover/receipts.ts). */
+export interface Receipt {
+  readonly key: string
+  /** The keys of earlier ones, which are removed since their answers have arrived. */
+  readonly spent: readonly string[]
+}
+
 /** The keyed store: what gateways keep, in tables of rows ordered by the bytes of their keys. [registry] */
 export type KeyValueOp =
   /** Written as a whole or not at all. A value of null takes the row away. */
@@ -319,9 +326,17 @@ export type KeyValueOp =
       readonly op: 'keyValueWrite'
       readonly table: string
       readonly rows: readonly (readonly [key: Uint8Array, value: Uint8Array | null])[]
+      readonly receipt?: Receipt
+      /** An earlier leader may have stored the receipt. */
+      readonly isRepeated?: boolean
     }
   /** Takes a row away: of many who try, one gets what it was. */
-  | { readonly op: 'keyValueTake'; readonly table: string; readonly key: Uint8Array }
+  | {
+      readonly op: 'keyValueTake'
+      readonly table: string
+      readonly key: Uint8Array
+      readonly receipt?: Receipt
+    }
   | { readonly op: 'keyValueGet'; readonly table: string; readonly keys: readonly Uint8Array[] }
   /**
    * Some of the rows whose keys begin with `prefix`, in their order. What is behind the prefix is a

@@ -28,7 +28,8 @@ export class MemoryMetadata extends NoMetadata implements SortedRows {
   }
 
   override readKeyed(packed: Uint8Array, answer: (reply: Answer<KeyValueReadName>) => void): void {
-    const op = unpack<OpOf<KeyValueReadName>>(packed)
+    // Only a cluster repeats writes.
+    const op = unpack<OpOf<Exclude<KeyValueReadName, 'keyValueWrite'>>>(packed)
     if (op.op === 'keyValueScan') answer(scanRows(this, op))
     else if (op.op === 'keyValueGet') {
       answer({ values: op.keys.map((key) => this.get(tableKey(op.table, key))) })

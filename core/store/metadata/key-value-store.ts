@@ -4,9 +4,11 @@
 
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import type { KeyValueOp } from '../../../shared/bus/control.ts'
+import type { KeyValueOp, Receipt } from '../../../shared/bus/control.ts'
+import type { Answer } from '../../../shared/bus/replies.ts'
 import { keyValueFolder } from '../files/layout.ts'
 import type { RowLog } from '../files/thread-storage.ts'
+import { collectTake, collectWrite, receiptTable } from './key-value-changes.ts'
 import { tableKey } from './key-value-key.ts'
 import type { KeyValueRows } from './key-value-scan.ts'
 import { scanRows } from './key-value-scan.ts'
@@ -34,6 +36,18 @@ export class KeyValueStore {
     this.replicated?.append(batches)
   }
 
+  run(op: KeyValueOp): Answer<KeyValueOp['op']> {
+    if (op.op === 'keyValueGet') return { values: this.get(op) }
+    if (op.op === 'keyValueScan') return this.scan(op)
+    if (op.op === 'keyValueTake') return { value: this.take(op) }
+    if (this.findReceipt(op.receipt) === null) {
+      const batch = new RowBatch()
+      collectWrite(op, batch)
+      this.write([batch.take()])
+    }
+    return {}
+  }
+
   get({ table, keys }: Op<'keyValueGet'>): (Buffer | null)[] {
     if (this.isBlank()) return keys.map(() => null)
     const db = this.opened()
@@ -41,11 +55,14 @@ export class KeyValueStore {
   }
 
   /** Returns a row and removes it. The removal is on disk when this returns. */
-  take({ table, key }: Op<'keyValueTake'>): Buffer | null {
+  take(op: Op<'keyValueTake'>): Buffer | null {
+    const { table, key, receipt } = op
+    const taken = this.findReceipt(receipt)
+    if (taken !== null) return taken
     const [value] = this.get({ op: 'keyValueGet', table, keys: [key] })
     if (value === undefined || value === null) return null
     const removal = new RowBatch()
-    removal.remove(tableKey(table, key))
+    collectTake(op, value, removal)
     this.write([removal.take()])
     return value
   }
@@ -56,6 +73,11 @@ export class KeyValueStore {
 
   async close(): Promise<void> {
     await this.db?.close()
+  }
+
+  private findReceipt(receipt: Receipt | undefined): Buffer | null {
+    const keys = receipt === undefined ? [] : [Buffer.from(receipt.key)]
+    return this.get({ op: 'keyValueGet', table: receiptTable, keys })[0] ?? null
   }
 
   /** Whether nothing was ever written. Then a read need not create the file. */

@@ -3,8 +3,8 @@
 
 import type { Answer } from '../../../shared/bus/replies.ts'
 
-/** Ops that read the key-value store. */
-export type KeyValueReadName = 'keyValueGet' | 'keyValueScan' | 'keyValueTake'
+/** Ops that read the key-value store. A write does so only if it `isRepeated`. */
+export type KeyValueReadName = 'keyValueGet' | 'keyValueScan' | 'keyValueTake' | 'keyValueWrite'
 
 /** Stores rows, and says which of them are on disk. */
 export interface MetadataStore {
@@ -31,10 +31,7 @@ export interface MetadataStore {
   readonly keyValueDurableUpTo: number
   /** As `write`, for the key-value store. */
   writeKeyed(rows: Uint8Array<ArrayBuffer>): number
-  /**
-   * Answers a packed `keyValueGet`, `keyValueScan` or `keyValueTake`. It sees everything that was
-   * written before.
-   */
+  /** Answers a packed op that reads. It sees everything that was written before. */
   readKeyed(op: Uint8Array, answer: (reply: Answer<KeyValueReadName>) => void): void
 }
 

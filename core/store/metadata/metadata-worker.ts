@@ -4,12 +4,10 @@
 
 import { parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads'
 import { assert } from '../../../shared/assert.ts'
-import type { OpOf } from '../../../shared/bus/control.ts'
 import { pack, unpack } from '../../../shared/bus/control.ts'
 import { Doorbell } from '../../../shared/bus/doorbell.ts'
 import { NodeWord } from '../../../shared/bus/link.ts'
 import type { PauseMail, ThreadReport } from '../../../shared/bus/mail.ts'
-import type { Answer } from '../../../shared/bus/replies.ts'
 import { keyValueFolder, metadataFolder } from '../files/layout.ts'
 import { openThreadStorage } from '../files/thread-storage.ts'
 import { WritePause } from '../files/write-pause.ts'
@@ -25,7 +23,6 @@ import type {
   MetadataWrite,
 } from './metadata-mail.ts'
 import { changesPerPart } from './metadata-mail.ts'
-import type { KeyValueReadName } from './metadata-store.ts'
 import { PackedChanges } from './packed-changes.ts'
 
 /**
@@ -203,11 +200,7 @@ function workKeyed(): void {
 }
 
 function readKeyed({ request, op: packed }: KeyValueRead): void {
-  const op = unpack<OpOf<KeyValueReadName>>(packed)
-  let reply: Answer<KeyValueReadName>
-  if (op.op === 'keyValueGet') reply = { values: keyValues.get(op) }
-  else if (op.op === 'keyValueScan') reply = keyValues.scan(op)
-  else reply = { value: keyValues.take(op) }
+  const reply = keyValues.run(unpack(packed))
   tell({ report: 'keyValueAnswer', request, reply: new Uint8Array(pack(reply)) })
 }
 

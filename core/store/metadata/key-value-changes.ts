@@ -1,0 +1,31 @@
+// The rows that a change of the key-value store writes. In a cluster, these include its receipt
+// (core/failover/receipts.ts).
+
+import type { OpOf, Receipt } from '../../../shared/bus/control.ts'
+import { tableKey } from './key-value-key.ts'
+import type { RowBatch } from './row-batch.ts'
+
+export const receiptTable = 'receipts'
+
+export function collectWrite(
+  { table, rows, receipt }: OpOf<'keyValueWrite'>,
+  batch: RowBatch,
+): void {
+  for (const [key, value] of rows) {
+    if (value === null) batch.remove(tableKey(table, key))
+    else batch.put(tableKey(table, key), value)
+  }
+  collectReceipt(receipt, new Uint8Array(0), batch)
+}
+
+/** The receipt keeps the value that was taken. */
+export function collectTake(op: OpOf<'keyValueTake'>, value: Uint8Array, batch: RowBatch): void {
+  batch.remove(tableKey(op.table, op.key))
+  collectReceipt(op.receipt, value, batch)
+}
+
+function collectReceipt(receipt: Receipt | undefined, value: Uint8Array, batch: RowBatch): void {
+  if (receipt === undefined) return
+  batch.put(tableKey(receiptTable, Buffer.from(receipt.key)), value)
+  for (const key of receipt.spent) batch.remove(tableKey(receiptTable, Buffer.from(key)))
+}
