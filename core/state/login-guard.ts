@@ -23,6 +23,8 @@ const busyRetryMs = 1000
 const nameBytesMax = 2048
 /** Normalizing sorts a run of marks in quadratic time. No language needs more than 30 (UAX #15). */
 const longRunOfMarks = /(?<![\p{M}\p{Grapheme_Extend}])[\p{M}\p{Grapheme_Extend}]{31}/u
+/** What directories leave out of a name (RFC 4518, 2.2). Tabs and line breaks count as spaces. */
+const ignorable = /(?!\p{White_Space})[\p{Default_Ignorable_Code_Point}\p{Cc}\p{Cf}\u1806\ufffc]/gu
 
 export class LoginGuard {
   readonly throttle: LoginThrottle
@@ -179,7 +181,9 @@ function ignoresDomain(config: Config): boolean {
 }
 
 function isFoldable(name: string): boolean {
-  return Buffer.byteLength(name) <= nameBytesMax && !longRunOfMarks.test(name)
+  return (
+    Buffer.byteLength(name) <= nameBytesMax && !longRunOfMarks.test(name.replaceAll(ignorable, ''))
+  )
 }
 
 /** One login needs its folded name several times. */
@@ -191,9 +195,16 @@ function foldedName(name: string): string {
   // Such a name is always refused, and only has to be counted.
   if (!isFoldable(name)) return boundedName(name)
   if (/^[!-~]*$/.test(name)) return boundedName(name.toLowerCase())
-  const plain = name
+  // Normalizing can bring out capitals, as those of `™`, so the case is folded again.
+  const plain = foldCase(foldCase(name.replaceAll(ignorable, '')).normalize('NFKD'))
+    // Some directories take `İ` for `i`, and others for `i` with a further dot.
+    .replaceAll(/i\p{M}+/gu, (letter) => letter.replaceAll('\u0307', ''))
     .normalize('NFKC')
-    .replaceAll(/\p{Default_Ignorable_Code_Point}|(?!\s)\p{Cc}/gu, '')
-  last = { name, folded: boundedName(plain.replaceAll(/\s+/g, ' ').trim().toLowerCase()) }
+  last = { name, folded: boundedName(plain.replaceAll(/\p{White_Space}+/gu, ' ').trim()) }
   return last.folded
+}
+
+/** Lower case alone would keep `ẞ` and `ß` apart from `ss`, and `ς` from `σ`. */
+function foldCase(text: string): string {
+  return text.toLowerCase().toUpperCase().toLowerCase()
 }

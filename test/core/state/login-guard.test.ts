@@ -125,6 +125,7 @@ test.each([
   `ada${'\u00ad'.repeat(2100)}`,
   `a${'\u0301'.repeat(300)}${'\u0316'.repeat(300)}`,
   `a${'\u0301\uff9e'.repeat(300)}`,
+  `a${'\u0301\u00ad\u0316'.repeat(300)}`,
 ])('a name that is costly to fold is refused before any check (%#)', (name) => {
   const node = new Node()
   const normalize = vi.spyOn(String.prototype, 'normalize')
@@ -153,4 +154,24 @@ test.each(['dn', 'bind'])('a domain that user_%s_pattern ignores makes no other 
   }
   expect(node.guess((i) => ['10.0.0.2', `${i}\\eve`])).toBe(10)
   expect(nodeWith('cn=$ad_user,o=$ad_domain').login('12.0.0.1', 'other\\ada')).toBe('ok')
+})
+
+test.each([
+  ['ada l', ' \uff21D\u00adA \u00a0L '],
+  ['ada l', 'ada\u0085l'],
+  ['ada', 'a\u1806d\ufffca'],
+  ['ada', 'a\u06ddd\ufff9a'],
+  ['boss', 'bo\u00df'],
+  ['boss', 'BO\u1e9e'],
+  ['admin', 'adm\u0130n'],
+  ['admin', 'adm\u0131n'],
+  ['ren\u00e9', 'rene\u200b\u0301'],
+  ['\u01f0', 'J\u030c'],
+  ['\u03b1\u03c2', '\u03b1\u03c3'],
+  ['\u03b1\u03af', '\u03b1\u0345\u0301'],
+])('the ranges of %s hold for a spelling that directories take for it (%#)', (user, spelling) => {
+  const node = new Node(`allowed_addresses.${user}=10.0.0.0/8`)
+  expect(node.login('11.0.0.1', spelling)).toBe('login')
+  expect(node.login('10.0.0.1', spelling)).toBe('ok')
+  for (const other of ['rene', 'adal']) expect(node.login('11.0.0.1', other)).toBe('ok')
 })
