@@ -61,7 +61,10 @@ export class Logins {
     credentials: Credentials,
     done: (answer: LoginAnswer) => void,
   ): Promise<void> {
-    const found = await (await this.loadChain()).login(credentials)
+    const found = await this.loadChain().then(
+      (chain) => chain.login(credentials),
+      () => 'unavailable' as const,
+    )
     const attempt = { ...credentials, claimedUser: credentials.user }
     this.host.paceLogin(() => {
       if (typeof found === 'string') this.askRegistry({ ...attempt, verdict: found }, done)
@@ -86,7 +89,17 @@ export class Logins {
   }
 
   private loadChain(): Promise<BackendChain> {
-    this.chain ??= import('./backend-chain.ts').then((loaded) => new loaded.BackendChain(this.host))
+    this.chain ??= import('./backend-chain.ts')
+      .then((loaded) => new loaded.BackendChain(this.host))
+      .catch((error: unknown) => {
+        // There may be no file descriptor left just now, so the next login tries again.
+        this.chain = undefined
+        this.host.log.error('the authentication backends cannot be loaded', {
+          code: 'login_backend_failed',
+          reason: String(error),
+        })
+        throw error
+      })
     return this.chain
   }
 }

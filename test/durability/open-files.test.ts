@@ -3,19 +3,25 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { connectAsync } from 'mqtt'
 import { expect, onTestFinished, test } from 'vitest'
+import { httpBackendSettings, startWebService } from '../../bench/logins/web-service.ts'
+import { bridgeClientPrefix } from '../../gateways/mqtt/mapping/topic.ts'
+import type { Broker } from '../support/broker.ts'
 import { Clients } from '../support/clients.ts'
+import { connectPacket, RawMqtt } from '../support/mqtt-clients.ts'
 import { keptData } from '../support/restarts.ts'
 
 const data = keptData()
 const hasLimits = spawnSync('prlimit', ['--version']).status === 0
+
+function limit(broker: Broker, files: number): void {
+  execFileSync('prlimit', ['--pid', `${broker.process?.pid}`, `--nofile=${files}:`])
+}
 
 test.runIf(hasLimits)(
   'clients go on when no file can be opened for a while',
   { timeout: 60_000 },
   async () => {
     const broker = await data.start({ listen: ['mqtt'], settings: ['mqtt.sys_interval=100ms'] })
-    const limit = (files: number): unknown =>
-      execFileSync('prlimit', ['--pid', `${broker.process?.pid}`, `--nofile=${files}:`])
     const patience = { timeout: 20_000 }
     const device = await connectAsync({
       host: broker.host,
@@ -29,7 +35,7 @@ test.runIf(hasLimits)(
     await channel.assertQueue('queue')
     await device.subscribeAsync('$SYS/broker/uptime')
 
-    limit(3)
+    limit(broker, 3)
     const got: string[] = []
     const args = { 'x-stream-offset': 'first' }
     // The first consumer of a stream starts a thread.
@@ -41,8 +47,28 @@ test.runIf(hasLimits)(
     device.on('message', () => reports++)
     await expect.poll(() => reports > 12 || broker.process?.output(), patience).toBe(true)
 
-    limit(1024)
+    limit(broker, 1024)
     await channel.waitForConfirms()
     await expect.poll(() => got.toSorted(), patience).toEqual(['queue', 'stream'])
   },
 )
+
+test.runIf(hasLimits)('a backend that could not be loaded serves the next login', async () => {
+  const service = await startWebService(() => 'allow')
+  onTestFinished(service.stop)
+  const settings = ['auth_backends.1=http', ...httpBackendSettings(service)]
+  const broker = await data.start({ listen: ['mqtt'], settings })
+  const connect = (): Promise<RawMqtt> => RawMqtt.connect(broker.portOf('mqtt'), 4)
+  const login = async (raw: RawMqtt, fields = {}): Promise<unknown> => {
+    raw.send(connectPacket(4, fields))
+    return (await raw.packet('connack')).returnCode
+  }
+  const [first, second] = [await connect(), await connect()]
+  // This is refused without a backend, and shows that the sockets before it are accepted.
+  expect(await login(await connect(), { clientId: bridgeClientPrefix })).toBe(2)
+
+  limit(broker, 3)
+  expect(await login(first)).toBe(3)
+  limit(broker, 1024)
+  expect(await login(second)).toBe(0)
+})
