@@ -13,6 +13,7 @@ import { FrameType } from '../codec/frame.ts'
 import { writeFrame } from '../codec/frame-writer.ts'
 import type { CompositeFields, CompositeKind } from '../codec/spec.ts'
 import type { AmqpError } from '../mapping/conditions.ts'
+import { amqpError, Condition } from '../mapping/conditions.ts'
 import type { Amqp10Settings } from '../mapping/settings.ts'
 
 /** What the connection does for its parts. */
@@ -63,6 +64,18 @@ export class Amqp10Client {
     this.owner = owner
   }
 
+  /** Adds a part of an unfinished message to `partialBytes`, unless that would be too much. */
+  countPartial(size: number): AmqpError | undefined {
+    if (this.partialBytes + size > Math.max(partialBytesMax, this.settings.messageSizeMax)) {
+      return amqpError(
+        Condition.resourceLimitExceeded,
+        'too much of unfinished messages on this connection',
+      )
+    }
+    this.partialBytes += size
+    return undefined
+  }
+
   /** Writes a frame of one performative. */
   send<K extends CompositeKind>(channel: number, kind: K, fields: CompositeFields<K>): void {
     this.sendAs(FrameType.amqp, channel, kind, fields)
@@ -94,3 +107,6 @@ export class Amqp10Client {
 
 // Rare frames are built here, one at a time for all connections of the thread.
 const scratch = new Writer(1024)
+
+/** How many bytes of unfinished messages one connection may have on all its links, unless one message may have more. */
+const partialBytesMax: number = 64 * 1024 * 1024

@@ -198,17 +198,9 @@ export class IncomingLink {
     const { payloadAt, payloadSize, bytes } = decoder
     const size = partial.payload.at + payloadSize
     if (size > client.settings.messageSizeMax) return this.tooLarge(size)
-    if (
-      client.partialBytes + payloadSize >
-      Math.max(partialBytesMax, client.settings.messageSizeMax)
-    ) {
-      return amqpError(
-        Condition.resourceLimitExceeded,
-        'too much of unfinished messages on this connection',
-      )
-    }
+    const error = client.countPartial(payloadSize)
+    if (error !== undefined) return error
     partial.payload.raw(bytes.subarray(payloadAt, payloadAt + payloadSize))
-    client.partialBytes += payloadSize
     return undefined
   }
 
@@ -389,6 +381,3 @@ function checkContinuation(decoder: FrameDecoder, first: PartialDelivery): AmqpE
   }
   return undefined
 }
-
-/** How many bytes of unfinished messages one connection may have on all its links, unless one message may have more. */
-const partialBytesMax: number = 64 * 1024 * 1024

@@ -82,14 +82,19 @@ export class ManagementLink implements SendingLink {
       return
     }
     if (aborted === 1) {
-      this.partial = undefined
+      this.drop()
+      return
+    }
+    const refused = this.session.client.countPartial(payloadSize)
+    if (refused !== undefined) {
+      this.session.fail(refused)
       return
     }
     this.partial ??= new Writer(payloadSize)
     this.partial.raw(bytes.subarray(payloadAt, payloadAt + payloadSize))
     if (more === 1) return
     const request = Buffer.from(this.partial.bytes.buffer, 0, this.partial.at)
-    this.partial = undefined
+    this.drop()
     this.deliveryCount = advance(this.deliveryCount, 1)
     this.credit--
     if (this.credit <= creditMax >> 1) {
@@ -123,7 +128,14 @@ export class ManagementLink implements SendingLink {
     )
   }
 
+  /** Forgets a request that has come in part. */
+  drop(): void {
+    this.session.client.partialBytes -= this.partial?.at ?? 0
+    this.partial = undefined
+  }
+
   close(): void {
+    this.drop()
     const pair = this.session.pairs.get(this.name)
     if (pair === undefined) return
     if (this.incoming) delete pair.in

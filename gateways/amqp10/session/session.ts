@@ -357,7 +357,7 @@ export class Amqp10Session implements ChannelEvents, SessionState, Describable {
     // The deliveries that wait go back to their queues when the channel is closed.
     this.transfers.drop(undefined, () => undefined)
     for (const link of this.links) {
-      if (link?.kind === 'incoming') link.drop()
+      if (link?.kind === 'incoming' || link?.kind === 'management') link.drop()
       if (link?.kind !== 'closing' && link !== undefined) link.live = false
       if (link?.kind === 'outgoing') link.dropBacklog()
     }

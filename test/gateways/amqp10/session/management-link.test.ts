@@ -24,3 +24,37 @@ test.each([
     expect(rig.lines.some((line) => line.includes('too many responses wait'))).toBe(ends)
   },
 )
+
+const piece = Buffer.alloc(100_000)
+const transfer = (channel: number, fields: object, payload?: Buffer): Buffer =>
+  frameBytes(
+    0,
+    channel,
+    'transfer',
+    { handle: 0, deliveryId: 0, settled: true, ...fields },
+    payload,
+  )
+
+test.each<[string, boolean, (channel: number) => Buffer]>([
+  ['left unfinished', true, (channel) => transfer(channel, { more: true })],
+  ['finished', false, (channel) => transfer(channel, {})],
+  ['aborted', false, (channel) => transfer(channel, { aborted: true })],
+  ['detached', false, (channel) => frameBytes(0, channel, 'detach', { handle: 0, closed: true })],
+  ['ended with their session', false, (channel) => frameBytes(0, channel, 'end', {})],
+])('requests that are %s use up the limit of the connection: %s', (_, isRefused, last) => {
+  const rig = new Amqp10Rig({ settings: { session_max_per_connection: 100 } })
+  rig.enter()
+  const window = { nextOutgoingId: 0, incomingWindow: 99, outgoingWindow: 99 }
+  for (let channel = 1; channel <= 70; channel++) {
+    rig.write(frameBytes(0, channel, 'begin', window))
+    for (const frame of manage()) {
+      frame.writeUInt16BE(channel, 6)
+      rig.write(frame)
+    }
+    const part = transfer(channel, { more: true }, piece)
+    for (let i = 0; i < 10; i++) rig.write(part)
+    rig.write(last(channel))
+  }
+  expect(rig.toldOf('attach')).toHaveLength(140)
+  expect(rig.lines.some((line) => line.includes('too much of unfinished'))).toBe(isRefused)
+})
