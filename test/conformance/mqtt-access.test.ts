@@ -68,6 +68,7 @@ describe('by default', () => {
       const secret = await leaveSession(() => 'secret/#')
       expect(await resume(secret, login)).toMatchObject({ returnCode: 5 })
       expect(await resume(secret, {})).toMatchObject({ returnCode: 0, sessionPresent: true })
+      expect(await resume(secret, { ...login, clean: true })).toMatchObject({ returnCode: 0 })
       expect(await resume(await leaveSession(() => '$SYS/#'), login)).toMatchObject({
         returnCode: 5,
       })
@@ -87,33 +88,42 @@ describe('by default', () => {
       op: 'setPermissions',
       user: 'former',
       vhost: '/',
-      configure: '.*',
+      configure: '',
       write: '.*',
       read: '',
     })
     expect(await resume(clientId, who)).toMatchObject({ returnCode: 5 })
+    expect(await resume(clientId, { ...who, clean: true })).toMatchObject({ returnCode: 0 })
   })
 
-  test('a user without permissions cannot end the session of another', async () => {
-    await addUser(broker, 'nobody', '', '')
-    await broker.must({
-      op: 'setPermissions',
-      user: 'nobody',
-      vhost: '/',
-      configure: '',
-      write: '',
-      read: '',
-    })
-    const clientId = name('victim')
-    const { client } = await clients.connect({ clientId, clean: false, protocolVersion: 4 })
-    await client.subscribeAsync('orders', { qos: 1 })
-    await client.endAsync()
-    for (const clean of [false, true]) {
-      const who = { username: 'nobody', password: Buffer.from('nobody'), clean }
-      expect(await resume(clientId, who)).toMatchObject({ returnCode: 5 })
-    }
-    expect(await resume(clientId, {})).toMatchObject({ returnCode: 0, sessionPresent: true })
-  })
+  test.each([
+    ['orders', 0],
+    ['orders', 1],
+    ['$share/group/orders', 1],
+  ] as const)(
+    'a user without permissions cannot end the session of another (%s, QoS %i)',
+    async (filter, qos) => {
+      const user = name('nobody')
+      await addUser(broker, user, '', '')
+      await broker.must({
+        op: 'setPermissions',
+        user,
+        vhost: '/',
+        configure: '',
+        write: '',
+        read: '',
+      })
+      const clientId = name('victim')
+      const { client } = await clients.connect({ clientId, clean: false, protocolVersion: 4 })
+      await client.subscribeAsync(filter, { qos })
+      await client.endAsync()
+      for (const clean of [false, true]) {
+        const who = { username: user, password: Buffer.from(user), clean }
+        expect(await resume(clientId, who)).toMatchObject({ returnCode: 5 })
+      }
+      expect(await resume(clientId, {})).toMatchObject({ returnCode: 0, sessionPresent: true })
+    },
+  )
 
   test('a will cannot be published to the topics of the broker', async () => {
     const raw = await clients.raw(5)

@@ -21,7 +21,7 @@ import type { SessionRecord } from './session-record.ts'
 import { forEver, hasExpired } from './session-record.ts'
 import { SessionRows } from './session-rows.ts'
 import type { SharedQueues } from './shared-queues.ts'
-import { firstRefusal } from './subscription-access.ts'
+import { checkDiscard, firstRefusal } from './subscription-access.ts'
 import type { VhostChoice } from './vhost-choice.ts'
 import type { Will } from './will.ts'
 
@@ -225,13 +225,17 @@ export class Login {
 
   /** The session may be that of another user, and its messages are lost with it. */
   private discardIfPermitted(rows: SessionRows, record: SessionRecord): void {
-    if (!record.queue) return this.discard(rows, record)
     const { client } = this
-    const name = sessionQueue(client.session)
-    firstRefusal(client, [{ kind: 'queue', name, access: 'configure' }], (refusal) => {
+    const checked = (refusal?: Refusal): void => {
+      if (!this.owner.wanted) return
       if (refusal === undefined) this.discard(rows, record)
       else this.refuse(refusal, refusal.text)
-    })
+    }
+    if (record.queue) {
+      const name = sessionQueue(client.session)
+      firstRefusal(client, [{ kind: 'queue', name, access: 'configure' }], checked)
+    } else if (client.bus.external === undefined && record.user === client.bus.user) checked()
+    else rows.loadSubscriptions((subscriptions) => checkDiscard(client, subscriptions, checked))
   }
 
   /** Ends the earlier session. Its will is published now, without waiting for its delay. */

@@ -55,18 +55,33 @@ export function checkResume(
 ): void {
   // Queues that exist are checked when they are consumed, and all direct subscriptions have one name.
   const checked = isSameUser ? subscriptions.filter(isDirect).slice(0, 1) : subscriptions
+  const isNeeded = (each: AccessQuestion): boolean =>
+    'access' in each && each.access === 'read' && (!isSameUser || each.kind === 'queue')
+  checkAll(client, checked, isNeeded, done)
+}
+
+/** Finds out whether a client may end the subscriptions of another user, which is like deleting their queues. */
+export function checkDiscard(
+  client: Client,
+  subscriptions: readonly Subscription[],
+  done: (refusal?: Refusal) => void,
+): void {
+  checkAll(client, subscriptions, (each) => 'access' in each && each.access === 'configure', done)
+}
+
+function checkAll(
+  client: Client,
+  subscriptions: readonly Subscription[],
+  isNeeded: (question: AccessQuestion) => boolean,
+  done: (refusal?: Refusal) => void,
+): void {
   const check = (batch: readonly Subscription[], next: () => void): void => {
     if (client.bus.closed) return
-    const questions = batch
-      .flatMap((subscription) => questionsFor(client, subscription))
-      .filter(
-        (each) =>
-          'access' in each && each.access === 'read' && (!isSameUser || each.kind === 'queue'),
-      )
+    const questions = batch.flatMap((each) => questionsFor(client, each)).filter(isNeeded)
     firstRefusal(client, questions, (refusal) => {
       if (refusal === undefined) next()
       else done(refusal)
     })
   }
-  inBatches(client, checked, check, done)
+  inBatches(client, subscriptions, check, done)
 }
