@@ -1,6 +1,11 @@
 // Answers gateways that ask what the user of a connection may do.
 
-import type { AccessQuestion, ControlOp, RequestId } from '../../shared/bus/control.ts'
+import type {
+  AccessQuestion,
+  ControlOp,
+  RequestId,
+  TopicPublish,
+} from '../../shared/bus/control.ts'
 import type { Answer } from '../../shared/bus/replies.ts'
 import type { Refusal } from '../../shared/errors.ts'
 import { channelRefusal } from '../../shared/errors.ts'
@@ -33,6 +38,14 @@ export function findUser({ topology }: ShardState, name: string): Answer<'findUs
   return user === undefined
     ? { error: noSuch('user', name) }
     : { tags: user.tags, passwords: passwordsOf(user) }
+}
+
+export function isPermitted({ topology: { users } }: ShardState, publish: TopicPublish): boolean {
+  const { clientId, exchange, key, user, vhost } = publish
+  const refusal =
+    checkAccess(users, { user }, vhost, 'exchange', exchange, 'write') ??
+    checkTopicAccess(users, { user }, vhost, exchange, key, 'write', clientId)
+  return refusal === undefined
 }
 
 function judge(

@@ -31,7 +31,7 @@ import type { QueueStats, RegistrySettings } from '../topology/decision.ts'
 import { closed, noQueue, preconditionFailed } from '../topology/refusals.ts'
 import { Registry } from '../topology/registry.ts'
 import type { Actor, DeclareOp, RegistryOpName, RegistryOpOf } from '../topology/registry-op.ts'
-import { answerAccess, findUser } from './access-requests.ts'
+import { answerAccess, findUser, isPermitted } from './access-requests.ts'
 import { ClientIds } from './client-ids.ts'
 import {
   closeChannel,
@@ -257,7 +257,7 @@ export class RequestHandler {
       case 'keyValueGet':
       case 'keyValueScan':
       case 'keyValueTake':
-        return this.keyValues?.run(op, this.answerTo<KeyValueOp['op']>(end, request))
+        return this.onKeyValue(end, request, op)
       case 'queuePurge':
         return purge(this.state, end, request, op)
       case 'transfer':
@@ -277,6 +277,12 @@ export class RequestHandler {
       default:
         return this.onDeclare(end, request, op)
     }
+  }
+
+  private onKeyValue(end: GatewayEnd, request: number, op: KeyValueOp): void {
+    if ('ifPermitted' in op && !isPermitted(this.state, op.ifPermitted))
+      return this.state.reply<'keyValueWrite'>(end, request, {})
+    this.keyValues?.run(op, this.answerTo<KeyValueOp['op']>(end, request))
   }
 
   /** What tells about the node, and commands of operators. */

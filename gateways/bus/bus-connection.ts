@@ -127,7 +127,7 @@ export class BusConnection implements ConnectionListener, Describable {
   vhostId: number
   private readonly host: BusHost
   private readonly events: ConnectionEvents
-  private clientId: string | undefined
+  clientId: string | undefined
   private parts: ConnectionPart[] | undefined
   /** How many answers have to come before the next frame is read. */
   private awaited: number

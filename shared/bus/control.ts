@@ -329,6 +329,8 @@ export type KeyValueOp =
       readonly receipt?: Receipt
       /** An earlier leader may have stored the receipt. */
       readonly isRepeated?: boolean
+      /** Unless this is permitted, nothing is written. The answer is the same. */
+      readonly ifPermitted?: TopicPublish
     }
   /** Takes a row away: of many who try, one gets what it was. */
   | {
@@ -457,4 +459,13 @@ export function pack(value: unknown): Uint8Array {
 /** The reverse of `pack`. The peer is a thread of ours: its shape is trusted. */
 export function unpack<T>(bytes: Uint8Array): T {
   return packr.unpack(bytes) as T
+}
+
+/** A publish to a topic exchange by one of the broker's own users, whose connection may be gone. */
+export interface TopicPublish {
+  readonly user: string
+  readonly vhost: string
+  readonly clientId: string | undefined
+  readonly exchange: string
+  readonly key: string
 }

@@ -259,6 +259,27 @@ describe('by default', () => {
     expect((await raw.packet('connack')).reasonCode).toBe(0x87)
   })
 
+  test.each([0, 60])(
+    'a will with a delay of %i s is retained only if it is still permitted',
+    async (willDelayInterval) => {
+      const user = name('revoked')
+      await addUser(broker, user, '.*', '.*')
+      const who = { username: user, password: Buffer.from(user) }
+      const topics = [`${user}/forbidden`, `${user}/permitted`]
+      for (const topic of topics) {
+        const will = { topic, payload: 'gone', retain: true, properties: { willDelayInterval } }
+        const properties = { sessionExpiryInterval: 60 }
+        await clients.login(5, { ...who, clientId: topic, will, properties })
+      }
+      const limited = { exchange: 'amq.topic', write: 'permitted', read: '' }
+      await broker.must({ op: 'setTopicPermissions', user, vhost: '/', ...limited })
+      for (const clientId of topics) await clients.login(5, { ...who, clientId })
+      const reader = await clients.connect()
+      await reader.client.subscribeAsync(topics)
+      expect(await reader.got(1)).toEqual([`${user}/permitted gone 0 r`])
+    },
+  )
+
   test('a user who may not enter the vhost is told so', async () => {
     const raw = await clients.raw(4)
     raw.send(connectPacket(4, { ...login, username: 'other:device' }))

@@ -3,6 +3,7 @@
 // take.
 
 import { assert } from '../../../shared/assert.ts'
+import type { TopicPublish } from '../../../shared/bus/control.ts'
 import type { GatewayPort } from '../../../shared/bus/gateway-port.ts'
 import type { Answer, Replies } from '../../../shared/bus/replies.ts'
 import { registryShard } from '../../../shared/placement.ts'
@@ -58,6 +59,19 @@ export class KeyValueClient {
     this.gatheredBytes += size
     this.waiting.push(done)
     if (this.underWay === 0) this.send()
+  }
+
+  /** As `write`, but the registry checks a permission first. So the row is not gathered with others. */
+  writeIf(ifPermitted: TopicPublish, table: string, row: Row, done: () => void): void {
+    this.send()
+    const size = row[0].length + (row[1]?.length ?? 0)
+    this.bytes += size
+    const onReply = (): void => {
+      this.bytes -= size
+      done()
+    }
+    const op = { op: 'keyValueWrite', table, rows: [row], ifPermitted } as const
+    this.port.request(registryShard, op, { onReply })
   }
 
   /** Reads the value of a row, undefined if there is none. */

@@ -5,6 +5,7 @@
 //           | properties as in a packet (u32 size, bytes) | payload
 
 import { Buffer } from 'node:buffer'
+import type { TopicPublish } from '../../../shared/bus/control.ts'
 import type { Clock } from '../../host/protocol.ts'
 import type { PacketDecoder } from '../codec/decoder.ts'
 import type { PropertyScan } from '../codec/property-scan.ts'
@@ -55,10 +56,15 @@ export class RetainedStore {
     >,
     scan: PropertyScan,
     done: () => void,
+    ifPermitted?: TopicPublish,
   ): void {
     const key = keyOf(vhostId, topic)
+    const write = (value: Buffer | null): void => {
+      if (ifPermitted === undefined) this.store.write(table, key, value, done)
+      else this.store.writeIf(ifPermitted, table, [key, value], done)
+    }
     if (packet.payloadSize === 0) {
-      this.store.write(table, key, null, done)
+      write(null)
       return
     }
     const { bytes, payloadAt, payloadSize, propsAt, propsSize, qos } = packet
@@ -76,7 +82,7 @@ export class RetainedStore {
     if (scan.lastingSize > 0) scan.copyLasting(bytes, propsAt, propsSize, value, at)
     at += scan.lastingSize
     value.set(bytes.subarray(payloadAt, payloadAt + payloadSize), at)
-    this.store.write(table, key, value, done)
+    write(value)
   }
 
   /**

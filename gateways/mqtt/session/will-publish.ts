@@ -1,6 +1,7 @@
 // Publishes a will in the name of its client.
 
 import { encodeUtf8 } from '../../../shared/bytes/utf8.ts'
+import { topicToRoutingKey } from '../../../shared/message/native-part.ts'
 import type { BusConnection } from '../../bus/bus-connection.ts'
 import type { Clock } from '../../host/protocol.ts'
 import { PropertyScan } from '../codec/property-scan.ts'
@@ -29,7 +30,7 @@ export function willAttempt(
 /** False means that there is no memory for the message now. */
 function publishWill(
   source: Source,
-  { vhostId }: BusConnection,
+  { clientId, external, user, vhost, vhostId }: BusConnection,
   clock: Clock,
   retained: RetainedStore,
   will: Will,
@@ -55,7 +56,12 @@ function publishWill(
   }
   if (!publishing.publish(packet)) return false
   if (retain && source.settings.retained) {
-    retained.keep(vhostId, will.topic, packet, scan, () => undefined)
+    const { exchange } = source.settings
+    const key = topicToRoutingKey(will.topic)
+    // The check goes with the write, since a gateway that shuts down waits for no answer. Other
+    // backends are asked only at CONNECT.
+    const check = external === undefined ? { clientId, exchange, key, user, vhost } : undefined
+    retained.keep(vhostId, will.topic, packet, scan, () => undefined, check)
   }
   return true
 }
