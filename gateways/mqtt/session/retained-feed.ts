@@ -22,6 +22,8 @@ interface Transfer {
 
 /** The size of a page. The next one is read only when fewer bytes than this wait in the outbox. */
 const pageBytes = 64 * 1024
+/** So many transfers may wait, besides two for each subscription, before outdated ones are dropped. */
+const spareTransfers = 1000
 
 export class RetainedFeed {
   private readonly client: Client
@@ -29,7 +31,7 @@ export class RetainedFeed {
   private readonly rows: SessionRows
   private readonly store: RetainedStore
   private readonly sys: SysTopics
-  private readonly transfers: Transfer[]
+  private transfers: Transfer[]
   private asking: boolean
   /** Bytes written since the outbox was last given to the socket. */
   private unsentBytes: number
@@ -60,6 +62,8 @@ export class RetainedFeed {
     }
     if (!client.settings.retained) return
     this.transfers.push({ subscription, messages: [], after: null, more: true })
+    if (this.transfers.length > 2 * client.subscriptions.byName.size + spareTransfers)
+      this.dropOutdated()
     this.goOn()
   }
 
@@ -98,6 +102,13 @@ export class RetainedFeed {
       this.unsentBytes += packet.length
       writeAll(client.out, packet)
     }
+  }
+
+  /** Keeps only the latest transfer of each subscription that the client still has. */
+  private dropOutdated(): void {
+    const { byName } = this.client.subscriptions
+    const latest = new Map(this.transfers.map((each) => [each.subscription.name, each]))
+    this.transfers = [...latest.values()].filter((each) => byName.has(each.subscription.name))
   }
 
   private packetOf(

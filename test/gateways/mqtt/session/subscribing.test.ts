@@ -101,3 +101,25 @@ test('a filter with a thousand levels is a batch by itself', () => {
   subscribeTo(rig, filters(3, `${'a/'.repeat(998)}#`))
   expect(countOf(rig, 'bindSubscription')).toBe(1)
 })
+
+test.each(['repeated', 'ended'])(
+  '%s subscriptions do not pile up behind retained messages that wait',
+  (kind) => {
+    const rig = new MqttRig().login()
+    const findNothing = rig.answers.get('keyValueScan') ?? expect.unreachable()
+    rig.answers.set('keyValueScan', () => undefined)
+    subscribeTo(rig, ['first/#', 'kept/#'])
+    for (let round = 0; round < 25; round++) {
+      const topics = filters(100, kind === 'ended' ? `${round}/#` : '#')
+      subscribeTo(rig, topics)
+      if (kind === 'ended') rig.send({ cmd: 'unsubscribe', messageId: 1, unsubscriptions: topics })
+    }
+    subscribeTo(rig, ['last/#'])
+    rig.answers.set('keyValueScan', findNothing)
+    rig.answer('keyValueScan', { rows: [], next: null })
+    for (let i = 0; i < 30; i++) rig.settle()
+    const searched = rig.askedOf('keyValueScan').map(({ filter }) => filter)
+    expect(searched).toEqual(expect.arrayContaining(['kept/#', 'last/#']))
+    expect(searched.length).toBeLessThan(1300)
+  },
+)
