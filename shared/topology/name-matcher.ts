@@ -93,6 +93,8 @@ function lookAheadEnd(pattern: string): number {
 /** No name matches this, since none begins after its first character. */
 const impossibleStart = '^a^a'
 
+const quantifiers = /^(?:[?*+]|\{\d+(?:,\d*)?\})+/
+
 function compileLookAheads(
   pattern: string,
   search: Search,
@@ -102,8 +104,12 @@ function compileLookAheads(
   for (let end = lookAheadEnd(rest); end > 0; end = lookAheadEnd(rest)) {
     const matcher = compileChecked(`^(?:${rest.slice(4, end)})`, search)
     if ('problem' in matcher) return matcher
-    looks.push({ matcher, wanted: rest[3] === '=' })
-    rest = `^${rest.slice(end + 1)}`
+    const times = quantifiers.exec(rest.slice(end + 1))?.[0] ?? ''
+    const checked = compileChecked(`^${times}`, search)
+    if ('problem' in checked) return checked
+    // A look-ahead that may be left out demands nothing, and repeating one changes nothing.
+    if (!/^(?:[?*]|\{0+[,}])/.test(times)) looks.push({ matcher, wanted: rest[3] === '=' })
+    rest = `^${rest.slice(end + 1 + times.length)}`
   }
   const all = compileChecked(rest, search)
   if ('problem' in all) return all

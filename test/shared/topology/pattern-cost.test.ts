@@ -78,3 +78,18 @@ test('a look-ahead holds only for the first alternative', () => {
   // As in PCRE, a flag also holds for the alternatives after it.
   expect(matched('^(?!a)(?i)x|ac')).toEqual(['ac', 'aC'])
 })
+
+test('a quantifier after a look-ahead belongs to the look-ahead', () => {
+  const names = ['', 'a', 'b', 'ab', 'ac', 'cb', '{b']
+  for (const times of ['?', '??', '*', '+', '+?', '{0}', '{0,2}', '{2}', '{1,}', '{']) {
+    for (const pattern of [`^(?!a)${times}b`, `^(?=a)${times}.b`, `^(?!c)(?!a)${times}.b|c$`]) {
+      const matcher = compilePattern(pattern)
+      expect(
+        names.filter((name) => 'test' in matcher && matcher.test(name)),
+        pattern,
+      ).toEqual(names.filter((name) => new RegExp(pattern).test(name)))
+    }
+  }
+  for (const times of ['?*', '{2,1}'])
+    expect(compilePattern(`^(?!a)${times}b`)).toHaveProperty('problem')
+})
