@@ -54,15 +54,25 @@ describe.each([1, 3])('delayed messages with %i shards', (shards) => {
       if (message !== null) arrived.set(message.content.toString(), performance.now())
     }
     await channel.consume('q', take, { noAck: true })
-    const from = performance.now()
-    const delays = [400, 100, 300, 200, 0]
-    for (const delay of delays) {
-      channel.publish('x', 'k', Buffer.from(`${delay}`), { headers: { 'x-delay': delay } })
+    // Each delay begins when the broker takes the message. So the order is certain only if it has
+    // taken all within one step, and a machine that was too slow for that gets longer steps.
+    for (let step = 100; ; step *= 2) {
+      arrived.clear()
+      const from = performance.now()
+      // A shard reads the clock once a turn. This ends the turns that have begun before `from`.
+      expect(await held('x')).toBe(0)
+      const delays = [4, 1, 3, 2, 0].map((steps) => steps * step)
+      for (const delay of delays) {
+        channel.publish('x', 'k', Buffer.from(`${delay}`), { headers: { 'x-delay': delay } })
+      }
+      await channel.waitForConfirms()
+      const isOrderCertain = performance.now() - from < step - 1
+      await eventually('all are there', () => arrived.size === delays.length)
+      for (const [delay, at] of arrived) expect(at - from).toBeGreaterThanOrEqual(Number(delay) - 1)
+      if (!isOrderCertain) continue
+      expect([...arrived.keys()].map((delay) => Number(delay) / step)).toEqual([0, 1, 2, 3, 4])
+      return
     }
-    await channel.waitForConfirms()
-    await eventually('all are there', () => arrived.size === delays.length)
-    expect([...arrived.keys()]).toEqual(['0', '100', '200', '300', '400'])
-    for (const [delay, at] of arrived) expect(at - from).toBeGreaterThanOrEqual(Number(delay) - 1)
   })
 
   test('the header comes back negated, everything else as it was', async () => {
