@@ -58,3 +58,14 @@ test('a session that goes on keeps its queues', () => {
   expect(deleted(rig)).toEqual([])
   expect(rig.askedOf('closeConnection')).toHaveLength(1)
 })
+
+test('a retained will is stored with its payload, without waiting for an answer at a shutdown', () => {
+  const rig = new MqttRig()
+  const will = { topic: 'status', payload: Buffer.from('offline'), retain: true }
+  rig.send({ cmd: 'connect', protocolVersion: 5, clientId: 'device', username: 'guest', will })
+  rig.answers.set('checkAccess', () => undefined)
+  rig.session.onShutdown('stopped')
+  rig.settle()
+  const rows = rig.askedOf('keyValueWrite').flatMap(({ rows }) => rows as [Buffer, Buffer][])
+  expect(rows.map(([, value]) => Buffer.from(value).toString().slice(-7))).toEqual(['offline'])
+})
