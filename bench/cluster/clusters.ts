@@ -2,7 +2,7 @@
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { natsFolder } from '../../core/cluster-node/cluster-directory.ts'
@@ -30,7 +30,11 @@ export type Cluster = {
 
 const hosts = ['127.0.0.1', '127.0.0.2', '127.0.0.3']
 
-export async function startWarrenCluster(more: readonly string[]): Promise<Cluster> {
+/** `checkout` is the folder of another build. */
+export async function startWarrenCluster(
+  more: readonly string[],
+  checkout?: string,
+): Promise<Cluster> {
   const folders = hosts.map(() => mkdtempSync(join(tmpdir(), 'warren-bench-cluster-')))
   const names = hosts.map((host) => `bench@${host}`)
   const unused = Object.values(serviceListeners)
@@ -57,7 +61,9 @@ export async function startWarrenCluster(more: readonly string[]): Promise<Clust
         ...unused.map(({ key }) => `${key}=none`),
         ...more,
       ]
-      const main = fileURLToPath(new URL('../../core/main.js', import.meta.url))
+      const main = checkout
+        ? resolve(checkout, 'dist/core/main.js')
+        : fileURLToPath(new URL('../../core/main.js', import.meta.url))
       const killNats = (): void => void signalNatsServer(natsFolder(folder), 'SIGKILL')
       process.once('exit', killNats)
       return launchBroker({

@@ -4,6 +4,7 @@
  *   node dist/bench/cluster/main.js [--only PATTERN] [--rounds 3] [--seconds 3] [--warmup 15] [--alone] [--set key=value]
  *
  * With `--versus key=value`, a second cluster of Warren with that setting on top takes the place of RabbitMQ.
+ * With `--against-build FOLDER`, that cluster runs the build of another checkout.
  */
 
 import { parseArgs } from 'node:util'
@@ -26,7 +27,8 @@ const { values } = parseArgs({
     seconds: { type: 'string', default: '3' },
     warmup: { type: 'string', default: '15' },
     set: { type: 'string', multiple: true, default: [] },
-    versus: { type: 'string' },
+    versus: { type: 'string', multiple: true, default: [] },
+    'against-build': { type: 'string' },
     alone: { type: 'boolean', default: false },
   },
 })
@@ -141,11 +143,13 @@ const rows: Readonly<Record<string, (cluster: Cluster) => Promise<number>>> = {
 // Each node has handlers that end it with this process.
 process.setMaxListeners(30)
 exitOnSignals()
-const rabbitmq = values.alone || values.versus ? undefined : findRabbitmq(process.env)
+const { versus, 'against-build': otherBuild } = values
+const hasSecond = versus.length > 0 || otherBuild !== undefined
+const rabbitmq = values.alone || hasSecond ? undefined : findRabbitmq(process.env)
 const clusters = await Promise.all([
   startWarrenCluster(values.set),
-  ...(values.versus
-    ? [startWarrenCluster([...values.set, values.versus, 'cluster.port=25872'])]
+  ...(hasSecond
+    ? [startWarrenCluster([...values.set, ...versus, 'cluster.port=25872'], otherBuild)]
     : []),
   ...(rabbitmq ? [startRabbitmqCluster(rabbitmq)] : []),
 ])
