@@ -53,6 +53,8 @@ const options = {
 } as const
 
 const handshakeMs = 10_000
+/** A connection that was made in advance is closed if it is not used for so long. */
+const spareMs = 8000
 
 export class NodeLinks {
   readonly own: NodeAddress
@@ -60,6 +62,8 @@ export class NodeLinks {
   private readonly terms: string
   /** Open connections of both directions, with the name of the other node. */
   private readonly sockets: Map<Socket, string> = new Map()
+  /** Those of them that were made in advance, and have no purpose yet. */
+  private readonly spares: Map<Socket, string> = new Map()
 
   constructor(own: NodeAddress, key: Buffer, groups: number) {
     this.own = own
@@ -70,7 +74,9 @@ export class NodeLinks {
   /** If `serve` fails, the connection is closed. */
   async listen(serve: (request: LinkRequest, socket: Socket) => Promise<void>): Promise<Server> {
     const accept = async (socket: Socket): Promise<void> => {
-      const { from, to, terms, request } = await readFrame<Hello>(socket)
+      const timer = setTimeout(() => socket.destroy(), handshakeMs)
+      const hello = await readFrame<Hello>(socket).finally(() => clearTimeout(timer))
+      const { from, to, terms, request } = hello
       const { name } = this.own
       const agrees = terms === this.terms && to === name
       const refusal = `it is ${name} with ${this.terms}, but this node has ${terms}`
@@ -97,19 +103,14 @@ export class NodeLinks {
    * TCP's handshake, which even an overloaded machine answers at once. `onSocket` lets the caller give up.
    */
   async open(
-    { name: to, host, port }: NodeAddress,
+    node: NodeAddress,
     request: LinkRequest,
     timeoutMs: number = handshakeMs,
     onSocket?: (socket: Socket) => void,
   ): Promise<Socket> {
-    const socket = connect({
-      ...options,
-      host,
-      port,
-      pskCallback: () => ({ psk: this.key, identity: 'warren' }),
-      checkServerIdentity: () => undefined,
-    })
-    socket.setNoDelay().on('error', () => {})
+    const to = node.name
+    const spare = request.purpose === 'bridge' ? this.takeSpare(to) : undefined
+    const socket = spare ?? this.dial(node)
     onSocket?.(socket)
     const giveUp = (): void => void socket.destroy(new Error('it does not answer'))
     let timer = setTimeout(giveUp, timeoutMs)
@@ -118,7 +119,7 @@ export class NodeLinks {
       timer = setTimeout(giveUp, Math.max(timeoutMs, handshakeMs))
     })
     try {
-      await once(socket, 'secureConnect')
+      if (spare === undefined) await once(socket, 'secureConnect')
       await writeFrame(socket, {
         from: this.own.name,
         to,
@@ -138,9 +139,39 @@ export class NodeLinks {
     }
   }
 
+  /** Does the handshakes for a bridge to a node that is about to lead, so that clients need not wait for them. */
+  prepareBridge(node: NodeAddress): void {
+    const { spares } = this
+    const socket = this.dial(node)
+    socket.setTimeout(spareMs, () => socket.destroy())
+    socket.once('secureConnect', () => spares.set(socket, node.name))
+    socket.once('close', () => spares.delete(socket))
+    this.track(socket, node.name)
+  }
+
   /** Closes all connections with a node that is down. TCP would take minutes to find that out. */
   drop(name: string): void {
     for (const [socket, other] of this.sockets) if (other === name) socket.destroy()
+  }
+
+  private dial({ host, port }: NodeAddress): Socket {
+    const socket = connect({
+      ...options,
+      host,
+      port,
+      pskCallback: () => ({ psk: this.key, identity: 'warren' }),
+      checkServerIdentity: () => undefined,
+    })
+    return socket.setNoDelay().on('error', () => {})
+  }
+
+  private takeSpare(name: string): Socket | undefined {
+    for (const [socket, other] of this.spares) {
+      if (other !== name || !socket.readable) continue
+      this.spares.delete(socket)
+      return socket.setTimeout(0)
+    }
+    return undefined
   }
 
   private track(socket: Socket, name: string): void {

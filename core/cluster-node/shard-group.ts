@@ -6,6 +6,7 @@ import { join, relative } from 'node:path'
 import type { ClusterMember } from '../../shared/cluster.ts'
 import { registryGroup } from '../../shared/placement.ts'
 import type { NodeAddress } from '../cluster/member-list.ts'
+import { findNode } from '../cluster/member-list.ts'
 import type { GroupStatus, NodeFacts, NodeStatus } from '../cluster/membership.ts'
 import { Membership } from '../cluster/membership.ts'
 import { countPassedBytes } from './buffer-garbage.ts'
@@ -58,6 +59,7 @@ export class ShardGroup {
   /** The links between shards of this group and shards that this node leads, with the epoch of their leader. */
   private readonly peerLinks: Map<Socket, number> = new Map()
   private latestEpoch = 0
+  private expectedLeader: string | undefined
   /** Those who wait for a leader. They look again after each `wake`. */
   private readonly waiting: (() => void)[] = []
 
@@ -141,6 +143,7 @@ export class ShardGroup {
     this.leadership.update(own, now)
     const claimant = this.claimant(now)
     if (claimant === undefined) return own
+    this.expectLeader(claimant.successor ?? claimant.name)
     if (claimant.epoch > this.latestEpoch) this.parts.onClaim()
     this.latestEpoch = Math.max(this.latestEpoch, claimant.epoch)
     for (const [link, epoch] of this.peerLinks) if (epoch < claimant.epoch) closeAsReplaced(link)
@@ -233,6 +236,14 @@ export class ShardGroup {
       this.leadership.handOver(`the lead is moved to ${request.to}`, request.to)
       socket.destroySoon()
     } else await this.replication.sendSnapshot(socket)
+  }
+
+  private expectLeader(name: string): void {
+    if (name === this.expectedLeader) return
+    this.expectedLeader = name
+    const { links, plan, service } = this.parts
+    const node = findNode(plan.members, name)
+    if (node !== undefined && name !== plan.own.name && service.isOpen) links.prepareBridge(node)
   }
 
   private nextUpdate(): Promise<void> {
