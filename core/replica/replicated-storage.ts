@@ -3,7 +3,7 @@
 import { join } from 'node:path'
 import { BroadcastChannel } from 'node:worker_threads'
 import type { Disk } from '../store/files/disk.ts'
-import type { ReplicationStart, ThreadStorage } from '../store/files/thread-storage.ts'
+import type { Handover, ReplicationStart, ThreadStorage } from '../store/files/thread-storage.ts'
 import { replicatedDisk } from './replicated-disk.ts'
 import { RowFile } from './row-file.ts'
 import { StartSignal } from './start-signal.ts'
@@ -11,9 +11,9 @@ import { WriteBuffer } from './write-buffer.ts'
 
 export function openReplicatedStorage(start: ReplicationStart): ThreadStorage {
   const disk = openReplicatedDisk(start)
-  const handover = new StartSignal(start.signal).wait()
+  const awaitLead = (): Handover => new StartSignal(start.signal).wait()
   const open = (name: string): RowFile => new RowFile(disk, join(start.folder, `${name}.rows`))
-  return { disk, tables: { folder: start.scratch, open }, handover }
+  return { disk, tables: { folder: start.scratch, open }, awaitLead }
 }
 
 export function openReplicatedDisk(start: ReplicationStart): Disk {

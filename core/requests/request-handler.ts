@@ -55,7 +55,6 @@ import { isReplyName, replyTarget } from './reply-queues.ts'
 import type { RequestParts } from './request-parts.ts'
 import { modify, setPrefetch } from './settlement.ts'
 import { isStreamOp } from './stream-clients.ts'
-import type { TakeoverPlan } from './takeover.ts'
 import { Takeover } from './takeover.ts'
 import { applyEffect } from './topology-effects.ts'
 
@@ -94,7 +93,6 @@ export interface RequestHandlerOptions {
   readonly registry: RegistrySettings
   readonly storage: ShardStorage
   readonly metadata: MetadataStore
-  readonly takeover?: TakeoverPlan
 }
 
 export class RequestHandler {
@@ -112,12 +110,9 @@ export class RequestHandler {
   private syncs: PendingSync[]
   private readonly feed: TopologyFeed
   private readonly questions: GatewayQuestions
-  private readonly takeover: Takeover
+  readonly takeover: Takeover
 
-  constructor(
-    parts: RequestParts,
-    { registry, storage, metadata, takeover }: RequestHandlerOptions,
-  ) {
+  constructor(parts: RequestParts, { registry, storage, metadata }: RequestHandlerOptions) {
     const { state } = parts
     this.parts = parts
     this.state = state
@@ -132,9 +127,7 @@ export class RequestHandler {
     this.syncs = []
     this.feed = new TopologyFeed(state)
     this.questions = new GatewayQuestions(state)
-    this.takeover = new Takeover(state, takeover, (queues, done) =>
-      this.deleteAllUnused(queues, done),
-    )
+    this.takeover = new Takeover(state, (queues, done) => this.deleteAllUnused(queues, done))
   }
 
   /** Goes on with requests that wait for room or for the disk. True if anything was done. */

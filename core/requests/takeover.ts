@@ -26,9 +26,9 @@ type DeleteQueues = (queues: readonly QueueRecord[], done: () => void) => void
 export class Takeover implements TimerOwner {
   readonly kept: KeptDeliveries
   private readonly state: ShardState
-  private readonly plan: TakeoverPlan
+  private plan: TakeoverPlan = { gateways: 0, waitMs: 0 }
   private readonly deleteQueues: DeleteQueues
-  private phase: 'waiting' | 'deleting' | 'over'
+  private phase: 'waiting' | 'deleting' | 'over' = 'over'
   /** The names of the gateways that have restored their clients. */
   private readonly restored: Set<string> = new Set()
   /** The same for those whose link has broken, so that their exclusive queues are deleted. */
@@ -38,13 +38,16 @@ export class Takeover implements TimerOwner {
   /** A connection has come back since the timer was set. */
   private hasProgressed = false
 
-  /** Without a plan, there is nothing to wait for. */
-  constructor(state: ShardState, plan: TakeoverPlan | undefined, deleteQueues: DeleteQueues) {
+  constructor(state: ShardState, deleteQueues: DeleteQueues) {
     this.kept = new KeptDeliveries(state)
     this.state = state
-    this.plan = plan ?? { gateways: 0, waitMs: 0 }
     this.deleteQueues = deleteQueues
-    this.phase = this.plan.gateways > 0 ? 'waiting' : 'over'
+  }
+
+  /** To be called before the shard's first turn. Otherwise there is nothing to wait for. */
+  begin(plan: TakeoverPlan): void {
+    this.plan = plan
+    if (plan.gateways > 0) this.phase = 'waiting'
   }
 
   /** A connection can go on only if it still has all its exclusive queues, and will keep them. */

@@ -54,15 +54,14 @@ export class ShardRunner {
     this.running = true
     this.port = port
     this.config = config
-    const { disk, tables, handover } = openThreadStorage()
-    this.survivingGateways = handover?.gateways ?? 0
+    const { disk, tables, awaitLead } = openThreadStorage()
     this.storage = new ShardStore({
       disk,
       tracksDeliveries: tables !== undefined,
       folder: shardFolder(config.data_dir, start.shard),
       ...start.log,
       generationBytes,
-      stoppedCleanly: handover?.stoppedCleanly ?? start.stoppedCleanly,
+      stoppedCleanly: start.stoppedCleanly,
       memoryBudget: start.memoryBudget,
       queueMemoryBudget: config.queue_memory_budget,
       shardBell: bell,
@@ -80,6 +79,13 @@ export class ShardRunner {
     this.shard = this.build(start)
     this.slabsWait = false
     this.hasFinished = false
+    // All that needs no file is done before, while the last leader of a cluster may still serve.
+    const handover = awaitLead?.()
+    this.survivingGateways = handover?.gateways ?? 0
+    if (handover === undefined) return
+    this.storage.stoppedCleanly = handover.stoppedCleanly
+    const waitMs = config['cluster.failure_timeout']
+    this.shard.requests.takeover.begin({ gateways: handover.gateways, waitMs })
   }
 
   /** Does one turn of the shard. True if the next one should follow at once, since it may find more. */
@@ -134,10 +140,6 @@ export class ShardRunner {
       replicatesTransient: isClustered(this.config)
         ? this.config['cluster.replicate_transient']
         : 'none',
-      takeover: {
-        gateways: this.survivingGateways,
-        waitMs: this.config['cluster.failure_timeout'],
-      },
       // The shard with the registry is ready only when all shards have read their messages (see onMetadata).
       onRecovered: this.metadata === undefined ? () => this.report({ report: 'ready' }) : undefined,
       rates: start.rates,

@@ -41,7 +41,6 @@ import { RequestHandler } from '../requests/request-handler.ts'
 import type { RequestParts } from '../requests/request-parts.ts'
 import { credit, grant, linkCredit, release, settle } from '../requests/settlement.ts'
 import { StreamClients } from '../requests/stream-clients.ts'
-import type { TakeoverPlan } from '../requests/takeover.ts'
 import type { ShardChannel } from '../state/connections.ts'
 import { GatewayEnd } from '../state/connections.ts'
 import { PeerLink } from '../state/peer-link.ts'
@@ -82,8 +81,6 @@ export interface ShardOptions {
   readonly interceptor?: MessageInterceptor
   /** See ShardState. */
   readonly replicatesTransient?: Config['cluster.replicate_transient']
-  /** A single node gets a plan too, with no gateways to wait for. */
-  readonly takeover?: TakeoverPlan
   /** If it is given, the shard reads no other shard than the registry's until its messages are back, and calls it then. */
   readonly onRecovered?: (() => void) | undefined
 }

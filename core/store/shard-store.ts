@@ -61,12 +61,15 @@ export interface ShardStoreParts {
 
 export class ShardStore implements ShardStorage {
   readonly queueMemoryBudget: number
+  /** The leader of a cluster learns this only just before it recovers. */
+  stoppedCleanly: boolean
   private readonly parts: ShardStoreParts
   private memory: ShardMemory | undefined
   private log: WalLog | undefined
 
   constructor(parts: ShardStoreParts) {
     this.queueMemoryBudget = parts.queueMemoryBudget
+    this.stoppedCleanly = parts.stoppedCleanly
     this.parts = parts
     this.memory = undefined
     this.log = undefined
@@ -160,9 +163,9 @@ export class ShardStore implements ShardStorage {
   }
 
   private recoverStreams(log: WalLog): void {
-    const { disk, folder, stoppedCleanly, onReport } = this.parts
+    const { disk, folder, onReport } = this.parts
     if (log.streams === undefined) return
-    recoverStreams(disk, folder, log.streams, !stoppedCleanly, onReport)
+    recoverStreams(disk, folder, log.streams, !this.stoppedCleanly, onReport)
   }
 
   private place(aside: string | undefined): RecoveryPlace {
@@ -297,7 +300,7 @@ export class ShardStore implements ShardStorage {
     // As in RabbitMQ's classic queues (head of rabbit_variable_queue.erl, 4.0): which messages
     // were delivered is known only after an orderly shutdown. After any other, all messages count
     // as delivered before.
-    return isTracked || this.parts.stoppedCleanly ? Math.min(next, deliveredTo) : next
+    return isTracked || this.stoppedCleanly ? Math.min(next, deliveredTo) : next
   }
 
   close(): void {

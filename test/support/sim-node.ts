@@ -73,8 +73,10 @@ export class SimNode {
       Array.from({ length: shards }, () => createRing(ringWords)),
     )
     this.shards = Array.from({ length: shards }, (_, shard) =>
-      this.newShard(shard, random, options.takeover),
+      this.newShard(shard, random, options.takeover !== undefined),
     )
+    if (options.takeover !== undefined)
+      for (const shard of this.shards) shard.requests.takeover.begin(options.takeover)
     if (options.metadata === undefined) this.provision()
   }
 
@@ -156,7 +158,7 @@ export class SimNode {
     return this.shards.reduce((sum, shard) => sum + shard.state.messages.count, 0)
   }
 
-  private newShard(shard: number, random: () => number, takeover?: TakeoverPlan): Shard {
+  private newShard(shard: number, random: () => number, isClustered = false): Shard {
     const shards = this.bellMemories.length
     const made = new Shard({
       shard,
@@ -171,9 +173,8 @@ export class SimNode {
         queueCountMax: undefined,
         exchangeCountMax: undefined,
         replyQueueExists: () => false,
-        isClustered: takeover !== undefined,
+        isClustered,
       },
-      ...(takeover && { takeover }),
       storage: noStorage,
       metadata: this.metadata,
       random,

@@ -35,8 +35,8 @@ export interface ThreadStorage {
   readonly disk: Disk
   /** Only in a cluster: the folder for LMDB's table, and the logs of rows. */
   readonly tables?: { readonly folder: string; open(name: string): RowLog }
-  /** Only in a cluster, where it is not known yet when the thread is started. */
-  readonly handover?: Handover
+  /** Only in a cluster. It returns when the node leads, and no file may be used before. */
+  readonly awaitLead?: () => Handover
 }
 
 /** What the last leader of a cluster has left behind. */
@@ -46,7 +46,6 @@ export interface Handover {
   readonly gateways: number
 }
 
-/** In a cluster, this returns only when the node leads. No file may be read before. */
 export function openThreadStorage(): ThreadStorage {
   const start = getEnvironmentData(replicationKey) as ReplicationStart | undefined
   if (start === undefined) return { disk: nodeDisk }

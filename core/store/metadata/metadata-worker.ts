@@ -38,7 +38,8 @@ const quietMs = 500
 assert(parentPort !== null, 'metadata is kept in a worker thread')
 const main = parentPort
 const { dataDir: ownFolder, port, bell: bellMemory, nodeWords } = workerData as MetadataStart
-const { tables } = openThreadStorage()
+const { tables, awaitLead } = openThreadStorage()
+awaitLead?.()
 const dataDir = tables?.folder ?? ownFolder
 const bell = new Doorbell(bellMemory)
 /** Batches of metadata that were handed over and are not on disk yet. */

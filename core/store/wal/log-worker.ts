@@ -47,7 +47,7 @@ const nodeWords = new Int32Array(start.nodeWords)
 const pause = new Int32Array(new SharedArrayBuffer(4))
 const { log: memory } = start
 const bell = new Doorbell(memory.bell)
-const { disk, tables } = openThreadStorage()
+const { disk, tables, awaitLead } = openThreadStorage()
 const arena = new Arena(start.arena)
 const folder = walFolder(start.folder)
 
@@ -113,6 +113,7 @@ const log = new LogThread({
 
 // In a cluster, the log waits for the main thread and for nats-server, and must not take their time.
 if (tables === undefined) askForPriority()
+awaitLead?.()
 let lastBusy = 0
 for (;;) {
   const seen = bell.seen()
