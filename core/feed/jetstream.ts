@@ -16,6 +16,8 @@ import { canTakeLead, stateIn, worstState } from './server-state.ts'
 const slowStartMs = 15_000
 const retryMs = 50
 const adminMs = 1000
+/** For about so long after a takeover has begun, nats-server may still route reads to the machine that has died. */
+const deadRouteMs = 3000
 
 export interface JetStreamParts {
   readonly login: NatsLogin
@@ -40,6 +42,7 @@ class JetStream implements FeedStream {
   readonly name: string
   private readonly requests: NatsRequests
   private readonly salt: number
+  private fencedAt: number = Number.NEGATIVE_INFINITY
 
   constructor(requests: NatsRequests, name: string, salt: number) {
     this.requests = requests
@@ -78,16 +81,23 @@ class JetStream implements FeedStream {
     const header = expected === undefined ? '' : `Nats-Expected-Last-Sequence: ${expected}`
     const answer = await this.requests.send(this.name, bytes, { header })
     if (answer === undefined) return { outcome: 'unknown' }
+    if (expected === undefined) this.fencedAt = performance.now()
     const { seq, error } = jsonOf<StreamAnswer>(answer)
     if (error === undefined && seq !== undefined) return { outcome: 'taken', sequence: seq }
     const last = /wrong last sequence: (\d+)/.exec(error?.description ?? '')?.[1]
     return last === undefined ? { outcome: 'unknown' } : { outcome: 'refused', last: Number(last) }
   }
 
-  /** Asks any replica, and if it does not answer or has no such record yet, the leader. */
+  /**
+   * Asks any replica, and if it does not answer or has no such record yet, the leader. During a takeover only the
+   * leader is asked, which has just answered the fence.
+   */
   async read(sequence: number): Promise<StoredRecord | undefined> {
     const request = JSON.stringify({ seq: sequence, next_by_subj: this.name })
-    const direct = await this.requests.send(`$JS.API.DIRECT.GET.${this.name}`, request)
+    const direct =
+      performance.now() - this.fencedAt < deadRouteMs
+        ? undefined
+        : await this.requests.send(`$JS.API.DIRECT.GET.${this.name}`, request)
     const at = /^Nats-Sequence: *(\d+)/m.exec(direct?.header ?? '')?.[1]
     if (direct !== undefined && at) return this.stored(Number(at), direct.data)
     const answer = await this.requests.send(`$JS.API.STREAM.MSG.GET.${this.name}`, request)
