@@ -29,22 +29,26 @@ export interface LeadershipParts
 const commitTimeoutMs = 15_000
 /** A node that has failed as the leader leaves the lead to others for this long. */
 const backoffMs = 3000
-/** A leader that hands over goes on serving for at most so long while its successor prepares. */
-const prepareMs = 2000
-/** The same while no follower is in sync, as during an election in JetStream. Docker kills after 10 s. */
+/**
+ * A leader that hands over goes on serving for at most so long, while no follower is in sync or its successor
+ * prepares. Docker kills after 10 s.
+ */
 const successorWaitMs = 6000
+/** A leader that is only slow must not make this node start threads again and again. */
+const suspicionPauseMs = 10_000
 const maintenanceMs = 1000
 const catchUpFactor = 10
 
 export class Leadership {
   /** Defined from the moment at which the node tries to take the lead. */
   broker: LeaderBroker | undefined
-  /** The broker that this node has started because the leader is about to hand over to it. */
+  /** The broker that this node has started because the leader is about to hand over to it, or seems to have died. */
   standby: LeaderBroker | undefined
   private readonly parts: LeadershipParts
   private readonly unfit: ConditionTimer = new ConditionTimer()
   private readonly stalled: ConditionTimer = new ConditionTimer()
   private failedAt: number = Number.NEGATIVE_INFINITY
+  private suspectedAt: number = Number.NEGATIVE_INFINITY
   private maintainedAt = 0
   private lastMembers = ''
   /** The nodes that could take over, as this node has last seen them as the leader. */
@@ -84,7 +88,7 @@ export class Leadership {
     const stalledMs = this.stalled.observe(broker?.isWaiting === true, now)
     if (broker === undefined) {
       if (shouldLead) void this.takeOver()
-      else this.prepare(now)
+      else this.prepare(own, now)
     } else if (own.leader !== own.name) this.stepDown('another node takes over')
     else if (unfitMs > plan.timeoutMs) this.stepDown(`${problem}`)
     else if (stalledMs > commitTimeoutMs) this.fail('nats-server commits nothing')
@@ -143,24 +147,28 @@ export class Leadership {
         at: now,
       }
     }
-    const { name, at } = this.chosen
-    const waits =
+    const { name } = this.chosen
+    const isTooEarly =
       name === undefined
-        ? fit.length > 0 && now - leaving.since < successorWaitMs
-        : fit.some((each) => each.name === name && each.isPrepared === false) &&
-          now - at < prepareMs
-    if (waits) return
+        ? fit.length > 0
+        : fit.some((each) => each.name === name && each.isPrepared === false)
     this.chosen = { name, at: now }
+    if (isTooEarly && now - leaving.since < successorWaitMs) return
     broker.stop(leaving.reason)
     parts.onChange()
   }
 
-  /** Keeps a broker ready from when the leader names this node as its successor until any node leads. */
-  private prepare(now: number): void {
-    const { membership, plan } = this.parts
+  /** Keeps a broker ready while the leader names this node as its successor or is silent, and until any node leads. */
+  private prepare(own: NodeStatus, now: number): void {
+    const { membership } = this.parts
     const leader = membership.leaderAfter(0, now)
-    if (leader?.successor === plan.own.name) this.standby ??= this.createBroker(true)
-    else if (leader !== undefined) this.dropStandby()
+    if (leader === undefined) return
+    if (leader.successor === own.name) this.standby ??= this.createBroker(true)
+    else if (!membership.expectsToSucceed(leader, own, now)) this.dropStandby()
+    else if (now - this.suspectedAt > suspicionPauseMs) {
+      this.suspectedAt = now
+      this.standby ??= this.createBroker(false)
+    }
   }
 
   private dropStandby(): void {
@@ -198,8 +206,9 @@ export class Leadership {
   }
 
   private onExit(code: number): void {
-    this.dropStandby()
-    if (code === 0) this.stepDown('its broker has stopped in order')
+    // A standby may never be needed, and a takeover starts another broker.
+    if (this.standby !== undefined) this.dropStandby()
+    else if (code === 0) this.stepDown('its broker has stopped in order')
     // The same input may crash the next leader too, so ending the process could end all nodes in turn.
     else if (code === shardCrashExitCode) this.fail('a shard has crashed')
     else this.parts.onFatal('the broker cannot run on this node')
@@ -227,7 +236,8 @@ export class Leadership {
     if (isDue || summary !== this.lastMembers) broker.post({ mail: 'members', members })
     this.lastMembers = summary
     if (own.drained && successors.length > 0) this.handOver('the node is drained')
-    if (!isDue) return
+    // A leader that wakes from a freeze takes all others for dead, and would fetch the streams to its own machine.
+    if (!isDue || !this.parts.membership.hasLease(now)) return
     this.maintainedAt = now
     const bytesMax = feedBytesMax(inGroup, loaded.config['cluster.feed_max'])
     void replication.maintain(streamServers(successors, this.fitNodes(now), own.name), bytesMax)

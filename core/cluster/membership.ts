@@ -123,6 +123,13 @@ export class Membership {
     return grants >= this.majority
   }
 
+  /** Whether `leader` has been silent for half of the timeout, and this node would be the first to take over. */
+  expectsToSucceed(leader: NodeStatus, own: NodeStatus, now: number): boolean {
+    const heard = this.alive(now + this.timeoutMs / 2)
+    if (heard.includes(leader) || heard.length + 1 < this.majority) return false
+    return own.problem === undefined && countBetter(heard, own, leader.successor) === 0
+  }
+
   /** Whether this node should take over now: a majority hears no leader, and better nodes had their turn. */
   shouldLead(own: NodeStatus, now: number): boolean {
     const voters = this.alive(now).filter(({ leader }) => leader === undefined)
@@ -141,15 +148,22 @@ export class Membership {
     // A better node may not have said yet that it misses the leader too.
     const others = this.alive(now)
     const chosen = [own, ...others].find(({ successor }) => successor)?.successor
-    const better = others.filter(
-      (other) => other.problem === undefined && isBetter(other, own, chosen),
-    )
+    const better = countBetter(others, own, chosen)
     const loads = others.filter(({ drained }) => !drained).map(leadsOf)
     const isAnyUnheard = others.length + 1 < this.members.length
     const leadsMore = leadsOf(own) > (isAnyUnheard ? 0 : Math.min(...loads))
     const waitsAtStart = leadsMore && !own.inService && chosen !== own.name
-    return now - this.leaderlessSince >= (waitsAtStart ? spreadMs : better.length * turnMs)
+    return now - this.leaderlessSince >= (waitsAtStart ? spreadMs : better * turnMs)
   }
+}
+
+function countBetter(
+  others: readonly NodeStatus[],
+  own: NodeStatus,
+  chosen: string | undefined,
+): number {
+  return others.filter((other) => other.problem === undefined && isBetter(other, own, chosen))
+    .length
 }
 
 function isBetter(one: NodeStatus, other: NodeStatus, chosen: string | undefined): boolean {
