@@ -32,9 +32,11 @@ export function assignExchangePolicies(exchange: ExchangeRecord): boolean {
   exchange.operatorPolicy = name === '' ? undefined : vhost.operatorPolicies.forExchange(name)
   const definition = effectiveDefinition(exchange)
   const byPolicy = definition['alternate-exchange']
-  exchange.alternate =
+  const alternate =
     textOf(fieldOf(exchange.arguments, 'alternate-exchange')) ??
     (typeof byPolicy === 'string' ? byPolicy : undefined)
+  // As in RabbitMQ, the default exchange is no alternate: it would open every queue to the publishers of this one.
+  exchange.alternate = alternate === '' ? undefined : alternate
   const delays = delaysByItself(exchange) || definition['delayed-message'] === true
   const before = exchange.deduplication
   exchange.deduplication = exchangeDeduplication(exchange, definition)

@@ -176,6 +176,16 @@ describeBrokers('bindings', (use) => {
     expect(returned).toEqual(['nobody'])
   })
 
+  it('reaches no queue by its name through an empty alternate exchange', async () => {
+    const channel = await use().confirmChannel()
+    const main = use().name('main')
+    await channel.assertExchange(main, 'direct', { alternateExchange: '' })
+    const { queue } = await channel.assertQueue('', { exclusive: true })
+    channel.publish(main, queue, Buffer.from('x'))
+    await channel.waitForConfirms()
+    expect(await drain(channel, queue)).toEqual([])
+  })
+
   it('drops what would go to an alternate exchange that does not exist', async () => {
     const channel = await use().confirmChannel()
     const main = use().name('main')
