@@ -264,11 +264,6 @@ export function get(
     state.refuse(end, request, streamGetRefusal(found.record))
     return true
   }
-  const taken = checkExclusiveUse(found, false)
-  if (taken !== undefined) {
-    state.refuse(end, request, taken)
-    return true
-  }
   if (found.record.type === 'quorum' && found.queue.singleActive) {
     const resource = resourceText('queue', op.queue, channel.connection.vhost.name)
     const text = `cannot obtain access to locked ${resource}. basic.get operations are not supported by quorum queues with single active consumer`

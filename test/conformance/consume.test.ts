@@ -143,6 +143,15 @@ describeBrokers('consume', (use) => {
     await consume(await use().channel(connection), queue)
   })
 
+  it('answers basic.get beside an exclusive consumer', async () => {
+    const [owner, other] = [await use().channel(), await use().channel()]
+    const { queue } = await owner.assertQueue(use().name('q'))
+    await owner.prefetch(1)
+    send(owner, queue, 'a', 'b')
+    await (await consume(owner, queue, { exclusive: true })).bodies(1)
+    expect(await other.get(queue)).toMatchObject({ content: Buffer.from('b') })
+  })
+
   it('refuses an exclusive consumer beside another', async () => {
     const connection = await use().connect()
     const first = await use().channel(connection)
