@@ -143,6 +143,11 @@ export class Bounds implements ExpiryOwner, TimerOwner {
     return kept > 0 && limit.isOver(ready + kept)
   }
 
+  /** Whether one more message of so many bytes would be over the length limit. */
+  isFull(bodySize: number): boolean {
+    return this.limit?.isFull(this.queue.ready.size(), bodySize) === true
+  }
+
   /** Whether refused messages are dead-lettered (`reject-publish-dlx`). */
   deadLettersRefused(): boolean {
     return this.limit?.deadLetters === true

@@ -37,7 +37,10 @@ export class LengthLimit {
    * could take it at once.
    */
   refuses(count: number, bytes: number): boolean {
-    if (this.dropsHead) return false
+    return !this.dropsHead && this.isFull(count, bytes)
+  }
+
+  isFull(count: number, bytes: number): boolean {
     return count + 1 > this.lengthMax || this.bytes + bytes > this.bytesMax
   }
 }

@@ -184,6 +184,8 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
     const { messages } = this
     const { ids } = messages
     const bounds = messages.ensureBounds()
+    // An acknowledgement of this turn may have freed a consumer, which makes room.
+    if (this.woken && bounds.isFull(words[e + 5] as number)) this.serve()
     this.refused = bounds.refuses(words[e + 5] as number)
     if (this.refused) {
       this.counts.published--
@@ -242,10 +244,17 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
       this.hasLate = false
       this.messages.bounds?.expireHead()
     }
-    this.messages.bounds?.enforce()
-    this.deliverReady()
+    this.serve()
     if (this.pendingLinkStates !== undefined && this.pendingLinkStates.count > 0)
       this.pendingLinkStates.answer(this.consumers, this.messages.ready.size())
+  }
+
+  /** As in RabbitMQ, a classic queue drops what is too much before it delivers, and a quorum queue after. */
+  private serve(): void {
+    const { bounds, settings } = this.messages
+    if (settings.type !== 'quorum') bounds?.enforce()
+    this.deliverReady()
+    if (settings.type === 'quorum') bounds?.enforce()
   }
 
   private deliverReady(): void {

@@ -37,6 +37,33 @@ describeBrokers(
       expect(letter?.properties.headers).toMatchObject({ 'x-first-death-reason': 'maxlen' })
     })
 
+    it('of the type quorum drop nothing that comes back if another consumer can take it', async () => {
+      const [first, second] = [await use().channel(), await use().channel()]
+      const queue = await declare(first, { 'x-queue-type': 'quorum', 'x-max-length': 1 })
+      const held = await consume(first, queue)
+      send(first, queue, 'a', 'b', 'c')
+      await held.bodies(3)
+      const inbox = await consume(second, queue)
+      await first.close()
+      expect(await inbox.bodies(3)).toEqual(['a', 'b', 'c'])
+    })
+
+    it.each(['drop-head', 'reject-publish'])(
+      'have room for a publish right behind an acknowledgement (%s)',
+      async (overflow) => {
+        const channel = await use().channel()
+        const queue = await declare(channel, { 'x-max-length': 1, 'x-overflow': overflow })
+        await channel.prefetch(1)
+        const inbox = await consume(channel, queue)
+        send(channel, queue, 'a', 'b')
+        await inbox.bodies(1)
+        channel.ackAll()
+        send(channel, queue, 'c')
+        expect(await inbox.bodies(2)).toEqual(['a', 'b'])
+        expect(await drain(channel, queue)).toEqual(['c'])
+      },
+    )
+
     it('count the bytes of bodies, and the lower limit of both', async () => {
       const channel = await use().channel()
       const queue = await declare(channel, { 'x-max-length-bytes': 10, 'x-max-length': 4 })
