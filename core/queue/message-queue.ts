@@ -18,6 +18,7 @@ import { QueueCounts } from './queue-counts.ts'
 import type { HoldingQueue } from './queue-messages.ts'
 import { QueueMessages } from './queue-messages.ts'
 import { Sender } from './sender.ts'
+import { SingleActive } from './single-active.ts'
 
 /** Hears of each message that comes to a queue. Its entry words are at `words[e..]`. */
 export interface ArrivalTap {
@@ -52,12 +53,14 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
   private idleExpiry: IdleExpiry | undefined
   /** Only in queues with `x-message-groups`. */
   private readonly groups: MessageGroups | undefined
+  private readonly single: SingleActive | undefined
 
   constructor(id: number, durable: boolean, settings: QueueSettings, context: QueueContext) {
     this.id = id
     this.durable = durable
     this.logsAll = false
     this.singleActive = settings.singleActiveConsumer
+    this.single = this.singleActive ? new SingleActive(this) : undefined
     this.consumers = new ConsumerRing()
     this.counts = new QueueCounts()
     this.unackedCount = 0
@@ -315,10 +318,7 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
     consumer.unacked += rows.length
     if (consumer.prefetch !== 0 && consumer.unacked >= consumer.prefetch)
       consumers.block(consumer, Block.prefetch)
-    if (this.singleActive && rows.length > 0) {
-      for (const other of consumers.all) consumers.block(other, Block.waiting)
-      this.unblock(consumer, Block.waiting)
-    }
+    if (rows.length > 0) this.single?.restore(consumer)
     this.readyCountChanged()
   }
 
@@ -399,6 +399,7 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
   // HOT: once per settled delivery
   /** Serves `consumer` again if a settled delivery has brought it below its prefetch. */
   afterSettle(consumer: Consumer): void {
+    if ((consumer.blocked & Block.waiting) !== 0) this.single?.elect()
     if ((consumer.blocked & Block.prefetch) !== 0 && consumer.unacked < consumer.prefetch) {
       this.unblock(consumer, Block.prefetch)
     }
@@ -424,22 +425,20 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
   }
 
   addConsumer(consumer: Consumer): void {
-    if (this.singleActive && this.consumers.all.size > 0) consumer.blocked |= Block.waiting
     this.consumers.add(consumer)
+    this.single?.add(consumer)
     this.context.counted(this)
     this.idleExpiry?.stop()
     if (this.messages.ready.size() > 0) this.context.wake(this)
   }
 
-  /** It may still settle its deliveries. If it was the single active one, the oldest takes over. */
+  /** It may still settle its deliveries. If it was the single active one, another takes over. */
   removeConsumer(consumer: Consumer): void {
     consumer.ended = true
-    const wasActive = this.singleActive && (consumer.blocked & Block.waiting) === 0
     this.consumers.remove(consumer)
     this.context.counted(this)
     this.used()
-    const next = wasActive ? this.consumers.oldest() : undefined
-    if (next !== undefined) this.unblock(next, Block.waiting)
+    this.single?.remove(consumer)
   }
 
   /** Drops all messages that wait for a consumer; returns how many. */

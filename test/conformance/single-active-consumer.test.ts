@@ -71,6 +71,41 @@ describeBrokers('single active consumer', (use) => {
     expect(second.messages).toHaveLength(0)
   })
 
+  it('hands over to the highest priority in a classic queue, but only when the active one goes', async () => {
+    const channel = await use().channel()
+    const { queue } = await channel.assertQueue(use().name('sac'), SINGLE)
+    const first = await consume(channel, queue)
+    await consume(channel, queue, { priority: 1 })
+    const high = await consume(channel, queue, { priority: 2 })
+    await consume(channel, queue, { priority: 2 })
+    send(channel, queue, '1')
+    await first.bodies(1)
+    await channel.cancel(first.consumerTag)
+    send(channel, queue, '2')
+    expect(await high.bodies(1)).toEqual(['2'])
+  })
+
+  it('gives way to a higher priority in a quorum queue once it has settled everything', async () => {
+    const channel = await use().confirmChannel()
+    const { queue } = await channel.assertQueue(use().name('sac'), {
+      arguments: { ...SINGLE.arguments, 'x-queue-type': 'quorum' },
+    })
+    await consume(channel, queue, { priority: -1 })
+    const low = await consume(channel, queue)
+    send(channel, queue, '1')
+    await low.bodies(1)
+    const high = await consume(channel, queue, { priority: 1 })
+    send(channel, queue, '2')
+    await channel.waitForConfirms()
+    expect((await channel.checkQueue(queue)).messageCount).toBe(1)
+    channel.ackAll()
+    expect(await high.bodies(1)).toEqual(['2'])
+    channel.ackAll()
+    await channel.cancel(high.consumerTag)
+    send(channel, queue, '3')
+    expect(await low.bodies(2)).toEqual(['1', '3'])
+  })
+
   it('refuses an exclusive consumer', async () => {
     const channel = await use().channel()
     const queue = use().name('sac')

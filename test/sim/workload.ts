@@ -390,7 +390,9 @@ export class Workload {
     if (this.observer.topology.find(queue)?.status !== 'present') return
     const noAck = random.chance(0.25)
     const prefetch = random.chance(0.5) ? random.between(1, 6) : 0
-    const priority = random.chance(0.2) ? random.between(-1, 2) : 0
+    const wanted = random.chance(0.2) ? random.between(-1, 2) : 0
+    // The model knows single active consumers only in the order in which they came.
+    const priority = this.observer.topology.find(queue)?.singleActive ? 0 : wanted
     const exclusive = random.chance(0.05)
     const credited = random.chance(0.4)
     this.note(`channel ${channel.slot} consumes ${queue}, prefetch ${prefetch}, noAck ${noAck}`)
