@@ -54,6 +54,7 @@ export interface BoundsContext {
   readonly messages: MessageTable
   readonly clock: ShardClock
   readonly timers: TimerWheel
+  readonly isTakingOver?: () => boolean
 }
 
 /** Whether a queue with these settings has a TTL or a length limit. */
@@ -330,7 +331,7 @@ export class Bounds implements ExpiryOwner, TimerOwner {
   /** Drops the oldest messages until the queue is within its limit (`drop-head`). */
   enforce(): void {
     const { limit, queue } = this
-    if (limit === undefined || !limit.dropsHead) return
+    if (limit === undefined || !limit.dropsHead || this.context.isTakingOver?.() === true) return
     const { ready } = queue
     // No message is dropped for bytes that may not be there.
     const doubtful = limit.countsBytes ? ready.doubtfulBytes() : 0

@@ -36,6 +36,8 @@ export interface QueueContext {
   readonly counted: (queue: Queue) => void
   /** Nobody has used the queue for as long as `x-expires` allows: it has to be deleted. */
   readonly unused: (queue: Queue) => void
+  /** While this is true, waiting messages may be with consumers, so none is dropped for a length limit. */
+  readonly isTakingOver?: () => boolean
   /** Asks the gateway for tokens of a channel with global prefetch. */
   readonly want: (channel: ConsumerChannel) => void
   /**

@@ -8,6 +8,7 @@ import type { Refusal } from '../../shared/errors.ts'
 import { connectionRefusal } from '../../shared/errors.ts'
 import { registryShard } from '../../shared/placement.ts'
 import type { QueueRecord } from '../../shared/topology/records.ts'
+import { limitsLength } from '../queue/length-limit.ts'
 import type { GatewayEnd } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import type { TimerOwner } from '../time/timer-wheel.ts'
@@ -46,8 +47,10 @@ export class Takeover implements TimerOwner {
 
   /** To be called before the shard's first turn. Otherwise there is nothing to wait for. */
   begin(plan: TakeoverPlan): void {
+    if (plan.gateways === 0) return
     this.plan = plan
-    if (plan.gateways > 0) this.phase = 'waiting'
+    this.phase = 'waiting'
+    this.state.isTakingOver = true
   }
 
   /** A connection can go on only if it still has all its exclusive queues, and will keep them. */
@@ -112,7 +115,11 @@ export class Takeover implements TimerOwner {
   private finish(): void {
     this.phase = 'deleting'
     this.deleteQueues(this.abandonedQueues(), () => {
+      const { state } = this
       this.phase = 'over'
+      state.isTakingOver = false
+      for (const queue of state.queues.loaded.values())
+        if (limitsLength(queue.settings)) state.wake(queue)
       for (const work of this.waiting.splice(0)) work()
     })
   }

@@ -122,6 +122,9 @@ export class QueueFactory implements QueueContext, StreamContext, UnloadedQueues
   }
 
   /** See QueueContext. */
+  readonly isTakingOver = (): boolean => this.state.isTakingOver
+
+  /** See QueueContext. */
   readonly unused = (queue: Queue): void => {
     this.state.unusedQueues.push(queue)
   }

@@ -97,6 +97,8 @@ export class ShardState implements ShardMemory {
   readonly peers: (PeerLink | undefined)[]
   /** Queues whose `pump` has to be called in this turn. */
   readonly woken: Queue[]
+  /** A new leader of a cluster waits for consumers to say which deliveries they have (requests/takeover.ts). */
+  isTakingOver: boolean
   /** Channels whose confirms may have advanced in this turn. */
   dirtyChannels: ShardChannel[]
   /** Channels that have got tokens in this turn. Tokens that are left over are given back. */
@@ -153,6 +155,7 @@ export class ShardState implements ShardMemory {
     this.ends = []
     this.peers = new Array<PeerLink | undefined>(shards).fill(undefined)
     this.woken = []
+    this.isTakingOver = false
     this.dirtyChannels = []
     this.granted = []
     this.advancedStreams = new Set()

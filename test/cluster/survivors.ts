@@ -33,10 +33,11 @@ async function holdDeliveries(
     for (const body of bodies) channel.sendToQueue(name, Buffer.from(body), { persistent: true })
     await channel.waitForConfirms()
   }
-  await channel.assertQueue(name, { arguments: { 'x-queue-type': type } })
+  // What the consumer holds must not count for the length limit of the next leader.
+  await channel.assertQueue(name, { maxLength: 2, arguments: { 'x-queue-type': type } })
   await channel.prefetch(2)
-  await send('abc')
   await channel.consume(name, (message) => message && got.push(message))
+  await send('abc')
   await cluster.until('two come', () => got.length === 2)
   channel.ack(got[1] as ConsumeMessage)
   // The acknowledgement is as safe as a message that is confirmed after it.

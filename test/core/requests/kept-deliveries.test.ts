@@ -84,6 +84,14 @@ test('the consumer of a fast node does not get what one on a slow node still has
   expect([slow.got(), queue.unackedCount]).toEqual([['3c'], 3])
 })
 
+test('the length limit waits for the end of the takeover, and counts only what nobody has kept', () => {
+  const { resume, queue } = newLeader([['x-max-length', { type: 'I', value: 1 }]])
+  const [fast, slow] = [resume([0], { prefetch: 1 }), resume([1], { prefetch: 1 })]
+  expect([fast.lost, slow.lost, queue.readyCount()]).toEqual([[], [], 1])
+  fast.settle(1)
+  expect(fast.got()).toEqual(['2d'])
+})
+
 test('a message is not kept twice, nor one that has come since, nor one of another queue with that name', () => {
   const { resume, queue } = newLeader()
   expect(resume([0, 3], { prefetch: 1 }).lost).toEqual([2])
