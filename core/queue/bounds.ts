@@ -328,10 +328,15 @@ export class Bounds implements ExpiryOwner, TimerOwner {
     }
   }
 
+  /** See `QueueContext.isTakingOver`. */
+  isPaused(): boolean {
+    return this.context.isTakingOver?.() === true
+  }
+
   /** Drops the oldest messages until the queue is within its limit (`drop-head`). */
   enforce(): void {
     const { limit, queue } = this
-    if (limit === undefined || !limit.dropsHead || this.context.isTakingOver?.() === true) return
+    if (limit === undefined || !limit.dropsHead || this.isPaused()) return
     const { ready } = queue
     // No message is dropped for bytes that may not be there.
     const doubtful = limit.countsBytes ? ready.doubtfulBytes() : 0

@@ -11,6 +11,7 @@ import type { TimerOwner, TimerWheel } from '../time/timer-wheel.ts'
 
 const pagePositions = 128
 const sparesMax = 256
+const pauseMs = 100
 const never: number = Number.POSITIVE_INFINITY
 
 interface Page {
@@ -31,6 +32,8 @@ export interface ExpiryOwner {
    * page is looked through next.
    */
   expired(position: number): void
+  /** While this is true, the owner is told nothing. */
+  isPaused?(): boolean
 }
 
 export class ExpiryIndex implements TimerOwner {
@@ -145,8 +148,12 @@ export class ExpiryIndex implements TimerOwner {
     if (page === undefined) return 1
     page.timer = -1
     page.due = never
-    this.scanned = page
     const { now } = this.clock
+    if (this.owner.isPaused?.() === true) {
+      this.arm(page, now + pauseMs)
+      return 1
+    }
+    this.scanned = page
     let next = never
     let died = 0
     for (let slot = 0; slot < pagePositions; slot++) {

@@ -36,7 +36,7 @@ export interface QueueContext {
   readonly counted: (queue: Queue) => void
   /** Nobody has used the queue for as long as `x-expires` allows: it has to be deleted. */
   readonly unused: (queue: Queue) => void
-  /** While this is true, waiting messages may be with consumers, so none is dropped for a length limit. */
+  /** While this is true, waiting messages may be with consumers, so length limits and TTLs have to wait. */
   readonly isTakingOver?: () => boolean
   /** Asks the gateway for tokens of a channel with global prefetch. */
   readonly want: (channel: ConsumerChannel) => void

@@ -73,6 +73,22 @@ const survivors: Readonly<Record<string, Survivor>> = {
         expect(await channel.get(queue)).toMatchObject({ content: Buffer.from(body) })
     }
   },
+  heldBeyondTtl: async ({ cluster, connection, name }) => {
+    const channel = await connection.createConfirmChannel()
+    const { queue: dead } = await channel.assertQueue(`${name}-dead`)
+    await channel.assertQueue(name, { deadLetterExchange: '', deadLetterRoutingKey: dead })
+    const got: ConsumeMessage[] = []
+    await channel.consume(name, (message) => message && got.push(message))
+    channel.sendToQueue(name, Buffer.from('held'), { persistent: true, expiration: 0 })
+    await channel.waitForConfirms()
+    await cluster.until('it comes', () => got.length === 1)
+    return async () => {
+      channel.nackAll(false)
+      await channel.consume(dead, (message) => message && got.push(message), { noAck: true })
+      await cluster.until('it dies', () => got.length === 2)
+      expect(got[1]?.properties.headers).toMatchObject({ 'x-first-death-reason': 'rejected' })
+    }
+  },
   autoDelete: async ({ connection, name }) => {
     const channel = await connection.createChannel()
     await channel.assertQueue(name, { autoDelete: true })
