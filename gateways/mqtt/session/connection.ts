@@ -616,7 +616,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     const { client, parts } = this
     this.parts = undefined
     parts?.subscribing.close()
-    client.bus.close(() => undefined)
+    this.thread.store.closeAfterWrites(client.bus)
   }
 
   /**
@@ -644,7 +644,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
       })
       // Acknowledgements to the queues may have found no room either.
       if (isWillDue || !client.bus.retry()) return false
-      const close = (): void => client.bus.close(() => undefined)
+      const close = (): void => thread.store.closeAfterWrites(client.bus)
       if (isOver) this.endSession(parts, record, close)
       else close()
       return true

@@ -161,6 +161,15 @@ export class KeyValueClient {
     goOn(null)
   }
 
+  /**
+   * Closes a connection that has a client id. The gathered rows go first, since the next owner of
+   * the id may read and write them through another gateway.
+   */
+  closeAfterWrites(bus: BusConnection, done: () => void = () => undefined): void {
+    this.send()
+    bus.close(done)
+  }
+
   private send(): void {
     if (this.waiting.length === 0) return
     const { gathered, gatheredBytes, waiting } = this

@@ -182,7 +182,7 @@ export class SessionEnds {
   private endIfExpired(client: AbsentClient, done: () => void = () => undefined): void {
     const { bus, session } = client
     const { clock, sharedQueues, store } = this.context
-    const close = (): void => bus.close(done)
+    const close = (): void => store.closeAfterWrites(bus, done)
     bus.takeFreeClientId(session, (taken) => {
       if (!taken) return close()
       const rows = new SessionRows(store, bus.vhostId, session)

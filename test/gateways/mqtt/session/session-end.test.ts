@@ -69,3 +69,11 @@ test('a retained will is stored with its payload, without waiting for an answer 
   const rows = rig.askedOf('keyValueWrite').flatMap(({ rows }) => rows as [Buffer, Buffer][])
   expect(rows.map(([, value]) => Buffer.from(value).toString().slice(-7))).toEqual(['offline'])
 })
+
+test('the rows of a session reach the store before its client id is free', () => {
+  const rig = new MqttRig().login(false)
+  rig.answers.set('keyValueWrite', () => undefined)
+  rig.send({ cmd: 'disconnect' })
+  const asked = rig.asked.map(({ op, table }) => table ?? op)
+  expect(asked).toEqual(['mqtt.session', 'mqtt.due', 'closeConnection'])
+})
