@@ -473,4 +473,16 @@ describe.each(mqttProfiles)('MQTT sessions [$title]', ({ settings, shards }) => 
     await expect.poll(hasQueue, { timeout: 10_000 }).toBe(false)
     expect((await clients.connect(lasting)).connack.sessionPresent).toBe(false)
   })
+
+  test('complete a QoS 2 publish after they were resumed without an expiry interval', async () => {
+    const options = { protocolVersion: 5, clientId: name('session'), clean: false } as const
+    for (const sessionExpiryInterval of [1000, 0]) {
+      const { client } = await clients.connect({
+        ...options,
+        properties: { sessionExpiryInterval },
+      })
+      await client.publishAsync(name('t'), 'x', { qos: 2 })
+      await client.endAsync()
+    }
+  })
 })

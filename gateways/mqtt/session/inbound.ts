@@ -76,7 +76,7 @@ export class Inbound {
     publish.qos = qos
     publish.retain = decoder.retain
     publish.packetId = packetId
-    const isOnce = qos === 2 && client.durable && this.received.queued
+    const isOnce = qos === 2 && this.received.queued
     publish.idKey = isOnce ? this.received.key : noKey
     publish.bytes = decoder.bytes
     publish.propsAt = decoder.propsAt
