@@ -485,4 +485,23 @@ describe.each(mqttProfiles)('MQTT sessions [$title]', ({ settings, shards }) => 
       await client.endAsync()
     }
   })
+
+  test('take the topic alias of a QoS 2 publish that is repeated', async () => {
+    const session = {
+      clientId: name('session'),
+      clean: false,
+      properties: { sessionExpiryInterval: 1000 },
+    }
+    const topic = name('t')
+    const reader = await clients.connect()
+    await reader.client.subscribeAsync(topic)
+    const publish = { cmd: 'publish', retain: false, properties: { topicAlias: 1 } } as const
+    for (const dup of [false, true]) {
+      const raw = await clients.login(5, session)
+      raw.send({ ...publish, topic, payload: 'first', qos: 2, messageId: 1, dup })
+      await raw.packet('pubrec')
+      if (dup) raw.send({ ...publish, topic: '', payload: 'second', qos: 0, dup: false })
+    }
+    expect(await reader.got(2)).toEqual([`${topic} first 0`, `${topic} second 0`])
+  })
 })

@@ -67,9 +67,10 @@ export class Inbound {
     const { client } = this
     const { qos, packetId } = decoder
     client.counters.received++
-    if (qos > 0 && !this.needsPublishing(decoder)) return true
     scan.scan(decoder.bytes, decoder.propsAt, decoder.propsSize)
+    // A publish that is repeated may set a topic alias too.
     this.findTopic(decoder)
+    if (qos > 0 && !this.needsPublishing(decoder)) return true
     if (isOwnTopic(firstLevels(this.publishing.head))) return this.refuseBrokerTopic(decoder)
     if (decoder.retain && !this.mayRetain()) return false
     if (qos === 2 && client.durable && !this.received.ready()) return false
