@@ -504,4 +504,28 @@ describe.each(mqttProfiles)('MQTT sessions [$title]', ({ settings, shards }) => 
     }
     expect(await reader.got(2)).toEqual([`${topic} first 0`, `${topic} second 0`])
   })
+
+  test.each([0, 1000])(
+    'end up with the newer of two retained messages (expiry %i)',
+    async (sessionExpiryInterval) => {
+      const base = name('t')
+      const { client } = await clients.connect()
+      const retain = (level: string, payload: string) =>
+        client.publishAsync(`${base}/${level}`, payload, { qos: 1, retain: true })
+      for (const level of ['a', 'b', 'c']) await retain(level, `old ${level}`)
+      const raw = await clients.login(5, {
+        properties: { receiveMaximum: 1, sessionExpiryInterval },
+      })
+      raw.send({ cmd: 'subscribe', messageId: 1, subscriptions: [{ topic: `${base}/+`, qos: 1 }] })
+      let last = await raw.packet('publish')
+      await retain('b', 'new b')
+      const payloads: string[] = []
+      while (payloads.length < 3) {
+        raw.send({ cmd: 'puback', messageId: last.messageId ?? 0 })
+        last = await raw.packet('publish')
+        payloads.push(last.payload.toString())
+      }
+      expect(payloads.filter((each) => each !== 'old c').at(-1)).toBe('new b')
+    },
+  )
 })

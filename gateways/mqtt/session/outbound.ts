@@ -120,6 +120,7 @@ export class Outbound {
   sharedQos2: SharedQos2 | undefined
   /** How many messages of QoS 1 and 2 the client may have before it acknowledges some. */
   private readonly window: SendWindow
+  private pauses = 0
   private lastTopic: string
   private lastWish: Wish | undefined
 
@@ -346,6 +347,14 @@ export class Outbound {
     return packetId
   }
 
+  /** Makes deliveries wait until the returned function is called. */
+  pause(): () => void {
+    this.pauses++
+    return () => {
+      if (--this.pauses === 0 && this.client.live) this.goOn()
+    }
+  }
+
   /** Gives back an id whose packet is not sent after all. */
   returnId(packetId: number): void {
     const slot = this.inflight.find(packetId)
@@ -397,8 +406,8 @@ export class Outbound {
     deliveryId: number,
     flags: number,
   ): boolean {
-    const { client } = this
-    const { view } = this
+    if (this.pauses > 0) return false
+    const { client, view } = this
     view.look(words, at)
     const wish = view.hasTopic && !view.expired ? this.wishFor(consumed) : undefined
     if (wish === undefined || (wish.noLocal && view.isFrom(client.publisherHash))) {
@@ -449,6 +458,7 @@ export class Outbound {
       if (position >= this.sentTo && consumed.givenShard < 0) this.sentTo = position + 1
     }
     client.counters.sent++
+    if (view.retain) client.onRetainedOvertaken?.(view.topic())
     writePublish(client.bus.port, client.out, link, view, form)
     return true
   }

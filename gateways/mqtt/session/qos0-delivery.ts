@@ -205,6 +205,7 @@ export class Qos0Delivery implements DeliveryEvents {
     for (let i = 0; i < receivers.length; i++) {
       const { client, wish } = receivers[i] as Receiver
       if (wish.noLocal && view.isFrom(client.publisherHash)) continue
+      if (view.retain) client.onRetainedOvertaken?.(view.topic())
       const { out } = client
       const retain = wish.retainAsPublished && view.retain
       // A packet is the same for all clients, unless it has a topic alias, subscription identifiers

@@ -33,6 +33,8 @@ export class RetainedFeed {
   private readonly sys: SysTopics
   private transfers: Transfer[]
   private asking: boolean
+  /** Topics of the current page whose message may be older than one that the client was sent. */
+  private overtaken: Set<string> | undefined = undefined
   /** Bytes written since the outbox was last given to the socket. */
   private unsentBytes: number
 
@@ -77,9 +79,14 @@ export class RetainedFeed {
   goOn(): void {
     while (this.client.live && !this.asking && this.unsentBytes < pageBytes) {
       const transfer = this.transfers[0]
-      if (transfer === undefined) return
+      if (transfer === undefined) {
+        this.overtaken = undefined
+        this.client.onRetainedOvertaken = undefined
+        return
+      }
       const message = transfer.messages[0]
       if (message !== undefined) {
+        if (this.overtaken?.delete(message.topic)) return this.fetchAgain(transfer, message.topic)
         if (!this.send(transfer.subscription, message)) return
         transfer.messages.shift()
       } else if (transfer.more) this.fetch(transfer)
@@ -128,6 +135,12 @@ export class RetainedFeed {
 
   private fetch(transfer: Transfer): void {
     const { client } = this
+    const overtaken = new Set<string>()
+    let topics: Set<string> | undefined
+    this.overtaken = overtaken
+    client.onRetainedOvertaken = (topic) => {
+      if (topics === undefined || topics.has(topic)) overtaken.add(topic)
+    }
     this.asking = true
     this.store.find(
       client.bus.vhostId,
@@ -136,12 +149,25 @@ export class RetainedFeed {
       pageBytes,
       (messages, next) => {
         this.asking = false
+        topics = new Set(messages.map(({ topic }) => topic))
         transfer.messages = [...messages]
         transfer.after = next
         transfer.more = next !== null
         client.bus.guard(() => this.goOn())
       },
     )
+  }
+
+  /** Renews the first message of a transfer. If it is overtaken once more, it is left out. */
+  private fetchAgain(transfer: Transfer, topic: string): void {
+    const { bus } = this.client
+    this.asking = true
+    this.store.find(bus.vhostId, topic, null, pageBytes, ([message]) => {
+      this.asking = false
+      if (message === undefined || this.overtaken?.has(topic)) transfer.messages.shift()
+      else transfer.messages[0] = message
+      bus.guard(() => this.goOn())
+    })
   }
 
   /** False means that the client can take no more messages of QoS 1 and 2 now. */
@@ -166,7 +192,14 @@ export class RetainedFeed {
       client.counters.sent++
     }
     if (qos === 0 || !client.durable) send()
-    else this.rows.putSent({ packetId, qos, id, message: message.bytes }, send)
+    else {
+      // A newer message of the topic must not be sent while this one waits for the disk.
+      const resume = this.outbound.pause()
+      this.rows.putSent({ packetId, qos, id, message: message.bytes }, () => {
+        send()
+        resume()
+      })
+    }
     return true
   }
 }
