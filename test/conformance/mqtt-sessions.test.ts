@@ -528,4 +528,15 @@ describe.each(mqttProfiles)('MQTT sessions [$title]', ({ settings, shards }) => 
       expect(payloads.filter((each) => each !== 'old c').at(-1)).toBe('new b')
     },
   )
+
+  test('get a message of QoS 0 that is larger than the limit for slow readers', async () => {
+    const topic = name('t')
+    const size = 4 * 1024 * 1024 + 1
+    const { client, inbox } = await clients.connect()
+    await client.subscribeAsync(topic)
+    await client.publishAsync(topic, Buffer.alloc(size))
+    await client.publishAsync(topic, 'end')
+    await eventually('the last message', () => inbox.at(-1)?.payload === 'end')
+    expect(inbox.map(({ payload }) => payload.length)).toEqual([size, 3])
+  })
 })

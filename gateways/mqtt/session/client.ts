@@ -66,6 +66,8 @@ export class Client {
   private aliases: Map<string, number> | undefined
   /** Bytes of QoS 0 messages that were written since the outbox was last given to the socket. */
   private unsentQos0Bytes: number
+  /** One packet that is larger than the limit for these bytes may wait besides them. */
+  private hasUnsentLarge = false
   private hasWarned: boolean
 
   constructor(
@@ -162,12 +164,18 @@ export class Client {
       return true
     }
     this.unsentQos0Bytes -= size
+    if (size > this.settings.slowConsumerBytes && !this.hasUnsentLarge) {
+      this.hasUnsentLarge = true
+      this.counters.sent++
+      return true
+    }
     this.overflow()
     return false
   }
 
   /** The socket has taken everything written so far. */
   onFlushed(): void {
+    this.hasUnsentLarge = false
     this.unsentQos0Bytes = 0
     this.hasWarned = false
   }
