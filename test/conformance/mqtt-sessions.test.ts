@@ -539,4 +539,18 @@ describe.each(mqttProfiles)('MQTT sessions [$title]', ({ settings, shards }) => 
     await eventually('the last message', () => inbox.at(-1)?.payload === 'end')
     expect(inbox.map(({ payload }) => payload.length)).toEqual([size, 3])
   })
+
+  test.each([0, 1] as const)(
+    'get their own messages without the options of a No Local subscription (QoS %i)',
+    async (qos) => {
+      const base = name('t')
+      const { client, got, inbox } = await clients.connect({ protocolVersion: 5 })
+      const id = (subscriptionIdentifier: number) => ({ properties: { subscriptionIdentifier } })
+      await client.subscribeAsync(`${base}/+`, { qos, nl: true, ...id(1) })
+      await client.subscribeAsync(`${base}/#`, { qos: 0, ...id(2) })
+      await client.publishAsync(`${base}/a`, 'own', { qos: 1 })
+      expect(await got(1)).toEqual([`${base}/a own 0`])
+      expect(inbox[0]?.packet).toMatchObject(id(2))
+    },
+  )
 })

@@ -409,7 +409,8 @@ export class Outbound {
     if (this.pauses > 0) return false
     const { client, view } = this
     view.look(words, at)
-    const wish = view.hasTopic && !view.expired ? this.wishFor(consumed) : undefined
+    let wish = view.hasTopic && !view.expired ? this.wishFor(consumed) : undefined
+    if (wish?.local !== undefined && view.isFrom(client.publisherHash)) wish = wish.local
     if (wish === undefined || (wish.noLocal && view.isFrom(client.publisherHash))) {
       this.complete(consumed, link, deliveryId)
       return true

@@ -203,7 +203,8 @@ export class Qos0Delivery implements DeliveryEvents {
     let writtenSize = 0
     let writtenVersion = 0
     for (let i = 0; i < receivers.length; i++) {
-      const { client, wish } = receivers[i] as Receiver
+      let { client, wish } = receivers[i] as Receiver
+      if (wish.local !== undefined && view.isFrom(client.publisherHash)) wish = wish.local
       if (wish.noLocal && view.isFrom(client.publisherHash)) continue
       if (view.retain) client.onRetainedOvertaken?.(view.topic())
       const { out } = client

@@ -28,6 +28,8 @@ export interface Wish {
   readonly retainAsPublished: boolean
   /** None of them wants messages that the client itself has published. */
   readonly noLocal: boolean
+  /** If only some of them want such messages: what these say together. */
+  readonly local: Wish | undefined
 }
 
 /** Up to this number of filters, a loop over all is faster than a tree. */
@@ -131,7 +133,15 @@ export function wishOf(subscriptions: readonly Subscription[]): Wish {
     noLocal &&= each.noLocal
     if (each.id !== 0) ids.push(each.id)
   }
-  return { qos, ids, retainAsPublished, noLocal }
+  const isMixed = !noLocal && subscriptions.some((each) => each.noLocal)
+  const local = isMixed ? wishOf(subscriptions.filter((each) => !each.noLocal)) : undefined
+  return { qos, ids, retainAsPublished, noLocal, local }
 }
 
-const anyWish: Wish = { qos: 2, ids: [], retainAsPublished: false, noLocal: false }
+const anyWish: Wish = {
+  qos: 2,
+  ids: [],
+  retainAsPublished: false,
+  noLocal: false,
+  local: undefined,
+}

@@ -71,7 +71,7 @@ describe('topic filters', () => {
     for (let i = 0; i < 20; i++) set.add(subscription(`other/${i}`, 2, 0))
     set.add(subscription('a/+', 1, 1))
     set.add(subscription('a/#', 0, 2))
-    expect(set.wish('a/b')).toEqual({
+    expect(set.wish('a/b')).toMatchObject({
       qos: 1,
       ids: [2, 1],
       retainAsPublished: false,
