@@ -553,4 +553,16 @@ describe.each(mqttProfiles)('MQTT sessions [$title]', ({ settings, shards }) => 
       expect(inbox[0]?.packet).toMatchObject(id(2))
     },
   )
+
+  test.each([0x04, 0x80])(
+    'publish their will after a DISCONNECT with the reason %i',
+    async (reasonCode) => {
+      const topic = name('t')
+      const reader = await clients.connect()
+      await reader.client.subscribeAsync(topic)
+      const raw = await clients.login(5, { will: { topic, payload: 'gone' } })
+      raw.send({ cmd: 'disconnect', reasonCode })
+      expect(await reader.got(1)).toEqual([`${topic} gone 0`])
+    },
+  )
 })

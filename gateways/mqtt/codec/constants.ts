@@ -22,7 +22,6 @@ export const PacketType = {
 /** Reason codes of MQTT 5 [2.4]. */
 export const Reason = {
   success: 0x00,
-  disconnectWithWill: 0x04,
   noMatchingSubscribers: 0x10,
   noSubscriptionExisted: 0x11,
   unspecified: 0x80,

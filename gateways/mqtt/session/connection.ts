@@ -556,7 +556,8 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     this.host.log.info(`closing MQTT connection ${this.host.peer.name}: by the client`, {
       client_id: client.session,
     })
-    this.endOpenSession(client.isV5 && reason === Reason.disconnectWithWill)
+    // Only a normal disconnection discards the will [MQTT-3.1.2-8].
+    this.endOpenSession(client.isV5 && reason !== Reason.success)
     this.enter('ended')
     this.host.end()
   }
