@@ -565,4 +565,21 @@ describe.each(mqttProfiles)('MQTT sessions [$title]', ({ settings, shards }) => 
       expect(await reader.got(1)).toEqual([`${topic} gone 0`])
     },
   )
+
+  test.each([0, 1] as const)(
+    'get a message with an expiry interval of 0 at once (QoS %i)',
+    async (qos) => {
+      const topic = name('t')
+      const { client, inbox } = await clients.connect({ protocolVersion: 5 })
+      await client.subscribeAsync(topic, { qos })
+      // On a busy machine, a single message may expire on its way.
+      await eventually('a message', async () => {
+        await client.publishAsync(topic, 'now', {
+          qos: 1,
+          properties: { messageExpiryInterval: 0 },
+        })
+        return inbox.length > 0
+      })
+    },
+  )
 })

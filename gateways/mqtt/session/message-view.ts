@@ -167,7 +167,8 @@ export class MessageView {
     }
     if (form.expirySeconds === noExpiry) return
     const waited = Math.floor((this.clock.wall() - form.arrivedAt) / 1000)
-    this.expired = waited >= form.expirySeconds
+    // An interval of 0 is for the clients that can take the message at once.
+    this.expired = waited >= Math.max(1, form.expirySeconds)
     // [MQTT-3.3.2-6]
     this.expirySeconds = Math.max(0, form.expirySeconds - Math.max(0, waited))
   }
