@@ -582,4 +582,21 @@ describe.each(mqttProfiles)('MQTT sessions [$title]', ({ settings, shards }) => 
       })
     },
   )
+
+  test('get a shared message of QoS 2 without the identifier of a group of QoS 1', async () => {
+    const topic = name('t')
+    const { client, got, inbox } = await clients.connect({
+      protocolVersion: 5,
+      properties: { sessionExpiryInterval: 1000 },
+    })
+    for (const qos of [1, 2] as const)
+      await client.subscribeAsync(`$share/${qos}/${topic}`, {
+        qos,
+        properties: { subscriptionIdentifier: qos },
+      })
+    await client.publishAsync(topic, 'x', { qos: 2 })
+    await got(2)
+    for (const { packet } of inbox)
+      expect(packet.properties?.subscriptionIdentifier).toBe(packet.qos)
+  })
 })

@@ -98,7 +98,10 @@ export class SubscriptionSet {
     const found = [...this.byName.values()].filter(
       ({ filter, shared }) => shared !== undefined && matches(filter, topic),
     )
-    return found.length === 0 ? anyWish : { ...wishOf(found), noLocal: false }
+    if (found.length === 0) return anyWish
+    // Only a subscription of QoS 2 gives messages, though it may have been lowered since.
+    const givers = found.filter(({ qos }) => qos === 2)
+    return { ...wishOf(givers.length > 0 ? givers : found), noLocal: false }
   }
 
   /**
