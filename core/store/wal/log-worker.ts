@@ -94,7 +94,13 @@ const log = new LogThread({
   }),
   openWal: (place) => {
     const { files: oldFiles, spares } = listWal(disk, folder)
-    wal = new WalFiles(disk, folder, memory.salt, { ...place, oldFiles, spares, isBackedUp })
+    wal = new WalFiles(disk, folder, memory.salt, {
+      ...place,
+      oldFiles,
+      spares,
+      isBackedUp,
+      isReplicated: tables !== undefined,
+    })
     return wal
   },
   onTrouble: (cause) => {

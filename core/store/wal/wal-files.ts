@@ -39,6 +39,8 @@ export interface WalStart {
   readonly spares: readonly string[]
   /** Whether a backup is reading the files. Retired ones are then removed, and not overwritten. */
   readonly isBackedUp?: () => boolean
+  /** In a cluster, renaming a spare file makes all nodes sync. So a log takes one only when it is busy. */
+  readonly isReplicated?: boolean
 }
 
 /** Whether the log in `folder` (see walFolder) was ever written. */
@@ -73,6 +75,7 @@ export class WalFiles {
   private firstSynced: number
   private readonly spares: string[]
   private readonly isBackedUp: (() => boolean) | undefined
+  private readonly isReplicated: boolean
   private readonly zeros: Buffer
   private number: number
   private sequence: number
@@ -107,6 +110,7 @@ export class WalFiles {
     this.firstSynced = first
     this.spares = [...start.spares]
     this.isBackedUp = start.isBackedUp
+    this.isReplicated = start.isReplicated === true
     this.zeros = Buffer.alloc(growthBytes)
     this.number = start.file - 1
     this.sequence = start.sequence
@@ -294,7 +298,7 @@ export class WalFiles {
     const path = join(this.folder, walFileName(number))
     this.number = number
     this.holdsSynced = false
-    const spare = this.spares.shift()
+    const spare = this.isReplicated && this.at < usedBytes ? undefined : this.spares.shift()
     if (spare !== undefined) this.disk.rename(spare, path)
     this.fd = this.disk.open(path, true)
     this.files.push({ number, generation: this.generation, first: this.sequence })
