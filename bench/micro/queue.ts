@@ -158,6 +158,7 @@ function makeBench(noAck: boolean, prefetch: number, settings: Partial<QueueSett
       latencies,
       deaths: { add: (queue, row, position) => queue.completeMove(row, position) },
       unused: () => {},
+      measuring: new Set(),
       wake: () => {},
       counted: () => {},
       want: () => {},

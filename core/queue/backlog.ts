@@ -33,6 +33,8 @@ export interface BacklogContext {
   readonly queueMemoryBudget: number
   readonly clock: ShardClock
   readonly timers: TimerWheel
+  /** The backlog that measures its messages on disk, followed by those that wait for their turn. */
+  readonly measuring: Set<Backlog>
 }
 
 export class Backlog implements BacklogOwner {
@@ -53,7 +55,6 @@ export class Backlog implements BacklogOwner {
    * none.
    */
   private restoredFrom: number
-  private isMeasuring = false
 
   constructor(queue: BacklogQueue, list: ReadyList, context: BacklogContext) {
     this.queue = queue
@@ -134,15 +135,37 @@ export class Backlog implements BacklogOwner {
     }
   }
 
-  /** Reads the first span on disk whose size is uncertain, unless one is being read already. */
+  /** Reads the first span on disk whose size is uncertain. The backlogs of a shard take turns, since each read takes memory. */
   measure(): void {
+    const { measuring } = this.context
+    if (measuring.has(this) || this.list.stored.unmeasuredBytes() === 0) return
+    if (measuring.add(this).size === 1) this.measureNext()
+  }
+
+  private measureNext(): void {
+    const { measuring } = this.context
+    for (const backlog of measuring) {
+      if (backlog.beginMeasuring()) return
+      measuring.delete(backlog)
+    }
+  }
+
+  private endMeasuring(): void {
+    const { measuring } = this.context
+    const [first] = measuring
+    measuring.delete(this)
+    if (first === this) this.measureNext()
+  }
+
+  /** False if there is nothing to read. */
+  private beginMeasuring(): boolean {
     const { log, context } = this
     const { stored } = this.list
-    if (this.isMeasuring || log === undefined || stored.unmeasuredBytes() === 0) return
+    if (log === undefined || stored.unmeasuredBytes() === 0) return false
     const span = stored.sure?.recount((from) =>
       context.log.nextAlive(log, Math.max(from, stored.diskFrom)),
     )
-    if (span === undefined) return
+    if (span === undefined) return false
     const wanted = new AliveSet()
     for (let at = span.from; at < span.to; at++) if (this.isStored(at)) wanted.add(at)
     const readOn = context.log.readSome(log, wanted, {
@@ -153,12 +176,12 @@ export class Backlog implements BacklogOwner {
       },
       someEnd: (exhausted) => {
         if (!exhausted && stored.spans(span.to - 1)) return readOn()
-        this.isMeasuring = false
+        this.endMeasuring()
         this.queue.readBack()
       },
     })
-    this.isMeasuring = true
     readOn()
+    return true
   }
 
   /** Drops the messages that wait on disk only, without reading them. Those in transit stay. */
@@ -175,6 +198,7 @@ export class Backlog implements BacklogOwner {
   /** The queue is gone. */
   destroy(): void {
     this.list.stored.drop()
+    this.endMeasuring()
     this.waitingDeaths?.destroy()
     this.inTransit = undefined
   }

@@ -7,6 +7,7 @@ import type { Log } from '../log/log.ts'
 import type { MessageTable } from '../message/message-table.ts'
 import type { ShardClock } from '../time/clock.ts'
 import type { TimerWheel } from '../time/timer-wheel.ts'
+import type { Backlog } from './backlog.ts'
 import type { ConsumerChannel } from './consumer.ts'
 import type { DeathSink } from './death.ts'
 import type { Latencies } from './latencies.ts'
@@ -36,6 +37,8 @@ export interface QueueContext {
   readonly counted: (queue: Queue) => void
   /** Nobody has used the queue for as long as `x-expires` allows: it has to be deleted. */
   readonly unused: (queue: Queue) => void
+  /** See BacklogContext. */
+  readonly measuring: Set<Backlog>
   /** While this is true, waiting messages may be with consumers, so length limits and TTLs have to wait. */
   readonly isTakingOver?: () => boolean
   /** Asks the gateway for tokens of a channel with global prefetch. */

@@ -122,6 +122,9 @@ export class QueueFactory implements QueueContext, StreamContext, UnloadedQueues
   }
 
   /** See QueueContext. */
+  readonly measuring: QueueContext['measuring'] = new Set()
+
+  /** See QueueContext. */
   readonly isTakingOver = (): boolean => this.state.isTakingOver
 
   /** See QueueContext. */

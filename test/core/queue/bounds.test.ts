@@ -78,6 +78,7 @@ class Bench {
         },
       },
       unused: () => {},
+      measuring: new Set(),
       wake: () => {
         this.woken = true
       },

@@ -72,6 +72,7 @@ class Bench {
       latencies: new Latencies(new ShardClock()),
       deaths: { add: (queue, row, position) => queue.completeMove(row, position) },
       unused: () => {},
+      measuring: new Set(),
       wake: () => {
         this.woken = true
       },

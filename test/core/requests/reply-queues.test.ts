@@ -34,6 +34,7 @@ function rig(shard: number): Rig {
     latencies: new Latencies(new ShardClock()),
     deaths: { add: (): void => {} },
     unused: () => {},
+    measuring: new Set<never>(),
     wake: (): void => {},
     counted: () => {},
     want: (): void => {},

@@ -481,3 +481,29 @@ describe('random programs', () => {
     )
   })
 })
+
+test('queues measure their messages on disk in turns, also if one is deleted meanwhile', () => {
+  const ids = [1, 2, 3]
+  const store = new StoreBench(newFolder(), ids, small)
+  for (let i = 0; i < 200; i++) {
+    for (const id of ids) {
+      store.queue(id).configure({ ...plainSettings, messageTtlMs: [undefined, 50][i % 2] })
+      store.publish(id, 'x'.repeat(i % 2 === 0 ? 2000 : 10))
+    }
+    if (i % 20 === 19) store.commit()
+  }
+  store.pass(100)
+  store.commit()
+  const reads = vi.spyOn(store.log, 'readSome')
+  for (const id of ids) {
+    store.queue(id).configure({ ...plainSettings, bytesMax: 90 * 2000 })
+    store.queue(id).pump()
+  }
+  expect(reads).toHaveBeenCalledOnce()
+  store.queue(1).destroy()
+  for (let i = 0; i < 200; i++) {
+    store.commit()
+    for (const id of [2, 3]) store.queue(id).pump()
+  }
+  expect([2, 3].map((id) => store.queue(id).readyCount())).toEqual([90, 90])
+})
