@@ -273,9 +273,12 @@ export class RequestHandler {
   }
 
   private onKeyValue(end: GatewayEnd, request: number, op: KeyValueOp): void {
-    if ('ifPermitted' in op && !isPermitted(this.state, op.ifPermitted))
-      return this.state.reply<'keyValueWrite'>(end, request, {})
-    this.keyValues?.run(op, this.answerTo<KeyValueOp['op']>(end, request))
+    const isRefused = 'ifPermitted' in op && !isPermitted(this.state, op.ifPermitted)
+    // A refused write still removes the receipts that it names.
+    this.keyValues?.run(
+      isRefused ? { ...op, rows: [] } : op,
+      this.answerTo<KeyValueOp['op']>(end, request),
+    )
   }
 
   /** What tells about the node, and commands of operators. */

@@ -36,16 +36,17 @@ export class KeyValueStore {
     this.replicated?.append(batches)
   }
 
-  run(op: KeyValueOp): Answer<KeyValueOp['op']> {
-    if (op.op === 'keyValueGet') return { values: this.get(op) }
-    if (op.op === 'keyValueScan') return this.scan(op)
-    if (op.op === 'keyValueTake') return { value: this.take(op) }
-    if (this.findReceipt(op.receipt) === null) {
-      const batch = new RowBatch()
-      collectWrite(op, batch)
-      this.write([batch.take()])
+  /** Answers the first of `ops`, or all repeated writes at their beginning, which then share one commit. */
+  run(ops: Iterable<KeyValueOp>): Answer<KeyValueOp['op']>[] {
+    const writes: Op<'keyValueWrite'>[] = []
+    for (const op of ops) {
+      if (op.op === 'keyValueWrite') writes.push(op)
+      else if (writes.length > 0) break
+      else if (op.op === 'keyValueGet') return [{ values: this.get(op) }]
+      else return [op.op === 'keyValueScan' ? this.scan(op) : { value: this.take(op) }]
     }
-    return {}
+    this.writeOnce(writes)
+    return writes.map(() => ({}))
   }
 
   get({ table, keys }: Op<'keyValueGet'>): (Buffer | null)[] {
@@ -73,6 +74,13 @@ export class KeyValueStore {
 
   async close(): Promise<void> {
     await this.db?.close()
+  }
+
+  private writeOnce(writes: readonly Op<'keyValueWrite'>[]): void {
+    const missing = writes.filter(({ receipt }) => this.findReceipt(receipt) === null)
+    const batch = new RowBatch()
+    for (const op of missing) collectWrite(op, batch)
+    if (missing.length > 0) this.write([batch.take()])
   }
 
   private findReceipt(receipt: Receipt | undefined): Buffer | null {

@@ -4,6 +4,7 @@
 
 import { parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads'
 import { assert } from '../../../shared/assert.ts'
+import type { KeyValueOp } from '../../../shared/bus/control.ts'
 import { pack, unpack } from '../../../shared/bus/control.ts'
 import { Doorbell } from '../../../shared/bus/doorbell.ts'
 import { NodeWord } from '../../../shared/bus/link.ts'
@@ -184,8 +185,7 @@ function workKeyed(): void {
     const first = keyedWaiting[0]
     if (first === undefined) return
     if ('op' in first) {
-      readKeyed(first)
-      keyedWaiting.shift()
+      readKeyed()
       continue
     }
     const writes: KeyValueWrite[] = []
@@ -200,9 +200,18 @@ function workKeyed(): void {
   }
 }
 
-function readKeyed({ request, op: packed }: KeyValueRead): void {
-  const reply = keyValues.run(unpack(packed))
-  tell({ report: 'keyValueAnswer', request, reply: new Uint8Array(pack(reply)) })
+function readKeyed(): void {
+  for (const reply of keyValues.run(waitingReads())) {
+    const { request } = keyedWaiting.shift() as KeyValueRead
+    tell({ report: 'keyValueAnswer', request, reply: new Uint8Array(pack(reply)) })
+  }
+}
+
+function* waitingReads(): Generator<KeyValueOp> {
+  for (const next of keyedWaiting) {
+    if (!('op' in next)) return
+    yield unpack(next.op)
+  }
 }
 
 /**
