@@ -113,10 +113,11 @@ export class NodeLinks {
     const socket = spare ?? this.dial(node)
     onSocket?.(socket)
     const giveUp = (): void => void socket.destroy(new Error('it does not answer'))
-    let timer = setTimeout(giveUp, timeoutMs)
+    const answerMs = Math.max(timeoutMs, handshakeMs)
+    let timer = setTimeout(giveUp, spare === undefined ? timeoutMs : answerMs)
     socket.once('connect', () => {
       clearTimeout(timer)
-      timer = setTimeout(giveUp, Math.max(timeoutMs, handshakeMs))
+      timer = setTimeout(giveUp, answerMs)
     })
     try {
       if (spare === undefined) await once(socket, 'secureConnect')
