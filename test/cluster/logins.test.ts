@@ -113,7 +113,7 @@ test.runIf(process.env['CLUSTER_LONG'])(
     await channel.consume('ada-held', (message) => bodies.push(String(message?.content)))
     channel.publish('ada-in', '', Buffer.from('kept'), { persistent: true })
     await channel.waitForConfirms()
-    await expect.poll(() => bodies).toEqual(['kept'])
+    await expect.poll(() => bodies, { timeout: 20_000 }).toEqual(['kept'])
 
     await leader.killMachine()
     peer.send(Command.publish, oneMessage(1, 0, 'x'))

@@ -71,7 +71,8 @@ describe('topic filters', () => {
     for (let i = 0; i < 20; i++) set.add(subscription(`other/${i}`, 2, 0))
     set.add(subscription('a/+', 1, 1))
     set.add(subscription('a/#', 0, 2))
-    expect(set.wish('a/b')).toMatchObject({
+    expect(set.wish('a/b')).toEqual({
+      local: { qos: 0, ids: [2], retainAsPublished: false, noLocal: false },
       qos: 1,
       ids: [2, 1],
       retainAsPublished: false,
