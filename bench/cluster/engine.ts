@@ -1,6 +1,6 @@
 /** What JetStream alone takes to replicate one record. No confirm of Warren can come sooner. */
 
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { FeedStream } from '../../core/cluster/feed.ts'
@@ -17,7 +17,9 @@ export function natsLogin(dataDir: string): NatsLogin {
   const read = () => JSON.parse(readFileSync(file, 'utf8'))
   const [host, port] = read().listen.split(':')
   const login = () => read().authorization.users[0]
-  return { host, port: Number(port), user: login().user, password: () => login().password }
+  // The connection is tried again also when the node has stopped, and its directory is gone.
+  const password = () => (existsSync(file) ? login().password : undefined)
+  return { host, port: Number(port), user: login().user, password }
 }
 
 /**
