@@ -31,7 +31,6 @@ import { BlockReader } from '../format/block-reader.ts'
 import {
   blockAlign,
   blockBytesMax,
-  paddedSize,
   walFileBytes,
   walFileName,
   walFileNumber,
@@ -119,8 +118,7 @@ export class WalRecovery {
   private readonly place: RecoveryPlace
   private readonly replay: Replay
   private readonly damage: Damage[]
-  /** It grows with the files, since a buffer of their full size makes V8 collect the whole heap. */
-  private memory: Buffer
+  private readonly memory: Buffer
   /** Sequence number that the next block should have; undefined before the first block. */
   private next: number | undefined
   private generation: number
@@ -139,7 +137,7 @@ export class WalRecovery {
     this.place = place
     this.replay = replay
     this.damage = []
-    this.memory = Buffer.from(new ArrayBuffer(0))
+    this.memory = Buffer.from(new ArrayBuffer(walFileBytes))
     this.next = undefined
     this.generation = 0
     this.firstSequence = 0
@@ -244,9 +242,7 @@ export class WalRecovery {
     const { disk, folder, salt, aside } = this.place
     const fd = disk.open(join(folder, walFileName(file)), false)
     try {
-      const room = Math.min(walFileBytes, paddedSize(disk.size(fd)))
-      if (room > this.memory.length) this.memory = Buffer.from(new ArrayBuffer(room))
-      const size = disk.read(fd, this.memory, 0, room, 0)
+      const size = disk.read(fd, this.memory, 0, walFileBytes, 0)
       // If the process was killed, its last writes can be read here but may not be on disk yet.
       if (last && aside !== undefined) disk.sync(fd)
       return new BlockReader(this.memory, size, file, salt)
