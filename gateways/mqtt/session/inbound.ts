@@ -93,7 +93,7 @@ export class Inbound {
     let sequence = -1
     if (qos > 0) sequence = this.awaited.push(packetId, qos === 2 ? Awaited.qos2 : 0)
     if (qos === 2) this.received.add(packetId)
-    if (decoder.retain) this.keepRetained(decoder, sequence)
+    if (decoder.retain) this.keepRetained(sequence)
     return true
   }
 
@@ -144,7 +144,7 @@ export class Inbound {
     }
     const done = (): void => received.onRepairStep(packetId)
     if (decoder.retain && client.settings.retained) {
-      this.retained.keep(client.bus.vhostId, this.publishing.head.text(), decoder, scan, () =>
+      this.retained.keep(client.bus.vhostId, this.publishing.head.text(), publish, () =>
         client.bus.guard(done),
       )
     } else done()
@@ -245,11 +245,11 @@ export class Inbound {
     return false
   }
 
-  private keepRetained(decoder: PacketDecoder, sequence: number): void {
+  private keepRetained(sequence: number): void {
     const { client } = this
     if (!client.settings.retained) return
     if (sequence >= 0) this.awaited.mark(sequence, Awaited.storing)
-    this.retained.keep(client.bus.vhostId, this.publishing.head.text(), decoder, scan, () => {
+    this.retained.keep(client.bus.vhostId, this.publishing.head.text(), publish, () => {
       if (sequence < 0) return
       this.awaited.unmark(sequence, Awaited.storing)
       client.bus.guard(() => this.flush())

@@ -7,10 +7,9 @@
 import { Buffer } from 'node:buffer'
 import type { TopicPublish } from '../../../shared/bus/control.ts'
 import type { Clock } from '../../host/protocol.ts'
-import type { PacketDecoder } from '../codec/decoder.ts'
-import type { PropertyScan } from '../codec/property-scan.ts'
 import { matches } from '../mapping/topic.ts'
 import type { KeyValueClient } from './key-value-client.ts'
+import type { Publish } from './publishing.ts'
 
 /** One retained message. */
 export interface RetainedMessage {
@@ -43,18 +42,11 @@ export class RetainedStore {
     return this.store.isBusy()
   }
 
-  /**
-   * Stores the message that the decoder stands at. One without payload deletes the retained message
-   * of its topic.
-   */
+  /** A message without payload deletes the retained message of its topic. */
   keep(
     vhostId: number,
     topic: string,
-    packet: Pick<
-      PacketDecoder,
-      'bytes' | 'payloadAt' | 'payloadSize' | 'propsAt' | 'propsSize' | 'qos'
-    >,
-    scan: PropertyScan,
+    packet: Publish,
     done: () => void,
     ifPermitted?: TopicPublish,
   ): void {
@@ -67,7 +59,7 @@ export class RetainedStore {
       write(null)
       return
     }
-    const { bytes, payloadAt, payloadSize, propsAt, propsSize, qos } = packet
+    const { bytes, payloadAt, payloadBytes, payloadSize, propsAt, propsSize, qos, scan } = packet
     const topicSize = Buffer.byteLength(topic)
     const value = Buffer.alloc(headBytes + topicSize + 4 + scan.lastingSize + payloadSize)
     value[0] = version
@@ -81,7 +73,7 @@ export class RetainedStore {
     at += 4
     if (scan.lastingSize > 0) scan.copyLasting(bytes, propsAt, propsSize, value, at)
     at += scan.lastingSize
-    value.set(bytes.subarray(payloadAt, payloadAt + payloadSize), at)
+    value.set(payloadBytes.subarray(payloadAt, payloadAt + payloadSize), at)
     write(value)
   }
 

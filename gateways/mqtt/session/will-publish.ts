@@ -1,6 +1,5 @@
 // Publishes a will in the name of its client.
 
-import { Buffer } from 'node:buffer'
 import { encodeUtf8 } from '../../../shared/bytes/utf8.ts'
 import { topicToRoutingKey } from '../../../shared/message/native-part.ts'
 import type { BusConnection } from '../../bus/bus-connection.ts'
@@ -62,10 +61,7 @@ function publishWill(
     // The check goes with the write, since a gateway that shuts down waits for no answer. Other
     // backends are asked only at CONNECT.
     const check = external === undefined ? { clientId, exchange, key, user, vhost } : undefined
-    // The store expects properties and payload in one buffer, as they are in a PUBLISH.
-    const bytes = Buffer.concat([properties, payload])
-    const joined = { ...packet, bytes, payloadAt: properties.length }
-    retained.keep(vhostId, will.topic, joined, scan, () => undefined, check)
+    retained.keep(vhostId, will.topic, packet, () => undefined, check)
   }
   return true
 }
