@@ -410,8 +410,8 @@ export class Outbound {
     const { client, view } = this
     view.look(words, at)
     let wish = view.hasTopic && !view.expired ? this.wishFor(consumed) : undefined
-    if (wish?.local !== undefined && view.isFrom(client.publisherHash)) wish = wish.local
-    if (wish === undefined || (wish.noLocal && view.isFrom(client.publisherHash))) {
+    if (wish?.noLocal === true && view.isFrom(client.publisherHash)) wish = wish.local
+    if (wish === undefined) {
       this.complete(consumed, link, deliveryId)
       return true
     }

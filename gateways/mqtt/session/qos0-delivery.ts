@@ -203,9 +203,9 @@ export class Qos0Delivery implements DeliveryEvents {
     let writtenSize = 0
     let writtenVersion = 0
     for (let i = 0; i < receivers.length; i++) {
-      let { client, wish } = receivers[i] as Receiver
-      if (wish.local !== undefined && view.isFrom(client.publisherHash)) wish = wish.local
-      if (wish.noLocal && view.isFrom(client.publisherHash)) continue
+      const { client, wish: usual } = receivers[i] as Receiver
+      const wish = usual.noLocal && view.isFrom(client.publisherHash) ? usual.local : usual
+      if (wish === undefined) continue
       if (view.retain) client.onRetainedOvertaken?.(view.topic())
       const { out } = client
       const retain = wish.retainAsPublished && view.retain

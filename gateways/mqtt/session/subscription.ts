@@ -26,9 +26,9 @@ export interface Wish {
   readonly qos: number
   readonly ids: readonly number[]
   readonly retainAsPublished: boolean
-  /** None of them wants messages that the client itself has published. */
+  /** Some of them do not want messages that the client itself has published. */
   readonly noLocal: boolean
-  /** If only some of them want such messages: what these say together. */
+  /** With `noLocal`: what the others say together, if there are any. */
   readonly local: Wish | undefined
 }
 
@@ -128,15 +128,15 @@ function levelsOf(filter: string): number {
 export function wishOf(subscriptions: readonly Subscription[]): Wish {
   let qos = 0
   let retainAsPublished = false
-  let noLocal = true
+  let noLocal = false
   const ids: number[] = []
   for (const each of subscriptions) {
     qos = Math.max(qos, each.qos)
     retainAsPublished ||= each.retainAsPublished
-    noLocal &&= each.noLocal
+    noLocal ||= each.noLocal
     if (each.id !== 0) ids.push(each.id)
   }
-  const isMixed = !noLocal && subscriptions.some((each) => each.noLocal)
+  const isMixed = noLocal && subscriptions.some((each) => !each.noLocal)
   const local = isMixed ? wishOf(subscriptions.filter((each) => !each.noLocal)) : undefined
   return { qos, ids, retainAsPublished, noLocal, local }
 }

@@ -76,7 +76,7 @@ describe('topic filters', () => {
       qos: 1,
       ids: [2, 1],
       retainAsPublished: false,
-      noLocal: false,
+      noLocal: true,
     })
     expect([set.isQueued('a/b'), set.isQueued('a/b/c')]).toEqual([true, false])
     set.add(subscription('a/+', 0, 3))
