@@ -69,6 +69,7 @@ export interface ConsumerModel {
   readonly queue: QueueModel
   readonly noAck: boolean
   readonly prefetch: number
+  readonly priority: number
   /** Of a credited consumer. */
   readonly credit: CreditModel | undefined
   readonly registered: number

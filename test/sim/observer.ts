@@ -12,6 +12,7 @@ import {
   priorityOf,
   Record,
 } from '../../shared/bus/wire.ts'
+import { fieldOf } from '../../shared/message/value.ts'
 import type { SimEntry } from '../support/sim-entry.ts'
 import { readEntry } from '../support/sim-entry.ts'
 import type { SimGateway, SimNode } from '../support/sim-node.ts'
@@ -339,6 +340,7 @@ export class Observer {
         queue,
         noAck: op.noAck,
         prefetch: op.noAck ? 0 : op.prefetch,
+        priority: Number(fieldOf(op.arguments, 'x-priority')?.value ?? 0),
         credit: op.credited === true ? new CreditModel() : undefined,
         registered: this.turn,
         unacked: 0,
@@ -549,7 +551,11 @@ export class Observer {
     if (!queue.singleActive || consumer.ending) return
     const { active } = queue
     const earlier = queue.consumers.find(
-      (each) => !each.ending && each.ok && each.registered < consumer.registered,
+      (each) =>
+        !each.ending &&
+        each.ok &&
+        each.registered < consumer.registered &&
+        each.priority >= consumer.priority,
     )
     check(earlier === undefined, () => `${at} is not the first in line`)
     const other = active !== undefined && active !== consumer && !active.ending

@@ -215,7 +215,11 @@ export class Workload {
         each.slot === consumer.slot && each.channel.connection.owner === channel.connection.owner,
     )
     if (model === undefined) return
-    const waits = queue.singleActive && queue.consumers[0] !== model
+    // Until the next delivery, the model knows who is active only if the oldest has the highest priority.
+    const isFirst =
+      queue.consumers[0] === model &&
+      queue.consumers.every(({ priority }) => priority <= model.priority)
+    const waits = queue.singleActive && queue.active !== model && !isFirst
     const full = model.prefetch > 0 && model.unacked >= model.prefetch
     const spent = channel.limit > 0 && !model.noAck && channel.unacked.length >= channel.limit
     const broke = model.credit !== undefined && model.credit.left() === 0
@@ -390,9 +394,7 @@ export class Workload {
     if (this.observer.topology.find(queue)?.status !== 'present') return
     const noAck = random.chance(0.25)
     const prefetch = random.chance(0.5) ? random.between(1, 6) : 0
-    const wanted = random.chance(0.2) ? random.between(-1, 2) : 0
-    // The model knows single active consumers only in the order in which they came.
-    const priority = this.observer.topology.find(queue)?.singleActive ? 0 : wanted
+    const priority = random.chance(0.2) ? random.between(-1, 2) : 0
     const exclusive = random.chance(0.05)
     const credited = random.chance(0.4)
     this.note(`channel ${channel.slot} consumes ${queue}, prefetch ${prefetch}, noAck ${noAck}`)
