@@ -97,6 +97,27 @@ describe('@stomp/stompjs over WebSocket', () => {
     expect([...(bodies[1] ?? [])]).toEqual([...binaryBody])
   })
 
+  it('is told how often a quorum queue has delivered a message before', async () => {
+    const destination = '/queue/counted'
+    const headers = { ack: 'client-individual', 'x-queue-type': 'quorum' }
+    const got: IMessage[] = []
+    const first = await client()
+    first.subscribe(destination, (message) => got.push(message), headers)
+    first.publish({ destination, body: 'again' })
+    await eventually('the message', () => got.length === 1)
+    got[0]?.nack()
+    await eventually('its return', () => got.length === 2)
+    await first.deactivate()
+    const second = await client()
+    second.subscribe(destination, (message) => got.push(message), headers)
+    await eventually('its second return', () => got.length === 3)
+    second.publish({ destination, body: 'new' })
+    await eventually('the next message', () => got.length === 4)
+    const all = (name: string): string[] => got.map((message) => message.headers[name] ?? '-')
+    expect(all('x-acquired-count')).toEqual(['-', '1', '2', '-'])
+    expect(all('x-delivery-count')).toEqual(['-', '-', '1', '-'])
+  })
+
   it('hears why a login or a frame was refused', async () => {
     const wrong = client({ connectHeaders: { login: 'guest', passcode: 'no' } })
     await expect(wrong).rejects.toThrow('Bad CONNECT')

@@ -4,12 +4,15 @@
 // made again when these differ.
 
 import type { GatewayLink } from '../../../shared/bus/gateway-link.ts'
+import { EntryFlag } from '../../../shared/bus/wire.ts'
 import { copyViewed, copyWords } from '../../../shared/bytes/copy.ts'
 import { encodeUtf8 } from '../../../shared/bytes/utf8.ts'
 import type { ByteView } from '../../../shared/bytes/view.ts'
 import { matchesAt, viewOf } from '../../../shared/bytes/view.ts'
 import { Writer } from '../../../shared/bytes/writer.ts'
 import { ConversionCache, largePropertiesMin } from '../../../shared/message/conversion-cache.ts'
+import { withHeaders } from '../../../shared/message/properties.ts'
+import { countHeaders, hasCounts } from '../../bus/delivery-counts.ts'
 import { copyOut, inlineMax, writeBody } from '../../bus/message-output.ts'
 import { writeDecimal } from '../codec/frame-writer.ts'
 import { formatDestination } from '../mapping/destination.ts'
@@ -49,8 +52,8 @@ export class MessageWriter {
   }
 
   // HOT: once per delivery
-  /** Writes the message that is described at `link.words[at]`. */
-  write(link: GatewayLink, at: number, tag: number, redelivered: boolean): void {
+  /** Writes the message that is described at `link.words[at]`. `flags` are those of its deliver record. */
+  write(link: GatewayLink, at: number, tag: number, flags: number): void {
     const { words } = link
     const { bus, out } = this.client
     const { arena } = bus.port
@@ -62,7 +65,10 @@ export class MessageWriter {
     const propsAt = entryAt + exchangeAndKeySize + (words[at + 3] as number)
     if (!this.names.equals(entry, entryAt, exchangeAndKeySize))
       this.setNames(entry.bytes.subarray(entryAt, entryAt + exchangeAndKeySize))
-    const lines = this.linesFor(entry, propsAt, propsSize)
+    const redelivered = (flags & EntryFlag.redelivered) !== 0
+    const lines = hasCounts(flags)
+      ? this.linesWithCounts(entry, propsAt, propsSize, flags)
+      : this.linesFor(entry, propsAt, propsSize)
     const headSize = this.head.size + lines.at + this.ackLine.size + fixedSize
     if (headSize + bodySize <= inlineMax && words[at + 6] === 0) {
       out.reserve(headSize + bodySize)
@@ -121,6 +127,11 @@ export class MessageWriter {
     )
     const text = `${this.start}destination:${escapeHeader(destination)}\nmessage-id:`
     this.head.set(encodeUtf8(text + escapeHeader(Buffer.from(this.idPrefix).toString('utf8'))))
+  }
+
+  private linesWithCounts(entry: ByteView, at: number, size: number, flags: number): Writer {
+    const props = withHeaders(entry.bytes, at, size, countHeaders(flags))
+    return this.linesFor(viewOf(props), 0, props.length)
   }
 
   private linesFor(entry: ByteView, at: number, size: number): Writer {

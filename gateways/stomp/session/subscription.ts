@@ -81,7 +81,7 @@ export class Subscription implements DeliveryEvents, ChannelEvents {
     }
     const tag = client.nextTag++
     if ((flags & EntryFlag.settled) === 0) this.unacked.add(tag, link.shard, deliveryId, 0)
-    this.writer.write(link, at, tag, (flags & EntryFlag.redelivered) !== 0)
+    this.writer.write(link, at, tag, flags)
   }
 
   onCancelled(): void {
