@@ -79,6 +79,14 @@ describe('@stomp/stompjs over WebSocket', () => {
     expect(got).toHaveLength(50)
   })
 
+  it('gets a destination with a space as it was sent', async () => {
+    const stomp = await client()
+    const destination = '/topic/living room'
+    const got = new Promise<IMessage>((done) => stomp.subscribe(destination, done))
+    stomp.publish({ destination })
+    expect((await got).headers['destination']).toBe(destination)
+  })
+
   it('carries binary bodies, transactions and heart-beats', async () => {
     const stomp = await client()
     const bodies: Uint8Array[] = []

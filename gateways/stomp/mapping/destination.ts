@@ -100,7 +100,7 @@ function decodePart(part: string): string {
 function encodePart(bytes: Uint8Array): string {
   let text = ''
   for (const byte of bytes) {
-    const plain = byte > 32 && byte <= 127 && byte !== slash && byte !== percent
+    const plain = byte >= 32 && byte <= 127 && byte !== slash && byte !== percent
     text += plain ? String.fromCodePoint(byte) : `%${hex(byte)}`
   }
   return text

@@ -49,7 +49,7 @@ describe('a destination', () => {
   test('of a message names where it was sent, printable', () => {
     const format = (exchange: string, key: string): string =>
       formatDestination(Buffer.from(exchange), Buffer.from(key))
-    expect(format('', 'a b')).toBe('/queue/a%20b')
+    expect(format('', 'a b')).toBe('/queue/a b')
     expect(format('amq.topic', 'a.b')).toBe('/topic/a.b')
     expect(format('x/y', '')).toBe('/exchange/x%2Fy')
     expect(format('x', 'k%\u00e9')).toBe('/exchange/x/k%25%C3%A9')
