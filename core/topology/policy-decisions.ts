@@ -99,10 +99,12 @@ export function setParameter(context: RegistryContext, op: CommandOf<'setParamet
   if (component === 'vhost-limits') {
     if (!isObject(value))
       return refused(validationFailed([`${name} not a list ${erlangTerm(value)}`]))
-    // The whole value is set: limits that it does not name are gone.
-    const none = vhostLimitNames.map((limit) => [limit, -1])
-    const limits = { ...Object.fromEntries(none), ...value }
-    return setVhostLimits(context, { op: 'setVhostLimits', vhost: op.vhost, limits })
+    return setVhostLimits(context, {
+      op: 'setVhostLimits',
+      vhost: op.vhost,
+      limits: value,
+      replace: true,
+    })
   }
   const { problem } = checkLinkParameter(component, value, vhost.name)
   if (problem !== undefined) return refused(validationFailed([problem]))
@@ -174,7 +176,7 @@ export function setVhostLimits(
   if (vhost === undefined) return refused(noSuch('vhost', op.vhost))
   const problem = checkLimits(op.limits, vhostLimitNames, 'limits')
   if (problem !== undefined) return refused(validationFailed([problem]))
-  const limits = mergedLimits(vhost.limits, op.limits)
+  const limits = mergedLimits(op.replace ? {} : vhost.limits, op.limits)
   return decided([{ change: 'vhostLimitsSet', vhost: vhost.id, limits }])
 }
 
@@ -183,7 +185,7 @@ export function setUserLimits(context: RegistryContext, op: CommandOf<'setUserLi
   if (user === undefined) return refused(noSuch('user', op.user))
   const problem = checkLimits(op.limits, userLimitNames, 'user-limits')
   if (problem !== undefined) return refused(badRequest(problem))
-  const limits = mergedLimits(user.limits, op.limits)
+  const limits = mergedLimits(op.replace ? {} : user.limits, op.limits)
   return decided([{ change: 'userLimitsSet', user: user.name, limits }])
 }
 

@@ -151,17 +151,19 @@ export type ParameterCommand =
   | { readonly op: 'clearGlobalParameter'; readonly name: string }
   | { readonly op: 'listGlobalParameters' }
 
-/** Limits by RabbitMQ's names. Those that are named are set, others stay; an empty object clears all. */
+/** Limits by RabbitMQ's names. Those that are not named stay, unless `replace` is set. An empty object clears all. */
 export type LimitCommand =
   | {
       readonly op: 'setVhostLimits'
       readonly vhost: string
       readonly limits: Readonly<Record<string, unknown>>
+      readonly replace?: boolean
     }
   | {
       readonly op: 'setUserLimits'
       readonly user: string
       readonly limits: Readonly<Record<string, unknown>>
+      readonly replace?: boolean
     }
   | { readonly op: 'listVhostLimits'; readonly vhost?: string | undefined }
   | { readonly op: 'listUserLimits'; readonly user?: string | undefined }

@@ -130,11 +130,7 @@ function* userSteps(user: DeclaredUser): Generator<ImportStep> {
   const label = labelOf('users', user)
   yield step({ op: 'addUser', ...fields }, label)
   if (limits === undefined) return
-  // Those that are named join the others, so all are cleared first.
-  yield step({ op: 'setUserLimits', user: name, limits: {} }, label, 0)
-  if (Object.keys(limits).length > 0) {
-    yield step({ op: 'setUserLimits', user: name, limits }, label, 0)
-  }
+  yield step({ op: 'setUserLimits', user: name, limits, replace: true }, label, 0)
 }
 
 function* vhostSteps(vhost: DeclaredVhost): Generator<ImportStep> {
@@ -149,10 +145,7 @@ function* limitSteps(vhost: DeclaredVhost): Generator<ImportStep> {
   const { name, limits } = vhost
   if (limits === undefined) return
   const label = `limits of ${labelOf('vhosts', vhost)}`
-  yield step({ op: 'setVhostLimits', vhost: name, limits: {} }, label, 0)
-  if (Object.keys(limits).length > 0) {
-    yield step({ op: 'setVhostLimits', vhost: name, limits }, label, 0)
-  }
+  yield step({ op: 'setVhostLimits', vhost: name, limits, replace: true }, label, 0)
 }
 
 function step(command: OperatorCommand, label: string, count: number = 1): ImportStep {

@@ -1,6 +1,7 @@
 // Imports of long definitions files: they can be watched and ended, and do not depend on their client.
 
 import { expect, it } from 'vitest'
+import { addAccount, addVhost } from '../../support/api-accounts.ts'
 import type { ApiAnswer } from '../../support/http-api.ts'
 import { HttpApi } from '../../support/http-api.ts'
 import { CORE_PROFILES, describeBrokers } from '../../support/profiles.ts'
@@ -36,6 +37,20 @@ describeBrokers(
         const { body } = await api.get(`/imports/${id}`)
         return body.running ? undefined : body
       })
+
+    it.each(['user', 'vhost'])('replaces the limits of a %s only by valid ones', async (kind) => {
+      const api = new HttpApi(use().broker)
+      const name = kind === 'user' ? (await addAccount(use(), '')).name : await addVhost(use())
+      const path = `/${kind}-limits/${name}`
+      const limitsAfter = async (limits: object, status: number): Promise<unknown> => {
+        const file = { [`${kind}s`]: [{ name, tags: [], limits }] }
+        expect((await api.post('/definitions', file)).status).toBe(status)
+        return (await api.get(path)).body[0]?.value
+      }
+      await api.put(`${path}/max-connections`, { value: 1 })
+      expect(await limitsAfter({ max_connections: 2 }, 400)).toEqual({ 'max-connections': 1 })
+      expect(await limitsAfter({ 'max-publish-rate': 2 }, 204)).toEqual({ 'max-publish-rate': 2 })
+    })
 
     it('in the background tells how far it has come', async () => {
       const { api, vhost } = await start()
