@@ -40,7 +40,7 @@ export function addConnectionRoutes(server: FastifyInstance, api: Api): void {
   server.delete('/api/connections/username/:user', management, async (request, reply) => {
     const user = paramsOf(request)['user'] as string
     checkOwner(request.user, user, 'administrator')
-    await close(api, request, await api.clients.read('connection', { user }))
+    await closeConnections(api, request, await api.clients.read('connection', { user }))
     return answerDone(reply)
   })
 
@@ -51,7 +51,7 @@ export function addConnectionRoutes(server: FastifyInstance, api: Api): void {
   })
 
   server.delete('/api/connections/:connection', management, async (request, reply) => {
-    await close(api, request, [await connectionOf(api, request, 'administrator')])
+    await closeConnections(api, request, [await connectionOf(api, request, 'administrator')])
     return answerDone(reply)
   })
 
@@ -112,7 +112,7 @@ async function connectionOf(
 }
 
 /** Closes connections. Their clients are told the reason that the request gives. */
-async function close(
+export async function closeConnections(
   api: Api,
   request: FastifyRequest,
   connections: readonly ConnectionFacts[],

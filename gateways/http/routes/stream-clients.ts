@@ -8,12 +8,13 @@ import type {
   SubscriptionFacts,
 } from '../../host/client-facts.ts'
 import type { Api } from '../api.ts'
-import { listFor, paramsOf, wholeListFor } from '../api.ts'
+import { answerDone, listFor, paramsOf, wholeListFor } from '../api.ts'
 import { notFound } from '../api-error.ts'
 import { connectionDetails, connectionToJson } from '../clients/connection-json.ts'
 import { checkOwner, inOrder, shownUser, vhostIn } from '../clients/visibility.ts'
 import type { Json } from '../lists/list.ts'
 import { nodeName } from '../node-name.ts'
+import { closeConnections } from './connections.ts'
 
 const management = { config: { access: 'management' } } as const
 
@@ -74,6 +75,11 @@ export function addStreamClientRoutes(server: FastifyInstance, api: Api): void {
     if (facts === undefined) throw notFound()
     return connectionToJson(facts, api.rates, api.host.now())
   })
+  server.delete(ofConnection, management, async (request, reply) => {
+    const filter = await connectionIn(api, request, 'administrator')
+    await closeConnections(api, request, await api.clients.read('connection', filter))
+    return answerDone(reply)
+  })
   server.get(`${ofConnection}/publishers`, management, async (request) =>
     listPublishers(request, await connectionIn(api, request)),
   )
@@ -83,12 +89,16 @@ export function addStreamClientRoutes(server: FastifyInstance, api: Api): void {
 }
 
 /** The stream connection that the path names, as a filter for what it has open. */
-async function connectionIn(api: Api, request: FastifyRequest): Promise<ClientFilter> {
+async function connectionIn(
+  api: Api,
+  request: FastifyRequest,
+  access: 'monitoring' | 'administrator' = 'monitoring',
+): Promise<ClientFilter> {
   const vhost = vhostIn(api, request)
   const connection = paramsOf(request)['connection']
   const [found] = await api.clients.read('connection', { vhost, connection })
   if (found?.protocol !== 'stream') throw notFound()
-  checkOwner(request.user, found.user, 'monitoring')
+  checkOwner(request.user, found.user, access)
   return { vhost, connection }
 }
 

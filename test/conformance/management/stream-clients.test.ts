@@ -2,10 +2,12 @@
 // shows them.
 
 import rhea from 'rhea'
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished } from 'vitest'
+import { addAccount } from '../../support/api-accounts.ts'
 import { HttpApi } from '../../support/http-api.ts'
 import { CORE_PROFILES, describeBrokers } from '../../support/profiles.ts'
 import { connectAsGuest, streams } from '../../support/stream-library.ts'
+import { StreamPeer } from '../../support/stream-peer.ts'
 import { eventually } from '../../support/wait.ts'
 
 type Fields = Readonly<Record<string, unknown>>
@@ -75,6 +77,21 @@ describeBrokers(
       expect(connections.map((each) => each['name'])).toContain(name)
       expect(connections.every(({ protocol }) => protocol === 'stream')).toBe(true)
       await client.close()
+    })
+
+    it('can be disconnected by their own user, but not by one who only monitors', async () => {
+      const { api, name: user } = await addAccount(use(), 'management', '/')
+      const monitor = await addAccount(use(), 'monitoring', '/')
+      const peer = await StreamPeer.login(use().broker.portOf('stream'), user)
+      onTestFinished(() => peer.end())
+      const { name } = await eventually(
+        'the connection is listed',
+        async () => (await api.get('/stream/connections')).body[0],
+      )
+      const path = `/stream/connections/%2F/${encodeURIComponent(name)}`
+      expect((await monitor.api.delete(path)).status).toBe(401)
+      expect((await api.delete(path)).status).toBe(204)
+      await eventually('the connection ends', () => peer.closed)
     })
 
     it('have no connection there if they speak another protocol', async () => {

@@ -142,6 +142,10 @@ export const clients: Chapter = {
       summary: 'Shows a connection of the stream protocol',
       answers: { 200: named('Connection') },
     },
+    'DELETE /stream/connections/:vhost/:connection': does(
+      'Closes a connection of the stream protocol',
+      closes,
+    ),
     'GET /stream/connections/:vhost/:connection/publishers': listsAll(
       'Lists the publishers of a connection',
       named('StreamPublisher'),
