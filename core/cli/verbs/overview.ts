@@ -2,6 +2,7 @@
 
 import type { Api, Item } from '../client/api.ts'
 import { isItem } from '../client/api.ts'
+import { CliError, exitCodes } from '../errors.ts'
 import { fieldOf } from './listing.ts'
 
 export interface Listener {
@@ -30,6 +31,12 @@ const purposes: Readonly<Record<string, string>> = {
 }
 
 export function listenersOf(overview: Item): Listener[] {
+  if (overview['listeners'] === undefined) {
+    throw new CliError(
+      'listeners are shown only to users with the tag monitoring',
+      exitCodes.refused,
+    )
+  }
   return itemsOf(overview['listeners'])
     .map(({ node, ip_address: address, port, protocol }) => {
       const host = String(address)

@@ -64,13 +64,15 @@ export function addOverviewRoutes(server: FastifyInstance, api: Api): void {
         queues: count(vhosts.map(({ queues }) => queues)),
       },
       node: nodeName,
-      listeners: listening.map(({ address, port, protocol }) => ({
-        node: nodeName,
-        protocol,
-        ip_address: address,
-        port,
-      })),
-      contexts: httpContexts(listening).map((context) => ({ ...context, node: nodeName })),
+      ...(seesAll && {
+        listeners: listening.map(({ address, port, protocol }) => ({
+          node: nodeName,
+          protocol,
+          ip_address: address,
+          port,
+        })),
+        contexts: httpContexts(listening).map((context) => ({ ...context, node: nodeName })),
+      }),
     }
     return reply.send(objectFor(request, json))
   })

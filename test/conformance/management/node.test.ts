@@ -64,6 +64,15 @@ describeBrokers(
       expect((await manager.api.get(`/nodes/${node}/memory`)).status).toBe(401)
     })
 
+    it('tells its addresses and ports only to those who monitor it', async () => {
+      for (const tags of ['management,policymaker', 'monitoring']) {
+        const { api } = await addAccount(use(), tags)
+        const { body } = await api.get('/overview')
+        const shown = ['listeners', 'contexts'].filter((field) => field in body)
+        expect(shown).toHaveLength(tags === 'monitoring' ? 2 : 0)
+      }
+    })
+
     itOnWarren('tells what it can do, in the terms of RabbitMQ', async () => {
       const [node] = (await adminOf(use()).get('/nodes')).body
       expect(node.enabled_plugins).toContain('rabbitmq_management')

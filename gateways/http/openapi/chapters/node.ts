@@ -34,7 +34,7 @@ export const node: Chapter = {
       message_stats: named('MessageStats'),
       queue_totals: table,
       object_totals: table,
-      listeners: listOf(table),
+      listeners: told(listOf(table), 'only for the tags monitoring and administrator'),
       exchange_types: listOf(table),
     }),
     Node: fields({

@@ -243,7 +243,7 @@ export interface Overview {
     readonly exchanges: number
     readonly queues: number
   }
-  readonly listeners: readonly {
+  readonly listeners?: readonly {
     readonly protocol: string
     readonly ip_address: string
     readonly port: number

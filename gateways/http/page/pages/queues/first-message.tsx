@@ -7,7 +7,7 @@ import { CodeExample } from '../../parts/code-example.tsx'
 
 export function FirstMessage({ queue }: { readonly queue: string }): VNode {
   const { data } = useLive<Overview>('overview?columns=listeners', 30)
-  const port = data?.listeners.find(({ protocol }) => protocol === 'amqp')?.port ?? 5672
+  const port = data?.listeners?.find(({ protocol }) => protocol === 'amqp')?.port ?? 5672
   const url = `amqp://guest:guest@${location.hostname}:${port}`
   const name = JSON.stringify(queue)
   const code = {

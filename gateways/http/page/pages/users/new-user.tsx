@@ -54,7 +54,7 @@ async function checkNew(name: string): Promise<void> {
 function Made({ login, onDone }: { readonly login: Login; onDone(): void }): VNode {
   const { name, password, vhost } = login
   const { data } = useLive<Overview>('overview?columns=listeners', 30)
-  const port = data?.listeners.find(({ protocol }) => protocol === 'amqp')?.port ?? 5672
+  const port = data?.listeners?.find(({ protocol }) => protocol === 'amqp')?.port ?? 5672
   const account = [name, password].map(encodeURIComponent).join(':')
   const url = `amqp://${account}@${location.hostname}:${port}/${encodeURIComponent(vhost ?? '/')}`
   return (
