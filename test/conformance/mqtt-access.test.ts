@@ -237,6 +237,7 @@ describe('by default', () => {
   ] as const)('%s beyond them ends the connection', async (_, packet) => {
     const raw = await clients.login(5, { ...login, clientId: name('d') })
     raw.send(packet as Parameters<typeof raw.send>[0])
+    if (packet.cmd === 'subscribe') expect((await raw.packet('suback')).granted).toEqual([0x87])
     expect((await raw.packet('disconnect')).reasonCode).toBe(0x87)
     const reader = await clients.connect()
     await reader.client.subscribeAsync('out/other/x')

@@ -83,6 +83,8 @@ export class Subscribing {
     const answered = client.bus.awaiting(() => {
       const { reasons, withRetained } = results
       if (!client.live) return
+      const codes = client.isV5 ? reasons : reasons.map((reason) => Math.min(reason, 0x80))
+      client.send({ cmd: 'suback', messageId: packet.messageId, granted: [...codes] })
       const { disconnectOnUnauthorized } = client.settings
       if (disconnectOnUnauthorized && reasons.includes(Reason.notAuthorized)) {
         client.owner.disconnect(Reason.notAuthorized, 'may not subscribe there')
@@ -95,8 +97,6 @@ export class Subscribing {
           reason,
         })
       }
-      const codes = client.isV5 ? reasons : reasons.map((reason) => Math.min(reason, 0x80))
-      client.send({ cmd: 'suback', messageId: packet.messageId, granted: [...codes] })
       inBatches(client, withRetained, (batch, next) => {
         if (!client.live) return
         for (const each of batch)
