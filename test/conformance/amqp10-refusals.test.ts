@@ -40,6 +40,18 @@ function errorOf({ error }: Composite<'end'> | Composite<'detach'>): string {
   return `${error?.condition} ${error?.description}`
 }
 
+test.each(['classic', 'quorum'])(
+  'an address of version 1 takes a durable %s queue as it is',
+  async (type) => {
+    const peer = await begin()
+    await peer.manage()
+    const fields = stringMap({ arguments: stringMap({ 'x-queue-type': utf8(type) }) })
+    expect((await peer.request('PUT', `/queues/${type}`, fields)).status).toBe('201')
+    expect((await peer.attachSender(0, `/queue/${type}`)).target).toBeTruthy()
+    expect((await peer.attachReceiver(1, type, 1)).source).toBeTruthy()
+  },
+)
+
 describe('a user without permission', () => {
   const refused = (access: string, what: string): string =>
     `amqp:unauthorized-access ${access} access to ${what} in vhost '/' refused for user 'stranger'`

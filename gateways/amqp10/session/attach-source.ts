@@ -16,7 +16,7 @@ import { hasJmsSelector, parseFilter } from '../mapping/filter/filter-set.ts'
 import { OUTCOMES } from '../mapping/outcome.ts'
 import type { Attach } from './attach-frame.ts'
 import { propertyOf, refuseAttach, terminusOf } from './attach-frame.ts'
-import { declareThen, queueDeclare } from './attach-target.ts'
+import { declareThen, ensureQueue, queueDeclare } from './attach-target.ts'
 import {
   dynamicNodeProperties,
   dynamicQueueName,
@@ -84,11 +84,7 @@ function attachV1(
   if (found.kind === 'queue') {
     const requested = { queue: found.name, source, dynamic: false }
     if (!found.declares) consume(session, frame, requested)
-    else {
-      declareThen(session, frame, queueDeclare(session, found.name, durable, false), () =>
-        consume(session, frame, requested),
-      )
-    }
+    else ensureQueue(session, frame, found.name, durable, () => consume(session, frame, requested))
     return undefined
   }
   const queue = dynamicQueueName('', frame.name).replace('amq.dyn-', 'amq.gen')

@@ -6,6 +6,7 @@ import { textOf, utf8 } from '../../../shared/amqp10/value.ts'
 import type { OpOf } from '../../../shared/bus/control.ts'
 import type { RequestName } from '../../../shared/bus/replies.ts'
 import { utf8Size } from '../../../shared/bytes/utf8.ts'
+import type { Refusal } from '../../../shared/errors.ts'
 import { registryShard } from '../../../shared/placement.ts'
 import { composite } from '../codec/composite.ts'
 import type { Composite } from '../codec/spec.ts'
@@ -85,9 +86,27 @@ function declareV1(
   queue: string,
 ): void {
   const durable = (terminusOf(frame, 'target')?.durable ?? 0) > 0
-  declareThen(session, frame, queueDeclare(session, queue, durable, false), () =>
-    check(session, frame, destination),
-  )
+  ensureQueue(session, frame, queue, durable, () => check(session, frame, destination))
+}
+
+/** Declares the queue of an address of version 1. Such an address has no arguments, so any existing queue fits it. */
+export function ensureQueue(
+  session: SessionState,
+  frame: Attach,
+  queue: string,
+  durable: boolean,
+  next: () => void,
+): void {
+  const { busChannel, client } = session
+  busChannel.request(registryShard, queueDeclare(session, queue, durable, false), ({ error }) => {
+    if (error === undefined) return next()
+    if (error.reason !== 'precondition') return refuseDeclaration(session, frame, error)
+    const look = { op: 'describeQueue', connection: client.bus.slot, queue } as const
+    busChannel.request(client.bus.shardOf(queue), look, (found) => {
+      if (found.error === undefined) next()
+      else refuseDeclaration(session, frame, error)
+    })
+  })
 }
 
 /** The request that declares a classic queue without arguments. */
@@ -120,9 +139,13 @@ export function declareThen<K extends RequestName>(
 ): void {
   session.busChannel.request(registryShard, op, (reply) => {
     if (reply.error === undefined) next()
-    else if (reply.error.reason === 'access') session.fail(fromRefusal(reply.error))
-    else refuseAttach(session, frame, fromRefusal(reply.error))
+    else refuseDeclaration(session, frame, reply.error)
   })
+}
+
+function refuseDeclaration(session: SessionState, frame: Attach, refusal: Refusal): void {
+  if (refusal.reason === 'access') session.fail(fromRefusal(refusal))
+  else refuseAttach(session, frame, fromRefusal(refusal))
 }
 
 function check(session: SessionState, frame: Attach, destination: Destination): void {
