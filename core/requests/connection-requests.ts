@@ -58,7 +58,7 @@ export function openChannel(state: ShardState, end: GatewayEnd, op: Op<'openChan
   if (connection === undefined) return
   const { clock, confirmed } = state
   const channel = new ShardChannel(op.channel, connection, clock, confirmed, op.number)
-  state.openCounts.userChannels.add(connection.user)
+  if (channel.number !== undefined) state.openCounts.userChannels.add(connection.user)
   state.counters.onNode(NodeColumn.channelsOpened)
   connection.channels.add(channel)
   end.channels[op.channel] = channel
@@ -86,7 +86,7 @@ export function closeChannel(
   replies.close(channel)
   streamClients.closePublisher(channel)
   channel.connection.channels.delete(channel)
-  state.openCounts.userChannels.remove(channel.connection.user)
+  if (channel.number !== undefined) state.openCounts.userChannels.remove(channel.connection.user)
   state.counters.onNode(NodeColumn.channelsClosed)
   if (state.shard === registryShard) state.clients.onChannel('channelClosed', channel)
   if (channel.publishes) {

@@ -23,5 +23,6 @@ export class CountsByName {
 export class OpenCounts {
   readonly vhostConnections: CountsByName = new CountsByName()
   readonly userConnections: CountsByName = new CountsByName()
+  /** Only channels that clients have numbered count, not those that gateways open for other protocols. */
   readonly userChannels: CountsByName = new CountsByName()
 }

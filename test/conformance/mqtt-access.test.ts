@@ -125,6 +125,18 @@ describe('by default', () => {
     },
   )
 
+  test('a client takes none of the channels that its user may have', async () => {
+    await addUser(broker, 'few', '.*', '.*')
+    await broker.must({ op: 'setUserLimits', user: 'few', limits: { 'max-channels': 1 } })
+    const { client } = await clients.connect({ username: 'few', password: 'few' })
+    await client.publishAsync('few', '', { qos: 1 })
+    const amqp = await amqpConnect(`amqp://few:few@127.0.0.1:${broker.port}`)
+    amqp.on('error', () => undefined)
+    await amqp.createChannel()
+    await client.endAsync()
+    await expect(amqp.createChannel()).rejects.toThrow()
+  })
+
   test('a will cannot be published to the topics of the broker', async () => {
     const raw = await clients.raw(5)
     raw.send(
