@@ -23,6 +23,8 @@ export const Command = {
   tune: 20,
   open: 21,
   close: 22,
+  consumerUpdate: 26,
+  createSuperStream: 29,
 } as const
 
 /** A frame that came: what follows key and version. */

@@ -56,6 +56,8 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
   credit: number
   /** Whether it may read. With single active consumer, only one subscription of a name may. */
   active: boolean
+  /** The correlation id of the last consumer update that its client was sent. */
+  lastUpdate = 0
   private readonly bus: BusConnection
   private readonly owner: SubscriptionOwner
   private readonly matcher: BloomMatcher | undefined

@@ -91,7 +91,8 @@ export class Subscriptions implements SubscriptionOwner {
       })
       return
     }
-    if (code !== Code.ok) return
+    // It may have lost its turn again while the answer was under way.
+    if (code !== Code.ok || correlation !== subscription.lastUpdate) return
     subscription.start(readOffset(fields) ?? subscription.options.from)
   }
 
@@ -124,6 +125,7 @@ export class Subscriptions implements SubscriptionOwner {
     if (client.bus.closed || !this.has(subscription)) return
     if (!active) subscription.stop()
     const correlation = ++this.lastCorrelation
+    subscription.lastUpdate = correlation
     const until = client.host.now() + updateMs
     this.updates.set(correlation, { subscription, active, until })
     client.writer
