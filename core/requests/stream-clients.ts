@@ -328,8 +328,8 @@ export class StreamClients {
     group?.remove(subscription)
   }
 
-  private readonly onTurn = ({ end, slot }: Subscription, active: boolean): void => {
-    this.state.event(end, { event: 'consumerActive', consumer: slot, active })
+  private readonly onTurn = ({ end, slot, stream }: Subscription, active: boolean): void => {
+    if (!stream.deleted) this.state.event(end, { event: 'consumerActive', consumer: slot, active })
   }
 
   /** Answers a question about one stream, if the connection's user has `access` to it. */

@@ -20,7 +20,7 @@ describeBrokers(
       await peer.call(Command.declarePublisher, u8(1), text(''), text(stream))
       const group = ['name', 'app', 'single-active-consumer', 'true', 'super-stream', name]
       const options = [text(stream), fromFirst, u16(10), u32(3), ...group.map(text)]
-      const join = (id: number) => peer.call(Command.subscribe, u8(id), ...options)
+      const join = (id: number, by = peer) => by.call(Command.subscribe, u8(id), ...options)
       const answer = async (id: number, active: number): Promise<void> => {
         const { body } = await peer.next(Command.consumerUpdate)
         expect([...body.subarray(4)]).toEqual([id, active])
@@ -39,6 +39,23 @@ describeBrokers(
       await answer(2, 1)
       peer.send(Command.publish, oneMessage(1, 1, 'once'))
       expect((await peer.next(Command.deliver)).body[0]).toBe(2)
+    })
+
+    itOnWarren('hear once that their stream is deleted, and nobody gets a turn', async () => {
+      const { peer, stream, join, answer } = await setUp()
+      await join(1)
+      await answer(1, 1)
+      const other = await StreamPeer.login(use().broker.portOf('stream'))
+      onTestFinished(() => other.end())
+      await join(2, other)
+      await answer(1, 0)
+      await other.next(Command.consumerUpdate)
+      await join(3)
+      await other.call(Command.delete, text(stream))
+      for (const each of [peer, other]) {
+        await join(4, each)
+        expect(each.frames.map(({ key }) => key)).toEqual([Command.metadataUpdate])
+      }
     })
   },
   { listen: ['stream'], profiles: PROFILES.slice(0, 1) },

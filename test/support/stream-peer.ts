@@ -15,6 +15,7 @@ export const Command = {
   deliver: 8,
   credit: 9,
   create: 13,
+  delete: 14,
   metadata: 15,
   metadataUpdate: 16,
   peerProperties: 17,

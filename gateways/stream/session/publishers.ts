@@ -101,7 +101,7 @@ export class Publishers implements PublisherOwner {
   }
 
   onEnded(publisher: Publisher): void {
-    this.onStreamGone(publisher.stream)
+    if (this.publishers.get(publisher.id) === publisher) this.onStreamGone(publisher.stream)
   }
 
   /** A stream was deleted, and its publishers end with it. */

@@ -110,7 +110,7 @@ export class Subscriptions implements SubscriptionOwner {
   }
 
   onGone(subscription: Subscription): void {
-    this.onStreamGone(subscription.options.stream)
+    if (this.has(subscription)) this.onStreamGone(subscription.options.stream)
   }
 
   /** A stream was deleted, and its subscriptions end with it. */
