@@ -8,7 +8,6 @@ import type { StreamEnd } from '../../shared/stream/chunk.ts'
 import type { PublishingId } from '../../shared/stream/publishing-id.ts'
 import type { Log } from '../log/log.ts'
 import type { StreamLog, StreamOwner, StreamSettings } from '../log/stream-log.ts'
-import type { MessageTable } from '../message/message-table.ts'
 import type { Consumer, ConsumerChannel } from '../queue/consumer.ts'
 import { ConsumerRing } from '../queue/consumer.ts'
 import type { DeliveryHolder } from '../queue/delivery-holder.ts'
@@ -16,12 +15,11 @@ import type { GetOutcome, Queue } from '../queue/queue.ts'
 import { QueueCounts } from '../queue/queue-counts.ts'
 import { ActiveGroup } from './active-group.ts'
 import { intervalMs } from './offset-argument.ts'
-import type { ReadOptions } from './stream-reader.ts'
+import type { ReaderContext, ReadOptions } from './stream-reader.ts'
 import { StreamReader } from './stream-reader.ts'
 
 /** What the streams of a shard get from it. */
-export interface StreamContext {
-  readonly messages: MessageTable
+export interface StreamContext extends ReaderContext {
   readonly log: Log
   /** Makes the shard call `pump` of the stream before its turn ends. */
   readonly wake: (queue: Queue) => void
@@ -237,7 +235,7 @@ export class StreamQueue implements Queue, StreamOwner {
     this.options.delete(consumer)
     this.consumers.add(consumer)
     this.context.counted(this)
-    const reader = new StreamReader(this, consumer, options, this.context.messages)
+    const reader = new StreamReader(this, consumer, options, this.context)
     this.readers.set(consumer, reader)
     const { name, singleActive } = options
     if (name !== undefined && singleActive) reader.join(this.group(name, -1))

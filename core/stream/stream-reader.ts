@@ -19,6 +19,8 @@ import type { MessageTable } from '../message/message-table.ts'
 import type { Consumer, ConsumerRing } from '../queue/consumer.ts'
 import { Block } from '../queue/consumer.ts'
 import type { QueueCounts } from '../queue/queue-counts.ts'
+import type { ShardClock } from '../time/clock.ts'
+import type { TimerOwner, TimerWheel } from '../time/timer-wheel.ts'
 import { AckWindow } from './ack-window.ts'
 import type { ActiveGroup, GroupMember } from './active-group.ts'
 
@@ -34,6 +36,13 @@ export interface ReadOptions {
   readonly name: string | undefined
   /** Only one consumer of that name gets messages at a time. */
   readonly singleActive: boolean
+}
+
+/** What a reader needs of its shard. */
+export interface ReaderContext {
+  readonly messages: MessageTable
+  readonly clock: ShardClock
+  readonly timers: TimerWheel
 }
 
 /** What this file needs of the stream. */
@@ -59,21 +68,23 @@ interface ReadStream {
 const aheadMin = 64
 const aheadMax = 2048
 /**
- * Progress of a named consumer is stored each time it has moved so often, and when the consumer
- * leaves.
+ * Progress of a named consumer is stored each time it has moved so often, so long after it has
+ * moved at all, and when the consumer leaves.
  */
 const storeEvery = 500
+const storeAfterMs = 500
 
 /** Words that a delivery takes in a ring if it has as many extents as there can be. */
 const deliverRoom: number = deliverWords + extentsMax * extentWords
 
-export class StreamReader implements CursorOwner, GroupMember {
+export class StreamReader implements CursorOwner, GroupMember, TimerOwner {
   /** Set while the stream's list of readers to pump contains this one. */
   touched: boolean
   private readonly stream: ReadStream
   private readonly consumer: Consumer
   private readonly options: ReadOptions
   private readonly messages: MessageTable
+  private readonly context: ReaderContext
   private cursor: StreamCursor | undefined
   /** Messages that were read and not delivered yet: their rows and offsets, from `head` on. */
   private rows: number[]
@@ -90,6 +101,7 @@ export class StreamReader implements CursorOwner, GroupMember {
   private ackedTo: number
   private storedTo: number
   private acksSinceStore: number
+  private hasTimer = false
   /** Words at the end of each delivery for its offset, if the consumer wants to know it. */
   private readonly extraWords: number
 
@@ -97,13 +109,14 @@ export class StreamReader implements CursorOwner, GroupMember {
     stream: ReadStream,
     consumer: Consumer,
     options: ReadOptions,
-    messages: MessageTable,
+    context: ReaderContext,
   ) {
     this.touched = false
     this.stream = stream
     this.consumer = consumer
     this.options = options
-    this.messages = messages
+    this.messages = context.messages
+    this.context = context
     this.cursor = undefined
     this.rows = []
     this.offsets = []
@@ -199,6 +212,17 @@ export class StreamReader implements CursorOwner, GroupMember {
     if (upTo < 0) return
     this.ackedTo = upTo
     if (++this.acksSinceStore >= storeEvery) this.store()
+    else if (!this.hasTimer) {
+      const { clock, timers } = this.context
+      this.hasTimer = true
+      timers.add(clock.now + storeAfterMs, this, 0)
+    }
+  }
+
+  onTimer(): number {
+    this.hasTimer = false
+    this.store()
+    return 1
   }
 
   afterSettle(): void {

@@ -6,7 +6,7 @@ import type * as Streams from 'rabbitmq-stream-js-client'
 import { afterEach, expect, it } from 'vitest'
 import type { Clients } from '../support/clients.ts'
 import { consume } from '../support/clients.ts'
-import { describeBrokers, PROFILES } from '../support/profiles.ts'
+import { describeBrokers, itOnWarren, PROFILES } from '../support/profiles.ts'
 import { connectAsGuest, streams } from '../support/stream-library.ts'
 import { eventually } from '../support/wait.ts'
 
@@ -245,6 +245,21 @@ describeBrokers(
       expect(first.bodies).toHaveLength(10)
       expect(second.bodies[0]).toBe('5')
     })
+
+    itOnWarren(
+      'stores the progress of a named AMQP consumer that has read only a little',
+      async () => {
+        const [client, stream] = await filled(use, 3)
+        const channel = await use().channel()
+        await channel.prefetch(10)
+        const args = { 'x-stream-offset': 'first', 'x-stream-consumer-name': 'slow' }
+        await (await consume(channel, stream, { arguments: args })).bodies(3)
+        channel.ackAll()
+        const stored = () =>
+          client.queryOffset({ stream, reference: 'slow' }).catch(() => undefined)
+        await eventually('it is stored', async () => (await stored()) === 2n)
+      },
+    )
 
     it('shows AMQP what stream clients publish, and the other way round', async () => {
       const client = await streamClient(use)
