@@ -300,7 +300,7 @@ export class ShardJournal {
       for (const binding of bindings.values()) this.ask(undefined, binding)
     }
     if (this.open.watchesClients) this.send(0, { op: 'watchClients', isWatching: true })
-    this.streams.restoreActive()
+    this.streams.restore()
     this.repeatRowChanges()
     this.awaited.add(this.ask(undefined, { op: 'restored', isNew }))
   }
@@ -343,7 +343,7 @@ export class ShardJournal {
   /** The last step. A channel sends nothing while it waits for an answer, so its requests come last. */
   repeatUnanswered(): void {
     const { channels, consumers } = this.open
-    this.streams.restoreWaiting()
+    this.streams.stopDisplaced()
     for (const { unconfirmed, uncommitted, hasFailed } of channels.values()) {
       if (hasFailed) continue
       for (const record of [...unconfirmed, ...uncommitted])

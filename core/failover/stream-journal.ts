@@ -29,8 +29,6 @@ export class StreamJournal {
   private readonly heldEvents: WeakMap<StreamSubscription, ShardEvent[]> = new WeakMap()
   /** Those that were active under the last leader, and have not yet been made so by this one. */
   private unconfirmed: Set<StreamSubscription> = new Set()
-  /** The other members of groups, until they are opened again. */
-  private waiting: Set<StreamSubscription> = new Set()
 
   constructor(parts: StreamJournalParts) {
     this.parts = parts
@@ -69,30 +67,21 @@ export class StreamJournal {
     return true
   }
 
-  /** The subscriptions that read are opened first, so that each stays the active one of its group. */
-  restoreActive(): void {
+  /** The active ones are opened first, in case the leader no longer waits for this node. */
+  restore(): void {
     const all = [...this.parts.open.streamSubscriptions.values()]
-    this.waiting = new Set(all.filter(({ op, isActive }) => op.singleActive && !isActive))
     this.unconfirmed = new Set(all.filter(({ isActive }) => isActive))
-    for (const subscription of all) if (!this.waiting.has(subscription)) this.restore(subscription)
+    for (const { op, stream, since, isActive } of new Set([...this.unconfirmed, ...all]))
+      this.parts.ask(op.connection, { ...op, resumed: { stream, since, isWaiting: !isActive } })
   }
 
-  /** To be called when all nodes have restored their active ones. */
-  restoreWaiting(): void {
-    for (const subscription of this.parts.open.streamSubscriptions.values()) {
-      if (this.waiting.has(subscription)) this.restore(subscription)
-      else if (this.unconfirmed.has(subscription)) {
-        // Another member of its group was first.
-        const { subscription: consumer } = subscription.op
+  /** Stops those whose turn another member has got. To be called when all nodes have restored theirs. */
+  stopDisplaced(): void {
+    for (const [consumer, subscription] of this.parts.open.streamSubscriptions) {
+      if (this.unconfirmed.has(subscription))
         this.takesEvent({ event: 'consumerActive', consumer, active: false })
-      }
     }
-    this.waiting.clear()
     this.unconfirmed.clear()
-  }
-
-  private restore({ op, stream, since }: StreamSubscription): void {
-    this.parts.ask(op.connection, { ...op, resumed: { stream, since } })
   }
 
   private tell(subscription: StreamSubscription, event: ShardEvent): void {

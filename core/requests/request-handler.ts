@@ -200,7 +200,7 @@ export class RequestHandler {
 
   onGateway(end: GatewayEnd, request: number, op: ControlOp): void {
     this.state.audit?.onRequest(end, request, op)
-    if (isStreamOp(op)) return this.parts.streamClients.run(end, request, op)
+    if (isStreamOp(op)) return this.parts.streamClients.run(end, request, op, this.takeover)
     switch (op.op) {
       case 'authenticate':
         return logIn(this.state, this.declarations, op, this.answerTo(end, request))
@@ -373,7 +373,10 @@ export class RequestHandler {
 
   /** See Shard.loseGateway. */
   loseGateway(end: GatewayEnd, isMoving: boolean): void {
-    if (isMoving) this.takeover.kept.onMoving(end)
+    if (isMoving) {
+      this.takeover.kept.onMoving(end)
+      this.parts.streamClients.onMoving(end)
+    }
     for (const connection of end.connections) {
       if (connection === undefined) continue
       if (isMoving) this.close(end, connection)

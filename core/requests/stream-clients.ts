@@ -20,6 +20,7 @@ import type { StreamPublisher } from '../state/stream-publisher.ts'
 import type { ActiveGroup, GroupMember } from '../stream/active-group.ts'
 import { StreamQueue } from '../stream/stream-queue.ts'
 import { closed, noExchange, noQueue } from '../topology/refusals.ts'
+import type { Takeover } from './takeover.ts'
 
 type Op<K extends StreamOp['op']> = Extract<StreamOp, { op: K }>
 /** The requests that ask about one stream. */
@@ -83,12 +84,12 @@ export class StreamClients {
     this.publishers = new Map()
   }
 
-  run(end: GatewayEnd, request: number, op: StreamOp): void {
+  run(end: GatewayEnd, request: number, op: StreamOp, takeover: Takeover): void {
     switch (op.op) {
       case 'declarePublisher':
         return this.declarePublisher(end, request, op)
       case 'streamSubscribe':
-        return this.subscribe(end, request, op)
+        return this.subscribe(end, request, op, takeover)
       case 'streamUnsubscribe':
         this.drop(this.subscriptions.get(end)?.get(op.subscription))
         return this.state.reply<'streamUnsubscribe'>(end, request, {})
@@ -223,6 +224,11 @@ export class StreamClients {
     channel.publisher = undefined
   }
 
+  /** The gateway leaves for the next leader, where its subscriptions keep their turns. */
+  onMoving(end: GatewayEnd): void {
+    for (const { group } of this.subscriptions.get(end)?.values() ?? []) group?.hold()
+  }
+
   /** Removes the subscriptions of a closed connection. */
   dropConnection(end: GatewayEnd, connection: ShardConnection): void {
     const open = this.subscriptions.get(end)
@@ -275,6 +281,7 @@ export class StreamClients {
     end: GatewayEnd,
     request: RequestId<'streamSubscribe'>,
     op: Op<'streamSubscribe'>,
+    takeover: Takeover,
   ): void {
     const { state } = this
     const connection = end.connections[op.connection]
@@ -294,8 +301,13 @@ export class StreamClients {
     if (op.resumed !== undefined) tell(end, stream)
     if (!op.singleActive) return
     const partition = partitionOf(connection, op.superStream, op.stream)
-    subscription.group = stream.group(op.name, partition)
-    subscription.group.add(subscription, op.resumed?.since)
+    const group = stream.group(op.name, partition)
+    subscription.group = group
+    if (op.resumed === undefined) return group.add(subscription)
+    group.hold()
+    group.add(subscription, op.resumed.since)
+    if (op.resumed.isWaiting !== true) group.keepActive(subscription)
+    takeover.whenOver(() => group.release())
   }
 
   /**

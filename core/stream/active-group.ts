@@ -25,6 +25,7 @@ export class ActiveGroup {
   private readonly firstCame: WeakMap<GroupMember, number> = new WeakMap()
   /** The active consumer was told to stop, and has not answered yet. */
   private changing: boolean
+  private isHeld = false
 
   constructor(partition: number, onEmpty: () => void = () => {}) {
     this.onEmpty = onEmpty
@@ -56,8 +57,25 @@ export class ActiveGroup {
     this.choose()
   }
 
+  /** While a cluster changes its leader, members come and go one by one, and that must not move the turn. */
+  hold(): void {
+    this.isHeld = true
+  }
+
+  release(): void {
+    this.isHeld = false
+    this.choose()
+  }
+
+  /** The member was the active one under the last leader, and stays so unless another one was first. */
+  keepActive(member: GroupMember): void {
+    if (this.active !== undefined) return
+    this.active = member
+    member.activate()
+  }
+
   private choose(): void {
-    if (this.changing) return
+    if (this.changing || this.isHeld) return
     const index = this.partition < 0 ? 0 : this.partition % Math.max(1, this.members.length)
     const next = this.members[index]
     const { active } = this

@@ -49,7 +49,12 @@ export type StreamOp =
       /** The super stream that this stream is a partition of; empty if there is none. */
       readonly superStream: string
       /** In a cluster: an earlier leader has accepted this subscription, to the stream with this id and at this time. */
-      readonly resumed?: { readonly stream: number; readonly since: number }
+      readonly resumed?: {
+        readonly stream: number
+        readonly since: number
+        /** It was not the active one of its group. */
+        readonly isWaiting?: boolean
+      }
     }
   /** [owner] Answered when no more records about it will come. */
   | { readonly op: 'streamUnsubscribe'; readonly subscription: number }

@@ -145,11 +145,14 @@ test('only subscriptions that are still open come to a new leader', () => {
 })
 
 test('the active one of a group comes before all that wait, and reads on undisturbed', () => {
-  const { journal, leader, subscribed, takeOver } = streamRig()
+  const { journal, leader, restored, subscribed, takeOver } = streamRig()
   subscribed(subscribe(3, true), subscribe(4, true))
   leader(turn(4, true))
-  const last = takeOver({}, (said) => 'subscription' in said && leader(turn(4, true)))
-  expect(last).toMatchObject([{ said: { subscription: 3 } }])
+  takeOver({}, (said) => 'subscription' in said && said.subscription === 4 && leader(turn(4, true)))
+  expect(restored.filter((said) => 'subscription' in said)).toMatchObject([
+    { subscription: 4, resumed: { isWaiting: false } },
+    { subscription: 3, resumed: { isWaiting: true } },
+  ])
   expect(itemsOf(journal.toGateway)).toEqual([])
 })
 
