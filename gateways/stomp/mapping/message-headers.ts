@@ -158,7 +158,10 @@ function writeShortLine(out: Writer, name: Uint8Array, props: Uint8Array, at: nu
   return end
 }
 
-/** Writes `bytes[from..to)` with escapes. Like RabbitMQ we use them in every version of STOMP. */
+/**
+ * Writes `bytes[from..to)` with escapes. Like RabbitMQ we use them in every version of STOMP. A zero byte has none,
+ * and would end the frame for many clients, so it becomes a question mark.
+ */
 export function writeEscaped(out: Writer, bytes: Uint8Array, from: number, to: number): void {
   const start = out.reserve((to - from) * 2)
   const target = out.bytes
@@ -167,7 +170,7 @@ export function writeEscaped(out: Writer, bytes: Uint8Array, from: number, to: n
     const byte = bytes[i] as number
     const letter = escapeLetter(byte)
     if (letter !== 0) target[k++] = backslash
-    target[k++] = letter === 0 ? byte : letter
+    target[k++] = letter || byte || questionMark
   }
   out.at = k
 }
@@ -189,5 +192,6 @@ export function escapeHeader(text: string): string {
 }
 
 const lf = 0x0a
+const questionMark = 0x3f
 const colon = 0x3a
 const backslash = 0x5c

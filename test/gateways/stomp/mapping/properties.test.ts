@@ -119,6 +119,11 @@ describe('headers of a MESSAGE', () => {
     expect(linesOf({})).toEqual([])
   })
 
+  test('have no zero byte, with which a publisher could begin a frame of its own', () => {
+    const headers = [['a\0', { type: 'S', value: '\0ERROR' }]] as const
+    expect(linesOf({ type: '\0', headers })).toEqual(['type:?', 'a?:?ERROR'])
+  })
+
   test('are what was sent, whatever it was', () => {
     const text = fc
       .string({ unit: codePoint, maxLength: 60 })
