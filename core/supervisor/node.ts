@@ -31,11 +31,10 @@ import type { RemoteShards } from './supervisor.ts'
 import { Supervisor } from './supervisor.ts'
 
 /**
- * A second signal ends the process, but not earlier than this after the first one. Somebody who stops
- * the broker once often causes two signals: the terminal or container sends one to all processes, and
- * npm passes its own on. This leaves time to stop in order.
+ * Signals within this time count as one. Somebody who stops the broker once often causes two: the
+ * terminal or container sends one to all processes, and npm passes its own on.
  */
-const graceMs = 400
+const sameSignalMs = 400
 
 /** A node whose threads have been started in this process. */
 export interface RunningNode {
@@ -231,9 +230,7 @@ function stopOnSignals(supervisor: Stoppable): void {
     if (stoppingSince === undefined) {
       stoppingSince = performance.now()
       supervisor.stop(signal)
-      return
-    }
-    setTimeout(() => process.exit(1), stoppingSince + graceMs - performance.now())
+    } else if (performance.now() - stoppingSince > sameSignalMs) process.exit(1)
   }
   process.on('SIGTERM', onSignal)
   process.on('SIGINT', onSignal)

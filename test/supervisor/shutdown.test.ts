@@ -63,6 +63,8 @@ suite.each(GATEWAY_PROFILES)('shutdown [$name]', (profile) => {
     await deaf.login()
     deaf.socket.pause()
     const silent = await RawClient.connect(port)
+    // Under npm, one Ctrl-C arrives as two signals, which must not cut the stop short.
+    process.kill('SIGINT')
     process.kill('SIGTERM')
     expect((await within('the broker exits', process.exited, 5500)).code).toBe(0)
     deaf.destroy()
@@ -76,7 +78,8 @@ suite.each(GATEWAY_PROFILES)('shutdown [$name]', (profile) => {
     process.kill('SIGTERM')
     // The close shows that the first signal has been taken.
     await deaf.expect(0, 'connection.close')
-    process.kill('SIGTERM')
+    const repeating = setInterval(() => process.kill('SIGTERM'), 100)
+    void process.exited.then(() => clearInterval(repeating))
     // 0 would be that of a stop that waited for the client.
     expect((await within('the broker exits', process.exited)).code).toBe(1)
     deaf.destroy()
