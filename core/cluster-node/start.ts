@@ -5,7 +5,7 @@ import { findNode, firstList, namesOf } from '../cluster/member-list.ts'
 import type { LoadedConfig } from '../config/load.ts'
 import { Authority } from '../config/x509.ts'
 import type { NatsServerParts } from '../feed/nats-server.ts'
-import { checkNatsServer, NatsServer } from '../feed/nats-server.ts'
+import { checkNatsServer, NatsServer, signalNatsServer } from '../feed/nats-server.ts'
 import { createConsoleLog } from '../supervisor/console-log.ts'
 import { hardenProcess } from '../supervisor/hardening.ts'
 import type { RunningNode } from '../supervisor/node.ts'
@@ -128,6 +128,8 @@ function createMember(
   })
   const stop = async (reason: string): Promise<void> => {
     log.info(`the node is stopping: ${reason}`)
+    // A second signal ends this process at once, and the server must not stay behind with its ports.
+    process.once('exit', () => signalNatsServer(nats.folder, 'SIGINT'))
     await node.stop(reason)
     await server.stop()
     log.info('the node has stopped')

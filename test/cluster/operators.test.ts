@@ -5,6 +5,7 @@ import { rmSync, writeFileSync } from 'node:fs'
 import { describe, expect, onTestFailed, onTestFinished, test } from 'vitest'
 import { startWarren } from '../support/broker.ts'
 import { main as builtMain, runWarren } from '../support/run-warren.ts'
+import { eventually } from '../support/wait.ts'
 import type { TestNode } from './cluster.ts'
 import { TestCluster } from './cluster.ts'
 import { Load } from './load.ts'
@@ -157,6 +158,16 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
     await cluster.until('they are one', () =>
       cluster.nodes.every(({ output }) => output.includes('ready in')),
     )
+  })
+
+  test('end a node and its nats-server by a second signal', async () => {
+    const { cluster } = await startCluster()
+    const [leader, ...others] = await cluster.healthy()
+    // The leader then waits in vain for a successor.
+    for (const node of others) node.signal('SIGSTOP')
+    const repeating = setInterval(() => leader.signal('SIGTERM', 'alone'), 100)
+    expect(await leader.end('SIGTERM').finally(() => clearInterval(repeating))).toBe(1)
+    await eventually('nats-server ends', () => !leader.signalNats(0))
   })
 
   test('see publishers blocked by the low disk of a follower, until they stop it', async () => {
