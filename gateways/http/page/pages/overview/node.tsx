@@ -45,7 +45,7 @@ export function NodeSection({ overview }: { readonly overview: Overview }): VNod
             'Version',
             `${overview.product_version}, with the API of RabbitMQ ${overview.rabbitmq_version}`,
           ],
-          ['Listens to', [...new Set(listeners)].join(', ')],
+          ['Listens to', listeners && [...new Set(listeners)].join(', ')],
         ]}
       />
     </Section>
