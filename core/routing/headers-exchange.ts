@@ -61,6 +61,10 @@ interface Field {
 /** Equal values have the same token, but not only those. Undefined stands for any value. */
 type Token = string | number | boolean | undefined
 
+/** The headers of the message that is being routed, by key. All exchanges on its route share them. */
+const headers = new Map<string, FieldValue>()
+let indexedTable: FieldTable | undefined
+
 /**
  * A message is compared only with the patterns that are listed under one of its headers. A pattern with `any` is
  * listed under each of its fields. For one with `all`, a single field is enough.
@@ -72,7 +76,6 @@ class HeadersTable implements BindingTable {
   readonly #lists: Map<string, Map<Token, Set<Pattern>>> = new Map()
   /** The targets of bindings with `all` and no fields. */
   readonly #always = new TargetSet()
-  readonly #headers: Map<string, FieldValue> = new Map()
   #stamp = 0
 
   add(binding: BindingRecord): void {
@@ -103,18 +106,17 @@ class HeadersTable implements BindingTable {
     this.#always.collect(out)
     const table = input.facts.headers()
     if (table === undefined) return
-    const headers = this.#headers
-    fill(headers, table)
+    indexHeaders(table)
     input.steps += Math.max(stepsPerHeader * table.length, input.facts.stepsPerRead ?? 0)
     this.#stamp = (this.#stamp + 1) | 0
     // A key that is repeated must not lead through its lists again.
-    for (const [key, value] of headers) {
+    for (const key of (headers.size < this.#lists.size ? headers : this.#lists).keys()) {
       const byToken = this.#lists.get(key)
-      if (byToken === undefined) continue
+      const value = headers.get(key)
+      if (byToken === undefined || value === undefined) continue
       this.#compare(byToken.get(undefined), input, out)
       this.#compare(byToken.get(tokenOf(value)), input, out)
     }
-    headers.clear()
   }
 
   #compare(list: ReadonlySet<Pattern> | undefined, input: RouteInput, out: TargetSink): void {
@@ -124,7 +126,7 @@ class HeadersTable implements BindingTable {
       if (pattern.seen === this.#stamp) continue
       pattern.seen = this.#stamp
       input.steps += pattern.fields.length
-      if (matches(pattern, this.#headers)) out.push(pattern.target)
+      if (matches(pattern)) out.push(pattern.target)
     }
   }
 
@@ -154,7 +156,7 @@ function patternOf(binding: BindingRecord): Pattern {
   return { target: binding.destination, all: mode.startsWith('all'), fields, seen: 0 }
 }
 
-function matches(pattern: Pattern, headers: ReadonlyMap<string, FieldValue>): boolean {
+function matches(pattern: Pattern): boolean {
   for (const { key, wanted } of pattern.fields) {
     const header = headers.get(key)
     const hit = header !== undefined && (wanted === undefined || sameFieldValue(wanted, header))
@@ -164,7 +166,10 @@ function matches(pattern: Pattern, headers: ReadonlyMap<string, FieldValue>): bo
   return pattern.all
 }
 
-function fill(headers: Map<string, FieldValue>, table: FieldTable): void {
+function indexHeaders(table: FieldTable): void {
+  if (table === indexedTable) return
+  indexedTable = table
+  headers.clear()
   for (const [key, value] of table) if (!headers.has(key)) headers.set(key, value)
 }
 
