@@ -30,8 +30,10 @@ import { DecodedFacts } from './message-facts.ts'
 import type { Death, OpenDeath, Redirect } from './open-death.ts'
 import type { SplittingDispatcher } from './splitting-dispatcher.ts'
 
-/** The most dead letters that are sent in one turn of the shard, and the most that are retried. */
-export const deathsPerTurn = 512
+/** The most dead letters that are sent in one turn of the shard. */
+const deathsPerTurn = 512
+/** Retries come again and again while a target is missing, so they get less of a turn. */
+export const retriesPerTurn = 64
 /** To copy so many bytes of a message costs as much as a step of routing. Its headers are read too. */
 const bodyBytesPerStep = 64
 const headerBytesPerStep = 4
@@ -344,14 +346,15 @@ export class DeadLetters implements DeathSink, TimerOwner {
       }
     }
     this.due = due.reverse().concat(this.due)
-    this.setTimer(Math.max(next, now + retryMsMin))
+    const waitMs = Math.max(retryMsMin, this.undelivered.length * retryMsPerDeath)
+    this.setTimer(Math.max(next, now + waitMs))
   }
 
   /** Returns whether any dead letter was handled. One for which there is no room stays the next. */
   private retry(): boolean {
     const { due } = this
     let count = 0
-    for (; due.length > 0 && count < deathsPerTurn && this.stepsLeft > 0; count++) {
+    for (; due.length > 0 && count < retriesPerTurn && this.stepsLeft > 0; count++) {
       const open = due.at(-1) as OpenDeath
       if (!this.publish(open.death, open)) break
       due.pop()
@@ -377,5 +380,6 @@ function newOpenDeath(death: Death): OpenDeath {
   return { death, reached: new Set(), tries: 0, dueAt: 0 }
 }
 
-/** The shortest wait between two looks at all that wait. */
+/** The shortest wait between two looks at all that wait. It grows with their number, as the time for a look does. */
 const retryMsMin = 50
+const retryMsPerDeath = 0.01

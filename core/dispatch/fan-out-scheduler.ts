@@ -23,6 +23,8 @@ export const stepsPerTurn: number = copiesPerTurn * stepsPerCopy
 /** Larger turns put more messages into each write to a socket. They are for times without other clients. */
 const copiesPerQuietTurn: number = 96 * 1024
 const quietAfterMs = 100
+/** No more of a turn counts towards that time, since sockets may not have been read between slow turns. */
+const quietMsPerTurnMax = 10
 /** A connection is not read while its backlog is longer than this. */
 export const backlogMax = 256
 /** Other clients count as active for so many milliseconds after their last publish or request. */
@@ -60,13 +62,16 @@ export class FanOutScheduler {
     return this.turnAt - this.othersSeenAt <= quietAfterMs
   }
 
-  beginTurn(): void {
+  /** `wasBusy` says that the shard has not rested since its last turn. */
+  beginTurn(wasBusy: boolean): void {
     const { now } = this.state.clock
+    const tookMs = now - this.turnAt
+    const wereActive = this.turnAt - this.othersSeenAt < activeMs
+    if (wasBusy && tookMs > quietMsPerTurnMax) this.othersSeenAt += tookMs - quietMsPerTurnMax
     if (this.budget <= 0) {
-      const tookMs = now - this.turnAt
       this.restUntil = now + Math.min(restMsMax, tookMs * restFactor)
       // Clients that were active had no chance to show it during that turn.
-      if (this.turnAt - this.othersSeenAt < activeMs) this.othersSeenAt = now
+      if (wereActive) this.othersSeenAt = now
     }
     this.turnAt = now
     this.budget = this.hasOtherClients ? copiesPerTurn : copiesPerQuietTurn

@@ -136,6 +136,7 @@ export class Shard {
   /** The node stops: nothing expires any more, and no message sets out for another queue. */
   private finishing: boolean
   private readsAllPeers: boolean
+  private wasBusy = false
 
   /** Builds the parts of a shard from the bottom up, and gives each what it needs. */
   constructor(options: ShardOptions) {
@@ -255,7 +256,7 @@ export class Shard {
       for (const queue of state.queues.loaded.values()) queue.used()
     }
     dispatcher.starved = false
-    this.fanOuts.beginTurn()
+    this.fanOuts.beginTurn(this.wasBusy)
     // Timers come first, so that no message that has expired is delivered in this turn.
     let any = !this.finishing && state.timers.advance(now, timerBudget)
     // The order matters. A client may publish here and then declare something through another shard,
@@ -277,7 +278,8 @@ export class Shard {
     if (this.serve()) any = true
     this.flush(any)
     this.writeCounters(now, any)
-    return state.log.rest(this.awaitsLog()) || any
+    this.wasBusy = state.log.rest(this.awaitsLog()) || any
+    return this.wasBusy
   }
 
   /**

@@ -1,7 +1,7 @@
 // Messages on their way over exchanges that deduplicate, on whatever shards those are.
 
 import { expect, test, vi } from 'vitest'
-import { deathsPerTurn } from '../../../core/dispatch/dead-letters.ts'
+import { retriesPerTurn } from '../../../core/dispatch/dead-letters.ts'
 import { queuesPerPart } from '../../../core/dispatch/destinations.ts'
 import type { OpOf } from '../../../shared/bus/control.ts'
 import { EntryFlag } from '../../../shared/bus/wire.ts'
@@ -265,7 +265,7 @@ test('dead letters that were kept are retried over several turns', () => {
     ['x-dead-letter-exchange', textField('amq.fanout')],
   ])
   client.bindQueue('amq.direct', dying)
-  for (let i = 0; i < 3 * deathsPerTurn; i++) client.publish('amq.direct', undefined, 'm')
+  for (let i = 0; i < 3 * retriesPerTurn; i++) client.publish('amq.direct', undefined, 'm')
   client.node.settle()
   // A queue lets a thousand messages expire at a time.
   for (let i = 0; i < 2; i++) client.node.pass(10)
@@ -274,7 +274,7 @@ test('dead letters that were kept are retried over several turns', () => {
   const turn = shard.turn.bind(shard)
   const counts = new Set<number>()
   vi.spyOn(shard, 'turn').mockImplementation((now, wall) => {
-    counts.add(Math.max(0, client.count(target)) / deathsPerTurn)
+    counts.add(Math.max(0, client.count(target)) / retriesPerTurn)
     return turn(now, wall)
   })
   client.bindQueue('amq.fanout', target)

@@ -94,6 +94,15 @@ test('turns are larger when no other client has been at work for a while', () =>
   expect(wide.confirmed).toBe(burst)
 })
 
+test('slow turns are not taken for a time without other clients', () => {
+  const { node, wide, turn } = afterBurst(1)
+  node.now += 5
+  turn()
+  node.now += 200
+  turn()
+  expect(wide.confirmed).toBe(2 * perTurn)
+})
+
 test('a second publisher to many queues does not wait for all of the first', () => {
   const { wide, other, turn } = afterBurst(1)
   other.publish('amq.fanout', '', Buffer.from('x'))
