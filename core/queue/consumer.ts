@@ -29,6 +29,8 @@ export const Block = {
   requeue: 128,
   /** The cluster is changing its leader (requests/kept-deliveries.ts). */
   takeover: 256,
+  /** Its channel closes when very many deliveries are given back (requests/mass-requeue.ts). */
+  closing: 512,
 } as const
 
 /** The ring from this shard to one gateway thread. */

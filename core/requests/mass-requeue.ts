@@ -41,7 +41,7 @@ export function requeueBeforeClose(parts: RequestParts, end: GatewayEnd, op: Con
   if (large.length === 0) return
   for (const channel of large) requeue(parts, channel, lastIdOf(channel), Outcome.requeueFailed)
   // The other channels close later now, and must not be sent messages that nobody reads.
-  for (const channel of channels) blockConsumers(channel)
+  for (const channel of channels) blockConsumers(channel, Block.closing)
 }
 
 function requeue(
@@ -58,7 +58,7 @@ function requeue(
   }
   channel.finishRequeue?.()
   channel.finishRequeue = finish
-  blockConsumers(channel)
+  blockConsumers(channel, Block.requeue)
   backlogs.defer(channel.connection, () => {
     if (channel.finishRequeue !== finish) return true
     if (!areMany(channel, lastId)) finish()
@@ -68,9 +68,8 @@ function requeue(
   })
 }
 
-function blockConsumers({ consumers }: ShardChannel): void {
-  for (const consumer of consumers)
-    (consumer.queue as Queue).consumers.block(consumer, Block.requeue)
+function blockConsumers({ consumers }: ShardChannel, reason: number): void {
+  for (const consumer of consumers) (consumer.queue as Queue).consumers.block(consumer, reason)
 }
 
 function lastIdOf({ unacked }: ShardChannel): number {

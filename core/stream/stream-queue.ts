@@ -68,7 +68,8 @@ export class StreamQueue implements Queue, StreamOwner {
    */
   readonly followers: Map<object, number>
   private readonly context: StreamContext
-  private readonly readers: Map<DeliveryHolder, StreamReader>
+  /** A consumer that has left keeps its reader, since it may still acknowledge deliveries. */
+  private readonly readers: WeakMap<DeliveryHolder, StreamReader>
   private readonly options: Map<Consumer, ReadOptions>
   private readonly groups: Map<string, ActiveGroup>
   private dirty: StreamReader[]
@@ -95,7 +96,7 @@ export class StreamQueue implements Queue, StreamOwner {
     this.offsets = new Map()
     this.followers = new Map()
     this.context = context
-    this.readers = new Map()
+    this.readers = new WeakMap()
     this.options = new Map()
     this.groups = new Map()
     this.dirty = []
@@ -200,19 +201,17 @@ export class StreamQueue implements Queue, StreamOwner {
   }
 
   // HOT: once per settled delivery
-  settled(holder: DeliveryHolder, _row: number, position: number, _outcome: number): void {
+  settled(holder: DeliveryHolder, _row: number, position: number, outcome: number): void {
     holder.unacked--
     this.unackedCount--
     this.counts.acknowledged++
     if (!this.counts.isChanged) this.context.counted(this)
-    // The outcome makes no difference: a stream keeps its messages, and does not deliver one again
-    // to the same consumer.
-    if (!holder.ended) this.readers.get(holder)?.settled(position)
+    this.readers.get(holder)?.settled(position, outcome)
   }
 
   // HOT: once per settled delivery
   afterSettle(consumer: Consumer): void {
-    this.readers.get(consumer)?.afterSettle()
+    if (!consumer.ended) this.readers.get(consumer)?.afterSettle()
   }
 
   unblock(consumer: Consumer, reason: number): void {
@@ -246,9 +245,7 @@ export class StreamQueue implements Queue, StreamOwner {
     consumer.ended = true
     this.consumers.remove(consumer)
     this.context.counted(this)
-    const reader = this.readers.get(consumer)
-    this.readers.delete(consumer)
-    reader?.end()
+    this.readers.get(consumer)?.end()
   }
 
   /** The group of consumers with this name, made if it is missing; see ActiveGroup. */

@@ -9,6 +9,7 @@ import {
   extentsMax,
   extentWords,
   LinkFlag,
+  Outcome,
   Record,
 } from '../../shared/bus/wire.ts'
 import { highWord, lowWord } from '../../shared/bytes/words.ts'
@@ -205,13 +206,17 @@ export class StreamReader implements CursorOwner, GroupMember, TimerOwner {
     if (this.linkOwed) this.stream.touch(this)
   }
 
-  /** A delivery was settled. */
-  settled(offset: number): void {
+  /** A stream delivers nothing twice to a consumer, so any outcome is progress, unless the consumer is leaving. */
+  settled(offset: number, outcome: number): void {
     if (this.acks === undefined) return
+    const { blocked, ended, unacked } = this.consumer
+    const isLeaving = ended || (blocked & Block.closing) !== 0
+    if (isLeaving && (outcome === Outcome.requeue || outcome === Outcome.requeueFailed))
+      return this.store()
     const upTo = this.acks.settle(offset)
     if (upTo < 0) return
     this.ackedTo = upTo
-    if (++this.acksSinceStore >= storeEvery) this.store()
+    if (++this.acksSinceStore >= storeEvery || (ended && unacked === 0)) this.store()
     else if (!this.hasTimer) {
       const { clock, timers } = this.context
       this.hasTimer = true
@@ -247,6 +252,8 @@ export class StreamReader implements CursorOwner, GroupMember, TimerOwner {
     this.acksSinceStore = 0
     if (name === undefined || this.ackedTo < 0 || this.ackedTo === this.storedTo) return
     this.storedTo = this.ackedTo
+    // The next consumer of this name may have got further already.
+    if (this.consumer.ended && (this.stream.storedOffset(name) ?? -1) > this.ackedTo) return
     this.stream.storeOffset(name, this.ackedTo)
   }
 

@@ -3,6 +3,7 @@
 
 import type { Channel, ConfirmChannel } from 'amqplib'
 import { expect, it } from 'vitest'
+import { requeuesPerTurn } from '../../core/requests/mass-requeue.ts'
 import type { Clients } from '../support/clients.ts'
 import { channelError, connectionError, consume } from '../support/clients.ts'
 import { describeBrokers, itOnWarren, PROFILES } from '../support/profiles.ts'
@@ -236,6 +237,29 @@ describeBrokers(
       channel.on('error', () => {})
       await expect(consume(channel, queue, { arguments: args })).rejects.toThrow(/406.*255 bytes/)
     })
+
+    for (const [how, count, cancels] of [
+      ['closes with very many deliveries', requeuesPerTurn + 10, false],
+      ['acknowledges some after its cancel', 10, true],
+      ['acknowledges all after its cancel', 4, true],
+    ] as const) {
+      itOnWarren(`goes on behind the last ack of a named consumer that ${how}`, async () => {
+        const [queue, next] = await filled(use, count + 1)
+        const options = {
+          consumerTag: 'tag',
+          arguments: { 'x-stream-offset': 'first', 'x-stream-consumer-name': 'reader' },
+        }
+        const first = await use().channel()
+        await first.prefetch(count)
+        const inbox = await consume(first, queue, options)
+        await inbox.bodies(count)
+        if (cancels) await first.cancel('tag')
+        for (const message of inbox.messages.slice(0, 4)) first.ack(message)
+        await first.close()
+        await next.prefetch(1)
+        expect(await (await consume(next, queue, options)).bodies(1)).toEqual(['4'])
+      })
+    }
 
     itOnWarren('stores the progress of a named consumer, one of which is active', async () => {
       const [queue] = await filled(use, 10)
