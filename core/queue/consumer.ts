@@ -29,7 +29,7 @@ export const Block = {
   requeue: 128,
   /** The cluster is changing its leader (requests/kept-deliveries.ts). */
   takeover: 256,
-  /** Its channel closes when very many deliveries are given back (requests/mass-requeue.ts). */
+  /** The close of its channel waits in a backlog (requests/mass-requeue.ts). */
   closing: 512,
 } as const
 

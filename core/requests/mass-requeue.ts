@@ -37,10 +37,12 @@ export function requeueBeforeClose(parts: RequestParts, end: GatewayEnd, op: Con
     op.op === 'closeChannel'
       ? [end.channels[op.channel] ?? []].flat()
       : [...(end.connections[op.connection]?.channels ?? [])]
-  const large = channels.filter((channel) => areMany(channel, lastIdOf(channel)))
-  if (large.length === 0) return
-  for (const channel of large) requeue(parts, channel, lastIdOf(channel), Outcome.requeueFailed)
-  // The other channels close later now, and must not be sent messages that nobody reads.
+  for (const channel of channels) {
+    const lastId = lastIdOf(channel)
+    if (areMany(channel, lastId)) requeue(parts, channel, lastId, Outcome.requeueFailed)
+  }
+  // A close waits for any backlog, and the gateway drops what is delivered meanwhile.
+  if (channels[0]?.connection.backlog === undefined) return
   for (const channel of channels) blockConsumers(channel, Block.closing)
 }
 

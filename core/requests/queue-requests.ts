@@ -9,7 +9,7 @@ import type { FieldTable } from '../../shared/message/value.ts'
 import { fieldOf, fieldTypeName, integerOf } from '../../shared/message/value.ts'
 import { checkAccess } from '../../shared/topology/permissions.ts'
 import type { QueueRecord } from '../../shared/topology/records.ts'
-import { Consumer } from '../queue/consumer.ts'
+import { Block, Consumer } from '../queue/consumer.ts'
 import type { DeliveryHolder } from '../queue/delivery-holder.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { GatewayEnd, ShardChannel, ShardConnection } from '../state/connections.ts'
@@ -177,8 +177,10 @@ function addConsumer(
   if (!consumer.noAck) timeouts.watch(queue.id, consumer.timeoutMs)
   consumer.slot = state.holders.add(consumer)
   end.consumers[consumer.id] = consumer
-  end.channels[consumer.channel.id]?.consumers.add(consumer)
+  const channel = end.channels[consumer.channel.id]
+  channel?.consumers.add(consumer)
   queue.addConsumer(consumer)
+  if (channel?.finishRequeue !== undefined) queue.consumers.block(consumer, Block.requeue)
   const record = state.topology.queuesById.get(queue.id)
   if (record !== undefined) state.clients.onConsumer('consumerAdded', consumer, record.name)
 }

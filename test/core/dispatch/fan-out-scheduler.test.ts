@@ -124,6 +124,15 @@ test('a backlog rests only while others are active', () => {
   expect([wide.confirmed, node.shard(0).isPaused]).toEqual([burst, false])
 })
 
+test('a consumer gets nothing while its close waits behind a burst', () => {
+  const { node, wide, other, bodiesOf } = afterBurst(1)
+  wide.consume('other', { noAck: true })
+  wide.connection.close()
+  other.publish('', 'other', Buffer.from('x'))
+  node.settle()
+  expect(bodiesOf('other')).toEqual(['x'])
+})
+
 test('the backlog of a gateway that has crashed is dropped', () => {
   const { node, gateway, turn } = afterBurst(1)
   turn()

@@ -62,6 +62,15 @@ describe('a mass requeue', () => {
     expect(receive()).toEqual(bodies)
   })
 
+  test('also holds back a consumer that its channel starts meanwhile', () => {
+    const { channel, ready, receive, settleUpTo, turn } = withDeliveries()
+    settleUpTo(count, Outcome.requeue)
+    channel.consume('q', { noAck: false, prefetch: 0 })
+    turn()
+    expect(ready()).toBe(requeuesPerTurn)
+    expect(receive()).toHaveLength(count)
+  })
+
   test('loses nothing to a multiple ack that follows it', () => {
     const { bodies, receive, settleUpTo } = withDeliveries()
     settleUpTo(count - 1, Outcome.requeue)
