@@ -15,10 +15,16 @@ const known = new WeakMap<Destinations, readonly Destinations[]>()
 
 /**
  * A divided message holds up its connection until other shards and exchanges have answered, so those must
- * not be among its targets. A transaction has a budget of its own.
+ * not be among its targets. A transaction has a budget of its own. A message of QoS 2 has to be in one
+ * record of the log with its packet id.
  */
 export function allowsSteps(to: Destinations, bodySize: number, flags: number): boolean {
-  if (to.remote.length > 0 || to.isOpen || (flags & EntryFlag.transactional) !== 0) return false
+  if (
+    to.remote.length > 0 ||
+    to.isOpen ||
+    (flags & (EntryFlag.transactional | EntryFlag.once)) !== 0
+  )
+    return false
   return bodySize <= steppedBodyMax || !isLogged(to, flags)
 }
 

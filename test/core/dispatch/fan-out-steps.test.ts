@@ -107,6 +107,7 @@ test('steps are not taken where they would make a publisher wait, or multiply a 
   expect(allowsSteps(to, steppedBodyMax, EntryFlag.persistent)).toBe(true)
   expect(allowsSteps(to, large, 0)).toBe(true)
   expect(allowsSteps(to, large, EntryFlag.persistent)).toBe(false)
+  expect(allowsSteps(to, 0, EntryFlag.once)).toBe(false)
   expect(allowsSteps(to, 0, EntryFlag.transactional)).toBe(false)
   expect(allowsSteps({ ...to, isOpen: true }, 0, 0)).toBe(false)
   expect(allowsSteps({ ...to, remote: [{} as RemoteTarget] }, 0, 0)).toBe(false)
