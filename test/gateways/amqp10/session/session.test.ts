@@ -1,6 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { MessagePieces } from '../../../../gateways/amqp10/session/message-pieces.ts'
 import { utf8 } from '../../../../shared/amqp10/value.ts'
+import { GatewayLink } from '../../../../shared/bus/gateway-link.ts'
 import { Record } from '../../../../shared/bus/wire.ts'
 import { channelRefusal } from '../../../../shared/errors.ts'
 import { fromStream, manage, sender, transfer } from '../../../fuzz/seeds/amqp10.ts'
@@ -77,6 +78,15 @@ test('responses do not wait for a link that is detached', () => {
   for (let i = 0; i < 30; i++) for (const frame of frames) rig.write(frame)
   expect(rig.toldOf('detach')).toHaveLength(60)
   expect(rig.toldOf('end')).toEqual([])
+})
+
+test('a detach takes the credit of its link back', () => {
+  const rig = rigAfter()
+  const linkCredit = vi.spyOn(GatewayLink.prototype, 'linkCredit')
+  onTestFinished(() => linkCredit.mockRestore())
+  rig.receive('q')
+  rig.write(frameBytes(0, 0, 'detach', { handle: 1, closed: true }))
+  expect(linkCredit.mock.calls.map(([, , credit]) => credit)).toEqual([100, 0])
 })
 
 test('data sections are joined once, however often the window opens', () => {
