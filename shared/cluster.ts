@@ -29,7 +29,11 @@ export interface ProcessFacts {
   readonly pid: number
   readonly uptimeMs: number
   readonly memoryUsed: number
-  /** The ports of its listeners. Older versions do not say. */
+  /** Older versions tell neither these three nor the ports. */
+  readonly memoryLimit?: number
+  readonly diskFree?: number | undefined
+  readonly diskLimit?: number
+  /** The ports of its listeners. */
   readonly ports?: readonly number[]
   /** What lets the command line in on the machine of that node (see gateways/http/local-token.ts). */
   readonly localToken: { readonly file: string; readonly token: string }

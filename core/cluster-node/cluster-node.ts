@@ -17,6 +17,7 @@ import type { NodeFacts, NodeStatus } from '../cluster/membership.ts'
 import type { LoadedConfig } from '../config/load.ts'
 import type { NatsServerParts } from '../feed/nats-server.ts'
 import { replicaFolder } from '../store/files/layout.ts'
+import { availableBytes, highWatermarkBytes } from '../supervisor/memory-plan.ts'
 import { BrokerMemory } from './broker-memory.ts'
 import type { ClientService } from './client-service.ts'
 import type { ClusterDirectory } from './cluster-directory.ts'
@@ -75,6 +76,7 @@ export class ClusterNode {
   private readonly leaderless: ConditionTimer = new ConditionTimer()
   private readonly freeSpace: FreeSpaceWatch = new FreeSpaceWatch()
   private readonly memory: BrokerMemory = new BrokerMemory()
+  private readonly memoryLimit: number
   private resident = { bytes: 0, at: Number.NEGATIVE_INFINITY }
   private knownId: string | undefined
   private paused = true
@@ -86,6 +88,7 @@ export class ClusterNode {
   constructor(parts: ClusterNodeParts) {
     const length = parts.loaded.config['cluster.leaders']
     this.parts = parts
+    this.memoryLimit = highWatermarkBytes(parts.loaded.config, availableBytes())
     this.groups = Array.from({ length }, (_, group) => this.createGroup(group))
     this.first = this.group(registryGroup)
     const replications = this.groups.map(({ replication }) => replication)
@@ -345,6 +348,9 @@ export class ClusterNode {
         pid: process.pid,
         uptimeMs: Math.round(now),
         memoryUsed: this.resident.bytes,
+        memoryLimit: this.memoryLimit,
+        diskFree: this.freeSpace.freeBytes,
+        diskLimit: this.freeSpace.limitBytes,
         ports: listening.map(({ port }) => port),
         localToken,
       },

@@ -11,13 +11,15 @@ const lookMs = 250
 const fullBytes = 4 * 1024 * 1024
 
 export class FreeSpaceWatch {
+  freeBytes: number | undefined
+  limitBytes = 0
   /** Less than `disk_free_limit` is free. */
   isLow = false
   /** How often the disk has become full. */
   timesFull = 0
 
   async watch(folder: string, config: Config): Promise<never> {
-    const limit = diskLimitBytes(config, totalmem())
+    this.limitBytes = diskLimitBytes(config, totalmem())
     let wasFull = false
     for (; ; await delay(lookMs)) {
       const free = await freeBytes(folder)
@@ -25,7 +27,8 @@ export class FreeSpaceWatch {
       const isFull = free < fullBytes
       if (isFull && !wasFull) this.timesFull++
       wasFull = isFull
-      this.isLow = free < limit
+      this.freeBytes = free
+      this.isLow = free < this.limitBytes
     }
   }
 }

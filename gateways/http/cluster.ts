@@ -85,6 +85,10 @@ export function memberJson(member: ClusterMember): Record<string, unknown> {
       os_pid: String(process.pid),
       uptime: process.uptimeMs,
       mem_used: process.memoryUsed,
+      mem_limit: process.memoryLimit,
+      mem_alarm: member.isMemoryHigh,
+      disk_free: process.diskFree,
+      disk_free_limit: process.diskLimit,
       disk_free_alarm: member.isDiskLow,
     }),
   }

@@ -110,11 +110,19 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
       members: names,
       online: names,
     })
+    const bytes = expect.toSatisfy((count) => count > 1e6)
+    expect(await (await leader.api(`/nodes/${follower.name}`)).json()).toMatchObject({
+      mem_limit: bytes,
+      mem_alarm: false,
+      disk_free: bytes,
+      disk_free_limit: bytes,
+    })
     const { out } = await runWarren(['cluster', 'status', '--port', String(follower.ports.http)])
     expect(out).toContain(`${leader.name}\tleader`)
     for (const node of [leader, follower]) {
       const metrics = await (await fetch(`http://127.0.0.1:${node.ports.metrics}/metrics`)).text()
       expect(metrics).toContain(`warren_cluster_node_leader{node="${leader.name}"} 1`)
+      expect(metrics).toContain(`warren_cluster_node_disk_free_bytes{node="${follower.name}"}`)
       expect(metrics.includes('rabbitmq_queue_messages')).toBe(node === leader)
     }
   })

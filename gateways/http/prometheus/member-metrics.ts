@@ -19,4 +19,9 @@ export const memberMetrics: readonly MemberMetric[] = [
   gauge('groups', 'Groups of shards that the node leads', ({ groups }) => groups?.length),
   gauge('in_sync', 'Whether the node could take over', ({ problem }) => problem === undefined),
   gauge('lag_blocks', 'Blocks of the replication log that the node lacks', ({ lag }) => lag),
+  gauge(
+    'disk_free_bytes',
+    'Free space for the data of the node',
+    ({ process }) => process?.diskFree,
+  ),
 ]
