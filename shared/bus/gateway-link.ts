@@ -279,6 +279,11 @@ export class GatewayLink {
     return true
   }
 
+  /** As `linkCredit` with a credit of 0. In a full ring, this gets the next room. */
+  revokeCredit(consumer: number, deliveryCount: number): void {
+    this.out.short(Record.linkCredit, consumer, deliveryCount, 0, 0)
+  }
+
   /** Tells the shard of slabs that are full, and publishes what was written (see `Lane.show`). */
   show(): boolean {
     while (this.toSeal.length > 0) {

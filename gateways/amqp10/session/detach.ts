@@ -65,8 +65,7 @@ export function dropLink(session: SessionState, link: OpenLink): void {
 
 function detachOutgoing(session: SessionState, link: OutgoingLink): void {
   const { handle } = link
-  // The cancel may wait behind the connection's publishes, and settled deliveries would be lost until then.
-  link.grant(link.deliveryCount, 0, false, false)
+  link.revokeCredit()
   dropLink(session, link)
   const op = { op: 'cancel', channel: session.busChannel.slot, consumer: link.slot } as const
   session.busChannel.request(link.shard, op, () => {

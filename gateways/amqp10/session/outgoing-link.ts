@@ -173,6 +173,11 @@ export class OutgoingLink implements DeliveryEvents, SendingLink, Unsent {
     if (!this.retry()) this.owner.client.bus.retryLater(this)
   }
 
+  /** A cancel may wait behind the connection's publishes, and settled deliveries would be lost until then. */
+  revokeCredit(): void {
+    this.owner.client.bus.port.link(this.shard).revokeCredit(this.slot, this.deliveryCount | 0)
+  }
+
   /** How many more deliveries the client accepts. */
   creditLeft(): number {
     return Math.max(0, distance(this.creditEnd, this.deliveryCount))

@@ -292,6 +292,7 @@ export class Amqp10Session implements ChannelEvents, SessionState, Describable {
     this.tellDetached(link.handle, error)
     dropLink(this, link)
     if (link.kind !== 'outgoing' || link.slot === 0) return
+    link.revokeCredit()
     const op = { op: 'cancel', channel: this.busChannel.slot, consumer: link.slot } as const
     this.client.bus.requestMeanwhile(link.shard, op, () => link.free())
   }

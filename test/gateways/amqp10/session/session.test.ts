@@ -1,7 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { MessagePieces } from '../../../../gateways/amqp10/session/message-pieces.ts'
 import { utf8 } from '../../../../shared/amqp10/value.ts'
-import { GatewayLink } from '../../../../shared/bus/gateway-link.ts'
 import { Record } from '../../../../shared/bus/wire.ts'
 import { channelRefusal } from '../../../../shared/errors.ts'
 import { fromStream, manage, sender, transfer } from '../../../fuzz/seeds/amqp10.ts'
@@ -80,13 +79,12 @@ test('responses do not wait for a link that is detached', () => {
   expect(rig.toldOf('end')).toEqual([])
 })
 
-test('a detach takes the credit of its link back', () => {
+test('a detach takes the credit of its link back, also through a full ring', () => {
   const rig = rigAfter()
-  const linkCredit = vi.spyOn(GatewayLink.prototype, 'linkCredit')
-  onTestFinished(() => linkCredit.mockRestore())
   rig.receive('q')
+  rig.fill()
   rig.write(frameBytes(0, 0, 'detach', { handle: 1, closed: true }))
-  expect(linkCredit.mock.calls.map(([, , credit]) => credit)).toEqual([100, 0])
+  expect(rig.ofType(Record.linkCredit).map((fields) => fields.at(-2))).toEqual([100, 0])
 })
 
 test('data sections are joined once, however often the window opens', () => {
