@@ -307,21 +307,20 @@ export class Subscriptions implements SubscriptionOwner {
     const { channel, consumer, facts } = subscription
     if (this.byTag.get(facts.tag) === subscription) this.byTag.delete(facts.tag)
     channel.removeConsumer(consumer)
-    if (subscription.unacked.live > 0) {
-      this.endedWithUnacked.add(subscription)
-      return
-    }
-    if (this.recent === subscription) this.recent = undefined
-    channel.close(() => undefined)
+    if (subscription.unacked.live > 0) this.endedWithUnacked.add(subscription)
+    else this.closeChannel(subscription)
   }
 
   private closeSettled(): void {
-    for (const subscription of this.endedWithUnacked) {
-      if (subscription.unacked.live > 0) continue
-      if (this.recent === subscription) this.recent = undefined
-      this.endedWithUnacked.delete(subscription)
-      subscription.channel.close(() => undefined)
-    }
+    for (const subscription of this.endedWithUnacked)
+      if (subscription.unacked.live === 0) this.closeChannel(subscription)
+  }
+
+  private closeChannel(subscription: Subscription): void {
+    if (this.recent === subscription) this.recent = undefined
+    this.endedWithUnacked.delete(subscription)
+    // Its last acknowledgements may still wait for room in the ring, and a close would drop them.
+    this.client.bus.whenSent(() => subscription.channel.close(() => undefined))
   }
 
   private settleByText(

@@ -116,3 +116,16 @@ describe('a DISCONNECT', () => {
     expect(rig.ended).toBe(true)
   })
 })
+
+test('the last ACK after an UNSUBSCRIBE outlasts a full ring', () => {
+  const rig = new StompRig().login()
+  rig.write('SUBSCRIBE\nid:1\ndestination:/queue/q\nack:client\n\n\0')
+  rig.deliver(Number(rig.askedOf('consume')[0]?.['consumer']), 1, entry)
+  rig.drain()
+  const id = /\nack:(.*)/.exec(rig.text())?.[1]
+  rig.write('UNSUBSCRIBE\nid:1\n\n\0')
+  rig.fill()
+  rig.write(`ACK\nid:${id}\n\n\0`)
+  expect(rig.ofType(Record.settle)).toHaveLength(1)
+  expect(rig.askedOf('closeChannel')).toHaveLength(1)
+})
