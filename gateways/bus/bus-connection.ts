@@ -617,6 +617,8 @@ export class BusConnection implements ConnectionListener, Describable {
   }: Extract<ShardEvent, { event: 'permissionsAsked' }>): void {
     const asked = this.external?.allows(this.vhost, permissions) ?? Promise.resolve([])
     void asked.then((allowed) => {
+      // After a change of the leader, its number may belong to the connection of another user.
+      if (this.port.connections.get(connection) !== this) return
       this.port.notify(shard, { op: 'permissionsAnswered', connection, allowed })
       this.host.gateway?.flushSoon()
     })

@@ -185,3 +185,24 @@ describe('waiting', () => {
     expect(said).toEqual(['sent', 'behind', 'at once'])
   })
 })
+
+test('the answer of a backend is dropped if the number of its connection is free by then', async () => {
+  const rig = new BusRig()
+  const { bus } = rig
+  bus.open({ vhost: 'v', name: 'test' }, () => {})
+  rig.settle()
+  const question = {
+    event: 'permissionsAsked',
+    connection: bus.slot,
+    permissions: [],
+    shard: 0,
+  } as const
+  bus.close(() => {})
+  for (const isFreed of [false, true]) {
+    bus.onPermissionsAsked(question)
+    await Promise.resolve()
+    expect(bus.port.connections.get(question.connection) === undefined).toBe(isFreed)
+    rig.settle()
+    expect(rig.askedOf('permissionsAnswered')).toHaveLength(1)
+  }
+})
