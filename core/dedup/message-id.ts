@@ -6,13 +6,11 @@ import { createHash } from 'node:crypto'
 import { Reader } from '../../shared/bytes/reader.ts'
 import { ReplyCode } from '../../shared/errors.ts'
 import { findField, readValue } from '../../shared/message/field-table.ts'
-import { PropertyScan } from '../../shared/message/properties.ts'
+import { deduplicationHeader, PropertyScan } from '../../shared/message/properties.ts'
 import type { FieldValue } from '../../shared/message/value.ts'
 import { integerOf } from '../../shared/message/value.ts'
 
-const encoder = new TextEncoder()
-const idHeader = encoder.encode('x-deduplication-header')
-const ttlHeader = encoder.encode('x-cache-ttl')
+const ttlHeader = new TextEncoder().encode('x-cache-ttl')
 /** Longer values are replaced by their hash. */
 const idBytesMax = 48
 const scan = new PropertyScan()
@@ -35,7 +33,7 @@ export class MessageIdentity {
     this.ttlMs = undefined
     scan.scan(bytes, at, size)
     if (scan.headersAt < 0) return
-    const value = fieldAt(bytes, idHeader)
+    const value = fieldAt(bytes, deduplicationHeader)
     if (value === undefined) return
     this.id = textOf(value)
     const ttl = fieldAt(bytes, ttlHeader)

@@ -157,7 +157,7 @@ export class RequestHandler {
     return any
   }
 
-  /** A close waits behind the backlog, so a client that goes away does not cut its transaction in two. */
+  /** A close waits behind the backlog, so a client that goes away does not get half of its messages published. */
   private commitInBacklog(publisher: Publisher, channel: ShardChannel): void {
     this.parts.backlogs.defer(channel.connection, () => {
       const progress = publisher.commit(channel)

@@ -33,6 +33,9 @@ export const PropertyFlag = {
   clusterId: 0x0004,
 } as const
 
+/** Duplicates are found by the value of this header. */
+export const deduplicationHeader: Uint8Array = new TextEncoder().encode('x-deduplication-header')
+
 /** Properties as an object, for cold paths. */
 export interface BasicProperties {
   readonly contentType?: string

@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest'
 import { drain, getOne } from '../support/clients.ts'
-import { describeBrokers } from '../support/profiles.ts'
+import { describeBrokers, itOnWarren } from '../support/profiles.ts'
 import type { RawClient } from '../support/raw-client.ts'
 
 describeBrokers('transactions', (use) => {
@@ -159,6 +159,32 @@ describeBrokers('transactions', (use) => {
         replyText: 'PRECONDITION_FAILED - cannot switch from confirm to tx mode',
       },
     })
+  })
+
+  itOnWarren('gives a delivery back if the commit that was to move it fails', async () => {
+    const { raw, queue, watcher } = await begin()
+    const full = use().name('full')
+    await watcher.assertQueue(full, { maxLength: 0, arguments: { 'x-overflow': 'reject-publish' } })
+    raw.publish(1, { routingKey: queue, body: 'a' })
+    await raw.call(1, 'tx.commit')
+    await get(raw, queue)
+    raw.send(1, 'basic.ack', { deliveryTag: 1 })
+    raw.publish(1, { routingKey: full, body: 'a' })
+    expect((await raw.call(1, 'tx.commit')).name).toBe('channel.close')
+    expect(await drain(watcher, queue)).toEqual(['a'])
+  })
+
+  itOnWarren('does not take a message for a duplicate of the one that it replaces', async () => {
+    const { raw, watcher } = await begin()
+    const queue = use().name('ids')
+    await watcher.assertQueue(queue, { arguments: { 'x-message-deduplication': true } })
+    const properties = { headers: { 'x-deduplication-header': 'id' } }
+    for (const [index, body] of ['a', 'b'].entries()) {
+      raw.publish(1, { routingKey: queue, body, properties })
+      await raw.call(1, 'tx.commit')
+      expect(await get(raw, queue)).toBe(body)
+      raw.send(1, 'basic.ack', { deliveryTag: index + 1 })
+    }
   })
 
   it('accepts tx.select again', async () => {

@@ -3,6 +3,7 @@
 
 import { EntryFlag } from '../../../shared/bus/wire.ts'
 import type { PeerError } from '../../../shared/errors.ts'
+import { Wait } from '../../bus/bus-connection.ts'
 import type { Method } from '../codec/method.ts'
 import {
   channelOpenTwice,
@@ -90,16 +91,24 @@ function selectTransactions(channel: Channel): PeerError | undefined {
   return undefined
 }
 
+/** Acknowledgements follow when the messages are safe, so a commit that is cut short loses nothing. */
 function commit(channel: Channel): PeerError | undefined {
   const { client, transaction } = channel
   if (transaction === undefined) return notTransactional()
-  settleDeferred(channel, transaction)
-  if (transaction.published) endTransaction(channel, transaction, 'txCommit', 'tx.commit')
-  else {
-    client.bus.whenSent(() => {
-      if (channel.open) client.send(channel.number, { kind: 'tx.commit-ok' })
-    })
+  const answer = (): void => {
+    if (channel.open) client.send(channel.number, { kind: 'tx.commit-ok' })
   }
+  // A message that is published again would be dropped as a duplicate while its queue still holds the original.
+  if (!transaction.published || transaction.hasIds) settleDeferred(channel, transaction)
+  endTransaction(channel, transaction, 'txCommit', () => {
+    const { bus } = channel
+    if (transaction.hasDeferred()) {
+      settleDeferred(channel, transaction)
+      channel.request(bus.link?.shard ?? 0, { op: 'fence', channel: bus.slot }, answer)
+    } else client.bus.whenSent(answer)
+    // If the ring is full, the host has yet to learn that this session waits.
+    if ((client.bus.waits & Wait.bus) !== 0) client.host.wakeAt(client.host.now())
+  })
   return undefined
 }
 
@@ -115,8 +124,9 @@ function rollback(channel: Channel): PeerError | undefined {
   const { client, transaction } = channel
   if (transaction === undefined) return notTransactional()
   if (transaction.restore(channel.unacked) > quickRollbackTags) yieldToOthers(client)
-  if (transaction.published) endTransaction(channel, transaction, 'txRollback', 'tx.rollback')
-  else client.send(channel.number, { kind: 'tx.rollback-ok' })
+  endTransaction(channel, transaction, 'txRollback', () =>
+    client.send(channel.number, { kind: 'tx.rollback-ok' }),
+  )
   return undefined
 }
 
@@ -124,16 +134,19 @@ function endTransaction(
   channel: Channel,
   transaction: Transaction,
   op: 'txCommit' | 'txRollback',
-  kind: 'tx.commit' | 'tx.rollback',
+  done: () => void,
 ): void {
-  const { bus, client } = channel
+  const { bus } = channel
+  transaction.hasIds = false
+  if (!transaction.published) return done()
   transaction.published = false
   transaction.publishedBefore = bus.published
   // The messages of the transaction wait on the shard that they were sent to.
   const shard = bus.link?.shard ?? 0
   channel.request(shard, { op, channel: bus.slot }, ({ error }) => {
-    if (error !== undefined) failMethod(channel, kind, error)
-    else client.send(channel.number, { kind: `${kind}-ok` })
+    if (error !== undefined)
+      failMethod(channel, op === 'txCommit' ? 'tx.commit' : 'tx.rollback', error)
+    else done()
   })
 }
 

@@ -121,6 +121,7 @@ export class ContentAssembly {
       return messageTooLarge(bodySize, client.settings.messageSizeMax)
     }
     scan.scanView(view, decoder.propsAt, decoder.propsSize)
+    channel.transaction?.onProperties(bytes, scan)
     let props = view
     let { propsAt, propsSize } = decoder
     let extraSize = 0
@@ -172,6 +173,7 @@ export class ContentAssembly {
       return messageTooLarge(bodySize, this.client.settings.messageSizeMax)
     }
     scan.scan(decoder.bytes, decoder.propsAt, decoder.propsSize)
+    this.channel.transaction?.onProperties(decoder.bytes, scan)
     const error = this.prepareProperties(decoder)
     if (error !== undefined) return error
     const { props, propsAt, propsSize } = stored

@@ -1,6 +1,9 @@
 // The part of a transaction that the gateway keeps: acknowledgements that wait for the commit. Its
 // messages wait on the shard that they were sent to.
 
+import { findField } from '../../../shared/message/field-table.ts'
+import type { PropertyScan } from '../../../shared/message/properties.ts'
+import { deduplicationHeader } from '../../../shared/message/properties.ts'
 import type { UnackedTags } from '../../bus/unacked-tags.ts'
 
 interface DeferredSettle {
@@ -16,12 +19,18 @@ export class Transaction {
   published: boolean
   /** How many messages the channel had published at that time. */
   publishedBefore: number
+  /** One of the messages since then has an id for deduplication. */
+  hasIds = false
   private deferred: DeferredSettle[]
 
   constructor(publishedBefore: number) {
     this.published = false
     this.publishedBefore = publishedBefore
     this.deferred = []
+  }
+
+  onProperties(bytes: Uint8Array, { headersAt }: PropertyScan): void {
+    this.hasIds ||= headersAt >= 0 && findField(bytes, headersAt, deduplicationHeader) >= 0
   }
 
   /** Keeps an acknowledgement until the commit. */
