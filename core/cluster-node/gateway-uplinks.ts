@@ -93,8 +93,10 @@ export class GatewayUplinks {
     }
     let [isAnyOpen, isAnyFull] = [false, false]
     for (const [number, group] of journal.groups) {
-      const queued = this.flushGroup(group, uplinks.get(number))
-      isAnyOpen ||= group.isOpen
+      const uplink = uplinks.get(number)
+      const queued = this.flushGroup(group, uplink)
+      // A leader that hands over may still wait for an answer of the gateway.
+      isAnyOpen ||= group.isOpen || (uplink?.isServing() === false && uplink.socket.writable)
       isAnyFull ||= group.isOpen ? queued >= queuedBytesMax : group.heldBytes >= heldBytesMax
     }
     writeAll(parts.socket, journal.toGateway.take())

@@ -2,6 +2,8 @@
 // what the gateway sends to them, so that the other groups are served meanwhile.
 
 import type { BridgeMeta } from '../../shared/bus/bridge-wire.ts'
+import type { ControlOp } from '../../shared/bus/control.ts'
+import { unpack } from '../../shared/bus/control.ts'
 import { Record } from '../../shared/bus/wire.ts'
 import { ItemReader, ItemWriter } from './bridge-items.ts'
 import { ReplicaWait } from './replica-wait.ts'
@@ -99,7 +101,7 @@ export class GroupJournal {
 
   onGatewayRequest(shard: number, request: number, payload: Buffer): void {
     const send = (): void => this.shards.get(shard)?.onGatewayRequest(request, payload)
-    if (this.isOpen) send()
+    if (this.isOpen || (!this.isServing && request === 0 && unblocksShard(payload))) send()
     else this.hold(payload, send)
   }
 
@@ -206,4 +208,10 @@ export class GroupJournal {
     this.alarms = alarms
     this.parts.onAlarms()
   }
+}
+
+/** A leader that hands over needs these to finish what it has begun, and they mean nothing to the next one. */
+function unblocksShard(payload: Buffer): boolean {
+  const { op } = unpack<ControlOp>(payload)
+  return op === 'permissionsAnswered' || op === 'subscriptionWritten'
 }

@@ -74,6 +74,7 @@ export class ShardJournal {
   isSettled(): boolean {
     for (const { unconfirmed } of this.open.channels.values())
       if (unconfirmed.length > 0) return false
+    for (const { isAsked } of this.open.connections.values()) if (isAsked) return false
     return this.requests.size === 0 && this.answerTakers.size === 0
   }
 

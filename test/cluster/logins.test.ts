@@ -1,6 +1,9 @@
 // Backends, throttling and the audit log through each node of a cluster, also after its leader has died.
 
+import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { connect } from 'amqplib'
 import { expect, onTestFinished, test } from 'vitest'
@@ -123,5 +126,41 @@ test.runIf(process.env['CLUSTER_LONG'])(
     channel.publish('ada-in', '', Buffer.from('next'))
     await expect.poll(() => bodies, { timeout: 20_000 }).toEqual(['kept', 'next'])
     await holder.close()
+  },
+)
+
+test.runIf(process.env['CLUSTER_LONG'])(
+  'a publisher whose slow backend is asked all the time stays connected through a drain',
+  { timeout: 2 * CLUSTER_PATIENCE_MS },
+  async () => {
+    const backend = createServer((_, response) => setTimeout(() => response.end('allow'), 200))
+    await once(backend.listen(0, '127.0.0.1'), 'listening')
+    const url = `http://127.0.0.1:${(backend.address() as AddressInfo).port}`
+    const cluster = new TestCluster()
+    onTestFinished(() => cluster.remove().then(() => void backend.close()))
+    const paths = ['user', 'vhost', 'resource', 'topic'].map(
+      (name) => `auth_http.${name}_path=${url}`,
+    )
+    await cluster.plan({
+      settings: [
+        'cluster.failure_timeout=5s',
+        'auth_backends.1=internal',
+        'auth_backends.2=http',
+        ...paths,
+      ],
+    })
+    await cluster.start()
+    const [leader, { host, ports }] = await cluster.healthy()
+    const connection = await connect(`amqp://ada:secret@${host}:${ports.amqp}`)
+    const channel = await connection.on('error', () => {}).createConfirmChannel()
+    const drained = leader.api(`/nodes/${leader.name}/drain`, 'PUT')
+    // Each routing key is a new question.
+    for (let key = 0; key < 30; key++) {
+      channel.publish('amq.topic', `${key}`, Buffer.of())
+      await channel.waitForConfirms()
+    }
+    expect((await drained).ok).toBe(true)
+    expect((await cluster.leaders()).get(leader) ?? []).toEqual([])
+    await connection.close()
   },
 )

@@ -180,3 +180,15 @@ test('the new leader is not asked for an exclusive queue that the last one has d
   takeOver()
   expect(restored[0]).toMatchObject({ exclusiveQueues: [], resumable: true })
 })
+
+test('a leader that hands over still gets the answers that its backlogs wait for', () => {
+  const { journal, gateway, leader } = rig()
+  leader({ said: { event: 'permissionsAsked', connection: 1 } })
+  journal.setServing(false)
+  expect(journal.isSettled()).toBe(false)
+  journal.toLeader.take()
+  const answers = ['permissionsAnswered', 'subscriptionWritten']
+  for (const op of ['openChannel', ...answers]) gateway({ said: { op, connection: 1 } })
+  expect(itemsOf(journal.toLeader)).toMatchObject(answers.map((op) => ({ said: { op } })))
+  expect(journal.isSettled()).toBe(true)
+})
