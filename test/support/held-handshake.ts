@@ -4,6 +4,7 @@ import { createCipheriv, createHmac } from 'node:crypto'
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
+import { setImmediate as nextRound } from 'node:timers/promises'
 import type { SecureVersion } from 'node:tls'
 import { connect } from 'node:tls'
 
@@ -68,6 +69,8 @@ export async function keyUpdates(socket: Socket, count: number): Promise<Buffer>
   const [head, message] = [Buffer.of(23, 3, 3, 0, 22), Buffer.of(24, 0, 0, 1, 0, 22)]
   const parts: Buffer[] = []
   for (let i = 0; i < count; i++) {
+    // The handshakes of other sockets have to go on meanwhile, or the broker ends them at its timeout.
+    if (i % 20 === 0) await nextRound()
     const cipher = createCipheriv(
       'aes-128-gcm',
       derive(secret, 'key', 16),
