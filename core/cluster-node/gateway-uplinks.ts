@@ -91,16 +91,16 @@ export class GatewayUplinks {
       group.isLocal = uplink?.isLocal === true
       group.replica.onReplicaAt(parts.leaders.position(number))
     }
-    let [isAnyOpen, isAnyFull] = [false, false]
+    let [isAnyTaking, isAnyFull] = [false, false]
     for (const [number, group] of journal.groups) {
       const uplink = uplinks.get(number)
       const queued = this.flushGroup(group, uplink)
       // A leader that hands over may still wait for an answer of the gateway.
-      isAnyOpen ||= group.isOpen || (uplink?.isServing() === false && uplink.socket.writable)
+      isAnyTaking ||= group.isOpen || (uplink?.isServing() === false && uplink.socket.writable)
       isAnyFull ||= group.isOpen ? queued >= queuedBytesMax : group.heldBytes >= heldBytesMax
     }
     writeAll(parts.socket, journal.toGateway.take())
-    if ((isAnyOpen && !isAnyFull) || (this.stopping && uplinks.size === 0)) parts.socket.resume()
+    if ((isAnyTaking && !isAnyFull) || (this.stopping && uplinks.size === 0)) parts.socket.resume()
     else parts.socket.pause()
   }
 
