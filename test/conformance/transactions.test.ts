@@ -4,6 +4,7 @@ import { expect, it } from 'vitest'
 import { drain, getOne } from '../support/clients.ts'
 import { describeBrokers, itOnWarren } from '../support/profiles.ts'
 import type { RawClient } from '../support/raw-client.ts'
+import { eventually } from '../support/wait.ts'
 
 describeBrokers('transactions', (use) => {
   /** A peer in transaction mode, and another that looks at the queue from outside. */
@@ -171,6 +172,7 @@ describeBrokers('transactions', (use) => {
     raw.send(1, 'basic.ack', { deliveryTag: 1 })
     raw.publish(1, { routingKey: full, body: 'a' })
     expect((await raw.call(1, 'tx.commit')).name).toBe('channel.close')
+    await eventually('it is back', async () => (await watcher.checkQueue(queue)).messageCount > 0)
     expect(await drain(watcher, queue)).toEqual(['a'])
   })
 
