@@ -72,8 +72,16 @@ const config: ViteUserConfig = {
           env: temporaryFilesInMemory(),
         },
       },
-      // What code allocates depends on what the process has run before.
-      { extends: true, test: { name: 'measured', include: measured } },
+      // What code allocates depends on what the process has run before. It also depends on what V8 inlines,
+      // which differs from run to run, so the tests measure the worst case: nothing is inlined.
+      {
+        extends: true,
+        test: {
+          name: 'measured',
+          include: measured,
+          execArgv: ['--no-turbo-inlining', '--no-concurrent-recompilation'],
+        },
+      },
     ],
   },
 }

@@ -46,8 +46,8 @@ export interface BoundedQueue {
   nextStored(from: number): { readonly position: number } | undefined
   /** Has the next messages of `ready` read from disk, if they are not in memory. */
   fetch(): void
-  /** Has messages on disk measured, if they may have over `room` bytes more than is certain. */
-  measureBeyond(room: number): void
+  /** Has messages on disk measured, if they may turn out to be over the limit. */
+  measureBeyond(limit: LengthLimit, doubtfulBytes: number): void
 }
 
 export interface BoundsContext {
@@ -164,7 +164,7 @@ export class Bounds implements ExpiryOwner, TimerOwner {
     if ((flags & EntryFlag.expiration) !== 0) {
       const at = (words[e + 1] as number) + (words[e + 2] as number) + (words[e + 3] as number)
       const own = expirationOf(this.context.messages.slabBytesOf(words[e] as number), at)
-      if (own >= 0 && own < ms) ms = own
+      if (own >= 0) ms = Math.min(ms, own)
     }
     this.at[0] = 0
     if (ms === never) return
@@ -350,7 +350,7 @@ export class Bounds implements ExpiryOwner, TimerOwner {
       const late = this.isLate(ready.takenPosition)
       queue.die(ready.takenRow, ready.takenPosition, late ? 'expired' : 'maxlen')
     }
-    if (limit.countsBytes) queue.measureBeyond(limit.bytesLeft() + doubtful)
+    if (limit.countsBytes) queue.measureBeyond(limit, doubtful)
   }
 
   /**

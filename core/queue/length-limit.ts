@@ -23,10 +23,6 @@ export class LengthLimit {
     this.bytes = bytes
   }
 
-  bytesLeft(): number {
-    return this.bytesMax - this.bytes
-  }
-
   /** Whether `count` waiting messages are too many, even without `doubtfulBytes`. */
   isOver(count: number, doubtfulBytes: number = 0): boolean {
     return count > this.lengthMax || this.bytes - doubtfulBytes > this.bytesMax

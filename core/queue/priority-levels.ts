@@ -7,6 +7,7 @@ import { levelOf, levelSpan } from '../log/log.ts'
 import type { BacklogContext, BacklogQueue } from './backlog.ts'
 import { Backlog } from './backlog.ts'
 import { ClearedMessages } from './cleared-messages.ts'
+import type { LengthLimit } from './length-limit.ts'
 import { ReadyList } from './ready-list.ts'
 import { releaseRows } from './row-release.ts'
 
@@ -63,11 +64,12 @@ export class PriorityLevels {
     if (log !== undefined) this.context.log.fetch(log)
   }
 
-  /** Has messages on disk measured, if they may have over `room` bytes more than is certain. */
-  measureBeyond(room: number): void {
+  /** Has messages on disk measured, if they may turn out to be over the limit. */
+  measureBeyond(limit: LengthLimit, doubtfulBytes: number): void {
     let bytes = 0
     for (const backlog of this.backlogs) bytes += backlog?.list.stored.unmeasuredBytes() ?? 0
-    if (bytes > room) for (const backlog of this.backlogs) backlog?.measure()
+    if (limit.isOver(0, doubtfulBytes - bytes))
+      for (const backlog of this.backlogs) backlog?.measure()
   }
 
   /** Messages that are on disk only. */

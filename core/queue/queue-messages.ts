@@ -18,6 +18,7 @@ import type { DyingQueue } from './death.ts'
 import { keepsDeadLetters } from './death.ts'
 import { DelayedRetries, retryDelay } from './delayed-retry.ts'
 import { DeliveryCounts } from './delivery-counts.ts'
+import type { LengthLimit } from './length-limit.ts'
 import type { PrioritizedQueue } from './priority-levels.ts'
 import { PriorityLevels } from './priority-levels.ts'
 import type { PriorityRule } from './priority-list.ts'
@@ -394,8 +395,8 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
     this.levels.fetch(this.ready.levelToRead())
   }
 
-  measureBeyond(room: number): void {
-    this.levels.measureBeyond(room)
+  measureBeyond(limit: LengthLimit, doubtfulBytes: number): void {
+    this.levels.measureBeyond(limit, doubtfulBytes)
   }
 
   /** Prepares `takeRecalled`. False while some of the messages are being read from disk. */

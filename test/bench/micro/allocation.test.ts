@@ -10,9 +10,9 @@ import { topicTrieMicros } from '../../../bench/micro/topic-trie.ts'
 const BYTES_PER_OP_MAX = 4
 
 // Positions of levels are above 2^31: between functions that V8 does not inline each is a heap number.
-const LEVEL_BYTES_PER_OP_MAX = 72
+const LEVEL_BYTES_PER_OP_MAX = 52
 // So is the time of expiry that the queue and the log are told.
-const TIME_BYTES_PER_OP_MAX = 40
+const TIME_BYTES_PER_OP_MAX = 28
 
 function bytesPerOp(micro: Micro): number {
   // A rerun: a function that is optimised late allocates until then.
@@ -26,7 +26,7 @@ const small = micros.filter(({ name }) => !name.includes('encode deliver 1 KiB')
 
 test.each(small)('$name makes no object per message', (micro) => {
   const hasLevels = micro.name.includes('priorities')
-  const hasTime = /ttl|expiration/.test(micro.name)
+  const hasTime = /x-message-ttl|expiration/.test(micro.name)
   const max = hasLevels
     ? LEVEL_BYTES_PER_OP_MAX
     : hasTime
