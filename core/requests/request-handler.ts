@@ -235,7 +235,7 @@ export class RequestHandler {
       case 'get':
         return void this.tryGet({ end, request, op })
       case 'sync':
-        return this.onSync(end, request)
+        return this.onSync(end, request, op)
       case 'takeClientId':
         return this.onTakeClientId(end, request, op)
       case 'checkAccess':
@@ -308,8 +308,9 @@ export class RequestHandler {
     this.takeover.kept.onConsume(end, op)
   }
 
-  private onSync(end: GatewayEnd, request: RequestId<'sync'>): void {
-    this.syncs.push({ end, request, position: this.state.log.barrier() })
+  private onSync(end: GatewayEnd, request: RequestId<'sync'>, op: Op<'sync'>): void {
+    if (op.atOnce) this.state.reply(end, request, {})
+    else this.syncs.push({ end, request, position: this.state.log.barrier() })
   }
 
   onPeer(peer: PeerLink, type: number, request: number, payload: Uint8Array): void {

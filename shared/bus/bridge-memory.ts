@@ -23,6 +23,7 @@ export function createBridgedStart(start: BridgeStart): GatewayStart {
     bell: createDoorbell(),
     shardBells: shards.map(() => bridgeBell),
     links: shards.map((shard) => createLink(shard + 1, slabCount)),
+    isBridged: true,
     settings: start.settings,
   }
 }

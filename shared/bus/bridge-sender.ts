@@ -36,6 +36,7 @@ const blockBytes = 128 * 1024
  */
 const queueBytesMax = 512 * 1024
 const blocksKept = 8
+const copiedBytesMax = blockBytes / 16
 
 /** Writes the records of several rings to one socket. */
 export class BridgeSender {
@@ -227,6 +228,9 @@ export class BridgeSender {
     const block = this.block
     const bytes = block.bytes.subarray(0, this.at)
     this.at = 0
+    // Thousands of small writes can wait for a socket, and each would keep a whole block.
+    if (bytes.length <= copiedBytesMax && this.socket.writableLength > 0)
+      return void this.socket.write(Buffer.from(bytes), this.onWritten)
     this.block = this.blocks.pop() ?? newBlock()
     this.socket.write(bytes, () => {
       if (this.blocks.length < blocksKept) this.blocks.push(block)

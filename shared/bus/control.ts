@@ -242,8 +242,11 @@ export type ControlOp =
     }
   /** [owner] Changes the prefetch of a consumer that has one. No reply. */
   | { readonly op: 'setPrefetch'; readonly consumer: number; readonly prefetch: number }
-  /** [owner] Reply when what the channel has settled there is as durable as its messages were. */
-  | { readonly op: 'sync'; readonly channel: number }
+  /**
+   * [owner] Reply when what the channel has settled there is as durable as its messages were. With `atOnce`, the
+   * reply only shows that the shard has read so far.
+   */
+  | { readonly op: 'sync'; readonly channel: number; readonly atOnce?: boolean }
   /** [owner] Moves an unsettled delivery to a queue of the same shard, in one commit. May be repeated. */
   | {
       readonly op: 'transfer'

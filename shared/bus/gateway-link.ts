@@ -9,6 +9,7 @@ import { ConfirmTimes } from './confirm-times.ts'
 import type { Doorbell } from './doorbell.ts'
 import { ControlAssembler, Lane } from './lane.ts'
 import type { LinkMemory } from './link.ts'
+import type { PublishWindow } from './publish-window.ts'
 import { RingReader, RingWriter } from './ring.ts'
 import { SlabWriter } from './slab-writer.ts'
 import { WaitingConfirms } from './waiting-confirms.ts'
@@ -53,6 +54,8 @@ export class GatewayLink {
   readonly toSeal: number[]
   /** How many bytes of messages the shard has not taken yet. */
   private readonly ahead: BytesAhead
+  /** Undefined unless the shard is beyond a bridge. */
+  private readonly window: PublishWindow | undefined
   /**
    * While this is true, messages are refused as if the ring were full. A gateway in a process of
    * its own sets it when its socket to the broker is full, and rings the doorbell when there is
@@ -76,6 +79,7 @@ export class GatewayLink {
     arena: Arena,
     shardBell: Doorbell,
     times: ConfirmTimes = new ConfirmTimes(),
+    window?: PublishWindow,
   ) {
     this.shard = shard
     this.out = new Lane(new RingWriter(memory.toShard), shardBell)
@@ -83,6 +87,7 @@ export class GatewayLink {
     this.words = this.in.words
     this.toSeal = []
     this.ahead = new BytesAhead()
+    this.window = window
     this.publishesPaused = false
     this.slabs = new SlabWriter(arena, memory.id, spareSlabs, (slab) => this.toSeal.push(slab))
     this.assembler = new ControlAssembler()
@@ -138,7 +143,7 @@ export class GatewayLink {
     words[index + 8] = bodySize
     words[index + 9] = 0
     this.out.ring.commit(publishWords)
-    this.ahead.add(exchangeAndKeySize + propsSize + bodySize, this.out.ring.total)
+    this.count(exchangeAndKeySize + propsSize + bodySize, flags)
     if ((flags & EntryFlag.confirm) !== 0) this.times.sent(channel)
     this.slabs.close(slab)
     return true
@@ -179,7 +184,7 @@ export class GatewayLink {
     words[index + 10] = count
     for (let i = 0; i < extents.length; i++) words[index + 11 + i] = extents[i] as number
     this.out.ring.commit(size)
-    this.ahead.add(headSize + bodySize, this.out.ring.total)
+    this.count(headSize + bodySize, EntryFlag.confirm)
     this.slabs.close(slab)
     for (let i = 0; i < count; i++) this.slabs.close(extents[i * extentWords] as number)
     return true
@@ -219,7 +224,7 @@ export class GatewayLink {
     words[index + 9] = count
     words.set(extents, index + publishEntryAt + entryWords)
     this.out.ring.commit(size)
-    this.ahead.add(exchangeAndKeySize + propsSize + bodySize, this.out.ring.total)
+    this.count(exchangeAndKeySize + propsSize + bodySize, flags)
     if ((flags & EntryFlag.confirm) !== 0) this.times.sent(channel)
     this.slabs.close(slab)
     for (let i = 0; i < count; i++) this.slabs.close(extents[i * extentWords] as number)
@@ -302,10 +307,17 @@ export class GatewayLink {
   }
 
   // HOT: once per publish
+  private count(size: number, flags: number): void {
+    this.ahead.add(size, this.out.ring.total)
+    this.window?.add(size, (flags & EntryFlag.confirm) !== 0)
+  }
+
+  // HOT: once per publish
   /** Whether no message can be taken now, although the ring may have room. */
   private mustWait(): boolean {
     return (
       this.publishesPaused ||
+      (this.window !== undefined && this.window.bytes > bytesAheadMax) ||
       (this.ahead.bytes > bytesAheadMax && this.isFarAhead()) ||
       (this.out.ring.total >= this.crowdedAt && this.isCrowded())
     )

@@ -153,6 +153,8 @@ export type ShardMail =
 
 /** `workerData` of a gateway thread. */
 export interface GatewayStart {
+  /** The links lead to a bridge, and the shards are beyond its socket. */
+  readonly isBridged?: boolean
   /** Each gateway that is started gets a new number, also one that takes the place of a crashed one. */
   readonly gateway: number
   readonly name: string

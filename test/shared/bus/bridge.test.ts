@@ -9,7 +9,7 @@ import { GatewayPort } from '../../../shared/bus/gateway-port.ts'
 import { Alarm, NodeWord } from '../../../shared/bus/link.ts'
 import { EntryFlag, Outcome, Record } from '../../../shared/bus/wire.ts'
 import { eventually } from '../../support/wait.ts'
-import type { Entry } from './fake-shard.ts'
+import type { Entry, Seen } from './fake-shard.ts'
 import { createGatewayStart, digestEntry, FakeShard, makeEntry, readEntry } from './fake-shard.ts'
 import { PipeEnd } from './pipe.ts'
 import { publishEntry } from './publish-entry.ts'
@@ -75,6 +75,10 @@ function makeStage(chunkBytes = 64 * 1024, arenaBytes = 256 * 1024 * 1024, shard
           for (const record of shard.read()) {
             const { entry } = record
             if (record.type === Record.seal) continue
+            if (isSync(record)) {
+              shard.reply(record.fields[0] as number, {})
+              continue
+            }
             seen[index]?.push(
               entry === undefined ? record : { ...record, entry: digestEntry(entry) },
             )
@@ -89,6 +93,10 @@ function makeStage(chunkBytes = 64 * 1024, arenaBytes = 256 * 1024 * 1024, shard
   }
   const nodeWords = new Int32Array(coreStart.nodeWords)
   return { port, shards, nodeWords, metas, gateway, core, ends, until, seen }
+}
+
+function isSync({ payload }: Seen): boolean {
+  return (payload as { op?: string } | undefined)?.op === 'sync'
 }
 
 function keep(port: GatewayPort, into: unknown[]): (link: GatewayLink, at: number) => void {
@@ -284,6 +292,50 @@ describe('a bridge', () => {
       return seen[0]?.length === count
     })
     expect(seen[0]).toEqual(Array.from({ length: count }, (_, i) => published(i, 0, small)))
+  })
+
+  test.each([
+    ['read', 0, true],
+    ['stored', EntryFlag.confirm, false],
+  ])(
+    'takes no more than a window of messages that the shard has not %s',
+    async (_, flags, atOnce) => {
+      const { port, shards, until } = makeStage()
+      const shard = shards[0] as FakeShard
+      const entry = makeEntry('', '', Buffer.alloc(1024 * 1024))
+      const got: Seen[] = []
+      let sent = 0
+      // Each message has left the rings and the socket before the next one is published.
+      while (sent < 40 && publishEntry(port, 0, ++sent, flags, entry)) {
+        port.notify(0, { op: 'fence', channel: 1 })
+        port.flush()
+        await eventually('it arrives', () => {
+          got.push(...shard.read())
+          return got.filter((each) => each.type === Record.control && !isSync(each)).length === sent
+        })
+      }
+      expect(sent).toBe(19)
+      expect(publishEntry(port, 1, 1, flags, small)).toBe(true)
+      expect(port.link(0).settle(1, 1, Outcome.complete, false)).toBe(true)
+      const first = got.find(isSync) as Seen
+      expect(first.payload).toMatchObject({ atOnce })
+      shard.reply(first.fields[0] as number, {})
+      await until(() => publishEntry(port, 0, 1, flags, small))
+    },
+  )
+
+  test('does not keep a block for each small write that waits for the socket', async () => {
+    const { port, gateway, ends, until, seen } = makeStage()
+    const write = vi.spyOn(ends[1], 'write')
+    const ids = Array.from({ length: 200 }, (_, id) => id)
+    for (const id of ids) {
+      port.link(0).grant(id, 1)
+      port.flush()
+      gateway.turn()
+    }
+    expect(new Set(write.mock.calls.map(([bytes]) => bytes.buffer)).size).toBeLessThan(5)
+    await until(() => seen[0]?.length === ids.length)
+    expect(seen[0]).toEqual(ids.map((id) => ({ type: Record.grant, fields: [id, 1] })))
   })
 
   test('gives slabs back on both sides, so that more than an arena passes', async () => {
