@@ -3,7 +3,7 @@
 
 import { randomUUID } from 'node:crypto'
 import { assert } from '../../shared/assert.ts'
-import type { ExternalAccess, OpOf, ShardEvent } from '../../shared/bus/control.ts'
+import type { ControlOp, ExternalAccess, OpOf, ShardEvent } from '../../shared/bus/control.ts'
 import type { ConnectionListener, GatewayPort, SlotKind } from '../../shared/bus/gateway-port.ts'
 import { NodeWord } from '../../shared/bus/link.ts'
 import type { Answer, RequestName } from '../../shared/bus/replies.ts'
@@ -146,6 +146,7 @@ export class BusConnection implements ConnectionListener, Describable {
   private whenOpened: (() => void) | undefined
   /** Called only if the registry lets the connection in. */
   private afterOpen: (() => void) | undefined
+  private abandonLogin: (() => void) | undefined
 
   constructor(host: BusHost, events: ConnectionEvents) {
     this.port = host.port
@@ -171,6 +172,7 @@ export class BusConnection implements ConnectionListener, Describable {
     this.opening = false
     this.whenOpened = undefined
     this.afterOpen = undefined
+    this.abandonLogin = undefined
   }
 
   /** Checks who the client is. From then on `user` and `impersonator` are valid. */
@@ -178,6 +180,7 @@ export class BusConnection implements ConnectionListener, Describable {
     const { gateway } = this.host
     assert(gateway !== undefined, 'a connection that logs in knows its gateway')
     const answered = this.awaitingBackend((answer: LoginAnswer) => {
+      this.abandonLogin = undefined
       if (answer.error === undefined) {
         this.user = answer.user
         this.external = answer.external
@@ -185,7 +188,7 @@ export class BusConnection implements ConnectionListener, Describable {
       }
       done(answer)
     })
-    loginsOf(gateway).login(credentials, answered)
+    this.abandonLogin = loginsOf(gateway).login(credentials, answered)
   }
 
   /**
@@ -320,6 +323,13 @@ export class BusConnection implements ConnectionListener, Describable {
     done: (answer: Answer<K>) => void,
   ): void {
     this.port.request(shard, op, { onReply: this.awaiting(done) })
+  }
+
+  /** Sends a request that has no answer. Nothing more is read while it waits for room in the ring. */
+  notify(shard: number, op: ControlOp): void {
+    const { out } = this.port.link(shard)
+    this.port.notify(shard, op)
+    if (!out.writeWaiting()) this.retryLater({ retry: () => out.writeWaiting() })
   }
 
   /** Sends a request, and reads on before its answer. */
@@ -518,6 +528,7 @@ export class BusConnection implements ConnectionListener, Describable {
     const { parts = none, slot } = this
     this.closed = true
     this.slot = 0
+    this.abandonLogin?.()
     for (const part of parts) part.shut()
     this.unsent = none
     this.backlog = undefined

@@ -3,6 +3,7 @@
 import type { Verdict } from '../../shared/bus/control.ts'
 import { readBackendChain } from '../../shared/config/auth-backends.ts'
 import type { Config } from '../../shared/config/schema.ts'
+import { connectionRefusal } from '../../shared/errors.ts'
 import { registryShard } from '../../shared/placement.ts'
 import type { GatewayHost } from '../host/protocol.ts'
 import type { BackendChain } from './backend-chain.ts'
@@ -11,11 +12,20 @@ import type { LoginAnswer } from './identity.ts'
 
 /** A client that tries again as soon as it is refused is slowed down by this. */
 const throttledAnswerMs = 1000
+/**
+ * A login is refused if all that wait would take more than this at its size. So a flood of long passwords
+ * reaches the limit long before ordinary logins do.
+ */
+const waitingBytesMax = 64 * 1024 * 1024
+/** A login that waits takes about so many bytes besides its credentials. */
+const bytesPerLogin = 1024
+const tooManyText = 'too many logins wait for their check'
 
 export class Logins {
   private readonly host: GatewayHost
   private readonly hasOtherBackends: boolean
   private chain: Promise<BackendChain> | undefined
+  private waiting = 0
 
   constructor(host: GatewayHost) {
     const pairs = readBackendChain((host.settings as Partial<Config>).auth_backends ?? [])
@@ -25,8 +35,37 @@ export class Logins {
     )
   }
 
-  /** Checks who a client is. `done` is called in a later turn of the gateway. */
-  login(credentials: Credentials, done: (answer: LoginAnswer) => void): void {
+  /**
+   * Checks who a client is. `done` is called in a later turn of the gateway. The returned function is for a client
+   * that has gone: the check goes on, but no longer keeps `done` and with it the session in memory.
+   */
+  login(credentials: Credentials, done: (answer: LoginAnswer) => void): () => void {
+    let listener: typeof done | undefined = done
+    this.checkIfRoom(credentials, (answer) => listener?.(answer))
+    return () => {
+      listener = undefined
+    }
+  }
+
+  private checkIfRoom(credentials: Credentials, done: (answer: LoginAnswer) => void): void {
+    const { address, clientId = '', password = '', user, vhost = '' } = credentials
+    const bytes = bytesPerLogin + user.length + password.length + vhost.length + clientId.length
+    if (this.waiting * bytes > waitingBytesMax) {
+      this.host.log.warn(`login is refused: ${tooManyText}`, { code: 'login_refused', address })
+      setImmediate(() => {
+        done({ error: connectionRefusal('unavailable', 'ACCESS_REFUSED', tooManyText) })
+        this.host.flushSoon()
+      })
+      return
+    }
+    this.waiting++
+    this.checkOrThrottle(credentials, (answer) => {
+      this.waiting--
+      done(answer)
+    })
+  }
+
+  private checkOrThrottle(credentials: Credentials, done: (answer: LoginAnswer) => void): void {
     this.check(credentials, (answer) => {
       if (answer.error?.retryAfterMs === undefined) return done(answer)
       this.host.log.warn('login is throttled after too many wrong passwords', {

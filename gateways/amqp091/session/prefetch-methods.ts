@@ -16,11 +16,8 @@ export function setPrefetch(
   // If global prefetch is turned off, RabbitMQ silently treats it as the other kind. So do we.
   if (method.global && client.settings.globalQosPermitted) {
     if (prefetchCount !== 0 || channel.globalPrefetch.limit !== 0) {
-      client.bus.port.notifyAll({
-        op: 'globalPrefetch',
-        channel: channel.bus.slot,
-        limit: prefetchCount,
-      })
+      const op = { op: 'globalPrefetch', channel: channel.bus.slot, limit: prefetchCount } as const
+      for (const { shard } of client.bus.port.links) client.bus.notify(shard, op)
       channel.globalPrefetch.setLimit(prefetchCount)
     }
   } else {

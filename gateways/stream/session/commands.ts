@@ -75,7 +75,7 @@ export class Commands {
       return
     }
     const op = { op: 'streamStoreOffset', connection: bus.slot, stream, name, offset } as const
-    bus.port.notify(bus.shardOfStream(stream), op)
+    bus.notify(bus.shardOfStream(stream), op)
   }
 
   private create(correlation: number, name: string, properties: ReadonlyMap<string, string>): void {

@@ -1,9 +1,12 @@
 import { describe, expect, test } from 'vitest'
 import { BusChannel } from '../../../gateways/bus/bus-channel.ts'
-import { Wait } from '../../../gateways/bus/bus-connection.ts'
+import { BusConnection, Wait } from '../../../gateways/bus/bus-connection.ts'
+import { loginsOf } from '../../../gateways/login/logins.ts'
 import { BusRig } from './bus-rig.ts'
 
 const channelEvents = { onError: (): void => undefined }
+const peer = { protocol: 'amqp091', address: '127.0.0.1', loopback: true }
+const credentials = { ...peer, mechanism: 'PLAIN', user: 'a', password: 'b' }
 
 describe('logging in', () => {
   test('asks the registry who it is, then for the vhost, and tells the other shards', () => {
@@ -11,8 +14,7 @@ describe('logging in', () => {
     const { bus } = rig
     rig.answers.set('authenticate', () => ({ user: 'ann', tags: ['impersonator'] }))
     const said: string[] = []
-    const peer = { protocol: 'amqp091', address: '127.0.0.1', loopback: true }
-    bus.login({ ...peer, mechanism: 'PLAIN', user: 'a', password: 'b' }, () => {
+    bus.login(credentials, () => {
       said.push(`${bus.user} ${bus.impersonator}`)
       bus.open({ vhost: 'v', name: 'test' }, () => said.push(`${bus.vhost} ${bus.vhostId}`))
     })
@@ -26,6 +28,36 @@ describe('logging in', () => {
       'openConnection@2',
     ])
     expect(bus.waits).toBe(0)
+  })
+
+  test('with a long password is refused while a thousand others wait, and with a short one is not', async () => {
+    const rig = new BusRig()
+    rig.answers.set('authenticate', () => ({ user: 'a', tags: [] }))
+    const login = (password: string): Promise<string | undefined> =>
+      new Promise((resolve) => {
+        loginsOf(rig.host.gateway).login({ ...credentials, password }, ({ error }) =>
+          resolve(error?.reason),
+        )
+      })
+    const long = 'p'.repeat(65_535)
+    for (let i = 0; i < 1100; i++) void login('short')
+    const answers = [login(long), login('short')]
+    rig.settle()
+    answers.push(login(long))
+    rig.settle()
+    expect(await Promise.all(answers)).toEqual(['unavailable', undefined, undefined])
+  })
+
+  test('does not keep a closed connection in memory while it waits', async () => {
+    const rig = new BusRig()
+    const gone = new WeakRef(new BusConnection(rig.host, { onForced: () => {} }))
+    gone.deref()?.login(credentials, () => {})
+    gone.deref()?.close(() => {})
+    await new Promise(setImmediate)
+    globalThis.gc?.()
+    expect(gone.deref()).toBeUndefined()
+    rig.settle()
+    expect(rig.requests()).toEqual(['authenticate@0'])
   })
 
   test('that is refused may be tried again', () => {
@@ -46,6 +78,19 @@ describe('logging in', () => {
     expect(texts).toEqual(['NOT_ALLOWED - no', undefined])
     expect(bus.slot).toBeGreaterThan(0)
   })
+})
+
+test('a request without an answer stops the reading only while it finds no room', () => {
+  const rig = new BusRig().open()
+  const op = { op: 'globalPrefetch', channel: 1, limit: 1 } as const
+  rig.bus.notify(0, op)
+  expect(rig.bus.waits).toBe(0)
+  rig.fill()
+  rig.bus.notify(0, op)
+  rig.drain()
+  expect(rig.bus.waits).toBe(Wait.bus)
+  rig.settle()
+  expect([rig.bus.waits, rig.requests()]).toEqual([0, ['globalPrefetch@0', 'globalPrefetch@0']])
 })
 
 describe('a client id', () => {

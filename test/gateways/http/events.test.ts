@@ -31,13 +31,14 @@ async function openStream(authz: string, { directory, users }: Known): Promise<S
     authz === 'internal' ? undefined : { kind: 'backend', vhosts: [...directory.vhosts] }
   const external = { grantFor } as ExternalLogin
   const tags = (): string[] => [...directory.tags, ...(authz === 'internal' ? ['monitoring'] : [])]
-  vi.spyOn(loginsOf(api.host), 'login').mockImplementation(({ user }, done) =>
+  vi.spyOn(loginsOf(api.host), 'login').mockImplementation(({ user }, done) => {
     done(
       directory.isThere
         ? { user, tags: tags(), external }
         : { error: loginRefused('login', 'PLAIN') },
-    ),
-  )
+    )
+    return () => {}
+  })
   const server = Fastify()
   onTestFinished(() => server.close())
   server.addHook('onRequest', async (request) => {
