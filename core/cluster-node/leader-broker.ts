@@ -217,7 +217,12 @@ export class LeaderBroker {
   /** Stops a broker that is serving in order. `onExit` follows. */
   stop(reason: string): void {
     this.state = 'stopping'
-    void this.gateways?.close().then(() => this.post({ mail: 'stop', reason }))
+    void this.gateways?.close().then((late) => {
+      const text =
+        'the hand-over waits no longer for some gateways, so their messages may come twice'
+      if (late.length > 0) this.parts.log.warn(text, { gateways: late.join(', ') })
+      this.post({ mail: 'stop', reason })
+    })
   }
 
   /** Ends the broker at once. Nothing that it writes or sends from now on has an effect. */

@@ -47,10 +47,13 @@ export class RemoteGateways {
     this.parts = parts
   }
 
-  async close(): Promise<void> {
+  /** Returns the names of the gateways that were cut off before they had all their answers. */
+  async close(): Promise<string[]> {
     this.isHandingOver = true
     await until(() => this.streams.size === 0, handOverMs)
+    const late = [...this.streams.keys()]
     for (const stream of this.streams.values()) stream.detach()
+    return late
   }
 
   /** Throws if the leader is handing over. */
