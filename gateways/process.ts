@@ -49,8 +49,11 @@ async function run(): Promise<void> {
   let gateway: Gateway | undefined
   const onMeta = (meta: BridgeMeta): void => {
     if (meta.meta === 'alarms') setAlarms(local, meta)
-    else if (meta.meta === 'heartbeat') expectHeartbeat(meta.ms)
-    else if (meta.meta === 'mail') {
+    else if (meta.meta === 'heartbeat') {
+      // These are no answers to heartbeats, since the socket is not read while the rings are full.
+      if (heartbeatTimer === undefined) setInterval(() => bridge.send({ meta: 'alive' }), meta.ms)
+      expectHeartbeat(meta.ms)
+    } else if (meta.meta === 'mail') {
       if (gateway === undefined) mailbox.push(meta.mail)
       else gateway.onMail(meta.mail)
     }

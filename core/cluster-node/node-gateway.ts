@@ -29,6 +29,9 @@ export interface GatewayParts {
 const lookMs = 50
 /** The gateway ends when the main thread was silent for so many times `cluster.failure_timeout`. */
 const silentTimeouts = 4
+const beatsPerTimeout = 10
+/** A gateway that is silent for so many heartbeats hangs. That is 30 s by default. */
+const silentBeatsMax = 5 * beatsPerTimeout
 /** The gateway gives its clients 3 s to answer that it closes their connections. */
 const stopMs = 3600
 /** Readers of streams wait for so long for a replica that does not advance. An election in JetStream takes up to 9 s. */
@@ -42,6 +45,9 @@ export class NodeGateway {
   private readonly uplinks: GatewayUplinks
   /** By group. */
   private readonly replicaStalls: readonly ConditionTimer[]
+  /** What the socket had read at the last heartbeat. */
+  private bytesRead = 0
+  private silentBeats = 0
 
   constructor(parts: GatewayParts) {
     const { child, socket } = spawnGateway({ ...process.env, [nodeNameVariable]: parts.name })
@@ -53,10 +59,7 @@ export class NodeGateway {
     this.replicaStalls = groups.map(() => new ConditionTimer())
     const timer = setInterval(() => this.watchReplicas(), lookMs)
     const ms = silentTimeouts * parts.config['cluster.failure_timeout']
-    const heartbeats = setInterval(
-      () => this.uplinks.journal?.toGateway.meta({ meta: 'heartbeat', ms }),
-      ms / 10,
-    )
+    const heartbeats = setInterval(() => this.beat(socket, ms), ms / beatsPerTimeout)
     this.ended = once(child, 'exit')
       .then(
         () => undefined,
@@ -127,6 +130,19 @@ export class NodeGateway {
     const journal = new SessionJournal(plan, (report) => this.onReport(report))
     journal.toGateway.meta({ meta: 'mail', mail: { mail: 'listen' } })
     return journal
+  }
+
+  /** A gateway that hangs would keep the messages of its consumers, and block all lists of clients in the cluster. */
+  private beat(socket: Socket, ms: number): void {
+    this.uplinks.journal?.toGateway.meta({ meta: 'heartbeat', ms })
+    const isSilent = socket.bytesRead === this.bytesRead && !socket.isPaused()
+    this.bytesRead = socket.bytesRead
+    this.silentBeats = isSilent ? this.silentBeats + 1 : 0
+    if (this.silentBeats !== silentBeatsMax) return
+    this.parts.log.error('the gateway does not answer, so it is killed', {
+      code: 'gateway_crashed',
+    })
+    this.child.kill('SIGKILL')
   }
 
   private awaitsReplica(group: number): boolean {

@@ -44,6 +44,8 @@ export type BridgeMeta =
   | { readonly meta: 'alarms'; readonly alarms: number }
   /** Core -> gateway, in a cluster: the process is to end unless this comes again within `ms`. */
   | { readonly meta: 'heartbeat'; readonly ms: number }
+  /** Gateway -> core, once it has had a heartbeat: the process does not hang. */
+  | { readonly meta: 'alive' }
   /** To the leader of a cluster: asks how much of the feed it has applied. */
   | { readonly meta: 'askPosition' }
   /** Its answer, which the gateway itself does not get. */

@@ -115,6 +115,11 @@ export class TestNode {
     else if (this.isRunning) process.kill(-(this.child?.pid as number), signal)
   }
 
+  freezeGateway(): void {
+    this.signal('SIGSTOP')
+    this.signal('SIGCONT', 'alone')
+  }
+
   signalNats(signal: NodeJS.Signals | 0): boolean {
     return signalNatsServer(natsFolder(this.dataDir), signal)
   }

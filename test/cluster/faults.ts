@@ -72,6 +72,13 @@ export const processFaults: Readonly<Record<string, Fault>> = {
     )
     victim.signal('SIGCONT')
   },
+  freezeGateway: async ({ cluster, load, victim, others }) => {
+    const kills = (): number => victim.output.split('the gateway does not answer').length
+    const before = kills()
+    victim.freezeGateway()
+    await load.flows(others)
+    await cluster.until('its gateway is killed', () => kills() > before)
+  },
   freezeMachine: async ({ load, victim, others }) => {
     victim.signal('SIGSTOP')
     victim.signalNats('SIGSTOP')
