@@ -15,6 +15,10 @@ import { describeMachine, renderBroker, renderResults, renderTable } from './run
 import { renderSeries } from './runner/series-chart.ts'
 import { allScenarios } from './scenarios/all.ts'
 
+// A reader such as `head` closes the pipe when it has enough. The run goes on, so that its brokers are stopped.
+process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+  if (error.code !== 'EPIPE') throw error
+})
 process.exitCode = await main(process.argv.slice(2))
 
 /** Exit codes: 0 done, 1 something could not be measured, 2 bad command line. */

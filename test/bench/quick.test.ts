@@ -21,6 +21,12 @@ test('a quick run starts Warren, measures and prints a table', { timeout: 60_000
   expect(stderr).toContain('[1/')
 })
 
+test('a reader that closes the pipe causes no error', async () => {
+  const listing = run(process.execPath, [main, '--list'])
+  listing.child.stdout?.destroy()
+  expect((await listing).stderr).toBe('')
+})
+
 test('a bad command line says so and ends with 2', async () => {
   const failure = await run(process.execPath, [main, '--rounds', 'many']).catch((error) => error)
   expect(failure).toMatchObject({ code: 2 })
