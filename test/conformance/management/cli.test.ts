@@ -6,6 +6,7 @@ import { mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import { addAccount } from '../../support/api-accounts.ts'
 import type { Clients } from '../../support/clients.ts'
 import { HttpApi } from '../../support/http-api.ts'
 import { CORE_PROFILES, describeBrokers } from '../../support/profiles.ts'
@@ -61,6 +62,21 @@ describeBrokers(
       expect(users).toContainEqual({ user, tags: [] })
       await warren(use(), 'delete_user', user)
       expect((await outcome(use(), 'change_password', user, 'x')).code).toBe(67)
+    })
+
+    it('shows listeners only to users with the tag monitoring', async () => {
+      const listenersFor = async (tags: string): Promise<Outcome> => {
+        const { name } = await addAccount(use(), tags)
+        return outcome(use(), 'listeners', '--user', name, '--password', name)
+      }
+      expect(await listenersFor('management,policymaker')).toMatchObject({
+        code: 77,
+        err: 'warren: listeners are shown only to users with the tag monitoring\n',
+      })
+      expect(await listenersFor('monitoring')).toMatchObject({
+        code: 0,
+        out: expect.stringContaining(String(use().broker.port)),
+      })
     })
 
     it('shows what the memory is used for', async () => {
