@@ -103,6 +103,22 @@ describeBrokers('AMQP 1.0 with rhea', (use) => {
     expect(sender.is_open()).toBe(false)
   })
 
+  it('gets unsettled deliveries again after the broker has detached their link', async () => {
+    const source = `/queues/${await queue()}`
+    const connection = connect()
+    const first = receive(connection, { source, autoaccept: false, max_message_size: 500 })
+    const detached = new Promise((resolve) => first.receiver.on('receiver_error', resolve))
+    await send(connection, source, [{ body: 'a' }, { body: 'b' }])
+    await eventually('two deliveries', () => first.got.length === 2)
+    const large = 'x'.repeat(1000)
+    await send(connection, source, [{ body: large }])
+    await within('the detach', detached)
+    expect(first.receiver.error).toMatchObject({ condition: 'amqp:link:message-size-exceeded' })
+    const { got } = receive(connection, { source })
+    await eventually('all are back', () => got.length === 3)
+    expect(got.map(({ message }) => message.body)).toEqual(['a', 'b', large])
+  })
+
   it('publishes to a queue and consumes from it', async () => {
     const name = await queue()
     const connection = connect()
