@@ -59,22 +59,27 @@ describeBrokers(
     it('a circle without a rejection ends at the first queue that it comes to again', async () => {
       const channel = await use().channel()
       const queues = [use().name('a'), use().name('b'), use().name('c')] as const
+      // The witness gets a copy of every dead letter.
+      const witness = use().name('witness')
+      await channel.assertQueue(witness)
       for (const [i, queue] of queues.entries()) {
         await channel.assertQueue(queue, {
           arguments: {
             'x-message-ttl': 10,
-            'x-dead-letter-exchange': '',
+            'x-dead-letter-exchange': 'amq.direct',
             'x-dead-letter-routing-key': queues[(i + 1) % 3] as string,
           },
         })
+        for (const bound of [queue, witness]) await channel.bindQueue(bound, 'amq.direct', queue)
       }
       send(channel, queues[0], ...Array.from({ length: 100 }, (_, i) => `${i}`))
-      await pause(60)
-      await eventually('all are gone', async () => {
-        let left = 0
-        for (const queue of queues) left += await count(channel, queue)
-        return left === 0
-      })
+      await eventually(
+        'all have died three times',
+        async () => (await count(channel, witness)) >= 300,
+      )
+      await pause(30)
+      const counts = await Promise.all([...queues, witness].map((queue) => count(channel, queue)))
+      expect(counts).toEqual([0, 0, 0, 300])
     })
 
     it('a long chain of queues brings everything to its end', async () => {

@@ -180,9 +180,8 @@ export class RawMqtt {
   async packet<K extends Packet['cmd']>(cmd: K): Promise<Extract<Packet, { cmd: K }>> {
     const find = (): number => this.packets.findIndex((each) => each.cmd === cmd)
     await eventually(`a ${cmd}`, () => find() >= 0 || this.closed, 15_000)
-    const [found] = this.packets.splice(find(), 1)
-    if (found === undefined) throw new Error(`closed without a ${cmd}`)
-    return found as Extract<Packet, { cmd: K }>
+    if (find() < 0) throw new Error(`closed without a ${cmd}`)
+    return this.packets.splice(find(), 1)[0] as Extract<Packet, { cmd: K }>
   }
 
   async untilClosed(): Promise<void> {

@@ -94,9 +94,8 @@ export class StreamPeer {
   async next(key: number): Promise<StreamFrame> {
     const find = (): number => this.frames.findIndex((frame) => frame.key === key)
     await eventually(`a frame ${key} comes`, () => find() >= 0 || this.closed)
-    const [frame] = this.frames.splice(find(), 1)
-    if (frame === undefined) throw new Error(`closed before a frame ${key} came`)
-    return frame
+    if (find() < 0) throw new Error(`closed before a frame ${key} came`)
+    return this.frames.splice(find(), 1)[0] as StreamFrame
   }
 
   end(): void {
