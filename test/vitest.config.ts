@@ -3,6 +3,7 @@ import { fileURLToPath } from 'node:url'
 import type { ViteUserConfig } from 'vitest/config'
 import { BrokersFirst } from './support/sequencer.ts'
 import { lessBackgroundWork } from './support/v8-flags.ts'
+import { PATIENCE_MS } from './support/wait.ts'
 
 const registerTypeScript = new URL('support/register-typescript.js', import.meta.url).href
 // The global set-up runs in this process.
@@ -36,6 +37,7 @@ const config: ViteUserConfig = {
     // These end what hangs: brokers and clients share the machine with other tests, and more.
     testTimeout: 60_000,
     hookTimeout: 60_000,
+    expect: { poll: { timeout: PATIENCE_MS } },
     // Many files wait for a broker's timers: five at a time even on two cores. A cluster is nine processes.
     maxWorkers: process.env['WARREN_TEST_CLUSTER'] === undefined ? 5 : 2,
     sequence: { sequencer: BrokersFirst },

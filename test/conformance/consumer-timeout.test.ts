@@ -53,9 +53,10 @@ describeBrokers(
       await second.checkQueue(queue)
       await second.cancel(patient.consumerTag)
       send(first, queue, 'b')
+      const closed = channelError(first, () => {})
       const hasty = await consume(first, queue, { arguments: { 'x-consumer-timeout': 300 } })
       await hasty.bodies(1)
-      expect((await channelError(first, () => {})).text).toBe(timedOut(300))
+      expect((await closed).text).toBe(timedOut(300))
     })
 
     it('holds for what basic.get has taken, and for nothing that is acknowledged in time', async () => {
@@ -68,9 +69,10 @@ describeBrokers(
         await pause(400)
         channel.ack(got)
       }
+      const closed = channelError(channel, () => {})
       send(channel, queue, 'last')
       await eventually('a message', () => getOne(channel, queue))
-      expect((await channelError(channel, () => {})).text).toBe(timedOut(1500))
+      expect((await closed).text).toBe(timedOut(1500))
     })
   },
   { warrenOnly: true, profiles: PROFILES.slice(0, 2) },

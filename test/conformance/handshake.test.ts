@@ -296,10 +296,11 @@ describeGateway('heartbeats', (use) => {
       await use().socket(),
       await use().socket(),
     ]
-    for (const raw of [silent, beating, talking]) {
+    const login = async (raw: typeof silent): Promise<void> => {
       const { tune } = await raw.login({ heartbeat: 1 })
       expect(numberOf(tune, 'heartbeat')).toBe(60)
     }
+    await Promise.all([login(beating), login(talking)])
     await talking.openChannel(1)
     const timer = setInterval(() => {
       beating.sendHeartbeat()
@@ -307,6 +308,7 @@ describeGateway('heartbeats', (use) => {
     }, 400)
     try {
       const started = Date.now()
+      await login(silent)
       await silent.waitForEnd(8000)
       const tookMs = Date.now() - started
       // Two checks of one second each must pass without a byte; a third may be under way.

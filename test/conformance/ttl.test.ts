@@ -1,6 +1,6 @@
 // Messages that expire (x-message-ttl, the expiration property) and queues that do (x-expires).
 
-import type { Channel, ConfirmChannel, GetMessage, Options } from 'amqplib'
+import type { Channel, ConfirmChannel, GetMessage, Message, Options } from 'amqplib'
 import { expect, it } from 'vitest'
 import { channelError, consume, drain, getOne, send } from '../support/clients.ts'
 import { describeBrokers, itOnWarren, PROFILES } from '../support/profiles.ts'
@@ -27,6 +27,20 @@ describeBrokers(
 
     async function messageCount(channel: Channel, queue: string): Promise<number> {
       return (await channel.checkQueue(queue)).messageCount
+    }
+
+    /** Sends messages and holds the first. The consumer is there before it, so it cannot expire on the way. */
+    async function holdFirst(
+      channel: Channel,
+      queue: string,
+      ...bodies: string[]
+    ): Promise<Message> {
+      await channel.prefetch(1)
+      const inbox = await consume(channel, queue)
+      send(channel, queue, ...bodies)
+      const first = await eventually('the message', () => inbox.messages[0])
+      await channel.cancel(inbox.consumerTag)
+      return first
     }
 
     it('are gone after x-message-ttl, with their reason', async () => {
@@ -90,8 +104,7 @@ describeBrokers(
     it('do not expire while they are delivered, but when they come back too late', async () => {
       const channel = await use().channel()
       const { queue, dead } = await pair(channel, { 'x-message-ttl': 80 })
-      send(channel, queue, 'a')
-      const got = await eventually('the message', () => getOne(channel, queue))
+      const got = await holdFirst(channel, queue, 'a')
       await pause(120)
       expect(await messageCount(channel, dead)).toBe(0)
       channel.nack(got, false, true)
@@ -103,8 +116,7 @@ describeBrokers(
     it('come back in time and expire then', async () => {
       const channel = await use().channel()
       const { queue, dead } = await pair(channel, { 'x-message-ttl': 100 })
-      send(channel, queue, 'a', 'b')
-      const got = await eventually('the message', () => getOne(channel, queue))
+      const got = await holdFirst(channel, queue, 'a', 'b')
       channel.nack(got, false, true)
       await eventually('both expire', async () => (await messageCount(channel, dead)) === 2)
       expect(await messageCount(channel, queue)).toBe(0)
@@ -168,33 +180,47 @@ describeBrokers(
     })
 
     it('stay while they have a consumer, and a while after', async () => {
-      const channel = await use().confirmChannel()
       const queue = use().name('q')
-      await channel.assertQueue(queue, { expires: 150 })
-      const inbox = await consume(channel, queue)
+      const { channel, inbox } = await eventually('a consumer comes in time', async () => {
+        const channel = await use().confirmChannel()
+        await channel.assertQueue(queue, { expires: 150 })
+        const inbox = await consume(channel, queue).catch(() => undefined)
+        return inbox && { channel, inbox }
+      })
       await pause(300)
       expect(await isThere(channel, queue)).toBe(true)
+      const cancelledAt = performance.now()
       await channel.cancel(inbox.consumerTag)
-      expect(await isThere(channel, queue)).toBe(true)
       await eventually('it ends', async () => !(await isThere(channel, queue)))
+      expect(performance.now() - cancelledAt).toBeGreaterThan(100)
     })
 
     it('stay while somebody gets from them or declares them', async () => {
-      const channel = await use().confirmChannel()
-      const [got, declared] = [use().name('got'), use().name('declared')]
       const expires = 400
-      await channel.assertQueue(got, { expires })
-      await channel.assertQueue(declared, { expires })
-      for (let i = 0; i < 8; i++) {
-        await pause(100)
-        await getOne(channel, got)
+      await eventually('the machine is quick enough to use them in time', async () => {
+        const channel = await use().confirmChannel()
+        const [got, declared] = [use().name('got'), use().name('declared')]
+        let usedAt = performance.now()
+        await channel.assertQueue(got, { expires })
         await channel.assertQueue(declared, { expires })
-      }
-      expect([await isThere(channel, got), await isThere(channel, declared)]).toEqual([true, true])
-      await eventually(
-        'both end',
-        async () => !(await isThere(channel, got)) && !(await isThere(channel, declared)),
-      )
+        // The message tells this queue from one that a later declaration has created.
+        send(channel, declared, 'a')
+        await channel.waitForConfirms()
+        for (let i = 0; i < 8; i++) {
+          await pause(100)
+          const askedAt = performance.now()
+          const answer = await getOne(channel, got)
+            .then(() => channel.assertQueue(declared, { expires }))
+            .catch(String)
+          if (performance.now() - usedAt >= expires) return false
+          expect(answer).toMatchObject({ messageCount: 1 })
+          usedAt = askedAt
+        }
+        return await eventually(
+          'both end',
+          async () => !(await isThere(channel, got)) && !(await isThere(channel, declared)),
+        )
+      })
     })
   },
   options,

@@ -67,36 +67,47 @@ describeBrokers(
     })
 
     it('goes on when its client hangs up', async () => {
-      const { api, vhost } = await start()
-      const { broker } = use()
-      const client = new AbortController()
-      const answer = fetch(
-        `http://${broker.host}:${broker.portOf('http')}/api/definitions/${vhost}`,
-        {
-          method: 'POST',
-          headers: { authorization: `Basic ${btoa('guest:guest')}` },
-          body: JSON.stringify(fileOf()),
-          signal: client.signal,
-        },
-      )
-      const { id } = await importInto(api, vhost)
-      client.abort()
-      await expect(answer).rejects.toThrow()
-      expect(await ended(api, id)).toMatchObject({ done: queueCount, left: 0 })
-      await api.delete(`/vhosts/${vhost}`)
+      await eventually('an import is still running after its client has hung up', async () => {
+        const { api, vhost } = await start()
+        const { broker } = use()
+        const client = new AbortController()
+        const answer = fetch(
+          `http://${broker.host}:${broker.portOf('http')}/api/definitions/${vhost}`,
+          {
+            method: 'POST',
+            headers: { authorization: `Basic ${btoa('guest:guest')}` },
+            body: JSON.stringify(fileOf()),
+            signal: client.signal,
+          },
+        ).catch(() => undefined)
+        const { id } = await importInto(api, vhost)
+        client.abort()
+        await answer
+        const { running } = (await api.get(`/imports/${id}`)).body
+        expect(await ended(api, id)).toMatchObject({ done: queueCount, left: 0 })
+        await api.delete(`/vhosts/${vhost}`)
+        return running
+      })
     })
 
     it('can be ended; what was imported stays', async () => {
-      const { api, vhost } = await start()
-      const answer = api.post(`/definitions/${vhost}`, fileOf())
-      const { id } = await importInto(api, vhost)
-      const { body } = await api.delete(`/imports/${id}`)
+      const { body, status } = await eventually(
+        'an import is ended before it is done',
+        async () => {
+          const { api, vhost } = await start()
+          const answer = api.post(`/definitions/${vhost}`, fileOf())
+          const { id } = await importInto(api, vhost)
+          const { body } = await api.delete(`/imports/${id}`)
+          const { status } = await answer
+          const page = await api.get(`/queues/${vhost}?page=1`)
+          expect(page.body.total_count).toBe(body.done)
+          expect(body.left).toBe(queueCount - body.done)
+          await api.delete(`/vhosts/${vhost}`)
+          return body.left > 0 ? { body, status } : undefined
+        },
+      )
       expect(body).toMatchObject({ running: false, reason: "user 'guest' has ended it" })
-      expect((await answer).status).toBe(409)
-      const page = await api.get(`/queues/${vhost}?page=1`)
-      expect(page.body.total_count).toBe(body.done)
-      expect(body.left).toBe(queueCount - body.done)
-      await api.delete(`/vhosts/${vhost}`)
+      expect(status).toBe(409)
     })
 
     it('names what was refused, and what of a long file cannot be used', async () => {

@@ -202,13 +202,10 @@ describe('a connection', () => {
 
   test('calls a deadline on time that it was told half a second before', async () => {
     const { session } = await client()
-    const lateMs: number[] = []
+    const { lateMs } = session
     for (let i = 0; i < 5; i++) {
-      session.calls.length = 0
-      const at = performance.now() + 500 + i * 70
-      session.deadlineAt = at
-      await eventually('the deadline', () => session.calls.includes('deadline'))
-      lateMs.push(performance.now() - at)
+      session.deadlineAt = performance.now() + 500 + i * 70
+      await eventually('the deadline', () => lateMs.length > i)
     }
     // Most of them: the machine may be busy with something else for a moment.
     expect(lateMs.sort((a, b) => a - b)[2]).toBeLessThan(50)
