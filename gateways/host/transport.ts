@@ -41,6 +41,7 @@ export interface Transport {
   writeAtOnce?(bytes: Uint8Array): number
   /** How many bytes the kernel has not taken yet. */
   queued(): number
+  /** Whether nothing more can be sent. `write` must not be called then, since its callback could overtake earlier ones. */
   destroyed(): boolean
   pause(): void
   resume(): void

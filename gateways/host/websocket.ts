@@ -99,6 +99,8 @@ export class WebSocketTransport implements Transport {
       this.reading = false
       this.passSmallMessages(events)
       events.onDataEnd()
+      // After a Close frame, `ws` would wait for 30 s for a peer that keeps its socket open.
+      if (this.destroyed() && !this.broken) events.onEnd()
     })
     web.on('ping', (payload) => {
       if (this.unsentPongs === unsentPongsMax) return
@@ -119,10 +121,6 @@ export class WebSocketTransport implements Transport {
     const { socket, web } = this
     const binary = this.kind === 'binary'
     const last = pieces.length - 1
-    if (web.readyState !== web.OPEN) {
-      onWritten()
-      return
-    }
     socket.cork()
     for (let i = 0; i <= last; i++) {
       const fin = i === last
@@ -137,7 +135,7 @@ export class WebSocketTransport implements Transport {
   }
 
   destroyed(): boolean {
-    return this.web.readyState === this.web.CLOSED
+    return this.web.readyState !== this.web.OPEN
   }
 
   pause(): void {

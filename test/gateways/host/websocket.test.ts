@@ -1,6 +1,8 @@
+import { once } from 'node:events'
+import type { Socket } from 'node:net'
 import { connect } from 'node:net'
 import { connect as connectTls } from 'node:tls'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import type { ClientOptions } from 'ws'
 import { WebSocket } from 'ws'
 import { Gateway } from '../../../gateways/host/gateway.ts'
@@ -104,6 +106,60 @@ async function client(
 function session(of = echo): Promise<EchoSession> {
   return eventually('a session', () => of.sessions[0])
 }
+
+describe('a client that has sent its Close frame and keeps its socket open', () => {
+  async function halfOpenClient(port: number): Promise<Socket> {
+    const socket = connect({ port, host: '127.0.0.1', allowHalfOpen: true })
+    onTestFinished(() => void socket.destroy())
+    socket.write(
+      'GET /ws HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n' +
+        `Sec-WebSocket-Key: ${Buffer.alloc(16).toString('base64')}\r\n\r\n`,
+    )
+    await once(socket, 'data')
+    return socket.pause()
+  }
+
+  async function sendClose(socket: Socket, { host }: EchoSession): Promise<void> {
+    socket.write(Uint8Array.of(0x88, 0x80, 0, 0, 0, 0))
+    await eventually('it is read', () => host.describe?.().bytesReceived === socket.bytesWritten)
+  }
+
+  function sendNow(to: EchoSession, bytes: Buffer): void {
+    gateway.loop.begin()
+    to.send(bytes)
+    gateway.loop.end()
+  }
+
+  test('is not sent what was written for other clients', async () => {
+    const port = await open()
+    const socket = await halfOpenClient(port)
+    const leaving = await session()
+    const staying = await client(`ws://127.0.0.1:${port}/ws/amqp`, ['other'])
+    await eventually('output waits for the socket', () => {
+      sendNow(leaving, Buffer.alloc(1024 * 1024, 'a'))
+      return leaving.host.describe?.().bytesQueued !== 0
+    })
+    await sendClose(socket, leaving)
+    sendNow(leaving, Buffer.alloc(100_000, 'a'))
+    await new Promise(setImmediate)
+    sendNow(await session(other), Buffer.alloc(2e6, 'secret'))
+    await eventually('the other client has it', () => staying.text().length === 2e6)
+    expect(Buffer.concat(await socket.toArray()).includes('secret')).toBe(false)
+  })
+
+  test('gets no more room for deliveries, which would be discarded', async () => {
+    const socket = await halfOpenClient(await open())
+    const leaving = await session()
+    await sendClose(socket, leaving)
+    const { flushes } = leaving
+    for (let turn = 0; turn < 3; turn++) {
+      sendNow(leaving, Buffer.alloc(100_000))
+      await new Promise(setImmediate)
+    }
+    expect(leaving.flushes).toBe(flushes)
+    socket.destroy()
+  })
+})
 
 describe('a WebSocket', () => {
   test('carries bytes both ways, as text or as binary messages', async () => {
