@@ -46,6 +46,7 @@ const noRoomMs = 10_000
 const noRoomMaxMs = 300_000
 /** That is two seconds. Each purge makes nats-server read and write megabytes again, however little it removes. */
 const syncsPerPurge = 8
+const snapshotStallMs = 60_000
 
 export class Replication {
   /** Undefined until the feed is open, and while a snapshot is received. */
@@ -109,6 +110,7 @@ export class Replication {
 
   async sendSnapshot(socket: Socket): Promise<void> {
     const { replica, scratch } = this.parts.directory
+    closeIfStalled(socket)
     await sendSnapshot(replica, this.replica, scratch, (part) => writeFrame(socket, part))
     socket.destroySoon()
   }
@@ -181,9 +183,15 @@ export class Replication {
   private async copy(): Promise<void> {
     const { replica, scratch } = this.parts.directory
     const socket = await this.parts.openSnapshot()
+    closeIfStalled(socket)
     await receiveSnapshot(nodeDisk, replica, scratch, () => readFrame(socket)).finally(() =>
       socket.destroy(),
     )
     this.replica = new Replica(nodeDisk, replica, this.parts)
   }
+}
+
+/** Pings may go on while a firewall drops the packets of this one connection. */
+function closeIfStalled(socket: Socket): void {
+  socket.setTimeout(snapshotStallMs, () => socket.destroy())
 }
