@@ -91,8 +91,14 @@ export function openHttpListeners(
   onRequest: RequestListener,
   pace: Pace = atOnce,
 ): Promise<Listener[]> {
+  const serve: RequestListener = (request, response) => {
+    const { socket } = request
+    // An answer that nobody reads would stay in memory for ever. One that is not ready may take any time.
+    response.setTimeout(plan.requestMs * 6, () => socket.writableLength > 0 && socket.destroy())
+    onRequest(request, response)
+  }
   return openServers(plan, log, pace, (tls) => {
-    const server = httpServer(plan, tls).on('request', oneByOne(onRequest))
+    const server = httpServer(plan, tls).on('request', oneByOne(serve))
     return server.on('secureConnection', (socket: TLSSocket & CertifiedSocket) => {
       const certificate = socket.authorized ? socket.getPeerX509Certificate() : undefined
       socket.certificateUser =

@@ -4,7 +4,7 @@ import type { GatewayLink } from '../../../shared/bus/gateway-link.ts'
 import { EntryFlag, Outcome } from '../../../shared/bus/wire.ts'
 import { BusChannel } from '../../bus/bus-channel.ts'
 import type { ApiError } from '../api-error.ts'
-import { refusedRead } from '../api-error.ts'
+import { badRequest, refusedRead } from '../api-error.ts'
 import type { BusSession } from '../bus-session.ts'
 import type { ReceivedMessage } from './received-message.ts'
 import { copyMessage } from './received-message.ts'
@@ -29,25 +29,31 @@ export interface ReadOptions {
 export interface ReadMessage extends ReceivedMessage {
   /** How many messages were left in the queue. */
   readonly left: number
+  /** The bytes of its exchange, routing key and properties. */
+  readonly headSize: number
 }
 
-/** So many bytes of bodies go into one answer. Further messages stay in their queue. */
+/** So many bytes of messages go into one answer. Further messages stay in their queue. */
 const answerBytesMax = 64 * 1024 * 1024
+/** A message takes about so many bytes of an answer besides its body, properties and routing key. */
+const bytesPerMessage = 200
 
-/** Throws an ApiError if the queue cannot be read so. */
+/** Throws an ApiError if the queue cannot be read so, or as soon as the client `isGone`. */
 export async function readMessages(
   session: BusSession,
   queue: string,
   { bytesMax, count, mode }: ReadOptions,
+  isGone: () => boolean,
 ): Promise<ReadMessage[]> {
   const reader = new QueueReader(session, queue, bytesMax)
   const outcome = outcomeOf(mode)
   const messages: ReadMessage[] = []
   let bytes = 0
   while (messages.length < count && bytes < answerBytesMax) {
+    if (isGone()) throw badRequest('the client has closed its connection')
     const message = await reader.next(outcome === undefined)
     if (message === undefined) break
-    bytes += message.body.length
+    bytes += bytesPerMessage + message.headSize + message.body.length
     messages.push(message)
   }
   // Only now: before, the same message would have come again.
@@ -94,7 +100,8 @@ class QueueReader {
           if ((flags & EntryFlag.empty) !== 0) return resolve(undefined)
           this.shard = link.shard
           this.lastDelivery = deliveryId
-          resolve({ ...this.copy(link, at, flags), left })
+          const headSize = (link.words[at + 2] as number) + (link.words[at + 4] as number)
+          resolve({ ...this.copy(link, at, flags), left, headSize })
           // The message is copied, so its room can be used for the next ones.
           bus.countDelivery(link.shard, link.words, at)
           bus.onFlushed()

@@ -13,6 +13,7 @@ import { noSchemas } from '../no-schemas.ts'
 import { readNodeStatus } from '../node-status.ts'
 import type { Endpoint } from './report.ts'
 import { Report } from './report.ts'
+import { ScrapeLimit } from './scrape-limit.ts'
 
 const compress = promisify(gzip)
 
@@ -34,12 +35,14 @@ export async function createMetricsServer(api: Api): Promise<FastifyInstance> {
   server.setNotFoundHandler((_request, reply) =>
     reply.code(404).send({ error: 'Object Not Found', reason: 'Not Found' }),
   )
-  server.get(path === '' ? '/' : path, (request, reply) => answer(api, main, request, reply))
-  server.get(`${path}/per-object`, (request, reply) => answer(api, 'per-object', request, reply))
-  server.get(`${path}/detailed`, (request, reply) => answer(api, 'detailed', request, reply))
-  server.get(`${path}/memory-breakdown`, (request, reply) =>
-    answer(api, 'memory-breakdown', request, reply),
-  )
+  const limit = new ScrapeLimit()
+  const serve = (endpoint: Endpoint) => (request: FastifyRequest, reply: FastifyReply) => {
+    const run = (): Promise<FastifyReply> => answer(api, endpoint, request, reply)
+    return endpoint === 'per-object' || endpoint === 'detailed' ? limit.run(reply, run) : run()
+  }
+  server.get(path === '' ? '/' : path, serve(main))
+  for (const endpoint of ['per-object', 'detailed', 'memory-breakdown'] as const)
+    server.get(`${path}/${endpoint}`, serve(endpoint))
   await server.ready()
   return server
 }

@@ -42,7 +42,8 @@ export function addMessageRoutes(server: FastifyInstance, api: Api): void {
       const json = bodyOf(request)
       requireFields(json, ['ackmode', 'count', 'encoding'])
       const isBase64 = wantsBase64(json['encoding'])
-      const messages = await readMessages(session, queue.name, readOptionsOf(json))
+      const isGone = (): boolean => reply.raw.destroyed
+      const messages = await readMessages(session, queue.name, readOptionsOf(json), isGone)
       return reply.send(messages.map((message) => renderMessage(message, isBase64)))
     }),
   )

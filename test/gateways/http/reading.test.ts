@@ -1,0 +1,23 @@
+import { expect, test, vi } from 'vitest'
+import type { BusSession } from '../../../gateways/http/bus-session.ts'
+import { readMessages } from '../../../gateways/http/messages/reading.ts'
+import { BusRig } from '../bus/bus-rig.ts'
+
+const options = { mode: 'ack_requeue_false', count: 1000, bytesMax: 0 } as const
+
+/** Each `get` on this session finds a message with 128 KiB of properties. */
+function endlessQueue() {
+  const get = vi.fn(async () => ({ body: Buffer.alloc(0), headSize: 128 * 1024 }))
+  return { get, session: { bus: new BusRig().open().bus, until: get } as unknown as BusSession }
+}
+
+test('properties count towards the size of an answer', async () => {
+  expect(await readMessages(endlessQueue().session, 'q', options, () => false)).toHaveLength(512)
+})
+
+test('no more messages are taken for a client that has gone', async () => {
+  const { get, session } = endlessQueue()
+  const isGone = (): boolean => get.mock.calls.length >= 3
+  await expect(readMessages(session, 'q', options, isGone)).rejects.toThrow()
+  expect(get).toHaveBeenCalledTimes(3)
+})
