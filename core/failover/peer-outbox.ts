@@ -11,6 +11,8 @@ interface Request {
   readonly name: PeerOp['peer']
   readonly payload: Buffer
   isSent: boolean
+  /** How many of the held messages have to be sent before it. */
+  behind: number
 }
 
 /** The record of a forwarded message. Undefined stands for one that is refused when its turn has come. */
@@ -57,7 +59,7 @@ export class PeerOutbox {
   }
 
   ask(request: number, name: Request['name'], payload: Buffer): void {
-    this.requests.set(request, { name, payload, isSent: this.isOpen })
+    this.requests.set(request, { name, payload, isSent: this.isOpen, behind: this.held.length })
     if (this.isOpen) this.toPeer.control(0, Record.control, request, payload)
   }
 
@@ -82,19 +84,29 @@ export class PeerOutbox {
     for (const request of requests) this.onReply(request, pack({}))
   }
 
-  /** Sends all that is not answered. Requests come last, so that a fence stays behind its messages. */
+  /**
+   * Sends all that is not answered. Requests keep their places: a fence stays behind its messages, and the peer reads
+   * no further than a message whose queue is not declared yet. Questions come behind the declarations of their exchanges.
+   */
   open(): void {
     this.isOpen = true
     this.heldBytes = 0
-    for (const record of this.held.splice(0)) {
-      if (record === undefined || (this.refusesOnce && isOnce(record)))
-        this.unanswered.push(undefined)
-      else this.send(Record.forward, record)
+    const held = this.held.splice(0)
+    let next = 0
+    for (const [request, { name, payload, behind }] of this.requests) {
+      while (next < behind) this.sendHeld(held[next++])
+      this.ask(request, name, payload)
     }
+    while (next < held.length) this.sendHeld(held[next++])
     this.refusesOnce = false
     this.answerForwards(0, 0)
     for (const record of this.questions.values()) if (record) this.toPeer.record(0, record)
-    for (const [request, { name, payload }] of this.requests) this.ask(request, name, payload)
+  }
+
+  private sendHeld(record: Forward): void {
+    if (record === undefined || (this.refusesOnce && isOnce(record)))
+      this.unanswered.push(undefined)
+    else this.send(Record.forward, record)
   }
 
   /** Sends nothing more over this link. Answers are still taken. */
@@ -108,6 +120,7 @@ export class PeerOutbox {
     const hasOnce = sent.some((record) => record !== undefined && isOnce(record))
     this.isOpen = false
     this.held = [...sent, ...this.held]
+    for (const request of this.requests.values()) request.behind += sent.length
     this.refusesOnce ||= hasOnce
     for (const [number, record] of this.questions) {
       if (record === undefined)
