@@ -19,6 +19,10 @@ export class PeerInbox {
   private readonly questions: Map<number, number> = new Map()
   /** The other way round, for first messages whose outcome the peer has still to tell. */
   private readonly firsts: Map<number, number> = new Map()
+  /** The questions that the shard has got and not judged, also those of earlier links. */
+  private readonly unjudged: Set<number> = new Set()
+  /** Questions wait here until those of earlier links are judged, or a repeated one would be its own duplicate. */
+  private held: Buffer[] | undefined
   private last = 0
 
   constructor(toShard: ItemWriter, toPeer: ItemWriter) {
@@ -41,6 +45,7 @@ export class PeerInbox {
     } else if (type === Record.ask) {
       this.questions.set(this.nextNumber(), first)
       record.writeInt32LE(this.last, 4)
+      return this.passQuestion(record)
     } else {
       const number = this.firsts.get(first)
       if (number === undefined) return
@@ -80,17 +85,30 @@ export class PeerInbox {
     this.unanswered = 0
     this.requests.clear()
     this.questions.clear()
+    this.held = this.unjudged.size > 0 ? [] : undefined
     for (const number of this.firsts.values()) this.forgetId(number)
     this.firsts.clear()
+  }
+
+  private passQuestion(record: Buffer): void {
+    if (this.held !== undefined) return void this.held.push(record)
+    this.unjudged.add(wordOf(record, 1))
+    this.toShard.record(0, record)
   }
 
   private onJudged(number: number, judged: number): void {
     const theirs = this.questions.get(number)
     if (judged !== Judged.openDuplicate) this.questions.delete(number)
     if (theirs !== undefined) this.toPeer.record(0, recordOf(Record.judged, [theirs, judged]))
-    if (judged !== Judged.first) return
-    if (theirs === undefined) this.forgetId(number)
-    else this.firsts.set(theirs, number)
+    if (judged === Judged.first) {
+      if (theirs === undefined) this.forgetId(number)
+      else this.firsts.set(theirs, number)
+    }
+    const { held, unjudged } = this
+    unjudged.delete(number)
+    if (held === undefined || unjudged.size > 0) return
+    this.held = undefined
+    for (const record of held) this.passQuestion(record)
   }
 
   /** Nobody will tell whether the first message with an id is safe, so the exchange has to let the next one pass. */

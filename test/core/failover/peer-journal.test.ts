@@ -205,3 +205,15 @@ test('messages and declarations that were held keep their order', () => {
   carry()
   expect(other.got()).toEqual(['apply', 'to the new queue', 'apply', 'ask 4'])
 })
+
+test('a repeated question is not judged while its earlier copy holds the id', () => {
+  const [here, owner] = [new Side(1, 2), new Side(2, 1)]
+  const carry = connect(here, owner)
+  for (const question of [7, 8]) here.say(Record.ask, question)
+  carry()
+  for (let i = 0; i < 2; i++) connect(here, owner)()
+  owner.say(Record.judged, 1, Judged.openDuplicate)
+  owner.say(Record.judged, 1, Judged.firstIsSafe)
+  owner.say(Record.judged, 2, Judged.first)
+  expect(owner.got()).toEqual(['ask 1', 'ask 2', 'firstEnded 2 1', 'ask 5', 'ask 6'])
+})
