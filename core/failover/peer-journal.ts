@@ -41,7 +41,7 @@ export class PeerJournal {
       onRecord: (_, type, record) => {
         if (type === Record.forwarded || type === Record.judged) this.inbox.onAnswer(type, record)
         else if (type !== Record.firstEnded) this.outbox.send(type, record)
-        else if (this.isAttached) this.toPeer.record(0, record)
+        else this.outbox.endFirst(record)
       },
       onControl: (_, type, request, payload) => {
         if (type === Record.reply) this.inbox.onReply(request, payload)

@@ -15,6 +15,15 @@ interface Request {
   behind: number
 }
 
+/** A message that an exchange has let through as the first with its id. The peer forgets the id with the link. */
+interface First {
+  readonly question: Buffer
+  /** Whether the peer has to be asked again, was asked again, or waits for the outcome. */
+  phase: 'forgotten' | 'asked' | 'awaited'
+  /** The record `firstEnded`, if it came before the peer waited for it. */
+  outcome: Buffer | undefined
+}
+
 /** The record of a forwarded message. Undefined stands for one that is refused when its turn has come. */
 type Forward = Buffer | undefined
 
@@ -38,6 +47,8 @@ export class PeerOutbox {
   private held: Forward[] = []
   /** The questions to deduplicating exchanges. Undefined for a duplicate that waits for the outcome of the first. */
   private readonly questions: Map<number, Buffer | undefined> = new Map()
+  /** By the numbers of their questions, until the peer is told their outcome. */
+  private readonly firsts: Map<number, First> = new Map()
   private readonly requests: Map<number, Request> = new Map()
   /** A message of QoS 2 is refused, so those behind it are too, or they would overtake it. */
   private refusesOnce = false
@@ -58,6 +69,18 @@ export class PeerOutbox {
     if (this.isOpen) this.toPeer.record(0, record)
   }
 
+  /** Takes a record `firstEnded`. */
+  endFirst(record: Buffer): void {
+    const [number, isRefused] = [wordOf(record, 1), wordOf(record, 2) === 1]
+    const first = this.firsts.get(number)
+    if (first === undefined) return
+    if (first.phase === 'awaited') {
+      this.firsts.delete(number)
+      this.toPeer.record(0, record)
+    } else if (first.phase === 'forgotten' && isRefused) this.firsts.delete(number)
+    else first.outcome = record
+  }
+
   ask(request: number, name: Request['name'], payload: Buffer): void {
     this.requests.set(request, { name, payload, isSent: this.isOpen, behind: this.held.length })
     if (this.isOpen) this.toPeer.control(0, Record.control, request, payload)
@@ -71,9 +94,21 @@ export class PeerOutbox {
   onAnswer(type: number, record: Buffer): void {
     const [first, second] = [wordOf(record, 1), wordOf(record, 2)]
     if (type === Record.forwarded) return this.answerForwards(first, second)
+    if (!this.questions.has(first)) return this.onJudgedAgain(first, second)
+    const question = this.questions.get(first)
+    if (second === Judged.first && question !== undefined)
+      this.firsts.set(first, { question, phase: 'awaited', outcome: undefined })
     if (second === Judged.openDuplicate) this.questions.set(first, undefined)
     else this.questions.delete(first)
     this.toShard.record(0, record)
+  }
+
+  /** The shard has its answer already. If another message has taken the id meanwhile, both pass. */
+  private onJudgedAgain(number: number, judged: number): void {
+    const first = this.firsts.get(number)
+    if (first === undefined || judged !== Judged.first) return void this.firsts.delete(number)
+    first.phase = 'awaited'
+    if (first.outcome !== undefined) this.endFirst(first.outcome)
   }
 
   onReply(request: number, payload: Uint8Array): void {
@@ -100,6 +135,10 @@ export class PeerOutbox {
     while (next < held.length) this.sendHeld(held[next++])
     this.refusesOnce = false
     this.answerForwards(0, 0)
+    for (const first of this.firsts.values()) {
+      first.phase = 'asked'
+      this.toPeer.record(0, first.question)
+    }
     for (const record of this.questions.values()) if (record) this.toPeer.record(0, record)
   }
 
@@ -122,6 +161,7 @@ export class PeerOutbox {
     this.held = [...sent, ...this.held]
     for (const request of this.requests.values()) request.behind += sent.length
     this.refusesOnce ||= hasOnce
+    for (const first of this.firsts.values()) first.phase = 'forgotten'
     for (const [number, record] of this.questions) {
       if (record === undefined)
         this.onAnswer(Record.judged, recordOf(Record.judged, [number, Judged.firstIsRefused]))

@@ -217,3 +217,32 @@ test('a repeated question is not judged while its earlier copy holds the id', ()
   owner.say(Record.judged, 2, Judged.first)
   expect(owner.got()).toEqual(['ask 1', 'ask 2', 'firstEnded 2 1', 'ask 5', 'ask 6'])
 })
+
+test.each(['before', 'after'])(
+  'the next leader learns the id of a message that is safe %s it answers',
+  (when) => {
+    const [here, old, next] = [new Side(1, 2), new Side(2, 1), new Side(2, 1)]
+    const toOld = connect(here, old)
+    for (const question of [6, 7, 8, 9]) here.say(Record.ask, question)
+    toOld()
+    for (const number of [1, 2, 3, 4]) old.say(Record.judged, number, Judged.first)
+    old.journal.leave()
+    toOld()
+    here.got()
+    here.say(Record.firstEnded, 6, 0)
+    here.journal.detach()
+    here.say(Record.firstEnded, 9, 1)
+    if (when === 'before') here.say(Record.firstEnded, 7, 0)
+    const toNext = connect(here, next)
+    toNext()
+    next.say(Record.judged, 1, Judged.first)
+    next.say(Record.judged, 2, Judged.openDuplicate)
+    next.say(Record.judged, 2, Judged.firstIsSafe)
+    toNext()
+    if (when === 'after') here.say(Record.firstEnded, 7, 0)
+    here.say(Record.firstEnded, 8, 0)
+    toNext()
+    connect(here, next)()
+    expect([here.got(), next.got()]).toEqual([[], ['ask 1', 'ask 2', 'firstEnded 1 0']])
+  },
+)
