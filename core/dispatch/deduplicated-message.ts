@@ -33,7 +33,14 @@ export interface MessageEvents {
   onTaken(message: DeduplicatedMessage): void
   /** All exchanges that were asked about the message have answered. */
   onJudged(message: DeduplicatedMessage): void
+  /** The message has to be dispatched once more. */
+  onRetry(message: DeduplicatedMessage): void
+  /** Its sender was told the outcome. */
+  onEnded(message: DeduplicatedMessage): void
 }
+
+/** Without a limit, many duplicates in front of a full queue would each be tried once for each other. */
+const retriesMax = 3
 
 /**
  * The target that stands for all deduplicating exchanges on a route. Senders dispatch to it as to a
@@ -93,6 +100,10 @@ export class DeduplicatedMessage implements Asker, JudgedMessage {
    * The message is safe in the queues of this shard when the log is committed up to this position.
    */
   logPosition: number
+  /** The targets that have the message, if it is kept for a retry. */
+  reached: Set<number> | undefined = undefined
+  private retries = 0
+  private isFirstRefused = false
   private readonly events: MessageEvents
   /** Whether an exchange has let the message through, by the id of the exchange. */
   private readonly judgements: Map<number, boolean>
@@ -187,9 +198,18 @@ export class DeduplicatedMessage implements Asker, JudgedMessage {
     return this.origin.reached?.size === 0 && !isDuplicate
   }
 
+  /**
+   * Whether this is a delayed duplicate of a message that is not safe. Its publisher has the confirm
+   * and will not send it again, so it is retried here if that message is refused.
+   */
+  get mayBeRetried(): boolean {
+    return this.origin.isReleased === true && (this.openFirsts > 0 || this.isFirstRefused)
+  }
+
   /** The message is safe in all its queues, or was refused. */
   end(): void {
     for (const first of this.firsts.values()) first.end(this.refused)
+    this.firsts.clear()
     this.hasEnded = true
     if (this.openFirsts === 0) this.answerAll()
   }
@@ -197,15 +217,29 @@ export class DeduplicatedMessage implements Asker, JudgedMessage {
   /** Implements Asker: the outcome of a message that this one duplicates is known. */
   answered(_sequence: number, refused: boolean): void {
     this.openFirsts--
-    if (refused) this.refused = true
+    this.refused ||= refused
+    this.isFirstRefused ||= refused
     if (this.hasEnded && this.openFirsts === 0) this.answerAll()
   }
 
+  /** Only the exchanges that have dropped the message are asked again. */
+  private retry(): void {
+    for (const [id, isThrough] of this.judgements) if (!isThrough) this.judgements.delete(id)
+    this.retries++
+    this.isSent = false
+    this.hasEnded = false
+    this.refused = false
+    this.isFirstRefused = false
+    this.events.onRetry(this)
+  }
+
   private answerAll(): void {
+    if (this.mayBeRetried && this.retries < retriesMax) return this.retry()
     const { listeners, sequences, refused } = this
     for (let i = 0; i < listeners.length; i++) {
       listeners[i]?.answered(sequences[i] as number, refused)
     }
+    this.events.onEnded(this)
   }
 }
 

@@ -104,6 +104,16 @@ export class DeduplicatedMessages implements MessageEvents {
     if (!this.isDeciding) this.answered.push(message)
   }
 
+  /** Implements MessageEvents. */
+  onRetry(message: DeduplicatedMessage): void {
+    this.pending.push(message)
+  }
+
+  /** Implements MessageEvents. */
+  onEnded({ reached, row }: DeduplicatedMessage): void {
+    if (reached !== undefined) this.state.messages.release(row)
+  }
+
   /**
    * Dispatches messages that all exchanges have answered about, and tells the senders of messages
    * that are safe. Returns whether there were any.
@@ -151,9 +161,11 @@ export class DeduplicatedMessages implements MessageEvents {
   private send(message: DeduplicatedMessage): boolean {
     if (!this.decide(message)) return false
     const { dispatcher, words } = this
-    const { row, flags, origin } = message
+    if (message.mayBeRetried) message.reached ??= new Set()
+    const { row, flags, origin, reached } = message
+    const isOut = reached === undefined ? origin.isOut : (id: number) => reached.has(id)
     const all = destinationsOf(this.state, this.route)
-    const to = origin.isOut === undefined ? all : without(all, origin.isOut)
+    const to = isOut === undefined ? all : without(all, isOut)
     if (!dispatcher.hasRoom(to, words, flags, 0)) return false
     message.isSent = true
     const { isTooCostly } = this.route
@@ -168,8 +180,8 @@ export class DeduplicatedMessages implements MessageEvents {
       message.logPosition = logPosition
       this.unsynced.push(message)
     }
-    dispatcher.send(to, words, flags, row, new CountedAnswers(onAll, to, origin.reached))
-    this.state.messages.release(row)
+    dispatcher.send(to, words, flags, row, new CountedAnswers(onAll, to, reached ?? origin.reached))
+    if (reached === undefined) this.state.messages.release(row)
     return true
   }
 

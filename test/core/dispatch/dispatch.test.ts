@@ -349,3 +349,35 @@ test.each([
     expect(client.count(witness)).toBe(1 + copies)
   },
 )
+
+const delays: FieldTable = [['x-delayed-exchange', { type: 't', value: true }]]
+const delay: FieldTable = [['x-delay', { type: 'I', value: 5 }]]
+
+test.each([1, 2])(
+  'a delayed duplicate takes the place of a refused first message (%i shards)',
+  (shards) => {
+    const client = new Client(shards)
+    const [one = '', other = ''] = [0, 0].map(() => client.exchange(0, 'fanout', delays))
+    const [before, exchange] = [client.exchange(0), client.exchange(1)]
+    const [beside, behind] = [client.queue(1), client.queue(0)]
+    const full = client.queue(1, [
+      ['x-max-length', { type: 'I', value: 0 }],
+      ['x-overflow', textField('reject-publish')],
+    ])
+    client.bindExchange(one, exchange)
+    client.bindQueue(one, full)
+    client.bindExchange(other, before)
+    client.bindQueue(before, beside)
+    client.bindExchange(before, exchange)
+    client.bindQueue(exchange, behind)
+    client.publish(one, 'a', 'refused', [['x-delay', { type: 'I', value: 2 }]])
+    client.publish(other, 'a', 'again', delay)
+    client.node.settle()
+    client.node.pass(10)
+    // The same would happen if the second message were due only after the refusal.
+    expect([client.count(beside), client.count(behind)]).toEqual([1, 2])
+    for (const queue of [beside, behind, behind]) client.channel.get(queue, true, () => {})
+    client.node.settle()
+    expect(client.node.messageCount()).toBe(0)
+  },
+)
