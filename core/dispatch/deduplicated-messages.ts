@@ -44,6 +44,11 @@ export class DeduplicatedMessages implements MessageEvents {
    */
   private readonly answered: DeduplicatedMessage[]
   /**
+   * Messages with a question that found no room, the earliest last. Meanwhile nothing is asked in
+   * advance, or a later duplicate would be taken for the first.
+   */
+  private readonly stalled: DeduplicatedMessage[] = []
+  /**
    * True while `decide` is running. When exchanges answer at once, `decide` goes on by itself, and
    * the message need not be put into `answered`.
    */
@@ -129,12 +134,7 @@ export class DeduplicatedMessages implements MessageEvents {
       this.send(pending[this.head] as DeduplicatedMessage)
     )
       this.head++
-    // Exchanges are asked about later messages in advance, so that no message has to wait for the
-    // answers about another.
-    for (const message of this.answered.splice(0)) if (!message.isSent) this.decide(message)
-    this.askedTo = Math.max(this.askedTo, this.head)
-    while (this.askedTo < end && this.stepsLeft > 0)
-      this.decide(pending[this.askedTo++] as DeduplicatedMessage)
+    this.askAhead(end)
     const any = this.head > from
     if (this.head === pending.length || this.head > 4096) {
       pending.splice(0, this.head)
@@ -143,6 +143,25 @@ export class DeduplicatedMessages implements MessageEvents {
     }
     while (this.fences[0]?.last.isSent === true) this.fences.shift()?.next()
     return this.endSafe() || any
+  }
+
+  /** Asks about the messages before index `end`, so that none has to wait for the answers about another. */
+  private askAhead(end: number): void {
+    const { answered, pending, stalled } = this
+    this.askedTo = Math.max(this.askedTo, this.head)
+    while (stalled.at(-1)?.questions === 0) {
+      const message = stalled.pop() as DeduplicatedMessage
+      if (!message.isSent) this.decide(message)
+      if (stalled.at(-1) === message) return
+    }
+    let count = 0
+    while (stalled.length === 0 && count < answered.length) {
+      const message = answered[count++] as DeduplicatedMessage
+      if (!message.isSent) this.decide(message)
+    }
+    answered.splice(0, count)
+    while (stalled.length === 0 && this.askedTo < end && this.stepsLeft > 0)
+      this.decide(pending[this.askedTo++] as DeduplicatedMessage)
   }
 
   /** Calls `next` when all messages that are waiting now have been dispatched. */
@@ -226,6 +245,7 @@ export class DeduplicatedMessages implements MessageEvents {
     message.questions++
     if (this.exchanges.ask(exchange, this.words, message)) return true
     message.questions--
+    if (!this.stalled.includes(message)) this.stalled.push(message)
     return false
   }
 

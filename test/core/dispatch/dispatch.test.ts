@@ -3,6 +3,7 @@
 import { expect, test, vi } from 'vitest'
 import { retriesPerTurn } from '../../../core/dispatch/dead-letters.ts'
 import { queuesPerPart } from '../../../core/dispatch/destinations.ts'
+import type { PeerLink } from '../../../core/state/peer-link.ts'
 import type { OpOf } from '../../../shared/bus/control.ts'
 import { EntryFlag } from '../../../shared/bus/wire.ts'
 import { encodeProperties } from '../../../shared/message/properties.ts'
@@ -379,5 +380,28 @@ test.each([1, 2])(
     for (const queue of [beside, behind, behind]) client.channel.get(queue, true, () => {})
     client.node.settle()
     expect(client.node.messageCount()).toBe(0)
+  },
+)
+
+test.each([1, 2])(
+  'a duplicate does not overtake a message whose question to shard +%i found no room',
+  (step) => {
+    const client = new Client(3)
+    const { node, channel } = client
+    client.publish('amq.direct', undefined, 'chooses the shard')
+    node.settle()
+    const { ingress } = channel
+    const exchanges = [1, 2].map((i) => client.exchange(ingress + i))
+    const queue = client.queue(0)
+    for (const exchange of exchanges) client.bindExchange('amq.fanout', exchange)
+    client.bindQueue(exchanges[step - 1] ?? '', queue)
+    const peer = node.shard(ingress).state.peers[(ingress + step) % 3] as PeerLink
+    const ask = peer.ask.bind(peer)
+    vi.spyOn(peer, 'ask').mockImplementationOnce(ask).mockReturnValueOnce(false)
+    client.publish('amq.fanout', 'a', 'head')
+    for (const body of ['first', 'duplicate']) client.publish('amq.fanout', 'b', body)
+    channel.consume(queue)
+    node.settle()
+    expect(channel.unacked.map(({ entry }) => String(entry.body))).toEqual(['head', 'first'])
   },
 )
