@@ -23,6 +23,8 @@ export interface JournalContext {
   readonly clock: ShardClock
   /** Journals with ids that have not been read since the restart are listed here. */
   readonly unreadIds?: UnreadIds
+  /** Journals with ids that found no room are listed here, and the shard has them try again. */
+  readonly unwrittenIds?: Set<IdJournal>
 }
 
 /** The journals of a shard that still have to read ids from disk after a restart. */
@@ -94,18 +96,27 @@ export class IdJournal implements BacklogOwner {
   }
 
   /**
-   * Writes an id to the log. If there is no room in the log or in memory, it is written with the
-   * next one.
+   * Writes an id to the log. If there is no room in the log or in memory, it is written in a
+   * later turn.
    */
   add(seen: SeenId): void {
     const { context, unwritten } = this
     if (unwritten.size === 0 && this.write(seen)) return
     unwritten.add(seen)
-    if (!context.log.hasRoom(0, 1)) return
+    context.unwrittenIds?.add(this)
+    this.writeRest()
+  }
+
+  /** Writes the ids that found no room before. Returns whether all are written now. */
+  writeRest(): boolean {
+    const { context, unwritten } = this
+    if (!context.log.hasRoom(0, 1)) return false
     for (const each of unwritten) {
-      if (!this.write(each)) return
+      if (!this.write(each)) return false
       unwritten.delete(each)
     }
+    context.unwrittenIds?.delete(this)
+    return true
   }
 
   /** False if there is no room. */
@@ -139,6 +150,7 @@ export class IdJournal implements BacklogOwner {
 
   delete(): void {
     this.context.log.deleteQueue(this.log)
+    this.context.unwrittenIds?.delete(this)
     this.context.unreadIds?.remove(this)
   }
 

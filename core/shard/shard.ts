@@ -268,6 +268,8 @@ export class Shard {
     for (const peer of state.peers) if (peer !== undefined && this.drainPeer(peer)) any = true
     if (this.fanOuts.turn(records) || records > 0) any = true
     if (state.log.poll()) any = true
+    if (state.unwrittenIds.size > 0)
+      for (const journal of state.unwrittenIds) if (journal.writeRest()) any = true
     if (this.requests.turn(this.publisher)) any = true
     if (!this.finishing) {
       if (deadLetters.turn()) any = true
@@ -319,12 +321,13 @@ export class Shard {
     this.finishing = true
   }
 
-  /** Whether other shards have answered all messages that this one has sent them. */
+  /** Whether all messages that the shard has sent are answered, and the log has their ids. */
   get isFinished(): boolean {
     return (
       this.finishing &&
       this.fanOuts.isEmpty &&
       this.splitting.isIdle &&
+      this.state.unwrittenIds.size === 0 &&
       !this.state.peers.some((peer) => peer?.awaitsAnswers)
     )
   }
@@ -342,7 +345,7 @@ export class Shard {
     if (arena.used() < used && arena.takeWaiting()) for (const end of ends) end.bell.ring()
     const { arrivals, dispatcher, deadLetters } = this
     const starved = arrivals.starved || dispatcher.starved || deadLetters.starved
-    return moving || waiting > 0 || starved
+    return moving || waiting > 0 || starved || this.state.unwrittenIds.size > 0
   }
 
   // HOT: the loop over a gateway's records

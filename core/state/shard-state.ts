@@ -18,6 +18,7 @@ import type { ClientProtocol } from '../../shared/statistics/client-protocols.ts
 import type { Grant } from '../../shared/topology/rights.ts'
 import { rightsOf } from '../../shared/topology/rights.ts'
 import { Topology } from '../../shared/topology/topology.ts'
+import type { IdJournal } from '../dedup/id-journal.ts'
 import { UnreadIds } from '../dedup/id-journal.ts'
 import type { DelayedMessages } from '../delay/delayed-messages.ts'
 import type { Log } from '../log/log.ts'
@@ -113,6 +114,7 @@ export class ShardState implements ShardMemory {
    */
   justRecovered: boolean
   readonly unreadIds: UnreadIds
+  readonly unwrittenIds: Set<IdJournal> = new Set()
   /** Counts for the whole node: every connection is open on every shard. */
   readonly openCounts: OpenCounts
   /** On the registry's shard: the connections that a journal follows, by their `owner`. */

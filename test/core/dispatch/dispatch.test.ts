@@ -405,3 +405,19 @@ test.each([1, 2])(
     expect(channel.unacked.map(({ entry }) => String(entry.body))).toEqual(['head', 'first'])
   },
 )
+
+test('an id that found no room in the log is written in a later turn, and a stop waits for it', () => {
+  const client = new Client(1)
+  const exchange = client.exchange(0)
+  const shard = client.node.shard(0)
+  const full = vi.spyOn(shard.state.log, 'hasRoom').mockReturnValue(false)
+  const enqueue = vi.spyOn(shard.state.log, 'enqueue')
+  client.publish(exchange, 'a', 'm')
+  shard.finish()
+  client.node.settle()
+  expect(client.channel.confirmed).toBe(1)
+  const wasFinished = shard.isFinished
+  full.mockRestore()
+  client.node.settle()
+  expect([wasFinished, enqueue.mock.calls.length, shard.isFinished]).toEqual([false, 1, true])
+})
