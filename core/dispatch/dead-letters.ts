@@ -120,6 +120,12 @@ export class DeadLetters implements DeathSink, TimerOwner {
     this.pending.push({ queue, record, row, position, reason: undefined, redirect })
   }
 
+  /** Whether a rejected message waits that would be back in its queue after a restart. */
+  get hasRejected(): boolean {
+    const isRejected = (death: Death): boolean => death.reason === 'rejected' && !isKept(death)
+    return this.pending.findLastIndex(isRejected) >= this.head
+  }
+
   /** Sends messages that have died. Returns whether any was handled. */
   turn(): boolean {
     const { version } = this.state.topology

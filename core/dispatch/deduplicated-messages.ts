@@ -56,6 +56,8 @@ export class DeduplicatedMessages implements MessageEvents {
   /** Messages that all their queues have accepted, but that may not be committed to the log yet. */
   private readonly unsynced: DeduplicatedMessage[]
   private readonly fences: { readonly last: DeduplicatedMessage; readonly next: () => void }[] = []
+  /** How many messages were taken whose senders do not know the outcome yet. */
+  private unended = 0
   /** What searches for routes may still cost in this turn. */
   private stepsLeft = 0
   private readonly route: Route
@@ -101,6 +103,7 @@ export class DeduplicatedMessages implements MessageEvents {
 
   /** Implements MessageEvents. */
   onTaken(message: DeduplicatedMessage): void {
+    this.unended++
     this.pending.push(message)
   }
 
@@ -116,6 +119,7 @@ export class DeduplicatedMessages implements MessageEvents {
 
   /** Implements MessageEvents. */
   onEnded({ reached, row }: DeduplicatedMessage): void {
+    this.unended--
     if (reached !== undefined) this.state.messages.release(row)
   }
 
@@ -169,6 +173,10 @@ export class DeduplicatedMessages implements MessageEvents {
     const last = this.pending.at(-1)
     if (last === undefined || last.isSent) next()
     else this.fences.push({ last, next })
+  }
+
+  get isIdle(): boolean {
+    return this.unended === 0
   }
 
   /** Whether a dispatched message waits for a commit of the log. */

@@ -109,6 +109,8 @@ const countersMs = 10
 const countersMsPerQueue = 0.02
 /** A shard that has nothing else to do writes them after this time. */
 const countersRestMs = 50
+/** A shard that stops dead-letters rejected messages for so long. The rest of `shardFinishMs` is for the answers. */
+const lastDeadLettersMs = 100
 
 export class Shard {
   readonly state: ShardState
@@ -133,8 +135,10 @@ export class Shard {
   private countersDue: number
   /** Some slabs can't be used again before a gateway or the log is done with them. */
   private slabsWait: boolean
-  /** The node stops: nothing expires any more, and no message sets out for another queue. */
+  /** The node stops: nothing expires any more, and only the last dead letters set out for other queues. */
   private finishing: boolean
+  /** Until when those are sent; 0 when that is over. */
+  private deadLettersUntil = 0
   private readsAllPeers: boolean
   private wasBusy = false
 
@@ -274,7 +278,8 @@ export class Shard {
     if (!this.finishing) {
       if (deadLetters.turn()) any = true
       if (this.parts.delayed.turn()) any = true
-    }
+    } else if (now >= this.deadLettersUntil || !deadLetters.hasRejected) this.deadLettersUntil = 0
+    else if (deadLetters.turn()) any = true
     if (deduplicated.turn()) any = true
     if (this.splitting.turn()) any = true
     if (this.serve()) any = true
@@ -316,9 +321,10 @@ export class Shard {
     return this.fanOuts.deadline() !== Number.POSITIVE_INFINITY
   }
 
-  /** Called when the node stops. From now on the shard only ends what it has begun with other shards. */
+  /** Called when the node stops. From now on the shard only ends what it has begun. */
   finish(): void {
     this.finishing = true
+    this.deadLettersUntil = this.state.clock.now + lastDeadLettersMs
   }
 
   /** Whether all messages that the shard has sent are answered, and the log has their ids. */
@@ -326,6 +332,8 @@ export class Shard {
     return (
       this.finishing &&
       this.fanOuts.isEmpty &&
+      this.deadLettersUntil === 0 &&
+      this.deduplicated.isIdle &&
       this.splitting.isIdle &&
       this.state.unwrittenIds.size === 0 &&
       !this.state.peers.some((peer) => peer?.awaitsAnswers)

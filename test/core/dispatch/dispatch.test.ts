@@ -5,7 +5,7 @@ import { retriesPerTurn } from '../../../core/dispatch/dead-letters.ts'
 import { queuesPerPart } from '../../../core/dispatch/destinations.ts'
 import type { PeerLink } from '../../../core/state/peer-link.ts'
 import type { OpOf } from '../../../shared/bus/control.ts'
-import { EntryFlag } from '../../../shared/bus/wire.ts'
+import { EntryFlag, Outcome } from '../../../shared/bus/wire.ts'
 import { encodeProperties } from '../../../shared/message/properties.ts'
 import type { FieldTable } from '../../../shared/message/value.ts'
 import { textField } from '../../../shared/message/value.ts'
@@ -420,4 +420,49 @@ test('an id that found no room in the log is written in a later turn, and a stop
   full.mockRestore()
   client.node.settle()
   expect([wasFinished, enqueue.mock.calls.length, shard.isFinished]).toEqual([false, 1, true])
+})
+
+test('a shard is not finished while a delayed message waits for a deduplicating exchange', () => {
+  const client = new Client(2)
+  const { node } = client
+  const later = client.exchange(0, 'fanout', delays)
+  client.publish(later, 'a', 'm', delay)
+  node.settle()
+  const at = node.shards.findIndex(({ state }) => state.messages.count > 0)
+  const [exchange, queue] = [client.exchange(at + 1), client.queue(at)]
+  client.bindExchange(later, exchange)
+  client.bindQueue(exchange, queue)
+  node.now += 10
+  node.turn(at)
+  node.shard(at).finish()
+  node.turn(at)
+  expect(node.shard(at).isFinished).toBe(false)
+  node.settle()
+  expect([node.shard(at).isFinished, client.count(queue), node.messageCount()]).toEqual([
+    true,
+    1,
+    1,
+  ])
+})
+
+test.each([
+  [0, 600],
+  [200, 0],
+])('%i ms into a stop, %i rejected messages are still dead-lettered', (ms, count) => {
+  const client = new Client(1, 64 * 1024)
+  const { node, channel } = client
+  const dying = client.queue(0, [['x-dead-letter-exchange', textField('amq.fanout')]])
+  const target = client.queue(0)
+  client.bindQueue('amq.direct', dying)
+  client.bindQueue('amq.fanout', target)
+  for (let i = 0; i < 600; i++) client.publish('amq.direct', undefined, 'm')
+  channel.consume(dying)
+  node.settle()
+  for (const delivery of [...channel.unacked]) channel.settle(delivery, Outcome.discard)
+  channel.port.flush()
+  node.shard(0).finish()
+  node.now += ms
+  node.turn(0)
+  for (let i = 0; i < 10 && !node.shard(0).isFinished; i++) node.turn(0)
+  expect([node.shard(0).isFinished, client.count(target)]).toEqual([true, count])
 })

@@ -145,6 +145,7 @@ test('a shard does not stop before its backlogs are done', () => {
   const { node, turn } = afterBurst(1)
   turn()
   node.shard(0).finish()
+  node.turn(0)
   expect(node.shard(0).isFinished).toBe(false)
   node.settle()
   expect([node.shard(0).isFinished, node.messageCount()]).toEqual([true, burst])
