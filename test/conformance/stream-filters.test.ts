@@ -1,4 +1,4 @@
-// Readers of the stream protocol whose filter passes over more chunks than one turn may.
+// Readers of the stream protocol with a filter.
 
 import { expect, it } from 'vitest'
 import { Key, OffsetType } from '../../gateways/stream/codec/commands.ts'
@@ -29,6 +29,35 @@ describeBrokers(
       ])
       expect(rest.readBigUInt64BE(2)).toBe(30n)
       expect((await peer.next(Command.deliver)).body.toString()).toMatch(/pear$/)
+      peer.end()
+    })
+
+    it('find a new chunk behind one whose filter lay across the end of a read', async () => {
+      const channel = await use().confirmChannel()
+      const peer = await StreamPeer.login(use().broker.portOf('stream'))
+      // A read takes 64 KiB and a filter has 16 bytes, so one of these sizes puts the second filter there.
+      for (let id = 0; id < 12; id++) {
+        const stream = use().name(`edge${id}`)
+        const publish = (fruit: string, size = fruit.length): Promise<void> => {
+          const headers = { 'x-stream-filter-value': fruit }
+          channel.sendToQueue(stream, Buffer.alloc(size, fruit), { headers })
+          return channel.waitForConfirms()
+        }
+        await channel.assertQueue(stream, { arguments: { 'x-queue-type': 'stream' } })
+        await publish('apple', 65_200 + 15 * id)
+        await publish('apple')
+        const filter = [u32(1), text('filter.0'), text('pear')]
+        await peer.call(
+          Command.subscribe,
+          u8(id),
+          text(stream),
+          u16(OffsetType.first),
+          u16(2),
+          ...filter,
+        )
+        await publish('pear')
+        expect((await peer.next(Command.deliver)).body.toString()).toMatch(/pear$/)
+      }
       peer.end()
     })
   },

@@ -101,6 +101,10 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
     this.stream = stream
   }
 
+  get isFollowing(): boolean {
+    return this.stream !== undefined
+  }
+
   /** Begins to read at `from`. */
   start(from: OffsetSpec): void {
     const { streams, stream } = this
@@ -187,7 +191,7 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
           if (!cursor.skipDamage(stream.end)) break
           continue
         }
-        if (this.isWanted(cursor)) {
+        if (this.isWanted(cursor, cursor.limit(stream.end))) {
           if (!this.send(cursor, stream, streams)) {
             this.tellDamage(cursor.position)
             if (!cursor.skipDamage(stream.end)) break
@@ -240,14 +244,14 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
     }
   }
 
-  private isWanted({ header, fd, position, startOffset }: LogCursor): boolean {
+  private isWanted({ header, fd, position, startOffset }: LogCursor, limit: number): boolean {
     if (header.type !== ChunkType.user) return false
     if (header.firstOffset + header.records <= startOffset) return false
     const { matcher, streams } = this
     if (matcher === undefined || streams === undefined) return true
     const { window } = streams
     const size = header.bloomSize
-    const at = window.find(fd, position + chunkHeaderBytes, size, Number.MAX_SAFE_INTEGER)
+    const at = window.find(fd, position + chunkHeaderBytes, size, limit)
     return matcher.matches(window.bytes, at, at < 0 ? 0 : size)
   }
 

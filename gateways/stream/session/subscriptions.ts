@@ -116,7 +116,10 @@ export class Subscriptions implements SubscriptionOwner {
   /** A stream was deleted, and its subscriptions end with it. */
   dropStream(stream: string): void {
     for (const subscription of this.subscriptions.values()) {
-      if (subscription.options.stream === stream) this.end(subscription, () => undefined)
+      if (subscription.options.stream !== stream) continue
+      if (subscription.isFollowing) this.end(subscription, () => undefined)
+      // The shard's answer is still to come, and only that may free the slot.
+      else this.subscriptions.delete(subscription.options.id)
     }
   }
 
@@ -209,6 +212,10 @@ export class Subscriptions implements SubscriptionOwner {
         subscription.release()
         refuse(codeOf(reply.error))
         return
+      }
+      if (!this.has(subscription)) {
+        this.end(subscription, () => undefined)
+        return refuse(Code.streamUnavailable)
       }
       client.respond(Key.subscribe, correlation, Code.ok).send()
       this.follow(subscription, files, reply)

@@ -1,9 +1,9 @@
 // What a session of the stream protocol does with input that client libraries do not produce.
 
 import { expect, test } from 'vitest'
-import { Key } from '../../../../gateways/stream/codec/commands.ts'
+import { Key, OffsetType } from '../../../../gateways/stream/codec/commands.ts'
 import { text, u8, u16, u32 } from '../../../support/stream-peer.ts'
-import { StreamRig } from './session-rig.ts'
+import { frame, StreamRig } from './session-rig.ts'
 
 test.each([
   ['255 bytes', Buffer.alloc(255, 'x'), ['streamStoreOffset', 'declarePublisher']],
@@ -14,4 +14,29 @@ test.each([
   rig.send(Key.storeOffset, u16(name.length), name, text('q'), u32(0), u32(7))
   rig.send(Key.declarePublisher, u32(4), u8(2), u16(name.length), name, text('q'))
   expect(rig.asked.map(({ op }) => op)).toEqual(ops)
+})
+
+test('no further offsets are read while one finds no room in the ring', () => {
+  const rig = new StreamRig().login()
+  rig.fill()
+  rig.session.onBytes(frame(Key.storeOffset, text('name'), text('q'), u32(0), u32(7)))
+  expect(rig.session.blocked).toBe(true)
+  rig.settle()
+  expect(rig.session.blocked).toBe(false)
+})
+
+test.each([
+  ['refused', { error: { reason: 'notFound' } }],
+  ['accepted', { id: 1, end: { base: -1 } }],
+])('a subscription that is %s while its stream is deleted frees its slot once', (_, answer) => {
+  const rig = new StreamRig().login()
+  Object.assign(rig.host, { files: {} })
+  for (const op of ['streamSubscribe', 'streamUnsubscribe']) rig.answers.set(op, () => undefined)
+  rig.send(Key.subscribe, u32(4), u8(1), text('q'), u16(OffsetType.first), u16(1), u32(0))
+  rig.shards[0]?.event({ event: 'publisherEnded', channel: 1 })
+  rig.answer('streamSubscribe', answer)
+  const stranger = { onDeliver: (): void => {}, onCancelled: (): void => {} }
+  rig.port.consumers.add(stranger)
+  if (rig.asked.some(({ op }) => op === 'streamUnsubscribe')) rig.answer('streamUnsubscribe', {})
+  expect([...rig.port.consumers.values()]).toEqual([stranger])
 })

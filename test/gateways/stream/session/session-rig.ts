@@ -70,7 +70,7 @@ export class StreamRig extends GatewayRig {
   }
 }
 
-function frame(key: number, ...parts: readonly Buffer[]): Buffer {
+export function frame(key: number, ...parts: readonly Buffer[]): Buffer {
   const body = Buffer.concat([u16(key), u16(1), ...parts])
   return Buffer.concat([u32(body.length), body])
 }
