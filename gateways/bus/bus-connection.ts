@@ -338,6 +338,8 @@ export class BusConnection implements ConnectionListener, Describable {
     op: OpOf<K>,
     done: (answer: Answer<K>) => void,
   ): void {
+    // The numbers in the request may belong to other clients by now.
+    if (this.closed) return
     const onReply = (answer: Answer<K>): void => {
       if (!this.closed) this.guard(() => done(answer))
     }
@@ -397,6 +399,7 @@ export class BusConnection implements ConnectionListener, Describable {
   // HOT: once per acknowledgement
   /** See `BusChannel.settle`. */
   settle(shard: number, channel: number, deliveryId: number, outcome: number, upTo: boolean): void {
+    if (this.closed) return
     if (this.backlog === undefined) {
       if (this.port.link(shard).settle(channel, deliveryId, outcome, upTo)) return
       this.backlog = new SettleBacklog(this.port)

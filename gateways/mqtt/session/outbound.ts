@@ -54,6 +54,8 @@ export class ConsumedQueue implements DeliveryEvents {
   isSyncing: boolean
   /** Its shard is being asked whether messages wait in it. */
   isAsked = false
+  /** A request to cancel names the slot, so only its answer may free that. */
+  isCancelling = false
   /**
    * Packet ids, by position, of messages that the client has received on an earlier connection and
    * whose delivery has not come again yet. An id is negated once the client has completed it.
@@ -155,6 +157,7 @@ export class Outbound {
   ): void {
     const { client } = this
     const { bus } = client
+    if (bus.closed) return
     const channel = client.busChannel()
     const shard = bus.shardOf(queue)
     // A consumer that was cancelled keeps its index: the client may still acknowledge messages from
@@ -193,6 +196,7 @@ export class Outbound {
     if (consumed === undefined) return done()
     const channel = client.busChannel().slot
     const op = { op: 'cancel', channel, consumer: consumed.slot } as const
+    consumed.isCancelling = true
     client.bus.requestMeanwhile(consumed.shard, op, () => {
       // Messages that the client has not acknowledged stay with it until it does.
       this.drop(consumed)
@@ -247,7 +251,7 @@ export class Outbound {
 
   /** The queue was deleted. */
   onCancelled(consumed: ConsumedQueue): void {
-    this.drop(consumed)
+    if (!consumed.isCancelling) this.drop(consumed)
     if (consumed.shared === undefined && this.client.live) {
       this.client.owner.disconnect(Reason.administrativeAction, 'the queue of the session is gone')
     }

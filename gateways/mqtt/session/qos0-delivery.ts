@@ -184,8 +184,9 @@ export class Qos0Delivery implements DeliveryEvents {
   }
 
   onCancelled(): void {
-    // The vhost is gone, and with it all its clients.
-    if (this.subscription !== 0) this.port.consumers.remove(this.subscription)
+    // The vhost is gone, and with it all its clients. Slower shards may still send to the slot, so nobody
+    // else ever gets it.
+    this.port.consumers.set(this.subscription, nobody)
     this.subscription = 0
     this.bindings.clear()
   }
@@ -362,6 +363,8 @@ export class Qos0Delivery implements DeliveryEvents {
     }
   }
 }
+
+const nobody: DeliveryEvents = { onDeliver: () => {}, onCancelled: () => {} }
 
 function isSame(key: Uint8Array, bytes: Uint8Array, at: number, size: number): boolean {
   if (key.length !== size) return false

@@ -123,3 +123,43 @@ test.each(['repeated', 'ended'])(
     expect(searched.length).toBeLessThan(1300)
   },
 )
+
+const stranger = { onDeliver: (): void => {}, onCancelled: (): void => {} }
+const slotIn = (rig: MqttRig, name: string, field: string): number =>
+  rig.asked.find(({ op }) => op === name)?.[field] as number
+
+test('nobody gets the slot for QoS 0 of a deleted vhost, to which another shard may still send', () => {
+  const rig = new MqttRig({ shards: 2 }).login()
+  rig.subscribe('a', 0)
+  const consumer = slotIn(rig, 'openSubscription', 'subscription')
+  rig.shards[0]?.event({ event: 'consumerCancelled', consumer })
+  rig.drain()
+  expect(rig.port.consumers.add(stranger)).toBeGreaterThan(consumer)
+})
+
+test('a consumer whose queue is deleted keeps its slot until its cancel is answered', () => {
+  const rig = new MqttRig().login()
+  rig.subscribe('$share/g/b', 1)
+  rig.answers.set('cancel', () => undefined)
+  rig.send({ cmd: 'unsubscribe', messageId: 2, unsubscriptions: ['$share/g/b'] })
+  const consumer = slotIn(rig, 'cancel', 'consumer')
+  rig.shards[0]?.event({ event: 'consumerCancelled', consumer })
+  rig.drain()
+  expect(rig.port.consumers.add(stranger)).not.toBe(consumer)
+  rig.answer('cancel', {})
+  expect(rig.port.consumers.add(stranger)).toBe(consumer)
+})
+
+test('an UNSUBSCRIBE that goes on after its connection has closed cancels nobody', () => {
+  const rig = new MqttRig().login(false)
+  const unsubscriptions = ['a', '$share/g/b']
+  for (const filter of unsubscriptions) rig.subscribe(filter, 1)
+  rig.answers.set('keyValueWrite', () => undefined)
+  rig.send({ cmd: 'unsubscribe', messageId: 3, unsubscriptions })
+  rig.session.onClosed(new Error('reset'))
+  rig.settle()
+  rig.answers.delete('keyValueWrite')
+  expect(countOf(rig, 'closeConnection')).toBe(1)
+  rig.answer('keyValueWrite', {})
+  expect(countOf(rig, 'cancel')).toBe(0)
+})
