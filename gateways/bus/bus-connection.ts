@@ -19,12 +19,11 @@ import type {
   Describable,
   OwnerFacts,
   ProtocolFacts,
-  SocketFacts,
 } from '../host/client-facts.ts'
-import type { GatewayHost, Peer } from '../host/protocol.ts'
 import type { Credentials } from '../login/credentials.ts'
 import type { ExternalLogin, LoginAnswer } from '../login/identity.ts'
 import { loginsOf } from '../login/logins.ts'
+import type { BusHost } from './bus-host.ts'
 import { SettleBacklog } from './settle-backlog.ts'
 import { Window } from './window.ts'
 
@@ -44,26 +43,6 @@ export const Wait = {
    */
   channelReply: 16,
 } as const
-
-/** What a connection needs from its surroundings. The host of every session provides it. */
-export interface BusHost {
-  readonly port: GatewayPort
-  /** Undefined if the connection does not log in, but is given its user. */
-  readonly gateway?: GatewayHost
-  /** The monotonic clock, in milliseconds. */
-  now(): number
-  /** Calls `BusConnection.resume` at that time, even if nothing comes from the bus. */
-  wakeAt(at: number): void
-  /** See `SessionHost`. */
-  setSuspended?(isSuspended: boolean): void
-  /** Undefined if there is no socket, and so nothing for operators to see. */
-  readonly peer?: Pick<Peer, 'name'>
-  describe?(): SocketFacts
-  /** Lifts the limits that the host has for strangers. */
-  onLoggedIn?(user: string): void
-  /** See `SessionHost`. Without it, the exception ends the thread. */
-  onFault?(error: unknown): void
-}
 
 /** Events that a connection has not asked for. */
 export interface ConnectionEvents {
