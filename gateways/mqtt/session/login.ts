@@ -245,7 +245,10 @@ export class Login {
     const of = ownerOf(client)
     if (record.willAt > 0) {
       sessionEnds.takeWill(of, record.willAt, (will) => {
-        if (will !== undefined && owner.wanted) owner.onOldWill(will)
+        if (!owner.wanted) return false
+        // On the new connection, the will comes before what the client publishes next.
+        owner.onOldWill(will)
+        return true
       })
     }
     sessionEnds.cancel(of, 0, record.endAt)

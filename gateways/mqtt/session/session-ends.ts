@@ -98,10 +98,14 @@ export class SessionEnds {
     if (endAt > 0) store.write(table, keyOf(owner, endAt, 'end'), null, () => undefined)
   }
 
-  /** The session ends before its will was due. Removes the will and hands it to `done`. */
-  takeWill(owner: SessionOwner, at: number, done: (will: Will | undefined) => void): void {
+  /**
+   * The session ends before its will was due. Removes the will and offers it to `publish`. If that
+   * returns false, the will is published here.
+   */
+  takeWill(owner: SessionOwner, at: number, publish: (will: Will) => boolean): void {
     this.context.store.take(table, keyOf(owner, at, 'will'), (value) => {
-      done(value === undefined ? undefined : readDue(value)?.will)
+      const due = value === undefined ? undefined : readDue(value)
+      if (due?.will !== undefined && !publish(due.will)) this.act(due)
     })
   }
 

@@ -77,3 +77,18 @@ test('the rows of a session reach the store before its client id is free', () =>
   const asked = rig.asked.map(({ op, table }) => table ?? op)
   expect(asked).toEqual(['mqtt.session', 'mqtt.due', 'closeConnection'])
 })
+
+test('a delayed will is published if its client starts clean and is gone before the CONNACK', () => {
+  const rig = new MqttRig()
+  const json = (value: object): Buffer => Buffer.from(JSON.stringify(value))
+  const who = { user: 'guest', vhost: '/', clientId: 'device' }
+  const record = { ...who, expirySeconds: 100, willAt: rig.host.wall() + 1000 }
+  rig.answers.set('keyValueGet', () => ({ values: [json(record)] }))
+  rig.answers.set('keyValueTake', () => undefined)
+  rig.answers.set('keyValueWrite', () => undefined)
+  rig.enter()
+  rig.session.onClosed(undefined)
+  const will = { topic: 'status', payload: btoa('offline'), qos: 1, properties: '' }
+  rig.answer('keyValueTake', { value: json({ ...who, kind: 'will', will }) })
+  expect(rig.bodies()).toEqual(['offline'])
+})
