@@ -77,6 +77,17 @@ describeBrokers(
       expect(await hub.texts('q', 1)).toEqual(['second'])
     })
 
+    it('sends again what a full queue has refused in silence, with MQTT 3.1.1', async () => {
+      const { hub, near, set, site } = await open()
+      await hub.channel.assertQueue('q', { maxLength: 1, overflow: 'reject-publish' })
+      await hub.channel.bindQueue('q', 'amq.topic', 'a')
+      await set({ topics: 'a out 2', 'protocol-version': 'mqttv311', keepalive: 1 })
+      await publish(near, 'a', ['first', 'second'], 2)
+      await site.status('mqtt-bridges', { forwarded: 1 })
+      await hub.channel.purgeQueue('q')
+      expect(await hub.texts('q', 1)).toEqual(['second'])
+    })
+
     it.each(['at once', 'later'])(
       'is not taken in by packet ids of an earlier session if it gets through %s',
       async (when) => {

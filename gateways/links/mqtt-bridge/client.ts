@@ -45,6 +45,9 @@ export class MqttClient implements ClientProtocol {
   retains = true
   receiveMaximum: number = receiveMaximumOfVersion3
   packetBytesMax: number = packetBytesMax
+  /** Hears that the broker has answered all pings, and so has read all that was sent before them. */
+  onCaughtUp: (() => void) | undefined
+  private unansweredPings = 0
   private readonly decoder: PacketDecoder = new PacketDecoder(packetBytesMax)
   private handler: PacketHandler | undefined
   /** Messages that have come before `start`. */
@@ -93,7 +96,10 @@ export class MqttClient implements ClientProtocol {
     socket.onOpen(0, keepAliveMs)
     if (keepAliveMs === 0) return
     // Pings are also sent between messages, since a broker that gets only QoS 0 would never answer.
-    const pings = setInterval(() => socket.write(this.heartbeatFrame), keepAliveMs / 2)
+    const pings = setInterval(() => {
+      this.unansweredPings++
+      socket.write(this.heartbeatFrame)
+    }, keepAliveMs / 2)
     socket.attempt.defer(() => clearInterval(pings))
   }
 
@@ -162,6 +168,7 @@ export class MqttClient implements ClientProtocol {
         else
           this.early.push(Buffer.from(decoder.bytes.subarray(decoder.packetAt, decoder.packetEnd)))
       } else if (type !== PacketType.pingresp) this.onUnexpected(this.parse())
+      else if (--this.unansweredPings === 0) this.onCaughtUp?.()
     }
   }
 

@@ -22,6 +22,8 @@ const finalRefusals: readonly number[] = [
   Reason.payloadFormatInvalid,
 ]
 const topicBytesMax = 65_535
+/** The first ping may be older than the message, the second shows that it was read, and the third allows for a disk. */
+const overtakingPingsMax = 3
 
 export class Relay implements Traffic {
   forwarded = 0
@@ -34,6 +36,8 @@ export class Relay implements Traffic {
   private readonly inFlight: Map<number, number> = new Map()
   /** Messages of QoS 2 that the target has not got as such, so that it expects no PUBREL. */
   private readonly endingHere: Set<number> = new Set()
+  /** The oldest message in flight, and how many pings the target has answered in its place. */
+  private overtaken: { readonly packetId: number; pings: number } | undefined
   private isStopped = false
   private onDrained: (() => void) | undefined
 
@@ -48,6 +52,7 @@ export class Relay implements Traffic {
     this.target = target
     this.rules = rules
     target.socket.onRoom = () => source.socket.setPaused(false)
+    if (target.version < 5) target.onCaughtUp = () => this.checkOldest()
   }
 
   pending(): number {
@@ -107,6 +112,7 @@ export class Relay implements Traffic {
     const qos = this.inFlight.get(packetId)
     if (qos === undefined) return
     this.inFlight.delete(packetId)
+    if (this.overtaken?.packetId === packetId) this.overtaken = undefined
     if (reason < Reason.unspecified) {
       this.forwarded++
       if (type === PacketType.pubrec) this.source.acknowledge(type, packetId)
@@ -114,6 +120,18 @@ export class Relay implements Traffic {
     } else if (finalRefusals.includes(reason)) this.reject(packetId, qos, reason)
     else this.target.socket.fail(`it has refused a message: ${reasonText(reason)}`)
     if (this.inFlight.size === 0) this.onDrained?.()
+  }
+
+  /**
+   * A broker of MQTT 3 refuses a message by not answering it. Pings measure the wait, since a slow network or a
+   * broker that has stopped reading holds them up as well.
+   */
+  private checkOldest(): void {
+    const [packetId] = this.inFlight.keys()
+    if (packetId === undefined) return
+    this.overtaken ??= { packetId, pings: 0 }
+    if (++this.overtaken.pings === overtakingPingsMax)
+      this.target.socket.fail('it has not acknowledged a message, perhaps because a queue is full')
   }
 
   private reject(packetId: number, qos: number, reason: number): void {
