@@ -209,6 +209,27 @@ describe.each(mqttProfiles)('MQTT sessions [$title]', ({ settings, shards }) => 
     expect(await watcher.got(2)).toEqual([`${topic} once 2`, `${topic} next 2`])
   })
 
+  test('take QoS 2 publishes again that were refused as the client left', async () => {
+    const topic = name('t')
+    const amqp = await amqpConnect(`amqp://guest:guest@127.0.0.1:${broker.port}`)
+    onTestFinished(() => amqp.close())
+    const channel = await amqp.createChannel()
+    await channel.assertQueue(topic, { maxLength: 2, overflow: 'reject-publish' })
+    await channel.bindQueue(topic, 'amq.topic', topic)
+    const session = { clientId: name('session'), clean: false }
+    const publish = { cmd: 'publish', topic, payload: 'x', qos: 2, retain: false } as const
+    const packets = (dup: boolean): Buffer[] =>
+      [1, 2, 3, 4].map((messageId) => generate({ ...publish, messageId, dup }))
+    const first = await clients.login(4, session)
+    first.write(Buffer.concat([...packets(false), generate({ cmd: 'disconnect' })]))
+    await first.untilClosed()
+    const second = await clients.login(4, session)
+    expect((await channel.purgeQueue(topic)).messageCount).toBe(2)
+    second.write(Buffer.concat(packets(true)))
+    for (let i = 0; i < 4; i++) await second.packet('pubrec')
+    expect((await channel.deleteQueue(topic)).messageCount).toBe(2)
+  })
+
   test.runIf(shards > 1)('a QoS 2 publish that one shard has lost goes there again', async () => {
     const topic = name('t')
     const clientId = name('session')

@@ -129,8 +129,9 @@ export class Client {
     return channel.ingress(this.settings.exchange, '')
   }
 
-  /** Writes an acknowledgement. */
+  /** Writes an acknowledgement, unless the connection has ended. */
   ack(type: number, packetId: number, reason: number): void {
+    if (!this.live) return
     const { out } = this
     out.reserve(ackSizeMax)
     out.at = writeAck(out.bytes, out.at, type, packetId, this.isV5 ? reason : 0)

@@ -37,6 +37,7 @@ import { ReceivedIds } from './received-ids.ts'
 import { RetainedFeed } from './retained-feed.ts'
 import type { RetainedStore } from './retained-store.ts'
 import type { Attempt, Retries } from './retries.ts'
+import { saveForLater } from './session-leave.ts'
 import type { ReleasedMessage, SentRetained, SessionRecord } from './session-record.ts'
 import { forEver } from './session-record.ts'
 import type { SessionRows } from './session-rows.ts'
@@ -86,6 +87,8 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
   private phase: Phase
   private connect: Connect | undefined
   private parts: Parts | undefined
+  /** It outlasts `parts`, since confirms still count after the end of the connection. */
+  private inbound: Inbound | undefined
   private isResumed = false
   private record: SessionRecord | undefined
   private will: Will | undefined
@@ -181,6 +184,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
   }
 
   onShutdown(reason: string): void {
+    this.inbound?.giveUpConfirms()
     if (this.phase === 'open') this.disconnect(Reason.serverShuttingDown, reason)
     else {
       this.enter('ended')
@@ -252,6 +256,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
    */
   onLeaderChanged(shards: readonly number[], isSeamless: boolean): void {
     const { parts } = this
+    if (this.phase === 'ended' && !isSeamless) this.inbound?.giveUpConfirms()
     if (parts === undefined) return
     if (isSeamless || (!parts.received.hasOpenIds() && !parts.outbound.hasOpenQos2()))
       return parts.outbound.restart(shards, isSeamless)
@@ -261,6 +266,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
 
   /** For ConnectionEvents. */
   onForced({ reason, text }: Refusal): void {
+    this.inbound?.giveUpConfirms()
     const code = reason === 'expired' ? Reason.maximumConnectTime : Reason.administrativeAction
     if (this.phase === 'open') this.disconnect(code, text)
     else if (this.phase === 'login') this.onLoginRefused(Reason.administrativeAction, text, false)
@@ -289,7 +295,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
 
   // HOT: once per batch of confirms
   onConfirm(count: number, nack: boolean): void {
-    if (this.phase === 'open') this.parts?.inbound.onConfirm(count, nack)
+    this.inbound?.onConfirm(count, nack)
   }
 
   onReturn(_link: GatewayLink, _at: number, _code: number, sequence: number): void {
@@ -297,12 +303,11 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
   }
 
   onRefused({ sequence }: { readonly sequence: number }): void {
-    if (this.phase === 'open' && sequence >= 0) {
-      this.parts?.inbound.mark(sequence, Awaited.refused)
-    }
+    if (sequence >= 0) this.inbound?.mark(sequence, Awaited.refused)
   }
 
   onError({ error }: { readonly error: Refusal }): void {
+    this.inbound?.giveUpConfirms()
     this.disconnect(codeOf(error), error.text)
   }
 
@@ -434,6 +439,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     })
     outbound.sharedQos2 = sharedQos2
     outbound.onAcknowledged = () => retained.goOn()
+    this.inbound = inbound
     this.parts = { rows, received, inbound, outbound, sharedQos2, retained, subscribing }
     if (resumed !== undefined && resumed.sentTo > 0) {
       outbound.sentTo = resumed.sentTo
@@ -635,7 +641,8 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     parts.outbound.close(isOver)
     const will = publishesWill ? this.will : undefined
     const isDelayed = will !== undefined && will.delaySeconds > 0 && !isOver
-    if (!isOver) this.saveForLater(parts, record, isDelayed ? will : undefined)
+    if (!isOver)
+      saveForLater(client, thread.sessionEnds, parts, record, isDelayed ? will : undefined)
     const publish = will === undefined || isDelayed ? undefined : this.attemptOf(will)
     thread.retries.untilDone(() => {
       if (client.bus.closed) return true
@@ -647,7 +654,11 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
       if (isWillDue || !client.bus.retry()) return false
       const close = (): void => thread.store.closeAfterWrites(client.bus)
       if (isOver) this.endSession(parts, record, close)
-      else close()
+      else {
+        // The gateway may stop during the wait.
+        thread.store.send()
+        parts.inbound.afterConfirms(thread.retries, close)
+      }
       return true
     })
   }
@@ -655,20 +666,6 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
   private attemptOf(will: Will): Attempt {
     const { client, host, thread } = this
     return willAttempt(client, client.bus, host, thread.retained, will)
-  }
-
-  private saveForLater(parts: Parts, record: SessionRecord, will: Will | undefined): void {
-    const { client } = this
-    const { sessionEnds } = this.thread
-    const now = this.host.wall()
-    const { expirySeconds } = client
-    // At least 1, since 0 stands for "not known": if no message was ever sent, none can come twice.
-    const sentTo = Math.max(1, parts.outbound.sentTo)
-    const endAt = expirySeconds >= forEver ? 0 : now + expirySeconds * 1000
-    const willAt = will === undefined ? 0 : now + Math.min(will.delaySeconds, expirySeconds) * 1000
-    parts.rows.save({ ...record, expirySeconds, leftAt: now, willAt, endAt, sentTo })
-    if (endAt > 0) sessionEnds.addEnd(ownerOf(client), endAt)
-    if (will !== undefined) sessionEnds.addWill(ownerOf(client), willAt, will)
   }
 
   /**

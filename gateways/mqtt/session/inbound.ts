@@ -23,6 +23,7 @@ import { Publishing } from './publishing.ts'
 import { mayPublish } from './queue-requests.ts'
 import type { ReceivedIds } from './received-ids.ts'
 import type { RetainedStore } from './retained-store.ts'
+import type { Retries } from './retries.ts'
 
 export class Inbound {
   readonly awaited: AwaitedConfirms
@@ -45,6 +46,9 @@ export class Inbound {
    * The last topic that was permitted. It is used once even if `retainable` was cleared meanwhile.
    */
   private lastRetainable: string
+  private expectsConfirms = true
+  /** Set while `afterConfirms` waits. It looks whether the wait is over. */
+  private checkEnd: (() => void) | undefined
 
   constructor(client: Client, received: ReceivedIds, retained: RetainedStore) {
     this.client = client
@@ -126,6 +130,36 @@ export class Inbound {
       const packetId = awaited.firstId()
       this.acknowledge(packetId, awaited.take())
     }
+    this.checkEnd?.()
+  }
+
+  /**
+   * The connection has ended. Calls `done` when the ids of rejected publishes are removed, since the
+   * next connection takes each id that it finds for a message that is safe.
+   */
+  afterConfirms(retries: Retries, done: () => void): void {
+    const { client, received } = this
+    const giveUpAt = client.host.now() + lastConfirmsMs
+    this.checkEnd = () => {
+      if (!client.bus.closed) {
+        // This also gives back the window, which the ids need to come.
+        const isSettled = client.bus.retry() && !received.hasDoubtfulIds()
+        if (!isSettled && this.expectsConfirms && client.host.now() < giveUpAt) return
+      }
+      this.checkEnd = undefined
+      if (!client.bus.closed) done()
+    }
+    received.afterDelivery = () => this.checkEnd?.()
+    retries.untilDone(() => {
+      this.checkEnd?.()
+      return this.checkEnd === undefined
+    })
+  }
+
+  /** The confirms that are missing may never come, so nothing waits for them. */
+  giveUpConfirms(): void {
+    this.expectsConfirms = false
+    this.checkEnd?.()
   }
 
   /**
@@ -269,7 +303,8 @@ export class Inbound {
       if (!silent) client.ack(PacketType.puback, packetId, reason)
       return
     }
-    if (reason >= Reason.unspecified) this.received.forget(packetId)
+    if (reason >= Reason.unspecified)
+      this.received.forget(packetId, reason === Reason.quotaExceeded)
     else this.received.confirm(packetId)
     if (!silent) client.ack(PacketType.pubrec, packetId, reason)
   }
@@ -281,6 +316,8 @@ function firstLevels(head: TopicHead): string {
 }
 
 const noKey: Uint8Array = new Uint8Array(0)
+/** The next connection of the client waits at most this long for the confirms of the last one. */
+const lastConfirmsMs = 5000
 const retainableMax = 1000
 /** After this time, the permission for retained messages is checked again, since it may have been revoked. */
 const askAgainMs = 1000

@@ -170,7 +170,8 @@ export class KeyValueClient {
     bus.close(done)
   }
 
-  private send(): void {
+  /** Sends the gathered rows without waiting for earlier ones. */
+  send(): void {
     if (this.waiting.length === 0) return
     const { gathered, gatheredBytes, waiting } = this
     this.gatheredBytes = 0

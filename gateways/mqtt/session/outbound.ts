@@ -299,7 +299,7 @@ export class Outbound {
       inflight.state[slot] = InflightState.released
       const position = inflight.positions[slot] as number
       const goOn = (): void => {
-        if (client.live) client.ack(PacketType.pubrel, packetId, 0)
+        client.ack(PacketType.pubrel, packetId, 0)
       }
       if (client.durable && position > 0) this.store.putReleased(packetId, position, goOn)
       else if (this.isRetained(slot)) {

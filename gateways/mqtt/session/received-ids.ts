@@ -71,6 +71,9 @@ export class ReceivedIds {
   /** The key that leads to all these queues and to no others, as a shortstr. */
   key: Uint8Array
   count: number
+  afterDelivery: (() => void) | undefined
+  /** How many ids of rejected publishes are still to come from the queues. */
+  private lateIds = 0
   private readonly client: Client
   private readonly view: MessageView
   private readonly onQueue: (done: () => void) => void
@@ -128,6 +131,15 @@ export class ReceivedIds {
     return this.queued && (this.entries.size > 0 || this.hasForgotten)
   }
 
+  /** Whether the queues may have the id of a publish that was rejected, or that may still be. */
+  hasDoubtfulIds(): boolean {
+    if (!this.queued) return false
+    for (const { confirmed, resentTo } of this.entries.values()) {
+      if (!confirmed && resentTo === undefined) return true
+    }
+    return this.lateIds > 0
+  }
+
   /** Reads the ids of an earlier connection. `done` is called when all are known. */
   resume(done: () => void): void {
     const { client } = this
@@ -150,14 +162,15 @@ export class ReceivedIds {
     if (entry !== undefined) entry.confirmed = true
   }
 
-  /** The publish was refused, so its id can be used again. */
-  forget(packetId: number): void {
+  /** The publish was refused, so its id can be used again. If it `wasRouted`, the queues have the id. */
+  forget(packetId: number, wasRouted: boolean): void {
     const entry = this.entries.get(packetId)
     if (entry === undefined) return
     this.hasForgotten = true
     for (const { shard } of this.queues) {
       const deliveryId = entry.deliveryIds[shard] as number
       if (deliveryId !== 0) this.client.settle(shard, deliveryId, Outcome.complete)
+      else if (wasRouted) this.lateIds++
     }
     this.remove(packetId)
   }
@@ -202,7 +215,7 @@ export class ReceivedIds {
     entry.stepsLeft--
     if (entry.stepsLeft > 0) return
     entry.confirmed = true
-    if (this.client.live) this.client.ack(PacketType.pubrec, packetId, 0)
+    this.client.ack(PacketType.pubrec, packetId, 0)
   }
 
   onDeliver(queue: IdQueue, link: GatewayLink, at: number, deliveryId: number): void {
@@ -222,6 +235,7 @@ export class ReceivedIds {
       queue.missing--
       this.completeIfAll()
     }
+    this.afterDelivery?.()
   }
 
   onCancelled(): void {
@@ -235,6 +249,13 @@ export class ReceivedIds {
   private onId(queue: IdQueue, packetId: number, deliveryId: number, isOld: boolean): void {
     const { shard } = queue
     let entry = this.entries.get(packetId)
+    if (this.lateIds > 0 && entry?.deliveryIds[shard] !== 0) {
+      // If the client has used the id again, the earlier delivery was that of the rejected publish.
+      const late = entry?.deliveryIds[shard] ?? deliveryId
+      if (entry?.released !== true) this.client.settle(shard, late, Outcome.complete)
+      this.lateIds--
+      if (entry === undefined) return
+    }
     if (entry === undefined) {
       // The id is from an earlier connection, or its publish is just about to be noted.
       entry = this.newEntry(isOld ? 0 : this.queues.length)

@@ -273,6 +273,7 @@ export class Subscribing {
     const old = client.subscriptions.byName.get(subscription.name)
     const hadQueue = this.hasQueue
     const finish = (reason: number): void => {
+      if (this.isClosed) return
       if (reason >= Reason.unspecified) return done(reason)
       this.replace(old, subscription)
       client.subscriptions.add(subscription)

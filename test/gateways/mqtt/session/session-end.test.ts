@@ -1,7 +1,9 @@
 // What is left of a session when its client goes.
 
 import { expect, test } from 'vitest'
+import { mqtt } from '../../../../gateways/mqtt/index.ts'
 import { sessionQueue, sharedQueue } from '../../../../gateways/mqtt/mapping/topic.ts'
+import { Record } from '../../../../shared/bus/wire.ts'
 import { MqttRig } from './session-rig.ts'
 
 function deleted(rig: MqttRig): unknown[] {
@@ -91,4 +93,34 @@ test('a delayed will is published if its client starts clean and is gone before 
   const will = { topic: 'status', payload: btoa('offline'), qos: 1, properties: '' }
   rig.answer('keyValueTake', { value: json({ ...who, kind: 'will', will }) })
   expect(rig.bodies()).toEqual(['offline'])
+})
+
+function leftDuringQos2(): MqttRig {
+  const rig = new MqttRig().login(false)
+  rig.publish(2, 'somewhere', 'once')
+  rig.send({ cmd: 'disconnect' })
+  expect(rig.askedOf('closeConnection')).toEqual([])
+  return rig
+}
+
+test('the id of a rejected publish is removed before the close, even if it comes late', () => {
+  const rig = leftDuringQos2()
+  rig.shards[0]?.writeWords(Record.confirm, [1, 1, 1])
+  rig.drain()
+  rig.settle()
+  expect(rig.askedOf('closeConnection')).toEqual([])
+  for (const entry of rig.published()) rig.deliver(1, 1, entry)
+  rig.drain()
+  rig.settle()
+  expect(rig.ofType(Record.settle)).toHaveLength(1)
+  expect(rig.askedOf('closeConnection')).toHaveLength(1)
+  expect(rig.told).toEqual([])
+})
+
+test('a confirm that never comes does not keep the client id for ever', () => {
+  const rig = leftDuringQos2()
+  rig.now += 5000
+  mqtt.startBackground?.(rig.port, rig.host.log, {}, rig.host).onDeadline(rig.now)
+  rig.settle()
+  expect(rig.askedOf('closeConnection')).toHaveLength(1)
 })
