@@ -110,6 +110,8 @@ export class Inbound {
   }
 
   onConfirm(count: number, nack: boolean): void {
+    // After a change of the leader, a nack may stand for a message that has arrived, whose id has to stay.
+    if (!this.expectsConfirms) return
     this.awaited.confirm(count, nack)
     this.flush()
   }
