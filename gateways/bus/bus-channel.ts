@@ -212,6 +212,7 @@ export class BusChannel implements ConnectionPart, Unsent {
    * the settlement is sent later, and nothing is read before that.
    */
   settle(shard: number, deliveryId: number, outcome: number, upTo: boolean): void {
+    if (!this.open) return
     this.noteSettled(shard)
     this.connection.settle(shard, this.slot, deliveryId, outcome, upTo)
   }

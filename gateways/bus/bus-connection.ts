@@ -378,7 +378,6 @@ export class BusConnection implements ConnectionListener, Describable {
   // HOT: once per acknowledgement
   /** See `BusChannel.settle`. */
   settle(shard: number, channel: number, deliveryId: number, outcome: number, upTo: boolean): void {
-    if (this.closed) return
     if (this.backlog === undefined) {
       if (this.port.link(shard).settle(channel, deliveryId, outcome, upTo)) return
       this.backlog = new SettleBacklog(this.port)

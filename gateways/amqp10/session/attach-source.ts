@@ -246,6 +246,7 @@ function answerByQueueType(
     connection: session.client.bus.slot,
     queue: requested.queue,
   } as const
+  link.isAttaching = true
   session.busChannel.request(link.shard, op, (reply) => {
     const stream = reply.error === undefined && reply.type === 'stream'
     if (stream && filter.messages !== undefined) link.setFilter(filter.messages)
@@ -263,6 +264,7 @@ function answerByQueueType(
     }
     const properties = stream && filter.faults.length > 0 ? ignored(filter) : undefined
     answer(session, frame, source, stream ? streamCapabilities : undefined, properties)
+    link.onAttached()
   })
 }
 

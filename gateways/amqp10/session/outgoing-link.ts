@@ -50,6 +50,9 @@ export class OutgoingLink implements DeliveryEvents, SendingLink, Unsent {
   live: boolean
   /** Whether the queue was created for this link and is deleted with it. */
   dynamic: boolean
+  /** While its attach has no answer, a link cannot be detached. */
+  isAttaching = false
+  private isCancelled = false
   /** The number of deliveries so far, plus credit that was drained. */
   deliveryCount: number
   /** The `deliveryCount` at which the client's credit is used up. */
@@ -141,7 +144,13 @@ export class OutgoingLink implements DeliveryEvents, SendingLink, Unsent {
   }
 
   onCancelled(): void {
-    if (this.live) this.owner.onConsumerEnded(this)
+    this.isCancelled = true
+    if (this.live && !this.isAttaching) this.owner.onConsumerEnded(this)
+  }
+
+  onAttached(): void {
+    this.isAttaching = false
+    if (this.isCancelled) this.onCancelled()
   }
 
   onLinkState(deliveryCount: number, credit: number, available: number, flags: number): void {

@@ -140,3 +140,16 @@ test('a link of a session that has failed grants no more credit', () => {
   expect(rig.toldOf('end')).toHaveLength(1)
   expect(rig.ofType(Record.linkCredit)).toHaveLength(1)
 })
+
+test('a link whose queue is deleted while it attaches is detached after its attach', () => {
+  const rig = rigAfter()
+  rig.answers.set('describeQueue', () => undefined)
+  rig.told.length = 0
+  rig.receive('q')
+  rig.shards[0]?.event({
+    event: 'consumerCancelled',
+    consumer: rig.askedOf('consume')[0]?.['consumer'] as number,
+  })
+  rig.answer('describeQueue', { error: channelRefusal('notFound', 'NOT_FOUND', 'no queue') })
+  expect(rig.told.map(({ performative }) => performative.kind)).toEqual(['attach', 'detach'])
+})
