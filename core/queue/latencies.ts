@@ -111,7 +111,7 @@ export class Latencies {
     if (row >= 0) addLatency(this.queues.values, row + column, time, count, bucket)
   }
 
-  /** -1: a gateway's own queue, or one for replies, has no row. */
+  /** -1: a gateway's own queue, one for replies, or a deleted one has no row. */
   private rowOf(queue: number): number {
     if (queue < 0) return -1
     let row = this.rows.get(queue)

@@ -625,6 +625,7 @@ export class RequestHandler {
       user: connection.user,
       rights: connection.rights,
       vhost: connection.vhost.name,
+      vhostId: connection.vhost.id,
       owner: connection.owner,
       clientId: connection.clientId,
       onChange: () => state.audit?.onChange(end, request),

@@ -82,7 +82,8 @@ function settleSlot(state: ShardState, channel: ShardChannel, slot: number, outc
   unacked.clear(slot)
   if (holder === undefined) return
   if (outcome === Outcome.complete && --state.latencies.acknowledgements.left === 0) {
-    state.latencies.acknowledged((holder.queue as Queue).id, unacked.times[slot] as number)
+    const { deleted, id } = holder.queue as Queue
+    state.latencies.acknowledged(deleted ? -1 : id, unacked.times[slot] as number)
   }
   holder.queue.settled(holder, row, position, outcome)
   if (holder instanceof Consumer) (holder.queue as Queue).afterSettle(holder)

@@ -12,6 +12,8 @@ import type { Grant } from '../../shared/topology/rights.ts'
 /** The connection that makes a request. `owner` is the id by which it owns exclusive queues. */
 export interface Actor extends Principal {
   readonly vhost: string
+  /** A connection's request must not reach a later vhost of the same name. */
+  readonly vhostId?: number
   readonly owner: string
   /** The client id of MQTT; undefined for other protocols. */
   readonly clientId?: string | undefined

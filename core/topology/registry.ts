@@ -176,7 +176,7 @@ function inVhost<Op, Reply>(
 ): (context: RegistryContext, op: Op, asked: Asked) => Decision<Reply> {
   return (context, op, { actor, stats }) => {
     const vhost = actor === undefined ? undefined : context.topology.vhosts.get(actor.vhost)
-    if (actor === undefined || vhost === undefined) {
+    if (actor === undefined || vhost === undefined || (actor.vhostId ?? vhost.id) !== vhost.id) {
       return refused(vhostNotFound(actor?.vhost ?? ''))
     }
     return decide(context, vhost, op, actor, stats)

@@ -190,7 +190,8 @@ export class SimNode {
     return made
   }
 
-  private provision(): void {
+  /** Adds the vhost `/` and its user `guest`. */
+  provision(): void {
     this.admin({ op: 'addVhost', name: '/' })
     this.admin({ op: 'addUser', name: 'guest', passwordHash: '', tags: [] })
     const all = { configure: '.*', write: '.*', read: '.*' }
