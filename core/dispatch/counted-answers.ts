@@ -27,16 +27,21 @@ export class CountedAnswers implements Receipt {
     this.reached = reached
   }
 
+  /** One more call of `answered` will come than the targets make. Call this before `placed`. */
+  expectAnswer(): void {
+    this.waits++
+  }
+
   placed(answers: number, position: number, refused: boolean): number {
     const { to, reached } = this
-    this.waits = answers
+    this.waits += answers
     this.logPosition = position
     this.refused = refused
     if (to !== undefined && reached !== undefined) {
       for (const target of to.local) if (!target.refused) reached.add(target.id)
       for (const target of to.late) if (target.answersLater) reached.delete(target.id)
     }
-    if (answers === 0) this.onAll(this)
+    if (this.waits === 0) this.onAll(this)
     return 0
   }
 

@@ -2,11 +2,11 @@
 // of messages in a turn is limited, so that queues which dead-letter to each other can neither
 // block the shard nor overflow the stack.
 //
-// The queue keeps the message, in the log too, until all targets have it. Targets on this shard
+// The queue keeps the message, in the log too, until all targets have it. Queues on this shard
 // have it at once, since their records come before its end in the same log. Those on other shards
-// have to answer. So a crash may deliver a dead letter twice, but loses none. If there is no
-// exchange or no queue for the message, the at-most-once strategy drops it, and at-least-once keeps
-// it and tries again.
+// have to answer, and streams have to be synced. So a crash may deliver a dead letter twice, but
+// loses none. If there is no exchange or no queue for the message, the at-most-once strategy drops
+// it, and at-least-once keeps it and tries again.
 
 import { EntryFlag, entryWords, extentsMax, extentWords } from '../../shared/bus/wire.ts'
 import { routingSize } from '../../shared/message/native-part.ts'
@@ -284,7 +284,8 @@ export class DeadLetters implements DeathSink, TimerOwner {
       const onAll = ({ refused }: CountedAnswers): void => this.onAnswered(open, refused)
       return new CountedAnswers(onAll, to, open.reached)
     }
-    if (to.remote.length === 0 && to.late.length === 0 && !needsParts(to)) return undefined
+    if (to.remote.length === 0 && to.late.length === 0 && !to.logsAll && !needsParts(to))
+      return undefined
     return new CountedAnswers(() => this.end(death))
   }
 

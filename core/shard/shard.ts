@@ -285,7 +285,7 @@ export class Shard {
     if (this.serve()) any = true
     this.flush(any)
     this.writeCounters(now, any)
-    this.wasBusy = state.log.rest(this.awaitsLog()) || any
+    this.wasBusy = state.log.rest(this.awaitsLog()) || any || this.splitting.isDue
     return this.wasBusy
   }
 
@@ -485,6 +485,7 @@ export class Shard {
     const { state } = this
     if (this.waitingForLog.length > 0 || this.slabsWait || this.requests.awaitsLog) return true
     if (this.deduplicated.awaitsLog || this.deliveryGate?.isClosed === true) return true
+    if (this.splitting.awaitsLog) return true
     for (const peer of state.peers) {
       if (peer !== undefined && peer.arrivals.outstanding() > 0) return true
     }

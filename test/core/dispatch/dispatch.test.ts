@@ -466,3 +466,52 @@ test.each([
   for (let i = 0; i < 10 && !node.shard(0).isFinished; i++) node.turn(0)
   expect([node.shard(0).isFinished, client.count(target)]).toEqual([true, count])
 })
+
+const expiring: FieldTable = [
+  ['x-message-ttl', { type: 'I', value: 5 }],
+  ['x-dead-letter-exchange', textField('amq.fanout')],
+]
+const atLeastOnce: FieldTable = [
+  ...expiring,
+  ['x-queue-type', textField('quorum')],
+  ['x-overflow', textField('reject-publish')],
+  ['x-dead-letter-strategy', textField('at-least-once')],
+]
+
+/** Leaves a message on shard 0 that sets out for `target` when 10 ms have passed. */
+function sendSoon(client: Client, way: string, target: string): void {
+  client.bindQueue('amq.fanout', target)
+  const queue = client.queue(0, { 'at-most-once': expiring, 'at-least-once': atLeastOnce }[way])
+  if (way === 'delay') {
+    const delaying = client.exchange(0, 'fanout', [
+      ['x-delayed-exchange', { type: 't', value: true }],
+    ])
+    client.bindExchange('amq.direct', delaying)
+    client.bindExchange(delaying, 'amq.fanout')
+  } else client.bindQueue('amq.direct', queue)
+  client.publish('amq.direct', undefined, 'm', [['x-delay', { type: 'I', value: 5 }]])
+  client.node.settle()
+  if (way !== 'move') return
+  client.node
+    .shard(0)
+    .requests.command({ op: 'moveMessages', vhost: '/', queue, to: target }, () => {})
+}
+
+test.each(['at-most-once', 'at-least-once', 'move', 'delay'])(
+  'a message is kept until a stream on its shard has it on disk, also at a stop (%s)',
+  (way) => {
+    const client = new Client(1)
+    const { node } = client
+    const shard = node.shard(0)
+    sendSoon(client, way, client.queue(0, [['x-queue-type', textField('stream')]]))
+    const slowDisk = vi.spyOn(shard.state.log, 'flush').mockReturnValue()
+    const rest = vi.spyOn(shard.state.log, 'rest')
+    node.pass(10)
+    shard.finish()
+    expect([node.messageCount(), shard.isFinished]).toEqual([1, false])
+    expect(rest).toHaveBeenLastCalledWith(true)
+    slowDisk.mockRestore()
+    node.settle()
+    expect([node.messageCount(), shard.isFinished]).toEqual([0, true])
+  },
+)
