@@ -27,6 +27,11 @@ export class CountedAnswers implements Receipt {
     this.reached = reached
   }
 
+  /** Whether the sender has to know which of the targets have taken the message. */
+  get tracksTargets(): boolean {
+    return this.reached !== undefined
+  }
+
   /** One more call of `answered` will come than the targets make. Call this before `placed`. */
   expectAnswer(): void {
     this.waits++

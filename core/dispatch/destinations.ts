@@ -115,6 +115,30 @@ export function partsOf(to: Destinations): Destinations[] {
   return parts
 }
 
+/**
+ * A shard gives one answer for all its queues in a part. So this divides `to` such that each queue
+ * of another shard that may refuse a message answers alone. Undefined if they do already.
+ */
+export function partsByAnswer(
+  { topology }: ShardState,
+  to: Destinations,
+): Destinations[] | undefined {
+  let alone: Map<number, Destinations> | undefined
+  for (const { peer, queues } of to.remote) {
+    if (queues.length === 1) continue
+    for (const id of queues) {
+      const overflow = topology.queuesById.get(id)?.settings.overflow
+      if (overflow === undefined || overflow === 'drop-head') continue
+      const part = withKindsOf(to)
+      addRemote(part, { peer, queues: [id] })
+      alone ??= new Map()
+      alone.set(id, part)
+    }
+  }
+  if (alone === undefined) return undefined
+  return [...partsOf(without(to, (id) => alone.has(id))), ...alone.values()]
+}
+
 /** The durable targets on this shard. */
 export function durableHere(to: Destinations): Destinations {
   return withLocal(

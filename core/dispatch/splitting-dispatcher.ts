@@ -9,7 +9,7 @@ import { entryWords, extentsMax, extentWords } from '../../shared/bus/wire.ts'
 import type { Destinations } from '../state/destinations.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import type { CountedAnswers } from './counted-answers.ts'
-import { needsParts, partsOf } from './destinations.ts'
+import { needsParts, partsByAnswer, partsOf } from './destinations.ts'
 import type { Dispatcher } from './dispatch.ts'
 
 interface SplitMessage {
@@ -60,10 +60,15 @@ export class SplittingDispatcher {
     row: number,
     receipt: CountedAnswers | undefined,
   ): void {
-    if (!needsParts(to)) return this.dispatch(to, words, flags, row, receipt)
-    const parts = partsOf(to)
+    const byAnswer = receipt?.tracksTargets === true ? partsByAnswer(this.state, to) : undefined
+    if (byAnswer === undefined && !needsParts(to))
+      return this.dispatch(to, words, flags, row, receipt)
+    const parts = byAnswer ?? partsOf(to)
     const receipts = receipt?.split(parts) ?? []
     this.split = { row: this.state.messages.add(words, 0, flags), flags, parts, receipts }
+    // Small parts need no turn each, so they go as far as there is room.
+    let goesOn = !needsParts(to)
+    while (goesOn) goesOn = this.sendPart()
   }
 
   /** Goes on with the messages that wait for a commit or for room. Returns whether it did anything. */

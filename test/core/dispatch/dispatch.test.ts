@@ -515,3 +515,35 @@ test.each(['at-most-once', 'at-least-once', 'move', 'delay'])(
     expect([node.messageCount(), shard.isFinished]).toEqual([0, true])
   },
 )
+
+test.each([
+  ['plain', []],
+  ['deduplicating', deduplicating],
+])('only the full queue of another shard gets a dead letter again (%s exchange)', (_, args) => {
+  const client = new Client(2)
+  const limited = (value: number): string =>
+    client.queue(1, [
+      ['x-max-length', { type: 'I', value }],
+      ['x-overflow', textField('reject-publish')],
+    ])
+  const [full, exchange] = [limited(1), client.exchange(0, 'fanout', args)]
+  client.bindQueue(exchange, full)
+  client.publish(exchange, undefined, 'filler')
+  client.bindExchange('amq.fanout', exchange)
+  // The ring does not hold a record for each of them at once.
+  const others = [
+    client.queue(0),
+    client.queue(1),
+    ...Array.from({ length: 400 }, () => limited(9)),
+  ]
+  for (const queue of others) client.bindQueue(exchange, queue)
+  sendSoon(client, 'at-least-once', full)
+  for (const ms of [10, 1100, 2100]) client.node.pass(ms)
+  const { connection } = client
+  connection.request(1, { op: 'queuePurge', connection: connection.slot, queue: full })
+  client.node.settle()
+  expect(client.count(full)).toBe(0)
+  client.node.pass(4100)
+  expect([...new Set(others.map((queue) => client.count(queue)))]).toEqual([1])
+  expect([client.count(full), client.node.shard(0).state.messages.count]).toEqual([1, 1])
+})
