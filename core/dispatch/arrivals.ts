@@ -1,6 +1,6 @@
 // Accepts the messages that other shards forward to queues of this shard.
 
-import { entryWords, extentWords, forwardEntryAt } from '../../shared/bus/wire.ts'
+import { EntryFlag, entryWords, extentWords, forwardEntryAt } from '../../shared/bus/wire.ts'
 import { timeOf } from '../../shared/clock.ts'
 import { furtherKeysOf } from '../message/further-keys.ts'
 import type { Destinations } from '../state/destinations.ts'
@@ -8,6 +8,12 @@ import { newDestinations } from '../state/destinations.ts'
 import type { PeerLink } from '../state/peer-link.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import type { Dispatcher } from './dispatch.ts'
+
+/**
+ * Moves and dead letters are refused if none of their targets is left, so that the queue that they
+ * come from can keep them. A publish is confirmed then, like any that has no route.
+ */
+const fromQueue: number = EntryFlag.moved | EntryFlag.died
 
 export class Arrivals {
   /**
@@ -47,12 +53,17 @@ export class Arrivals {
     const e = i + forwardEntryAt
     const flags = words[i + 2] as number
     if (!this.findTargets(words, e)) return false
+    const receipt = words[i + 1] === 1 ? peer.arrivalReceipt : undefined
+    if (this.to.local.length === 0 && (flags & fromQueue) !== 0) {
+      this.starved = false
+      receipt?.placed(0, 0, true, false)
+      return true
+    }
     // The copy may need one extent more than the original.
     if (!this.dispatcher.hasRoom(this.to, words, e, flags, 1)) return false
     this.starved = !copier.copy(words, e)
     if (this.starved) return false
     messages.arrival = timeOf(words[i + 3] as number, clock.now)
-    const receipt = words[i + 1] === 1 ? peer.arrivalReceipt : undefined
     this.dispatcher.send(this.to, copier.words, 0, flags, -1, receipt)
     copier.close()
     return true

@@ -478,10 +478,10 @@ const atLeastOnce: FieldTable = [
   ['x-dead-letter-strategy', textField('at-least-once')],
 ]
 
-/** Leaves a message on shard 0 that sets out for `target` when 10 ms have passed. */
-function sendSoon(client: Client, way: string, target: string): void {
+/** Leaves a message on `shard` that sets out for `target` when 10 ms have passed. */
+function sendSoon(client: Client, way: string, target: string, shard = 0): void {
   client.bindQueue('amq.fanout', target)
-  const queue = client.queue(0, { 'at-most-once': expiring, 'at-least-once': atLeastOnce }[way])
+  const queue = client.queue(shard, { 'at-most-once': expiring, 'at-least-once': atLeastOnce }[way])
   if (way === 'delay') {
     const delaying = client.exchange(0, 'fanout', [
       ['x-delayed-exchange', { type: 't', value: true }],
@@ -547,3 +547,25 @@ test.each([
   expect([...new Set(others.map((queue) => client.count(queue)))]).toEqual([1])
   expect([client.count(full), client.node.shard(0).state.messages.count]).toEqual([1, 1])
 })
+
+test.each(['at-least-once', 'move'])(
+  'a message stays if its target on another shard is deleted while it is on its way (%s)',
+  (way) => {
+    const client = new Client(2)
+    const { node, connection } = client
+    const queue = client.queue(0)
+    sendSoon(client, way, queue, 1)
+    const { lane } = node.shard(1).state.peers[0] as PeerLink
+    const slowRing = vi.spyOn(lane.ring, 'publish').mockReturnValue(false)
+    // A move takes its first step a moment after its command has come.
+    for (let i = 0; i < 2; i++) node.pass(10)
+    const conditions = { ifEmpty: true, ifUnused: false }
+    connection.request(0, { op: 'queueDelete', connection: connection.slot, queue, ...conditions })
+    node.settle()
+    expect(client.count(queue)).toBe(-1)
+    slowRing.mockRestore()
+    node.turn(1)
+    node.settle()
+    expect(node.messageCount()).toBe(1)
+  },
+)
