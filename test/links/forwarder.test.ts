@@ -7,6 +7,9 @@ import type { Settlement } from '../../gateways/links/runtime/ends.ts'
 import type { ForwardOptions } from '../../gateways/links/runtime/forwarder.ts'
 import { Forwarder } from '../../gateways/links/runtime/forwarder.ts'
 import { LinkMessage } from '../../gateways/links/runtime/message.ts'
+import { StreamRetries } from '../../gateways/links/shovel/stream-retries.ts'
+import { encodeProperties } from '../../shared/message/properties.ts'
+import { longField } from '../../shared/message/value.ts'
 
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())
@@ -109,6 +112,31 @@ it('requeues a message only once, however long the destination refuses', () => {
   }
   expect(rig.settled.refused).toEqual([0, 1, 2, 3, 4])
   expect(rig.forwarder.flow()).toBe('blocked')
+})
+
+it('retries what a stream would not deliver again, and settles nothing ahead of it', () => {
+  const sent: number[] = []
+  const onSettled = vi.fn()
+  const retries = new StreamRetries(
+    { host: { now: Date.now, flushSoon: vi.fn() }, fail: vi.fn(), finish: vi.fn() },
+    { start: vi.fn(), isBlocked: () => false, send: (each) => sent.push(numberOf(each)) > 0 },
+  )
+  retries.start({ onSettled, onReady: vi.fn() })
+  const message = new LinkMessage()
+  message.props.set(encodeProperties({ headers: [['x-stream-offset', longField(0)]] }))
+  retries.detect(message)
+  for (const number of [0, 1, 2]) {
+    message.body.set(Uint8Array.of(number))
+    retries.send(message)
+  }
+  for (const settlement of ['refused', 'accepted', 'refused', 'refused'] as const) {
+    retries.onSettled(1, settlement)
+    vi.runAllTimers()
+  }
+  expect([retries.send(message), onSettled.mock.calls]).toEqual([false, []])
+  retries.onSettled(1, 'accepted')
+  expect(onSettled.mock.calls).toEqual([[2, 'accepted']])
+  expect(sent).toEqual([0, 1, 2, 0, 0, 2])
 })
 
 it('keeps to its rate', () => {

@@ -86,6 +86,26 @@ async function cli({ vhost }: Site, ...args: string[]): Promise<string> {
 describe('shovels', () => {
   shovelsOfAnyBroker(pair)
 
+  it.each(['here', 'amqp091', 'amqp10'] as const)(
+    'lose nothing of a stream (%s) that a full queue refuses',
+    async (protocol) => {
+      const [near] = await sitesOf(pair)
+      const { channel } = near
+      await channel.assertQueue('from', { arguments: { 'x-queue-type': 'stream' } })
+      await channel.assertQueue('to', {
+        maxLength: 2,
+        arguments: { 'x-overflow': 'reject-publish' },
+      })
+      const ends = { ...near.end('src', protocol, 'from'), ...near.end('dest', 'here', 'to') }
+      await near.set('shovel', 's', ends)
+      await eventually('it reads', async () => (await channel.checkQueue('from')).consumerCount > 0)
+      await near.publish('', 'from', numbered(10))
+      await near.status('shovels', { blocked_status: 'blocked' })
+      expect((await near.texts('to', 10)).sort()).toEqual(numbered(10))
+      await near.status('shovels', { blocked_status: 'running', forwarded: 10 })
+    },
+  )
+
   it('can stand in the configuration', async () => {
     const [{ api, clients }] = await sitesOf(pair)
     onTestFinished(() => clients.tidy())

@@ -223,7 +223,7 @@ export class Forwarder implements MessageSink, DestinationEvents {
       this.sent--
       this.backlog.unshift(this.probe)
       this.backlogBytes += costOf(this.probe)
-      this.retryMs = Math.min(Math.max(2 * this.retryMs, retryMsMin), retryMsMax)
+      this.retryMs = nextRetryMs(this.retryMs)
     }
     this.notBefore = this.owner.host.now() + this.retryMs
   }
@@ -268,6 +268,11 @@ export class Forwarder implements MessageSink, DestinationEvents {
     this.isPaused = isPaused
     this.source.setPaused(isPaused)
   }
+}
+
+/** The wait after a refusal, given the last wait for the same message, or 0. */
+export function nextRetryMs(lastMs: number): number {
+  return Math.min(Math.max(2 * lastMs, retryMsMin), retryMsMax)
 }
 
 function costOf(message: LinkMessage | null): number {

@@ -11,6 +11,7 @@ import type { LinkTask } from '../runtime/link.ts'
 import { textTable } from '../runtime/transforms.ts'
 import { describeEnd, openDestination, openSource } from './shovel-ends.ts'
 import { shovelTransforms } from './shovel-transforms.ts'
+import { StreamRetries } from './stream-retries.ts'
 
 export class Shovel implements LinkTask {
   readonly reconnectDelayMs: number
@@ -59,7 +60,13 @@ export class Shovel implements LinkTask {
     const { quota } = this
     if (quota?.left === 0) return attempt.finish()
     const transforms = shovelTransforms(definition, this.origin(), this.host)
-    attempt.forward(source, destination, { ackMode, maxRate, quota, transforms })
+    const options = { ackMode, maxRate, quota, transforms }
+    // A webhook retries by itself.
+    if (ackMode !== 'on-confirm' || definition.destination.protocol === 'http')
+      return attempt.forward(source, destination, options)
+    const retries = new StreamRetries(attempt, destination)
+    attempt.defer(() => retries.stop())
+    attempt.forward(source, retries, { ...options, transforms: [retries.detect, ...transforms] })
   }
 
   describe(): JsonObject {
