@@ -41,11 +41,6 @@ export class SplittingDispatcher {
     return this.unsynced.length > 0
   }
 
-  /** Whether a commit has come that the next turn has to tell a receipt of. */
-  get isDue(): boolean {
-    return this.isCommitted(0)
-  }
-
   /** As `Dispatcher.hasRoom`, for the message at the beginning of `words`. */
   hasRoom(to: Destinations, words: Int32Array, flags: number, moreExtents: number): boolean {
     if (this.split !== undefined) return false

@@ -283,9 +283,13 @@ export class Shard {
     if (deduplicated.turn()) any = true
     if (this.splitting.turn()) any = true
     if (this.serve()) any = true
+    const committedBefore = this.lastCommitted
     this.flush(any)
     this.writeCounters(now, any)
-    this.wasBusy = state.log.rest(this.awaitsLog()) || any || this.splitting.isDue
+    // Only the flush learns of a commit, so the messages that wait for it need another turn.
+    const isDue =
+      this.lastCommitted !== committedBefore && (deduplicated.awaitsLog || this.splitting.awaitsLog)
+    this.wasBusy = state.log.rest(this.awaitsLog()) || any || isDue
     return this.wasBusy
   }
 

@@ -483,9 +483,7 @@ function sendSoon(client: Client, way: string, target: string, shard = 0): void 
   client.bindQueue('amq.fanout', target)
   const queue = client.queue(shard, { 'at-most-once': expiring, 'at-least-once': atLeastOnce }[way])
   if (way === 'delay') {
-    const delaying = client.exchange(0, 'fanout', [
-      ['x-delayed-exchange', { type: 't', value: true }],
-    ])
+    const delaying = client.exchange(0, 'fanout', delays)
     client.bindExchange('amq.direct', delaying)
     client.bindExchange(delaying, 'amq.fanout')
   } else client.bindQueue('amq.direct', queue)
@@ -569,3 +567,17 @@ test.each(['at-least-once', 'move'])(
     expect(node.messageCount()).toBe(1)
   },
 )
+
+test('a deduplicated message is confirmed before the shard sleeps again after its commit', () => {
+  const client = new Client(1)
+  const exchange = client.exchange(0)
+  client.bindQueue(exchange, client.queue(0))
+  client.channel.mode |= EntryFlag.persistent
+  const slowDisk = vi.spyOn(client.node.shard(0).state.log, 'flush').mockReturnValue()
+  client.publish(exchange, 'a', 'm')
+  client.node.settle()
+  expect(client.channel.confirmed).toBe(0)
+  slowDisk.mockRestore()
+  client.node.settle()
+  expect(client.channel.confirmed).toBe(1)
+})
