@@ -4,6 +4,7 @@ import type { Config } from '../../shared/config/schema.ts'
 import type { Log, LogFields, LogLevel } from '../../shared/log.ts'
 import { createLog, mapTexts } from '../../shared/log.ts'
 import { hideUrlPasswords } from '../../shared/redaction.ts'
+import { LogOutput } from './log-output.ts'
 
 /** Makes a log that can be used at once. Its lines are kept in memory until pino is loaded. */
 export function createConsoleLog(config: Config): Log {
@@ -22,7 +23,7 @@ type Write = (level: LogLevel, msg: string, fields: LogFields | undefined) => vo
 
 /** Loading pino takes about as long as starting a thread, so it is done while threads start. */
 async function openPino(config: Config): Promise<Write> {
-  const { destination, pino, stdTimeFunctions } = await import('pino')
+  const { pino, stdTimeFunctions } = await import('pino')
   const level = config['log.console'] ? config['log.console.level'] : 'none'
   const options = {
     level: level === 'none' ? 'silent' : level === 'warning' ? 'warn' : level,
@@ -30,10 +31,12 @@ async function openPino(config: Config): Promise<Write> {
     timestamp: stdTimeFunctions.isoTime,
     formatters: { level: (label: string) => ({ level: label }) },
   }
-  const out = destination({ fd: 1, sync: true })
-  // An error means that nobody reads our output any more. The broker goes on without a log.
-  out.on('error', () => {})
-  const plain = { write: (line: string) => void out.write(formatPlain(line)) }
+  // Node.js makes a pipe or a socket non-blocking when `process.stdout` is first used.
+  const out = new LogOutput(process.stdout.fd, (lines) =>
+    logger.warn({ lines }, 'lines of this log were dropped, since its reader is too slow'),
+  )
+  process.on('exit', () => out.finish())
+  const plain = { write: (line: string) => out.write(formatPlain(line)) }
   const logger = pino(options, config['log.console.formatter'] === 'json' ? out : plain)
   return (lineLevel, msg, fields) => {
     if (!logger.isLevelEnabled(lineLevel)) return

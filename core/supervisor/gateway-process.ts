@@ -6,6 +6,7 @@ import { Socket } from 'node:net'
 import { extname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { assert } from '../../shared/assert.ts'
+import { LogOutput } from './log-output.ts'
 
 /** `socket` carries its bridge. */
 export function spawnGateway(env: NodeJS.ProcessEnv): { child: ChildProcess; socket: Socket } {
@@ -14,13 +15,16 @@ export function spawnGateway(env: NodeJS.ProcessEnv): { child: ChildProcess; soc
   // when either process ends.
   const child = spawn(process.execPath, [fileURLToPath(entry)], {
     env,
-    stdio: ['ignore', 'inherit', 'inherit', 'pipe'],
+    // A descriptor that a child inherits becomes blocking for this process too (see log-output.ts).
+    stdio: ['ignore', 'ignore', 'pipe', 'pipe'],
   })
   if (child.stdio === undefined) {
     // Node.js reports this by an event too, which would end the process if nobody listened.
     child.on('error', () => {})
     throw new Error('no file descriptors are left to start a gateway')
   }
+  const errors = new LogOutput(process.stderr.fd, () => {})
+  child.stderr?.setEncoding('utf8').on('data', (text) => errors.write(text))
   const socket = child.stdio[3]
   assert(socket instanceof Socket, 'the fourth descriptor is a socket pair')
   return { child, socket }
