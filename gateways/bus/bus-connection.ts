@@ -384,7 +384,7 @@ export class BusConnection implements ConnectionListener, Describable {
     }
     // Nothing overtakes what waits already.
     this.backlog.add(shard, channel, deliveryId, outcome, upTo)
-    this.waits |= Wait.bus
+    this.waitForBus()
   }
 
   /**
@@ -411,13 +411,18 @@ export class BusConnection implements ConnectionListener, Describable {
 
   /** The socket has taken all deliveries so far, so the shards may send more. */
   onFlushed(): void {
-    if (!this.retry()) this.waits |= Wait.bus
+    if (!this.retry()) this.waitForBus()
   }
 
   /** Tries `who` again when the bus has moved on. Nothing more is read before that succeeds. */
   retryLater(who: Unsent): void {
     this.retryWhenFlushed(who)
+    this.waitForBus()
+  }
+
+  private waitForBus(): void {
     this.waits |= Wait.bus
+    this.host.onBlocked?.()
   }
 
   /** Tries `who` at the next `onFlushed`. Reading goes on meanwhile. */

@@ -15,6 +15,8 @@ export interface BusHost {
   wakeAt(at: number): void
   /** See `SessionHost`. */
   setSuspended?(isSuspended: boolean): void
+  /** See `SessionHost`. */
+  onBlocked?(): void
   /** Undefined if there is no socket, and so nothing for operators to see. */
   readonly peer?: Pick<Peer, 'name'>
   describe?(): SocketFacts

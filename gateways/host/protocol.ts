@@ -111,6 +111,8 @@ export interface SessionHost extends Clock {
    * It has to end this while it is still `blocked`. Hosts in tests may not offer it.
    */
   setSuspended?(isSuspended: boolean): void
+  /** The session has begun to wait for the bus, perhaps not during a read, after which the host looks by itself. */
+  onBlocked?(): void
   /** The session has thrown an unexpected exception, which costs its connection (see ../README.md). */
   onFault?(error: unknown): void
   /** Closes the socket once the outbox is sent. Input is ignored from now on. */

@@ -3,7 +3,6 @@
 
 import { EntryFlag } from '../../../shared/bus/wire.ts'
 import type { PeerError } from '../../../shared/errors.ts'
-import { Wait } from '../../bus/bus-connection.ts'
 import type { Method } from '../codec/method.ts'
 import {
   channelOpenTwice,
@@ -106,8 +105,6 @@ function commit(channel: Channel): PeerError | undefined {
       settleDeferred(channel, transaction)
       channel.request(bus.link?.shard ?? 0, { op: 'fence', channel: bus.slot }, answer)
     } else client.bus.whenSent(answer)
-    // If the ring is full, the host has yet to learn that this session waits.
-    if ((client.bus.waits & Wait.bus) !== 0) client.host.wakeAt(client.host.now())
   })
   return undefined
 }
