@@ -28,6 +28,7 @@ import { Strangers } from './strangers.ts'
 import { ListenerTls } from './tls-server.ts'
 import type { Transport } from './transport.ts'
 import { SocketTransport } from './transport.ts'
+import { closeIfUnread } from './unread-answers.ts'
 
 /** A listening socket. */
 export interface Listener {
@@ -92,9 +93,7 @@ export function openHttpListeners(
   pace: Pace = atOnce,
 ): Promise<Listener[]> {
   const serve: RequestListener = (request, response) => {
-    const { socket } = request
-    // An answer that nobody reads would stay in memory for ever. One that is not ready may take any time.
-    response.setTimeout(plan.requestMs * 6, () => socket.writableLength > 0 && socket.destroy())
+    closeIfUnread(request.socket, response, plan.requestMs * 6)
     onRequest(request, response)
   }
   return openServers(plan, log, pace, (tls) => {
