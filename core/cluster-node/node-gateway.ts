@@ -135,7 +135,8 @@ export class NodeGateway {
   /** A gateway that hangs would keep the messages of its consumers, and block all lists of clients in the cluster. */
   private beat(socket: Socket, ms: number): void {
     this.uplinks.journal?.toGateway.meta({ meta: 'heartbeat', ms })
-    const isSilent = socket.bytesRead === this.bytesRead && !socket.isPaused()
+    // On a busy machine, the process may take long to start and say anything.
+    const isSilent = this.bytesRead > 0 && socket.bytesRead === this.bytesRead && !socket.isPaused()
     this.bytesRead = socket.bytesRead
     this.silentBeats = isSilent ? this.silentBeats + 1 : 0
     if (this.silentBeats !== silentBeatsMax) return
