@@ -10,7 +10,7 @@ import type { ShardState } from '../state/shard-state.ts'
 import type { Dispatcher } from './dispatch.ts'
 
 /**
- * Moves and dead letters are refused if none of their targets is left, so that the queue that they
+ * Moves and dead letters are refused if none of their targets on this shard is left, so that the queue that they
  * come from can keep them. A publish is confirmed then, like any that has no route.
  */
 const fromQueue: number = EntryFlag.moved | EntryFlag.died
