@@ -25,10 +25,12 @@ export const DurableWord = {
   position: 0,
   /** 1 while the shard itself waits for nothing, so that the log thread need not wake it. */
   unwanted: 1,
+  /** A client waits for the log up to this position, even if that has only settlements. */
+  awaited: 2,
 } as const
 
 export function createDurableWords(): SharedArrayBuffer {
-  return new SharedArrayBuffer(8)
+  return new SharedArrayBuffer(12)
 }
 
 /** What one gateway thread and one shard share. */

@@ -35,12 +35,24 @@ export class DurableMark {
     return Atomics.load(this.durable, DurableWord.unwanted) === 0
   }
 
+  /** Whether a client waits for records that are not synced yet. */
+  isClientAwaiting(): boolean {
+    const { durable } = this
+    const ahead =
+      Atomics.load(durable, DurableWord.awaited) - Atomics.load(durable, DurableWord.position)
+    return (ahead | 0) > 0
+  }
+
   /**
    * Announces that everything up to `position` is synced, and wakes the gateways that wait.
    * Positions count the words of the ring, mod 2^32.
    */
   advance(position: number): void {
     Atomics.store(this.durable, DurableWord.position, position)
+    // An old position must not fall so far behind that it seems to be ahead.
+    const awaited = Atomics.load(this.durable, DurableWord.awaited)
+    if (((awaited - position) | 0) < 0)
+      Atomics.compareExchange(this.durable, DurableWord.awaited, awaited, position)
     for (const { awaits, bell } of this.waiters) {
       if (Atomics.load(awaits, 0) === 1 && Atomics.exchange(awaits, 0, 0) === 1) bell.ring()
     }

@@ -194,10 +194,10 @@ export class LogThread {
 
   /**
    * Whether the published records can wait a moment longer, because they are only a few settles.
-   * Nobody waits for those to be durable, while a sync for them alone would delay the next message.
+   * Usually nobody waits for those, while a sync for them alone would delay the next message.
    */
   private canWait(): boolean {
-    if (this.parts.settleWaitMs === 0) return false
+    if (this.parts.settleWaitMs === 0 || this.parts.durable.isClientAwaiting()) return false
     const now = performance.now()
     if (this.waitingSince < 0) this.waitingSince = now
     if (now - this.waitingSince >= this.parts.settleWaitMs) return false

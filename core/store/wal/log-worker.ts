@@ -128,7 +128,7 @@ for (;;) {
   const now = performance.now()
   if (outcome === 'busy') lastBusy = now
   else if (outcome === 'failed') Atomics.wait(pause, 0, 0, retryMs)
-  else bell.sleep(seen, now - lastBusy < idleMs ? settleWaitMs : idleMs)
+  else bell.sleep(seen, outcome === 'waiting' || now - lastBusy < idleMs ? settleWaitMs : idleMs)
 }
 
 /**

@@ -256,6 +256,8 @@ export class WalLog implements Log, StreamAppender {
     const words = enqueueEntryAt + entryWords + extents * extentWords + expiryWords + targets
     // A message for more than `targetsMax` queues takes several enqueue records.
     const wanted = words + Math.ceil(queues / targetsMax) * 1024
+    // The commit that has woken the shard is otherwise seen only at the end of this turn.
+    if (this.unsynced.bytes > unsyncedBytesMax) this.unsynced.release(this.ring.releasedTotal())
     const has = this.drained() && this.unsynced.bytes <= unsyncedBytesMax && this.hasWords(wanted)
     if (!has) this.refusedRoom = true
     return has
@@ -454,6 +456,7 @@ export class WalLog implements Log, StreamAppender {
     this.openSettle = -1
     this.ring.publish()
     const { total } = this.ring
+    Atomics.store(this.progress, DurableWord.awaited, total | 0)
     if (this.ring.releasedTotal() !== total) this.urge()
     return total
   }

@@ -259,3 +259,15 @@ test('a settle alone waits for the next message, and shares its sync', () => {
   expect(store.log.committedUpTo).toBeGreaterThanOrEqual(position)
   expect(calls.filter((call) => call === 'sync')).toHaveLength(1)
 })
+
+test('a settle is synced at once if a client waits for it, and the next one waits again', () => {
+  const store = new StoreBench(newFolder(), [1], { retires: false, settleWaitMs: 60_000 })
+  for (const body of ['a', 'b']) publish(store, body)
+  store.commit()
+  store.get(1, true)
+  const position = store.log.barrier()
+  store.commit()
+  expect(store.log.committedUpTo).toBe(position)
+  store.get(1, true)
+  expect(store.commit()).toBe('waiting')
+})
