@@ -35,7 +35,6 @@ async function openPino(config: Config): Promise<Write> {
   const out = new LogOutput(process.stdout.fd, (lines) =>
     logger.warn({ lines }, 'lines of this log were dropped, since its reader is too slow'),
   )
-  process.on('exit', () => out.finish())
   const plain = { write: (line: string) => out.write(formatPlain(line)) }
   const logger = pino(options, config['log.console.formatter'] === 'json' ? out : plain)
   return (lineLevel, msg, fields) => {

@@ -6,7 +6,7 @@ import { Socket } from 'node:net'
 import { extname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { assert } from '../../shared/assert.ts'
-import { LogOutput } from './log-output.ts'
+import { writeError } from './log-output.ts'
 
 /** `socket` carries its bridge. */
 export function spawnGateway(env: NodeJS.ProcessEnv): { child: ChildProcess; socket: Socket } {
@@ -23,8 +23,7 @@ export function spawnGateway(env: NodeJS.ProcessEnv): { child: ChildProcess; soc
     child.on('error', () => {})
     throw new Error('no file descriptors are left to start a gateway')
   }
-  const errors = new LogOutput(process.stderr.fd, () => {})
-  child.stderr?.setEncoding('utf8').on('data', (text) => errors.write(text))
+  child.stderr?.setEncoding('utf8').on('data', writeError)
   const socket = child.stdio[3]
   assert(socket instanceof Socket, 'the fourth descriptor is a socket pair')
   return { child, socket }

@@ -21,6 +21,7 @@ export class LogOutput {
   constructor(fd: number, onDropped: (lines: number) => void) {
     this.fd = fd
     this.onDropped = onDropped
+    process.on('exit', () => this.finish())
   }
 
   write(line: string): void {
@@ -32,7 +33,7 @@ export class LogOutput {
   }
 
   /** Gives the reader a last moment before the process ends. */
-  finish(): void {
+  private finish(): void {
     const pause = new Int32Array(new SharedArrayBuffer(4))
     const deadline = performance.now() + exitWaitMs
     while (this.waitingBytes > 0 && performance.now() < deadline) {
@@ -68,4 +69,12 @@ export class LogOutput {
       return (error as NodeJS.ErrnoException).code === 'EAGAIN' ? 0 : bytes.length
     }
   }
+}
+
+let errors: LogOutput | undefined
+
+/** Writes to standard error, which may be the same pipe as standard output. */
+export function writeError(text: string): void {
+  errors ??= new LogOutput(2, () => {})
+  errors.write(text)
 }

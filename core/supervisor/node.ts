@@ -1,6 +1,5 @@
 // What `warren start` does: it runs a node in this process until the process ends.
 
-import { writeSync } from 'node:fs'
 import { totalmem } from 'node:os'
 import { extname } from 'node:path'
 import type { CommandAnswer, CommandName, CommandOf } from '../../shared/bus/commands.ts'
@@ -25,6 +24,7 @@ import type { ConfiguredDefinitions } from './definitions-files.ts'
 import { diskLimitBytes } from './disk-watch.ts'
 import { describeShardThreads } from './gateway-plan.ts'
 import { hardenProcess } from './hardening.ts'
+import { writeError } from './log-output.ts'
 import { arenaBytes, availableBytes, highWatermarkBytes, reserveArena } from './memory-plan.ts'
 import { unmetRequirements } from './requirements.ts'
 import type { RemoteShards } from './supervisor.ts'
@@ -253,11 +253,6 @@ function stopWithNpm(supervisor: Stoppable): void {
 
 const parentLookMs = 500
 
-/** Writes to the descriptor without a buffer, since the process may end right after this. */
 export function printError(text: string): void {
-  try {
-    writeSync(2, `warren: ${hideUrlPasswords(text)}\n`)
-  } catch {
-    // Standard error is closed. The exit code still says that something went wrong.
-  }
+  writeError(`warren: ${hideUrlPasswords(text)}\n`)
 }
