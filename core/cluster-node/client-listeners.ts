@@ -1,7 +1,6 @@
 // The HTTP ports of a cluster node, whose clients are forwarded to the leader byte by byte, TLS included.
 
 import { once } from 'node:events'
-import { createServer as createHttpServer } from 'node:http'
 import type { AddressInfo, Server, Socket } from 'node:net'
 import { createServer } from 'node:net'
 import type { ListeningAddress } from '../../shared/bus/mail.ts'
@@ -11,12 +10,13 @@ import { listenerHost, serviceListeners } from '../../shared/config/services.ts'
 import type { ListenerAddress } from '../../shared/config/setting.ts'
 import type { Log } from '../../shared/log.ts'
 import { listeningLine } from '../supervisor/supervisor.ts'
+import { ForwardQueue } from './forward-queue.ts'
 
 export interface ListenerParts {
   readonly config: Config
   readonly log: Log
-  /** Connects a client with the broker. Throws with the reason if there is none. */
-  readonly forward: (protocol: string, socket: Socket) => Promise<void>
+  /** Connects a client, which has waited `since` that time, with the broker. Throws with the reason if there is none. */
+  readonly forward: (protocol: string, socket: Socket, since: number) => Promise<void>
 }
 
 interface Listener {
@@ -31,6 +31,7 @@ export class ClientListeners {
   readonly addresses: ListeningAddress[] = []
   private readonly parts: ListenerParts
   private readonly listeners: readonly Listener[]
+  private readonly queue: ForwardQueue = new ForwardQueue()
 
   constructor(parts: ListenerParts) {
     this.parts = parts
@@ -72,10 +73,13 @@ export class ClientListeners {
     const server = createServer(options, (socket) => {
       socket.on('error', () => {})
       if (!isHttp(row)) return void socket.destroy()
-      forward(row.protocol, socket).catch(({ message }: Error) => {
-        if (row.tls) socket.destroy()
-        else answerUnavailable(socket, message)
-      })
+      const since = performance.now()
+      this.queue
+        .run(socket.remoteAddress ?? '', () => forward(row.protocol, socket, since))
+        .catch(({ message }: Error) => {
+          if (row.tls) socket.destroy()
+          else answerUnavailable(socket, message)
+        })
     })
     // `start` reports a failure to listen. Later only accept() can fail, and the listener goes on.
     server.on('error', () => {})
@@ -92,11 +96,18 @@ const requestMs = 5000
 /** The body has the fields of a failed health check and those of an error of the API. */
 function answerUnavailable(socket: Socket, reason: string): void {
   if (socket.destroyed) return
-  const server = createHttpServer((_, response) => {
-    response.writeHead(503, { 'content-type': 'application/json', connection: 'close' })
-    response.end(JSON.stringify({ status: 'failed', error: 'service_unavailable', reason }))
+  const body = JSON.stringify({ status: 'failed', error: 'service_unavailable', reason })
+  const head = [
+    'HTTP/1.1 503 Service Unavailable',
+    'content-type: application/json',
+    `content-length: ${Buffer.byteLength(body)}`,
+    'connection: close',
+  ]
+  // A parser would make thousands of requests of one read, and all would get the same answer.
+  socket.once('data', (request) => {
+    const isHead = request.toString('latin1', 0, 5) === 'HEAD '
+    socket.end(`${head.join('\r\n')}\r\n\r\n${isHead ? '' : body}`)
   })
-  server.emit('connection', socket)
-  socket.resume()
+  socket.once('end', () => socket.end()).resume()
   setTimeout(() => socket.destroy(), requestMs)
 }

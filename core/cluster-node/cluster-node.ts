@@ -206,22 +206,22 @@ export class ClusterNode {
   }
 
   /** Connects an HTTP client of this node with the leader. Throws with the reason if there is none. */
-  async forward(protocol: string, client: Socket): Promise<void> {
+  async forward(protocol: string, client: Socket, since: number): Promise<void> {
     const { remoteAddress, remotePort = 0, localAddress = '', localPort = 0 } = client
     if (remoteAddress === undefined) throw new Error('the client has gone')
     const clusterNode = this.parts.plan.own.name
     const origin = { remoteAddress, remotePort, localAddress, localPort, clusterNode }
     const request = { purpose: 'client', protocol, origin } as const
-    const deadline = performance.now() + leaderWaitMs
-    for (;;) {
+    const deadline = since + leaderWaitMs
+    do {
       // A leader that hands over could end in the middle of the request.
       const leader = await this.first.awaitLeader(deadline, true)
       if (leader === clusterNode) return this.serve(request, client)
       // The leader may have died a moment ago. Then the client goes to the next one.
       const link = await this.first.openToLeader(leader, request).catch(() => delay(updateMs))
       if (link !== undefined) return relay(client, link)
-      if (client.destroyed) return
-    }
+    } while (!client.destroyed && performance.now() < deadline)
+    throw new Error(`node ${clusterNode} cannot reach the leader`)
   }
 
   async serve(request: LinkRequest, socket: Socket): Promise<void> {

@@ -135,11 +135,11 @@ export class NodeGateway {
   /** A gateway that hangs would keep the messages of its consumers, and block all lists of clients in the cluster. */
   private beat(socket: Socket, ms: number): void {
     this.uplinks.journal?.toGateway.meta({ meta: 'heartbeat', ms })
-    // On a busy machine, the process may take long to start and say anything.
-    const isSilent = this.bytesRead > 0 && socket.bytesRead === this.bytesRead && !socket.isPaused()
+    const isSilent = socket.bytesRead === this.bytesRead && !socket.isPaused()
     this.bytesRead = socket.bytesRead
     this.silentBeats = isSilent ? this.silentBeats + 1 : 0
-    if (this.silentBeats !== silentBeatsMax) return
+    // On a busy machine, the process may take long to start and say anything.
+    if (this.silentBeats !== silentBeatsMax * (this.bytesRead === 0 ? 10 : 1)) return
     this.parts.log.error('the gateway does not answer, so it is killed', {
       code: 'gateway_crashed',
     })

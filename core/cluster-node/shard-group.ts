@@ -167,11 +167,12 @@ export class ShardGroup {
     deadline: number = performance.now() + leaderWaitMs,
     mustStay = false,
   ): Promise<string> {
-    for (let now = performance.now(); now < deadline; now = performance.now()) {
+    for (let now = performance.now(); ; now = performance.now()) {
       const leader = this.claimant(now)
       if (this.parts.whyPaused() !== undefined) break
       const isLeaving = mustStay && leader?.successor !== undefined
       if (leader?.serving && leader.epoch === this.route?.epoch && !isLeaving) return leader.name
+      if (now >= deadline) break
       await this.nextUpdate()
     }
     throw new Error(this.parts.whyPaused() ?? `node ${this.parts.plan.own.name} waits for a leader`)

@@ -53,8 +53,8 @@ async function start(asked: LoadedConfig): Promise<RunningNode> {
   const listeners = new ClientListeners({
     config: asked.config,
     log,
-    forward: async (protocol, socket) => {
-      if (running !== undefined) return running.node.forward(protocol, socket)
+    forward: async (protocol, socket, since) => {
+      if (running !== undefined) return running.node.forward(protocol, socket, since)
       throw new Error(`this node is no member of a cluster yet: ${formation.reason}`)
     },
   })
