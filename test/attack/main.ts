@@ -7,7 +7,7 @@ import { once } from 'node:events'
 import { parseArgs } from 'node:util'
 import { password } from '../fuzz/input.ts'
 import type { Broker } from '../support/broker.ts'
-import { startWarren } from '../support/broker.ts'
+import { startNode, throughCluster } from '../support/broker.ts'
 import { pause, within } from '../support/wait.ts'
 import { costlyRoutes, deepFilters, manyFilters } from './bindings.ts'
 import { guessPrefix, pipelinedLogins, wrongLogins } from './logins.ts'
@@ -75,6 +75,8 @@ const attacks: Readonly<Record<string, Attack>> = {
 const growthMegabytesMax = 300
 const slowdownMax = 2
 const neverLogged = [password, guessPrefix, forgedLine, 'PRIVATE KEY', 'crashed', 'internal_error']
+/** In a cluster, each declaration is replicated, and some attacks make 20,000 of them in a row. */
+const attackMs = throughCluster ? 400_000 : 120_000
 
 const { positionals, values } = parseArgs({
   allowPositionals: true,
@@ -101,7 +103,7 @@ if (process.send !== undefined) {
 
 async function runAttack(name: string): Promise<void> {
   // A second bystander at a broker that nobody attacks shows what it costs to share only the machine.
-  const spared = await startWarren()
+  const spared = await startNode({})
   const target = await Target.start(values.set)
   const [control, bystander] = [startBystander(spared), startBystander(target.broker)]
   // A real attacker has a machine of its own, so this one gets only processor time that nobody else wants.
@@ -137,8 +139,9 @@ async function observe(
   const before = await roundTrips(bystander)
   await roundTrips(control)
   const megabytes = target.peakMegabytes()
+  const takeovers = target.takeovers()
   const failures: string[] = []
-  const done = await within('the attack ends', attack(target), 120_000).catch((error: Error) => {
+  const done = await within('the attack ends', attack(target), attackMs).catch((error: Error) => {
     failures.push(error.message.slice(0, 200))
     return ''
   })
@@ -147,6 +150,7 @@ async function observe(
   const growth = target.peakMegabytes() - megabytes
   const logs = target.logs()
   if (growth > growthMegabytesMax) failures.push('memory')
+  if (target.takeovers() > takeovers) failures.push('the cluster has changed its leader')
   for (const text of neverLogged)
     if (logs.includes(text)) failures.push(`the log has ${JSON.stringify(text)}`)
   if (failures.length > 0) process.exitCode = 1

@@ -8,6 +8,7 @@ import { amqp091 } from '../fuzz/seeds/amqp091.ts'
 import { stomp } from '../fuzz/seeds/stomp.ts'
 import { encodeMethod, PROTOCOL_HEADER } from '../support/amqp-wire.ts'
 import { SASL_HEADER } from '../support/amqp10-peer.ts'
+import { throughCluster } from '../support/broker.ts'
 import {
   clientHello,
   keyUpdates,
@@ -42,8 +43,10 @@ async function outwait(
   const most = target.openFiles() - before
   const start = performance.now()
   const seconds = (): number => Math.round((performance.now() - start) / 1000)
+  // In a cluster, the timeout of an HTTP client begins when it has had its turn to be forwarded.
+  const secondsMax = throughCluster ? 90 : 40
   for (let left = most; left > 5; left = target.openFiles() - before) {
-    assert(seconds() < 40, `${left} sockets are still open after 40 s`)
+    assert(seconds() < secondsMax, `${left} sockets are still open after ${secondsMax} s`)
     await (drips ? paced(count, count / 3, (index) => sockets[index]?.write('a')) : pause(1000))
   }
   return `${count} sockets, ${Math.max(0, most)} open at once, all closed after ${seconds()} s`

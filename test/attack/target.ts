@@ -112,6 +112,10 @@ export class Target {
     return Math.round(Number(/VmHWM:\s*(\d+)/.exec(status)?.[1]) / 1024)
   }
 
+  takeovers(): number {
+    return this.logs().match(/the leader is /g)?.length ?? 0
+  }
+
   /** The log and the audit log. */
   logs(): string {
     return this.broker.process?.output() + readFileSync(join(this.folder, 'audit.log'), 'utf8')

@@ -115,6 +115,11 @@ export class TestNode {
     else if (this.isRunning) process.kill(-(this.child?.pid as number), signal)
   }
 
+  setLogRead(isRead: boolean): void {
+    if (isRead) this.child?.stdout?.resume()
+    else this.child?.stdout?.pause()
+  }
+
   freezeGateway(): void {
     this.signal('SIGSTOP')
     this.signal('SIGCONT', 'alone')

@@ -1,6 +1,7 @@
 // What can happen to a cluster. Each fault lasts until the other nodes serve their clients again, and is then undone.
 
 import { readdirSync, rmSync } from 'node:fs'
+import { connect } from 'node:net'
 import { join } from 'node:path'
 import { expect } from 'vitest'
 import { accepts } from '../support/broker.ts'
@@ -71,6 +72,14 @@ export const processFaults: Readonly<Record<string, Fault>> = {
       async () => !(await accepts(victim.ports.amqp, victim.host)),
     )
     victim.signal('SIGCONT')
+  },
+  stalledLog: async ({ cluster, load, victim }) => {
+    victim.setLogRead(false)
+    // Each connection is logged, and together they fill the pipe.
+    for (let i = 0; i < 1500; i++)
+      await connect(victim.ports.amqp, victim.host).end('AMQP\x00\x00\x09\x01').toArray()
+    await load.flows(cluster.nodes)
+    victim.setLogRead(true)
   },
   freezeGateway: async ({ cluster, load, victim, others }) => {
     const kills = (): number => victim.output.split('the gateway does not answer').length

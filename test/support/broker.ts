@@ -182,7 +182,7 @@ async function startFollower(options: StartOptions): Promise<Broker> {
   }
 }
 
-async function startNode(options: StartOptions): Promise<Broker> {
+export async function startNode(options: StartOptions): Promise<Broker> {
   const port = await freePort()
   const dataDir = options.dataDir ?? (await mkdtemp(join(tmpdir(), 'warren-test-')))
   const settings = [
