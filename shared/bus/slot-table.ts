@@ -39,6 +39,11 @@ export class SlotTable<T> {
     return value
   }
 
+  /** Empties a slot that is never given away again. */
+  retire(slot: number): void {
+    this.slots[slot] = undefined
+  }
+
   /** All slots are below this number. */
   get end(): number {
     return this.slots.length

@@ -186,7 +186,7 @@ export class Qos0Delivery implements DeliveryEvents {
   onCancelled(): void {
     // The vhost is gone, and with it all its clients. Slower shards may still send to the slot, so nobody
     // else ever gets it.
-    this.port.consumers.set(this.subscription, nobody)
+    this.port.consumers.retire(this.subscription)
     this.subscription = 0
     this.bindings.clear()
   }
@@ -363,8 +363,6 @@ export class Qos0Delivery implements DeliveryEvents {
     }
   }
 }
-
-const nobody: DeliveryEvents = { onDeliver: () => {}, onCancelled: () => {} }
 
 function isSame(key: Uint8Array, bytes: Uint8Array, at: number, size: number): boolean {
   if (key.length !== size) return false
