@@ -1,8 +1,8 @@
 // Each way in which a client uses a queue by its name. The queue has the one message `hello`, and is empty afterwards.
 
 import { once } from 'node:events'
-import rhea from 'rhea'
 import { expect } from 'vitest'
+import { connectRhea, discardRhea } from '../support/rhea-client.ts'
 import type { TestCluster, TestNode } from './cluster.ts'
 import { connectAmqp, connectStomp } from './publishers.ts'
 
@@ -12,8 +12,6 @@ interface Use {
   readonly life: AbortController
   readonly queue: string
 }
-
-const login = { username: 'guest', password: 'guest' }
 
 export const queueUsers: Readonly<Record<string, (use: Use) => Promise<void>>> = {
   'basic.consume': async ({ cluster, node, life, queue }) => {
@@ -36,10 +34,9 @@ export const queueUsers: Readonly<Record<string, (use: Use) => Promise<void>>> =
     expect(await channel.purgeQueue(queue)).toEqual({ messageCount: 2 })
   },
   'AMQP 1.0': async ({ node: { host, ports }, life, queue }) => {
-    const options = { host, port: ports.amqp, ...login, reconnect: false }
-    const connection = rhea.create_container().connect(options)
+    const connection = connectRhea({ host, port: ports.amqp })
     connection.on('disconnected', () => {})
-    life.signal.addEventListener('abort', () => connection.close())
+    life.signal.addEventListener('abort', () => discardRhea(connection))
     const [{ message }] = await once(connection.open_receiver(`/queues/${queue}`), 'message')
     expect(String(message.body.content)).toBe('hello')
   },

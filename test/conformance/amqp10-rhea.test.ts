@@ -7,6 +7,7 @@ import { Connection, ReceiverEvents } from 'rhea-promise'
 import { afterEach, expect, it } from 'vitest'
 import { consume } from '../support/clients.ts'
 import { describeBrokers } from '../support/profiles.ts'
+import { connectRhea, discardRhea } from '../support/rhea-client.ts'
 import { eventually, within } from '../support/wait.ts'
 
 /** What a receiver has got. */
@@ -20,7 +21,7 @@ describeBrokers('AMQP 1.0 with rhea', (use) => {
   const promised: PromiseConnection[] = []
 
   afterEach(async () => {
-    for (const connection of open.splice(0)) connection.close()
+    for (const connection of open.splice(0)) discardRhea(connection)
     for (const connection of promised.splice(0)) await connection.close()
   })
 
@@ -36,7 +37,7 @@ describeBrokers('AMQP 1.0 with rhea', (use) => {
   }
 
   function connect(): RheaConnection {
-    const connection = rhea.create_container().connect(login())
+    const connection = connectRhea(use().broker)
     open.push(connection)
     return connection
   }
@@ -87,8 +88,7 @@ describeBrokers('AMQP 1.0 with rhea', (use) => {
   }
 
   it('learns why it may not enter a virtual host', async () => {
-    const refused = { ...login(), hostname: 'vhost:none' }
-    const connection = rhea.create_container().connect(refused)
+    const connection = connectRhea(use().broker, { hostname: 'vhost:none' })
     const sender = connection.open_sender('/queues/any')
     const error = await within(
       'the close',

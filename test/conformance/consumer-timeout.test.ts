@@ -2,13 +2,13 @@
 // held goes back.
 
 import type { EventContext } from 'rhea'
-import rhea from 'rhea'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { Broker } from '../support/broker.ts'
 import { startWarren } from '../support/broker.ts'
 import { Clients, channelError, consume, getOne, send } from '../support/clients.ts'
 import { MqttClients } from '../support/mqtt-clients.ts'
 import { describeBrokers, PROFILES } from '../support/profiles.ts'
+import { connectRhea, discardRhea } from '../support/rhea-client.ts'
 import { StompClient } from '../support/stomp-client.ts'
 import { eventually, pause, within } from '../support/wait.ts'
 
@@ -119,9 +119,7 @@ describe('a consumer timeout of other protocols', () => {
 
   it('ends an AMQP 1.0 session', async () => {
     const queue = await held()
-    const { host, port } = broker
-    const login = { host, port, username: 'guest', password: 'guest', reconnect: false } as const
-    const connection = rhea.create_container().connect(login)
+    const connection = connectRhea(broker)
     const error = new Promise<string | undefined>((resolve) => {
       connection.on('session_error', ({ session }: EventContext) => {
         resolve((session?.error as { condition?: string } | undefined)?.condition)
@@ -130,7 +128,7 @@ describe('a consumer timeout of other protocols', () => {
     connection.open_receiver({ source: `/queues/${queue}`, autoaccept: false })
     expect(await within('the session ends', error, 10_000)).toBe('amqp:precondition-failed')
     await comesBack(queue)
-    connection.close()
+    discardRhea(connection)
   })
 
   it('ends an MQTT connection', async () => {

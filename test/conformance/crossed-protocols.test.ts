@@ -11,6 +11,7 @@ import type { Broker } from '../support/broker.ts'
 import { startWarren } from '../support/broker.ts'
 import { Clients } from '../support/clients.ts'
 import { MqttClients } from '../support/mqtt-clients.ts'
+import { connectRhea, discardRhea } from '../support/rhea-client.ts'
 import { StompClient } from '../support/stomp-client.ts'
 import { eventually } from '../support/wait.ts'
 
@@ -132,10 +133,8 @@ describe('crossed traffic', () => {
   })
 
   function rheaConnection(): RheaConnection {
-    const { host, port } = broker
-    const login = { host, port, username: 'guest', password: 'guest', reconnect: false } as const
-    const connection = rhea.create_container().connect(login)
-    cleanups.push(() => connection.close())
+    const connection = connectRhea(broker)
+    cleanups.push(() => discardRhea(connection))
     return connection
   }
 
@@ -277,7 +276,7 @@ describe('crossed traffic', () => {
       password: 'guest',
       reconnect: false,
     } as never)
-    cleanups.push(() => connection.close())
+    cleanups.push(() => discardRhea(connection))
     const channel = await clients.channel()
     const queue = 'by-web-socket'
     await channel.assertQueue(queue)

@@ -6,6 +6,7 @@ import { afterEach, expect, it } from 'vitest'
 import type { Clients } from '../support/clients.ts'
 import { consume } from '../support/clients.ts'
 import { describeBrokers, PROFILES } from '../support/profiles.ts'
+import { connectRhea, discardRhea } from '../support/rhea-client.ts'
 import { eventually } from '../support/wait.ts'
 
 describeBrokers(
@@ -14,13 +15,11 @@ describeBrokers(
     const open: RheaConnection[] = []
 
     afterEach(() => {
-      for (const connection of open.splice(0)) connection.close()
+      for (const connection of open.splice(0)) discardRhea(connection)
     })
 
     function connect(): RheaConnection {
-      const { host, port } = use().broker
-      const login = { host, port, username: 'guest', password: 'guest', reconnect: false } as const
-      const connection = rhea.create_container().connect(login)
+      const connection = connectRhea(use().broker)
       open.push(connection)
       return connection
     }

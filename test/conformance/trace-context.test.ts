@@ -12,6 +12,7 @@ import { startWarren } from '../support/broker.ts'
 import { Clients } from '../support/clients.ts'
 import { HttpApi } from '../support/http-api.ts'
 import { MqttClients } from '../support/mqtt-clients.ts'
+import { connectRhea, discardRhea } from '../support/rhea-client.ts'
 import { StompClient } from '../support/stomp-client.ts'
 import { streams } from '../support/stream-library.ts'
 import { eventually } from '../support/wait.ts'
@@ -91,10 +92,8 @@ describe('the context of a trace', () => {
   }
 
   function rheaConnection(): RheaConnection {
-    const { host, port } = broker
-    const login = { host, port, username: 'guest', password: 'guest', reconnect: false } as const
-    const connection = rhea.create_container().connect(login)
-    cleanups.push(() => connection.close())
+    const connection = connectRhea(broker)
+    cleanups.push(() => discardRhea(connection))
     return connection
   }
 

@@ -3,7 +3,6 @@
 import { once } from 'node:events'
 import { dirname } from 'node:path'
 import { connectAsync } from 'mqtt'
-import rhea from 'rhea'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { addAccount } from '../support/api-accounts.ts'
 import type { Broker } from '../support/broker.ts'
@@ -12,6 +11,7 @@ import type { Certificates } from '../support/certificates.ts'
 import { makeCertificates } from '../support/certificates.ts'
 import { consume, send } from '../support/clients.ts'
 import { startProxy } from '../support/proxy.ts'
+import { connectRhea } from '../support/rhea-client.ts'
 import { runWarren } from '../support/run-warren.ts'
 import { eventually } from '../support/wait.ts'
 import type { Pair } from './any-broker.ts'
@@ -241,9 +241,7 @@ describe('shovels', () => {
       'dest-add-forward-headers': true,
       'dest-add-timestamp-header': true,
     })
-    const { host, port } = brokers[1]
-    const login = { username: 'guest', password: 'guest', hostname: `vhost:${far.vhost}` }
-    const connection = rhea.create_container().connect({ host, port, reconnect: false, ...login })
+    const connection = connectRhea(brokers[1], { hostname: `vhost:${far.vhost}` })
     const sent = { body: { list: [1, 'two'] }, message_id: 7, group_id: 'g' }
     connection.open_sender('/queues/from').send({ ...sent, application_properties: { a: 1, b: 2 } })
     const [{ message }] = await once(connection.open_receiver('/queues/to'), 'message')

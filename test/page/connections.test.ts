@@ -1,10 +1,10 @@
 // Connections and channels on the management page.
 
-import rhea from 'rhea'
 import { expect, it } from 'vitest'
 import { connectionError, consume } from '../support/clients.ts'
 import { connectionName } from '../support/connection-name.ts'
 import { describePage } from '../support/page.ts'
+import { connectRhea, discardRhea } from '../support/rhea-client.ts'
 import { Command, StreamPeer, text, u8, u16, u32 } from '../support/stream-peer.ts'
 import { eventually } from '../support/wait.ts'
 
@@ -68,16 +68,13 @@ describePage(
       await page.getByRole('region', { name: 'Consumers' }).first().getByText('active').waitFor()
       await use().check(page, 'connection-stream')
 
-      const container = rhea.create_container({ id: clients.name('sensor') })
-      const { host, port } = clients.broker
-      const login = { username: 'guest', password: 'guest' }
-      const connection = container.connect({ host, port, ...login, reconnect: false })
+      const connection = connectRhea(clients.broker)
       connection.open_sender(`/queues/${stream}`)
       const name = await eventually('the connection is listed', async () => {
         const { body: all } = await api.get('/connections')
         return all.find(
           (each: Fields) =>
-            each['protocol'] === 'AMQP 1-0' && each['container_id'] === container.id,
+            each['protocol'] === 'AMQP 1-0' && each['container_id'] === connection.container.id,
         )?.name
       })
       await page.evaluate(
@@ -88,7 +85,7 @@ describePage(
       // A page that shows a connection would go on asking for it.
       await use().leave()
       peer.end()
-      connection.close()
+      discardRhea(connection)
     })
   },
   { listen: ['http', 'stream'] },

@@ -1,6 +1,5 @@
 // Connections of all protocols, as the HTTP API shows and closes them.
 
-import rhea from 'rhea'
 import { expect, it } from 'vitest'
 import type { Clients } from '../../support/clients.ts'
 import { connectionName } from '../../support/connection-name.ts'
@@ -8,6 +7,7 @@ import type { ApiAnswer } from '../../support/http-api.ts'
 import { HttpApi } from '../../support/http-api.ts'
 import { MqttClients } from '../../support/mqtt-clients.ts'
 import { CORE_PROFILES, describeBrokers, EXTREME_PROFILES } from '../../support/profiles.ts'
+import { connectRhea } from '../../support/rhea-client.ts'
 import { StompClient } from '../../support/stomp-client.ts'
 import { StreamPeer } from '../../support/stream-peer.ts'
 import { eventually } from '../../support/wait.ts'
@@ -191,14 +191,7 @@ describeBrokers(
     it('name AMQP 1.0 and its container, and tell the client why they close', async () => {
       const api = new HttpApi(use().broker)
       const { body } = await api.get('/connections')
-      const container = rhea.create_container({ id: use().name('container') })
-      const connection = container.connect({
-        host: use().broker.host,
-        port: use().broker.port,
-        username: 'guest',
-        password: 'guest',
-        reconnect: false,
-      })
+      const connection = connectRhea(use().broker)
       const error = new Promise<string>((done) => {
         connection.once('connection_error', () => {
           done((connection.error as { readonly description: string }).description)

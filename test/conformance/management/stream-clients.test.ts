@@ -1,11 +1,11 @@
 // Connections, publishers and consumers of the stream protocol, and sessions of AMQP 1.0, as the HTTP API
 // shows them.
 
-import rhea from 'rhea'
 import { expect, it, onTestFinished } from 'vitest'
 import { addAccount } from '../../support/api-accounts.ts'
 import { HttpApi } from '../../support/http-api.ts'
 import { CORE_PROFILES, describeBrokers } from '../../support/profiles.ts'
+import { connectRhea, discardRhea } from '../../support/rhea-client.ts'
 import { connectAsGuest, streams } from '../../support/stream-library.ts'
 import { StreamPeer } from '../../support/stream-peer.ts'
 import { eventually } from '../../support/wait.ts'
@@ -112,13 +112,7 @@ describeBrokers(
       const api = new HttpApi(use().broker)
       const queue = use().name('q')
       await (await use().channel()).assertQueue(queue)
-      const container = rhea.create_container({ id: use().name('container') })
-      const connection = container.connect({
-        host: use().broker.host,
-        port: use().broker.port,
-        username: 'guest',
-        password: 'guest',
-      })
+      const connection = connectRhea(use().broker)
       const address = `/queues/${queue}`
       const sender = connection.open_sender(address)
       const receiver = connection.open_receiver({
@@ -136,7 +130,7 @@ describeBrokers(
       for (let i = 0; i < 3; i++) sender.send({ body: 'x' })
       await eventually('all is received', () => received === 3)
       const found = ((await api.get('/connections')).body as Fields[]).find(
-        (each) => each['container_id'] === container.id,
+        (each) => each['container_id'] === connection.container.id,
       )
       const path = `/connections/${encodeURIComponent(String(found?.['name']))}`
       const sessions = await eventually('all is accepted', async () => {
@@ -159,7 +153,7 @@ describeBrokers(
           ],
         }),
       ])
-      connection.close()
+      discardRhea(connection)
     })
 
     it('are asked of other connections in vain', async () => {
