@@ -33,8 +33,9 @@ describeExtremes('amqplib recovery', (use) => {
     })
     model.on('error', () => {})
     try {
-      for (const round of ['round 0', 'round 1', 'round 2']) {
-        await eventually(round, () => seen.includes(round))
+      for (const round of [0, 1, 2]) {
+// amqplib listens for the errors of a connection only when its set-up has ended.
+        await eventually(`round ${round}`, () => setups > round && seen.includes(`round ${round}`))
         proxy.cut()
       }
       await eventually('set up once more', () => setups >= 4)

@@ -143,7 +143,7 @@ describe('stompit over TCP', () => {
     const options = {
       host: '127.0.0.1',
       port: broker.portOf('stomp'),
-      connectHeaders: { host: '/', login: 'guest', passcode: 'guest', 'heart-beat': '2000,2000' },
+      connectHeaders: { host: '/', login: 'guest', passcode: 'guest', 'heart-beat': '60000,60000' },
     }
     return new Promise((done, failed) => {
       connect(options, (error, client) => {

@@ -37,7 +37,7 @@ export class Load {
   private readonly round: number
   /** Usual size of a body. */
   private readonly bodyBytes: number
-  private readonly connections: ChannelModel[] = []
+  private readonly closes: Promise<unknown>[] = []
   private ended = false
 
   constructor(ledger: Ledger, round: number, bodyBytes: number, random: () => number) {
@@ -67,10 +67,10 @@ export class Load {
     }
   }
 
-  /** Sends nothing more; confirms that are still on their way count. Waits until they have arrived. */
+  /** Waits, after the broker has ended, for the confirms that are still on their way, because they count. */
   async end(): Promise<void> {
     this.ended = true
-    await Promise.all(this.connections.map((connection) => connection.close().catch(ignore)))
+    await Promise.all(this.closes)
   }
 
   private async connect(port: number): Promise<ChannelModel> {
@@ -79,7 +79,7 @@ export class Load {
     connection.on('close', () => {
       this.ended = true
     })
-    this.connections.push(connection)
+    this.closes.push(new Promise((resolve) => connection.once('close', resolve)))
     return connection
   }
 

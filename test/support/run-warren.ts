@@ -26,6 +26,7 @@ export function runWarren(args: readonly string[], around: Surroundings = {}): P
     const child = execFile(process.execPath, [program, ...args], options, (error, out, err) => {
       resolve({ code: typeof error?.code === 'number' ? error.code : 0, out, err })
     })
-    child.stdin?.end(input)
+    // A short command may have ended before its input is written.
+child.stdin?.on('error', () => {}).end(input)
   })
 }
