@@ -8,6 +8,7 @@ import type { ClientOrigin } from '../../shared/cluster.ts'
 import type { NodeAddress } from '../cluster/member-list.ts'
 import { bindHostOf } from './cluster-plan.ts'
 import { readFrame, writeFrame } from './frames.ts'
+import { HandshakeLimit } from './handshake-limit.ts'
 
 export type LinkRequest =
   /** Both sides send their status in turns. */
@@ -85,13 +86,16 @@ export class NodeLinks {
       if (agrees) await serve(request, socket)
       else socket.destroySoon()
     }
+    const limit = new HandshakeLimit()
     const server = createServer(
       { ...options, noDelay: true, pskCallback: () => this.key, handshakeTimeout: handshakeMs },
       (socket) => {
         socket.on('error', () => {})
+        limit.onProved(socket)
         accept(socket).catch(() => socket.destroy())
       },
     )
+    server.on('connection', (socket: Socket) => limit.onConnection(socket))
     server.on('tlsClientError', (_, socket) => socket.destroy())
     await once(server.listen(this.own.port, bindHostOf(this.own)), 'listening')
     // Only accept() can fail from here on, when there are no file descriptors left.

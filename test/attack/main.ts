@@ -25,6 +25,7 @@ import { forgedLine } from './requests.ts'
 import {
   brokenTls,
   bursts,
+  clusterHandshakes,
   crowd,
   emptyFrames,
   halfOpenSockets,
@@ -70,6 +71,10 @@ const attacks: Readonly<Record<string, Attack>> = {
   removals: massRemovals,
   paths: pathTricks,
   churn,
+  ...(throughCluster && {
+    'node-links': clusterHandshakes('links'),
+    'nats-routes': clusterHandshakes('routes'),
+  }),
 }
 
 const growthMegabytesMax = 300

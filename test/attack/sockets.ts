@@ -197,6 +197,20 @@ export const bursts: Attack = async (target) => {
   return `${count} at one moment of each: first and last steps of TLS, WebSocket upgrades, logins, and 10,000 empty WebSocket frames`
 }
 
+/** Begins TLS handshakes on a port between the nodes of a cluster, without knowing its secret. */
+export function clusterHandshakes(listener: 'links' | 'routes'): Attack {
+  return async (target) => {
+    const count = 10_000
+    const hello = await clientHello(
+      listener === 'links'
+        ? { ciphers: 'ECDHE-PSK-CHACHA20-POLY1305', maxVersion: 'TLSv1.2', pskCallback: () => null }
+        : {},
+    )
+    await burst(target, count, listener, allButLastByte(hello))
+    return `${count} first steps of TLS at one moment`
+  }
+}
+
 /** Ten times as many sockets as in `bursts`, none of which logs in. */
 export const crowd: Attack = async (target) => {
   const count = 10_000

@@ -26,7 +26,9 @@ export const listeners = [
   'http/web-mqtt',
   'http/prometheus',
 ] as const
-export type ListenerName = (typeof listeners)[number]
+/** The ports on which the nodes of a cluster, and their nats-servers, reach each other. */
+const clusterPorts = { links: 25672, routes: 25674 }
+export type ListenerName = (typeof listeners)[number] | keyof typeof clusterPorts
 
 export class Target {
   readonly broker: Broker
@@ -67,10 +69,8 @@ export class Target {
   /** A socket from one of 20 loopback addresses. It stays open when the broker closes its side. */
   dial(listener: ListenerName): Socket {
     const localAddress = `127.0.1.${1 + (this.dialed++ % 20)}`
-    const port = this.broker.portOf(listener)
     const socket = connect({
-      host: '127.0.0.1',
-      port,
+      ...this.addressOf(listener),
       localAddress,
       allowHalfOpen: true,
       noDelay: true,
@@ -125,5 +125,15 @@ export class Target {
     for (const socket of this.sockets) socket.destroy()
     await this.broker.stop()
     rmSync(this.folder, { recursive: true })
+  }
+
+  private addressOf(listener: ListenerName): { host: string; port: number } {
+    if (listener !== 'links' && listener !== 'routes')
+      return { host: '127.0.0.1', port: this.broker.portOf(listener) }
+    const command = readFileSync(`/proc/${this.broker.process?.pid}/cmdline`, 'utf8')
+    return {
+      host: /cluster\.node=\w+@([\d.]+)/.exec(command)?.[1] as string,
+      port: clusterPorts[listener],
+    }
   }
 }

@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { setImmediate as nextRound } from 'node:timers/promises'
-import type { SecureVersion } from 'node:tls'
+import type { ConnectionOptions, SecureVersion } from 'node:tls'
 import { connect } from 'node:tls'
 
 /** A stream for a TLS client that reads from `socket`, and leaves to `write` what becomes of its own bytes. */
@@ -19,8 +19,10 @@ export function tapped(
 }
 
 /** The bytes with which a TLS client begins. */
-export function clientHello(): Promise<Buffer> {
-  return new Promise((write) => void connect({ socket: new Duplex({ read: () => {}, write }) }))
+export function clientHello(options: ConnectionOptions = {}): Promise<Buffer> {
+  return new Promise(
+    (write) => void connect({ ...options, socket: new Duplex({ read: () => {}, write }) }),
+  )
 }
 
 /** Sends a ClientHello over `socket`, and returns the client's reply to the server's answer instead of sending it. */

@@ -1,12 +1,14 @@
 import { once } from 'node:events'
-import type { Socket } from 'node:net'
+import type { Server, Socket } from 'node:net'
+import { connect } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
 import { readFrame, writeFrame } from '../../../core/cluster-node/frames.ts'
+import { unfinishedMax } from '../../../core/cluster-node/handshake-limit.ts'
 import { NodeLinks } from '../../../core/cluster-node/node-links.ts'
 import { freePort } from '../../support/broker.ts'
 
-/** A node that has prepared a bridge to itself, and answers each link with the port that it comes from. */
-async function prepared(): Promise<{ spare: Socket; open: () => Promise<number> }> {
+/** A node that answers each link with the port that it comes from. */
+async function listening(): Promise<{ links: NodeLinks; server: Server }> {
   const own = { name: 'a@127.0.0.1', host: '127.0.0.1', port: await freePort() }
   const links = new NodeLinks(own, Buffer.alloc(32, 'key'), 1)
   const server = await links.listen((_, socket) => writeFrame(socket, socket.remotePort))
@@ -14,6 +16,13 @@ async function prepared(): Promise<{ spare: Socket; open: () => Promise<number> 
     links.drop(own.name)
     server.close()
   })
+  return { links, server }
+}
+
+/** Such a node that has prepared a bridge to itself. */
+async function prepared(): Promise<{ spare: Socket; open: () => Promise<number> }> {
+  const { links, server } = await listening()
+  const { own } = links
   links.prepareBridge(own)
   const [spare] = (await once(server, 'secureConnection')) as [Socket]
   // After a further handshake, the client's side of the first one is complete too.
@@ -33,4 +42,39 @@ test('if the other node has closed that connection, it costs at most one attempt
   const { spare, open } = await prepared()
   spare.destroy()
   await expect(open().catch(open)).resolves.toBeTypeOf('number')
+})
+
+/** Opens sockets that send nothing, and returns the server's side of them. */
+async function silentSockets(
+  server: Server,
+  localAddress: string,
+  count: number,
+): Promise<Socket[]> {
+  const { port } = server.address() as { port: number }
+  const accepted: Socket[] = []
+  while (accepted.length < count) {
+    const socket = connect({ host: '127.0.0.1', port, localAddress }).on('error', () => {})
+    onTestFinished(() => void socket.destroy())
+    accepted.push(...(await once(server, 'connection')))
+  }
+  return accepted
+}
+
+test.runIf(process.platform === 'linux')(
+  'a flood of unfinished handshakes closes only its own oldest sockets',
+  async () => {
+    const { links, server } = await listening()
+    const [slow] = await silentSockets(server, '127.0.0.3', 1)
+    const flood = await silentSockets(server, '127.0.0.2', unfinishedMax + 9)
+    expect(flood.map(({ destroyed }) => destroyed)).toEqual(flood.map((_, index) => index < 10))
+    expect(await readFrame(await links.open(links.own, { purpose: 'pings' }))).toBeTypeOf('number')
+    expect(slow?.destroyed).toBe(false)
+  },
+)
+
+test('an address that has proved the secret may have any number of handshakes', async () => {
+  const { links, server } = await listening()
+  await links.open(links.own, { purpose: 'pings' })
+  const sockets = await silentSockets(server, '127.0.0.1', unfinishedMax + 1)
+  expect(sockets.filter(({ destroyed }) => destroyed)).toEqual([])
 })
