@@ -8,12 +8,15 @@ import { senderOf } from '../dispatch/fan-out-scheduler.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { GatewayEnd, ShardConnection } from '../state/connections.ts'
 import { generatedName, stripLineBreaks } from '../topology/names.ts'
+import { closed } from '../topology/refusals.ts'
 import { neededPermissions } from './needed-permissions.ts'
 import type { RequestParts } from './request-parts.ts'
 
 export class PermissionGate {
   private readonly parts: RequestParts
   private readonly randomBytes: (size: number) => Uint8Array
+  /** The connections whose close waits behind their backlog. */
+  private readonly closing: WeakSet<ShardConnection> = new WeakSet()
 
   constructor(parts: RequestParts, randomBytes: (size: number) => Uint8Array) {
     this.parts = parts
@@ -30,6 +33,7 @@ export class PermissionGate {
       return backlogs.inOrder(end, request, given, () => run(given))
     // As in RabbitMQ, a new channel sees the permissions as they are now.
     if (given.op === 'openChannel') backendQuestions.forget(connection)
+    if (given.op === 'closeConnection') this.closing.add(connection)
     const op = this.withQueueName(given)
     const needed = (): Permission[] =>
       op.op === 'recheckAccess' ? this.inUse(connection) : neededPermissions(op, connection.vhost)
@@ -37,8 +41,10 @@ export class PermissionGate {
       return backlogs.inOrder(end, request, op, () => run(op))
     const attempt = (): boolean => {
       if (end.lost) return true
-      if (!backendQuestions.areAnswered(connection, needed())) return false
-      run(op)
+      if (this.closing.has(connection) && servesOnlyItsClient(op))
+        state.refuse(end, request, closed('connection'))
+      else if (backendQuestions.areAnswered(connection, needed())) run(op)
+      else return false
       return true
     }
     if (connection.backlog !== undefined || !attempt()) backlogs.defer(connection, attempt)
@@ -66,3 +72,24 @@ export class PermissionGate {
     ]
   }
 }
+
+/**
+ * Whether a request is of no use once its client has gone. Changes still are: a client need not wait for their
+ * answers, and its last messages may depend on them.
+ */
+function servesOnlyItsClient(op: ControlOp): boolean {
+  return 'passive' in op ? op.passive : reads.has(op.op)
+}
+
+const reads: ReadonlySet<ControlOp['op']> = new Set([
+  'checkAccess',
+  'checkTarget',
+  'describeQueue',
+  'describeStreams',
+  'get',
+  'publisherSequence',
+  'streamQueryOffset',
+  'streamStats',
+  'streamTracking',
+  'superStream',
+])

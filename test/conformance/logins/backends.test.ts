@@ -1,6 +1,6 @@
 // One broker with all backends in a chain, as clients of each protocol see it.
 
-import { once } from 'node:events'
+import { EventEmitter, once } from 'node:events'
 import type { RequestOptions } from 'node:https'
 import { request } from 'node:https'
 import { json } from 'node:stream/consumers'
@@ -20,6 +20,7 @@ import { makeCertificates } from '../../support/certificates.ts'
 import type { TestDirectory } from '../../support/directory.ts'
 import { entriesOf, startTestDirectory, withVariables } from '../../support/directory.ts'
 import { HttpApi } from '../../support/http-api.ts'
+import { RawClient } from '../../support/raw-client.ts'
 import { StompClient } from '../../support/stomp-client.ts'
 import { Command, plain, StreamPeer } from '../../support/stream-peer.ts'
 import { eventually } from '../../support/wait.ts'
@@ -286,6 +287,38 @@ describe('a backend that is asked about each permission', () => {
     for (const word of ['a', 'b', 'c']) client.publish(`last/${word}`, word)
     await client.endAsync()
     await eventually('all have come', () => got.join('') === 'abc')
+  })
+
+  it('is asked about the changes of a client that has gone, but not about its look-ups', async () => {
+    const client = await RawClient.connect(broker.port)
+    await client.login({ user: 'http.gone', password: 'secret' })
+    const names = ['first', 'changed', 'third', 'fourth']
+    for (const i of names.keys()) await client.openChannel(i + 1)
+    await client.call(1, 'queue.declare', { queue: 'own', exclusive: true })
+    const asked = new Set<string | undefined>()
+    const backend = new EventEmitter()
+    const released = once(backend, 'release').then(() => 'allow')
+    override = (_, { name }) => {
+      asked.add(name)
+      return released
+    }
+    client.socket.cork()
+    for (const [i, exchange] of names.entries())
+      client.send(i + 1, 'exchange.declare', { exchange, type: 'direct', passive: i !== 1 })
+    client.socket.uncork()
+    await eventually('the first request waits', () => asked.size > 0)
+    client.socket.resetAndDestroy()
+    await eventually(
+      'the gateway has closed the connection',
+      async () => (await admin.get('/connections/username/http.gone')).body.length === 0,
+    )
+    backend.emit('release')
+    await eventually(
+      'the shard has closed it',
+      async () => (await admin.get('/queues/%2F/own')).status === 404,
+    )
+    expect([...asked]).toEqual(['first', 'changed'])
+    expect((await admin.get('/exchanges/%2F/changed')).status).toBe(200)
   })
 
   it('loses no message of a transaction if its answers are forgotten before the commit', async () => {
