@@ -1,14 +1,26 @@
 // Appends the audit log to its file, one JSON object a line. Rotation is left to the system.
+//
+// The file may be a pipe. Its reader must not stop this thread, which raises alarms and carries the messages
+// between the leaders of a cluster. So lines that the pipe does not take wait in memory.
 
-import { closeSync, fstatSync, ftruncateSync, openSync, writeSync } from 'node:fs'
+import { closeSync, constants, fstatSync, ftruncateSync, openSync, writeSync } from 'node:fs'
 import type { AuditEntry } from '../../shared/audit.ts'
 import type { Log } from '../../shared/log.ts'
 import { shortened } from '../../shared/log.ts'
 import { TokenBucket } from '../../shared/token-bucket.ts'
+import { retryAtExit, retryMs, waitingBytesMax } from './log-output.ts'
 
 const burstRefusals = 2000
 const refusalIntervalMs = 10
 const summaryMs = 5000
+const appending = constants.O_WRONLY | constants.O_APPEND | constants.O_CREAT
+
+interface Line {
+  readonly bytes: Buffer
+  /** So many entries are lost with this line. */
+  readonly entries: number
+  written: number
+}
 
 export class AuditLog {
   private readonly path: string
@@ -20,25 +32,30 @@ export class AuditLog {
   private dropped = 0
   private isFailing = false
   private hasHalfLine = false
+  private readonly waiting: Line[] = []
+  private waitingBytes = 0
+  private timer: NodeJS.Timeout | undefined
 
   /** Throws if the file cannot be opened. */
   constructor(path: string, log: Log) {
     this.path = path
     this.log = log
-    this.fd = this.open()
+    // Only the start waits until a pipe has a reader.
+    this.fd = this.open(appending)
+    this.reopen()
   }
 
   write(entry: AuditEntry): void {
     const isWanted = entry.outcome === 'ok' || this.refusals[entry.event].take(performance.now())
-    if (isWanted && this.append(entry)) return
-    if (this.dropped++ === 0) this.summarizeLater()
+    if (isWanted) this.append(entry, 1)
+    else this.drop(1)
   }
 
   /** Opens the path again, after the file was renamed. If that fails, the old file stays in use. */
   reopen(): void {
     try {
       const old = this.fd
-      this.fd = this.open()
+      this.fd = this.open(appending | constants.O_NONBLOCK)
       closeSync(old)
     } catch (error) {
       this.complain(error)
@@ -47,44 +64,75 @@ export class AuditLog {
 
   /** Writes how many entries were dropped, if any. */
   summarize(): void {
-    if (this.dropped === 0) return
-    if (this.append({ event: 'dropped', count: this.dropped })) this.dropped = 0
-    else this.summarizeLater()
+    const count = this.dropped
+    this.dropped = 0
+    if (count > 0) this.append({ event: 'dropped', count }, count)
   }
 
-  private summarizeLater(): void {
-    setTimeout(() => this.summarize(), summaryMs).unref()
+  /** Writes what it can before the process ends, and logs how much that leaves. */
+  finish(): void {
+    this.summarize()
+    retryAtExit(
+      () => this.waitingBytes > 0,
+      () => this.flush(),
+    )
+    const lost = this.waiting.reduce((sum, { entries }) => sum + entries, this.dropped)
+    if (lost > 0) this.complain(`${lost} entries are lost at the stop`)
   }
 
-  private open(): number {
-    return openSync(this.path, 'a', 0o640)
+  private drop(entries: number): void {
+    if (this.dropped === 0) setTimeout(() => this.summarize(), summaryMs).unref()
+    this.dropped += entries
   }
 
-  private append(entry: object): boolean {
-    const line = JSON.stringify({ time: new Date().toISOString(), ...entry }, bounded)
-    try {
-      this.writeWhole(Buffer.from(`${line}\n`))
-      this.isFailing = false
-    } catch (error) {
-      if (!this.isFailing) this.complain(error)
-      this.isFailing = true
+  private fail(entries: number, error: unknown): void {
+    if (!this.isFailing) this.complain(error)
+    this.isFailing = true
+    this.drop(entries)
+  }
+
+  private open(flags: number): number {
+    return openSync(this.path, flags, 0o640)
+  }
+
+  private append(entry: object, entries: number): void {
+    if (this.waitingBytes > waitingBytesMax) return this.fail(entries, 'its reader is too slow')
+    const text = JSON.stringify({ time: new Date().toISOString(), ...entry }, bounded)
+    const bytes = Buffer.from(`${text}\n`)
+    this.waiting.push({ bytes, entries, written: 0 })
+    this.waitingBytes += bytes.length
+    if (this.timer === undefined) this.flush()
+  }
+
+  private flush(): void {
+    const { waiting } = this
+    let done = 0
+    for (const line of waiting) {
+      if (!this.writeLine(line)) break
+      this.waitingBytes -= line.bytes.length
+      done++
     }
-    return !this.isFailing
+    waiting.splice(0, done)
+    this.timer = waiting.length > 0 ? setTimeout(() => this.flush(), retryMs).unref() : undefined
   }
 
-  /** A disk that fills up takes a part of a line. That is cut off, so that every line stays JSON. */
-  private writeWhole(line: Buffer): void {
-    let written = 0
+  /** Returns false if the line has to be tried again. */
+  private writeLine(line: Line): boolean {
+    const { bytes } = line
     try {
       if (this.hasHalfLine) writeSync(this.fd, '\n')
       this.hasHalfLine = false
-      while (written < line.length) written += writeSync(this.fd, line, written)
+      while (line.written < bytes.length) line.written += writeSync(this.fd, bytes, line.written)
+      if (line === this.waiting.at(-1)) this.isFailing = false
     } catch (error) {
-      if (written > 0) this.cutOff(written)
-      throw error
+      if ((error as NodeJS.ErrnoException).code === 'EAGAIN') return false
+      if (line.written > 0) this.cutOff(line.written)
+      this.fail(line.entries, error)
     }
+    return true
   }
 
+  /** A disk that fills up takes a part of a line. That is cut off, so that every line stays JSON. */
   private cutOff(bytes: number): void {
     try {
       const { size } = fstatSync(this.fd)

@@ -6,7 +6,7 @@
 import { writeSync } from 'node:fs'
 
 export const waitingBytesMax: number = 8 * 1024 * 1024
-const retryMs = 5
+export const retryMs = 5
 const exitWaitMs = 1000
 
 export class LogOutput {
@@ -21,7 +21,12 @@ export class LogOutput {
   constructor(fd: number, onDropped: (lines: number) => void) {
     this.fd = fd
     this.onDropped = onDropped
-    process.on('exit', () => this.finish())
+    process.on('exit', () =>
+      retryAtExit(
+        () => this.waitingBytes > 0,
+        () => this.flush(),
+      ),
+    )
   }
 
   write(line: string): void {
@@ -30,16 +35,6 @@ export class LogOutput {
     this.waiting.push(bytes)
     this.waitingBytes += bytes.length
     if (this.timer === undefined) this.flush()
-  }
-
-  /** Gives the reader a last moment before the process ends. */
-  private finish(): void {
-    const pause = new Int32Array(new SharedArrayBuffer(4))
-    const deadline = performance.now() + exitWaitMs
-    while (this.waitingBytes > 0 && performance.now() < deadline) {
-      Atomics.wait(pause, 0, 0, retryMs)
-      this.flush()
-    }
   }
 
   private flush(): void {
@@ -68,6 +63,16 @@ export class LogOutput {
       // Any other error means that the reader is gone or the disk is full. The broker goes on without the line.
       return (error as NodeJS.ErrnoException).code === 'EAGAIN' ? 0 : bytes.length
     }
+  }
+}
+
+/** Gives a reader a last moment before the process ends. */
+export function retryAtExit(hasLines: () => boolean, flush: () => void): void {
+  const pause = new Int32Array(new SharedArrayBuffer(4))
+  const deadline = performance.now() + exitWaitMs
+  while (hasLines() && performance.now() < deadline) {
+    Atomics.wait(pause, 0, 0, retryMs)
+    flush()
   }
 }
 

@@ -155,7 +155,7 @@ function openAuditLog(config: Config, log: Log): AuditLog | undefined | 'unusabl
   if (config['log.audit.file'] === '') return undefined
   try {
     const auditLog = new AuditLog(config['log.audit.file'], log)
-    process.once('exit', () => auditLog.summarize())
+    process.once('exit', () => auditLog.finish())
     return auditLog
   } catch (error) {
     printError(`log.audit.file cannot be opened: ${(error as Error).message}`)
