@@ -37,7 +37,7 @@ export function findUser({ topology }: ShardState, name: string): Answer<'findUs
   const user = topology.users.get(name)
   return user === undefined
     ? { error: noSuch('user', name) }
-    : { tags: user.tags, passwords: passwordsOf(user) }
+    : { incarnation: user.incarnation, tags: user.tags, passwords: passwordsOf(user) }
 }
 
 export function isPermitted({ topology: { users } }: ShardState, publish: TopicPublish): boolean {

@@ -14,6 +14,7 @@ import { compilePermissions, compileTopicPermissions } from '../../shared/topolo
 import type { TopologyChange } from '../../shared/topology/topology-change.ts'
 import type { Decision, RegistryContext } from './decision.ts'
 import { decided, refused, unchanged } from './decision.ts'
+import { generatedName } from './names.ts'
 import { limitReached, noSuch, preconditionFailed, protectedVhost } from './refusals.ts'
 import { defaultsFor } from './vhost-defaults.ts'
 
@@ -105,7 +106,7 @@ export function addUser(context: RegistryContext, op: CommandOf<'addUser'>): Dec
       : hashPassword(op.password, algorithm, context.settings.randomBytes)
   const old = context.topology.users.get(op.name)
   const keepsExpiry = op.expiresAt === undefined && old?.passwordHash === passwordHash
-  return setUser(op, {
+  return setUser(context, op, {
     passwordHash,
     hashingAlgorithm: algorithm,
     expiresAt: keepsExpiry ? old.expiresAt : (op.expiresAt ?? undefined),
@@ -131,10 +132,11 @@ export function setAdditionalPassword(
   if (user === undefined) return refused(noSuch('user', userName))
   const additionalPasswords = user.additionalPasswords?.filter((each) => each.name !== name) ?? []
   if (password !== undefined) additionalPasswords.push({ name, ...passwordFieldsOf(password) })
-  return setUser(user, { ...user, additionalPasswords })
+  return setUser(context, user, { ...user, additionalPasswords })
 }
 
 function setUser(
+  { settings, topology }: RegistryContext,
   { name, tags }: { readonly name: string; readonly tags: readonly string[] },
   passwords: UserPasswords,
 ): Decision {
@@ -143,7 +145,9 @@ function setUser(
       preconditionFailed(`a user can have at most ${additionalPasswordsMax} additional passwords`),
     )
   }
-  return decided([{ change: 'userSet', name, ...passwordFieldsOf(passwords), tags }])
+  const incarnation =
+    topology.users.get(name)?.incarnation ?? generatedName('user', settings.randomBytes)
+  return decided([{ change: 'userSet', name, incarnation, ...passwordFieldsOf(passwords), tags }])
 }
 
 export function changePassword(
@@ -163,7 +167,7 @@ export function changePassword(
 export function setUserTags(context: RegistryContext, op: CommandOf<'setUserTags'>): Decision {
   const user = context.topology.users.get(op.name)
   if (user === undefined) return refused(noSuch('user', op.name))
-  return setUser(op, user)
+  return setUser(context, op, user)
 }
 
 export function deleteUser(context: RegistryContext, op: CommandOf<'deleteUser'>): Decision {

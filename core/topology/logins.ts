@@ -9,7 +9,7 @@ import {
   passwordsOf,
   verifyPassword,
 } from '../../shared/topology/passwords.ts'
-import { checkVhostAccess } from '../../shared/topology/permissions.ts'
+import { checkVhostAccess, vhostAccessRefused } from '../../shared/topology/permissions.ts'
 import type { UserRecord } from '../../shared/topology/records.ts'
 import { rightsOf } from '../../shared/topology/rights.ts'
 import type { Decision, RegistryContext } from './decision.ts'
@@ -26,7 +26,8 @@ export function authenticate(
   const user = context.topology.users.get(op.user)
   const verdict = op.verdict ?? verdictOn(user, op)
   const local = op.loopback || !context.settings.loopbackUsers.has(op.user)
-  if (verdict === 'accepted' && local) return answered({ user: op.user, tags: user?.tags ?? [] })
+  if (verdict === 'accepted' && local)
+    return answered({ user: op.user, incarnation: user?.incarnation, tags: user?.tags ?? [] })
   return refused(loginRefused(verdict === 'accepted' ? 'notFromHere' : verdict, op.mechanism))
 }
 
@@ -52,6 +53,7 @@ export function openConnection(
   const { users } = context.topology
   const limits = users.get(op.user)?.limits ?? {}
   const denied =
+    checkSameUser(users.get(op.user), op) ??
     checkVhostConnections(vhost, op.user, op.openInVhost ?? 0) ??
     checkUserConnections(limits, op.user, op.openOfUser ?? 0) ??
     checkVhostAccess(users, { user: op.user, rights: op.grant && rightsOf(op.grant) }, op.vhost)
@@ -63,6 +65,14 @@ export function openUserChannel(context: RegistryContext, op: OpenChannel): Deci
   const limits = context.topology.users.get(op.user)?.limits ?? {}
   const denied = checkUserChannels(limits, op.user, op.open)
   return denied === undefined ? unchanged() : refused(denied)
+}
+
+/** The deletion of a user closes open connections, but does not reach those that have only logged in. */
+function checkSameUser(user: UserRecord | undefined, op: OpenConnection): Refusal | undefined {
+  if (op.incarnation === undefined || op.incarnation === user?.incarnation) return undefined
+  // During the upgrade of a cluster, an older leader may have stored the same user without an incarnation.
+  if (user?.incarnation === '') return undefined
+  return vhostAccessRefused(op.vhost, op.user)
 }
 
 function verdictOn(

@@ -93,6 +93,7 @@ export interface Authenticate {
 export interface OpenConnection {
   readonly op: 'openConnection'
   readonly user: string
+  readonly incarnation?: string | undefined
   readonly vhost: string
   readonly grant?: Grant | undefined
   /** How many connections are open already: on the node, in the vhost, and of the user. */

@@ -98,6 +98,8 @@ export class BusConnection implements ConnectionListener, Describable {
   /** Whether `close` was called. Answers that come later are ignored. */
   closed: boolean
   user: string
+  /** Set for an internal user, see `UserRecord`. */
+  incarnation: string | undefined
   /** Set if a directory, a web service or a token has taken part in the login. */
   external: ExternalLogin | undefined
   /** Whether the user may publish in the name of others. */
@@ -133,6 +135,7 @@ export class BusConnection implements ConnectionListener, Describable {
     this.slot = 0
     this.closed = false
     this.user = ''
+    this.incarnation = undefined
     this.external = undefined
     this.impersonator = false
     this.vhost = ''
@@ -162,6 +165,7 @@ export class BusConnection implements ConnectionListener, Describable {
       this.abandonLogin = undefined
       if (answer.error === undefined) {
         this.user = answer.user
+        this.incarnation = answer.incarnation
         this.external = answer.external
         this.impersonator = answer.tags.includes('impersonator')
       }
@@ -201,6 +205,7 @@ export class BusConnection implements ConnectionListener, Describable {
       connection: slot,
       owner: `${name} ${randomUUID()}`,
       user,
+      incarnation: this.incarnation,
       vhost,
       window: connectionWindow,
       ...access,

@@ -10,6 +10,8 @@ import { notAuthorised, notFound } from './api-error.ts'
 /** A user who has logged in. */
 export interface ApiUser {
   readonly name: string
+  /** Set for an internal user, see `UserRecord`. */
+  readonly incarnation?: string | undefined
   readonly tags: readonly string[]
   readonly external?: ExternalLogin | undefined
   /** The rights of an external user in the vhosts that the request can be about. */

@@ -102,8 +102,10 @@ async function check(
     loginsOf(host).login(credentials, resolve)
     host.flushSoon()
   })
-  if (answer.error === undefined)
-    return { name: answer.user, tags: answer.tags, external: answer.external }
+  if (answer.error === undefined) {
+    const { external, incarnation, tags } = answer
+    return { name: answer.user, incarnation, tags, external }
+  }
   const { reason, retryAfterMs } = answer.error
   if (retryAfterMs !== undefined) {
     const headers = { 'retry-after': String(Math.ceil(retryAfterMs / 1000)) }

@@ -96,6 +96,7 @@ export class BusSession {
 
   private async open(user: ApiUser, vhost: string): Promise<void> {
     this.bus.user = user.name
+    this.bus.incarnation = user.incarnation
     this.bus.external = user.external
     await this.answered<object>((done) => this.bus.open({ vhost, name: 'HTTP API' }, done))
   }

@@ -87,8 +87,8 @@ export class BackendChain {
     credentials: Credentials,
   ): Identity {
     const { address, clientId } = credentials
-    const { expiresAt, permissions, tags, user } = account
-    if (authn === 'internal' && authz === 'internal') return { user, tags }
+    const { expiresAt, incarnation, permissions, tags, user } = account
+    if (authn === 'internal' && authz === 'internal') return { user, incarnation, tags }
     const ask = (about: Pick<AccessRequest, 'vhost' | 'permission'>): Promise<boolean> =>
       this.allows(authz, account, { ...about, address, clientId })
     const external: ExternalLogin = {
@@ -102,7 +102,7 @@ export class BackendChain {
         return { kind: 'backend', vhosts: vhosts.filter((_, i) => allowed[i]) }
       },
     }
-    return { user, tags, external }
+    return { user, incarnation, tags, external }
   }
 
   private async allows(

@@ -17,6 +17,8 @@ export interface LoginRequest {
 export interface Account {
   readonly refused?: undefined
   readonly user: string
+  /** Set for an internal user, see `UserRecord`. */
+  readonly incarnation?: string | undefined
   readonly tags: readonly string[]
   /** Who knows the permissions: the broker's own database, the backend, or the scopes of a token. */
   readonly permissions: 'internal' | 'backend' | readonly Scope[]

@@ -6,6 +6,8 @@ import type { Credentials } from './credentials.ts'
 
 export interface Identity {
   readonly user: string
+  /** Set for an internal user, see `UserRecord`. */
+  readonly incarnation?: string | undefined
   readonly tags: readonly string[]
   /** Undefined if the broker's own database has both the user and the permissions. */
   readonly external?: ExternalLogin | undefined

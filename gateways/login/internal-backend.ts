@@ -33,7 +33,8 @@ export class InternalBackend implements Backend {
       host.flushSoon()
     })
     if (found.error !== undefined) return { refused: 'there is no such user', isUnknown: true }
-    const account: Account = { user, tags: found.tags, permissions: 'internal' }
+    const { incarnation, tags } = found
+    const account: Account = { user, incarnation, tags, permissions: 'internal' }
     if (isAuthenticated) return account
     let refused = 'the password is wrong'
     const fastFirst = found.passwords.toSorted(

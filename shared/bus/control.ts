@@ -61,6 +61,8 @@ export type ControlOp =
       readonly connection: number
       readonly owner: string
       readonly user: string
+      /** Set if the login was that of an internal user, see `UserRecord`. */
+      readonly incarnation?: string | undefined
       readonly vhost: string
       /** The MQTT client id: what `{client_id}` in topic permissions stands for. */
       readonly clientId?: string

@@ -14,8 +14,13 @@ import type { WireStreamEnd } from './stream-op.ts'
  * they can be sent, but nobody answers them.
  */
 export interface Replies {
-  readonly authenticate: { readonly user: string; readonly tags: readonly string[] }
+  readonly authenticate: {
+    readonly user: string
+    readonly incarnation?: string | undefined
+    readonly tags: readonly string[]
+  }
   readonly findUser: {
+    readonly incarnation?: string | undefined
     readonly tags: readonly string[]
     readonly passwords: readonly StoredPassword[]
   }

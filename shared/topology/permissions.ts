@@ -145,7 +145,10 @@ export function checkVhostAccess(
   vhost: string,
 ): Refusal | undefined {
   const enters = rights?.entersVhost(vhost) ?? users.get(user)?.permissions.has(vhost)
-  if (user === nodeUser || enters === true) return undefined
+  return user === nodeUser || enters === true ? undefined : vhostAccessRefused(vhost, user)
+}
+
+export function vhostAccessRefused(vhost: string, user: string): Refusal {
   const explanation = `access to vhost '${vhost}' refused for user '${user}'`
   return connectionRefusal('vhostAccess', 'NOT_ALLOWED', explanation)
 }

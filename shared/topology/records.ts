@@ -175,6 +175,11 @@ export interface BindingTables {
 
 export interface UserRecord extends UserPasswords {
   readonly name: string
+  /**
+   * A random text that tells the user from earlier ones of the same name. It is empty if the user was stored by
+   * a version that had none.
+   */
+  readonly incarnation: string
   readonly tags: readonly string[]
   /** Limits by their names, such as `max-channels`. A negative value means that there is no limit. */
   limits: Limits

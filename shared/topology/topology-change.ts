@@ -72,6 +72,7 @@ export type TopologyChange =
   | {
       readonly change: 'userSet'
       readonly name: string
+      readonly incarnation?: string | undefined
       readonly passwordHash: string
       readonly hashingAlgorithm: string
       readonly expiresAt?: number | undefined

@@ -51,8 +51,8 @@ function* policyChanges(
 }
 
 function* userChanges(user: UserRecord): Generator<TopologyChange> {
-  const { name, tags } = user
-  yield { change: 'userSet', name, ...passwordFieldsOf(user), tags }
+  const { incarnation, name, tags } = user
+  yield { change: 'userSet', name, incarnation, ...passwordFieldsOf(user), tags }
   yield { change: 'userLimitsSet', user: name, limits: user.limits }
   for (const [vhost, { configure, write, read }] of user.permissions) {
     yield { change: 'permissionsSet', user: name, vhost, configure, write, read }

@@ -399,6 +399,7 @@ export class Topology {
     const old = this.users.get(change.name)
     this.users.set(change.name, {
       name: change.name,
+      incarnation: change.incarnation ?? '',
       ...passwordFieldsOf(change),
       tags: change.tags,
       limits: old?.limits ?? {},

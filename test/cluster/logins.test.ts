@@ -9,6 +9,7 @@ import { connect } from 'amqplib'
 import { expect, onTestFinished, test } from 'vitest'
 import { startIdentityProvider } from '../../bench/logins/identity-provider.ts'
 import { entriesOf, startTestDirectory, withVariables } from '../support/directory.ts'
+import { RawClient } from '../support/raw-client.ts'
 import { Command, oneMessage, StreamPeer, text, u8, u16, u32 } from '../support/stream-peer.ts'
 import type { TestNode } from './cluster.ts'
 import { CLUSTER_PATIENCE_MS, TestCluster } from './cluster.ts'
@@ -162,5 +163,45 @@ test.runIf(process.env['CLUSTER_LONG'])(
     expect((await drained).ok).toBe(true)
     expect((await cluster.leaders()).get(leader) ?? []).toEqual([])
     await connection.close()
+  },
+)
+
+test.runIf(process.env['CLUSTER_LONG'])(
+  'a new leader tells a user who was replaced from one whose password has changed',
+  { timeout: 2 * CLUSTER_PATIENCE_MS },
+  async () => {
+    const cluster = new TestCluster()
+    onTestFinished(() => cluster.remove())
+    await cluster.plan({ settings: ['cluster.failure_timeout=5s', 'handshake_timeout=10m'] })
+    await cluster.start()
+    const [leader, ...followers] = await cluster.healthy()
+    const [{ host, ports }] = followers
+    const permissions = { '/': { configure: '', write: '', read: '' } }
+    const setUsers = async (password: string): Promise<void> => {
+      for (const user of ['ada', 'bob'])
+        await leader.api(`/users/${user}`, 'PUT', { password, tags: '', permissions })
+    }
+    const logIn = async (user: string): Promise<RawClient> => {
+      const client = await RawClient.connect(ports.amqp, host)
+      onTestFinished(() => client.destroy())
+      const { answer } = await client.authenticate({ user, password: 'first' })
+      client.tuneOk(answer)
+      return client
+    }
+    const open = async (client: RawClient): Promise<string> => {
+      client.send(0, 'connection.open', { virtualHost: '/' })
+      return (await client.next(0)).name
+    }
+    await setUsers('first')
+    const [early, late, replaced] = [await logIn('ada'), await logIn('ada'), await logIn('bob')]
+    await open(early)
+    await leader.api('/users/bob', 'DELETE')
+    await setUsers('second')
+
+    await leader.killMachine()
+    await cluster.healthy(followers)
+    await early.openChannel(1)
+    expect(await open(late)).toBe('connection.open-ok')
+    expect(await open(replaced)).toBe('connection.close')
   },
 )

@@ -72,7 +72,15 @@ const renamed: Readonly<Record<string, string>> = {
 }
 
 /** What is nobody's business, or has no meaning outside of the node. */
-const hidden = ['id', 'shard', 'owner', 'passwordHash', 'hashingAlgorithm', 'additionalPasswords']
+const hidden = [
+  'id',
+  'shard',
+  'owner',
+  'incarnation',
+  'passwordHash',
+  'hashingAlgorithm',
+  'additionalPasswords',
+]
 
 function publicFields(facts: object): Json {
   return Object.fromEntries(

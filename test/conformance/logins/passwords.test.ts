@@ -1,10 +1,11 @@
 // Slow hashes, the credential validator, expiry and rotation.
 
 import { scryptSync } from 'node:crypto'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import type { Broker } from '../../support/broker.ts'
 import { startWarren } from '../../support/broker.ts'
 import { HttpApi } from '../../support/http-api.ts'
+import { RawClient } from '../../support/raw-client.ts'
 import { connectAmqp } from './actions.ts'
 
 const fast = { tags: 'management', hashing_algorithm: 'rabbit_password_hashing_sha256' }
@@ -28,6 +29,12 @@ async function logsIn(user: string, password: string): Promise<boolean> {
   return (await new HttpApi(broker, user, password).get('/whoami')).status === 200
 }
 
+function cheapScrypt(password: string): string {
+  const salt = Buffer.alloc(16, 7)
+  const key = scryptSync(password, salt, 32, { cost: 16, r: 2, p: 3 })
+  return Buffer.concat([Buffer.of(4, 2, 3), salt, key]).toString('base64')
+}
+
 it('a new password is hashed by scrypt, and expires after password_max_age', async () => {
   const permissions = { '/': { configure: '', write: '', read: '' } }
   await admin.put('/users/ann', { password: 'first', tags: '', permissions })
@@ -38,12 +45,8 @@ it('a new password is hashed by scrypt, and expires after password_max_age', asy
 })
 
 it('an imported scrypt hash has its own cost, and a change or expiry holds at once', async () => {
-  const salt = Buffer.alloc(16, 7)
-  const set = (password: string, more: object = {}): Promise<unknown> => {
-    const key = scryptSync(password, salt, 32, { cost: 16, r: 2, p: 3 })
-    const hash = Buffer.concat([Buffer.of(4, 2, 3), salt, key]).toString('base64')
-    return admin.put('/users/bob', { password_hash: hash, tags: 'management', ...more })
-  }
+  const set = (password: string, more: object = {}): Promise<unknown> =>
+    admin.put('/users/bob', { password_hash: cheapScrypt(password), tags: 'management', ...more })
   await set('first')
   expect(await logsIn('bob', 'first')).toBe(true)
   await set('second')
@@ -93,4 +96,29 @@ it('several passwords are valid at once, and go along with definitions', async (
   ])
   await admin.delete('/users/app/passwords/next')
   expect(await logsIn('app', next)).toBe(false)
+})
+
+it.each([
+  ['fast', { ...fast, password: 'first' }],
+  ['slow', { tags: '', password_hash: cheapScrypt('first') }],
+])('a login by a %s hash outlives its password, but not its user', async (user, first) => {
+  const permissions = { '/': { configure: '', write: '', read: '' } }
+  const logIn = async (password: string): Promise<() => Promise<string>> => {
+    const client = await RawClient.connect(broker.port)
+    onTestFinished(() => client.destroy())
+    client.tuneOk((await client.authenticate({ user, password })).answer)
+    return async () => {
+      client.send(0, 'connection.open', { virtualHost: '/' })
+      return (await client.next(0)).name
+    }
+  }
+  await admin.put(`/users/${user}`, { ...first, permissions })
+  const [openEarly, openLate] = [await logIn('first'), await logIn('first')]
+  await admin.put(`/users/${user}`, { ...fast, password: 'second' })
+  expect(await openEarly()).toBe('connection.open-ok')
+  await admin.delete(`/users/${user}`)
+  await admin.put(`/users/${user}`, { ...fast, password: 'third', permissions })
+  expect(await openLate()).toBe('connection.close')
+  const openNew = await logIn('third')
+  expect(await openNew()).toBe('connection.open-ok')
 })

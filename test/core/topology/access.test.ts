@@ -49,6 +49,7 @@ describe('authenticate', () => {
     const node = newNode()
     expect(node.must(login('guest', 'guest', { mechanism }))).toEqual({
       user: 'guest',
+      incarnation: expect.any(String),
       tags: ['administrator'],
     })
     expect(node.refusal(login('guest', 'wrong', { mechanism }))).toBe(refusedBy(mechanism))

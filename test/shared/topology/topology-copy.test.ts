@@ -37,7 +37,14 @@ const made: readonly TopologyChange[] = [
   { change: 'policySet', vhost: 1, operator: false, policy },
   { change: 'policySet', vhost: 1, operator: true, policy: { ...policy, name: 'o' } },
   { change: 'parameterSet', vhost: 1, component: 'c', name: 'n', value: { a: [2] } },
-  { change: 'userSet', name: 'u', passwordHash: 'h', hashingAlgorithm: 'a', tags: ['admin'] },
+  {
+    change: 'userSet',
+    name: 'u',
+    incarnation: 'i',
+    passwordHash: 'h',
+    hashingAlgorithm: 'a',
+    tags: ['admin'],
+  },
   { change: 'userLimitsSet', user: 'u', limits: { 'max-channels': 4 } },
   { change: 'permissionsSet', user: 'u', vhost: 'v', ...anything },
   { change: 'topicPermissionsSet', user: 'u', vhost: 'v', exchange: 'x', write: 'w', read: 'r' },
@@ -112,7 +119,14 @@ test('catches up with what was changed in place', () => {
   const changed: TopologyChange[] = [
     { ...vhostAdded, change: 'vhostChanged', description: 'other' },
     { change: 'policySet', vhost: 1, operator: false, policy: { ...policy, priority: 4 } },
-    { change: 'userSet', name: 'u', passwordHash: 'new', hashingAlgorithm: 'a', tags: [] },
+    {
+      change: 'userSet',
+      name: 'u',
+      incarnation: 'i',
+      passwordHash: 'new',
+      hashingAlgorithm: 'a',
+      tags: [],
+    },
   ]
   expect(caughtUp(topologyOf(made), topologyOf([...made, ...changed]))).toEqual(
     changed.map(({ change }) => change),
