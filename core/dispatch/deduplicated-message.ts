@@ -6,6 +6,7 @@ import type { ExchangeRecord } from '../../shared/topology/records.ts'
 import type { MessageTable } from '../message/message-table.ts'
 import type { LateTarget } from '../queue/queue.ts'
 import type { AnswerListener } from '../queue/receipt.ts'
+import type { ExchangeDepths } from '../routing/exchange-depths.ts'
 import type { JudgedMessage } from '../routing/router.ts'
 import type { FirstMessage } from './deduplicating-exchange.ts'
 import type { Asker } from './deduplicating-exchanges.ts'
@@ -110,12 +111,15 @@ export class DeduplicatedMessage implements Asker, JudgedMessage {
   /** Ids of the exchanges that have answered and are on the route that was computed last. */
   readonly visited: Set<number>
   /**
-   * The exchanges for which this message is the first with its id, by the id of the exchange. They
-   * are told the outcome.
+   * The exchanges for which this message is the first with its id, until they are told the
+   * outcome.
    */
-  private readonly firsts: Map<number, FirstMessage>
-  /** The number of earlier messages with the same id whose outcome is not known yet. */
-  private openFirsts: number
+  private readonly firsts: Map<ExchangeRecord, FirstMessage>
+  /**
+   * The exchanges that have an earlier message with the same id whose outcome is not known yet, by
+   * their ids. It is undefined if there are none.
+   */
+  private openFirsts: Map<number, ExchangeRecord> | undefined
   private hasEnded: boolean
   private randoms: Map<ExchangeRecord, number> | undefined
   private readonly listeners: AnswerListener[]
@@ -133,7 +137,7 @@ export class DeduplicatedMessage implements Asker, JudgedMessage {
     this.judgements = new Map()
     this.visited = new Set()
     this.firsts = new Map()
-    this.openFirsts = 0
+    this.openFirsts = undefined
     this.hasEnded = false
     this.listeners = []
     this.sequences = []
@@ -166,24 +170,27 @@ export class DeduplicatedMessage implements Asker, JudgedMessage {
 
   /** Withdraws the message from exchanges that are no longer on its route, since bindings have changed. */
   leaveUnvisited(): void {
-    for (const [id, first] of this.firsts) {
-      if (this.visited.has(id)) continue
-      this.firsts.delete(id)
-      this.judgements.delete(id)
+    for (const [exchange, first] of this.firsts) {
+      if (this.visited.has(exchange.id)) continue
+      this.firsts.delete(exchange)
+      this.judgements.delete(exchange.id)
       first.end(true)
     }
   }
 
   /** Implements Asker. */
-  passed({ id }: ExchangeRecord, first: FirstMessage | undefined): void {
-    if (first !== undefined) this.firsts.set(id, first)
-    this.judged(id, true)
+  passed(exchange: ExchangeRecord, first: FirstMessage | undefined): void {
+    if (first !== undefined) this.firsts.set(exchange, first)
+    this.judged(exchange.id, true)
   }
 
   /** Implements Asker. */
-  dropped({ id }: ExchangeRecord, isOpen: boolean): void {
-    if (isOpen) this.openFirsts++
-    this.judged(id, false)
+  dropped(exchange: ExchangeRecord, isOpen: boolean): void {
+    if (isOpen) {
+      this.openFirsts ??= new Map()
+      this.openFirsts.set(exchange.id, exchange)
+    }
+    this.judged(exchange.id, false)
   }
 
   private judged(exchange: number, isThrough: boolean): void {
@@ -203,23 +210,44 @@ export class DeduplicatedMessage implements Asker, JudgedMessage {
    * and will not send it again, so it is retried here if that message is refused.
    */
   get mayBeRetried(): boolean {
-    return this.origin.isReleased === true && (this.openFirsts > 0 || this.isFirstRefused)
+    return this.origin.isReleased === true && (this.openFirsts !== undefined || this.isFirstRefused)
   }
 
-  /** The message is safe in all its queues, or was refused. */
+  /** How many exchanges have let the message through and were not told the outcome yet. */
+  get untold(): number {
+    return this.firsts.size
+  }
+
+  /**
+   * The message is safe in all its queues, or was refused. This tells the exchanges, except those in
+   * front of one where it duplicates a message that may still be refused: they would drop the retry.
+   */
+  tellExchanges(depths: ExchangeDepths): void {
+    if (this.firsts.size === 0) return
+    let deepest = 0
+    if (this.openFirsts !== undefined && !this.refused) {
+      for (const open of this.openFirsts.values()) deepest = Math.max(deepest, depths.of(open))
+    }
+    for (const exchange of this.firsts.keys()) {
+      if (deepest > 0 && depths.of(exchange) < deepest) continue
+      this.firsts.get(exchange)?.end(this.refused)
+      this.firsts.delete(exchange)
+    }
+  }
+
+  /** All exchanges were told the outcome. */
   end(): void {
-    for (const first of this.firsts.values()) first.end(this.refused)
-    this.firsts.clear()
     this.hasEnded = true
-    if (this.openFirsts === 0) this.answerAll()
+    if (this.openFirsts === undefined) this.answerAll()
   }
 
   /** Implements Asker: the outcome of a message that this one duplicates is known. */
-  answered(_sequence: number, refused: boolean): void {
-    this.openFirsts--
+  answered(exchange: number, refused: boolean): void {
+    this.openFirsts?.delete(exchange)
+    if (this.openFirsts?.size === 0) this.openFirsts = undefined
     this.refused ||= refused
     this.isFirstRefused ||= refused
-    if (this.hasEnded && this.openFirsts === 0) this.answerAll()
+    if (this.hasEnded && this.openFirsts === undefined) this.answerAll()
   }
 
   /** Only the exchanges that have dropped the message are asked again. */

@@ -3,11 +3,12 @@
 // is dispatched to all its queues at once. So each queue gets it once, however many bindings lead
 // there, and cycles of exchanges end.
 //
-// A message waits only for its own queues, and a duplicate only for the first message with its id.
-// So no two messages can wait for each other.
+// A duplicate waits until its exchange knows the outcome of the first message with its id. That
+// outcome waits only for queues and for deeper exchanges, so no two messages can wait for each other.
 
 import { entryWords, extentsMax, extentWords } from '../../shared/bus/wire.ts'
 import type { ExchangeRecord } from '../../shared/topology/records.ts'
+import { ExchangeDepths } from '../routing/exchange-depths.ts'
 import type { Route } from '../routing/router.ts'
 import { newRoute } from '../routing/router.ts'
 import type { Destinations } from '../state/destinations.ts'
@@ -53,13 +54,14 @@ export class DeduplicatedMessages implements MessageEvents {
    * the message need not be put into `answered`.
    */
   private isDeciding: boolean
-  /** Messages that all their queues have accepted, but that may not be committed to the log yet. */
+  /** Messages that all their queues have accepted, but that may wait for the log or for a deeper exchange. */
   private readonly unsynced: DeduplicatedMessage[]
   private readonly fences: { readonly last: DeduplicatedMessage; readonly next: () => void }[] = []
   /** How many messages were taken whose senders do not know the outcome yet. */
   private unended = 0
   /** What searches for routes may still cost in this turn. */
   private stepsLeft = 0
+  private readonly depths: ExchangeDepths
   private readonly route: Route
   private readonly facts: DecodedFacts
   private readonly words: Int32Array
@@ -78,6 +80,7 @@ export class DeduplicatedMessages implements MessageEvents {
     this.answered = []
     this.isDeciding = false
     this.unsynced = []
+    this.depths = new ExchangeDepths(state.topology)
     this.route = newRoute()
     this.facts = new DecodedFacts()
     this.words = new Int32Array(entryWords + extentsMax * extentWords)
@@ -179,7 +182,7 @@ export class DeduplicatedMessages implements MessageEvents {
     return this.unended === 0
   }
 
-  /** Whether a dispatched message waits for a commit of the log. */
+  /** Whether a dispatched message may wait for a commit of the log. */
   get awaitsLog(): boolean {
     return this.unsynced.length > 0
   }
@@ -261,11 +264,15 @@ export class DeduplicatedMessages implements MessageEvents {
     const { committedUpTo } = this.state.log
     const { unsynced } = this
     let kept = 0
+    let hasTold = false
     for (const message of unsynced) {
-      if (message.logPosition > committedUpTo) unsynced[kept++] = message
+      const { logPosition, untold } = message
+      if (logPosition <= committedUpTo) message.tellExchanges(this.depths)
+      if (message.untold < untold) hasTold = true
+      if (logPosition > committedUpTo || message.untold > 0) unsynced[kept++] = message
       else message.end()
     }
-    const any = kept < unsynced.length
+    const any = hasTold || kept < unsynced.length
     unsynced.length = kept
     return any
   }

@@ -12,7 +12,7 @@ import { DeduplicatingExchange } from './deduplicating-exchange.ts'
 
 /**
  * Asks exchanges about a message. `answered` is called for a duplicate, when the outcome of the
- * first message with its id is known.
+ * first message with its id is known. Its sequence number is the id of the exchange.
  */
 export interface Asker extends AnswerListener {
   /** The exchange lets the message through. If `first` is given, it has to be told the outcome. */
@@ -85,7 +85,7 @@ export class DeduplicatingExchanges {
     if (judgement === undefined) asker.passed(exchange, undefined)
     else if (!judgement.isDuplicate) asker.passed(exchange, judgement.first)
     else {
-      judgement.first?.tell(asker, 0)
+      judgement.first?.tell(asker, exchange.id)
       asker.dropped(exchange, judgement.first !== undefined)
     }
   }
@@ -122,7 +122,7 @@ export class DeduplicatingExchanges {
         peer.lane.short(Record.firstEnded, number, refused ? 1 : 0)
       asker.passed(exchange, { end })
     } else if (judged === Judged.duplicate) asker.dropped(exchange, false)
-    else asker.answered(0, judged === Judged.firstIsRefused)
+    else asker.answered(exchange.id, judged === Judged.firstIsRefused)
   }
 
   /** Another shard tells the outcome of the first message that its question `number` was about. */

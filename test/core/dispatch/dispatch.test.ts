@@ -581,3 +581,65 @@ test('a deduplicated message is confirmed before the shard sleeps again after it
   client.node.settle()
   expect(client.channel.confirmed).toBe(1)
 })
+
+/** Two exchanges, one behind the other, and a first message in the second whose queue has not answered. */
+function chainWithOpenFirst(distance: number, way = 'binding') {
+  const client = new Client(3)
+  const ingress = client.channel.slot % 3
+  const back = client.exchange(ingress)
+  const alternate: FieldTable = way === 'binding' ? [] : [['alternate-exchange', textField(back)]]
+  const front = client.exchange(ingress + distance, 'fanout', [...deduplicating, ...alternate])
+  if (way === 'binding') client.bindExchange(front, back)
+  const queue = client.queue(ingress + 2, [
+    ['x-max-length', { type: 'I', value: 1 }],
+    ['x-overflow', textField('reject-publish')],
+  ])
+  client.bindQueue(back, queue)
+  client.publish(back, 'filler', 'm')
+  client.node.settle()
+  const slowShard = vi.spyOn(client.node.shard((ingress + 2) % 3), 'turn').mockReturnValue(false)
+  client.publish(back, 'a', 'm')
+  return { client, front, queue, slowShard }
+}
+
+test.each([
+  [0, 'binding'],
+  [1, 'binding'],
+  [1, 'alternate'],
+])('an exchange forgets an id that is refused behind it (shard +%i, %s)', (distance, way) => {
+  const { client, front, queue, slowShard } = chainWithOpenFirst(distance, way)
+  const { channel, node } = client
+  for (let i = 0; i < 2; i++) client.publish(front, 'a', 'duplicate')
+  node.settle()
+  slowShard.mockRestore()
+  node.settle()
+  channel.get(queue, true, () => undefined)
+  node.settle()
+  client.publish(front, 'a', 'retry')
+  node.settle()
+  expect([client.count(queue), channel.confirmed, channel.nacked]).toEqual([1, 2, 3])
+})
+
+test.each(['side by side', 'in a circle', 'in a chain'])(
+  'two messages that are duplicates of each other are confirmed (exchanges %s)',
+  (shape) => {
+    const client = new Client(2)
+    const [left, right] = [client.exchange(0), client.exchange(1)]
+    for (const exchange of [left, right]) client.bindExchange('amq.fanout', exchange)
+    if (shape !== 'side by side') client.bindExchange(left, right)
+    if (shape === 'in a circle') client.bindExchange(right, left)
+    const channels = [client.channel, new SimChannel(client.connection)]
+    const headers: FieldTable = [['x-deduplication-header', textField('a')]]
+    const options = { props: Buffer.from(encodeProperties({ headers })), flags: EntryFlag.confirm }
+    for (const channel of channels) channel.publish('amq.fanout', '', Buffer.from('m'), options)
+    client.connection.port.flush()
+    // Each shard asks its own exchange before it hears the question of the other.
+    const { lane } = client.node.shard(0).state.peers[1] as PeerLink
+    const slowRing = vi.spyOn(lane.ring, 'publish').mockReturnValue(false)
+    client.node.settle()
+    slowRing.mockRestore()
+    client.node.turn(0)
+    client.node.settle()
+    expect(channels.map(({ confirmed }) => confirmed)).toEqual([1, 1])
+  },
+)
