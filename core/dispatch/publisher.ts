@@ -23,7 +23,7 @@ import {
   nodeUser,
   permissionFor,
 } from '../../shared/topology/permissions.ts'
-import type { ExchangeRecord, QueueRecord } from '../../shared/topology/records.ts'
+import type { ExchangeRecord, QueueRecord, VhostRecord } from '../../shared/topology/records.ts'
 import type { Permission } from '../../shared/topology/rights.ts'
 import { furtherKeysOf } from '../message/further-keys.ts'
 import type { Route } from '../routing/router.ts'
@@ -466,7 +466,7 @@ export class Publisher {
     }
     // A message keeps its route once some queues have it. That route may not hold for the next message.
     const begun = this.splits.get(channel)
-    if (begun !== undefined) return begun.route
+    if (begun !== undefined) return this.resume(begun.route, vhost, bytes, at)
     let found = this.cache.find(version, scope, bytes, at, size)
     if (found === undefined) {
       const extraAt = at + (words[e + 2] as number)
@@ -499,6 +499,14 @@ export class Publisher {
       channel.lastRoute = found
     }
     return found
+  }
+
+  /** Returns the route of a split message, whose exchange may have been deleted since the last part. */
+  private resume(route: PublishRoute, vhost: VhostRecord, bytes: Buffer, at: number): PublishRoute {
+    const exchange = vhost.exchangesByBytes.find(bytes, at + 1, at + 1 + (bytes[at] as number))
+    if (exchange?.id !== route.counts.exchange || exchange.deleted)
+      this.context.counters.detachRoute(route.counts)
+    return route
   }
 
   /**

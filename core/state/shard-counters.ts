@@ -194,6 +194,11 @@ export class ShardCounters {
     this.exchanges.close(row)
   }
 
+  /** The route is still in use after its exchange was deleted, so it counts only for the sums. */
+  detachRoute(route: RouteCounts): void {
+    route.exchangeRow = this.exchanges.closedRow
+  }
+
   /** Whether a reader waits for the latest counters. */
   get isAsked(): boolean {
     return this.node.values[this.nodeRow + NodeColumn.asked] !== this.answered

@@ -55,6 +55,11 @@ export class CounterTable {
     return row
   }
 
+  /** The row with the sums of closed rows. It takes what is counted for one of them later. */
+  get closedRow(): number {
+    return this.width
+  }
+
   close(row: number): void {
     if (row === unreadRow) return
     const { values, width } = this

@@ -14,6 +14,7 @@ import { createDoorbell, Doorbell } from '../../shared/bus/doorbell.ts'
 import { GatewayPort } from '../../shared/bus/gateway-port.ts'
 import type { LinkMemory } from '../../shared/bus/link.ts'
 import { createLink, createNodeWords } from '../../shared/bus/link.ts'
+import type { ShardCounters } from '../../shared/bus/mail.ts'
 import { createRing } from '../../shared/bus/ring.ts'
 
 export interface SimNodeOptions {
@@ -26,6 +27,8 @@ export interface SimNodeOptions {
   readonly random?: () => number
   /** Where the registry's decisions are kept; without it, nowhere. */
   readonly metadata?: MetadataStore
+  /** Where each shard writes its statistics. */
+  readonly counters?: readonly ShardCounters[]
   /** Makes it the new leader of a cluster. */
   readonly takeover?: TakeoverPlan
 }
@@ -73,7 +76,7 @@ export class SimNode {
       Array.from({ length: shards }, () => createRing(ringWords)),
     )
     this.shards = Array.from({ length: shards }, (_, shard) =>
-      this.newShard(shard, random, options.takeover !== undefined),
+      this.newShard(shard, random, options),
     )
     if (options.takeover !== undefined)
       for (const shard of this.shards) shard.requests.takeover.begin(options.takeover)
@@ -158,7 +161,8 @@ export class SimNode {
     return this.shards.reduce((sum, shard) => sum + shard.state.messages.count, 0)
   }
 
-  private newShard(shard: number, random: () => number, isClustered = false): Shard {
+  private newShard(shard: number, random: () => number, options: SimNodeOptions): Shard {
+    const counters = options.counters?.[shard]
     const shards = this.bellMemories.length
     const made = new Shard({
       shard,
@@ -173,12 +177,13 @@ export class SimNode {
         queueCountMax: undefined,
         exchangeCountMax: undefined,
         replyQueueExists: () => false,
-        isClustered,
+        isClustered: options.takeover !== undefined,
       },
       storage: noStorage,
       metadata: this.metadata,
       random,
       rates: this.rates,
+      ...(counters && { counters }),
     })
     for (let peer = 0; peer < shards; peer++) {
       const toPeer = this.peerRings[shard]?.[peer]

@@ -9,9 +9,12 @@ import {
 } from '../../../core/dispatch/fan-out-steps.ts'
 import type { RemoteTarget } from '../../../core/state/destinations.ts'
 import { newDestinations } from '../../../core/state/destinations.ts'
+import { createShardCounters } from '../../../core/state/shard-counters.ts'
 import { EntryFlag } from '../../../shared/bus/wire.ts'
 import { encodeProperties } from '../../../shared/message/properties.ts'
 import type { FieldTable } from '../../../shared/message/value.ts'
+import { ExchangeColumn } from '../../../shared/statistics/columns.ts'
+import { CounterReader } from '../../../shared/statistics/counter-table.ts'
 import { SimNode } from '../../support/sim-node.ts'
 import { SimChannel, SimConnection } from '../../support/sim-session.ts'
 
@@ -20,7 +23,8 @@ const wanted: FieldTable = [['kind', { type: 'S', value: 'wanted' }]]
 
 /** A node with `width` queues that each have a consumer, and are bound to `amq.fanout` and `amq.match`. */
 function audience() {
-  const node = new SimNode({ shards: 1, ringWords: 128 * 1024 })
+  const counters = createShardCounters(width)
+  const node = new SimNode({ shards: 1, ringWords: 128 * 1024, counters: [counters] })
   const { port } = node.startGateway()
   const [first, second] = [new SimConnection(port, 'a 1'), new SimConnection(port, 'b 2')]
   node.settle()
@@ -44,7 +48,7 @@ function audience() {
     node.turn(0)
     port.drain()
   }
-  return { node, wide, other, bodies, turn }
+  return { node, wide, other, bodies, turn, exchanges: new CounterReader(counters.exchanges) }
 }
 
 test('a turn delivers one step and serves other clients, and the confirm follows the last step', () => {
@@ -91,6 +95,33 @@ test('a queue that is deleted between two steps is left out, and no other', () =
   expect([bodies.length, wide.confirmed]).toEqual([width - 1, 1])
   expect(node.shard(0).state.messages.count).toBe(0)
 })
+
+test.each([1, 2])(
+  'message %i of an exchange that is deleted between steps is in no row',
+  (count) => {
+    const { node, wide, other, turn, exchanges } = audience()
+    const { connection } = other
+    const named = { connection: connection.slot, exchange: 'brief', arguments: [] }
+    const flags = { passive: false, durable: true, autoDelete: false, internal: false }
+    connection.request(0, { op: 'exchangeDeclare', ...named, ...flags, type: 'fanout' })
+    const ends = { source: 'brief', destination: 'amq.fanout', routingKey: '' }
+    connection.request(0, { op: 'exchangeBind', ...named, ...ends })
+    for (let i = 0; i < count; i++) {
+      node.settle()
+      wide.publish('brief', '', Buffer.from('wide'))
+    }
+    turn()
+    expect(wide.confirmed).toBe(count - 1)
+    connection.request(0, { op: 'exchangeDelete', ...named, ifUnused: false })
+    node.settle()
+    other.publish('', 'q0', Buffer.from('other'))
+    node.settle()
+    node.pass(1000)
+    const rows = [...exchanges.allRows().values()]
+    expect(rows.map((row) => exchanges.values[row + ExchangeColumn.published])).toEqual([1])
+    expect(exchanges.columnSums()[ExchangeColumn.published]).toBe(count + 1)
+  },
+)
 
 test('the next message does not inherit a route that was found by headers', () => {
   const { node, wide, bodies } = audience()
