@@ -171,6 +171,8 @@ export class ReceivedIds {
       const deliveryId = entry.deliveryIds[shard] as number
       if (deliveryId !== 0) this.client.settle(shard, deliveryId, Outcome.complete)
       else if (wasRouted) this.lateIds++
+      // A publish that was not routed has no delivery, so this is the late one of an earlier publish.
+      if (deliveryId !== 0 && !wasRouted && this.lateIds > 0) this.lateIds--
     }
     this.remove(packetId)
   }

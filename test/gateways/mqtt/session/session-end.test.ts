@@ -1,6 +1,7 @@
 // What is left of a session when its client goes.
 
 import { expect, test } from 'vitest'
+import { Reason } from '../../../../gateways/mqtt/codec/constants.ts'
 import { mqtt } from '../../../../gateways/mqtt/index.ts'
 import { sessionQueue, sharedQueue } from '../../../../gateways/mqtt/mapping/topic.ts'
 import { Record } from '../../../../shared/bus/wire.ts'
@@ -115,6 +116,27 @@ test('the id of a rejected publish is removed before the close, even if it comes
   expect(rig.ofType(Record.settle)).toHaveLength(1)
   expect(rig.askedOf('closeConnection')).toHaveLength(1)
   expect(rig.told).toEqual([])
+})
+
+test('the close does not wait for a late id that came while a forbidden publish had its number', () => {
+  const rig = new MqttRig().login(false)
+  const packet = rig.publishBytes('somewhere', 'once', 2)
+  rig.write(packet)
+  rig.shards[0]?.writeWords(Record.confirm, [1, 1, 1])
+  rig.drain()
+  rig.write(packet)
+  for (const entry of rig.published().slice(0, 1)) rig.deliver(1, 1, entry)
+  rig.shards[0]?.event({ event: 'publishRefused', channel: 1, sequence: 1 })
+  rig.shards[0]?.writeWords(Record.confirm, [1, 1, 0])
+  rig.drain()
+  rig.settle()
+  expect(rig.told).toMatchObject([
+    { reasonCode: Reason.quotaExceeded },
+    { reasonCode: Reason.notAuthorized },
+  ])
+  rig.send({ cmd: 'disconnect' })
+  expect(rig.ofType(Record.settle)).toHaveLength(1)
+  expect(rig.askedOf('closeConnection')).toHaveLength(1)
 })
 
 test('a confirm that never comes does not keep the client id for ever', () => {
