@@ -65,3 +65,11 @@ export function sourceOf(address: string): string {
   if (bytes === undefined) return address
   return `${[0, 2, 4, 6].map((at) => bytes.readUInt16BE(at).toString(16)).join(':')}::/64`
 }
+
+/** The clients of the addresses that have the most, in their order. They are the first to give way in a flood. */
+export function ofBusiestAddresses<Client>(addresses: ReadonlyMap<Client, string>): Client[] {
+  const counts = new Map<string | undefined, number>()
+  for (const address of addresses.values()) counts.set(address, (counts.get(address) ?? 0) + 1)
+  const most = Math.max(...counts.values())
+  return [...addresses.keys()].filter((client) => counts.get(addresses.get(client)) === most)
+}

@@ -2,6 +2,7 @@
 // pings, so thousands that go on at one moment would make the node look dead, and nobody needs the secret for that.
 
 import type { Socket } from 'node:net'
+import { ofBusiestAddresses } from '../../shared/addresses.ts'
 
 export const unfinishedMax = 64
 
@@ -29,14 +30,8 @@ export class HandshakeLimit {
 
   /** Closes the oldest socket of the address with the most, so that a new node gets in during a flood. */
   private closeOne(): void {
-    const counts = new Map<string, number>()
-    for (const address of this.unfinished.values())
-      counts.set(address, (counts.get(address) ?? 0) + 1)
-    const most = Math.max(...counts.values())
-    for (const [socket, address] of this.unfinished) {
-      if (counts.get(address) !== most) continue
-      this.unfinished.delete(socket)
-      return void socket.destroy()
-    }
+    const oldest = ofBusiestAddresses(this.unfinished)[0] as Socket
+    this.unfinished.delete(oldest)
+    oldest.destroy()
   }
 }

@@ -2,7 +2,7 @@
 
 import { finished } from 'node:stream/promises'
 import type { FastifyReply } from 'fastify'
-import { sourceOf } from '../../../shared/addresses.ts'
+import { ofBusiestAddresses, sourceOf } from '../../../shared/addresses.ts'
 import { plainAddress } from '../../host/peer-address.ts'
 
 export const scrapesMax = 16
@@ -31,15 +31,10 @@ export class ScrapeLimit {
    * of an address with most reports, or a flood could cut off the scrapes of others.
    */
   private makeRoom(): boolean {
-    const counts = new Map<string, number>()
-    for (const source of this.sources.values()) counts.set(source, (counts.get(source) ?? 0) + 1)
-    const most = Math.max(...counts.values())
-    for (const [reply, source] of this.sources) {
-      if (!reply.raw.writableEnded || counts.get(source) !== most) continue
-      this.sources.delete(reply)
-      reply.raw.destroy()
-      return true
-    }
-    return false
+    const unread = ofBusiestAddresses(this.sources).find(({ raw }) => raw.writableEnded)
+    if (unread === undefined) return false
+    this.sources.delete(unread)
+    unread.raw.destroy()
+    return true
   }
 }
