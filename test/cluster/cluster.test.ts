@@ -60,7 +60,10 @@ function keepRequesting({ host, ports }: TestNode): () => Promise<string[]> {
     const agent = new Agent({ keepAlive })
     while (isRunning) {
       const options = { host, port: ports.http, path: '/api/whoami', auth: 'guest:guest', agent }
-      await once(getPlain(options).on('error', () => {}), 'response')
+      await once(
+        getPlain(options).on('error', () => {}),
+        'response',
+      )
         .then(([response]) => finished(response.resume()))
         .catch((error) => failures.push(String(error)))
     }

@@ -34,7 +34,7 @@ describeExtremes('amqplib recovery', (use) => {
     model.on('error', () => {})
     try {
       for (const round of [0, 1, 2]) {
-// amqplib listens for the errors of a connection only when its set-up has ended.
+        // amqplib listens for the errors of a connection only when its set-up has ended.
         await eventually(`round ${round}`, () => setups > round && seen.includes(`round ${round}`))
         proxy.cut()
       }

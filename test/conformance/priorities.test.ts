@@ -115,13 +115,13 @@ describeBrokers(
           queue,
           (message) => {
             if (message === null) return
-open++
+            open++
             counts.set(name, (counts.get(name) ?? 0) + 1)
             most.set(name, Math.max(most.get(name) ?? 0, open))
             setImmediate(() => {
               open--
-taking.ack(message)
-seen.push(name)
+              taking.ack(message)
+              seen.push(name)
             })
           },
           { priority },

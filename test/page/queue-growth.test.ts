@@ -25,10 +25,12 @@ describePage('the page of a queue that grows', (use) => {
     await page.getByText('because nobody consumes from this queue').waitFor()
 
     const feed = setInterval(() => channel.sendToQueue(name, Buffer.from('more')), 20)
-try {
-    await page.getByRole('button', { name: 'Find out who publishes' }).click()
-    await page.getByRole('row', { name: 'guest' }).getByText('100 %').waitFor()
-} finally { clearInterval(feed) }
+    try {
+      await page.getByRole('button', { name: 'Find out who publishes' }).click()
+      await page.getByRole('row', { name: 'guest' }).getByText('100 %').waitFor()
+    } finally {
+      clearInterval(feed)
+    }
 
     await channel.prefetch(3)
     const { consumerTag, messages } = await consume(channel, name)

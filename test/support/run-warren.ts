@@ -27,6 +27,6 @@ export function runWarren(args: readonly string[], around: Surroundings = {}): P
       resolve({ code: typeof error?.code === 'number' ? error.code : 0, out, err })
     })
     // A short command may have ended before its input is written.
-child.stdin?.on('error', () => {}).end(input)
+    child.stdin?.on('error', () => {}).end(input)
   })
 }

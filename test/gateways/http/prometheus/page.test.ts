@@ -44,7 +44,7 @@ scrape_configs:
 | \`/metrics/detailed?family=queue_coarse_metrics&vhost=%2F\` | only some families, and some virtual hosts. Both parameters can be repeated. Names begin with \`rabbitmq_detailed_\` |
 | \`/metrics/memory-breakdown\` | what the memory of the node is used for |
 
-At most 16 reports with a value for each object are under way at a time. Further requests for one get the status 503.
+At most 16 reports with a value for each object are under way at a time. For a further request, the address with most reports loses the oldest one that is ready but not yet read. If it has none, the request gets the status 503.
 
 [dashboard.json](dashboard.json) is a dashboard for Grafana that shows what RabbitMQ's lack: what goes wrong, which queues, exchanges and connections matter most, and when the disk will be full. Import it in Grafana under *Dashboards*, *New*, *Import*. It needs the values of single objects: scrape \`/metrics/per-object\` (\`metrics_path\`), or set \`prometheus.return_per_object_metrics = true\`.
 
