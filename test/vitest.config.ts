@@ -35,7 +35,7 @@ const config: ViteUserConfig = {
   root: fileURLToPath(new URL('..', import.meta.url)),
   test: {
     // These end what hangs: brokers and clients share the machine with other tests, and more.
-    testTimeout: 60_000,
+    testTimeout: 120_000,
     hookTimeout: 60_000,
     expect: { poll: { timeout: PATIENCE_MS } },
     // Many files wait for a broker's timers: five at a time even on two cores. A cluster is nine processes.

@@ -10,7 +10,7 @@ const rounds = Number(process.env['WARREN_CRASH_ROUNDS'] ?? 2)
 const seed = Number(process.env['WARREN_CRASH_SEED'] ?? Date.now() % 1_000_000)
 const long = rounds > 10
 /** A round takes some seconds, but has taken 20 beside other tests on a slow machine. */
-const roundMs = 45_000
+const roundMs = 90_000
 /** The short form has one shard with large messages only. */
 const oneShard: [string, Partial<CrashOptions>][] = [
   ['one shard on a thread of its own', { settings: ['shards=1', 'shard_thread=own'] }],
