@@ -32,3 +32,50 @@ export function pemBlocks(text: string, label: 'CERTIFICATE' | 'X509 CRL'): stri
 export function expiriesIn(text: string): number[] {
   return pemBlocks(text, 'CERTIFICATE').map((pem) => Date.parse(new X509Certificate(pem).validTo))
 }
+
+export interface CertificateFile {
+  readonly file: string
+  readonly hasAuthorities: boolean
+  /** False for authorities that no client is checked against. */
+  readonly isUsed: boolean
+  /** The earliest ones, in order. */
+  readonly expiries: readonly number[]
+}
+
+/** Code in shared/ has no access to files of its own. */
+type ReadFile = (file: string, encoding: 'latin1') => Promise<string>
+
+/** A bundle of authorities has hundreds, which would be too many for the pings of a cluster. */
+const expiriesMax = 10
+/** Such a bundle also takes long to parse, so that is done only when a file has changed. */
+const parsed = new Map<string, { readonly text: string; readonly expiries: number[] }>()
+
+/** The node's main certificate comes first. Throws if a file that is used cannot be read. */
+export function readCertificateFiles(
+  config: Config,
+  readFile: ReadFile,
+): Promise<CertificateFile[]> {
+  const servers = serverCertificateFiles(config)
+  const used = certificateFiles(config)
+  const authorities = config['ssl_options.cacertfile']
+  const files = servers.length > 0 && authorities !== '' ? [...servers, authorities] : servers
+  return Promise.all(
+    files.map(async (file, index) => {
+      const isUsed = used.includes(file)
+      const reading = readExpiries(file, readFile)
+      const expiries = await (isUsed ? reading : reading.catch(() => []))
+      return { file, hasAuthorities: index === servers.length, isUsed, expiries }
+    }),
+  )
+}
+
+async function readExpiries(file: string, readFile: ReadFile): Promise<number[]> {
+  const text = await readFile(file, 'latin1')
+  const known = parsed.get(file)
+  if (known?.text === text) return known.expiries
+  const expiries = expiriesIn(text)
+    .sort((a, b) => a - b)
+    .slice(0, expiriesMax)
+  parsed.set(file, { text, expiries })
+  return expiries
+}

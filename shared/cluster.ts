@@ -1,5 +1,7 @@
 // What the main thread of a cluster node and the gateways tell each other (see core/cluster/README.md).
 
+import type { CertificateFile } from './certificates.ts'
+
 /** One node, as the leader of the registry sees it. */
 export interface ClusterMember {
   readonly name: string
@@ -29,12 +31,17 @@ export interface ProcessFacts {
   readonly pid: number
   readonly uptimeMs: number
   readonly memoryUsed: number
-  /** Older versions tell neither these three nor the ports. */
+  /** Older versions may not tell the optional fields. */
   readonly memoryLimit?: number
   readonly diskFree?: number | undefined
   readonly diskLimit?: number
-  /** The ports of its listeners. */
-  readonly ports?: readonly number[]
+  readonly dataDir?: string
+  readonly listeners?: readonly {
+    readonly protocol: string
+    readonly address: string
+    readonly port: number
+  }[]
+  readonly certificates?: readonly CertificateFile[] | undefined
   /** What lets the command line in on the machine of that node (see gateways/http/local-token.ts). */
   readonly localToken: { readonly file: string; readonly token: string }
 }

@@ -19,6 +19,7 @@ import type { NatsServerParts } from '../feed/nats-server.ts'
 import { replicaFolder } from '../store/files/layout.ts'
 import { availableBytes, highWatermarkBytes } from '../supervisor/memory-plan.ts'
 import { BrokerMemory } from './broker-memory.ts'
+import { CertificateWatch } from './certificate-watch.ts'
 import type { ClientService } from './client-service.ts'
 import type { ClusterDirectory } from './cluster-directory.ts'
 import { readClusterFacts, writeIdentity } from './cluster-directory.ts'
@@ -75,6 +76,7 @@ export class ClusterNode {
   private readonly server: ServerKeeper
   private readonly leaderless: ConditionTimer = new ConditionTimer()
   private readonly freeSpace: FreeSpaceWatch = new FreeSpaceWatch()
+  private readonly certificates: CertificateWatch = new CertificateWatch()
   private readonly memory: BrokerMemory = new BrokerMemory()
   private readonly memoryLimit: number
   private resident = { bytes: 0, at: Number.NEGATIVE_INFINITY }
@@ -159,6 +161,7 @@ export class ClusterNode {
   async start(): Promise<void> {
     this.pings.start()
     void this.freeSpace.watch(this.parts.directory.path, this.parts.loaded.config)
+    void this.certificates.watch(this.parts.loaded.config)
     setInterval(() => this.update(), updateMs)
     await Promise.all(this.groups.map(({ replication }) => replication.start()))
     void this.server.watch()
@@ -351,7 +354,9 @@ export class ClusterNode {
         memoryLimit: this.memoryLimit,
         diskFree: this.freeSpace.freeBytes,
         diskLimit: this.freeSpace.limitBytes,
-        ports: listening.map(({ port }) => port),
+        dataDir: this.parts.directory.path,
+        listeners: listening,
+        certificates: this.certificates.files,
         localToken,
       },
     }

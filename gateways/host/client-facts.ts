@@ -123,6 +123,8 @@ export interface ConnectionFacts extends SocketFacts, ProtocolFacts {
 
 /** Whose a channel is, or what else a client has opened within its connection. */
 export interface OwnerFacts {
+  /** Set in a cluster. */
+  readonly node?: string | undefined
   readonly user: string
   readonly vhost: string
   readonly connection: string

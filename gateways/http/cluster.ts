@@ -2,7 +2,7 @@
 // node a client has connected to.
 
 import type { IncomingMessage } from 'node:http'
-import type { ClientOrigin, ClusterMember } from '../../shared/cluster.ts'
+import type { ClientOrigin, ClusterMember, ProcessFacts } from '../../shared/cluster.ts'
 import { lowFollowers } from '../../shared/cluster.ts'
 import { shardGroups } from '../../shared/config/cluster-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
@@ -17,7 +17,36 @@ interface OnShard {
 /** The node that a request was sent to; undefined on a single node. */
 export function askedMember(host: HttpHost, request: IncomingMessage): ClusterMember | undefined {
   const { clusterNode } = request.socket as Partial<ClientOrigin>
-  return host.members.find(({ name }) => name === clusterNode)
+  return memberNamed(host, clusterNode)
+}
+
+/** The name of the node that a request was sent to. */
+export function askedNode(host: HttpHost, request: IncomingMessage): string {
+  return askedMember(host, request)?.name ?? nodeName
+}
+
+export function memberNamed(host: HttpHost, node: string | undefined): ClusterMember | undefined {
+  return host.members.find(({ name }) => name === node)
+}
+
+export function isNode(host: HttpHost, node: string | undefined): boolean {
+  return node === nodeName || memberNamed(host, node) !== undefined
+}
+
+/** This node comes first. */
+export function runningNodes({ members }: HttpHost): string[] {
+  const others = members.filter(({ name, role }) => name !== nodeName && role !== 'down')
+  return [nodeName, ...others.map(({ name }) => name)]
+}
+
+/** What another node has told of itself. It is undefined for this node, whose facts can be read afresh. */
+export function otherProcess(host: HttpHost, node: string | undefined): ProcessFacts | undefined {
+  return node === nodeName ? undefined : memberNamed(host, node)?.process
+}
+
+/** A node that has not told its listeners is taken to have the same as this one. */
+export function listenersOf(host: HttpHost, node: string): HttpHost['listening'] {
+  return otherProcess(host, node)?.listeners ?? host.listening
 }
 
 /** The node that leads a queue's shard; undefined during a takeover. A single node is its own leader. */
@@ -84,6 +113,7 @@ export function memberJson(member: ClusterMember): Record<string, unknown> {
       product_version: process.version,
       os_pid: String(process.pid),
       uptime: process.uptimeMs,
+      db_dir: process.dataDir,
       mem_used: process.memoryUsed,
       mem_limit: process.memoryLimit,
       mem_alarm: member.isMemoryHigh,

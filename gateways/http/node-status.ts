@@ -2,6 +2,7 @@
 
 import { readdir, readFile, statfs } from 'node:fs/promises'
 import { Alarm, NodeWord } from '../../shared/bus/link.ts'
+import type { ClusterMember } from '../../shared/cluster.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import { residentBytes } from '../../shared/resident-bytes.ts'
 import type { HttpHost } from '../host/http-app.ts'
@@ -38,6 +39,29 @@ export async function readNodeStatus(host: HttpHost): Promise<NodeStatus> {
     diskAlarm: (alarms & Alarm.disk) !== 0,
     openFiles,
     openFilesMax,
+  }
+}
+
+/** What another node of the cluster has told; undefined if it is down, or has not told all of it. */
+export function statusOfMember({
+  process,
+  isDiskLow,
+  isMemoryHigh = false,
+}: ClusterMember): NodeStatus | undefined {
+  if (process === undefined) return undefined
+  const { uptimeMs, memoryUsed, memoryLimit, diskFree, diskLimit } = process
+  if (memoryLimit === undefined || diskFree === undefined || diskLimit === undefined)
+    return undefined
+  return {
+    uptimeMs,
+    memoryUsed,
+    memoryLimit,
+    memoryAlarm: isMemoryHigh,
+    diskFree,
+    diskLimit,
+    diskAlarm: isDiskLow,
+    openFiles: undefined,
+    openFilesMax: undefined,
   }
 }
 

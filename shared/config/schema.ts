@@ -157,7 +157,7 @@ const ownSettings = {
     min: 0,
     max: 1000000000,
     aliases: ['connection_max'],
-    doc: 'Client connections to this node.',
+    doc: 'Client connections to this node, or in a cluster to all nodes together.',
   },
   consumer_max_per_channel: {
     type: 'integer',

@@ -1,10 +1,11 @@
 // One real cluster, through which real clients go while its leader dies. The long forms are beside this file.
 
 import { once } from 'node:events'
-import { readdirSync, readFileSync } from 'node:fs'
+import { copyFileSync, existsSync, readdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { Agent, get as getPlain } from 'node:http'
 import { get } from 'node:https'
 import { connect as connectSocket, createServer } from 'node:net'
+import { dirname } from 'node:path'
 import { finished } from 'node:stream/promises'
 import { connect as connectTls } from 'node:tls'
 import type { ConsumeMessage, GetMessage } from 'amqplib'
@@ -20,7 +21,7 @@ import { hasCleanStop } from '../../core/store/files/node-directory.ts'
 import { accepts, freePort, startWarren } from '../support/broker.ts'
 import { makeCertificates } from '../support/certificates.ts'
 import { announcedPorts } from '../support/listeners.ts'
-import { runWarren } from '../support/run-warren.ts'
+import { main, runWarren } from '../support/run-warren.ts'
 import type { TestNode } from './cluster.ts'
 import { CLUSTER_PATIENCE_MS, hasNatsServer, secret, TestCluster } from './cluster.ts'
 import { Load } from './load.ts'
@@ -40,6 +41,14 @@ async function open({ url }: TestNode) {
     connection.on('close', (error) => resolve(String(error))),
   )
   return { channel: await connection.createConfirmChannel(), closed }
+}
+
+async function rabbitmqctl({ dataDir, ports }: TestNode, ...words: string[]): Promise<string> {
+  const program = `${dirname(dataDir)}/rabbitmqctl`
+  if (!existsSync(program)) symlinkSync(main, program)
+  const { code, out, err } = await runWarren([...words, '--port', String(ports.http)], { program })
+  expect(code, err).toBe(0)
+  return out
 }
 
 async function openMqtt(node: TestNode, clientId: string) {
@@ -89,13 +98,16 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
       // A busy machine must not cause a takeover. The death of a process is noticed at once all the same.
       'cluster.failure_timeout=5s',
       'management.ssl.local=127.0.0.1:0',
-      `ssl_options.certfile=${certificates.serverCertFile}`,
       `ssl_options.keyfile=${certificates.serverKeyFile}`,
     ]
     await cluster.plan({ settings })
     // A port that the system chooses is closed again until the gateway starts, and anybody may get it meanwhile.
     for (const node of cluster.nodes)
       node.command = [...node.command, '--set', `listeners.ssl.local=127.0.0.1:${await freePort()}`]
+    for (const node of cluster.nodes) {
+      copyFileSync(certificates.serverCertFile, `${node.dataDir}.pem`)
+      node.command = [...node.command, '--set', `ssl_options.certfile=${node.dataDir}.pem`]
+    }
     await cluster.start()
   }, timeout)
   afterAll(async () => {
@@ -127,7 +139,43 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
       expect(metrics).toContain(`warren_cluster_node_leader{node="${leader.name}"} 1`)
       expect(metrics).toContain(`warren_cluster_node_disk_free_bytes{node="${follower.name}"}`)
       expect(metrics.includes('rabbitmq_queue_messages')).toBe(node === leader)
+      expect(metrics.includes('rabbitmq_connections ')).toBe(node === leader)
+      expect(metrics).toMatch(/^rabbitmq_disk_space_available_bytes \d/m)
     }
+  })
+
+  test('answers about the node that is asked, also if that is a follower', async () => {
+    const [, follower] = await cluster.healthy()
+    const { name, dataDir, pid, ports } = follower
+    const read = async (path: string) => (await follower.api(path)).json()
+    const status = JSON.parse(await rabbitmqctl(follower, 'status', '--formatter', 'json'))
+    expect(status).toMatchObject({ pid, data_directory: dataDir })
+    expect(
+      status.listeners.filter(({ protocol }: { protocol: string }) => protocol === 'amqp'),
+    ).toMatchObject([{ node: name, port: ports.amqp }])
+    const all = await rabbitmqctl(follower, 'cluster_status')
+    for (const node of cluster.nodes)
+      expect(all).toContain(`${node.name}, interface: ${node.host}, port: ${node.ports.amqp},`)
+    expect(await read('/health/checks/certificate-expiration/1/weeks')).toMatchObject({
+      expired: expect.arrayContaining([
+        expect.objectContaining({ node: name, certfile: `${dataDir}.pem` }),
+      ]),
+    })
+    await expect
+      .poll(async () => (await follower.api('/problems')).text())
+      .toContain(`${dataDir}.pem on ${name}`)
+    expect(await read('/vhosts/%2F')).toMatchObject({ cluster_state: { [name]: 'running' } })
+    expect(await read(`/healthchecks/node/${name}`)).toEqual({ status: 'ok' })
+    expect(await read(`/nodes/${name}/memory`)).toHaveProperty('memory.total.rss')
+    expect(await read(`/auth/attempts/${name}`)).toEqual([])
+  })
+
+  test('closes all connections of one node, and none of the others', async () => {
+    const [leader, follower] = await cluster.healthy()
+    const [spared, meant] = [await open(leader), await open(follower)]
+    await rabbitmqctl(follower, 'close_all_connections', '--global', 'go elsewhere')
+    expect(await meant.closed).toContain('go elsewhere')
+    await spared.channel.checkExchange('amq.direct')
   })
 
   test('has one connection for an MQTT client id, and knows its true address', async () => {

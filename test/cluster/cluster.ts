@@ -82,6 +82,10 @@ export class TestNode {
     return `amqp://${this.host}:${this.ports.amqp}`
   }
 
+  get pid(): number | undefined {
+    return this.child?.pid
+  }
+
   get isRunning(): boolean {
     return this.child?.exitCode === null && this.child.signalCode === null
   }

@@ -170,7 +170,7 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
     await eventually('nats-server ends', () => !leader.signalNats(0))
   })
 
-  test('see publishers blocked by the low disk of a follower, until they stop it', async () => {
+  test('see publishers blocked by the low disk of a follower, until it falls out of sync', async () => {
     const { cluster } = await startCluster()
     const [leader, low, other] = await cluster.healthy()
     await low.end('SIGTERM')
@@ -189,8 +189,13 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
     const channel = await connection.createConfirmChannel()
     channel.publish('amq.fanout', '', Buffer.from('x'))
     expect(await blocked).toEqual(['low on disk'])
-    await low.end('SIGTERM')
+    low.signalNats('SIGSTOP')
+    await once(connection, 'unblocked')
     await channel.waitForConfirms()
+    expect((await check(low, 'alarms')).status).toBe(200)
+    expect(await (await check(low, 'local-alarms')).json()).toMatchObject({
+      alarms: [{ node: low.name, resource: 'disk' }],
+    })
   })
 
   test('see all publishers blocked by the memory of one of several leaders, until its queue is purged', async () => {

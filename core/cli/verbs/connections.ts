@@ -121,7 +121,7 @@ export const connectionVerbs: readonly Verb[] = [
     about: 'close all connections to a virtual host',
     arguments: [reason],
     options: {
-      global: { about: 'those to the other virtual hosts too' },
+      global: { about: 'those to this node instead, in all virtual hosts' },
       limit: { value: 'number', about: 'close this many only' },
       'per-connection-delay': { value: 'ms', about: 'wait between one and the next' },
     },
@@ -130,8 +130,11 @@ export const connectionVerbs: readonly Verb[] = [
       call.has('global')
         ? `Closing all connections to node ${call.node} (across all vhosts), reason: ${why}...`
         : `Closing ${call.option('limit') ?? 'all'} connections in vhost ${call.vhost}, reason: ${why}...`,
-    run: (call, why = '') =>
-      closeAll(call, why, ({ vhost }) => call.has('global') || vhost === call.vhost),
+    run: async (call, why = '') => {
+      if (!call.has('global')) return closeAll(call, why, ({ vhost }) => vhost === call.vhost)
+      const asked = (await call.api.item('/overview'))['node']
+      return closeAll(call, why, ({ node }) => node === asked)
+    },
   },
   {
     name: 'close_all_user_connections',
@@ -149,7 +152,7 @@ async function closeAll(
 ): Promise<string> {
   const limit = numberOf(call, 'limit') || Number.POSITIVE_INFINITY
   const delay = numberOf(call, 'per-connection-delay')
-  const all = await call.api.list('/connections?columns=name,user,vhost')
+  const all = await call.api.list('/connections?columns=name,node,user,vhost')
   const meant = all.filter(isMeant).slice(0, limit)
   for (const { name } of meant) {
     // The answer does not matter: the connection may have been closed since it was listed.

@@ -10,7 +10,7 @@ import {
   alarmsOf,
   itemsOf,
   listenerLine,
-  listenersOf,
+  ownListeners,
   ownNode,
   sizeText,
 } from './overview.ts'
@@ -129,7 +129,7 @@ export const healthVerbs: readonly Verb[] = [
     options: { address: { value: 'host', about: 'connect to this host' } },
     banner: ({ node }) => `Testing TCP connections to all active listeners on node ${node} ...`,
     run: async (call) => {
-      const listeners = listenersOf(await call.api.item('/overview'))
+      const listeners = ownListeners(await call.api.item('/overview'))
       // This port is for other nodes of the cluster.
       const forClients = listeners.filter(({ protocol }) => protocol !== 'clustering')
       const host = call.option('address') ?? call.target.host
@@ -166,7 +166,7 @@ export const healthVerbs: readonly Verb[] = [
     about: 'show on which ports the broker listens, and for which protocols',
     banner: ({ node }) => `Asking node ${node} to report its protocol listeners ...`,
     run: async ({ api, node }) => {
-      const listeners = listenersOf(await api.item('/overview'))
+      const listeners = ownListeners(await api.item('/overview'))
       return {
         text: listeners.map(listenerLine).join('\n'),
         value: { result: 'ok', node, listeners },

@@ -11,6 +11,7 @@ import {
   listenerLine,
   listenersOf,
   numberAt,
+  ownListeners,
   ownNode,
   sections,
   sizeText,
@@ -37,7 +38,7 @@ function statusReport(overview: Item, node: Item, nodes: readonly Item[], vhosts
     pid: Number(node['os_pid']),
     uptime: Math.floor(numberAt(node, 'uptime') / 1000),
     alarms: alarmsOf(nodes),
-    listeners: listenersOf(overview),
+    listeners: ownListeners(overview),
     memory: { total: { rss: node['mem_used'] } },
     vm_memory_high_watermark_limit: node['mem_limit'],
     disk_free: node['disk_free'],
@@ -68,7 +69,7 @@ function statusReport(overview: Item, node: Item, nodes: readonly Item[], vhosts
       ],
     ],
     ['Plugins', value.active_plugins.map((name) => ` * ${name}`)],
-    ['Data directory', [`Node data directory: ${value.data_directory}`]],
+    ['Data directory', [`Node data directory: ${value.data_directory ?? 'unknown'}`]],
     ['Config files', value.config_files.map((file) => ` * ${file}`)],
     ['Log file(s)', value.log_files.map((file) => ` * ${file}`)],
     ['Alarms', value.alarms.map(alarmLine)],
@@ -79,7 +80,10 @@ function statusReport(overview: Item, node: Item, nodes: readonly Item[], vhosts
         `Memory high watermark: ${sizeText(numberAt(node, 'mem_limit'))}`,
       ],
     ],
-    ['File Descriptors', [`Total: ${node['fd_used']}, limit: ${node['fd_total']}`]],
+    [
+      'File Descriptors',
+      [`Total: ${node['fd_used'] ?? 'unknown'}, limit: ${node['fd_total'] ?? 'unknown'}`],
+    ],
     [
       'Free Disk Space',
       [

@@ -51,6 +51,11 @@ export function listenersOf(overview: Item): Listener[] {
     .sort((one, other) => one.port - other.port)
 }
 
+/** Only those of the node that was asked. */
+export function ownListeners(overview: Item): Listener[] {
+  return listenersOf(overview).filter(({ node }) => node === overview['node'])
+}
+
 export function listenerLine({ interface: host, port, protocol, purpose }: Listener): string {
   return `Interface: ${host}, port: ${port}, protocol: ${protocol}, purpose: ${purpose}`
 }
@@ -76,7 +81,7 @@ export function itemsOf(value: unknown): Item[] {
   return Array.isArray(value) ? value.filter(isItem) : []
 }
 
-/** Asks for the overview and all nodes. `node` is the one that answers. */
+/** Asks for the overview and all nodes. `node` is the one that was asked. */
 export async function ownNode(api: Api): Promise<{ overview: Item; node: Item; nodes: Item[] }> {
   const [overview, nodes] = await Promise.all([api.item('/overview'), api.list('/nodes')])
   const node = nodes.find(({ name }) => name === overview['node']) ?? nodes[0] ?? {}

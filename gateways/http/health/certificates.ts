@@ -1,7 +1,10 @@
 // When the certificates of the node expire.
 
 import { readFile } from 'node:fs/promises'
-import { expiriesIn } from '../../../shared/certificates.ts'
+import type { CertificateFile } from '../../../shared/certificates.ts'
+import { readCertificateFiles } from '../../../shared/certificates.ts'
+import type { Api } from '../api.ts'
+import { otherProcess } from '../cluster.ts'
 
 const dayMs = 86_400_000
 
@@ -22,19 +25,15 @@ export function periodMs(count: string, unit: string): number | string {
   return Number(count) * days * dayMs
 }
 
-/** Of the certificates in a PEM file, the last moments of those that do not hold until `time`. */
-export async function expiriesBefore(file: string, time: number): Promise<string[]> {
-  return (await readExpiries(file))
+/** A node that has not told its certificates is taken to have the same as this one. */
+export async function certificatesOf(api: Api, node: string): Promise<readonly CertificateFile[]> {
+  return otherProcess(api.host, node)?.certificates ?? readCertificateFiles(api.settings, readFile)
+}
+
+/** The last moments of those certificates that do not hold until `time`. */
+export function expiriesBefore(files: readonly CertificateFile[], time: number): string[] {
+  return files
+    .flatMap(({ expiries }) => expiries)
     .filter((expiry) => expiry < time)
     .map((expiry) => new Date(expiry).toISOString().slice(0, 19).replace('T', ' '))
-}
-
-/** When the first certificate of a PEM file expires; undefined: there is none. */
-export async function firstExpiry(file: string): Promise<number | undefined> {
-  const expiries = await readExpiries(file)
-  return expiries.length === 0 ? undefined : Math.min(...expiries)
-}
-
-async function readExpiries(file: string): Promise<number[]> {
-  return file === '' ? [] : expiriesIn(await readFile(file, 'latin1'))
 }

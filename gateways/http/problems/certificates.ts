@@ -1,19 +1,24 @@
-// The certificates of the node's listeners expire soon, or have expired.
+// The certificates of a node's listeners expire soon, or have expired.
 
-import { certificateFiles, expiryNoticeMs } from '../../../shared/certificates.ts'
-import { firstExpiry } from '../health/certificates.ts'
-import { nodeName } from '../node-name.ts'
+import { expiryNoticeMs } from '../../../shared/certificates.ts'
+import { runningNodes } from '../cluster.ts'
+import { certificatesOf } from '../health/certificates.ts'
 import type { Problem } from './problem.ts'
 import type { Watch } from './watch.ts'
 import { duration } from './words.ts'
 
-export async function findExpiringCertificates({ api, now }: Watch): Promise<Problem[]> {
-  const all = certificateFiles(api.settings).map(async (file) => {
-    return { file, expiry: (await firstExpiry(file)) ?? Number.POSITIVE_INFINITY }
-  })
-  const [first] = (await Promise.all(all)).sort((a, b) => a.expiry - b.expiry)
+export async function findExpiringCertificates(watch: Watch): Promise<Problem[]> {
+  return (await Promise.all(runningNodes(watch.api.host).map((node) => findOn(node, watch)))).flat()
+}
+
+async function findOn(node: string, { api, now }: Watch): Promise<Problem[]> {
+  const [first] = (await certificatesOf(api, node))
+    .filter(({ isUsed }) => isUsed)
+    .flatMap(({ file, expiries }) => expiries.map((expiry) => ({ file, expiry })))
+    .sort((a, b) => a.expiry - b.expiry)
   if (first === undefined || first.expiry > now + expiryNoticeMs) return []
   const { expiry, file } = first
+  const where = api.host.members.length > 0 ? ` on ${node}` : ''
   const hasExpired = expiry <= now
   return [
     {
@@ -22,9 +27,9 @@ export async function findExpiringCertificates({ api, now }: Watch): Promise<Pro
       text: hasExpired
         ? `The TLS certificate expired ${duration(now - expiry)} ago, so clients that check it cannot connect.`
         : `The TLS certificate expires in ${duration(expiry - now)}. Clients that check it cannot connect then.`,
-      object: { type: 'node', name: nodeName },
+      object: { type: 'node', name: node },
       since: hasExpired ? expiry : expiry - expiryNoticeMs,
-      remedy: { text: `Put a new certificate into ${file}. It is used at once.` },
+      remedy: { text: `Put a new certificate into ${file}${where}. It is used at once.` },
     },
   ]
 }

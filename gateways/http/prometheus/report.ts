@@ -328,14 +328,15 @@ export class Report {
   /** Who answers. Dashboards join this with the other metrics. */
   writeIdentity(request: IncomingMessage): void {
     const config = this.api.host.settings as Config
+    const asked = askedMember(this.api.host, request)
     this.writeInfo('build_info', 'Versions', {
       rabbitmq_version: config['product.version'],
       product_name: 'Warren',
-      product_version: warrenVersion,
+      product_version: asked?.process?.version ?? warrenVersion,
       nodejs_version: process.versions.node,
     })
     this.writeInfo('identity_info', 'Names of the node and its cluster', {
-      rabbitmq_node: askedMember(this.api.host, request)?.name ?? config.cluster_name,
+      rabbitmq_node: asked?.name ?? config.cluster_name,
       rabbitmq_cluster: clusterNameOf(this.api),
       rabbitmq_endpoint: this.endpoint,
     })

@@ -10,7 +10,8 @@ import type { Api } from '../api.ts'
 import { queryOf } from '../api.ts'
 import { askedMember } from '../cluster.ts'
 import { noSchemas } from '../no-schemas.ts'
-import { readNodeStatus } from '../node-status.ts'
+import { nodeName } from '../node-name.ts'
+import { readNodeStatus, statusOfMember } from '../node-status.ts'
 import type { Endpoint } from './report.ts'
 import { Report } from './report.ts'
 import { ScrapeLimit } from './scrape-limit.ts'
@@ -64,8 +65,11 @@ async function answer(
 async function reportFor(api: Api, endpoint: Endpoint, request: FastifyRequest): Promise<Buffer> {
   const report = new Report(api, endpoint)
   report.writeMembers()
+  const asked = askedMember(api.host, request.raw)
   // The leader has all queues. If each node reported them, sums over the nodes would count them several times.
-  if (askedMember(api.host, request.raw)?.role === 'follower') {
+  if (asked !== undefined && asked.name !== nodeName) {
+    const own = statusOfMember(asked)
+    if (own !== undefined) report.writeNode(own, processFamiliesFor(endpoint, request))
     report.writeIdentity(request.raw)
     return report.finish()
   }
@@ -96,6 +100,15 @@ async function reportFor(api: Api, endpoint: Endpoint, request: FastifyRequest):
   }
   report.writeIdentity(request.raw)
   return report.finish()
+}
+
+/** These are about one process, so every node of a cluster has its own. */
+const processFamilies = ['node_coarse_metrics', 'node_metrics', 'alarm_metrics']
+
+function processFamiliesFor(endpoint: Endpoint, request: FastifyRequest): ReadonlySet<string> {
+  if (endpoint === 'memory-breakdown') return new Set()
+  const wanted = valuesOf(queryOf(request)['family'])
+  return new Set(processFamilies.filter((name) => endpoint !== 'detailed' || wanted.has(name)))
 }
 
 /** The values of a parameter that may be there many times. */

@@ -2,18 +2,25 @@
 
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { Alarm, NodeWord } from '../../../shared/bus/link.ts'
-import { serverCertificateFiles } from '../../../shared/certificates.ts'
 import { compileSearchPattern } from '../../../shared/topology/name-matcher.ts'
 import type { Access } from '../access.ts'
 import { visibleVhost } from '../access.ts'
 import type { Api } from '../api.ts'
 import { paramsOf } from '../api.ts'
 import { badRequest, notFound } from '../api-error.ts'
-import { askedMember, isQuorumCritical, leaderOf, nodesWithAlarm } from '../cluster.ts'
-import { expiriesBefore, periodMs } from '../health/certificates.ts'
+import {
+  askedMember,
+  askedNode,
+  isNode,
+  isQuorumCritical,
+  leaderOf,
+  listenersOf,
+  memberNamed,
+  nodesWithAlarm,
+} from '../cluster.ts'
+import { certificatesOf, expiriesBefore, periodMs } from '../health/certificates.ts'
 import { protocolOf } from '../health/protocol-names.ts'
 import type { Json } from '../lists/list.ts'
-import { nodeName } from '../node-name.ts'
 
 interface Finding {
   /** Undefined: nothing is. */
@@ -58,13 +65,9 @@ function addCheck(
 }
 
 const checks: Readonly<Record<string, Check>> = {
-  alarms: (api) => checkAlarms(api, 'There are alarms in effect in the cluster'),
+  alarms: (api) => checkAlarms(alarmsOf(api), 'in the cluster'),
   'local-alarms': (api, { raw }) =>
-    checkAlarms(
-      api,
-      'There are alarms in effect on the node',
-      askedMember(api.host, raw)?.name ?? nodeName,
-    ),
+    checkAlarms(alarmsOn(api, askedNode(api.host, raw)), 'on the node'),
   'certificate-expiration/:within/:unit': checkCertificates,
   'port-listener/:port': checkPort,
   'protocol-listener/:protocols': checkProtocols,
@@ -95,7 +98,9 @@ const openChecks: Readonly<Record<string, Check>> = {
   'ready-to-serve-clients': (api, request) => {
     const service = checkService(api, request)
     if (service.wrong !== undefined) return service
-    const serves = api.host.listening.some(({ protocol }) => /^amqp(\/ssl)?$/.test(protocol))
+    const serves = askedListeners(api, request).some(({ protocol }) =>
+      /^amqp(\/ssl)?$/.test(protocol),
+    )
     return serves ? checkConnections(api) : { wrong: 'no active listeners for AMQP/AMQPS' }
   },
   'reached-target-cluster-size': ({ host }) => {
@@ -104,24 +109,42 @@ const openChecks: Readonly<Record<string, Check>> = {
   },
 }
 
-function alarmsOf({ host }: Api): string[] {
+function askedListeners({ host }: Api, { raw }: FastifyRequest): Api['host']['listening'] {
+  return listenersOf(host, askedNode(host, raw))
+}
+
+interface NodeAlarm {
+  readonly node: string
+  readonly resource: string
+}
+
+/** The alarms that block publishers. */
+function alarmsOf({ host }: Api): NodeAlarm[] {
   const alarms = Atomics.load(host.port.nodeWords, NodeWord.alarms)
   return Object.entries(Alarm)
     .filter(([, bit]) => (alarms & bit) !== 0)
-    .map(([name]) => name)
+    .flatMap(([resource]) => nodesWithAlarm(host, resource).map((node) => ({ node, resource })))
 }
 
-function checkAlarms(api: Api, wrong: string, only?: string): Finding {
-  const alarms = alarmsOf(api)
-    .flatMap((resource) => nodesWithAlarm(api.host, resource).map((node) => ({ node, resource })))
-    .filter(({ node }) => node === (only ?? node))
-  return alarms.length === 0 ? fine : { wrong, facts: { alarms } }
+/** A follower whose disk is so full that it has fallen out of sync blocks nobody, but has an alarm of its own. */
+function alarmsOn(api: Api, node: string): NodeAlarm[] {
+  const alarms = alarmsOf(api).filter((each) => each.node === node)
+  const isMissing =
+    memberNamed(api.host, node)?.isDiskLow && !alarms.some(({ resource }) => resource === 'disk')
+  return isMissing ? [...alarms, { node, resource: 'disk' }] : alarms
+}
+
+function checkAlarms(alarms: readonly NodeAlarm[], where: string): Finding {
+  return alarms.length === 0
+    ? fine
+    : { wrong: `There are alarms in effect ${where}`, facts: { alarms } }
 }
 
 function checkNode(api: Api, request: FastifyRequest): Finding {
-  const { node } = paramsOf(request)
-  if (node !== undefined && node !== nodeName) throw notFound()
-  const alarms = alarmsOf(api)
+  const { node = askedNode(api.host, request.raw) } = paramsOf(request)
+  if (!isNode(api.host, node)) throw notFound()
+  if (memberNamed(api.host, node)?.role === 'down') return { wrong: `node ${node} is down` }
+  const alarms = alarmsOn(api, node).map(({ resource }) => resource)
   return alarms.length === 0 ? fine : { wrong: `resource alarm(s) in effect: ${alarms.join(', ')}` }
 }
 
@@ -134,24 +157,23 @@ async function checkCertificates(api: Api, request: FastifyRequest): Promise<Fin
   const { unit, within } = paramsOf(request) as { unit: string; within: string }
   const period = periodMs(within, unit)
   if (typeof period === 'string') throw badRequest(period)
-  const listeners = api.host.listening.filter(({ protocol }) => isEncrypted(protocol))
+  const listeners = askedListeners(api, request).filter(({ protocol }) => isEncrypted(protocol))
   if (listeners.length === 0) return fine
-  const [certfile, cacertfile] = [
-    api.settings['ssl_options.certfile'],
-    api.settings['ssl_options.cacertfile'],
-  ]
+  const node = askedNode(api.host, request.raw)
+  const files = await certificatesOf(api, node)
+  const servers = files.filter(({ hasAuthorities }) => !hasAuthorities)
+  const authorities = files.filter(({ hasAuthorities }) => hasAuthorities)
   const time = Date.now() + period
-  const files = serverCertificateFiles(api.settings)
-  const expiries = (await Promise.all(files.map((file) => expiriesBefore(file, time)))).flat()
-  const authorityExpiries = await expiriesBefore(cacertfile, time)
+  const expiries = expiriesBefore(servers, time)
+  const authorityExpiries = expiriesBefore(authorities, time)
   if (expiries.length + authorityExpiries.length === 0) return fine
   const expired = listeners.map(({ address, port, protocol }) => ({
-    node: nodeName,
+    node,
     protocol,
     interface: address,
     port,
-    certfile,
-    cacertfile,
+    certfile: servers[0]?.file,
+    cacertfile: authorities[0]?.file ?? '',
     certfile_expires_on: expiries,
     cacertfile_expires_on: authorityExpiries,
   }))
@@ -166,15 +188,14 @@ function checkPort(api: Api, request: FastifyRequest): Finding {
   const text = paramsOf(request)['port'] as string
   if (!/^\d+$/.test(text)) throw badRequest('Invalid port')
   const port = Number(text)
-  const ofNode = askedMember(api.host, request.raw)?.process?.ports
-  const ports = [...new Set(ofNode ?? api.host.listening.map((each) => each.port))]
+  const ports = [...new Set(askedListeners(api, request).map((each) => each.port))]
   if (ports.includes(port)) return { facts: { port } }
   return { wrong: 'No active listener', facts: { missing: port, ports } }
 }
 
 function checkProtocols(api: Api, request: FastifyRequest): Finding {
   const wanted = (paramsOf(request)['protocols'] as string).split(',').map(protocolOf)
-  const protocols = [...new Set(api.host.listening.map(({ protocol }) => protocol))]
+  const protocols = [...new Set(askedListeners(api, request).map(({ protocol }) => protocol))]
   const missing = [...new Set(wanted)].filter((protocol) => !protocols.includes(protocol))
   if (missing.length === 0) return { facts: { protocols } }
   return { wrong: 'No active listener', facts: { missing, protocols } }

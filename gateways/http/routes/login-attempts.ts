@@ -6,6 +6,7 @@ import { NodeColumn } from '../../../shared/statistics/columns.ts'
 import type { Api } from '../api.ts'
 import { answerDone, paramsOf } from '../api.ts'
 import { notFound } from '../api-error.ts'
+import { isNode } from '../cluster.ts'
 import type { Json } from '../lists/list.ts'
 import { nodeName } from '../node-name.ts'
 
@@ -34,22 +35,24 @@ export function addLoginAttemptRoutes(server: FastifyInstance, api: Api): void {
     const bySource = path.endsWith('/source')
 
     server.get(path, { config: { access: 'monitoring' } }, async (request) => {
-      checkNode(request)
+      if (!hasCounts(api, request)) return []
       if (bySource && !api.settings.track_auth_attempt_source) return []
       const { items } = await api.command({ op: 'loginAttempts', bySource })
       return items.map(renderCounts)
     })
 
     server.delete(path, { config: { access: 'administrator' } }, async (request, reply) => {
-      checkNode(request)
-      await api.command({ op: 'forgetLoginAttempts' })
+      if (hasCounts(api, request)) await api.command({ op: 'forgetLoginAttempts' })
       return answerDone(reply)
     })
   }
 }
 
-function checkNode(request: FastifyRequest): void {
-  if (paramsOf(request)['node'] !== nodeName) throw notFound()
+/** The leader counts the attempts of all nodes. The others have none, so that sums over the nodes are right. */
+function hasCounts({ host }: Api, request: FastifyRequest): boolean {
+  const { node } = paramsOf(request)
+  if (!isNode(host, node)) throw notFound()
+  return node === nodeName
 }
 
 function renderCounts({ address, failed, protocol, succeeded, user }: LoginCounts): Json {

@@ -8,8 +8,8 @@ import type { Api } from '../api.ts'
 import { answerDone, bodyOf, paramsOf } from '../api.ts'
 import { badRequest, notFound } from '../api-error.ts'
 import { requireTexts } from '../body-fields.ts'
+import { isNode } from '../cluster.ts'
 import { hashNewPassword } from '../new-password.ts'
-import { nodeName } from '../node-name.ts'
 
 const management = { config: { access: 'management' } } as const
 const administrator = { config: { access: 'administrator' } } as const
@@ -40,7 +40,7 @@ export function addNodeRoutes(server: FastifyInstance, api: Api): void {
   for (const path of ['/api/reset', '/api/reset/:node']) {
     server.delete(path, administrator, (request, reply) => {
       const { node } = paramsOf(request)
-      if (node !== undefined && node !== nodeName) throw notFound()
+      if (node !== undefined && !isNode(api.host, node)) throw notFound()
       api.statistics.reset()
       return answerDone(reply)
     })

@@ -8,7 +8,7 @@ import { hasAccess, visibleVhosts } from '../access.ts'
 import type { Api } from '../api.ts'
 import { paramsOf, queryOf } from '../api.ts'
 import { notFound } from '../api-error.ts'
-import { memberJson } from '../cluster.ts'
+import { askedNode, listenersOf, memberJson, otherProcess, runningNodes } from '../cluster.ts'
 import { clusterNameOf } from '../cluster-name.ts'
 import type { Json } from '../lists/list.ts'
 import { objectFor } from '../lists/object.ts'
@@ -19,7 +19,7 @@ import {
   exchangeTypes,
   httpContexts,
 } from '../node-abilities.ts'
-import { memoryInBytes, memoryInPercent, readMemoryParts } from '../node-memory.ts'
+import { memoryInBytes, memoryInPercent, memoryParts, readMemoryParts } from '../node-memory.ts'
 import { nodeName } from '../node-name.ts'
 import { readNodeStatus } from '../node-status.ts'
 import { readSpans } from '../statistics/spans.ts'
@@ -31,8 +31,8 @@ export function addOverviewRoutes(server: FastifyInstance, api: Api): void {
   const version = config['product.version']
 
   server.get('/api/overview', management, (request, reply) => {
-    const { listening } = api.host
-    const { statistics } = api
+    const { host, statistics } = api
+    const node = askedNode(host, request.raw)
     const vhosts = visibleVhosts(api.topology, request.user)
     // Others see what is in their vhosts.
     const seesAll = hasAccess(request.user, 'monitoring')
@@ -43,7 +43,7 @@ export function addOverviewRoutes(server: FastifyInstance, api: Api): void {
       management_version: version,
       rates_mode: 'basic',
       product_name: 'Warren',
-      product_version: warrenVersion,
+      product_version: otherProcess(host, node)?.version ?? warrenVersion,
       rabbitmq_version: version,
       cluster_name: clusterNameOf(api),
       cluster_tags: {},
@@ -63,16 +63,8 @@ export function addOverviewRoutes(server: FastifyInstance, api: Api): void {
         exchanges: count(vhosts.map(({ exchanges }) => exchanges)),
         queues: count(vhosts.map(({ queues }) => queues)),
       },
-      node: nodeName,
-      ...(seesAll && {
-        listeners: listening.map(({ address, port, protocol }) => ({
-          node: nodeName,
-          protocol,
-          ip_address: address,
-          port,
-        })),
-        contexts: httpContexts(listening).map((context) => ({ ...context, node: nodeName })),
-      }),
+      node,
+      ...(seesAll && renderListeners(api, node)),
     }
     return reply.send(objectFor(request, json))
   })
@@ -94,15 +86,39 @@ export function addOverviewRoutes(server: FastifyInstance, api: Api): void {
     ['/api/nodes/:node/memory/relative', memoryInPercent],
   ] as const) {
     server.get(path, monitoring, (request, reply) => {
-      if (paramsOf(request)['node'] !== nodeName) throw notFound()
-      return reply.send({ memory: render(readMemoryParts(api.host)) })
+      const { node } = paramsOf(request)
+      if (node === nodeName) return reply.send({ memory: render(readMemoryParts(api.host)) })
+      const other = otherProcess(api.host, node)
+      if (other === undefined) throw notFound()
+      return reply.send({ memory: render(memoryParts(other.memoryUsed, 0, 0)) })
     })
+  }
+}
+
+/** The listeners of all nodes. Those of the node that was asked come first. */
+function renderListeners({ host }: Api, asked: string): Json {
+  const nodes = [...new Set([asked, ...runningNodes(host)])]
+  return {
+    listeners: nodes.flatMap((node) =>
+      listenersOf(host, node).map(({ address, port, protocol }) => ({
+        node,
+        protocol,
+        ip_address: address,
+        port,
+      })),
+    ),
+    contexts: nodes.flatMap((node) =>
+      httpContexts(listenersOf(host, node)).map((context) => ({ ...context, node })),
+    ),
   }
 }
 
 /** The leader comes first: it has the queues and connections, and so the figures that matter. */
 async function renderNodes(api: Api, config: Config): Promise<Json[]> {
-  const members = api.host.members.map(memberJson)
+  const members = api.host.members.map((member) => ({
+    ...memberJson(member),
+    ...(member.role !== 'down' && renderAbilities(api, member.name)),
+  }))
   const own = {
     ...(await renderNode(api, config)),
     ...members.find(({ name }) => name === nodeName),
@@ -111,7 +127,6 @@ async function renderNodes(api: Api, config: Config): Promise<Json[]> {
 }
 
 async function renderNode(api: Api, config: Config): Promise<Json> {
-  const { listening } = api.host
   const status = await readNodeStatus(api.host)
   return {
     name: nodeName,
@@ -135,10 +150,17 @@ async function renderNode(api: Api, config: Config): Promise<Json> {
     sockets_used: api.statistics.clientCounts().connections,
     sockets_total: status.openFilesMax,
     db_dir: config.data_dir,
-    rates_mode: 'basic',
     latency: api.statistics.latencies.ofNode(),
+    ...renderAbilities(api, nodeName),
+  }
+}
+
+function renderAbilities({ host, settings }: Api, node: string): Json {
+  const listening = listenersOf(host, node)
+  return {
+    rates_mode: 'basic',
     applications,
-    auth_mechanisms: authMechanisms(config),
+    auth_mechanisms: authMechanisms(settings),
     contexts: httpContexts(listening),
     enabled_plugins: enabledPlugins(listening),
     exchange_types: exchangeTypes,

@@ -128,6 +128,6 @@ function subscriptionToJson(subscription: SubscriptionFacts): Json {
   }
 }
 
-function detailsOf({ connection, user }: OwnerFacts): Json {
-  return { ...connectionDetails(connection), user, node: nodeName }
+function detailsOf({ connection, user, node = nodeName }: OwnerFacts): Json {
+  return { ...connectionDetails(connection), user, node }
 }

@@ -8,6 +8,7 @@ import type { Api, Query } from '../api.ts'
 import { answerDone, answerPut, bodyOf, listFor, paramsOf } from '../api.ts'
 import { badRequest } from '../api-error.ts'
 import { textOf } from '../body-fields.ts'
+import { isNode } from '../cluster.ts'
 import type { Json } from '../lists/list.ts'
 import { objectFor } from '../lists/object.ts'
 import { inOrderOf } from '../lists/order.ts'
@@ -71,16 +72,20 @@ export function addVhostRoutes(server: FastifyInstance, api: Api): void {
   // A vhost is there as long as its node runs, so there is never one to start.
   server.post('/api/vhosts/:vhost/start/:node', administrator, async (request, reply) => {
     const { node, vhost } = paramsOf(request) as { node: string; vhost: string }
-    if (node !== nodeName) throw badRequest(`Unknown node: ${node}`)
+    if (!isNode(api.host, node)) throw badRequest(`Unknown node: ${node}`)
     if (!api.topology.vhosts.has(vhost)) throw badRequest(`no vhost '${vhost}'`)
     return answerDone(reply)
   })
 }
 
-function renderVhost({ settings, statistics }: Api, vhost: VhostRecord): Json {
+function renderVhost({ host, settings, statistics }: Api, vhost: VhostRecord): Json {
   const { description, isProtected, name, tags } = vhost
   const type = vhost.defaultQueueType ?? settings.default_queue_type
   const { lengths, messageStats } = statistics.ofVhosts([vhost])
+  const states = host.members.map((node) => [
+    node.name,
+    node.role === 'down' ? 'nodedown' : 'running',
+  ])
   return {
     name,
     description,
@@ -89,7 +94,7 @@ function renderVhost({ settings, statistics }: Api, vhost: VhostRecord): Json {
     metadata: { description, tags, default_queue_type: type },
     protected_from_deletion: isProtected,
     tracing: vhost.traced,
-    cluster_state: { [nodeName]: 'running' },
+    cluster_state: { [nodeName]: 'running', ...Object.fromEntries(states) },
     ...lengths,
     message_stats: messageStats,
   }

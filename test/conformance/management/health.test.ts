@@ -21,7 +21,8 @@ describeBrokers(
         'certificate-expiration/1/months',
         'node-is-quorum-critical',
       ]) {
-        expect(await check(path)).toMatchObject(ok)
+        // In a new cluster, the third node may not be in sync yet.
+        await expect.poll(() => check(path), { message: path }).toMatchObject(ok)
       }
       expect(await adminOf(use()).get('/healthchecks/node')).toMatchObject(ok)
       expect((await adminOf(use()).get('/healthchecks/node/other')).status).toBe(404)

@@ -84,7 +84,8 @@ describeBrokers(
       const admin = adminOf(use())
       const { cluster_state: state } = (await admin.get('/vhosts/%2F')).body
       const [node] = Object.keys(state)
-      expect(state).toEqual({ [node as string]: 'running' })
+      const nodes: { name: string }[] = (await admin.get('/nodes')).body
+      expect(state).toEqual(Object.fromEntries(nodes.map(({ name }) => [name, 'running'])))
       expect((await admin.post(`/vhosts/%2F/start/${node}`)).status).toBe(204)
       expect((await admin.post('/vhosts/%2F/start/other')).status).toBe(400)
       expect((await admin.post(`/vhosts/nowhere/start/${node}`)).status).toBe(400)

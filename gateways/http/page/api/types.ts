@@ -244,6 +244,7 @@ export interface Overview {
     readonly queues: number
   }
   readonly listeners?: readonly {
+    readonly node: string
     readonly protocol: string
     readonly ip_address: string
     readonly port: number

@@ -1,6 +1,11 @@
+import { writeFileSync } from 'node:fs'
+import { readFile } from 'node:fs/promises'
 import { afterAll, expect, test } from 'vitest'
+import { Authority } from '../../../../core/config/x509.ts'
 import { expiriesBefore, periodMs } from '../../../../gateways/http/health/certificates.ts'
+import { readCertificateFiles } from '../../../../shared/certificates.ts'
 import { makeCertificates } from '../../../support/certificates.ts'
+import { configOf } from '../../login/settings.ts'
 
 const day = 86_400_000
 const certificates = makeCertificates('somebody')
@@ -15,12 +20,19 @@ test('a period is so many days, weeks, months or years', () => {
   expect(periodMs('1', 'cats')).toMatch('not recognised')
 })
 
-test('certificates that expire in time are found', async () => {
+test('certificates that expire in time are found, until their file is replaced', async () => {
+  const { serverCertFile, serverKeyFile } = certificates
+  const config = configOf(
+    'listeners.ssl.default=5671',
+    `ssl_options.certfile=${serverCertFile}`,
+    `ssl_options.keyfile=${serverKeyFile}`,
+  )
+  const within = async (days: number): Promise<string[]> =>
+    expiriesBefore(await readCertificateFiles(config, readFile), Date.now() + days * day)
   // It holds for two days.
-  const file = certificates.serverCertFile
-  expect(await expiriesBefore(file, Date.now() + day)).toEqual([])
-  expect(await expiriesBefore(file, Date.now() + 3 * day)).toEqual([
-    expect.stringMatching(/^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d$/),
-  ])
-  expect(await expiriesBefore('', Date.now())).toEqual([])
+  expect(await within(1)).toEqual([])
+  expect(await within(3)).toEqual([expect.stringMatching(/^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d$/)])
+  writeFileSync(serverCertFile, Authority.forDevelopment(10).certificate)
+  expect(await within(3)).toEqual([])
+  expect(await readCertificateFiles(configOf(), readFile)).toEqual([])
 })

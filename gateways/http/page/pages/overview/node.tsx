@@ -12,7 +12,9 @@ export function NodeSection({ overview }: { readonly overview: Overview }): VNod
   // Others may not see it.
   const { data } = useLive<readonly NodeStatus[]>(may('monitoring') ? 'nodes' : undefined)
   const [node] = data ?? []
-  const listeners = overview.listeners?.map(({ port, protocol }) => `${protocol} ${port}`)
+  const listeners = overview.listeners
+    ?.filter((each) => each.node === overview.node)
+    .map(({ port, protocol }) => `${protocol} ${port}`)
   return (
     <Section title="Node">
       {node !== undefined && (
