@@ -43,11 +43,8 @@ export async function readNodeStatus(host: HttpHost): Promise<NodeStatus> {
 }
 
 /** What another node of the cluster has told; undefined if it is down, or has not told all of it. */
-export function statusOfMember({
-  process,
-  isDiskLow,
-  isMemoryHigh = false,
-}: ClusterMember): NodeStatus | undefined {
+export function statusOfMember(member: ClusterMember): NodeStatus | undefined {
+  const { process } = member
   if (process === undefined) return undefined
   const { uptimeMs, memoryUsed, memoryLimit, diskFree, diskLimit } = process
   if (memoryLimit === undefined || diskFree === undefined || diskLimit === undefined)
@@ -56,13 +53,18 @@ export function statusOfMember({
     uptimeMs,
     memoryUsed,
     memoryLimit,
-    memoryAlarm: isMemoryHigh,
     diskFree,
     diskLimit,
-    diskAlarm: isDiskLow,
+    ...alarmsOfMember(member),
     openFiles: undefined,
     openFilesMax: undefined,
   }
+}
+
+export function alarmsOfMember(
+  member: ClusterMember,
+): Pick<NodeStatus, 'memoryAlarm' | 'diskAlarm'> {
+  return { memoryAlarm: member.isMemoryHigh === true, diskAlarm: member.isDiskLow }
 }
 
 async function countOpenFiles(): Promise<number | undefined> {

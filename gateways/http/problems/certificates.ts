@@ -25,8 +25,8 @@ async function findOn(node: string, { api, now }: Watch): Promise<Problem[]> {
       code: 'certificate_expiring',
       severity: hasExpired ? 'critical' : 'warning',
       text: hasExpired
-        ? `The TLS certificate expired ${duration(now - expiry)} ago, so clients that check it cannot connect.`
-        : `The TLS certificate expires in ${duration(expiry - now)}. Clients that check it cannot connect then.`,
+        ? `The TLS certificate${where} expired ${duration(now - expiry)} ago, so clients that check it cannot connect.`
+        : `The TLS certificate${where} expires in ${duration(expiry - now)}. Clients that check it cannot connect then.`,
       object: { type: 'node', name: node },
       since: hasExpired ? expiry : expiry - expiryNoticeMs,
       remedy: { text: `Put a new certificate into ${file}${where}. It is used at once.` },

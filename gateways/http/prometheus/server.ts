@@ -11,7 +11,7 @@ import { queryOf } from '../api.ts'
 import { askedMember } from '../cluster.ts'
 import { noSchemas } from '../no-schemas.ts'
 import { nodeName } from '../node-name.ts'
-import { readNodeStatus, statusOfMember } from '../node-status.ts'
+import { alarmsOfMember, readNodeStatus, statusOfMember } from '../node-status.ts'
 import type { Endpoint } from './report.ts'
 import { Report } from './report.ts'
 import { ScrapeLimit } from './scrape-limit.ts'
@@ -73,7 +73,8 @@ async function reportFor(api: Api, endpoint: Endpoint, request: FastifyRequest):
     report.writeIdentity(request.raw)
     return report.finish()
   }
-  const status = await readNodeStatus(api.host)
+  // The alarms in effect may be those of other nodes, which report them themselves.
+  const status = { ...(await readNodeStatus(api.host)), ...(asked && alarmsOfMember(asked)) }
   const vhosts = [...api.topology.vhosts.values()]
   if (endpoint === 'detailed') {
     const { family, vhost } = queryOf(request)

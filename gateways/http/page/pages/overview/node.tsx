@@ -13,7 +13,7 @@ export function NodeSection({ overview }: { readonly overview: Overview }): VNod
   const { data } = useLive<readonly NodeStatus[]>(may('monitoring') ? 'nodes' : undefined)
   const [node] = data ?? []
   const listeners = overview.listeners
-    ?.filter((each) => each.node === overview.node)
+    ?.filter((each) => each.node === (node?.name ?? overview.node))
     .map(({ port, protocol }) => `${protocol} ${port}`)
   return (
     <Section title="Node">
