@@ -25,6 +25,7 @@ import { shortStatus } from './verbs/status.ts'
 import { tail } from './verbs/tail.ts'
 import { top } from './verbs/top.ts'
 import { trace } from './verbs/trace.ts'
+import { upgradeVerbs } from './verbs/upgrade.ts'
 import { userVerbs } from './verbs/users.ts'
 import { vhostVerbs } from './verbs/vhosts.ts'
 
@@ -33,7 +34,7 @@ export interface VerbGroup {
   readonly verbs: readonly Verb[]
 }
 
-/** The verbs of rabbitmqctl, rabbitmq-diagnostics and rabbitmq-queues. Each of the three has them all. */
+/** The verbs of rabbitmqctl, rabbitmq-diagnostics, rabbitmq-queues and rabbitmq-upgrade. Each of them has them all. */
 const forOperators: readonly VerbGroup[] = [
   { title: 'Queues', verbs: [...queueVerbs, ...queueControlVerbs, ...replicaVerbs] },
   { title: 'Exchanges and bindings', verbs: exchangeVerbs },
@@ -48,6 +49,7 @@ const forOperators: readonly VerbGroup[] = [
   { title: 'Definitions', verbs: definitionVerbs },
   { title: 'Checks', verbs: healthVerbs },
   { title: 'Cluster', verbs: [...memberVerbs, ...clusterVerbs] },
+  { title: 'Restarts and upgrades', verbs: upgradeVerbs },
 ]
 
 const objectGroups: readonly VerbGroup[] = [

@@ -397,7 +397,10 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
     if (isInOrder) expect(failures).toEqual([])
     await cluster.until('another is ready', async () => (await ready(others[0])) === 200)
     expect(await ready(leader)).toBe(503)
-    await leader.api(`/nodes/${leader.name}/drain`, 'DELETE')
+    expect(await rabbitmqctl(successor, 'cluster_status')).toContain(
+      `${leader.name}, status: under maintenance`,
+    )
+    await rabbitmqctl(leader, 'revive')
     await cluster.until('it is ready', async () => (await ready(leader)) === 200)
   })
 

@@ -160,6 +160,34 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
     )
   })
 
+  test("restart a node with the verbs of RabbitMQ's scripts", async () => {
+    const { cluster } = await startCluster()
+    const [leader, one, other] = await cluster.healthy()
+    const program = `${cluster.folder}/rabbitmq-upgrade`
+    await runWarren(['link', cluster.folder])
+    const ask = ({ ports }: TestNode, ...words: string[]) =>
+      runWarren([...words, '--port', String(ports.http)], { program })
+    const failure = (code: number, text: string) => ({ code, err: expect.stringContaining(text) })
+    expect(await ask(one, 'await_online_nodes', 'x')).toMatchObject(failure(64, 'a number'))
+    expect(await ask(one, 'drain', '-n', other.name)).toMatchObject(failure(64, '--port'))
+    expect(await ask(one, 'await_online_quorum_plus_one')).toMatchObject({ code: 0 })
+    expect(await ask(one, 'drain')).toMatchObject({ out: `Node ${one.name} is drained\n` })
+    await one.end('SIGTERM')
+    await cluster.until(
+      'it is missed',
+      async () => !(await leader.api(`/healthchecks/node/${one.name}`)).ok,
+    )
+    expect(await ask(other, 'await_online_quorum_plus_one', '-t', '2')).toMatchObject(
+      failure(75, other.name),
+    )
+    expect(await ask(other, 'await_online_nodes', '3', '-t', '2')).toMatchObject(
+      failure(75, '2 of 3'),
+    )
+    const waits = [ask(one, 'await_online_nodes', '3'), ask(other, 'await_online_quorum_plus_one')]
+    one.start()
+    expect(await Promise.all(waits)).toMatchObject([{ code: 0 }, { code: 0 }])
+  })
+
   test('end a node and its nats-server by a second signal', async () => {
     const { cluster } = await startCluster()
     const [leader, ...others] = await cluster.healthy()
@@ -182,6 +210,12 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
       alarms: [{ node: low.name, resource: 'disk' }],
     })
     expect((await check(leader, 'local-alarms')).status).toBe(200)
+    for (const node of [leader, low]) {
+      const metrics = await (await fetch(`http://127.0.0.1:${node.ports.metrics}/metrics`)).text()
+      expect(metrics).toContain(
+        `\nrabbitmq_alarms_free_disk_space_watermark ${Number(node === low)}`,
+      )
+    }
     const life = new AbortController()
     onTestFinished(() => life.abort())
     const connection = await connectAmqp(other.url, life)

@@ -90,30 +90,34 @@ export const memberVerbs: readonly Verb[] = [
     name: 'cluster drain',
     about: 'close the clients of a node and move the lead away from it, before maintenance',
     arguments: [nodeArgument],
-    run: async (call, node = '') => {
-      await call.api.put(path`/nodes/${node}/drain`)
-      await awaitNode(
-        call,
-        node,
-        (found) =>
-          found?.['being_drained'] === true &&
-          found['cluster_role'] !== 'leader' &&
-          groupsOf(found).length === 0,
-      )
-      return `Node ${node} is drained`
-    },
+    run: drain,
   },
   {
     name: 'cluster revive',
     about: 'let a drained node take clients again',
     arguments: [nodeArgument],
-    run: async (call, node = '') => {
-      await call.api.delete(path`/nodes/${node}/drain`)
-      await awaitNode(call, node, (found) => found?.['being_drained'] === false)
-      return `Node ${node} takes clients again`
-    },
+    run: revive,
   },
 ]
+
+export async function drain(call: Call, node = ''): Promise<string> {
+  await call.api.put(path`/nodes/${node}/drain`)
+  await awaitNode(
+    call,
+    node,
+    (found) =>
+      found?.['being_drained'] === true &&
+      found['cluster_role'] !== 'leader' &&
+      groupsOf(found).length === 0,
+  )
+  return `Node ${node} is drained`
+}
+
+export async function revive(call: Call, node = ''): Promise<string> {
+  await call.api.delete(path`/nodes/${node}/drain`)
+  await awaitNode(call, node, (found) => found?.['being_drained'] === false)
+  return `Node ${node} takes clients again`
+}
 
 function groupsOf(node: Item): readonly number[] {
   return (node['cluster_groups'] as readonly number[] | undefined) ?? []

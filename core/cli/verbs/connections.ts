@@ -6,6 +6,7 @@ import { usageError } from '../errors.ts'
 import { pause } from '../pause.ts'
 import type { Argument, Call, Verb } from '../verb.ts'
 import { listVerb, sameNames } from './listing.ts'
+import { askedNode } from './overview.ts'
 
 const reason: Argument = { name: 'reason', about: 'is told to the client' }
 
@@ -132,7 +133,7 @@ export const connectionVerbs: readonly Verb[] = [
         : `Closing ${call.option('limit') ?? 'all'} connections in vhost ${call.vhost}, reason: ${why}...`,
     run: async (call, why = '') => {
       if (!call.has('global')) return closeAll(call, why, ({ vhost }) => vhost === call.vhost)
-      const asked = (await call.api.item('/overview'))['node']
+      const asked = await askedNode(call)
       return closeAll(call, why, ({ node }) => node === asked)
     },
   },

@@ -171,6 +171,11 @@ export const clusterVerbs: readonly Verb[] = [
   }),
 ]
 
+function maintenanceOf({ running, being_drained: isDrained }: Item): string {
+  if (running !== true) return 'unknown'
+  return isDrained === true ? 'under maintenance' : 'not under maintenance'
+}
+
 function clusterReport(overview: Item, nodes: readonly Item[], flags: readonly Item[]): Report {
   const listeners = listenersOf(overview)
   const names = nodes.map(({ name }) => String(name))
@@ -184,6 +189,9 @@ function clusterReport(overview: Item, nodes: readonly Item[], flags: readonly I
     disk_nodes: names,
     ram_nodes: [],
     running_nodes: running,
+    maintenance_status: Object.fromEntries(
+      nodes.map((node) => [String(node['name']), maintenanceOf(node)]),
+    ),
     versions: Object.fromEntries(running.map((name) => [name, version])),
     alarms: alarmsOf(nodes),
     partitions: Object.fromEntries(
@@ -203,6 +211,10 @@ function clusterReport(overview: Item, nodes: readonly Item[], flags: readonly I
     [
       'Versions',
       running.map((name) => `${name}: ${version.rabbitmq_name} ${version.rabbitmq_version}`),
+    ],
+    [
+      'Maintenance status',
+      nodes.map((node) => `Node: ${node['name']}, status: ${maintenanceOf(node)}`),
     ],
     ['Alarms', value.alarms.map(alarmLine)],
     [

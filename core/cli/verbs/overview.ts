@@ -2,7 +2,8 @@
 
 import type { Api, Item } from '../client/api.ts'
 import { isItem } from '../client/api.ts'
-import { CliError, exitCodes } from '../errors.ts'
+import { CliError, exitCodes, usageError } from '../errors.ts'
+import type { Call } from '../verb.ts'
 import { fieldOf } from './listing.ts'
 
 export interface Listener {
@@ -86,6 +87,17 @@ export async function ownNode(api: Api): Promise<{ overview: Item; node: Item; n
   const [overview, nodes] = await Promise.all([api.item('/overview'), api.list('/nodes')])
   const node = nodes.find(({ name }) => name === overview['node']) ?? nodes[0] ?? {}
   return { overview, node, nodes: [...nodes] }
+}
+
+/** The name of the node that a verb acts on. `--node` chooses only a host, where another node may have the port. */
+export async function askedNode(call: Call): Promise<string> {
+  const { overview, nodes } = await ownNode(call.api)
+  const [asked, named] = [String(overview['node']), call.option('node')]
+  if (named !== asked && nodes.some(({ name }) => name === named))
+    throw usageError(
+      `node ${asked} answers on this port, so give the HTTP port of ${named} with --port`,
+    )
+  return asked
 }
 
 export function numberAt(item: Item, field: string): number {
