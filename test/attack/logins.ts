@@ -30,7 +30,8 @@ function inTurn(socket: Socket): (request: string) => void {
 /** Nine of ten come over HTTP sockets that stay open, and each of the others over a new connection. */
 export const wrongLogins: Attack = async (target) => {
   const operator = new HttpApi(target.broker)
-  const { node } = (await operator.get('/overview')).body
+  // In a cluster, the first node is the leader, which counts all attempts.
+  const [{ name: node }] = (await operator.get('/nodes')).body
   const sockets = await paced(1000, 2000, () => inTurn(target.dial('http')))
   const logins = dialects.map(({ login, service }) => ({
     service: service as ListenerName,
