@@ -1,26 +1,16 @@
-// Appends the audit log to its file, one JSON object a line. Rotation is left to the system.
-//
-// The file may be a pipe. Its reader must not stop this thread, which raises alarms and carries the messages
-// between the leaders of a cluster. So lines that the pipe does not take wait in memory.
+// Appends the audit log to its file or pipe, one JSON object a line. Rotation is left to the system.
 
-import { closeSync, constants, fstatSync, ftruncateSync, openSync, writeSync } from 'node:fs'
+import { closeSync, constants, fstatSync, ftruncateSync, openSync } from 'node:fs'
 import type { AuditEntry } from '../../shared/audit.ts'
 import type { Log } from '../../shared/log.ts'
 import { shortened } from '../../shared/log.ts'
 import { TokenBucket } from '../../shared/token-bucket.ts'
-import { retryAtExit, retryMs, waitingBytesMax } from './log-output.ts'
+import { LineQueue } from './line-queue.ts'
 
 const burstRefusals = 2000
 const refusalIntervalMs = 10
 const summaryMs = 5000
 const appending = constants.O_WRONLY | constants.O_APPEND | constants.O_CREAT
-
-interface Line {
-  readonly bytes: Buffer
-  /** So many entries are lost with this line. */
-  readonly entries: number
-  written: number
-}
 
 export class AuditLog {
   private readonly path: string
@@ -31,10 +21,7 @@ export class AuditLog {
   /** Entries that were too many or could not be written, and of which the file does not tell yet. */
   private dropped = 0
   private isFailing = false
-  private hasHalfLine = false
-  private readonly waiting: Line[] = []
-  private waitingBytes = 0
-  private timer: NodeJS.Timeout | undefined
+  private readonly lines: LineQueue
 
   /** Throws if the file cannot be opened. */
   constructor(path: string, log: Log) {
@@ -42,6 +29,13 @@ export class AuditLog {
     this.log = log
     // Only the start waits until a pipe has a reader.
     this.fd = this.open(appending)
+    this.lines = new LineQueue(this.fd, {
+      onRoom: () => {
+        this.isFailing = false
+      },
+      onFailed: (entries, error) => this.fail(entries, error),
+      cutOff: (bytes) => this.cutOff(bytes),
+    })
     this.reopen()
   }
 
@@ -56,6 +50,7 @@ export class AuditLog {
     try {
       const old = this.fd
       this.fd = this.open(appending | constants.O_NONBLOCK)
+      this.lines.switchTo(this.fd)
       closeSync(old)
     } catch (error) {
       this.complain(error)
@@ -72,11 +67,7 @@ export class AuditLog {
   /** Writes what it can before the process ends, and logs how much that leaves. */
   finish(): void {
     this.summarize()
-    retryAtExit(
-      () => this.waitingBytes > 0,
-      () => this.flush(),
-    )
-    const lost = this.waiting.reduce((sum, { entries }) => sum + entries, this.dropped)
+    const lost = this.lines.finish() + this.dropped
     if (lost > 0) this.complain(`${lost} entries are lost at the stop`)
   }
 
@@ -96,50 +87,19 @@ export class AuditLog {
   }
 
   private append(entry: object, entries: number): void {
-    if (this.waitingBytes > waitingBytesMax) return this.fail(entries, 'its reader is too slow')
     const text = JSON.stringify({ time: new Date().toISOString(), ...entry }, bounded)
-    const bytes = Buffer.from(`${text}\n`)
-    this.waiting.push({ bytes, entries, written: 0 })
-    this.waitingBytes += bytes.length
-    if (this.timer === undefined) this.flush()
-  }
-
-  private flush(): void {
-    const { waiting } = this
-    let done = 0
-    for (const line of waiting) {
-      if (!this.writeLine(line)) break
-      this.waitingBytes -= line.bytes.length
-      done++
-    }
-    waiting.splice(0, done)
-    this.timer = waiting.length > 0 ? setTimeout(() => this.flush(), retryMs).unref() : undefined
-  }
-
-  /** Returns false if the line has to be tried again. */
-  private writeLine(line: Line): boolean {
-    const { bytes } = line
-    try {
-      if (this.hasHalfLine) writeSync(this.fd, '\n')
-      this.hasHalfLine = false
-      while (line.written < bytes.length) line.written += writeSync(this.fd, bytes, line.written)
-      if (line === this.waiting.at(-1)) this.isFailing = false
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'EAGAIN') return false
-      if (line.written > 0) this.cutOff(line.written)
-      this.fail(line.entries, error)
-    }
-    return true
+    if (!this.lines.write(`${text}\n`, entries)) this.fail(entries, 'its reader is too slow')
   }
 
   /** A disk that fills up takes a part of a line. That is cut off, so that every line stays JSON. */
-  private cutOff(bytes: number): void {
+  private cutOff(bytes: number): boolean {
     try {
       const { size } = fstatSync(this.fd)
       if (size >= bytes) ftruncateSync(this.fd, size - bytes)
+      return true
     } catch {
       // The file may be append-only.
-      this.hasHalfLine = true
+      return false
     }
   }
 

@@ -15,7 +15,7 @@ export function spawnGateway(env: NodeJS.ProcessEnv): { child: ChildProcess; soc
   // when either process ends.
   const child = spawn(process.execPath, [fileURLToPath(entry)], {
     env,
-    // A descriptor that a child inherits becomes blocking for this process too (see log-output.ts).
+    // A descriptor that a child inherits becomes blocking for this process too (see line-queue.ts).
     stdio: ['ignore', 'ignore', 'pipe', 'pipe'],
   })
   if (child.stdio === undefined) {

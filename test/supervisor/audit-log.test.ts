@@ -66,7 +66,7 @@ function fillPipe(count: number) {
       protocol: 'mqtt',
       details,
     })
-  return { audit, fd, logged }
+  return { audit, fd, logged, path }
 }
 
 const withPipes = test.skipIf(process.platform === 'win32')
@@ -94,4 +94,14 @@ withPipes('a pipe that has lost its reader holds nothing up, and its losses are 
   audit.reopen()
   audit.finish()
   expect(logged.at(-1)).toMatchObject({ reason: `${200 - lines} entries are lost at the stop` })
+})
+
+withPipes('a file that replaces a stalled pipe gets only whole lines', () => {
+  const { audit, fd, path } = fillPipe(200)
+  onTestFinished(() => fs.closeSync(fd))
+  fs.unlinkSync(path)
+  audit.reopen()
+  audit.finish()
+  const lines = fs.readFileSync(path, 'utf8').trimEnd().split('\n')
+  expect(lines.map((line) => JSON.parse(line).user).at(-1)).toBe('199')
 })
