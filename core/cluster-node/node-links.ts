@@ -3,7 +3,8 @@
 
 import { once } from 'node:events'
 import type { Server, Socket } from 'node:net'
-import { connect, createServer } from 'node:tls'
+import type { SecureContext } from 'node:tls'
+import { connect, createSecureContext, createServer } from 'node:tls'
 import type { ClientOrigin } from '../../shared/cluster.ts'
 import type { NodeAddress } from '../cluster/member-list.ts'
 import { bindHostOf } from './cluster-plan.ts'
@@ -50,6 +51,10 @@ const protocolVersion = 8
 const options = {
   ciphers: 'ECDHE-PSK-CHACHA20-POLY1305',
   maxVersion: 'TLSv1.2',
+  // Some systems prefer P-384, with which a handshake takes four times as long, on the thread that carries all messages.
+  ecdhCurve: 'X25519:P-256:P-384',
+  // Otherwise Node.js 20 parses all its root certificates, which takes as long as its start.
+  ca: [] as string[],
   allowHalfOpen: true,
 } as const
 
@@ -61,6 +66,8 @@ export class NodeLinks {
   readonly own: NodeAddress
   private readonly key: Buffer
   private readonly terms: string
+  /** Node.js would make one for each connection. */
+  private readonly secureContext: SecureContext = createSecureContext(options)
   /** Open connections of both directions, with the name of the other node. */
   private readonly sockets: Map<Socket, string> = new Map()
   /** Those of them that were made in advance, and have no purpose yet. */
@@ -162,6 +169,7 @@ export class NodeLinks {
   private dial({ host, port }: NodeAddress): Socket {
     const socket = connect({
       ...options,
+      secureContext: this.secureContext,
       host,
       port,
       pskCallback: () => ({ psk: this.key, identity: 'warren' }),

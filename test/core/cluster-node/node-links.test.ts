@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import type { Server, Socket } from 'node:net'
 import { connect } from 'node:net'
+import type { TLSSocket } from 'node:tls'
 import { expect, onTestFinished, test } from 'vitest'
 import { readFrame, writeFrame } from '../../../core/cluster-node/frames.ts'
 import { unfinishedMax } from '../../../core/cluster-node/handshake-limit.ts'
@@ -77,4 +78,10 @@ test('an address that has proved the secret may have any number of handshakes', 
   await links.open(links.own, { purpose: 'pings' })
   const sockets = await silentSockets(server, '127.0.0.1', unfinishedMax + 1)
   expect(sockets.filter(({ destroyed }) => destroyed)).toEqual([])
+})
+
+test('keys are exchanged by the cheapest curve, whichever the system prefers', async () => {
+  const { links } = await listening()
+  const socket = (await links.open(links.own, { purpose: 'pings' })) as TLSSocket
+  expect(socket.getEphemeralKeyInfo()).toMatchObject({ name: 'X25519' })
 })
