@@ -22,6 +22,7 @@ export interface TlsPlan extends KeyPairPlan {
   readonly sniHosts?: readonly KeyPairPlan[]
   /** Separated by colons, as OpenSSL wants them. */
   readonly ciphers?: string
+  readonly groups?: readonly string[]
   /** Whether clients without TLS are served too. */
   readonly allowsPlain?: boolean
   /** Whether clients are asked for a certificate. */
@@ -162,6 +163,7 @@ export function planTls(config: Config): TlsPlan {
       passphrase: host.password,
     })),
     ciphers: config['ssl_options.ciphers'].join(':'),
+    groups: config['ssl_options.groups'],
     passphrase: config['ssl_options.password'],
     verifyPeer: config['ssl_options.verify'] === 'verify_peer',
     requirePeer: config['ssl_options.fail_if_no_peer_cert'],

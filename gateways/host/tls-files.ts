@@ -20,6 +20,13 @@ export interface TlsFiles {
   readonly ocspResponse: Buffer | undefined
 }
 
+/**
+ * OpenSSL also offers the groups over finite fields. A stranger could choose the largest, and have the thread
+ * compute for a tenth of a second or more with each message that it replays (CVE-2002-20001).
+ */
+const defaultGroups = ['X25519MLKEM768', 'X25519', 'P-256', 'P-384', 'P-521']
+let availableGroups: readonly string[] | undefined
+
 /** Throws an Error that names the file if one is missing or unusable. */
 export function readTlsFiles(plan: TlsPlan): TlsFiles {
   if (plan.certFile === '' || plan.keyFile === '') {
@@ -30,6 +37,7 @@ export function readTlsFiles(plan: TlsPlan): TlsFiles {
     ...(caFile ? { ca: readPem(caFile, 'CERTIFICATE') } : {}),
     ...(crlFile ? { crl: readPem(crlFile, 'X509 CRL') } : {}),
     ...(ciphers ? { ciphers } : {}),
+    ecdhCurve: groupsOf(plan).join(':'),
     minVersion,
     maxVersion,
     honorCipherOrder: true,
@@ -55,6 +63,24 @@ export function stampOf(plan: TlsPlan): string {
     }
   })
   return stamps.join()
+}
+
+function groupsOf({ groups = [] }: TlsPlan): readonly string[] {
+  const unknown = groups.find((group) => !isAvailable(group))
+  if (unknown !== undefined)
+    throw new Error(`ssl_options.groups has '${unknown}', which this Node.js does not offer`)
+  availableGroups ??= defaultGroups.filter(isAvailable)
+  return groups.length > 0 ? groups : availableGroups
+}
+
+/** That depends on the version of OpenSSL, and on whether it is in FIPS mode. */
+function isAvailable(group: string): boolean {
+  try {
+    createSecureContext({ ecdhCurve: group, ca: [] })
+    return true
+  } catch {
+    return false
+  }
 }
 
 function readKeyPair(plan: KeyPairPlan, common: SecureContextOptions): KeyPair {

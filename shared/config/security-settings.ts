@@ -71,6 +71,11 @@ export const securitySettings = {
     default: [],
     doc: 'Cipher suites by their OpenSSL names, the preferred one first. Without any, those of Node.js are offered.',
   },
+  'ssl_options.groups': {
+    type: 'list',
+    default: [],
+    doc: "Groups for the key exchange by their OpenSSL names, the preferred one first. Without any, these are X25519MLKEM768 (if Node.js has it), X25519, P-256, P-384 and P-521. `auto` alone leaves the choice to OpenSSL's configuration.",
+  },
   'ssl_options.allow_plain_ports': {
     type: 'list',
     default: [],

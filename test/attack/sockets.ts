@@ -197,6 +197,15 @@ export const bursts: Attack = async (target) => {
   return `${count} at one moment of each: first and last steps of TLS, WebSocket upgrades, logins, and 10,000 empty WebSocket frames`
 }
 
+/** A client chooses the group for the key exchange, and can send the same first step again and again. */
+export const costlyGroups: Attack = async (target) => {
+  const count = 100
+  const groups = ['ffdhe8192', 'P-521']
+  for (const ecdhCurve of groups)
+    await burst(target, count, 'amqp/ssl', allButLastByte(await clientHello({ ecdhCurve })))
+  return `${count} first steps of TLS at one moment with each of ${groups.join(' and ')}`
+}
+
 /** Begins TLS handshakes on a port between the nodes of a cluster, without knowing its secret. */
 export function clusterHandshakes(listener: 'links' | 'routes'): Attack {
   return async (target) => {

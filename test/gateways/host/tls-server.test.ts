@@ -179,6 +179,25 @@ describe('a TLS listener', () => {
     expect(await ask(dialTls({ ciphers: 'TLS_AES_256_GCM_SHA384' }))).toBe('closed')
   })
 
+  test.each(['localhost', 'a.shop.example'])(
+    'exchanges keys only by elliptic curves for %s',
+    async (servername) => {
+      await listen(...tls)
+      for (const ecdhCurve of ['X25519', 'P-256', 'P-384', 'P-521'])
+        expect(await ask(dialTls({ ecdhCurve, servername }))).toBe('hi tls')
+      expect(await ask(dialTls({ ecdhCurve: 'ffdhe2048', servername }))).toBe('closed')
+    },
+  )
+
+  test('offers only the configured groups, and does not start with an unknown one', async () => {
+    await listen(...tls, 'ssl_options.groups.1=P-384')
+    expect(await ask(dialTls())).toBe('hi tls')
+    expect(await ask(dialTls({ ecdhCurve: 'X25519' }))).toBe('closed')
+    await expect(listen(...tls, 'ssl_options.groups.1=P-1')).rejects.toThrow(
+      "ssl_options.groups has 'P-1'",
+    )
+  })
+
   test('serves plain clients only where it is told to', async () => {
     await listen(...tls)
     expect(await ask(dial(), 'hello there')).not.toContain('hello')
