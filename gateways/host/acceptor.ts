@@ -165,7 +165,8 @@ async function createPlanned(
     } else if (tls === undefined) handOver(socket, server)
     else {
       awaitClientHello(socket, tls.plan.handshakeMs, {
-        onHello: () => pace('hello', () => handOver(socket, server)),
+        onHello: () =>
+          pace('hello', () => tls.begin(socket, address, pace, () => handOver(socket, server))),
         onPlain: plain && (() => handOver(socket, plain)),
         onFailure: (why) => tls.logFailure(address, why),
       })

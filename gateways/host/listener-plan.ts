@@ -31,6 +31,7 @@ export interface TlsPlan extends KeyPairPlan {
   readonly minVersion: TlsVersion
   readonly maxVersion: TlsVersion
   readonly handshakeMs: number
+  readonly handshakeBytesMax: number
   readonly loginFrom: CertificateLogin
 }
 
@@ -170,6 +171,7 @@ export function planTls(config: Config): TlsPlan {
     minVersion: versions.includes('tlsv1.2') ? 'TLSv1.2' : 'TLSv1.3',
     maxVersion: versions.includes('tlsv1.3') ? 'TLSv1.3' : 'TLSv1.2',
     handshakeMs: config['ssl_handshake_timeout'],
+    handshakeBytesMax: config['ssl_options.max_handshake_size'],
     loginFrom:
       config.ssl_cert_login_from === 'subject_alternative_name'
         ? { type: config.ssl_cert_login_san_type, index: config.ssl_cert_login_san_index }

@@ -9,7 +9,8 @@ import type { Pace } from './admission.ts'
 /** At most so many sockets of a group go on in one round. */
 const releasesMax = 64
 
-interface Handle {
+export interface Handle {
+  readonly fd: number
   readonly reading?: boolean
   readStart(): void
   readStop(): void
@@ -140,6 +141,6 @@ function resume(socket: Socket): void {
   if (!socket.destroyed && handle?.reading === true) handle.readStart()
 }
 
-function handleOf(socket: Socket): Handle | null | undefined {
+export function handleOf(socket: Socket): Handle | null | undefined {
   return (socket as { _handle?: Handle | null })._handle
 }

@@ -76,6 +76,13 @@ export const securitySettings = {
     default: [],
     doc: "Groups for the key exchange by their OpenSSL names, the preferred one first. Without any, these are X25519MLKEM768 (if Node.js has it), X25519, P-256, P-384 and P-521. `auto` alone leaves the choice to OpenSSL's configuration.",
   },
+  'ssl_options.max_handshake_size': {
+    type: 'bytes',
+    default: 16384,
+    min: 2048,
+    max: 262144,
+    doc: 'With `verify_peer`: how much a client may send in its handshake, including its certificates. The more that is, the longer a stranger can hold up other clients.',
+  },
   'ssl_options.allow_plain_ports': {
     type: 'list',
     default: [],

@@ -10,6 +10,7 @@ import type { Broker } from '../support/broker.ts'
 import { startNode, throughCluster } from '../support/broker.ts'
 import { pause, within } from '../support/wait.ts'
 import { costlyRoutes, deepFilters, manyFilters } from './bindings.ts'
+import { costlyChains } from './chains.ts'
 import { guessPrefix, pipelinedLogins, wrongLogins } from './logins.ts'
 import { churn, decompressionBombs, headerBombs, pathTricks, patterns } from './payloads.ts'
 import {
@@ -46,6 +47,7 @@ const attacks: Readonly<Record<string, Attack>> = {
   'huge-frames': hugeFrames,
   tls: brokenTls,
   'tls-groups': costlyGroups,
+  'tls-chains': costlyChains,
   'tls-records': tlsRecords,
   'user-records': recordsOfUser,
   'empty-frames': emptyFrames,
@@ -77,6 +79,10 @@ const attacks: Readonly<Record<string, Attack>> = {
     'node-links': clusterHandshakes('links'),
     'nats-routes': clusterHandshakes('routes'),
   }),
+}
+
+const settingsFor: Readonly<Record<string, readonly string[]>> = {
+  'tls-chains': ['ssl_options.verify=verify_peer'],
 }
 
 const growthMegabytesMax = 300
@@ -111,7 +117,7 @@ if (process.send !== undefined) {
 async function runAttack(name: string): Promise<void> {
   // A second bystander at a broker that nobody attacks shows what it costs to share only the machine.
   const spared = await startNode({})
-  const target = await Target.start(values.set)
+  const target = await Target.start([...(settingsFor[name] ?? []), ...values.set])
   const [control, bystander] = [startBystander(spared), startBystander(target.broker)]
   // A real attacker has a machine of its own, so this one gets only processor time that nobody else wants.
   execFileSync('chrt', ['--idle', '--all-tasks', '--pid', '0', String(process.pid)])

@@ -164,7 +164,7 @@ const beforeEmptyFrames: Begin = async (socket) => {
 }
 
 /** Opens sockets at leisure, and then has all of them ask for the same costly step at one moment. */
-async function burst(
+export async function burst(
   target: Target,
   count: number,
   listener: ListenerName,

@@ -54,6 +54,7 @@ export class Target {
       settings: [
         `ssl_options.certfile=${folder}/server.pem`,
         `ssl_options.keyfile=${folder}/server.key`,
+        `ssl_options.cacertfile=${folder}/ca.pem`,
         `log.audit.file=${folder}/audit.log`,
         `default_users.${user}.password=${password}`,
         `default_users.${user}.tags=policymaker`,

@@ -26,13 +26,20 @@ export function clientHello(options: ConnectionOptions = {}): Promise<Buffer> {
 }
 
 /** Sends a ClientHello over `socket`, and returns the client's reply to the server's answer instead of sending it. */
-export function lastFlight(socket: Socket, maxVersion: SecureVersion): Promise<Buffer> {
+export function lastFlight(
+  socket: Socket,
+  maxVersion: SecureVersion,
+  options: ConnectionOptions = {},
+): Promise<Buffer> {
   return new Promise((resolve) => {
+    const held: Buffer[] = []
     const wire = tapped(socket, (chunk, done) => {
-      if (socket.bytesRead === 0) socket.write(chunk, done)
-      else resolve(chunk)
+      if (socket.bytesRead === 0) return void socket.write(chunk, done)
+      // A long reply is written in several pieces, one right after the other.
+      if (held.push(chunk) === 1) setImmediate(() => resolve(Buffer.concat(held)))
+      done()
     })
-    connect({ socket: wire, maxVersion, rejectUnauthorized: false })
+    connect({ ...options, socket: wire, maxVersion, rejectUnauthorized: false })
   })
 }
 

@@ -9,12 +9,13 @@ import { join } from 'node:path'
 import { setImmediate as nextRound } from 'node:timers/promises'
 import type { ConnectionOptions, TLSSocket } from 'node:tls'
 import { connect as connectTls } from 'node:tls'
-import { afterAll, afterEach, describe, expect, test } from 'vitest'
+import { afterAll, afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { writeSelfSigned } from '../../../core/cli/self-signed.ts'
 import { loadConfig } from '../../../core/config/load.ts'
 import type { Listener, OnTransport } from '../../../gateways/host/acceptor.ts'
 import { openHttpListeners, openListeners } from '../../../gateways/host/acceptor.ts'
 import type { Pace } from '../../../gateways/host/admission.ts'
+import { HandshakeBudget } from '../../../gateways/host/handshake-budget.ts'
 import type { ListenerPlan } from '../../../gateways/host/listener-plan.ts'
 import { planListeners } from '../../../gateways/host/listener-plan.ts'
 import {
@@ -114,6 +115,50 @@ function ask(socket: Socket, text = 'hi'): Promise<string> {
     socket.once('data', (chunk) => resolve(String(chunk))).once('close', () => resolve('closed'))
   })
 }
+
+describe.skipIf(process.platform === 'win32').each(['TLSv1.2', 'TLSv1.3'] as const)(
+  'a handshake of %s with a client certificate',
+  (maxVersion) => {
+    const mutual = [...tls, 'ssl_options.verify=verify_peer']
+    const longChain = { ...kim, maxVersion, cert: kim.cert + String(certificates.ca).repeat(60) }
+
+    test('is limited in size', async () => {
+      await listen(...mutual)
+      expect(await ask(dialTls(longChain))).toBe('closed')
+      expect(lines).toEqual([expect.stringContaining('longer than ssl_options.max_handshake_size')])
+    })
+
+    test('may be longer if that is configured', async () => {
+      await listen(...mutual, 'ssl_options.max_handshake_size=100000')
+      expect(await ask(dialTls(longChain))).toBe('hi tls')
+    })
+
+    test('does not count what follows it at once', async () => {
+      await listen(...mutual)
+      await ask(dialTls({ ...kim, maxVersion }), 'x'.repeat(300_000))
+      await eventually('all has arrived', () => received === 300_000)
+    })
+
+    test.each(['end', 'resetAndDestroy'] as const)(
+      'ends when the client calls %s',
+      async (leave) => {
+        await listen(...mutual)
+        const socket = dial()
+        await lastFlight(socket, maxVersion)
+        socket[leave]()
+        await expect.poll(() => lines).toEqual(['TLS handshake failed ECONNRESET'])
+      },
+    )
+
+    test('waits for the budget of its address, but not beyond its timeout', async () => {
+      await listen(...mutual, 'ssl_handshake_timeout=300')
+      const allowed = vi.spyOn(HandshakeBudget.prototype, 'bytesAllowed').mockReturnValue(100)
+      onTestFinished(() => allowed.mockRestore())
+      expect(await ask(dialTls({ ...kim, maxVersion }))).toBe('closed')
+      expect(lines).toEqual(['TLS handshake failed ERR_TLS_HANDSHAKE_TIMEOUT'])
+    })
+  },
+)
 
 describe('a TLS listener', () => {
   test('chooses the certificate by the name that the client asks for', async () => {

@@ -337,6 +337,7 @@ describe('a WebSocket', () => {
       caFile: certificates.caFile,
       passphrase: '',
       verifyPeer: false,
+      handshakeBytesMax: 16384,
       requirePeer: false,
       minVersion: 'TLSv1.2',
       maxVersion: 'TLSv1.3',
