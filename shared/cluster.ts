@@ -1,6 +1,7 @@
 // What the main thread of a cluster node and the gateways tell each other (see core/cluster/README.md).
 
 import type { CertificateFile } from './certificates.ts'
+import type { ListeningAddress } from './listening-address.ts'
 
 /** One node, as the leader of the registry sees it. */
 export interface ClusterMember {
@@ -36,11 +37,7 @@ export interface ProcessFacts {
   readonly diskFree?: number | undefined
   readonly diskLimit?: number
   readonly dataDir?: string
-  readonly listeners?: readonly {
-    readonly protocol: string
-    readonly address: string
-    readonly port: number
-  }[]
+  readonly listeners?: readonly ListeningAddress[]
   readonly certificates?: readonly CertificateFile[] | undefined
   /** What lets the command line in on the machine of that node (see gateways/http/local-token.ts). */
   readonly localToken: { readonly file: string; readonly token: string }

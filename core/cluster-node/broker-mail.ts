@@ -2,8 +2,9 @@
 
 import type { MessagePort } from 'node:worker_threads'
 import type { CommandName, CommandOf } from '../../shared/bus/commands.ts'
-import type { ListeningAddress, ShardMail, ShardStart } from '../../shared/bus/mail.ts'
+import type { ShardMail, ShardStart } from '../../shared/bus/mail.ts'
 import type { ClusterMember, ClusterReport } from '../../shared/cluster.ts'
+import type { ListeningAddress } from '../../shared/listening-address.ts'
 import type { LogFields, LogLevel } from '../../shared/log.ts'
 import type { MemberList } from '../cluster/member-list.ts'
 import type { LoadedConfig } from '../config/load.ts'

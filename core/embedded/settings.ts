@@ -2,11 +2,11 @@
 // configuration file has a say, so a test behaves the same on every machine.
 
 import { tmpdir } from 'node:os'
-import type { ListeningAddress } from '../../shared/bus/mail.ts'
 import { loadsDefinitions } from '../../shared/config/definitions-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { ListenerKey } from '../../shared/config/services.ts'
 import { serviceListeners } from '../../shared/config/services.ts'
+import type { ListeningAddress } from '../../shared/listening-address.ts'
 import { loadConfig } from '../config/load.ts'
 import { ConfigError } from '../config/resolution.ts'
 import type { BrokerOptions, BrokerUrls } from './api.ts'

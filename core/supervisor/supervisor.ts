@@ -12,7 +12,6 @@ import { createLink, createNodeWords, NodeWord } from '../../shared/bus/link.ts'
 import type {
   GatewayMail,
   GatewayStart,
-  ListeningAddress,
   LocalShardStart,
   LogMail,
   LogStart,
@@ -22,6 +21,7 @@ import type {
   ThreadReport,
 } from '../../shared/bus/mail.ts'
 import type { ClusterReport } from '../../shared/cluster.ts'
+import type { ListeningAddress } from '../../shared/listening-address.ts'
 import type { ErrorFields } from '../../shared/log.ts'
 import { registryShard } from '../../shared/placement.ts'
 import { shardFolder } from '../store/files/layout.ts'

@@ -2,8 +2,9 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Audit } from '../../shared/audit.ts'
-import type { ListeningAddress, NodeFacts, ShardCounters } from '../../shared/bus/mail.ts'
+import type { NodeFacts, ShardCounters } from '../../shared/bus/mail.ts'
 import type { ClusterMember, NodeAction } from '../../shared/cluster.ts'
+import type { ListeningAddress } from '../../shared/listening-address.ts'
 import type { GatewayHost } from './protocol.ts'
 
 /** What such a service is given. */

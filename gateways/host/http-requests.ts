@@ -3,9 +3,10 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { assert } from '../../shared/assert.ts'
-import type { GatewayStart, ListeningAddress, ThreadReport } from '../../shared/bus/mail.ts'
+import type { GatewayStart, ThreadReport } from '../../shared/bus/mail.ts'
 import type { ClusterMember } from '../../shared/cluster.ts'
 import type { Config } from '../../shared/config/schema.ts'
+import type { ListeningAddress } from '../../shared/listening-address.ts'
 import type { Log } from '../../shared/log.ts'
 import { BusWaits } from './bus-waits.ts'
 import type { HttpApp, HttpHost } from './http-app.ts'

@@ -1,10 +1,12 @@
 // The name of the cluster, for the API and for metrics.
 
-import type { Config } from '../../shared/config/schema.ts'
 import type { Api } from './api.ts'
 
-/** What operators have called it last, else what the configuration says. */
-export function clusterNameOf({ host, topology }: Api): string {
-  const { cluster_name: configured } = host.settings as Config
-  return String(topology.globalParameters.get('cluster_name') ?? configured)
+/** RabbitMQ keeps the name that operators give in this global parameter. */
+export const clusterNameParameter = 'cluster_name'
+
+/** The name that operators have given the cluster, or else that of the configuration. */
+export function clusterNameOf({ settings, topology }: Api): string {
+  const given = topology.globalParameters.get(clusterNameParameter)
+  return typeof given === 'string' ? given : settings.cluster_name
 }

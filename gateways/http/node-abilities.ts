@@ -1,8 +1,8 @@
 // What the node can do, in the terms that tools for RabbitMQ look for: plugins, applications, login
 // mechanisms, types of exchanges, and where its pages are.
 
-import type { ListeningAddress } from '../../shared/bus/mail.ts'
 import type { Config } from '../../shared/config/schema.ts'
+import type { ListeningAddress } from '../../shared/listening-address.ts'
 import { exchangeTypeNames } from '../../shared/topology/exchange-type-names.ts'
 import { warrenVersion } from '../../shared/version.ts'
 import type { Json } from './lists/list.ts'

@@ -2,9 +2,10 @@
 // halves, core/embedded/ and gateways/embedded/, know of each other.
 
 import type { Config } from '../config/schema.ts'
+import type { ListeningAddress } from '../listening-address.ts'
 import type { Log } from '../log.ts'
 import type { LogFiles } from '../stream/log-cursor.ts'
-import type { GatewayStart, ListeningAddress } from './mail.ts'
+import type { GatewayStart } from './mail.ts'
 
 /** What the module of the gateways exports. Core loads it by its URL. */
 export interface EmbeddedGatewayModule {

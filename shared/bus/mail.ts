@@ -5,6 +5,7 @@
 import type { MessagePort } from 'node:worker_threads'
 import type { AuditEntry } from '../audit.ts'
 import type { ClusterMember, ClusterReport } from '../cluster.ts'
+import type { ListeningAddress } from '../listening-address.ts'
 import type { CounterMemory } from '../statistics/counter-table.ts'
 import type { ArenaMemory } from './arena.ts'
 import type { CommandAnswer, CommandName, OperatorCommand } from './commands.ts'
@@ -33,13 +34,6 @@ export interface NodeFacts {
   readonly diskLimit: number
   /** The node is a broker for tests, which writes no files. */
   readonly isInMemory?: boolean
-}
-
-/** An address where the node listens, with the name that RabbitMQ has for the protocol. */
-export interface ListeningAddress {
-  readonly protocol: string
-  readonly address: string
-  readonly port: number
 }
 
 /** `workerData` of a shard thread. `settings` is the resolved configuration (plain object). */

@@ -21,6 +21,7 @@ import {
 import { certificatesOf, expiriesBefore, periodMs } from '../health/certificates.ts'
 import { protocolOf } from '../health/protocol-names.ts'
 import type { Json } from '../lists/list.ts'
+import { alarmsOfMember } from '../node-status.ts'
 
 interface Finding {
   /** Undefined: nothing is. */
@@ -126,12 +127,19 @@ function alarmsOf({ host }: Api): NodeAlarm[] {
     .flatMap(([resource]) => nodesWithAlarm(host, resource).map((node) => ({ node, resource })))
 }
 
-/** A follower whose disk is so full that it has fallen out of sync blocks nobody, but has an alarm of its own. */
+/**
+ * Neither source has them all. A follower that has fallen out of sync blocks nobody, and a leader whose writes
+ * fail blocks publishers although its disk is not low.
+ */
 function alarmsOn(api: Api, node: string): NodeAlarm[] {
-  const alarms = alarmsOf(api).filter((each) => each.node === node)
-  const isMissing =
-    memberNamed(api.host, node)?.isDiskLow && !alarms.some(({ resource }) => resource === 'disk')
-  return isMissing ? [...alarms, { node, resource: 'disk' }] : alarms
+  const member = memberNamed(api.host, node)
+  const told = member && alarmsOfMember(member)
+  const blocking = alarmsOf(api)
+    .filter((each) => each.node === node)
+    .map(({ resource }) => resource)
+  return (['memory', 'disk'] as const)
+    .filter((resource) => told?.[`${resource}Alarm`] || blocking.includes(resource))
+    .map((resource) => ({ node, resource }))
 }
 
 function checkAlarms(alarms: readonly NodeAlarm[], where: string): Finding {

@@ -8,7 +8,8 @@ import type { Api } from '../api.ts'
 import { answerDone, bodyOf, paramsOf } from '../api.ts'
 import { badRequest, notFound } from '../api-error.ts'
 import { requireTexts } from '../body-fields.ts'
-import { isNode } from '../cluster.ts'
+import { isNode, memberNamed } from '../cluster.ts'
+import { clusterNameOf, clusterNameParameter } from '../cluster-name.ts'
 import { hashNewPassword } from '../new-password.ts'
 
 const management = { config: { access: 'management' } } as const
@@ -70,15 +71,6 @@ function act({ host }: Api, action: NodeAction, node: string): void {
   if (members.length === 0) throw badRequest('This node is in no cluster')
   const refusal = actionRefusal(members, action, node)
   if (refusal === undefined) return host.act(action, node)
-  const isKnown = action === 'join' || members.some(({ name }) => name === node)
+  const isKnown = action === 'join' || memberNamed(host, node) !== undefined
   throw isKnown ? badRequest(refusal) : notFound(refusal)
-}
-
-/** RabbitMQ keeps the name that operators give in this global parameter. */
-const clusterNameParameter = 'cluster_name'
-
-/** The name that operators have given the cluster, or else that of the configuration. */
-export function clusterNameOf({ settings, topology }: Api): string {
-  const given = topology.globalParameters.get(clusterNameParameter)
-  return typeof given === 'string' ? given : settings.cluster_name
 }
