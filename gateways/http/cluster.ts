@@ -16,13 +16,17 @@ interface OnShard {
 
 /** The node that a request was sent to; undefined on a single node. */
 export function askedMember(host: HttpHost, request: IncomingMessage): ClusterMember | undefined {
-  const { clusterNode } = request.socket as Partial<ClientOrigin>
-  return memberNamed(host, clusterNode)
+  return memberNamed(host, clusterNodeOf(request))
 }
 
-/** The name of the node that a request was sent to. */
-export function askedNode(host: HttpHost, request: IncomingMessage): string {
-  return askedMember(host, request)?.name ?? nodeName
+/** The name of the node that a request was sent to. One that joins or leaves may not be among the members. */
+export function askedNode(request: IncomingMessage): string {
+  return clusterNodeOf(request) ?? nodeName
+}
+
+/** Undefined on a single node. */
+export function clusterNodeOf({ socket }: IncomingMessage): string | undefined {
+  return (socket as Partial<ClientOrigin>).clusterNode
 }
 
 export function memberNamed(host: HttpHost, node: string | undefined): ClusterMember | undefined {

@@ -215,7 +215,7 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
       get({ ...options, ca: readFileSync(certificates.caFile) }),
       'response',
     )
-    // A request whose node is not known would get the answer of a single node.
+    // A request that has lost its origin would get the answer of a single node.
     expect(String(await once(response, 'data'))).toMatch(
       /^{"status":"ok"}$|would lose its majority/,
     )

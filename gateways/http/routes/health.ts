@@ -11,6 +11,7 @@ import { badRequest, notFound } from '../api-error.ts'
 import {
   askedMember,
   askedNode,
+  clusterNodeOf,
   isNode,
   isQuorumCritical,
   leaderOf,
@@ -67,8 +68,7 @@ function addCheck(
 
 const checks: Readonly<Record<string, Check>> = {
   alarms: (api) => checkAlarms(alarmsOf(api), 'in the cluster'),
-  'local-alarms': (api, { raw }) =>
-    checkAlarms(alarmsOn(api, askedNode(api.host, raw)), 'on the node'),
+  'local-alarms': (api, { raw }) => checkAlarms(alarmsOn(api, askedNode(raw)), 'on the node'),
   'certificate-expiration/:within/:unit': checkCertificates,
   'port-listener/:port': checkPort,
   'protocol-listener/:protocols': checkProtocols,
@@ -111,7 +111,7 @@ const openChecks: Readonly<Record<string, Check>> = {
 }
 
 function askedListeners({ host }: Api, { raw }: FastifyRequest): Api['host']['listening'] {
-  return listenersOf(host, askedNode(host, raw))
+  return listenersOf(host, askedNode(raw))
 }
 
 interface NodeAlarm {
@@ -149,7 +149,7 @@ function checkAlarms(alarms: readonly NodeAlarm[], where: string): Finding {
 }
 
 function checkNode(api: Api, request: FastifyRequest): Finding {
-  const { node = askedNode(api.host, request.raw) } = paramsOf(request)
+  const { node = askedNode(request.raw) } = paramsOf(request)
   if (!isNode(api.host, node)) throw notFound()
   if (memberNamed(api.host, node)?.role === 'down') return { wrong: `node ${node} is down` }
   const alarms = alarmsOn(api, node).map(({ resource }) => resource)
@@ -167,7 +167,7 @@ async function checkCertificates(api: Api, request: FastifyRequest): Promise<Fin
   if (typeof period === 'string') throw badRequest(period)
   const listeners = askedListeners(api, request).filter(({ protocol }) => isEncrypted(protocol))
   if (listeners.length === 0) return fine
-  const node = askedNode(api.host, request.raw)
+  const node = askedNode(request.raw)
   const files = await certificatesOf(api, node)
   const servers = files.filter(({ hasAuthorities }) => !hasAuthorities)
   const authorities = files.filter(({ hasAuthorities }) => hasAuthorities)
@@ -210,8 +210,10 @@ function checkProtocols(api: Api, request: FastifyRequest): Finding {
 }
 
 function checkQuorum({ host }: Api, { raw }: FastifyRequest): Finding {
-  const member = askedMember(host, raw)
-  if (member === undefined) return { facts: { reason: 'single node cluster' } }
+  const node = clusterNodeOf(raw)
+  if (node === undefined) return { facts: { reason: 'single node cluster' } }
+  const member = memberNamed(host, node)
+  if (member === undefined) return { wrong: `the leader does not know node ${node} as a member` }
   if (!isQuorumCritical(host, member)) return fine
   return { wrong: `the cluster would lose its majority if node ${member.name} stopped` }
 }

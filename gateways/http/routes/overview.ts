@@ -32,7 +32,7 @@ export function addOverviewRoutes(server: FastifyInstance, api: Api): void {
 
   server.get('/api/overview', management, (request, reply) => {
     const { host, statistics } = api
-    const node = askedNode(host, request.raw)
+    const node = askedNode(request.raw)
     const vhosts = visibleVhosts(api.topology, request.user)
     // Others see what is in their vhosts.
     const seesAll = hasAccess(request.user, 'monitoring')

@@ -5,6 +5,7 @@ import { expect, test } from 'vitest'
 import { loadConfig } from '../../../core/config/load.ts'
 import type { Api } from '../../../gateways/http/api.ts'
 import { addHealthRoutes } from '../../../gateways/http/routes/health.ts'
+import { createNodeWords } from '../../../shared/bus/link.ts'
 import { newNode, queueDeclare, table } from '../../core/topology/fixture.ts'
 
 test.each([
@@ -39,3 +40,19 @@ test.each([
     expect(answer.statusCode).toBe(status)
   },
 )
+
+test.each([
+  ['health/checks/node-is-quorum-critical', 503],
+  ['healthchecks/node', 404],
+])('a node that is not among the members answers %s with %i', async (path, status) => {
+  const host = {
+    members: [{ name: 'a@one' }],
+    port: { nodeWords: new Int32Array(createNodeWords()) },
+  }
+  const server = Fastify()
+  server.addHook('onRequest', async ({ raw }) => {
+    Object.assign(raw.socket, { clusterNode: 'd@four' })
+  })
+  addHealthRoutes(server, { host } as unknown as Api)
+  expect((await server.inject(`/api/${path}`)).statusCode).toBe(status)
+})
