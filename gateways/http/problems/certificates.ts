@@ -12,7 +12,12 @@ export async function findExpiringCertificates(watch: Watch): Promise<Problem[]>
 }
 
 async function findOn(node: string, { api, now }: Watch): Promise<Problem[]> {
-  const [first] = (await certificatesOf(api, node))
+  // The certificates of the other nodes are worth knowing all the same.
+  const files = await certificatesOf(api, node).catch((error) => {
+    api.host.log.warn('cannot read when the certificates expire', { reason: String(error) })
+    return []
+  })
+  const [first] = files
     .filter(({ isUsed }) => isUsed)
     .flatMap(({ file, expiries }) => expiries.map((expiry) => ({ file, expiry })))
     .sort((a, b) => a.expiry - b.expiry)

@@ -3,7 +3,10 @@ import { readFile } from 'node:fs/promises'
 import { afterAll, expect, test } from 'vitest'
 import { Authority } from '../../../../core/config/x509.ts'
 import { expiriesBefore, periodMs } from '../../../../gateways/http/health/certificates.ts'
+import { findExpiringCertificates } from '../../../../gateways/http/problems/certificates.ts'
+import type { Watch } from '../../../../gateways/http/problems/watch.ts'
 import { readCertificateFiles } from '../../../../shared/certificates.ts'
+import { createLog } from '../../../../shared/log.ts'
 import { makeCertificates } from '../../../support/certificates.ts'
 import { configOf } from '../../login/settings.ts'
 
@@ -35,4 +38,17 @@ test('certificates that expire in time are found, until their file is replaced',
   writeFileSync(serverCertFile, Authority.forDevelopment(10).certificate)
   expect(await within(3)).toEqual([])
   expect(await readCertificateFiles(configOf(), readFile)).toEqual([])
+})
+
+test('a certificate that the leader cannot read does not hide that of a follower', async () => {
+  const gone = `${certificates.serverCertFile}.gone`
+  const settings = configOf(
+    'listeners.ssl.default=5671',
+    `ssl_options.certfile=${gone}`,
+    `ssl_options.keyfile=${gone}`,
+  )
+  const process = { certificates: [{ file: 'b.pem', isUsed: true, expiries: [day] }] }
+  const host = { members: [{ name: 'b@two', process }], log: createLog(() => {}) }
+  const watch = { api: { host, settings }, now: 0 } as unknown as Watch
+  expect(await findExpiringCertificates(watch)).toMatchObject([{ object: { name: 'b@two' } }])
 })
