@@ -138,6 +138,7 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
       const metrics = await (await fetch(`http://127.0.0.1:${node.ports.metrics}/metrics`)).text()
       expect(metrics).toContain(`warren_cluster_node_leader{node="${leader.name}"} 1`)
       expect(metrics).toContain(`warren_cluster_node_disk_free_bytes{node="${follower.name}"}`)
+      expect(metrics).toMatch(/^rabbitmq_unreachable_cluster_peers_count \d$/m)
       expect(metrics.includes('rabbitmq_queue_messages')).toBe(node === leader)
       expect(metrics.includes('rabbitmq_connections ')).toBe(node === leader)
       expect(metrics).toMatch(/^rabbitmq_disk_space_available_bytes \d/m)

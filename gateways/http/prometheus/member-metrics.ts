@@ -1,6 +1,7 @@
 // The metrics about the nodes of a cluster. core/cluster/README.md lists them for operators.
 
 import type { ClusterMember } from '../../../shared/cluster.ts'
+import type { MetricHead } from './exposition.ts'
 
 interface MemberMetric {
   readonly name: string
@@ -25,3 +26,9 @@ export const memberMetrics: readonly MemberMetric[] = [
     ({ process }) => process?.diskFree,
   ),
 ]
+
+export const unreachableMetric: MetricHead = {
+  name: 'unreachable_cluster_peers_count',
+  type: 'gauge',
+  help: 'Nodes that the leader does not hear',
+}

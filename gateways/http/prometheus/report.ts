@@ -25,7 +25,7 @@ import { channelFamilies, connectionFamilies, memoryMetrics } from './client-met
 import type { MetricHead } from './exposition.ts'
 import { Exposition, seriesOf } from './exposition.ts'
 import { countByState, linkMetrics } from './link-metrics.ts'
-import { memberMetrics } from './member-metrics.ts'
+import { memberMetrics, unreachableMetric } from './member-metrics.ts'
 import type { CounterMetric, Families, QueueMetric } from './metrics.ts'
 import {
   bodySizeMetric,
@@ -316,7 +316,10 @@ export class Report {
   /** The nodes of a cluster; nothing on a single node. */
   writeMembers(): void {
     const { members } = this.api.host
-    for (const metric of members.length === 0 ? [] : memberMetrics) {
+    if (members.length === 0) return
+    this.begin(unreachableMetric, 'rabbitmq_')
+    this.text.sample(seriesOf({}), members.filter(({ role }) => role === 'down').length)
+    for (const metric of memberMetrics) {
       this.begin(metric, '')
       for (const member of members) {
         const value = metric.read(member)
