@@ -178,10 +178,10 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
       async () => !(await leader.api(`/healthchecks/node/${one.name}`)).ok,
     )
     expect(await ask(other, 'await_online_quorum_plus_one', '-t', '2')).toMatchObject(
-      failure(75, other.name),
+      failure(69, other.name),
     )
     expect(await ask(other, 'await_online_nodes', '3', '-t', '2')).toMatchObject(
-      failure(75, '2 of 3'),
+      failure(70, '2 of 3'),
     )
     const waits = [ask(one, 'await_online_nodes', '3'), ask(other, 'await_online_quorum_plus_one')]
     one.start()

@@ -1,10 +1,10 @@
 // The verbs for the nodes of a cluster. `cluster try` needs the code of the broker (node-commands.ts).
 
-import { setTimeout as delay } from 'node:timers/promises'
 import type { Item } from '../client/api.ts'
 import { path } from '../client/api.ts'
-import { CliError, exitCodes } from '../errors.ts'
+import { exitCodes } from '../errors.ts'
 import type { Call, Verb } from '../verb.ts'
+import { waitWhile } from '../wait.ts'
 
 const nodeArgument = { name: 'node', about: 'its name, as `cluster status` shows it' }
 
@@ -143,20 +143,15 @@ function awaitNode(
   )
 }
 
-async function awaitNodes(
-  { api, timeoutMs }: Call,
+function awaitNodes(
+  call: Call,
   failure: string,
   isDone: (nodes: readonly Item[]) => boolean,
 ): Promise<void> {
-  const deadline = performance.now() + timeoutMs
-  while (performance.now() < deadline) {
-    // A request may fail while the lead moves.
-    const nodes = await api.list('/nodes').catch(() => [])
-    if (nodes.some((each) => each['cluster_role'] === 'leader') && isDone(nodes)) return
-    await delay(100)
-  }
-  throw new CliError(
-    `${failure} within the timeout, but the work goes on: see \`warren cluster status\``,
-    exitCodes.failed,
-  )
+  return waitWhile(call, exitCodes.failed, async () => {
+    // A request may fail in any way while the lead moves.
+    const nodes = await call.api.list('/nodes').catch(() => [])
+    if (nodes.some((each) => each['cluster_role'] === 'leader') && isDone(nodes)) return undefined
+    return `${failure}, but the work goes on (see \`warren cluster status\`)`
+  })
 }

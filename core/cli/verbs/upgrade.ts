@@ -1,12 +1,10 @@
 // The verbs with which scripts for RabbitMQ restart one node after the other. They are about the node that is asked.
 
-import { CliError, exitCodes, usageError } from '../errors.ts'
-import { pause } from '../pause.ts'
-import type { Call, Verb } from '../verb.ts'
+import { exitCodes, usageError } from '../errors.ts'
+import type { Verb } from '../verb.ts'
+import { waitWhile } from '../wait.ts'
 import { drain, revive } from './cluster.ts'
 import { askedNode } from './overview.ts'
-
-const lookMs = 250
 
 export const upgradeVerbs: readonly Verb[] = [
   {
@@ -19,7 +17,7 @@ export const upgradeVerbs: readonly Verb[] = [
     },
     banner: (_, count) => `Waiting until ${count} nodes are running ...`,
     run: (call, count) =>
-      waitWhile(call, async () => {
+      waitWhile(call, exitCodes.software, async () => {
         const { length } = (await call.api.list('/nodes')).filter(({ running }) => running)
         return length < Number(count) ? `only ${length} of ${count} nodes are running` : undefined
       }),
@@ -29,12 +27,16 @@ export const upgradeVerbs: readonly Verb[] = [
     about: 'wait until the cluster would keep its majority without this node',
     timeoutSeconds: 120,
     banner: () => 'Waiting until the cluster would keep its majority without this node ...',
-    run: (call) =>
-      waitWhile(call, async () => {
-        const node = await askedNode(call)
-        const { status } = await call.api.send('GET', '/health/checks/node-is-quorum-critical')
-        return status === 200 ? undefined : `the majority still depends on node ${node}`
-      }),
+    run: (call) => {
+      let isRightNode = false
+      return waitWhile(call, exitCodes.unavailable, async () => {
+        // This refuses a `--node` that is not the one that answers.
+        if (!isRightNode) await askedNode(call)
+        isRightNode = true
+        await call.api.get('/health/checks/node-is-quorum-critical')
+        return undefined
+      })
+    },
   },
   {
     name: 'drain',
@@ -47,24 +49,3 @@ export const upgradeVerbs: readonly Verb[] = [
     run: async (call) => revive(call, await askedNode(call)),
   },
 ]
-
-/** Waits until `findObstacle` finds none. A node that starts, or has no leader, is an obstacle too. */
-async function waitWhile(
-  { timeoutMs }: Call,
-  findObstacle: () => Promise<string | undefined>,
-): Promise<undefined> {
-  const deadline = performance.now() + timeoutMs
-  for (; ; await pause(lookMs)) {
-    const obstacle = await findObstacle().catch((error) => {
-      if (error instanceof CliError && error.exitCode === exitCodes.unavailable)
-        return error.message
-      throw error
-    })
-    if (obstacle === undefined) return undefined
-    if (performance.now() >= deadline)
-      throw new CliError(
-        `the wait has ended after ${timeoutMs / 1000} s: ${obstacle}`,
-        exitCodes.tryLater,
-      )
-  }
-}

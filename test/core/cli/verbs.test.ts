@@ -391,3 +391,37 @@ describe('completion', () => {
     expect(await complete('delete_queue', '--if')).toEqual(['--if-empty', '--if-unused'])
   })
 })
+
+describe('in a cluster', () => {
+  const quorum = 'GET /health/checks/node-is-quorum-critical'
+  const a = { name: 'a@localhost', running: true, cluster_role: 'leader', cluster_groups: [0] }
+  const b = { name: 'b@localhost', running: true, cluster_role: 'follower' }
+  const c = { name: 'c@localhost', running: false, cluster_problem: 'it is not heard' }
+  const overview = { node: a.name, product_name: 'Warren' }
+  const ask = (line: string, answers: ApiServer['answers'] = {}): Promise<Outcome> => {
+    api.answers = { 'GET /overview': overview, 'GET /nodes': [a, b, c], ...answers }
+    return run(line.split(' '))
+  }
+  const inTurn =
+    (...answers: (object | number)[]) =>
+    () =>
+      answers.shift() ?? 404
+  const timesAsked = (line: string) => api.asked.filter(({ request }) => request === line).length
+
+  test.each<[string, number, ApiServer['answers']]>([
+    ['rabbitmqctl await_online_nodes 3 -t 0.01', 70, {}],
+    ['rabbitmqctl await_online_nodes 2', 0, { 'GET /nodes': inTurn(503, 401, [a, b]) }],
+    ['rabbitmq-upgrade await_online_quorum_plus_one -t 0.01', 69, { [quorum]: 503 }],
+    ['rabbitmq-upgrade await_online_quorum_plus_one', 77, { [quorum]: inTurn(401, 401, 200) }],
+  ])('%s ends with %i and changes nothing', async (line, code, answers) => {
+    expect(await ask(line, answers)).toMatchObject({ code })
+    expect(api.changes()).toEqual([])
+  })
+
+  test('the wait for the quorum asks once which node answers', async () => {
+    const { code } = await ask('rabbitmq-upgrade await_online_quorum_plus_one', {
+      [quorum]: inTurn(503, 200),
+    })
+    expect([code, timesAsked(quorum), timesAsked('GET /overview')]).toEqual([0, 2, 1])
+  })
+})
