@@ -2,7 +2,7 @@
 
 import type { Item } from '../client/api.ts'
 import { path } from '../client/api.ts'
-import { exitCodes } from '../errors.ts'
+import { CliError, exitCodes } from '../errors.ts'
 import type { Call, Verb } from '../verb.ts'
 import { waitWhile } from '../wait.ts'
 
@@ -24,12 +24,11 @@ export const memberVerbs: readonly Verb[] = [
         pid: node['os_pid'],
         problem: node['cluster_problem'],
       }))
-      const hasGroups = nodes.some((node) => groupsOf(node).some((group) => group > 0))
       return {
         columns: [
           'name',
           'role',
-          ...(hasGroups ? ['groups'] : []),
+          ...(hasGroups(nodes) ? ['groups'] : []),
           'drained',
           'lag',
           'pid',
@@ -53,30 +52,31 @@ export const memberVerbs: readonly Verb[] = [
       return `Node ${node} has joined the cluster`
     },
   },
-  ...['cluster leave', 'forget_cluster_node'].map(
-    (name): Verb => ({
-      name,
-      about: 'remove a node from the cluster for good; it stops if it is running',
-      arguments: [nodeArgument],
-      run: async (call, node = '') => {
-        await call.api.delete(path`/nodes/${node}/membership`)
-        await awaitNode(call, node, (found, isResizing) => found === undefined && !isResizing)
-        return `Node ${node} has left the cluster`
-      },
-    }),
-  ),
+  {
+    name: 'cluster leave',
+    about: 'remove a node from the cluster for good; it stops if it is running',
+    arguments: [nodeArgument],
+    run: leave,
+  },
+  {
+    name: 'forget_cluster_node',
+    about: 'do `cluster leave` for a node that is down',
+    arguments: [nodeArgument],
+    run: async (call, node = '') => {
+      if ((await memberNamed(call, node))['running'] !== true) return leave(call, node)
+      throw new CliError(
+        `node ${node} is running: stop it first, or use \`warren cluster leave\``,
+        exitCodes.unavailable,
+      )
+    },
+  },
   {
     name: 'cluster rebalance',
     about:
       'spread the leaders over the nodes, or move all to one; queues that move lose what is not durable',
     arguments: [{ ...nodeArgument, optional: true }],
     run: async (call, node) => {
-      if (node === undefined) {
-        await call.api.post('/rebalance/queues')
-        if ((await call.api.list('/nodes')).length === 1) return 'A single node leads all queues'
-        await awaitNodes(call, 'the leaders are not spread', isSpread)
-        return 'The leaders are spread over the nodes that are in sync'
-      }
+      if (node === undefined) return spreadLeaders(call)
       await call.api.put(path`/nodes/${node}/leadership`)
       await awaitNodes(call, `node ${node} is not done`, (nodes) =>
         nodes.every((each) =>
@@ -100,6 +100,34 @@ export const memberVerbs: readonly Verb[] = [
   },
 ]
 
+async function memberNamed({ api }: Call, node: string): Promise<Item> {
+  const member = (await api.list('/nodes')).find(({ name }) => name === node)
+  if (member !== undefined) return member
+  throw new CliError(`the cluster has no node ${node}`, exitCodes.unavailable)
+}
+
+async function leave(call: Call, node = ''): Promise<string> {
+  await call.api.delete(path`/nodes/${node}/membership`)
+  await awaitNode(call, node, (found, isResizing) => found === undefined && !isResizing)
+  return `Node ${node} has left the cluster`
+}
+
+export async function spreadLeaders(call: Call): Promise<string> {
+  const nodes = await call.api.list('/nodes')
+  await call.api.post('/rebalance/queues')
+  if (nodes.length === 1) return 'A single node leads all queues'
+  // RabbitMQ does not tell when it is done.
+  if (!nodes.some((node) => 'cluster_role' in node)) return 'The leaders are being spread'
+  let isDivided = false
+  await awaitNodes(call, 'the leaders are not spread', (now) => {
+    isDivided = hasGroups(now)
+    return isSpread(now)
+  })
+  return isDivided
+    ? 'The leaders are spread over the nodes that are in sync'
+    : 'One node leads all queues, since cluster.leaders is 1'
+}
+
 export async function drain(call: Call, node = ''): Promise<string> {
   await call.api.put(path`/nodes/${node}/drain`)
   await awaitNode(
@@ -121,6 +149,10 @@ export async function revive(call: Call, node = ''): Promise<string> {
 
 function groupsOf(node: Item): readonly number[] {
   return (node['cluster_groups'] as readonly number[] | undefined) ?? []
+}
+
+function hasGroups(nodes: readonly Item[]): boolean {
+  return nodes.some((node) => groupsOf(node).some((group) => group > 0))
 }
 
 /** No node is in sync while a group is between two leaders. */

@@ -16,7 +16,7 @@ import {
 } from './overview.ts'
 
 /** Runs one of the health checks of the HTTP API. */
-async function check(call: Call, at: string, well: string): Promise<Report> {
+export async function check(call: Call, at: string, well: string): Promise<Report> {
   const { status, body } = await call.api.send('GET', `/health/checks/${at}`)
   if (status === 200) return { text: well, value: { result: 'ok' } }
   // The check was not run, for example because of a wrong password. This throws the reason.
@@ -227,7 +227,7 @@ function runningVerb(name: string): Verb {
       const waitMs = call.has('timeout') ? call.timeoutMs : startupMs
       const end = Date.now() + waitMs
       while (!(await isRunning(call))) {
-        if (name === 'is_running') return `${broker} is not running`
+        if (name === 'is_running') return answer(false, `${broker} is not running`)
         if (!waits || Date.now() >= end)
           throw new CliError(
             `${broker} is not running or has not fully booted yet`,
@@ -235,9 +235,14 @@ function runningVerb(name: string): Verb {
           )
         await pause(250)
       }
-      return `${broker} is fully booted and running`
+      const text = `${broker} is fully booted and running`
+      return name === 'is_running' ? answer(true, text) : text
     },
   }
+}
+
+function answer(result: boolean, message: string): Report {
+  return { text: message, value: { result, message } }
 }
 
 async function isRunning({ api }: Call): Promise<boolean> {

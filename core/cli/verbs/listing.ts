@@ -20,6 +20,7 @@ export interface ListVerb {
   /** The default columns. If undefined, all columns are shown and the user cannot choose. */
   readonly usual?: readonly string[]
   readonly arguments?: readonly Argument[]
+  /** An option `local` keeps only the items of the node that is asked. */
   readonly options?: Options
   readonly examples?: readonly string[]
   /** Decides whether an item is shown. The fields that it needs are in `keepReads`. */
@@ -56,8 +57,12 @@ export function listVerb(list: ListVerb): Verb {
       const named = namedColumns(given)
       const columns = named.length > 0 ? named : (list.usual ?? names)
       const at = list.path(call, ...given)
-      const items = await call.api.list(at + query(list, columns))
-      const kept = items.filter((item) => list.keep?.(item, call) ?? true)
+      const isLocal = call.has('local')
+      const node = isLocal ? (await call.api.item('/overview'))['node'] : undefined
+      const items = await call.api.list(at + query(list, isLocal ? [...columns, 'node'] : columns))
+      const kept = items.filter(
+        (item) => (!isLocal || item['node'] === node) && (list.keep?.(item, call) ?? true),
+      )
       return listing(kept, columns, list.columns)
     },
   }

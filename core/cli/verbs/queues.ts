@@ -1,12 +1,12 @@
-// Queues, and the replicas of quorum queues.
+// Lists, purges and deletes queues.
 
 import type { Item } from '../client/api.ts'
 import { path, RefusedError } from '../client/api.ts'
 import { CliError, exitCodes } from '../errors.ts'
 import type { Argument, Call, Verb } from '../verb.ts'
-import { fieldOf, listVerb, sameNames } from './listing.ts'
+import { listVerb, sameNames } from './listing.ts'
 
-const queueArgument: Argument = { name: 'queue', choices: 'queues' }
+export const queueArgument: Argument = { name: 'queue', choices: 'queues' }
 
 export const queueVerbs: readonly Verb[] = [
   listVerb({
@@ -15,7 +15,7 @@ export const queueVerbs: readonly Verb[] = [
     options: {
       online: { about: 'only those that can be used' },
       offline: { about: 'only those that cannot be used' },
-      local: { about: '', ignored: true },
+      local: { about: 'only those that this node leads' },
     },
     examples: [
       'list_queues name messages consumers',
@@ -100,48 +100,6 @@ export const queueVerbs: readonly Verb[] = [
     run: async (call, queue = '') => {
       await queueOf(call, queue, exitCodes.data)
       await call.api.delete(path`/queues/${call.vhost}/${queue}/contents`)
-      return undefined
-    },
-  },
-]
-
-/** The verbs of rabbitmq-queues. */
-export const replicaVerbs: readonly Verb[] = [
-  {
-    name: 'quorum_status',
-    about: 'show where the copies of a quorum queue are',
-    arguments: [queueArgument],
-    banner: ({ node }, queue) => `Status of queue ${queue} on node ${node} ...`,
-    run: async ({ api, vhost }, queue = '') => {
-      const rows = await api.list(path`/queues/quorum/${vhost}/${queue}/status`)
-      return { columns: [...new Set(rows.flatMap((row) => Object.keys(row)))], rows }
-    },
-  },
-  {
-    name: 'check_if_node_is_quorum_critical',
-    about: 'fail if a queue would lose its majority were this node to stop',
-    banner: ({ node }) =>
-      `Checking if node ${node} is critical for quorum of any quorum queues ...`,
-    run: async ({ api, node }) => {
-      const { status, body } = await api.send('GET', '/health/checks/node-is-quorum-critical')
-      const critical = fieldOf(body as Item, 'queues')
-      if (status === 200) return `Node ${node} reported no queues with minimum quorum`
-      const names = Array.isArray(critical)
-        ? critical.map((each) => fieldOf(each, 'readable_name'))
-        : []
-      throw new CliError(
-        names.join('\n') || String(fieldOf(body as Item, 'reason')),
-        exitCodes.failed,
-      )
-    },
-  },
-  {
-    name: 'rebalance',
-    about: 'spread the leaders of replicated queues over the nodes',
-    arguments: [{ name: 'type', optional: true, choices: ['all', 'quorum', 'stream'] }],
-    banner: () => 'Re-balancing leaders of all replicated queues...',
-    run: async ({ api }) => {
-      await api.post('/rebalance/queues')
       return undefined
     },
   },

@@ -413,6 +413,15 @@ describe('in a cluster', () => {
     ['rabbitmqctl await_online_nodes 2', 0, { 'GET /nodes': inTurn(503, 401, [a, b]) }],
     ['rabbitmq-upgrade await_online_quorum_plus_one -t 0.01', 69, { [quorum]: 503 }],
     ['rabbitmq-upgrade await_online_quorum_plus_one', 77, { [quorum]: inTurn(401, 401, 200) }],
+    ['rabbitmq-queues check_if_node_is_quorum_critical', 69, { [quorum]: 503 }],
+    ['rabbitmq-queues check_if_node_is_quorum_critical -n b@localhost', 64, { [quorum]: 200 }],
+    ['rabbitmq-queues rebalance classic', 69, {}],
+    ['rabbitmq-queues rebalance all --queue-pattern ^orders', 69, {}],
+    [
+      'rabbitmqctl forget_cluster_node b@localhost',
+      69,
+      { 'DELETE /nodes/b%40localhost/membership': 400 },
+    ],
   ])('%s ends with %i and changes nothing', async (line, code, answers) => {
     expect(await ask(line, answers)).toMatchObject({ code })
     expect(api.changes()).toEqual([])
@@ -423,5 +432,30 @@ describe('in a cluster', () => {
       [quorum]: inTurn(503, 200),
     })
     expect([code, timesAsked(quorum), timesAsked('GET /overview')]).toEqual([0, 2, 1])
+  })
+
+  test('rebalance waits until the leaders are spread', async () => {
+    const before = [{ ...a, cluster_groups: [0, 1] }, b]
+    const nodes = inTurn(before, before, [a, { ...b, cluster_groups: [1] }])
+    const { out } = await ask('rabbitmq-queues rebalance all --vhost-pattern .*', {
+      'GET /nodes': nodes,
+    })
+    expect([out, timesAsked('GET /nodes')]).toEqual([expect.stringContaining('are spread'), 3])
+  })
+
+  test.each<[string, object, ApiServer['answers']]>([
+    ['rabbitmq-diagnostics is_running', { result: false }, { 'GET /overview': 503 }],
+    [
+      'rabbitmqctl list_queues --local',
+      [{ name: 'here' }],
+      {
+        'GET /queues/%2F': [
+          { name: 'here', node: a.name },
+          { name: 'there', node: b.name },
+        ],
+      },
+    ],
+  ])('%s tells programs the truth', async (line, json, answers) => {
+    expect(JSON.parse((await ask(`${line} --formatter json`, answers)).out)).toMatchObject(json)
   })
 })
