@@ -119,6 +119,12 @@ const tools: readonly Tool[] = [
     forms: forScripts,
   },
   {
+    name: 'rabbitmq-streams',
+    about: 'operate streams',
+    options: nodeTools,
+    forms: forScripts,
+  },
+  {
     name: 'rabbitmq-upgrade',
     about: 'prepare a node of a cluster for its restart',
     options: nodeTools,

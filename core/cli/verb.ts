@@ -12,6 +12,7 @@ export type ToolName =
   | 'rabbitmqctl'
   | 'rabbitmq-diagnostics'
   | 'rabbitmq-queues'
+  | 'rabbitmq-streams'
   | 'rabbitmq-upgrade'
   | 'rabbitmq-plugins'
   | 'rabbitmqadmin'

@@ -35,7 +35,7 @@ export interface VerbGroup {
   readonly verbs: readonly Verb[]
 }
 
-/** The verbs of rabbitmqctl, rabbitmq-diagnostics, rabbitmq-queues and rabbitmq-upgrade. Each of them has them all. */
+/** The verbs of rabbitmqctl and of rabbitmq-diagnostics, -queues, -streams and -upgrade. Each of them has them all. */
 const forOperators: readonly VerbGroup[] = [
   { title: 'Queues', verbs: [...queueVerbs, ...queueControlVerbs, ...replicaVerbs] },
   { title: 'Exchanges and bindings', verbs: exchangeVerbs },

@@ -3,10 +3,13 @@
 import type { Item } from '../client/api.ts'
 import { path } from '../client/api.ts'
 import { CliError, exitCodes } from '../errors.ts'
-import type { Call, Verb } from '../verb.ts'
+import type { Argument, Call, Verb } from '../verb.ts'
 import { waitWhile } from '../wait.ts'
 
-const nodeArgument = { name: 'node', about: 'its name, as `cluster status` shows it' }
+export const nodeArgument: Argument = {
+  name: 'node',
+  about: 'its name, as `cluster status` shows it',
+}
 
 export const memberVerbs: readonly Verb[] = [
   {
@@ -100,7 +103,7 @@ export const memberVerbs: readonly Verb[] = [
   },
 ]
 
-async function memberNamed({ api }: Call, node: string): Promise<Item> {
+export async function memberNamed({ api }: Call, node: string): Promise<Item> {
   const member = (await api.list('/nodes')).find(({ name }) => name === node)
   if (member !== undefined) return member
   throw new CliError(`the cluster has no node ${node}`, exitCodes.unavailable)

@@ -8,6 +8,7 @@ const setting = (key: string): string =>
   `set ${key} in the configuration file and start the broker again`
 const everywhere =
   'every node has a replica of every queue, so `warren cluster join` and `warren cluster leave` add and remove replicas'
+const status = '`warren cluster status` shows which nodes lead, and how far the others lag'
 const emptied = 'stop the broker, delete its data directory and start it again'
 
 const instead: Readonly<Record<string, string>> = {
@@ -20,11 +21,14 @@ const instead: Readonly<Record<string, string>> = {
   force_boot: 'a cluster serves when a majority of its nodes runs',
   join_cluster:
     'start the new node with the settings of the cluster, and run `warren cluster join NODE` on a member',
-  grow: everywhere,
   shrink: everywhere,
-  add_member: everywhere,
+  delete_replica: everywhere,
   delete_member: everywhere,
   transfer_leadership: 'queues are led in groups, whose leaders `warren cluster rebalance` moves',
+  metadata_store_status: status,
+  coordinator_status: status,
+  add_super_stream: 'send PUT /api/stream/super-streams/VHOST/NAME to the HTTP API',
+  delete_super_stream: 'send DELETE /api/stream/super-streams/VHOST/NAME to the HTTP API',
   set_vm_memory_high_watermark: setting('vm_memory_high_watermark.relative'),
   set_disk_free_limit: setting('disk_free_limit.absolute'),
   set_log_level: setting('log.console.level'),

@@ -110,7 +110,7 @@ function isDown({ state }: Item): boolean {
 }
 
 /** `missing` is the exit code if there is no such queue. */
-async function queueOf({ api, vhost }: Call, queue: string, missing: number): Promise<Item> {
+export async function queueOf({ api, vhost }: Call, queue: string, missing: number): Promise<Item> {
   try {
     return await api.item(path`/queues/${vhost}/${queue}`)
   } catch (error) {

@@ -2,11 +2,11 @@
 
 import { path } from '../client/api.ts'
 import { CliError, exitCodes } from '../errors.ts'
-import type { Verb } from '../verb.ts'
-import { spreadLeaders } from './cluster.ts'
+import type { Call, Verb } from '../verb.ts'
+import { memberNamed, nodeArgument, spreadLeaders } from './cluster.ts'
 import { check } from './health.ts'
 import { askedNode } from './overview.ts'
-import { queueArgument } from './queues.ts'
+import { queueArgument, queueOf } from './queues.ts'
 
 const queueTypes = ['all', 'quorum', 'stream']
 const patterns = ['vhost-pattern', 'queue-pattern']
@@ -21,6 +21,50 @@ export const replicaVerbs: readonly Verb[] = [
       const rows = await api.list(path`/queues/quorum/${vhost}/${queue}/status`)
       return { columns: [...new Set(rows.flatMap((row) => Object.keys(row)))], rows }
     },
+  },
+  {
+    name: 'stream_status',
+    about: 'show where the copies of a stream are',
+    arguments: [queueArgument],
+    banner: ({ node }, queue) => `Status of stream ${queue} on node ${node} ...`,
+    run: async (call, queue = '') => {
+      const { type, leader, members = [] } = await queueOf(call, queue, exitCodes.data)
+      if (type !== 'stream') throw failure(`queue '${queue}' is no stream`)
+      const rows = (members as string[]).map((node) => ({
+        role: node === leader ? 'writer' : 'replica',
+        node,
+      }))
+      return { columns: ['role', 'node'], rows }
+    },
+  },
+  {
+    name: 'grow',
+    about: 'fail unless a node has a replica of every queue, as each member has once it is in sync',
+    arguments: [nodeArgument, { name: 'strategy', choices: ['all', 'even'] }],
+    options: {
+      ...Object.fromEntries(
+        patterns.map((name) => [name, { value: 'pattern', about: '', ignored: true }]),
+      ),
+      'errors-only': { about: '', ignored: true },
+    },
+    // The value is the list of the queues that have got a new replica.
+    run: async (call, node = '') => ({ text: await checkReplicas(call, node), value: [] }),
+  },
+  ...['add_member', 'add_replica'].map(
+    (name): Verb => ({
+      name,
+      about: 'fail unless a node has a replica of a queue, as each member has once it is in sync',
+      arguments: [queueArgument, nodeArgument],
+      run: async (call, queue = '', node = '') => {
+        await queueOf(call, queue, exitCodes.data)
+        return checkReplicas(call, node)
+      },
+    }),
+  ),
+  {
+    name: 'check_if_new_quorum_queue_replicas_have_finished_initial_sync',
+    about: 'fail if this node is not in sync',
+    run: async (call) => checkReplicas(call, await askedNode(call)),
   },
   {
     name: 'check_if_node_is_quorum_critical',
@@ -55,6 +99,14 @@ export const replicaVerbs: readonly Verb[] = [
     },
   },
 ]
+
+async function checkReplicas(call: Call, node: string): Promise<string> {
+  const { product_name: product } = await call.api.item('/overview')
+  if (product !== 'Warren') throw failure(`for the replicas of ${product}, use its own tools`)
+  const { cluster_problem: problem } = await memberNamed(call, node)
+  if (problem !== undefined) throw failure(`node ${node} is not in sync: ${problem}`)
+  return `Node ${node} has a replica of every queue already`
+}
 
 function failure(text: string): CliError {
   return new CliError(text, exitCodes.unavailable)

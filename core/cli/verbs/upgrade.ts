@@ -3,7 +3,7 @@
 import { exitCodes, usageError } from '../errors.ts'
 import type { Verb } from '../verb.ts'
 import { waitWhile } from '../wait.ts'
-import { drain, revive } from './cluster.ts'
+import { drain, revive, spreadLeaders } from './cluster.ts'
 import { askedNode } from './overview.ts'
 
 export const upgradeVerbs: readonly Verb[] = [
@@ -48,4 +48,5 @@ export const upgradeVerbs: readonly Verb[] = [
     about: 'do `cluster revive` for this node',
     run: async (call) => revive(call, await askedNode(call)),
   },
+  { name: 'post_upgrade', about: 'do `cluster rebalance`', run: spreadLeaders },
 ]

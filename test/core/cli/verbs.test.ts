@@ -422,6 +422,13 @@ describe('in a cluster', () => {
       69,
       { 'DELETE /nodes/b%40localhost/membership': 400 },
     ],
+    ['rabbitmq-queues grow b@localhost all', 0, {}],
+    ['rabbitmq-streams add_replica log c@localhost', 69, { 'GET /queues/%2F/log': {} }],
+    [
+      'rabbitmq-queues check_if_new_quorum_queue_replicas_have_finished_initial_sync',
+      69,
+      { 'GET /overview': { ...overview, product_name: 'RabbitMQ' } },
+    ],
   ])('%s ends with %i and changes nothing', async (line, code, answers) => {
     expect(await ask(line, answers)).toMatchObject({ code })
     expect(api.changes()).toEqual([])
@@ -454,6 +461,19 @@ describe('in a cluster', () => {
           { name: 'there', node: b.name },
         ],
       },
+    ],
+    [
+      'rabbitmq-upgrade post_upgrade',
+      { message: expect.stringContaining('cluster.leaders is 1') },
+      {},
+    ],
+    [
+      'rabbitmq-streams stream_status log',
+      [
+        { role: 'replica', node: a.name },
+        { role: 'writer', node: b.name },
+      ],
+      { 'GET /queues/%2F/log': { type: 'stream', leader: b.name, members: [a.name, b.name] } },
     ],
   ])('%s tells programs the truth', async (line, json, answers) => {
     expect(JSON.parse((await ask(`${line} --formatter json`, answers)).out)).toMatchObject(json)
