@@ -1,11 +1,11 @@
-// Finds the nodes that the configuration names, in a list or by DNS, and which of them this one is.
+// Finds the nodes that the configuration names, in a list, by DNS or as pods, and which of them this one is.
 
 import { scryptSync } from 'node:crypto'
 import { lookup, lookupService } from 'node:dns/promises'
 import { isIP } from 'node:net'
 import { hostname, networkInterfaces } from 'node:os'
 import { clusterSize } from '../../shared/cluster.ts'
-import { configuredNodes, usesDns } from '../../shared/config/cluster-settings.ts'
+import { configuredNodes, usesDns, usesKubernetes } from '../../shared/config/cluster-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { MemberList, NodeAddress } from '../cluster/member-list.ts'
 
@@ -36,7 +36,9 @@ export function readSeeds(config: Config): Seeds | undefined {
     if (config['cluster_formation.dns.hostname'] !== '') return undefined
     throw new Error('discovery by DNS needs cluster_formation.dns.hostname')
   }
-  const nodes = configuredNodes(config).map((text) => parseNode(text, config['cluster.port']))
+  const listed = configuredNodes(config)
+  const names = listed.length === 0 && usesKubernetes(config) ? podsOf(config) : listed
+  const nodes = names.map((text) => parseNode(text, config['cluster.port']))
   if (nodes.length < clusterSize.min || nodes.length > clusterSize.max) {
     throw new Error(`a cluster has three to five nodes, but cluster.nodes names ${nodes.length}`)
   }
@@ -68,6 +70,18 @@ export function bindHostOf({ host }: NodeAddress): string | undefined {
 /** Derives a key from the secret. The key for one purpose tells nothing about that for another. */
 export function deriveKey(config: Pick<Config, 'cluster.secret'>, purpose: string): Buffer {
   return scryptSync(config['cluster.secret'], `warren ${purpose}`, 32, { N: 2048 })
+}
+
+/** The names of a StatefulSet's pods differ only in their numbers. A pod beyond the founders asks to join. */
+function podsOf(config: Config): string[] {
+  const [, head, own, domain] = /^(.+@[^.]+-)([0-4])(\..+)$/.exec(config['cluster.node']) ?? []
+  if (own === undefined) {
+    throw new Error(
+      'discovery in Kubernetes needs cluster.node or RABBITMQ_NODENAME in the form name@pod-N.service, with N from 0 to 4',
+    )
+  }
+  const length = Math.max(config['cluster_formation.target_cluster_size_hint'], Number(own) + 1)
+  return Array.from({ length }, (_, number) => `${head}${number}${domain}`)
 }
 
 function parseNode(text: string, usualPort: number): NodeAddress {

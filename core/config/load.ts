@@ -6,6 +6,7 @@ import { availableParallelism, hostname } from 'node:os'
 import type { Config } from '../../shared/config/schema.ts'
 import { defaultDataDirectory } from './default-directory.ts'
 import { readEnvironment } from './environment.ts'
+import { needlessKeyWarning } from './needless-keys.ts'
 import type { EffectiveLine } from './resolution.ts'
 import { ConfigError, Resolution } from './resolution.ts'
 import { filesWithSecrets, isSecretFileKey, readSecretFile } from './secret-files.ts'
@@ -66,7 +67,7 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
     data_dir: defaultDataDirectory(sources.env, process.platform),
     cluster_name: `warren@${hostname()}`,
   })
-  for (const written of assignments) {
+  for (const written of assignments.filter((each) => !needlessKeyWarning(each))) {
     const assignment = isSecretFileKey(written.key) ? readSecretFile(written) : written
     const problem = typeof assignment === 'string' ? assignment : resolution.assign(assignment)
     if (problem !== undefined) problems.push(problem)
@@ -78,7 +79,10 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
     lines: resolution.lines(),
     file: read?.path,
     secretFiles: filesWithSecrets(assignments, read?.path),
-    warnings: environment.warnings,
+    warnings: [
+      ...environment.warnings,
+      ...assignments.flatMap((each) => needlessKeyWarning(each) ?? []),
+    ],
   }
 }
 

@@ -45,7 +45,7 @@ export interface RegistrySettings {
   /** The setting `default_queue_type`, for vhosts without a default of their own. */
   readonly defaultQueueType?: QueueTypeName | undefined
   /** The setting `queue_leader_locator`. */
-  readonly queueLeaderLocator?: 'auto' | 'client-local' | 'balanced'
+  readonly queueLeaderLocator?: 'auto' | 'client-local' | 'balanced' | 'min-masters' | 'random'
   /** The setting `max_connections`; undefined: there is no limit. */
   readonly connectionCountMax?: number | undefined
   /** The setting `cluster_queue_limit`; undefined: there is no limit. */

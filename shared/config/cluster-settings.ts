@@ -22,8 +22,11 @@ export const clusterSettings = {
       'rabbit_peer_discovery_classic_config',
       'dns',
       'rabbit_peer_discovery_dns',
+      'k8s',
+      'kubernetes',
+      'rabbit_peer_discovery_k8s',
     ],
-    doc: 'How nodes find each other at their first start: by a list in the configuration, or by DNS.',
+    doc: 'How nodes find each other at their first start: by a list in the configuration, by DNS, or as the numbered pods of a StatefulSet in Kubernetes.',
   },
   'cluster_formation.dns.hostname': {
     type: 'string',
@@ -35,7 +38,7 @@ export const clusterSettings = {
     default: 3,
     min: 3,
     max: 5,
-    doc: 'For discovery by DNS: a new cluster is formed when exactly so many nodes are found.',
+    doc: 'For discovery by DNS or in Kubernetes: a new cluster is formed when exactly so many nodes are found.',
   },
   'cluster.node': {
     type: 'string',
@@ -108,8 +111,12 @@ export function usesDns(config: NodeLists): boolean {
   return config['cluster_formation.peer_discovery_backend'].endsWith('dns')
 }
 
+export function usesKubernetes(config: NodeLists): boolean {
+  return /(k8s|kubernetes)$/.test(config['cluster_formation.peer_discovery_backend'])
+}
+
 export function isClustered(config: NodeLists): boolean {
-  return configuredNodes(config).length > 0 || usesDns(config)
+  return configuredNodes(config).length > 0 || usesDns(config) || usesKubernetes(config)
 }
 
 /** How many groups of shards there are. A single node has one. */

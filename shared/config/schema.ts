@@ -255,9 +255,10 @@ const ownSettings = {
   },
   queue_leader_locator: {
     type: 'enum',
-    values: ['auto', 'client-local', 'balanced'],
+    values: ['auto', 'client-local', 'balanced', 'min-masters', 'random'],
+    aliases: ['queue_master_locator'],
     default: 'auto',
-    doc: 'Where a cluster with several leaders puts a new queue, unless an argument or a policy says so. client-local: on the node of the client that declares it. balanced: spread over all nodes. auto: client-local for classic queues, and balanced for quorum queues.',
+    doc: 'Where a cluster with several leaders puts a new queue, unless an argument or a policy says so. client-local: on the node of the client that declares it. balanced, or its older names min-masters and random: spread over all nodes. auto: client-local for classic queues, and balanced for quorum queues.',
   },
   cluster_queue_limit: {
     type: 'integer',

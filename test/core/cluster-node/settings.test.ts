@@ -18,6 +18,7 @@ import { writeFrame } from '../../../core/cluster-node/frames.ts'
 import { NodeLinks } from '../../../core/cluster-node/node-links.ts'
 import { loadConfig } from '../../../core/config/load.ts'
 import { openDataDirectory } from '../../../core/store/files/node-directory.ts'
+import { isClustered } from '../../../shared/config/cluster-settings.ts'
 import { createLog } from '../../../shared/log.ts'
 import { freePort } from '../../support/broker.ts'
 
@@ -36,12 +37,39 @@ test("RabbitMQ's settings name the nodes, and the host name tells which one this
 })
 
 test.each([
+  [1, [0, 1, 2]],
+  [3, [0, 1, 2, 3]],
+])("with RabbitMQ's settings for Kubernetes, pod %i asks the pods %j", (own, all) => {
+  const nameOf = (number: number) => `rabbit@mq-2-server-${number}.mq-2.shop`
+  const ignored = [
+    'cluster_partition_handling=autoheal',
+    'cluster_formation.k8s.host=kubernetes.default',
+    'cluster_formation.node_cleanup.interval=10',
+    'total_memory_available_override_value=2GB',
+  ]
+  const { config, warnings } = loadConfig({
+    set: [
+      ...ignored,
+      'cluster_formation.peer_discovery_backend=rabbit_peer_discovery_k8s',
+      'queue_master_locator=min-masters',
+    ],
+    env: { RABBITMQ_NODENAME: nameOf(own), RABBITMQ_ERLANG_COOKIE: 's'.repeat(16) },
+  })
+  expect(warnings).toEqual(
+    ignored.map((line) => expect.stringContaining(`${line.split('=')[0]} is ignored`)),
+  )
+  expect(isClustered(config)).toBe(true)
+  expect(readSeeds(config)?.nodes.map(({ name }) => name)).toEqual(all.map(nameOf))
+})
+
+test.each([
   [['cluster.nodes=a@x,b@y'], /three to five/],
   [['cluster.nodes=a@x,b@x,c@y'], /address of its own/],
   [['cluster.nodes=x,y,z'], /name@host/],
   [['cluster.nodes=a@x,b@y,c@z', 'cluster.secret=short'], /cluster.secret/],
   [['cluster.nodes=a@x,b@y,c@z'], /set cluster.node to one of a@x, b@y, c@z/],
   [['cluster_formation.peer_discovery_backend=dns'], /dns.hostname/],
+  [['cluster_formation.peer_discovery_backend=k8s', 'cluster.node=r@10.0.0.1'], /pod-N/],
 ])('%j is refused', (set, reason) => {
   expect(() => planOf(...set)).toThrow(reason)
 })
