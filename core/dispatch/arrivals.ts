@@ -3,6 +3,7 @@
 import { EntryFlag, entryWords, extentWords, forwardEntryAt } from '../../shared/bus/wire.ts'
 import { timeOf } from '../../shared/clock.ts'
 import { furtherKeysOf } from '../message/further-keys.ts'
+import type { MessageTarget } from '../queue/queue.ts'
 import type { Destinations } from '../state/destinations.ts'
 import { newDestinations } from '../state/destinations.ts'
 import type { PeerLink } from '../state/peer-link.ts'
@@ -14,6 +15,16 @@ import type { Dispatcher } from './dispatch.ts'
  * come from can keep them. A publish is confirmed then, like any that has no route.
  */
 const fromQueue: number = EntryFlag.moved | EntryFlag.died
+
+/** Stands for a queue that was deleted with `if-empty` while the message was on its way to it. */
+const deletedAsEmpty: MessageTarget = {
+  id: 0,
+  durable: false,
+  logsAll: false,
+  logPosition: 0,
+  refused: true,
+  accept: (_words, _e, _flags, row) => row,
+}
 
 export class Arrivals {
   /**
@@ -70,8 +81,8 @@ export class Arrivals {
   }
 
   /**
-   * Sets `to` to the queues that the record names. Queues that were deleted meanwhile are left out.
-   * False if the declaration of one is still on its way here.
+   * Sets `to` to the queues that the record names. Queues that were deleted meanwhile are left out,
+   * unless that relied on their being empty. False if the declaration of one is still on its way here.
    */
   private findTargets(words: Int32Array, e: number): boolean {
     const { queues, topology } = this.state
@@ -85,6 +96,7 @@ export class Arrivals {
       const id = words[k] as number
       const queue = queues.get(id)
       if (queue === undefined && id > topology.lastId) return false
+      if (queue === undefined && queues.seals.wasFoundEmpty(id)) to.local[count++] = deletedAsEmpty
       if (queue === undefined || (id < 0 && !this.isReply(words, e, id))) continue
       to.local[count++] = queue
       if (queue.durable) to.durable++

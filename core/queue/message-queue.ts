@@ -45,6 +45,8 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
   arrivals: ArrivalTap | undefined
   /** A message whose time is over had to be put into the queue, and dies before the turn ends. */
   private hasLate: boolean
+  /** The queue is deleted or sealed. */
+  private isClosed: boolean
   private readonly context: QueueContext
   private readonly latencies: Latencies
   private readonly sender: Sender
@@ -70,6 +72,7 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
     this.refused = false
     this.arrivals = undefined
     this.hasLate = false
+    this.isClosed = false
     this.context = context
     this.latencies = context.latencies
     this.sender = new Sender(this.consumers, context.messages, context.want)
@@ -135,8 +138,7 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
   accept(words: Int32Array, e: number, flags: number, row: number): number {
     const { counts, messages } = this
     this.logPosition = 0
-    // Routes are remembered, and can still lead to a reply queue that was just deleted.
-    if (messages.deleted) return row
+    if (this.isClosed) return this.acceptClosed(words, e, flags, row)
     counts.published++
     if (this.arrivals !== undefined) this.arrivals.arrived(words, e)
     if (!counts.isChanged) this.context.counted(this)
@@ -167,6 +169,23 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
     const kept = messages.keep(words, e, flags, row)
     const position = ready.push(kept, 0)
     this.logPosition = messages.append(flags, position, kept, undefined)
+    return kept
+  }
+
+  /** A sealed queue is about to be deleted, so it tells no sender that a message is safe. */
+  setSealed(isSealed: boolean): void {
+    this.isClosed = isSealed
+    this.refused = isSealed
+  }
+
+  private acceptClosed(words: Int32Array, e: number, flags: number, row: number): number {
+    // Routes are remembered, and can still lead to a reply queue that was just deleted.
+    if (this.deleted) return row
+    if ((flags & (EntryFlag.confirm | EntryFlag.moved)) !== 0) return row
+    // Other senders may not try again, so their messages are kept in case the deletion fails.
+    this.setSealed(false)
+    const kept = this.accept(words, e, flags, row)
+    this.setSealed(true)
     return kept
   }
 
@@ -458,6 +477,7 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
 
   /** The queue is deleted. Waiting messages go now, unsettled ones when they are settled. */
   destroy(): void {
+    this.isClosed = true
     this.groups?.putBackAll(this)
     this.messages.destroy()
     this.idleExpiry?.stop()

@@ -18,13 +18,14 @@ import type { QueueRecord } from '../../shared/topology/records.ts'
 import type { Topology } from '../../shared/topology/topology.ts'
 import type { TopologyChange } from '../../shared/topology/topology-change.ts'
 import { changesThatMake } from '../../shared/topology/topology-copy.ts'
+import { isGranted } from '../state/queue-seals.ts'
 import type { ShardRequests } from '../state/shard-requests.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import type { ChangesPart } from '../store/metadata/metadata-mail.ts'
 import { collectNodeRow, collectRows } from '../store/metadata/metadata-rows.ts'
 import type { MetadataStore } from '../store/metadata/metadata-store.ts'
 import { RowBatch } from '../store/metadata/row-batch.ts'
-import type { QueueStats } from '../topology/decision.ts'
+import type { DeleteConditions, QueueSeal, QueueStats } from '../topology/decision.ts'
 import type { OperatorRequest } from '../topology/operator-declarations.ts'
 import type { Registry } from '../topology/registry.ts'
 import type {
@@ -45,8 +46,10 @@ export interface DeclarationsContext {
   readonly peers: ShardRequests
   readonly metadata: MetadataStore
   readonly applyChanges: (changes: readonly TopologyChange[], lastId?: number) => void
-  readonly statsOf: (queue: number) => QueueStats
+  readonly tellStats: (queue: number, seal: QueueSeal | undefined, answer: OnStats) => void
 }
+
+type OnStats = (stats: QueueStats) => void
 
 /** What to do with a request if the disk does not take its decision. */
 interface Asked {
@@ -109,6 +112,9 @@ export class Declarations {
   private readonly lists: OpenList[]
   /** What `removeOwner` has left for later turns. */
   private readonly ownerSteps: (() => void)[] = []
+  /** The seals that deletions rely on, each with the shard that has set it. */
+  private readonly seals: Map<QueueSeal, number> = new Map()
+  private lastSeal = 0
 
   constructor(registry: Registry, topology: Topology, context: DeclarationsContext) {
     this.registry = registry
@@ -284,6 +290,10 @@ export class Declarations {
     this.enter([], done, { again, refuse: undefined })
   }
 
+  sealsOn(shard: number): QueueSeal[] {
+    return [...this.seals.keys()].filter((seal) => this.seals.get(seal) === shard)
+  }
+
   private decide<K extends RegistryOpName>(
     op: RegistryOpOf<K>,
     actor: Actor | undefined,
@@ -298,7 +308,9 @@ export class Declarations {
       if (this.mustWait(op)) this.enter([], refuse, asked)
       else refuse()
     } else if (decision.kind === 'needsQueueStats') {
-      this.askStats(decision.queue, (found) => this.decide(op, actor, found, done, asked))
+      const { queue, conditions } = decision
+      if (conditions !== undefined) this.decideSealed(op, actor, queue, conditions, done, asked)
+      else this.askStats(queue, undefined, (found) => this.decide(op, actor, found, done, asked))
     } else if (decision.changes.length === 0 && !this.mustWait(op)) {
       done(decision.reply)
     } else if (this.context.metadata.refuses && this.mustStore(decision.changes)) {
@@ -309,6 +321,39 @@ export class Declarations {
       if (decision.changes.length > 0) actor?.onChange?.()
       this.enter(decision.changes, () => done(decision.reply), asked)
     }
+  }
+
+  /** Decides a deletion while its queue is sealed. The seal is lifted however the request ends. */
+  private decideSealed<K extends RegistryOpName>(
+    op: RegistryOpOf<K>,
+    actor: Actor | undefined,
+    queue: QueueRecord,
+    conditions: DeleteConditions,
+    done: (answer: RegistryAnswer<K>) => void,
+    asked: Asked,
+  ): void {
+    const seal = { id: ++this.lastSeal, queue: queue.id, ...conditions }
+    const finish = (answer: RegistryAnswer<K>): void => this.lift(seal, () => done(answer))
+    const again = (): void => this.lift(seal, asked.again)
+    const refuse = (): void => finish({ error: notStored })
+    this.askStats(queue, seal, (stats) => {
+      if (isGranted(seal, stats)) this.seals.set(seal, queue.shard)
+      // The name may belong to another queue by now, about which these counts say nothing.
+      if (!this.topology.queuesById.has(queue.id)) again()
+      else this.decide(op, actor, stats, finish, { again, refuse })
+    })
+  }
+
+  private lift(seal: QueueSeal, next: () => void): void {
+    const { peers, state } = this.context
+    const shard = this.seals.get(seal)
+    if (shard === undefined) return next()
+    this.seals.delete(seal)
+    const peer = state.peers[shard]
+    if (peer !== undefined)
+      return peers.ask(peer, { peer: 'apply', changes: [], lifted: seal }, next)
+    state.queues.seals.lift(seal)
+    next()
   }
 
   private mustStore(changes: readonly TopologyChange[]): boolean {
@@ -392,13 +437,14 @@ export class Declarations {
     }
   }
 
-  private askStats(queue: QueueRecord, onStats: (stats: QueueStats) => void): void {
+  private askStats(queue: QueueRecord, seal: QueueSeal | undefined, onStats: OnStats): void {
     const peer = this.context.state.peers[queue.shard]
     if (peer === undefined) {
-      onStats(this.context.statsOf(queue.id))
+      this.context.tellStats(queue.id, seal, onStats)
       return
     }
-    this.context.peers.ask(peer, { peer: 'queueStats', queue: queue.id }, (reply) =>
+    const op = { peer: 'queueStats', queue: queue.id, ...(seal && { seal }) } as const
+    this.context.peers.ask(peer, op, (reply) =>
       onStats({ messages: reply.messages ?? 0, consumers: reply.consumers ?? 0 }),
     )
   }

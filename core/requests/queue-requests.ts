@@ -111,6 +111,8 @@ export function consume(
     state.refuse(end, request, found)
     return
   }
+  if (state.queues.seals.refusesConsumers(found.queue.id))
+    return state.refuse(end, request, noQueue(op.queue, found.record.vhost.name))
   const quorum = found.record.type === 'quorum'
   const exclusive = op.exclusive && !quorum && !(found.queue instanceof StreamQueue)
   const priority = priorityOf(op.arguments, found.record)

@@ -27,7 +27,7 @@ import { ShardRequests } from '../state/shard-requests.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import type { ShardStorage } from '../state/storage.ts'
 import type { MetadataStore } from '../store/metadata/metadata-store.ts'
-import type { QueueStats, RegistrySettings } from '../topology/decision.ts'
+import type { RegistrySettings } from '../topology/decision.ts'
 import { closed, noQueue, preconditionFailed } from '../topology/refusals.ts'
 import { Registry } from '../topology/registry.ts'
 import type { Actor, DeclareOp, RegistryOpName, RegistryOpOf } from '../topology/registry-op.ts'
@@ -49,6 +49,7 @@ import type { LookUpName } from './look-ups.ts'
 import { lookUp } from './look-ups.ts'
 import { tellUnusualPlace } from './misdirected.ts'
 import { consume, get, purge, removeConsumer, transferTo } from './queue-requests.ts'
+import { tellStats } from './queue-stats.ts'
 import { Recovery } from './recovery.ts'
 import type { ReplyQueues } from './reply-queues.ts'
 import { isReplyName, replyTarget } from './reply-queues.ts'
@@ -321,10 +322,11 @@ export class RequestHandler {
     const op = unpack<PeerOp>(payload)
     const answer = (reply: PeerReply | PeerOp): void =>
       peer.lane.control(Record.reply, request, pack(reply))
-    const { topology } = this.state
+    const { queues, topology } = this.state
     switch (op.peer) {
       case 'apply':
         this.applyChanges(op.changes, op.lastId)
+        if (op.lifted !== undefined) queues.seals.lift(op.lifted)
         return answer({})
       case 'fence':
         return answer({})
@@ -332,16 +334,18 @@ export class RequestHandler {
         return this.recovery.run(() => answer({}))
       case 'describeTopology': {
         const changes = [...changesThatMake(topology)]
-        return answer({ peer: 'catchUp', changes, lastId: topology.lastId })
+        const seals = this.declarations?.sealsOn(peer.shard) ?? []
+        return answer({ peer: 'catchUp', changes, lastId: topology.lastId, seals })
       }
       case 'catchUp':
         catchUp(topology, op.changes, (change) => this.applyChanges([change]))
         this.applyChanges([], op.lastId)
+        queues.seals.replaceAll(op.seals ?? [])
         return this.recovery.run(() => answer({}))
       case 'outcomeUnknown':
         return warnOfUnknownOutcome(this.state)
       case 'queueStats':
-        return answer(this.statsOf(op.queue))
+        return tellStats(this.state, this.takeover, op.queue, op.seal, answer)
       case 'queueUnused':
         return this.deleteUnused(op.queue, () => answer({}))
       case 'replyOpen':
@@ -404,15 +408,8 @@ export class RequestHandler {
       peers: this.peers,
       metadata,
       applyChanges: (changes, lastId) => this.applyChanges(changes, lastId),
-      statsOf: (queue) => this.statsOf(queue),
+      tellStats: (queue, seal, answer) => tellStats(this.state, this.takeover, queue, seal, answer),
     })
-  }
-
-  private statsOf(id: number): QueueStats {
-    const queue = this.state.queues.loaded.get(id)
-    if (queue === undefined) return { messages: 0, consumers: 0 }
-    queue.used()
-    return { messages: queue.readyCount(), consumers: queue.consumers.all.size }
   }
 
   private tryGet(pending: PendingGet): boolean {

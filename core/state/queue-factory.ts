@@ -100,6 +100,7 @@ export class QueueFactory implements QueueContext, StreamContext, UnloadedQueues
     queue.consumers.paused = record.paused
     queue.consumers.tap = this.tapFor?.(record)
     this.state.queues.loaded.set(id, queue)
+    this.state.queues.seals.applyTo(queue)
     this.state.counters.open(queue, this.unloaded.get(id))
     this.unloaded.delete(id)
     return queue

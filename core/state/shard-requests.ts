@@ -10,7 +10,7 @@ import { pack, unpack } from '../../shared/bus/control.ts'
 import { SlotTable } from '../../shared/bus/slot-table.ts'
 import { Record } from '../../shared/bus/wire.ts'
 import type { TopologyChange } from '../../shared/topology/topology-change.ts'
-import type { QueueStats } from '../topology/decision.ts'
+import type { QueueSeal, QueueStats } from '../topology/decision.ts'
 import { forAll } from './countdown.ts'
 import type { PeerLink } from './peer-link.ts'
 
@@ -20,6 +20,8 @@ export type PeerOp =
       readonly peer: 'apply'
       readonly changes: readonly TopologyChange[]
       readonly lastId?: number
+      /** A seal that the registry no longer needs. */
+      readonly lifted?: QueueSeal
     }
   /** Reply: `{}`, when all messages that were forwarded before this request are in their queues. */
   | { readonly peer: 'fence' }
@@ -28,8 +30,8 @@ export type PeerOp =
    * messages from disk. Reply: `{}`, when they are back in their queues.
    */
   | { readonly peer: 'recover' }
-  /** Asks for the counts of a queue. Reply: QueueStats. */
-  | { readonly peer: 'queueStats'; readonly queue: number }
+  /** Asks for the counts of a queue. `seal` is set if they meet its conditions. Reply: QueueStats. */
+  | { readonly peer: 'queueStats'; readonly queue: number; readonly seal?: QueueSeal }
   /**
    * To the registry: the queue has to be deleted, since it has expired or its last consumer has left
    * (auto-delete). Reply: `{}`, when it is deleted.
@@ -46,6 +48,8 @@ export type PeerOp =
       readonly peer: 'catchUp'
       readonly changes: readonly TopologyChange[]
       readonly lastId: number
+      /** These replace all seals of the shard. A registry of an earlier version has none. */
+      readonly seals?: readonly QueueSeal[]
     }
   /** Messages that must not arrive twice were lost with a link to another node, and are refused next. No reply. */
   | { readonly peer: 'outcomeUnknown' }

@@ -13,7 +13,12 @@ import type { VhostDefaults } from './vhost-defaults.ts'
 export type Decision<Reply = Done> =
   | { readonly kind: 'refused'; readonly error: Refusal }
   /** The caller has to ask the shard of `queue` for its counts, and then ask for the decision again. */
-  | { readonly kind: 'needsQueueStats'; readonly queue: QueueRecord }
+  | {
+      readonly kind: 'needsQueueStats'
+      readonly queue: QueueRecord
+      /** What has to stay true until the changes are applied. */
+      readonly conditions?: DeleteConditions
+    }
   /** The caller has to apply the changes on all shards, in this order, before it replies. */
   | {
       readonly kind: 'decided'
@@ -25,6 +30,17 @@ export type Decision<Reply = Done> =
 export interface QueueStats {
   readonly messages: number
   readonly consumers: number
+}
+
+export interface DeleteConditions {
+  readonly ifEmpty: boolean
+  readonly ifUnused: boolean
+}
+
+/** Keeps the conditions of one deletion true (see core/state/queue-seals.ts). */
+export interface QueueSeal extends DeleteConditions {
+  readonly id: number
+  readonly queue: number
 }
 
 export interface RegistrySettings {

@@ -80,7 +80,15 @@ export function deleteQueue(
   if (queue === undefined) return answered({ messages: 0 })
   const locked = checkExclusive(queue, actor.owner)
   if (locked !== undefined) return refused(locked)
-  if (stats === undefined) return { kind: 'needsQueueStats', queue }
+  if (stats === undefined) {
+    const { ifEmpty, ifUnused } = op
+    const needsSeal = queue.type === 'classic' && (ifEmpty || ifUnused)
+    return {
+      kind: 'needsQueueStats',
+      queue,
+      ...(needsSeal && { conditions: { ifEmpty, ifUnused } }),
+    }
+  }
   const resource = resourceText('queue', name, vhost.name)
   if (queue.type === 'quorum' && (op.ifUnused || op.ifEmpty)) {
     return refused(conditionalDelete(resource, op.ifUnused ? 'if-unused' : 'if-empty'))

@@ -599,7 +599,8 @@ export class Observer {
       const { id, flags, unroutable, returned } = message
       const copies = [...message.copies.values()]
       const refuses = copies.some(({ queue }) => queue.refuses && queue.bounded)
-      check(!output.nack || refuses, () => `a nack for message ${id}`)
+      const mayBeSealed = copies.some(({ queue }) => this.declared.sealable.has(queue.name))
+      check(!output.nack || refuses || mayBeSealed, () => `a nack for message ${id}`)
       for (const copy of copies) {
         check(copy.state !== 'coming', () => `message ${id} is confirmed too early`)
       }

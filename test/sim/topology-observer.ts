@@ -12,6 +12,8 @@ export class TopologyObserver {
   readonly topology: TopologyModel = new TopologyModel()
   /** Goes up whenever something begins or ends to change: a route from before may differ from now. */
   changes = 0
+  /** The names of queues that may refuse messages, since a client has asked to delete them if empty. */
+  readonly sealable: Set<string> = new Set()
   private readonly node: SimNode
   private readonly links: ReadonlySet<LinkModel>
 
@@ -30,6 +32,7 @@ export class TopologyObserver {
       request.queue = topology.arriving(op.queue) ?? this.newQueue(op.queue)
       request.queue.declares++
     } else if (op.op === 'queueDelete') {
+      if (op.ifEmpty) this.sealable.add(op.queue)
       request.queue = topology.find(op.queue)
       if (request.queue !== undefined) this.leave(request.queue)
     } else if (op.op === 'queueBind' || op.op === 'queueUnbind') {

@@ -1,6 +1,8 @@
 // A simulated node with one client, which puts queues and exchanges on the shards that a test names.
 
 import { expect } from 'vitest'
+import type { MetadataStore } from '../../../core/store/metadata/metadata-store.ts'
+import { NoMetadata } from '../../../core/store/metadata/metadata-store.ts'
 import type { OpOf } from '../../../shared/bus/control.ts'
 import { EntryFlag } from '../../../shared/bus/wire.ts'
 import { encodeProperties } from '../../../shared/message/properties.ts'
@@ -20,9 +22,15 @@ export class Client {
   readonly connection: SimConnection
   private last = 0
 
-  constructor(shards: number, ringWords = 4096, slabBytes: number = 16 * 1024) {
+  constructor(
+    shards: number,
+    ringWords = 4096,
+    slabBytes: number = 16 * 1024,
+    metadata: MetadataStore = new NoMetadata(),
+  ) {
     this.shards = shards
-    this.node = new SimNode({ shards, ringWords, slabBytes })
+    this.node = new SimNode({ shards, ringWords, slabBytes, metadata })
+    this.node.provision()
     this.connection = new SimConnection(this.node.startGateway().port, 'connection')
     this.node.settle()
     this.channel = new SimChannel(this.connection)

@@ -1,0 +1,32 @@
+// Tells the registry the counts of a queue, and seals it for a deletion that depends on them.
+
+import { isGranted } from '../state/queue-seals.ts'
+import type { ShardState } from '../state/shard-state.ts'
+import type { QueueSeal, QueueStats } from '../topology/decision.ts'
+import type { Takeover } from './takeover.ts'
+
+export function tellStats(
+  state: ShardState,
+  takeover: Takeover,
+  queue: number,
+  seal: QueueSeal | undefined,
+  answer: (stats: QueueStats) => void,
+): void {
+  if (seal === undefined) return answer(statsOf(state, queue))
+  const { seals } = state.queues
+  const { generation } = seals
+  // During a takeover, a queue whose consumers are not back yet looks unused.
+  takeover.whenOver(() => {
+    const stats = statsOf(state, queue)
+    // The answer for an earlier link reaches nobody, so nobody would lift its seal.
+    if (seals.generation === generation && isGranted(seal, stats)) seals.set(seal)
+    answer(stats)
+  })
+}
+
+function statsOf({ queues }: ShardState, id: number): QueueStats {
+  const queue = queues.loaded.get(id)
+  if (queue === undefined) return { messages: 0, consumers: 0 }
+  queue.used()
+  return { messages: queue.readyCount(), consumers: queue.consumers.all.size }
+}

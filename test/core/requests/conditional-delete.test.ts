@@ -1,0 +1,168 @@
+// What happens to a queue between the check of `if-empty` or `if-unused` and its deletion.
+
+import { describe, expect, test, vi } from 'vitest'
+import type { PeerLink } from '../../../core/state/peer-link.ts'
+import type { PeerOp } from '../../../core/state/shard-requests.ts'
+import { pack, unpack } from '../../../shared/bus/control.ts'
+import { Record } from '../../../shared/bus/wire.ts'
+import { Client } from '../dispatch/client.ts'
+import { StoredRows } from '../store/stored-rows.ts'
+import { queueDeclare } from '../topology/fixture.ts'
+
+/** Has an empty queue, and a disk on which deletions wait. */
+class Bench {
+  readonly disk = new StoredRows()
+  readonly client: Client
+  readonly queue: string
+  readonly answers: (number | 'deleted')[] = []
+
+  constructor(shard: number) {
+    this.disk.durableUpTo = Number.POSITIVE_INFINITY
+    this.client = new Client(3, undefined, undefined, this.disk)
+    this.queue = this.client.queue(shard)
+    this.disk.sync()
+  }
+
+  delete(conditions: { ifEmpty?: true; ifUnused?: true }): void {
+    const { connection, node } = this.client
+    const op = { connection: connection.slot, queue: this.queue, ifEmpty: false, ifUnused: false }
+    connection.request(0, { op: 'queueDelete', ...op, ...conditions }, ({ error }) => {
+      this.answers.push(error?.code ?? 'deleted')
+    })
+    node.settle()
+  }
+
+  /** Returns whether the message is confirmed. */
+  publish(): boolean {
+    const { channel, node } = this.client
+    const { confirmed } = channel
+    channel.publish('', this.queue, Buffer.from('m'))
+    node.settle()
+    return channel.confirmed > confirmed
+  }
+
+  /** Returns the code of the refusal, if there is one. */
+  consume(): number | undefined {
+    const consumer = this.client.channel.consume(this.queue)
+    this.client.node.settle()
+    return consumer.error?.code
+  }
+
+  endWrite(how: 'sync' | 'refuse'): void {
+    this.disk[how]()
+    this.client.node.settle()
+  }
+
+  /** Gives shard 0 or 1 a request as the link to the other one does in a cluster, and returns the reply. */
+  ask(shard: number, op: PeerOp): PeerOp {
+    const { requests, state } = this.client.node.shard(shard)
+    const peer = state.peers[1 - shard] as PeerLink
+    const control = vi.spyOn(peer.lane, 'control').mockReturnValue()
+    requests.onPeer(peer, Record.control, 1, pack(op))
+    const reply = unpack<PeerOp>(control.mock.lastCall?.[2] ?? pack({}))
+    control.mockRestore()
+    return reply
+  }
+
+  /** Returns what ends it. */
+  beginTakeover(): () => void {
+    const { node } = this.client
+    const { takeover } = node.shard(1).requests
+    takeover.begin({ gateways: 1, waitMs: 1000 })
+    return () => {
+      takeover.onTimer()
+      node.turn(1)
+      node.settle()
+    }
+  }
+}
+
+describe.each([0, 1])('a queue on shard %i', (shard) => {
+  test('confirms nothing once it was found empty, however many delete it', () => {
+    const bench = new Bench(shard)
+    const slowShard = vi.spyOn(bench.client.node.shard(1), 'turn').mockReturnValue(false)
+    for (let i = 0; i < 2; i++) bench.delete({ ifEmpty: true })
+    slowShard.mockRestore()
+    bench.client.node.settle()
+    expect(bench.publish()).toBe(false)
+    bench.endWrite('sync')
+    expect([bench.answers, bench.client.channel.nacked]).toEqual([['deleted', 'deleted'], 1])
+  })
+
+  test('takes no consumer once it was found unused', () => {
+    const bench = new Bench(shard)
+    bench.delete({ ifUnused: true })
+    expect([bench.consume(), bench.publish()]).toEqual([404, true])
+  })
+
+  test('goes on if the deletion fails, with the messages that nobody would send again', () => {
+    const bench = new Bench(shard)
+    const { client, queue } = bench
+    bench.delete({ ifEmpty: true, ifUnused: true })
+    const { mode } = client.channel
+    for (client.channel.mode of [0, mode]) expect(bench.publish()).toBe(false)
+    bench.endWrite('refuse')
+    expect(client.count(queue)).toBe(1)
+    bench.delete({ ifEmpty: true })
+    expect([bench.answers, bench.publish(), bench.consume()]).toEqual([[406, 406], true, undefined])
+  })
+})
+
+test('a message that another shard has routed to the queue before its deletion is refused after it', () => {
+  const bench = new Bench(1)
+  const { channel, node } = bench.client
+  channel.ingress = 2
+  const { lane } = node.shard(2).state.peers[1] as PeerLink
+  const slowRing = vi.spyOn(lane.ring, 'publish').mockReturnValue(false)
+  bench.publish()
+  bench.delete({ ifEmpty: true })
+  bench.endWrite('sync')
+  slowRing.mockRestore()
+  node.turn(2)
+  node.settle()
+  expect([bench.answers, channel.nacked]).toEqual([['deleted'], 1])
+})
+
+test('a seal ends with its registry, and is given to a leader that does not have it', () => {
+  const bench = new Bench(1)
+  const ofNewRegistry = bench.ask(0, { peer: 'describeTopology' })
+  bench.delete({ ifEmpty: true })
+  bench.ask(1, ofNewRegistry)
+  expect(bench.publish()).toBe(true)
+  bench.ask(1, bench.ask(0, { peer: 'describeTopology' }))
+  expect(bench.publish()).toBe(false)
+})
+
+describe('a deletion that waits for a takeover', () => {
+  test('sees the consumers that come back', () => {
+    const bench = new Bench(1)
+    const endTakeover = bench.beginTakeover()
+    bench.delete({ ifUnused: true })
+    bench.consume()
+    endTakeover()
+    expect(bench.answers).toEqual([406])
+  })
+
+  test('sets no seal if its link was replaced', () => {
+    const bench = new Bench(1)
+    const endTakeover = bench.beginTakeover()
+    bench.delete({ ifEmpty: true })
+    bench.ask(1, bench.ask(0, { peer: 'describeTopology' }))
+    endTakeover()
+    expect(bench.publish()).toBe(true)
+  })
+
+  test('looks again if the name has passed to another queue', () => {
+    const bench = new Bench(1)
+    const { connection, node } = bench.client
+    const endTakeover = bench.beginTakeover()
+    bench.delete({ ifEmpty: true })
+    bench.delete({})
+    connection.request(0, { ...queueDeclare(bench.queue), connection: connection.slot })
+    node.settle()
+    bench.endWrite('sync')
+    bench.publish()
+    endTakeover()
+    expect(bench.answers).toEqual(['deleted', 406])
+  })
+})
