@@ -5,6 +5,7 @@ import type { ExchangeRecord, VhostRecord } from '../../shared/topology/records.
 import type { Topology } from '../../shared/topology/topology.ts'
 
 type Depths = ReadonlyMap<ExchangeRecord, number>
+type Ways = Map<ExchangeRecord, ExchangeRecord[]>
 
 export class ExchangeDepths {
   private readonly topology: Topology
@@ -14,7 +15,7 @@ export class ExchangeDepths {
     this.topology = topology
   }
 
-  /** The length of the longest way to the exchange. It is infinite in and behind a cycle, and after a deletion. */
+  /** The exchanges of one cycle are equally deep. The depth of a deleted exchange is infinite. */
   of(exchange: ExchangeRecord): number {
     const { version } = this.topology
     let known = this.known.get(exchange.vhost)
@@ -26,28 +27,52 @@ export class ExchangeDepths {
   }
 }
 
-/** This is Kahn's algorithm: an exchange gets its depth when all that lead to it have theirs. */
+/** This is Kosaraju's algorithm, which finds each cycle after all exchanges that lead to it. */
 function depthsIn(vhost: VhostRecord): Depths {
   const successors = successorsIn(vhost)
-  const waysLeft = new Map<ExchangeRecord, number>()
-  for (const next of [...successors.values()].flat())
-    waysLeft.set(next, (waysLeft.get(next) ?? 0) + 1)
+  const sources: Ways = new Map([...successors.keys()].map((exchange) => [exchange, []]))
+  for (const [exchange, all] of successors)
+    for (const next of all) sources.get(next)?.push(exchange)
   const depths = new Map<ExchangeRecord, number>()
-  for (const exchange of successors.keys()) if (!waysLeft.has(exchange)) depths.set(exchange, 0)
-  // The loop also visits the entries that it adds.
-  for (const [exchange, depth] of depths) {
-    for (const next of successors.get(exchange) ?? []) {
-      const left = (waysLeft.get(next) ?? 0) - 1
-      waysLeft.set(next, left)
-      if (left === 0) depths.set(next, depth + 1)
+  for (const first of finishingOrder(successors).reverse()) {
+    if (depths.has(first)) continue
+    const group = new Set([first])
+    let depth = 0
+    // The loop also visits the exchanges that it adds.
+    for (const exchange of group) {
+      for (const source of sources.get(exchange) ?? []) {
+        const before = depths.get(source)
+        if (before === undefined) group.add(source)
+        // Earlier versions put cycles behind all other exchanges, and a cluster must not have opposite orders.
+        depth = Math.max(depth, (before ?? successors.size) + 1)
+      }
     }
+    for (const exchange of group) depths.set(exchange, depth)
   }
   return depths
 }
 
+/** The order in which a depth-first search leaves the exchanges. It empties the lists of `ways`. */
+function finishingOrder(ways: Ways): ExchangeRecord[] {
+  const order: ExchangeRecord[] = []
+  const unseen = new Set(ways.keys())
+  for (const first of unseen) {
+    unseen.delete(first)
+    const path = [first]
+    for (let last = path.at(-1); last !== undefined; last = path.at(-1)) {
+      const next = ways.get(last)?.pop()
+      if (next === undefined) {
+        order.push(last)
+        path.pop()
+      } else if (unseen.delete(next)) path.push(next)
+    }
+  }
+  return order
+}
+
 /** This reads inbound bindings, since the outbound ones include those to queues, which may be millions. */
-function successorsIn({ exchanges }: VhostRecord): Map<ExchangeRecord, ExchangeRecord[]> {
-  const successors = new Map<ExchangeRecord, ExchangeRecord[]>()
+function successorsIn({ exchanges }: VhostRecord): Ways {
+  const successors: Ways = new Map()
   for (const exchange of exchanges.values()) {
     const alternate =
       exchange.alternate === undefined ? undefined : exchanges.get(exchange.alternate)

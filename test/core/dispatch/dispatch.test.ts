@@ -493,9 +493,14 @@ function chainWithOpenFirst(distance: number, way = 'binding') {
   const client = new Client(3)
   const ingress = client.channel.slot % 3
   const back = client.exchange(ingress)
-  const alternate: FieldTable = way === 'binding' ? [] : [['alternate-exchange', textField(back)]]
+  const alternate: FieldTable = way !== 'alternate' ? [] : [['alternate-exchange', textField(back)]]
   const front = client.exchange(ingress + distance, 'fanout', [...deduplicating, ...alternate])
-  if (way === 'binding') client.bindExchange(front, back)
+  if (way !== 'alternate') client.bindExchange(front, back)
+  if (way.endsWith('cycle')) {
+    const other = way === 'in a cycle' ? front : 'amq.direct'
+    client.bindExchange(other, 'amq.fanout')
+    for (const next of [other, front]) client.bindExchange('amq.fanout', next)
+  }
   const queue = client.queue(ingress + 2, [
     ['x-max-length', { type: 'I', value: 1 }],
     ['x-overflow', textField('reject-publish')],
@@ -512,6 +517,8 @@ test.each([
   [0, 'binding'],
   [1, 'binding'],
   [1, 'alternate'],
+  [1, 'in a cycle'],
+  [1, 'behind a cycle'],
 ])('an exchange forgets an id that is refused behind it (shard +%i, %s)', (distance, way) => {
   const { client, front, queue, slowShard } = chainWithOpenFirst(distance, way)
   const { channel, node } = client
