@@ -213,6 +213,15 @@ export class DeduplicatedMessage implements Asker, JudgedMessage {
     return this.origin.isReleased === true && (this.openFirsts !== undefined || this.isFirstRefused)
   }
 
+  private get hasRetry(): boolean {
+    return this.mayBeRetried && this.retries < retriesMax
+  }
+
+  /** Whether exchanges are told the outcome only when that of a message in a deeper one is known. */
+  get awaitsDeeper(): boolean {
+    return this.firsts.size > 0 && this.openFirsts !== undefined
+  }
+
   /** How many exchanges have let the message through and were not told the outcome yet. */
   get untold(): number {
     return this.firsts.size
@@ -224,8 +233,10 @@ export class DeduplicatedMessage implements Asker, JudgedMessage {
    */
   tellExchanges(depths: ExchangeDepths): void {
     if (this.firsts.size === 0) return
+    // The next attempt decides the outcome.
+    if (this.hasRetry && this.openFirsts === undefined) return
     let deepest = 0
-    if (this.openFirsts !== undefined && !this.refused) {
+    if (this.openFirsts !== undefined && (!this.refused || this.hasRetry)) {
       for (const open of this.openFirsts.values()) deepest = Math.max(deepest, depths.of(open))
     }
     for (const exchange of this.firsts.keys()) {
@@ -235,7 +246,7 @@ export class DeduplicatedMessage implements Asker, JudgedMessage {
     }
   }
 
-  /** All exchanges were told the outcome. */
+  /** This attempt has nothing more to tell the exchanges. */
   end(): void {
     this.hasEnded = true
     if (this.openFirsts === undefined) this.answerAll()
@@ -262,7 +273,7 @@ export class DeduplicatedMessage implements Asker, JudgedMessage {
   }
 
   private answerAll(): void {
-    if (this.mayBeRetried && this.retries < retriesMax) return this.retry()
+    if (this.hasRetry) return this.retry()
     const { listeners, sequences, refused } = this
     for (let i = 0; i < listeners.length; i++) {
       listeners[i]?.answered(sequences[i] as number, refused)

@@ -269,7 +269,7 @@ export class DeduplicatedMessages implements MessageEvents {
       const { logPosition, untold } = message
       if (logPosition <= committedUpTo) message.tellExchanges(this.depths)
       if (message.untold < untold) hasTold = true
-      if (logPosition > committedUpTo || message.untold > 0) unsynced[kept++] = message
+      if (logPosition > committedUpTo || message.awaitsDeeper) unsynced[kept++] = message
       else message.end()
     }
     const any = hasTold || kept < unsynced.length

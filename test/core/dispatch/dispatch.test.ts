@@ -281,6 +281,8 @@ test.each([1, 2])(
     client.publish(other, 'a', 'again', delay)
     client.node.settle()
     client.node.pass(10)
+    client.publish(before, 'a', 'a duplicate of the second')
+    client.node.settle()
     // The same would happen if the second message were due only after the refusal.
     expect([client.count(beside), client.count(behind)]).toEqual([1, 2])
     for (const queue of [beside, behind, behind]) client.channel.get(queue, true, () => {})
