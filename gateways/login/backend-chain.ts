@@ -128,6 +128,8 @@ export class BackendChain {
     if (name === 'internal') return new InternalBackend(host, threads)
     if (name !== 'cache') return threads.backend(name)
     const cached = this.backendOf(readBackendName(config['auth_cache.cached_backend']))
+    // It answers from memory and remembers slow hashes, so a cache could only make it outdated.
+    if (cached instanceof InternalBackend) return cached
     return cacheBackend(cached, config, () => host.now())
   }
 
