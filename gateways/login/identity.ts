@@ -19,6 +19,8 @@ export interface ExternalLogin {
   readonly credentials: Credentials
   /** When the token expires, in milliseconds since 1970; undefined if there is no token. */
   readonly expiresAt: number | undefined
+  /** Whether the permissions are those of the internal user of that name. */
+  readonly hasInternalPermissions: boolean
   /** The user's rights in these vhosts; undefined if the broker's own database has them. */
   grantFor(vhosts: readonly string[]): Promise<Grant | undefined>
   /** Asks the backend about each permission. */

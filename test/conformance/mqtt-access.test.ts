@@ -125,6 +125,20 @@ describe('by default', () => {
     },
   )
 
+  test.each([
+    ['kept', '.*'],
+    ['$SYS/#', ''],
+  ])('a session with %s is not handed to a user who may only read "%s"', async (filter, read) => {
+    const user = name('reader')
+    await addUser(broker, user, '', '.*')
+    await broker.must({ op: 'setPermissions', user, vhost: '/', configure: '', write: '', read })
+    const { client } = await clients.connect({ clientId: user, clean: false, protocolVersion: 4 })
+    await client.subscribeAsync(filter)
+    await client.endAsync()
+    const who = { username: user, password: Buffer.from(user) }
+    expect(await resume(user, who)).toMatchObject({ returnCode: 5 })
+  })
+
   test('a client takes none of the channels that its user may have', async () => {
     await addUser(broker, 'few', '.*', '.*')
     await broker.must({ op: 'setUserLimits', user: 'few', limits: { 'max-channels': 1 } })
@@ -322,6 +336,79 @@ describe('by default', () => {
     const raw = await clients.raw(5)
     raw.send(connectPacket(5, { username: undefined, password: undefined }))
     expect((await raw.packet('connack')).reasonCode).toBe(0)
+  })
+})
+
+describe.each(['internal', 'cache'])('what a user of the backend %s leaves behind', (backend) => {
+  let broker: Broker
+  let clients: MqttClients
+  beforeAll(async () => {
+    const settings = [
+      'shards=2',
+      `auth_backends.1=${backend}`,
+      'auth_cache.cached_backend=internal',
+    ]
+    broker = await startWarren({ listen: ['mqtt'], admin: true, settings })
+    clients = new MqttClients(broker)
+  }, 30_000)
+  afterEach(() => clients.tidy())
+  afterAll(() => broker.stop())
+
+  const loginOf = (user: string) => ({
+    username: user,
+    password: Buffer.from(user),
+    clientId: user,
+  })
+
+  /** Returns the name of a new user, which is also its client id and the topic of its delayed will. */
+  async function leaveSession(): Promise<string> {
+    const user = name('gone')
+    await addUser(broker, user, '.*', '.*')
+    const will = {
+      topic: user,
+      payload: 'will',
+      retain: true,
+      properties: { willDelayInterval: 600 },
+    }
+    const properties = { sessionExpiryInterval: 600 }
+    const raw = await clients.login(5, { ...loginOf(user), will, properties })
+    raw.send({ cmd: 'subscribe', messageId: 1, subscriptions: [{ topic: 'secret', qos: 1 }] })
+    await raw.packet('suback')
+    raw.send({ cmd: 'disconnect', reasonCode: 4 })
+    await raw.untilClosed()
+    return user
+  }
+
+  async function createAgain(user: string): Promise<void> {
+    await broker.must({ op: 'deleteUser', name: user })
+    await addUser(broker, user, '.*', '^public')
+  }
+
+  test('a later user of the same name logs in, but does not inherit its subscriptions', async () => {
+    const user = await leaveSession()
+    await createAgain(user)
+    await expect(clients.connect({ ...loginOf(user), clean: false })).rejects.toThrow(/Not auth/)
+    await clients.connect(loginOf(user))
+  })
+
+  test('a will has the permissions of that very user, whoever ends its session', async () => {
+    const [deleted, revoked, kept] = [
+      await leaveSession(),
+      await leaveSession(),
+      await leaveSession(),
+    ]
+    await createAgain(deleted)
+    const nothing = { vhost: '/', exchange: 'amq.topic', write: '^$', read: '^$' }
+    await broker.must({ op: 'setTopicPermissions', user: revoked, ...nothing })
+    const watcher = await clients.connect()
+    await watcher.client.subscribeAsync([deleted, revoked, kept])
+    await clients.connect(loginOf(deleted))
+    await clients.connect({ clientId: revoked })
+    await clients.connect({ ...loginOf(revoked), clientId: kept })
+    expect(await watcher.got(1)).toEqual([`${kept} will 0`])
+    const later = await clients.connect()
+    await later.client.subscribeAsync([deleted, revoked, kept])
+    expect(await later.got(1)).toEqual([`${kept} will 0 r`])
   })
 })
 

@@ -11,10 +11,10 @@ import { publisherHash } from '../mapping/native-form.ts'
 import type { MqttSettings } from '../mapping/settings.ts'
 import { sessionName } from '../mapping/topic.ts'
 import type { Source } from './publishing.ts'
+import type { SessionUser } from './session-user.ts'
 
 /** The client in whose name the connection acts. */
-export interface AbsentName {
-  readonly user: string
+export interface AbsentName extends SessionUser {
   readonly vhost: string
   readonly clientId: string
 }
@@ -40,8 +40,9 @@ export class AbsentClient implements Source {
 
   /** Enters the vhost. `done` gets the reason if the user has lost the right to do that. */
   open(done: (error: Refusal | undefined) => void): void {
-    const { clientId, user, vhost } = this.name
+    const { clientId, incarnation, user, vhost } = this.name
     this.bus.user = user
+    this.bus.incarnation = incarnation
     this.bus.open({ vhost, clientId, name: 'absent client' }, ({ error }) => done(error))
   }
 

@@ -41,6 +41,7 @@ import { saveForLater } from './session-leave.ts'
 import type { ReleasedMessage, SentRetained, SessionRecord } from './session-record.ts'
 import { forEver } from './session-record.ts'
 import type { SessionRows } from './session-rows.ts'
+import { isOfUser } from './session-user.ts'
 import { SharedQos2 } from './shared-qos2.ts'
 import { Subscribing } from './subscribing.ts'
 import type { Subscription } from './subscription.ts'
@@ -404,9 +405,8 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
   private openIfPermitted(rows: SessionRows, resumed: SessionRecord | undefined): void {
     if (resumed === undefined) return this.open(rows, undefined, [])
     const { client } = this
-    const isSameUser = client.bus.external === undefined && resumed.user === client.bus.user
     rows.loadSubscriptions((subscriptions) =>
-      checkResume(client, subscriptions, isSameUser, (refusal) => {
+      checkResume(client, subscriptions, isOfUser(client.bus, resumed), (refusal) => {
         if (!this.wanted) return
         if (refusal === undefined) return this.open(rows, resumed, subscriptions)
         const text = `it may not resume its session, only start a clean one: ${refusal.text}`
@@ -422,7 +422,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
   ): void {
     const { client, thread } = this
     const { deliveries, sessionEnds, view } = thread
-    const { user, vhost } = ownerOf(client)
+    const { incarnation, user, vhost } = ownerOf(client)
     const received = new ReceivedIds(client, view, (done) =>
       this.changeRecord({ received: true }, done),
     )
@@ -450,6 +450,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     }
     this.record = {
       user,
+      incarnation,
       vhost,
       expirySeconds: client.expirySeconds,
       leftAt: 0,

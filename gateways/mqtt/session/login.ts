@@ -20,6 +20,7 @@ import type { SessionEnds, SessionOwner } from './session-ends.ts'
 import type { SessionRecord } from './session-record.ts'
 import { forEver, hasExpired } from './session-record.ts'
 import { SessionRows } from './session-rows.ts'
+import { isOfUser, sessionUserOf } from './session-user.ts'
 import type { SharedQueues } from './shared-queues.ts'
 import { checkDiscard, firstRefusal } from './subscription-access.ts'
 import type { VhostChoice } from './vhost-choice.ts'
@@ -234,7 +235,7 @@ export class Login {
     if (record.queue) {
       const name = sessionQueue(client.session)
       firstRefusal(client, [{ kind: 'queue', name, access: 'configure' }], checked)
-    } else if (client.bus.external === undefined && record.user === client.bus.user) checked()
+    } else if (isOfUser(client.bus, record)) checked()
     else rows.loadSubscriptions((subscriptions) => checkDiscard(client, subscriptions, checked))
   }
 
@@ -243,19 +244,24 @@ export class Login {
     const { client, owner } = this
     const { sessionEnds, sharedQueues } = this.context
     const of = ownerOf(client)
-    if (record.willAt > 0) {
-      sessionEnds.takeWill(of, record.willAt, (will) => {
-        if (!owner.wanted) return false
-        // On the new connection, the will comes before what the client publishes next.
-        owner.onOldWill(will)
-        return true
-      })
+    // The CONNACK waits for the will too, so that it comes before what the client publishes next.
+    let stepsLeft = record.willAt > 0 ? 2 : 1
+    const onStepDone = (): void => {
+      if (--stepsLeft === 0 && owner.wanted) owner.onAccepted(rows, undefined)
     }
+    const publish = (will: Will): boolean => {
+      // The will of another user must not get the permissions of this one.
+      if (!owner.wanted || !isOfUser(client.bus, record)) return false
+      owner.onOldWill(will)
+      return true
+    }
+    if (record.willAt > 0)
+      sessionEnds.takeWill(of, record.willAt, publish, () => client.bus.guard(onStepDone))
     sessionEnds.cancel(of, 0, record.endAt)
     rows.discard((left) => {
       if (!owner.wanted) return
       deleteSessionQueues(client.bus, client.session, record, () => {
-        sharedQueues.deleteAbandoned(client.bus, left, () => owner.onAccepted(rows, undefined))
+        sharedQueues.deleteAbandoned(client.bus, left, onStepDone)
       })
     })
   }
@@ -264,8 +270,5 @@ export class Login {
 /** The owner of the session that a connected client has. */
 export function ownerOf({ bus, clientId, session }: Client): SessionOwner {
   const { vhost, vhostId } = bus
-  // Without the client there is no token or password to ask a backend with. So the node itself ends
-  // the session later, and publishes the will, for which the client had permission when it connected.
-  const user = bus.external === undefined ? bus.user : nodeUser
-  return { clientId, session, user, vhost, vhostId }
+  return { ...sessionUserOf(bus), clientId, session, vhost, vhostId }
 }

@@ -18,6 +18,7 @@ import type { Retries } from './retries.ts'
 import type { StoredSession } from './session-record.ts'
 import { forEver, hasExpired } from './session-record.ts'
 import { SessionRows, scanSessions } from './session-rows.ts'
+import { readSessionUser } from './session-user.ts'
 import type { SharedQueues } from './shared-queues.ts'
 import type { Will } from './will.ts'
 import { decodeWill, encodeWill } from './will.ts'
@@ -100,18 +101,26 @@ export class SessionEnds {
 
   /**
    * The session ends before its will was due. Removes the will and offers it to `publish`. If that
-   * returns false, the will is published here.
+   * returns false, the will is published here, in the name of its own user.
    */
-  takeWill(owner: SessionOwner, at: number, publish: (will: Will) => boolean): void {
+  takeWill(
+    owner: SessionOwner,
+    at: number,
+    publish: (will: Will) => boolean,
+    done: () => void,
+  ): void {
     this.context.store.take(table, keyOf(owner, at, 'will'), (value) => {
       const due = value === undefined ? undefined : readDue(value)
-      if (due?.will !== undefined && !publish(due.will)) this.act(due)
+      if (due?.will !== undefined && !publish(due.will)) this.publishWill(due, due.will, done)
+      else done()
     })
   }
 
   private add(owner: SessionOwner, at: number, kind: Due['kind'], will: Will | undefined): void {
     const { clientId, user, vhost } = owner
-    const value = { kind, user, vhost, clientId, will: will && encodeWill(will) }
+    // An expired session has to go, whoever has the user's name by then.
+    const incarnation = will && owner.incarnation
+    const value = { kind, user, incarnation, vhost, clientId, will: will && encodeWill(will) }
     const bytes = Buffer.from(JSON.stringify(value))
     this.context.store.write(table, keyOf(owner, at, kind), bytes, () => undefined)
     this.nextAt = Math.min(
@@ -143,19 +152,21 @@ export class SessionEnds {
   }
 
   private act(due: Due): void {
-    const { kind, will } = due
-    const { clock, retained, retries } = this.context
-    this.actFor(due, (client) => {
-      if (kind === 'end') return this.endIfExpired(client)
-      const close = (): void => client.bus.close(() => undefined)
-      if (will === undefined) return close()
+    if (due.kind === 'end') this.actFor(due, (client) => this.endIfExpired(client))
+    else if (due.will !== undefined) this.publishWill(due, due.will, () => undefined)
+  }
+
+  private publishWill(name: AbsentName, will: Will, done: () => void): void {
+    const { clock, retained, retries, store } = this.context
+    const act = (client: AbsentClient): void => {
       const publish = willAttempt(client, client.bus, clock, retained, will)
       retries.untilDone(() => {
         if (!publish()) return false
-        close()
+        store.closeAfterWrites(client.bus, done)
         return true
       })
-    })
+    }
+    this.actFor(name, act, done)
   }
 
   /**
@@ -252,12 +263,12 @@ function readDue(value: Uint8Array): Due | undefined {
   const read: unknown = JSON.parse(Buffer.from(value).toString('utf8'))
   if (typeof read !== 'object' || read === null) return undefined
   const fields = read as Readonly<Record<string, unknown>>
-  const { kind, user, vhost, clientId, will } = fields
+  const { kind, vhost, clientId, will } = fields
   if (kind !== 'will' && kind !== 'end') return undefined
   const hasWill = typeof will === 'object' && will !== null
   return {
     kind,
-    user: String(user),
+    ...readSessionUser(fields),
     vhost: String(vhost),
     clientId: String(clientId),
     will: hasWill ? decodeWill(will as Record<string, unknown>) : undefined,

@@ -1,10 +1,10 @@
 // What remains of a session after its connection, in the form in which `session-rows.ts` stores it.
 // Its messages are in queues.
 
+import type { SessionUser } from './session-user.ts'
+
 /** The row of a session. Times are milliseconds since 1970. */
-export interface SessionRecord {
-  /** The user that the session belongs to, and its vhost. */
-  readonly user: string
+export interface SessionRecord extends SessionUser {
   readonly vhost: string
   readonly expirySeconds: number
   /** When its last connection ended. 0 while there is one, and after a crash. */

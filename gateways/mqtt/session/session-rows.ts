@@ -23,6 +23,7 @@ import type {
   StoredSession,
 } from './session-record.ts'
 import { hasExpired } from './session-record.ts'
+import { readSessionUser } from './session-user.ts'
 import type { Subscription } from './subscription.ts'
 
 const sessions = 'mqtt.session'
@@ -219,7 +220,7 @@ function readRecord(value: Uint8Array | undefined): SessionRecord | undefined {
   const read = parse(value)
   if (read === undefined) return undefined
   return {
-    user: String(read['user'] ?? ''),
+    ...readSessionUser(read),
     vhost: String(read['vhost'] ?? ''),
     expirySeconds: Number(read['expirySeconds'] ?? 0),
     leftAt: Number(read['leftAt'] ?? 0),

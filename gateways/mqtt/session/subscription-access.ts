@@ -18,15 +18,16 @@ export function questionsFor(client: Client, subscription: Subscription): Access
   const { exchange } = client.settings
   const { filter, qos, shared } = subscription
   const topic = { kind: 'topic', exchange, key: topicToRoutingKey(filter), access: 'read' } as const
-  // The broker's own topics pass through no exchange and no queue.
-  if (isOwnTopic(subscription.name)) return [topic]
+  const source = { kind: 'exchange', name: exchange, access: 'read' } as const
+  // The broker's own topics pass through no queue.
+  if (isOwnTopic(subscription.name)) return [source, topic]
   const ofSession = qos > 0 ? sessionQueue(client.session) : directQueue(client.session)
   const name = shared === undefined ? ofSession : sharedQueue(shared)
   return [
     { kind: 'queue', name, access: 'configure' },
     { kind: 'queue', name, access: 'write' },
     { kind: 'queue', name, access: 'read' },
-    { kind: 'exchange', name: exchange, access: 'read' },
+    source,
     topic,
   ]
 }
@@ -44,8 +45,9 @@ export function firstRefusal(
 
 /**
  * Finds out whether a client may resume a session, which anybody can ask for who knows its client id. A user other
- * than the last one needs the permission to read all that the session has subscribed to. The same user keeps the
- * subscriptions for as long as it may read their queue, as a queue keeps its bindings.
+ * than the last one needs the permission to read all that the session has subscribed to, and those of
+ * `checkDiscard`, since it can then end the session. The same user keeps the subscriptions for as long as it may read
+ * their queue, as a queue keeps its bindings.
  */
 export function checkResume(
   client: Client,
@@ -56,7 +58,8 @@ export function checkResume(
   // Queues that exist are checked when they are consumed, and all direct subscriptions have one name.
   const checked = isSameUser ? subscriptions.filter(isDirect).slice(0, 1) : subscriptions
   const isNeeded = (each: AccessQuestion): boolean =>
-    'access' in each && each.access === 'read' && (!isSameUser || each.kind === 'queue')
+    'access' in each &&
+    (isSameUser ? each.access === 'read' && each.kind === 'queue' : each.access !== 'write')
   checkAll(client, checked, isNeeded, done)
 }
 

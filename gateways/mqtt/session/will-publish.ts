@@ -9,6 +9,7 @@ import type { Source } from './publishing.ts'
 import { Publishing } from './publishing.ts'
 import type { RetainedStore } from './retained-store.ts'
 import type { Attempt } from './retries.ts'
+import { hasInternalPermissions } from './session-user.ts'
 import type { Will } from './will.ts'
 
 /** Returns a function that publishes a will. It is called until it returns true. */
@@ -30,7 +31,7 @@ export function willAttempt(
 /** False means that there is no memory for the message now. */
 function publishWill(
   source: Source,
-  { clientId, external, user, vhost, vhostId }: BusConnection,
+  bus: BusConnection,
   clock: Clock,
   retained: RetainedStore,
   will: Will,
@@ -56,11 +57,12 @@ function publishWill(
   }
   if (!publishing.publish(packet)) return false
   if (retain && source.settings.retained) {
+    const { clientId, user, vhost, vhostId } = bus
     const { exchange } = source.settings
     const key = topicToRoutingKey(will.topic)
     // The check goes with the write, since a gateway that shuts down waits for no answer. Other
     // backends are asked only at CONNECT.
-    const check = external === undefined ? { clientId, exchange, key, user, vhost } : undefined
+    const check = hasInternalPermissions(bus) ? { clientId, exchange, key, user, vhost } : undefined
     retained.keep(vhostId, will.topic, packet, () => undefined, check)
   }
   return true
