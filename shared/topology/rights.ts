@@ -16,7 +16,7 @@ export interface Permission {
   readonly key?: string
 }
 
-/** A pattern as the literal parts between its wildcards: `a*` is `['a', '']`. */
+/** A pattern as the literal parts between its wildcards: `a*` is `['a', '']`. `[]` matches nothing. */
 export type Wildcard = readonly string[]
 
 /** A scope of a token, such as `read:vhost/name/key`. In name and key, `{vhost}` is a variable. */
@@ -122,7 +122,8 @@ function inVhost(pattern: Wildcard, vhost: string): Wildcard {
 }
 
 // Each part is searched once, so no pattern can make this backtrack.
-function matches([first = '', ...others]: Wildcard, text: string): boolean {
+function matches([first, ...others]: Wildcard, text: string): boolean {
+  if (first === undefined) return false
   const last = others.pop()
   if (last === undefined) return text === first
   let at = first.length

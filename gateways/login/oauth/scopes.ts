@@ -56,7 +56,7 @@ export class ScopeReader {
 function parseScope(text: string, claims: JsonObject): Scope | undefined {
   const parts = /^(configure|write|read):([^/]*)\/([^/]*)(?:\/([^/]*))?$/.exec(text)
   if (parts === null) return undefined
-  const [, access, vhost = '', name = '', key = '*'] = parts
+  const [, access, vhost = '', name = '', key] = parts
   // Claims are put in last, so that a `*` in one of them is no wildcard.
   const wildcardOf = (pattern: string): Wildcard =>
     pattern.split('*').map((part) =>
@@ -69,7 +69,7 @@ function parseScope(text: string, claims: JsonObject): Scope | undefined {
     access: access as Access,
     vhost: wildcardOf(vhost),
     name: wildcardOf(name),
-    key: wildcardOf(key),
+    key: key === undefined ? [] : wildcardOf(key),
   }
 }
 

@@ -123,6 +123,15 @@ describe('scopes', () => {
     expect(reader.read(claims).tags.sort().join('')).toBe('abcde')
   })
 
+  it('allow no routing key of a topic exchange unless they have a part for it', () => {
+    const scopes = reader.read({ scope: 'w.write:*/* w.write:*/x/own.*' }).permissions
+    const rights = rightsOf({ kind: 'scopes', scopes })
+    const allows = (key: string): boolean =>
+      rights.allows('v', { kind: 'topic', name: 'x', access: 'write', key })
+    expect(['own.a', 'other', ''].filter(allows)).toEqual(['own.a'])
+    expect(rights.allowsEveryTopic('v', 'x', 'write')).toBe(false)
+  })
+
   it.each([
     ['v/a*b*c', 'a-b-c', true],
     ['v/a*b*c', 'a-c-b', false],
