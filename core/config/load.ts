@@ -3,7 +3,9 @@
 
 import { readFileSync } from 'node:fs'
 import { availableParallelism, hostname } from 'node:os'
+import { dirname, join } from 'node:path'
 import type { Config } from '../../shared/config/schema.ts'
+import { queriesLeftBehind } from './advanced-config.ts'
 import { defaultDataDirectory } from './default-directory.ts'
 import { readEnvironment } from './environment.ts'
 import { needlessKeyWarning } from './needless-keys.ts'
@@ -73,10 +75,15 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
     if (problem !== undefined) problems.push(problem)
   }
   if (problems.length === 0) problems.push(...resolution.contradictions())
+  const [config, lines] = [resolution.config(), resolution.lines()]
+  const advanced =
+    sources.env['RABBITMQ_ADVANCED_CONFIG_FILE'] || (file && join(dirname(file), 'advanced.config'))
+  if (advanced && config['auth_ldap.servers'].length > 0)
+    problems.push(...queriesLeftBehind(advanced, readFile(advanced, false).text ?? '', lines))
   if (problems.length > 0) throw new ConfigError(problems)
   return {
-    config: resolution.config(),
-    lines: resolution.lines(),
+    config,
+    lines,
     file: read?.path,
     secretFiles: filesWithSecrets(assignments, read?.path),
     warnings: [

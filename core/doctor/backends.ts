@@ -1,7 +1,9 @@
-// Checks whether somebody on the network can read or forge what authentication backends are told.
+// Checks whether somebody on the network can read or forge what authentication backends are told, and
+// whether they let everybody in.
 
-import { isSecureUrl } from '../../shared/config/auth-backends.ts'
+import { isSecureUrl, usesBackend } from '../../shared/config/auth-backends.ts'
 import type { Config } from '../../shared/config/schema.ts'
+import { settings } from '../../shared/config/schema.ts'
 import type { Finding } from './finding.ts'
 import { unsafe } from './finding.ts'
 
@@ -12,6 +14,13 @@ export function* checkBackends(config: Config): Generator<Finding> {
       'backend_without_tls',
       'Passwords are sent to the directory without TLS.',
       'Set auth_ldap.use_starttls = true.',
+    )
+  }
+  if (letsDirectoryDoAll(config)) {
+    yield unsafe(
+      'directory_unrestricted',
+      'Everybody in the directory may do everything in every virtual host.',
+      'Set auth_ldap.queries.vhost_access or auth_ldap.queries.resource_access.',
     )
   }
   if (config['auth_http.user_path'] !== '' && !isSecureUrl(config['auth_http.user_path'])) {
@@ -33,4 +42,12 @@ export function* checkBackends(config: Config): Generator<Finding> {
       `Remove it, and name the server's authority in ${prefix}.cacertfile.`,
     )
   }
+}
+
+function letsDirectoryDoAll(config: Config): boolean {
+  const keys = ['auth_ldap.queries.vhost_access', 'auth_ldap.queries.resource_access'] as const
+  return (
+    usesBackend(config, 'ldap', 'authz') &&
+    keys.every((key) => config[key] === settings[key].default)
+  )
 }

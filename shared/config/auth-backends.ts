@@ -28,14 +28,15 @@ export function readBackendChain(setting: MapValue): BackendPair[] {
     })
 }
 
-/** Whether a backend checks passwords, by itself or behind the cache. */
+/** Whether a backend checks passwords, or with `authz` permissions, by itself or behind the cache. */
 export function usesBackend(
   config: { readonly auth_backends: MapValue; readonly 'auth_cache.cached_backend': string },
   name: BackendName,
+  role: keyof BackendPair = 'authn',
 ): boolean {
   return readBackendChain(config.auth_backends).some(
-    ({ authn }) =>
-      name === (authn === 'cache' ? readBackendName(config['auth_cache.cached_backend']) : authn),
+    ({ [role]: used }) =>
+      name === (used === 'cache' ? readBackendName(config['auth_cache.cached_backend']) : used),
   )
 }
 

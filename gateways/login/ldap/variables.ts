@@ -2,7 +2,8 @@
 
 export type Variables = Readonly<Record<string, string | undefined>>
 
-const variable = /\$\{(\w+)\}/g
+/** In queries about topics, RabbitMQ has the client id only as `variable_map.client_id`. */
+const variable = /\$\{(?:variable_map\.)?(\w+)\}/g
 
 /** The variables of a user name. `DOMAIN\user` is how Active Directory writes one. */
 export function userVariables(username: string): Variables {

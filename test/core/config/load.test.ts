@@ -297,3 +297,14 @@ describe('mistakes', () => {
     ])
   })
 })
+
+test('an LDAP query that was left in advanced.config stops the start', () => {
+  const query = '{exists, "o=a"}'
+  writeFileSync(
+    join(folder, 'advanced.config'),
+    `% {topic_access_query, ${query}}\n[{rabbitmq_auth_backend_ldap, [{vhost_access_query, ${query}}]}].`,
+  )
+  const text = 'auth_backends.1 = ldap\nauth_ldap.servers.1 = a'
+  expect(problemsOf(text)).toEqual([expect.stringMatching(/^advanced.config: vhost_access_query/)])
+  expect(problemsOf(`${text}\nauth_ldap.queries.vhost_access = ${query}`)).toEqual([])
+})

@@ -142,6 +142,11 @@ describe('settings', () => {
       ['auth_http.user_path=http://a', 'auth_ldap.servers.1=localhost:1389'],
       ['backend_without_tls'],
     ],
+    [['auth_ldap.servers.1=localhost', 'auth_backends.1=ldap'], ['directory_unrestricted']],
+    [
+      ['auth_ldap.servers.1=localhost', 'auth_backends.1=ldap', 'auth_backends.1.authz=internal'],
+      [],
+    ],
     [['auth_oauth2.https.peer_verification=verify_none'], ['backend_not_verified']],
   ])('%j make the doctor report %j', (settings, codes) => {
     expect([...checkBackends(configOf(...settings))].map(({ code }) => code)).toEqual(codes)

@@ -75,6 +75,7 @@ describe('the backend ldap', () => {
 
   it.each([
     ['{exists, "cn=$vhost,o=test"}', true],
+    [`{exists, "cn=\${variable_map.vhost},o=test"}`, true],
     ['{exists, "cn=none,o=test"}', false],
     ['{in_group, "cn=team,o=test", "member"}', true],
     ['{in_group, "cn=staff,o=test"}', false],
