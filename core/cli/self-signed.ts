@@ -42,6 +42,7 @@ export function writeSelfSigned(hosts: readonly string[], options: SelfSignedOpt
     `# The user ${client} logs in with client.pem and client.key.`,
     `ssl_options.cacertfile = ${path('ca.pem')}`,
     'ssl_options.verify = verify_peer',
+    'ssl_options.fail_if_no_peer_cert = false',
     'ssl_cert_login_from = common_name',
     'auth_mechanisms.1 = PLAIN',
     'auth_mechanisms.2 = EXTERNAL',

@@ -148,6 +148,7 @@ function describeDefault(setting: Setting): string {
     case 'string':
     case 'integer':
     case 'bytes':
+    case 'boolean':
       if (setting.derived !== undefined) return setting.derived
       return setting.default === '' ? 'not set' : code(String(setting.default))
     default:

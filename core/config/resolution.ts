@@ -153,7 +153,7 @@ export class Resolution {
   private scalar(key: string, setting: ScalarSetting): Assigned {
     const assigned = this.scalars.get(key)
     if (assigned !== undefined) return assigned
-    const derived = this.derived[key]
+    const derived = this.derived[key] ?? this.implied(key)
     if (derived !== undefined) {
       const parsed = parseScalar(setting, derived)
       return {
@@ -164,6 +164,15 @@ export class Resolution {
     }
     const value = setting.default === 'infinity' ? Number.POSITIVE_INFINITY : setting.default
     return { value, text: String(setting.default), origin: 'default' }
+  }
+
+  /** The defaults that follow from another setting, as they do in RabbitMQ. */
+  private implied(key: string): string | undefined {
+    const beside = (name: string): string | undefined =>
+      this.scalars.get(key.replace(/\w+$/, name))?.text
+    if (key.endsWith('.fail_if_no_peer_cert')) return String(beside('verify') === 'verify_peer')
+    if (key !== 'credential_validator.min_length') return undefined
+    return beside('validation_backend')?.endsWith('min_password_length') ? '5' : undefined
   }
 
   private memberValue(key: string, setting: MemberSetting): unknown {

@@ -393,13 +393,14 @@ export const loginSettings = {
       'rabbit_credential_validator_password_regexp',
     ],
     default: 'rabbit_credential_validator_accept_everything',
-    doc: 'Needed by RabbitMQ alone: Warren applies each of the next two rules that is set.',
+    doc: 'Warren applies each of the next two rules that is set, whichever validator is named.',
   },
   'credential_validator.min_length': {
     type: 'integer',
     min: 0,
     max: 1000,
     default: 0,
+    derived: '5 if `validation_backend` names the validator for lengths, else 0',
     doc: 'Characters that a new password must have at least.',
   },
   'credential_validator.regexp': {

@@ -38,6 +38,7 @@ export const securitySettings = {
   'ssl_options.fail_if_no_peer_cert': {
     type: 'boolean',
     default: false,
+    derived: '`true` with `verify_peer`',
     doc: 'With `verify_peer`: refuse clients that present no certificate.',
   },
   'ssl_options.versions': {

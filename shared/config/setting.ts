@@ -66,6 +66,7 @@ export interface RatioSetting extends Described {
 export interface BooleanSetting extends Described {
   readonly type: 'boolean'
   readonly default: boolean
+  readonly derived?: string
 }
 
 /** Text; empty where it is not set. `secret` keeps it out of `warren config show` and of logs. */

@@ -46,6 +46,7 @@ beforeAll(async () => {
     `ssl_options.certfile=${certificates.serverCertFile}`,
     `ssl_options.keyfile=${certificates.serverKeyFile}`,
     'ssl_options.verify=verify_peer',
+    'ssl_options.fail_if_no_peer_cert=false',
     'ssl_cert_login_from=common_name',
     'auth_mechanisms.1=PLAIN',
     'auth_mechanisms.2=EXTERNAL',

@@ -22,6 +22,7 @@ it.runIf(chromiumPath)(
         'management.ssl_cert_login': 'true',
         ssl_cert_login_from: 'common_name',
         'ssl_options.verify': 'verify_peer',
+        'ssl_options.fail_if_no_peer_cert': 'false',
         'ssl_options.cacertfile': certificates.caFile,
         'ssl_options.certfile': certificates.serverCertFile,
         'ssl_options.keyfile': certificates.serverKeyFile,

@@ -308,3 +308,16 @@ test('an LDAP query that was left in advanced.config stops the start', () => {
   expect(problemsOf(text)).toEqual([expect.stringMatching(/^advanced.config: vhost_access_query/)])
   expect(problemsOf(`${text}\nauth_ldap.queries.vhost_access = ${query}`)).toEqual([])
 })
+
+test.each([
+  ['ssl_options.verify = verify_peer', 'ssl_options.fail_if_no_peer_cert', true, false],
+  [
+    'credential_validator.validation_backend = rabbit_credential_validator_min_password_length',
+    'credential_validator.min_length',
+    5,
+    0,
+  ],
+] as const)('%s implies %s = %s', (text, key, implied, other) => {
+  const values = [text, '', `${text}\n${key} = ${other}`].map((each) => load(each).config[key])
+  expect(values).toEqual([implied, other, other])
+})
