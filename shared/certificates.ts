@@ -2,26 +2,32 @@
 
 import { X509Certificate } from 'node:crypto'
 import type { Config } from './config/schema.ts'
-import { usesTls } from './config/services.ts'
+import { usedTlsGroups } from './config/services.ts'
+import type { TlsGroup } from './config/tls-settings.ts'
 
 /** Operators are warned this long before a certificate expires. */
 export const expiryNoticeMs: number = 30 * 86_400_000
 
 /** The files with the certificates that the node shows to clients. */
 export function serverCertificateFiles(config: Config): string[] {
-  if (!usesTls(config)) return []
   const further = config['ssl_options.sni_hosts'].map(({ certfile }) => certfile)
-  return [config['ssl_options.certfile'], ...further]
+  const files = usedTlsGroups(config).flatMap((group) => [
+    config[`${group}.certfile`],
+    ...(group === 'ssl_options' ? further : []),
+  ])
+  return [...new Set(files)]
 }
 
-/** Those, and the file with the authorities that client certificates are checked against. */
+/** Those, and the files with the authorities that client certificates are checked against. */
 export function certificateFiles(config: Config): string[] {
-  const authorities = config['ssl_options.cacertfile']
-  const areUsed = usesTls(config) && config['ssl_options.verify'] === 'verify_peer'
-  return [
-    ...serverCertificateFiles(config),
-    ...(areUsed && authorities !== '' ? [authorities] : []),
-  ]
+  const verifying = usedTlsGroups(config).filter(
+    (group) => config[`${group}.verify`] === 'verify_peer',
+  )
+  return [...serverCertificateFiles(config), ...authorityFiles(config, verifying)]
+}
+
+function authorityFiles(config: Config, groups: readonly TlsGroup[]): string[] {
+  return [...new Set(groups.map((group) => config[`${group}.cacertfile`]))].filter(Boolean)
 }
 
 export function pemBlocks(text: string, label: 'CERTIFICATE' | 'X509 CRL'): string[] {
@@ -57,14 +63,13 @@ export function readCertificateFiles(
 ): Promise<CertificateFile[]> {
   const servers = serverCertificateFiles(config)
   const used = certificateFiles(config)
-  const authorities = config['ssl_options.cacertfile']
-  const files = servers.length > 0 && authorities !== '' ? [...servers, authorities] : servers
+  const files = [...servers, ...authorityFiles(config, usedTlsGroups(config))]
   return Promise.all(
     files.map(async (file, index) => {
       const isUsed = used.includes(file)
       const reading = readExpiries(file, readFile)
       const expiries = await (isUsed ? reading : reading.catch(() => []))
-      return { file, hasAuthorities: index === servers.length, isUsed, expiries }
+      return { file, hasAuthorities: index >= servers.length, isUsed, expiries }
     }),
   )
 }

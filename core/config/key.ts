@@ -18,7 +18,9 @@ export function isScalar(setting: Setting): setting is ScalarSetting {
 
 const scalars = new Map<string, { key: string; setting: ScalarSetting }>()
 const memberSettings = new Map<string, MemberSetting>()
-for (const [key, setting] of Object.entries(settingTable)) {
+// `management.ssl.versions` has to come before `management.ssl`, which would take it for a member.
+const longestFirst = Object.entries(settingTable).sort(([a], [b]) => b.length - a.length)
+for (const [key, setting] of longestFirst) {
   if (!isScalar(setting)) {
     memberSettings.set(key, setting)
     continue

@@ -16,6 +16,7 @@ export const docsMarkers = {
 
 /** The headings of SETTINGS.md. A setting is put under the first one whose pattern matches its key. */
 const subjects: readonly (readonly [title: string, keys: RegExp])[] = [
+  ['TLS for HTTP and WebSockets', /^\w+\.ssl\./],
   ['MQTT', /^(web_)?mqtt\./],
   ['STOMP', /^(web_)?stomp\./],
   ['Shovels', /^shovel\./],

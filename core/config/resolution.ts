@@ -1,14 +1,15 @@
 // Finds the value of every setting from all that was assigned, and where it came from.
 
 import type { Config } from '../../shared/config/schema.ts'
-import { settingTable } from '../../shared/config/schema.ts'
-import { tlsListenerKeys } from '../../shared/config/services.ts'
+import { settings, settingTable } from '../../shared/config/schema.ts'
+import { tlsGroupOf, tlsListenerKeys } from '../../shared/config/services.ts'
 import type {
   ListenerAddress,
   MemberSetting,
   RecordsSetting,
   ScalarSetting,
 } from '../../shared/config/setting.ts'
+import { webTlsGroups, webTlsOptions } from '../../shared/config/tls-settings.ts'
 import { isScalar, resolveKey, suggestKey } from './key.ts'
 import { findLoginProblems } from './login-problems.ts'
 import { checkSecuritySettings } from './security-checks.ts'
@@ -84,11 +85,15 @@ export class Resolution {
         this.scalars.get(key)?.origin ?? this.members.get(key)?.origin ?? 'configuration'
       found.push(`${origin}: ${text}`)
     }
-    const { 'ssl_options.certfile': certfile, 'ssl_options.keyfile': keyfile } = config
-    if (certfile === '' || keyfile === '') {
-      for (const key of tlsListenerKeys) {
-        if (config[key].length === 0) continue
-        complain(key, `${key} needs ssl_options.certfile and ssl_options.keyfile`)
+    for (const key of tlsListenerKeys.filter((each) => config[each].length > 0)) {
+      const group = tlsGroupOf(config, key)
+      if (config[`${group}.certfile`] === '' || config[`${group}.keyfile`] === '')
+        complain(key, `${key} needs ${group}.certfile and ${group}.keyfile`)
+    }
+    for (const group of webTlsGroups.filter((each) => tlsGroupOf(config, each) !== each)) {
+      for (const key of webTlsOptions.map((option) => `${group}.${option}` as const)) {
+        if (String(config[key]) !== String(settings[key].default))
+          complain(key, `${key} needs ${group}.certfile`)
       }
     }
     checkSecuritySettings(config, complain)

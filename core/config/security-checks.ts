@@ -2,24 +2,15 @@
 
 import { parseRanges } from '../../shared/addresses.ts'
 import type { Config, ConfigKey } from '../../shared/config/schema.ts'
-import { tlsListenerKeys } from '../../shared/config/services.ts'
+import { tlsGroupOf, tlsListenerKeys } from '../../shared/config/services.ts'
+import { webTlsGroups } from '../../shared/config/tls-settings.ts'
 
 export function checkSecuritySettings(
   config: Config,
   complain: (key: ConfigKey, text: string) => void,
 ): void {
   const wrong = (key: ConfigKey, text: string): void => complain(key, `${key}: ${text}`)
-  if (config['ssl_options.crlfile'] !== '' && config['ssl_options.verify'] !== 'verify_peer') {
-    wrong('ssl_options.crlfile', 'needs ssl_options.verify = verify_peer')
-  }
-  const hasOwnAuthority =
-    config['ssl_options.verify'] === 'verify_peer' && config['ssl_options.cacertfile'] !== ''
-  if (config['management.ssl_cert_login'] && !hasOwnAuthority) {
-    wrong(
-      'management.ssl_cert_login',
-      'needs ssl_options.verify = verify_peer and ssl_options.cacertfile',
-    )
-  }
+  checkClientCertificates(config, wrong)
   for (const { id, certfile, keyfile } of config['ssl_options.sni_hosts']) {
     if (certfile === '' || keyfile === '')
       wrong('ssl_options.sni_hosts', `${id} needs certfile and keyfile`)
@@ -36,5 +27,32 @@ export function checkSecuritySettings(
   for (const port of config['ssl_options.allow_plain_ports']) {
     if (!tlsPorts.includes(port))
       wrong('ssl_options.allow_plain_ports', `no TLS listener has the port ${port}`)
+  }
+}
+
+function checkClientCertificates(
+  config: Config,
+  wrong: (key: ConfigKey, text: string) => void,
+): void {
+  const namesUsers =
+    config.auth_mechanisms.includes('EXTERNAL') ||
+    config['mqtt.ssl_cert_login'] ||
+    config['stomp.ssl_cert_login']
+  for (const group of ['ssl_options', ...webTlsGroups] as const) {
+    const verifies = config[`${group}.verify`] === 'verify_peer'
+    const hasOwnAuthority = verifies && config[`${group}.cacertfile`] !== ''
+    if (config[`${group}.crlfile`] !== '' && !verifies)
+      wrong(`${group}.crlfile`, `needs ${group}.verify = verify_peer`)
+    if (hasOwnAuthority) continue
+    if (verifies && namesUsers)
+      wrong(
+        `${group}.verify`,
+        `needs ${group}.cacertfile, or a certificate of any public authority would be a login`,
+      )
+    if (config['management.ssl_cert_login'] && group === tlsGroupOf(config, 'management.ssl'))
+      wrong(
+        'management.ssl_cert_login',
+        `needs ${group}.verify = verify_peer and ${group}.cacertfile`,
+      )
   }
 }

@@ -1,7 +1,8 @@
 // Checks what other machines can reach, and whether that is encrypted.
 
 import type { Config } from '../../shared/config/schema.ts'
-import { listenerHost, serviceListeners, usesTls } from '../../shared/config/services.ts'
+import { listenerHost, serviceListeners, usedTlsGroups } from '../../shared/config/services.ts'
+import type { TlsGroup } from '../../shared/config/tls-settings.ts'
 import type { Finding } from './finding.ts'
 import { advice, unsafe } from './finding.ts'
 
@@ -70,23 +71,23 @@ export function* checkListeners(config: Config): Generator<Finding> {
       'Set max_connections_per_address.',
     )
   }
-  if (usesTls(config)) yield* checkClientCertificates(config)
+  for (const group of usedTlsGroups(config)) yield* checkClientCertificates(config, group)
 }
 
-function* checkClientCertificates(config: Config): Generator<Finding> {
-  const verifies = config['ssl_options.verify'] === 'verify_peer'
-  if (verifies && config['ssl_options.cacertfile'] === '') {
+function* checkClientCertificates(config: Config, group: TlsGroup): Generator<Finding> {
+  const verifies = config[`${group}.verify`] === 'verify_peer'
+  if (verifies && config[`${group}.cacertfile`] === '') {
     yield unsafe(
       'any_authority',
       'Client certificates of every public authority are accepted.',
-      'Set ssl_options.cacertfile to your own authority.',
+      `Set ${group}.cacertfile to your own authority.`,
     )
   }
-  if (!verifies && config['ssl_options.fail_if_no_peer_cert']) {
+  if (!verifies && config[`${group}.fail_if_no_peer_cert`]) {
     yield unsafe(
       'peer_not_verified',
-      'ssl_options.fail_if_no_peer_cert has no effect, since clients are not asked for a certificate.',
-      'Set ssl_options.verify = verify_peer.',
+      `${group}.fail_if_no_peer_cert has no effect, since clients are not asked for a certificate.`,
+      `Set ${group}.verify = verify_peer.`,
     )
   }
 }

@@ -3,7 +3,7 @@
 
 import { accessSync, constants } from 'node:fs'
 import type { Config } from '../../shared/config/schema.ts'
-import { protocolNames, tlsListenerKeys } from '../../shared/config/services.ts'
+import { protocolNames, usedTlsGroups } from '../../shared/config/services.ts'
 import { staticShovelProblems } from '../../shared/links/static-shovels.ts'
 
 /** The requirements that are not met, one sentence for each. */
@@ -14,16 +14,14 @@ export function unmetRequirements(config: Config, nodeVersion: string): string[]
     if (config[key] > 1 && !hasReusePort(nodeVersion))
       problems.push(`${key} above 1 needs Node.js 22.12 or newer, this is ${nodeVersion}`)
   }
-  if (tlsListenerKeys.some((key) => config[key].length > 0)) {
-    for (const key of tlsFiles) {
+  for (const group of usedTlsGroups(config)) {
+    for (const key of [`${group}.certfile`, `${group}.keyfile`, `${group}.cacertfile`] as const) {
       const reason = unreadable(config[key])
       if (reason !== undefined) problems.push(`${key}: ${config[key]}: ${reason}`)
     }
   }
   return problems
 }
-
-const tlsFiles = ['ssl_options.certfile', 'ssl_options.keyfile', 'ssl_options.cacertfile'] as const
 
 function unreadable(path: string): string | undefined {
   if (path === '') return undefined

@@ -6,6 +6,7 @@ import { assert } from '../../shared/assert.ts'
 import type { GatewayStart, ThreadReport } from '../../shared/bus/mail.ts'
 import type { ClusterMember } from '../../shared/cluster.ts'
 import type { Config } from '../../shared/config/schema.ts'
+import { usedTlsGroups } from '../../shared/config/services.ts'
 import type { ListeningAddress } from '../../shared/listening-address.ts'
 import type { Log } from '../../shared/log.ts'
 import { BusWaits } from './bus-waits.ts'
@@ -119,7 +120,8 @@ export class HttpRequests {
       whenMoved: (proceed) => this.waits.whenMoved(proceed),
       audit: (entry) => this.owner.report({ report: 'audit', entry }),
       reloadTls: () => {
-        readTlsFiles(planTls(host.settings as Config))
+        const config = host.settings as Config
+        for (const group of usedTlsGroups(config)) readTlsFiles(planTls(config, group))
         this.owner.report({ report: 'reloadAsked' })
       },
     }

@@ -3,8 +3,9 @@
 import { isClustered } from '../../shared/config/cluster-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { ListenerRow, ServiceName } from '../../shared/config/services.ts'
-import { listenerHost, serviceListeners } from '../../shared/config/services.ts'
+import { listenerHost, serviceListeners, tlsGroupOf } from '../../shared/config/services.ts'
 import type { ListenerAddress } from '../../shared/config/setting.ts'
+import type { TlsGroup } from '../../shared/config/tls-settings.ts'
 
 /** The files of a certificate and its key. */
 export interface KeyPairPlan {
@@ -102,7 +103,7 @@ export function planListeners(
   return rows.flatMap((row) => {
     const addresses: readonly ListenerAddress[] = config[row.key]
     if (addresses.length === 0) return []
-    const tls = row.tls ? planTls(config) : undefined
+    const tls = row.tls ? planTls(config, tlsGroupOf(config, row.key)) : undefined
     const web = row.web === undefined ? undefined : planWeb(config, row.web, subprotocols)
     const proxy = row.proxy !== undefined && config[row.proxy]
     return addresses.map((address) => ({
@@ -150,24 +151,25 @@ function planWeb(
   }
 }
 
-export function planTls(config: Config): TlsPlan {
-  const versions = config['ssl_options.versions']
+export function planTls(config: Config, group: TlsGroup): TlsPlan {
+  const isCommon = group === 'ssl_options'
+  const versions = config[`${group}.versions`]
   return {
-    certFile: config['ssl_options.certfile'],
-    keyFile: config['ssl_options.keyfile'],
-    caFile: config['ssl_options.cacertfile'],
-    crlFile: config['ssl_options.crlfile'],
-    ocspFile: config['ssl_options.ocsp_staple_file'],
-    sniHosts: config['ssl_options.sni_hosts'].map((host) => ({
+    certFile: config[`${group}.certfile`],
+    keyFile: config[`${group}.keyfile`],
+    caFile: config[`${group}.cacertfile`],
+    crlFile: config[`${group}.crlfile`],
+    ocspFile: isCommon ? config['ssl_options.ocsp_staple_file'] : '',
+    sniHosts: (isCommon ? config['ssl_options.sni_hosts'] : []).map((host) => ({
       certFile: host.certfile,
       keyFile: host.keyfile,
       passphrase: host.password,
     })),
-    ciphers: config['ssl_options.ciphers'].join(':'),
     groups: config['ssl_options.groups'],
-    passphrase: config['ssl_options.password'],
-    verifyPeer: config['ssl_options.verify'] === 'verify_peer',
-    requirePeer: config['ssl_options.fail_if_no_peer_cert'],
+    ciphers: config[`${group}.ciphers`].join(':'),
+    passphrase: config[`${group}.password`],
+    verifyPeer: config[`${group}.verify`] === 'verify_peer',
+    requirePeer: config[`${group}.fail_if_no_peer_cert`],
     minVersion: versions.includes('tlsv1.2') ? 'TLSv1.2' : 'TLSv1.3',
     maxVersion: versions.includes('tlsv1.3') ? 'TLSv1.3' : 'TLSv1.2',
     handshakeMs: config['ssl_handshake_timeout'],

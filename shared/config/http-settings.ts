@@ -9,7 +9,7 @@ export const httpSettings = {
   'management.ssl': {
     type: 'listeners',
     default: [],
-    doc: 'Where the HTTP API is served over TLS, usually on 15671; with the certificate of `ssl_options`.',
+    doc: 'Where the HTTP API is served over TLS, usually on 15671.',
   },
   'management.tcp.ip': {
     type: 'string',

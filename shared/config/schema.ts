@@ -13,6 +13,7 @@ import { securitySettings } from './security-settings.ts'
 import type { SettingTable, SettingValue } from './setting.ts'
 import { stompSettings } from './stomp-settings.ts'
 import { streamSettings } from './stream-settings.ts'
+import { webTlsSettings } from './tls-settings.ts'
 import { vhostSettings } from './vhost-settings.ts'
 
 const ownSettings = {
@@ -515,6 +516,7 @@ const ownSettings = {
 /** The table, with literal types. */
 export const settings: typeof ownSettings &
   typeof securitySettings &
+  typeof webTlsSettings &
   typeof vhostSettings &
   typeof clusterSettings &
   typeof loginSettings &
@@ -526,6 +528,7 @@ export const settings: typeof ownSettings &
   typeof streamSettings = {
   ...ownSettings,
   ...securitySettings,
+  ...webTlsSettings,
   ...vhostSettings,
   ...clusterSettings,
   ...loginSettings,

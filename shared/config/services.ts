@@ -3,6 +3,8 @@
 
 import type { Config } from './schema.ts'
 import type { ListenerAddress } from './setting.ts'
+import type { TlsGroup } from './tls-settings.ts'
+import { webTlsGroups } from './tls-settings.ts'
 
 /** A setting that says where to listen. */
 export type ListenerKey =
@@ -99,10 +101,27 @@ export function listenerHost(config: Config, key: ListenerKey, { host }: Listene
     case 'web_mqtt.tcp':
     case 'management.tcp':
     case 'prometheus.tcp':
+    case 'web_stomp.ssl':
+    case 'web_mqtt.ssl':
+    case 'management.ssl':
+    case 'prometheus.ssl':
       return host || config[`${key}.ip`]
     default:
       return host
   }
+}
+
+/** The settings that a TLS listener goes by: its own if it has a certificate, else `ssl_options`. */
+export function tlsGroupOf(config: Config, key: ListenerKey): TlsGroup {
+  return (
+    webTlsGroups.find((group) => group === key && config[`${group}.certfile`] !== '') ??
+    'ssl_options'
+  )
+}
+
+export function usedTlsGroups(config: Config): TlsGroup[] {
+  const used = tlsListenerKeys.filter((key) => config[key].length > 0)
+  return [...new Set(used.map((key) => tlsGroupOf(config, key)))]
 }
 
 export function usesTls(config: Config): boolean {

@@ -1,0 +1,45 @@
+// The settings that several groups of TLS options have alike, a part of the table in schema.ts.
+
+import { securitySettings } from './security-settings.ts'
+
+/** The listeners that can have a certificate and options of their own, in place of `ssl_options`. */
+export const webTlsGroups = [
+  'management.ssl',
+  'prometheus.ssl',
+  'web_mqtt.ssl',
+  'web_stomp.ssl',
+] as const
+export type WebTlsGroup = (typeof webTlsGroups)[number]
+export type TlsGroup = WebTlsGroup | 'ssl_options'
+
+export const webTlsOptions = [
+  'certfile',
+  'keyfile',
+  'password',
+  'cacertfile',
+  'verify',
+  'fail_if_no_peer_cert',
+  'crlfile',
+  'versions',
+  'ciphers',
+] as const
+
+const ip = {
+  type: 'string',
+  default: '',
+  doc: 'Address for the ports of these listeners that are given without one.',
+} as const
+
+type WebTlsSettings = Record<`${WebTlsGroup}.ip`, typeof ip> & {
+  readonly [Option in (typeof webTlsOptions)[number] as `${WebTlsGroup}.${Option}`]: (typeof securitySettings)[`ssl_options.${Option}`]
+}
+
+export const webTlsSettings: WebTlsSettings = Object.fromEntries(
+  webTlsGroups.flatMap((group) => [
+    [`${group}.ip`, ip],
+    ...webTlsOptions.map((option) => {
+      const doc = `As \`ssl_options.${option}\`, for [these listeners alone](../../gateways/host/TLS.md#another-certificate-for-http).`
+      return [`${group}.${option}`, { ...securitySettings[`ssl_options.${option}`], doc }]
+    }),
+  ]),
+)
