@@ -8,7 +8,7 @@ import type { Config } from '../../shared/config/schema.ts'
 import { queriesLeftBehind } from './advanced-config.ts'
 import { defaultDataDirectory } from './default-directory.ts'
 import { readEnvironment } from './environment.ts'
-import { needlessKeyWarning } from './needless-keys.ts'
+import { judgeForeignKey } from './foreign-keys.ts'
 import type { EffectiveLine } from './resolution.ts'
 import { ConfigError, Resolution } from './resolution.ts'
 import { filesWithSecrets, isSecretFileKey, readSecretFile } from './secret-files.ts'
@@ -69,7 +69,14 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
     data_dir: defaultDataDirectory(sources.env, process.platform),
     cluster_name: `warren@${hostname()}`,
   })
-  for (const written of assignments.filter((each) => !needlessKeyWarning(each))) {
+  const warnings = [...environment.warnings]
+  for (const written of assignments) {
+    const foreign = judgeForeignKey(written)
+    if (foreign !== undefined) {
+      const texts = foreign.isIgnored ? warnings : problems
+      texts.push(foreign.text)
+      continue
+    }
     const assignment = isSecretFileKey(written.key) ? readSecretFile(written) : written
     const problem = typeof assignment === 'string' ? assignment : resolution.assign(assignment)
     if (problem !== undefined) problems.push(problem)
@@ -86,10 +93,7 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
     lines,
     file: read?.path,
     secretFiles: filesWithSecrets(assignments, read?.path),
-    warnings: [
-      ...environment.warnings,
-      ...assignments.flatMap((each) => needlessKeyWarning(each) ?? []),
-    ],
+    warnings,
   }
 }
 

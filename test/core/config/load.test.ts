@@ -321,3 +321,24 @@ test.each([
   const values = [text, '', `${text}\n${key} = ${other}`].map((each) => load(each).config[key])
   expect(values).toEqual([implied, other, other])
 })
+
+describe('keys of RabbitMQ without a setting', () => {
+  test.each([
+    'ssl_options.depth = 2',
+    'management.ssl.depth = 2',
+    'web_mqtt.tcp.backlog = 1024',
+    'management.tcp.idle_timeout = 60000',
+    'auth_oauth2.https.hostname_verification = wildcard',
+  ])('%s gives a warning, and opens no port', (text) => {
+    const { config, warnings } = load(text)
+    expect(config).toEqual(load('').config)
+    expect(warnings).toEqual([expect.stringContaining('is ignored, since')])
+  })
+
+  test.each(['ssl_options.crl_check = peer', 'management.ssl.depth = 0'])(
+    '%s stops the start',
+    (text) => {
+      expect(problemsOf(text)).toEqual([expect.stringContaining(`${text} is not supported`)])
+    },
+  )
+})
