@@ -105,7 +105,13 @@ function checkLdap(check: Check, config: Config): void {
 function checkOauth(check: Check, config: Config): void {
   check('auth_oauth2.resource_server_id', neededBy('the backend oauth2'))
   const urls = ['auth_oauth2.issuer', 'auth_oauth2.jwks_uri'] as const
-  for (const key of urls) {
+  const ofPage = [
+    'auth_oauth2.authorization_endpoint',
+    'auth_oauth2.token_endpoint',
+    'auth_oauth2.end_session_endpoint',
+    'management.oauth_metadata_url',
+  ] as const
+  for (const key of [...urls, ...ofPage]) {
     check(key, (url) => demand(url === '' || isSecureUrl(url), 'it must be an https URL'))
   }
   check('auth_oauth2.signing_keys', (keys) => {

@@ -5,7 +5,8 @@ import type { Config } from '../../shared/config/schema.ts'
 import type { ListenerRow, ServiceName } from '../../shared/config/services.ts'
 import { listenerHost, serviceListeners, tlsGroupOf } from '../../shared/config/services.ts'
 import type { ListenerAddress } from '../../shared/config/setting.ts'
-import type { TlsGroup } from '../../shared/config/tls-settings.ts'
+import type { TlsGroup, TlsVersion } from '../../shared/config/tls-settings.ts'
+import { versionRange } from '../../shared/config/tls-settings.ts'
 
 /** The files of a certificate and its key. */
 export interface KeyPairPlan {
@@ -36,7 +37,6 @@ export interface TlsPlan extends KeyPairPlan {
   readonly loginFrom: CertificateLogin
 }
 
-export type TlsVersion = 'TLSv1.2' | 'TLSv1.3'
 export type CertificateLogin = 'distinguished_name' | 'common_name' | AlternativeNameChoice
 
 export interface AlternativeNameChoice {
@@ -153,7 +153,6 @@ function planWeb(
 
 export function planTls(config: Config, group: TlsGroup): TlsPlan {
   const isCommon = group === 'ssl_options'
-  const versions = config[`${group}.versions`]
   return {
     certFile: config[`${group}.certfile`],
     keyFile: config[`${group}.keyfile`],
@@ -170,8 +169,7 @@ export function planTls(config: Config, group: TlsGroup): TlsPlan {
     passphrase: config[`${group}.password`],
     verifyPeer: config[`${group}.verify`] === 'verify_peer',
     requirePeer: config[`${group}.fail_if_no_peer_cert`],
-    minVersion: versions.includes('tlsv1.2') ? 'TLSv1.2' : 'TLSv1.3',
-    maxVersion: versions.includes('tlsv1.3') ? 'TLSv1.3' : 'TLSv1.2',
+    ...versionRange(config[`${group}.versions`]),
     handshakeMs: config['ssl_handshake_timeout'],
     handshakeBytesMax: config['ssl_options.max_handshake_size'],
     loginFrom:

@@ -79,6 +79,23 @@ export const loginSettings = {
     default: '',
     doc: "PEM file with that certificate's private key.",
   },
+  'auth_http.ssl_options.password': {
+    type: 'string',
+    secret: true,
+    default: '',
+    doc: 'Passphrase of that key.',
+  },
+  'auth_http.ssl_options.sni': {
+    type: 'string',
+    default: '',
+    doc: 'Host name that is asked for, and that the certificate must have; unset or `none`: that of the server.',
+  },
+  'auth_http.ssl_options.versions': {
+    type: 'list',
+    values: ['tlsv1.3', 'tlsv1.2'],
+    default: ['tlsv1.3', 'tlsv1.2'],
+    doc: 'TLS versions that are offered.',
+  },
   'auth_ldap.servers': {
     type: 'list',
     default: [],
@@ -228,6 +245,23 @@ export const loginSettings = {
     default: '',
     doc: "PEM file with that certificate's private key.",
   },
+  'auth_ldap.ssl_options.password': {
+    type: 'string',
+    secret: true,
+    default: '',
+    doc: 'Passphrase of that key.',
+  },
+  'auth_ldap.ssl_options.sni': {
+    type: 'string',
+    default: '',
+    doc: 'Host name that is asked for, and that the certificate must have; unset or `none`: that of the server.',
+  },
+  'auth_ldap.ssl_options.versions': {
+    type: 'list',
+    values: ['tlsv1.3', 'tlsv1.2'],
+    default: ['tlsv1.3', 'tlsv1.2'],
+    doc: 'TLS versions that are offered.',
+  },
   'auth_oauth2.resource_server_id': {
     type: 'string',
     default: '',
@@ -242,6 +276,26 @@ export const loginSettings = {
     type: 'string',
     default: '.well-known/openid-configuration',
     doc: 'Path of the discovery document below the issuer.',
+  },
+  'auth_oauth2.discovery_endpoint_params': {
+    type: 'map',
+    default: [],
+    doc: 'Parameter of the request for the discovery document, such as `appid`.',
+  },
+  'auth_oauth2.authorization_endpoint': {
+    type: 'string',
+    default: '',
+    doc: 'URL at which the management page logs in, in place of the discovered one.',
+  },
+  'auth_oauth2.token_endpoint': {
+    type: 'string',
+    default: '',
+    doc: 'URL at which the management page gets tokens, in place of the discovered one.',
+  },
+  'auth_oauth2.end_session_endpoint': {
+    type: 'string',
+    default: '',
+    doc: 'URL at which the management page logs out, in place of the discovered one.',
   },
   'auth_oauth2.jwks_uri': {
     type: 'string',
@@ -325,6 +379,11 @@ export const loginSettings = {
     type: 'string',
     default: '',
     doc: 'URL of that provider; unset: `auth_oauth2.issuer`.',
+  },
+  'management.oauth_metadata_url': {
+    type: 'string',
+    default: '',
+    doc: 'URL of its discovery document, if that is not at the usual place.',
   },
   'management.oauth_client_id': {
     type: 'string',

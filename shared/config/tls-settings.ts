@@ -43,3 +43,15 @@ export const webTlsSettings: WebTlsSettings = Object.fromEntries(
     }),
   ]),
 )
+
+export type TlsVersion = 'TLSv1.2' | 'TLSv1.3'
+
+/** A setting `versions` as the options of Node.js. */
+export function versionRange(
+  versions: readonly string[],
+): Record<'minVersion' | 'maxVersion', TlsVersion> {
+  return {
+    minVersion: versions.includes('tlsv1.2') ? 'TLSv1.2' : 'TLSv1.3',
+    maxVersion: versions.includes('tlsv1.3') ? 'TLSv1.3' : 'TLSv1.2',
+  }
+}

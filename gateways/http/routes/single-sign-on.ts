@@ -20,7 +20,11 @@ const ofForm = { bodyLimit: 16 * 1024, config: { takesForm: true } } as const
 export function addSingleSignOnRoutes(server: FastifyInstance, api: Api): void {
   const { settings } = api
   const provider = settings['management.oauth_enabled']
-    ? new Provider(settings, settings['management.oauth_provider_url'] || undefined)
+    ? new Provider(
+        settings,
+        settings['management.oauth_provider_url'] || undefined,
+        settings['management.oauth_metadata_url'],
+      )
     : undefined
   const clientId = settings['management.oauth_client_id']
   const ask = <T>(question: (provider: Provider) => Promise<T>): Promise<T> => {

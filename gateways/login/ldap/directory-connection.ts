@@ -132,7 +132,7 @@ export class DirectoryConnection {
 
   private tlsOptions(): ConnectionOptions {
     const { host, tls } = this.server
-    return { ...tls, host, ...(isIP(host) === 0 && { servername: host }) }
+    return { host, ...(isIP(host) === 0 && { servername: host }), ...tls }
   }
 
   private limited(socket: Socket): Socket {

@@ -12,13 +12,15 @@ const timeoutMs = 5000
 const discoveryTtlMs = 3_600_000
 
 export class Provider {
+  private readonly config: Config
   private readonly discoveryUrl: string
   private readonly client: WebClient
   private readonly documents: AnswerCache<JsonObject>
 
-  constructor(config: Config, issuer: string = config['auth_oauth2.issuer']) {
+  constructor(config: Config, issuer: string = config['auth_oauth2.issuer'], discoveryUrl = '') {
     const path = config['auth_oauth2.discovery_endpoint_path'].replace(/^\//, '')
-    this.discoveryUrl = `${issuer.replace(/\/$/, '')}/${path}`
+    this.config = config
+    this.discoveryUrl = discoveryUrl || `${issuer.replace(/\/$/, '')}/${path}`
     this.client = new WebClient(clientTls(config, 'auth_oauth2.https'), timeoutMs)
     this.documents = new AnswerCache(
       () => performance.now(),
@@ -27,11 +29,15 @@ export class Provider {
     )
   }
 
-  /** A URL of the discovery document. Throws an error if there is none that is secure. */
+  /** A URL of the settings, or else of the discovery document. Throws an error if there is none that is secure. */
   async endpoint(
     name: 'jwks_uri' | `${'authorization' | 'token' | 'end_session'}_endpoint`,
   ): Promise<URL> {
+    const configured = this.config[`auth_oauth2.${name}`]
+    if (configured !== '') return new URL(configured)
     const discovery = new URL(this.discoveryUrl)
+    for (const [key, value] of this.config['auth_oauth2.discovery_endpoint_params'])
+      discovery.searchParams.set(key, value)
     const url = String((await this.documents.get('', () => this.request(discovery)))[name])
     if (!isSecureUrl(url)) throw webError(discovery, `${name} is no https URL`)
     return new URL(url)

@@ -69,9 +69,8 @@ export class SigningKeys {
 
   private async download(): Promise<KeySet> {
     await sleep(Math.max(0, this.triedAt + cooldownMs - performance.now()))
-    const configured = this.config['auth_oauth2.jwks_uri']
     try {
-      const url = configured === '' ? await this.provider.endpoint('jwks_uri') : new URL(configured)
+      const url = await this.provider.endpoint('jwks_uri')
       this.keySet = createLocalJWKSet(
         (await this.provider.request(url)) as unknown as JSONWebKeySet,
       )

@@ -8,6 +8,7 @@ import { checkBackends } from '../../../core/doctor/backends.ts'
 import type { Account, Backend } from '../../../gateways/login/backend.ts'
 import { BackendChain } from '../../../gateways/login/backend-chain.ts'
 import { cacheBackend } from '../../../gateways/login/cache-backend.ts'
+import { clientTls } from '../../../gateways/login/client-tls.ts'
 import { HttpBackend } from '../../../gateways/login/http-backend.ts'
 import type { Identity } from '../../../gateways/login/identity.ts'
 import { ShardsRig } from '../gateway-rig.ts'
@@ -130,6 +131,7 @@ describe('settings', () => {
     [['auth_backends.1=oauth2', 'auth_oauth2.issuer=http://example.com'], 'must be an https URL'],
     [['auth_backends.1=oauth2', 'auth_oauth2.signing_keys.a=/no/such'], 'no such file'],
     [['credential_validator.min_length=9', 'default_pass=short'], 'default_pass: minimum required'],
+    [['auth_backends.1=oauth2', 'auth_oauth2.token_endpoint=http://a'], 'must be an https URL'],
     [['management.oauth_enabled=true'], 'needs the backend oauth2'],
   ])('%j stop the start', (settings, problem) => {
     expect(() => configOf(...settings)).toThrow(problem)
@@ -150,6 +152,20 @@ describe('settings', () => {
     [['auth_oauth2.https.peer_verification=verify_none'], ['backend_not_verified']],
   ])('%j make the doctor report %j', (settings, codes) => {
     expect([...checkBackends(configOf(...settings))].map(({ code }) => code)).toEqual(codes)
+  })
+
+  it('give a backend the name, versions and passphrase for TLS', () => {
+    const prefix = 'auth_http.ssl_options'
+    const config = configOf(
+      `${prefix}.sni=a`,
+      `${prefix}.versions.1=tlsv1.3`,
+      `${prefix}.password=b`,
+    )
+    expect(clientTls(config, prefix)).toMatchObject({
+      servername: 'a',
+      minVersion: 'TLSv1.3',
+      passphrase: 'b',
+    })
   })
 
   it('can have several lines', () => {

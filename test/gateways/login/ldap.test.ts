@@ -114,6 +114,10 @@ describe('the backend ldap', () => {
       const backend = backendAt(at, byPattern, how, trust)
       for (let i = 0; i < 2; i++) expect(await backend.login(ann)).toMatchObject(accepted)
       await expect(backendAt(at, byPattern, how).login(ann)).rejects.toThrow('certificate')
+      const named = (name: string) =>
+        backendAt(at, byPattern, how, trust, `ssl_options.sni=${name}`).login(ann)
+      expect(await named('localhost')).toMatchObject(accepted)
+      await expect(named('other')).rejects.toThrow('altnames')
     }
     await expect(backendAt(port, byPattern).login(ann)).rejects.toThrow('confidentiality')
   })

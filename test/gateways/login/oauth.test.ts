@@ -6,6 +6,7 @@ import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 
 import type { IdentityProvider } from '../../../bench/logins/identity-provider.ts'
 import { newSigningKey, startIdentityProvider } from '../../../bench/logins/identity-provider.ts'
 import { OauthBackend } from '../../../gateways/login/oauth/oauth-backend.ts'
+import { Provider } from '../../../gateways/login/oauth/provider.ts'
 import { ScopeReader } from '../../../gateways/login/oauth/scopes.ts'
 import { rightsOf } from '../../../shared/topology/rights.ts'
 import { byPassword, configOf } from './settings.ts'
@@ -100,6 +101,20 @@ describe('the backend oauth2', () => {
     expect(await verify(provider.token(app))).toBe('app')
     await expect(verifier()(provider.token(app))).rejects.toThrow('cannot be downloaded')
   })
+})
+
+it('endpoints come from the settings, or from a discovery document at another place', async () => {
+  const { stop, url } = await startIdentityProvider((path, { appid }) =>
+    JSON.stringify({ token_endpoint: `https://a/${path}/${appid}` }),
+  )
+  onTestFinished(stop)
+  const config = configOf(
+    'auth_oauth2.discovery_endpoint_params.appid=7',
+    'auth_oauth2.end_session_endpoint=https://b/out',
+  )
+  const provider = new Provider(config, url, `${url}/other`)
+  expect(String(await provider.endpoint('token_endpoint'))).toBe('https://a/other/7')
+  expect(String(await provider.endpoint('end_session_endpoint'))).toBe('https://b/out')
 })
 
 describe('scopes', () => {
