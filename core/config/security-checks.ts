@@ -37,7 +37,8 @@ function checkClientCertificates(
   const namesUsers =
     config.auth_mechanisms.includes('EXTERNAL') ||
     config['mqtt.ssl_cert_login'] ||
-    config['stomp.ssl_cert_login']
+    config['stomp.ssl_cert_login'] ||
+    (config['management.ssl_cert_login'] && config['prometheus.authentication.enabled'])
   for (const group of ['ssl_options', ...webTlsGroups] as const) {
     const verifies = config[`${group}.verify`] === 'verify_peer'
     const hasOwnAuthority = verifies && config[`${group}.cacertfile`] !== ''

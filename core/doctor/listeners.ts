@@ -40,7 +40,10 @@ export function* checkListeners(config: Config): Generator<Finding> {
       .filter(which)
       .map(({ name }) => name)
       .join(', ')
-  const plain = namesOf(({ isPlain, isForMetrics }) => isPlain && !isForMetrics)
+  const plain = namesOf(
+    ({ isPlain, isForMetrics }) =>
+      isPlain && (!isForMetrics || config['prometheus.authentication.enabled']),
+  )
   if (plain !== '') {
     yield unsafe(
       'no_tls',
@@ -49,11 +52,11 @@ export function* checkListeners(config: Config): Generator<Finding> {
     )
   }
   const metrics = namesOf(({ isForMetrics }) => isForMetrics)
-  if (metrics !== '') {
+  if (metrics !== '' && !config['prometheus.authentication.enabled']) {
     yield advice(
       'metrics_open',
       `The metrics on ${metrics} need no login, and name queues and virtual hosts.`,
-      'Let only Prometheus reach that port.',
+      'Let only Prometheus reach that port, or set prometheus.authentication.enabled.',
     )
   }
   const proxied = namesOf(({ isProxied }) => isProxied)

@@ -26,6 +26,7 @@ export type ServerSettings = Pick<
   | 'management.http.max_body_size'
   | 'management.cors.allow_origins'
   | 'management.cors.max_age'
+  | 'management.hsts.policy'
 >
 
 /** Names have up to 255 bytes, each of which may take three characters in a URL. */
@@ -116,7 +117,7 @@ async function discardBody(request: IncomingMessage): Promise<void> {
   }
 }
 
-function answerError(api: Api, error: FastifyError, reply: FastifyReply): FastifyReply {
+export function answerError(api: Api, error: FastifyError, reply: FastifyReply): FastifyReply {
   if (error instanceof ApiError) {
     const { headers, reason, status } = error
     return reply.code(status).headers(headers).send({ error: error.error, reason })
@@ -143,6 +144,8 @@ function addHeaders(request: FastifyRequest, reply: FastifyReply, settings: Serv
     'x-content-type-options': 'nosniff',
     'x-frame-options': 'SAMEORIGIN',
   })
+  const hsts = settings['management.hsts.policy']
+  if (hsts !== '') reply.header('strict-transport-security', hsts)
   const { origin } = request.headers
   const origins = settings['management.cors.allow_origins']
   if (origin === undefined || origin === 'null') return

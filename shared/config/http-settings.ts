@@ -59,6 +59,11 @@ export const httpSettings = {
     default: false,
     doc: 'Whether operator policies cannot be changed by the HTTP API.',
   },
+  'management.hsts.policy': {
+    type: 'string',
+    default: '',
+    doc: 'The header `Strict-Transport-Security`, such as `max-age=31536000`.',
+  },
   'management.cors.allow_origins': {
     type: 'list',
     default: [],
@@ -86,6 +91,11 @@ export const httpSettings = {
     type: 'string',
     default: '',
     doc: 'Address for the ports of `prometheus.tcp` that are given without one.',
+  },
+  'prometheus.authentication.enabled': {
+    type: 'boolean',
+    default: false,
+    doc: 'Whether the metrics need the login of a user with the tag `monitoring`.',
   },
   'prometheus.path': {
     type: 'string',

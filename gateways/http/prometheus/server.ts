@@ -1,17 +1,20 @@
-// Serves the metrics on a port of their own, without a login, as RabbitMQ does.
+// Serves the metrics on a port of their own, by default without a login, as RabbitMQ does.
 
 import { promisify } from 'node:util'
 import { constants, gzip } from 'node:zlib'
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
+import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import fastify from 'fastify'
 import type { Config } from '../../../shared/config/schema.ts'
+import { checkAccess } from '../access.ts'
 import { limitAnonymousRequests } from '../anonymous-requests.ts'
 import type { Api } from '../api.ts'
 import { queryOf } from '../api.ts'
+import { authenticate } from '../authentication.ts'
 import { askedMember } from '../cluster.ts'
 import { noSchemas } from '../no-schemas.ts'
 import { nodeName } from '../node-name.ts'
 import { alarmsOfMember, readNodeStatus, statusOfMember } from '../node-status.ts'
+import { answerError } from '../server.ts'
 import type { Endpoint } from './report.ts'
 import { Report } from './report.ts'
 import { ScrapeLimit } from './scrape-limit.ts'
@@ -28,9 +31,12 @@ export async function createMetricsServer(api: Api): Promise<FastifyInstance> {
     forceCloseConnections: true,
   })
   limitAnonymousRequests(server, config['management.tcp.request_timeout'])
-  server.addHook('onRequest', async () => {
+  server.setErrorHandler((error: FastifyError, _request, reply) => answerError(api, error, reply))
+  server.addHook('onRequest', async ({ raw }) => {
     api.host.catchUp()
     await api.catalog.loaded
+    if (config['prometheus.authentication.enabled'])
+      checkAccess(await authenticate(api.host, undefined, raw), 'monitoring')
     await api.statistics.written.haveCaughtUp()
   })
   server.setNotFoundHandler((_request, reply) =>

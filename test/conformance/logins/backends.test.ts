@@ -102,11 +102,22 @@ beforeAll(async () => {
   provider = await startIdentityProvider()
   certificates = makeCertificates('ldap.read')
   broker = await startWarren({
-    listen: ['amqp/ssl', 'mqtt', 'stomp', 'stream', 'http', 'https', 'http/web-stomp'],
+    listen: [
+      'amqp/ssl',
+      'mqtt',
+      'stomp',
+      'stream',
+      'http',
+      'https',
+      'http/web-stomp',
+      'http/prometheus',
+    ],
     settings: [
       'shards=2',
       'stream.advertised_host=127.0.0.1',
       'management.ssl_cert_login=true',
+      'management.hsts.policy=max-age=60',
+      'prometheus.authentication.enabled=true',
       'login_throttle.period=1h',
       ...['internal', 'oauth2', 'cache', 'http'].map((name, i) => `auth_backends.${i + 1}=${name}`),
       'auth_cache.cached_backend=ldap',
@@ -488,4 +499,21 @@ describe('a token', () => {
     expect((await api.get('/whoami/permissions')).body).toMatchObject([{ write: '^.*$', read: '' }])
     expect((await api.delete('/queues/%2F/q/contents')).body.reason).toMatch(refusal)
   })
+})
+
+it('the metrics can need the tag monitoring', async () => {
+  const url = `http://127.0.0.1:${broker.portOf('http/prometheus')}/metrics`
+  const statusFor = async (tag: string): Promise<number> => {
+    const authorization = `Bearer ${provider.token({ sub: 'app', scope: `warren.tag:${tag}` })}`
+    return (await fetch(url, { headers: { authorization } })).status
+  }
+  const { headers, status } = await fetch(url)
+  expect([status, await statusFor('management'), await statusFor('monitoring')]).toEqual([
+    401, 401, 200,
+  ])
+  expect(headers.get('www-authenticate')).toMatch(/^Basic/)
+})
+
+it('the HTTP API can tell browsers to use only HTTPS', async () => {
+  expect((await admin.get('/whoami')).headers.get('strict-transport-security')).toBe('max-age=60')
 })

@@ -29,7 +29,7 @@ import { root } from '../../../support/source-tree.ts'
 
 const intro = `# Metrics for Prometheus
 
-Warren serves its metrics on port 15692, without a login. They have the names that RabbitMQ 4 gives them, so dashboards such as [RabbitMQ-Overview](https://grafana.com/grafana/dashboards/10991) work.
+Warren serves its metrics on port 15692, without a login unless \`prometheus.authentication.enabled\` is set. They have the names that RabbitMQ 4 gives them, so dashboards such as [RabbitMQ-Overview](https://grafana.com/grafana/dashboards/10991) work.
 
 \`\`\`yaml
 scrape_configs:
