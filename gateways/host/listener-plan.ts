@@ -164,7 +164,7 @@ export function planTls(config: Config, group: TlsGroup): TlsPlan {
       keyFile: host.keyfile,
       passphrase: host.password,
     })),
-    groups: config['ssl_options.groups'],
+    groups: config['ssl_options.supported_groups'],
     ciphers: config[`${group}.ciphers`].join(':'),
     passphrase: config[`${group}.password`],
     verifyPeer: config[`${group}.verify`] === 'verify_peer',

@@ -68,7 +68,9 @@ export function stampOf(plan: TlsPlan): string {
 function groupsOf({ groups = [] }: TlsPlan): readonly string[] {
   const unknown = groups.find((group) => !isAvailable(group))
   if (unknown !== undefined)
-    throw new Error(`ssl_options.groups has '${unknown}', which this Node.js does not offer`)
+    throw new Error(
+      `ssl_options.supported_groups has '${unknown}', which this Node.js does not offer`,
+    )
   availableGroups ??= defaultGroups.filter(isAvailable)
   return groups.length > 0 ? groups : availableGroups
 }

@@ -72,7 +72,7 @@ export const securitySettings = {
     default: [],
     doc: 'Cipher suites by their OpenSSL names, the preferred one first. Without any, those of Node.js are offered.',
   },
-  'ssl_options.groups': {
+  'ssl_options.supported_groups': {
     type: 'list',
     default: [],
     doc: "Groups for the key exchange by their OpenSSL names, the preferred one first. Without any, these are X25519MLKEM768 (if Node.js has it), X25519, P-256, P-384 and P-521. `auto` alone leaves the choice to OpenSSL's configuration.",

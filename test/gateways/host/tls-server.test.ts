@@ -235,11 +235,11 @@ describe('a TLS listener', () => {
   )
 
   test('offers only the configured groups, and does not start with an unknown one', async () => {
-    await listen(...tls, 'ssl_options.groups.1=P-384')
+    await listen(...tls, 'ssl_options.supported_groups.1=P-384')
     expect(await ask(dialTls())).toBe('hi tls')
     expect(await ask(dialTls({ ecdhCurve: 'X25519' }))).toBe('closed')
-    await expect(listen(...tls, 'ssl_options.groups.1=P-1')).rejects.toThrow(
-      "ssl_options.groups has 'P-1'",
+    await expect(listen(...tls, 'ssl_options.supported_groups.1=P-1')).rejects.toThrow(
+      "ssl_options.supported_groups has 'P-1'",
     )
   })
 
