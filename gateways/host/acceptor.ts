@@ -19,6 +19,7 @@ import { forwardingServer, inheritOrigin } from './forwarded-listener.ts'
 import type { CertifiedSocket } from './http-app.ts'
 import { oneByOne } from './http-pipelining.ts'
 import type { ListenerPlan, TlsPlan, WebPlan } from './listener-plan.ts'
+import { meterHandshake } from './metered-handshake.ts'
 import { endpoint, isLoopback, plainAddress } from './peer-address.ts'
 import type { Peer, WebFacts } from './protocol.ts'
 import type { ProxyFacts } from './proxy-header.ts'
@@ -164,9 +165,11 @@ async function createPlanned(
       socket.destroy()
     } else if (tls === undefined) handOver(socket, server)
     else {
-      awaitClientHello(socket, tls.plan.handshakeMs, {
+      const { handshakeBytesMax: bytesMax, verifyPeer } = tls.plan
+      const parts = { bytesMax, pace, handOver: () => handOver(socket, server) }
+      awaitClientHello(socket, tls.plan, {
         onHello: () =>
-          pace('hello', () => tls.begin(socket, address, pace, () => handOver(socket, server))),
+          pace('hello', verifyPeer ? () => meterHandshake(socket, parts) : parts.handOver),
         onPlain: plain && (() => handOver(socket, plain)),
         onFailure: (why) => tls.logFailure(address, why),
       })

@@ -2,13 +2,8 @@
 // has to choose when OpenSSL gets it. Until then a socket takes none of OpenSSL's memory either.
 
 import type { Socket } from 'node:net'
-
-/** The type of the records of a handshake. No protocol of ours begins with this byte. */
-const handshakeRecord = 0x16
-const recordHeadBytes = 5
-const messageHeadBytes = 4
-/** Clients send a few kilobytes, or some more if a session ticket holds their certificates. */
-const helloBytesMax: number = 128 * 1024
+import type { TlsPlan } from './listener-plan.ts'
+import { messageHeadBytes, RecordType, recordHeadBytes } from './tls-records.ts'
 
 export interface HelloEvents {
   /** The socket is paused, and all that it has sent is still to be read. */
@@ -20,7 +15,7 @@ export interface HelloEvents {
 }
 
 /** Reads from a paused socket until its ClientHello is complete, or until it has sent something else. */
-export function awaitClientHello(socket: Socket, timeoutMs: number, events: HelloEvents): void {
+export function awaitClientHello(socket: Socket, plan: TlsPlan, events: HelloEvents): void {
   let chunks: Buffer[] = []
   let size = 0
   let wanted = 1
@@ -40,17 +35,18 @@ export function awaitClientHello(socket: Socket, timeoutMs: number, events: Hell
     if (size < wanted) return
     const bytes = Buffer.concat(chunks)
     chunks = [bytes]
-    const isTls = bytes[0] === handshakeRecord
+    // No protocol of ours begins with this byte.
+    const isTls = bytes[0] === RecordType.handshake
     const onComplete = isTls ? events.onHello : events.onPlain
     if (onComplete === undefined) return fail('the client does not speak TLS')
     if (isTls) wanted = helloSize(bytes)
-    if (wanted > helloBytesMax) return fail('the ClientHello is malformed or too large')
+    if (wanted > plan.handshakeBytesMax) return fail('the ClientHello is malformed or too large')
     if (size < wanted) return
     stop()
     socket.pause().unshift(bytes)
     onComplete()
   }
-  const timer = setTimeout(fail, timeoutMs, 'ERR_TLS_HANDSHAKE_TIMEOUT').unref()
+  const timer = setTimeout(fail, plan.handshakeMs, 'ERR_TLS_HANDSHAKE_TIMEOUT').unref()
   socket.on('data', onData).on('end', onEnd).on('close', onEnd).resume()
 }
 
@@ -66,7 +62,7 @@ function helloSize(bytes: Buffer): number {
     const bodyBytes = got < messageHeadBytes ? 0 : head.readUIntBE(1, 3)
     const missing = messageHeadBytes + bodyBytes - got
     if (missing <= 0) return at
-    if (at < bytes.length && bytes[at] !== handshakeRecord) return Number.POSITIVE_INFINITY
+    if (at < bytes.length && bytes[at] !== RecordType.handshake) return Number.POSITIVE_INFINITY
     const from = at + recordHeadBytes
     if (from > bytes.length) return from + missing
     at = from + bytes.readUInt16BE(at + 3)

@@ -1,9 +1,8 @@
 // Gives OpenSSL the bytes of a handshake step by step, on listeners that ask for client certificates.
 //
-// Node.js has OpenSSL check every signature in a client's chain, even if no trusted authority is at its end. A
-// chain that is made up can take a second, and none of our code hears of it, so a stranger could stop the thread
-// for minutes. So Node.js does not read such a socket until its handshake is over. We do, and limit the bytes and
-// the time. Nothing tells us when more has arrived, so we look at growing intervals. A stream between the socket
+// OpenSSL reads a socket by itself, and a stranger could have it work for minutes on certificates that are made up
+// (see chain-limits.ts). So Node.js does not read such a socket until its handshake is over. We do, and check what
+// it has sent. Nothing tells us when more has arrived, so we look at growing intervals. A stream between the socket
 // and TLS would not need that, but would be in the way of all messages for the life of the connection.
 //
 // This uses `_init` of TLSSocket, and `fd`, `receive`, `reading`, `readStart` and `readStop` of the handles. They
@@ -13,23 +12,18 @@ import { readSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
 import type { Pace } from './admission.ts'
-import { HandshakeBudget } from './handshake-budget.ts'
+import { HandshakeFilter } from './handshake-filter.ts'
 import type { Handle } from './socket-holds.ts'
 import { handleOf } from './socket-holds.ts'
 
 const lookMsMax = 250
-/** All listeners of the thread share these. */
-const budget = new HandshakeBudget()
 const readBuffer = Buffer.allocUnsafeSlow(16 * 1024)
 
 export interface MeterParts {
-  readonly address: string
   readonly bytesMax: number
   readonly pace: Pace
   /** Gives the socket to its TLS server. */
   readonly handOver: () => void
-  /** The address has spent its time, so its handshakes have to wait. */
-  readonly onThrottled: () => void
 }
 
 /** Begins the handshake of a paused socket that has its ClientHello in its buffer. */
@@ -46,8 +40,7 @@ class MeteredHandshake {
   private readonly tcp: Handle
   private readonly tls: Handle & { receive(bytes: Buffer): void }
   private readonly begunAt = performance.now()
-  /** What was read before the handshake began, and OpenSSL has not had yet. */
-  private early: Buffer
+  private readonly filter = new HandshakeFilter(() => this.secure.getCipher().standardName)
   private passedBytes = 0
   private isMetered = true
 
@@ -59,17 +52,14 @@ class MeteredHandshake {
     this.tls = handleOf(secure) as typeof this.tls
     this.tcp.readStop()
     for (const handle of [this.tcp, this.tls]) handle.readStart = doNotRead
-    const chunks: Buffer[] = []
-    while (socket.readableLength > 0) chunks.push(socket.read())
-    this.early = Buffer.concat(chunks)
+    secure.on('keylog', this.onSecret)
     secure.prependOnceListener('secure', () => this.release())
   }
 
   readonly step = (): void => {
-    const { address, bytesMax, pace } = this.parts
+    const { bytesMax, pace } = this.parts
     if (this.isOver()) return
-    const allowed = Math.min(bytesMax, budget.bytesAllowed(address, performance.now()))
-    const bytes = allowed > this.passedBytes ? this.read(allowed - this.passedBytes) : undefined
+    const bytes = this.read(bytesMax - this.passedBytes)
     if (bytes !== undefined) this.pass(bytes)
     if (this.isOver()) return
     if (this.passedBytes >= bytesMax)
@@ -83,11 +73,9 @@ class MeteredHandshake {
   }
 
   private read(bytesMax: number): Buffer | undefined {
-    const { early } = this
-    if (early.length > 0) {
-      this.early = early.subarray(bytesMax)
-      return early.subarray(0, bytesMax)
-    }
+    const { socket } = this
+    // This is the hello. Node.js would give it to OpenSSL in the next tick, so the first step has to take it.
+    if (socket.readableLength > 0) return socket.read(socket.readableLength).subarray(0, bytesMax)
     try {
       const size = readSync(this.tcp.fd, readBuffer.subarray(0, bytesMax))
       if (size > 0) return readBuffer.subarray(0, size)
@@ -100,14 +88,21 @@ class MeteredHandshake {
   }
 
   private pass(bytes: Buffer): void {
-    const [start, usage] = [performance.now(), process.cpuUsage()]
+    const { filter, secure, tls } = this
     this.passedBytes += bytes.length
-    this.tls.receive(bytes)
-    if (this.secure.authorized) return
-    // The clock also runs while the thread waits for a processor, and the usage includes that of other threads.
-    const now = performance.now()
-    const ms = Math.min(now - start, process.cpuUsage(usage).user / 1000)
-    if (budget.charge(this.parts.address, ms, now)) this.parts.onThrottled()
+    let checked: Buffer
+    try {
+      checked = filter.filter(bytes)
+    } catch (error) {
+      return this.fail((error as Error).message)
+    }
+    tls.receive(checked)
+    if (!this.isMetered && !secure.destroyed) tls.receive(filter.held)
+  }
+
+  private readonly onSecret = (line: Buffer): void => {
+    const [label, , digits = ''] = String(line).trimEnd().split(' ')
+    if (label === 'CLIENT_HANDSHAKE_TRAFFIC_SECRET') this.filter.secret = Buffer.from(digits, 'hex')
   }
 
   private fail(reason: string): void {
@@ -117,6 +112,7 @@ class MeteredHandshake {
 
   private release(): void {
     this.isMetered = false
+    this.secure.off('keylog', this.onSecret)
     for (const handle of [this.tcp, this.tls]) Reflect.deleteProperty(handle, 'readStart')
     if (this.tls.reading === true) this.tls.readStart()
   }

@@ -1,12 +1,9 @@
 // Gives a TLS server its certificates, and new ones when their files change. Connections that are open
 // are not affected by that.
 
-import type { Socket } from 'node:net'
 import type { SecureContext, Server, TlsOptions } from 'node:tls'
 import type { Log } from '../../shared/log.ts'
-import type { Pace } from './admission.ts'
 import type { TlsPlan } from './listener-plan.ts'
-import { meterHandshake } from './metered-handshake.ts'
 import { plainAddress } from './peer-address.ts'
 import type { SocketHolds } from './socket-holds.ts'
 import type { TlsFiles } from './tls-files.ts'
@@ -69,17 +66,6 @@ export class ListenerTls {
       })
     }
     return server
-  }
-
-  /** Begins the handshake of a socket, which `handOver` gives to the server. */
-  begin(socket: Socket, address: string, pace: Pace, handOver: () => void): void {
-    const { handshakeBytesMax: bytesMax, verifyPeer } = this.plan
-    if (!verifyPeer) return handOver()
-    const onThrottled = (): void =>
-      this.log.warn('TLS handshakes of this address take too much time, so they are throttled', {
-        peer: address,
-      })
-    meterHandshake(socket, { address, bytesMax, pace, handOver, onThrottled })
   }
 
   logFailure(peer: string, reason: string): void {

@@ -1,12 +1,13 @@
 // TLS clients that stop in the middle of their handshake or hold back their records, as an attacker's would.
 
-import { createCipheriv, createHmac } from 'node:crypto'
+import { createCipheriv } from 'node:crypto'
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { setImmediate as nextRound } from 'node:timers/promises'
 import type { ConnectionOptions, SecureVersion } from 'node:tls'
 import { connect } from 'node:tls'
+import { expandLabel } from '../../gateways/host/tls-records.ts'
 
 /** A stream for a TLS client that reads from `socket`, and leaves to `write` what becomes of its own bytes. */
 export function tapped(
@@ -82,18 +83,11 @@ export async function keyUpdates(socket: Socket, count: number): Promise<Buffer>
     if (i % 20 === 0) await nextRound()
     const cipher = createCipheriv(
       'aes-128-gcm',
-      derive(secret, 'key', 16),
-      derive(secret, 'iv', 12),
+      expandLabel(secret, 'key', 16),
+      expandLabel(secret, 'iv', 12),
     )
     parts.push(head, cipher.setAAD(head).update(message), cipher.final(), cipher.getAuthTag())
-    secret = derive(secret, 'traffic upd', 32)
+    secret = expandLabel(secret, 'traffic upd', 32)
   }
   return Buffer.concat(parts)
-}
-
-/** HKDF-Expand-Label of RFC 8446, 7.1, for up to 32 bytes. */
-function derive(secret: Buffer, name: string, size: number): Buffer {
-  const label = `tls13 ${name}`
-  const hmac = createHmac('sha256', secret).update(Buffer.of(0, size, label.length))
-  return hmac.update(label).update(Buffer.of(0, 1)).digest().subarray(0, size)
 }

@@ -9,13 +9,12 @@ import { join } from 'node:path'
 import { setImmediate as nextRound } from 'node:timers/promises'
 import type { ConnectionOptions, TLSSocket } from 'node:tls'
 import { connect as connectTls } from 'node:tls'
-import { afterAll, afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { afterAll, afterEach, describe, expect, test } from 'vitest'
 import { writeSelfSigned } from '../../../core/cli/self-signed.ts'
 import { loadConfig } from '../../../core/config/load.ts'
 import type { Listener, OnTransport } from '../../../gateways/host/acceptor.ts'
 import { openHttpListeners, openListeners } from '../../../gateways/host/acceptor.ts'
 import type { Pace } from '../../../gateways/host/admission.ts'
-import { HandshakeBudget } from '../../../gateways/host/handshake-budget.ts'
 import type { ListenerPlan } from '../../../gateways/host/listener-plan.ts'
 import { planListeners } from '../../../gateways/host/listener-plan.ts'
 import {
@@ -120,23 +119,55 @@ describe.skipIf(process.platform === 'win32').each(['TLSv1.2', 'TLSv1.3'] as con
   'a handshake of %s with a client certificate',
   (maxVersion) => {
     const mutual = [...tls, 'ssl_options.verify=verify_peer']
-    const longChain = { ...kim, maxVersion, cert: kim.cert + String(certificates.ca).repeat(60) }
+    const withChain = (length: number): ConnectionOptions => ({
+      ...kim,
+      maxVersion,
+      cert: kim.cert + String(certificates.ca).repeat(length - 1),
+    })
+    const suites =
+      maxVersion === 'TLSv1.2'
+        ? ['ECDHE-ECDSA-AES128-GCM-SHA256']
+        : [
+            'AES_128_GCM_SHA256',
+            'AES_256_GCM_SHA384',
+            'CHACHA20_POLY1305_SHA256',
+            'AES_128_CCM_SHA256',
+          ].map((name) => `TLS_${name}`)
 
     test('is limited in size', async () => {
-      await listen(...mutual)
-      expect(await ask(dialTls(longChain))).toBe('closed')
+      await listen(...mutual, 'ssl_options.max_handshake_size=4000')
+      expect(await ask(dialTls(withChain(12)))).toBe('closed')
       expect(lines).toEqual([expect.stringContaining('longer than ssl_options.max_handshake_size')])
     })
 
-    test('may be longer if that is configured', async () => {
-      await listen(...mutual, 'ssl_options.max_handshake_size=100000')
-      expect(await ask(dialTls(longChain))).toBe('hi tls')
+    test.each(suites)('has its chain checked with %s', async (ciphers) => {
+      await listen(...mutual, `ssl_options.ciphers.1=${ciphers}`)
+      expect(await ask(dialTls({ ...withChain(12), ciphers }))).toBe('hi tls')
+      expect(await ask(dialTls({ ...withChain(13), ciphers }))).toBe('closed')
+      expect(lines).toEqual([expect.stringContaining('more than 12 certificates')])
     })
 
-    test('does not count what follows it at once', async () => {
+    test('has its chain checked in small records, and if the client has guessed the wrong group', async () => {
+      await listen(...mutual, 'ssl_options.supported_groups.1=P-256')
+      for (const [length, answer] of [
+        [12, 'hi tls'],
+        [13, 'closed'],
+      ] as const) {
+        const socket = dialTls({ ...withChain(length), ecdhCurve: 'X25519:P-256' })
+        socket.setMaxSendFragment(512)
+        expect(await ask(socket)).toBe(answer)
+      }
+    })
+
+    test('loses nothing of what follows it at once, also if it is resumed', async () => {
       await listen(...mutual)
-      await ask(dialTls({ ...kim, maxVersion }), 'x'.repeat(300_000))
-      await eventually('all has arrived', () => received === 300_000)
+      const text = 'x'.repeat(300_000)
+      const first = dialTls(withChain(1))
+      const [[session]] = await Promise.all([once(first, 'session'), ask(first, text)])
+      const second = dialTls({ ...withChain(1), session })
+      await ask(second, text)
+      expect(second.isSessionReused()).toBe(true)
+      await eventually('all has arrived', () => received === 2 * text.length)
     })
 
     test.each(['end', 'resetAndDestroy'] as const)(
@@ -150,11 +181,13 @@ describe.skipIf(process.platform === 'win32').each(['TLSv1.2', 'TLSv1.3'] as con
       },
     )
 
-    test('waits for the budget of its address, but not beyond its timeout', async () => {
+    test('ends at its timeout', async () => {
       await listen(...mutual, 'ssl_handshake_timeout=300')
-      const allowed = vi.spyOn(HandshakeBudget.prototype, 'bytesAllowed').mockReturnValue(100)
-      onTestFinished(() => allowed.mockRestore())
-      expect(await ask(dialTls({ ...kim, maxVersion }))).toBe('closed')
+      const hello = await clientHello({ maxVersion })
+      const socket = dial()
+        .resume()
+        .on('error', () => {})
+      await new Promise((done) => socket.on('close', done).write(hello))
       expect(lines).toEqual(['TLS handshake failed ERR_TLS_HANDSHAKE_TIMEOUT'])
     })
   },

@@ -1,0 +1,100 @@
+// Finds the certificates in what a TLS client sends, and holds their last record back until they are checked.
+
+import { checkChain } from './chain-limits.ts'
+import { messageHeadBytes, RecordDecipher, RecordType, recordHeadBytes } from './tls-records.ts'
+
+const MessageType = { certificate: 11, finished: 20, compressedCertificate: 25 } as const
+const none: Buffer = Buffer.alloc(0)
+const malformed = 'the handshake is malformed'
+
+export class HandshakeFilter {
+  /** The beginning of a record. OpenSSL has to get it when the handshake is over. */
+  held: Buffer = none
+  /** The client's secret for a handshake of TLS 1.3, which it cannot use before OpenSSL has told it. */
+  secret: Buffer | undefined
+  private readonly suite: () => string
+  private decipher: RecordDecipher | undefined
+  /** The beginning of a message. */
+  private begun: Buffer = none
+  private hasChangedCipher = false
+  private isFinished = false
+
+  constructor(suite: () => string) {
+    this.suite = suite
+  }
+
+  /** Returns what OpenSSL may have now. Throws an Error with the reason if the client is refused. */
+  filter(bytes: Buffer): Buffer {
+    const passed: Buffer[] = []
+    let rest = Buffer.concat([this.held, bytes])
+    while (rest.length >= recordHeadBytes) {
+      const end = recordHeadBytes + rest.readUInt16BE(3)
+      if (end > rest.length) break
+      const record = rest.subarray(0, end)
+      if (this.isFinished || this.mayPass(record)) passed.push(record)
+      rest = rest.subarray(end)
+    }
+    this.held = rest
+    return Buffer.concat(passed)
+  }
+
+  private mayPass(record: Buffer): boolean {
+    const [type] = record
+    const body = record.subarray(recordHeadBytes)
+    if (type === RecordType.encrypted && this.secret !== undefined)
+      return this.decrypt(record, this.secret)
+    if (type === RecordType.changeCipherSpec) {
+      // OpenSSL would skip an empty one. After any other, it takes no certificates that are not encrypted.
+      if (body.length !== 1 || this.begun.length > 0) throw new Error(malformed)
+      this.hasChangedCipher = true
+    } else if (type === RecordType.handshake && !this.hasChangedCipher) {
+      if (this.decipher !== undefined) throw new Error(malformed)
+      this.readMessages(body, false)
+    }
+    return true
+  }
+
+  private decrypt(record: Buffer, secret: Buffer): boolean {
+    if (this.decipher === undefined && this.begun.length > 0) throw new Error(malformed)
+    this.decipher ??= new RecordDecipher(this.suite(), secret)
+    const opened = this.decipher.open(record)
+    if (opened?.type === RecordType.handshake) this.readMessages(opened.body, true)
+    // A server that takes no early data has to skip it, and cannot decrypt it.
+    return opened !== undefined
+  }
+
+  private readMessages(bytes: Buffer, isTls13: boolean): void {
+    let rest = Buffer.concat([this.begun, bytes])
+    while (rest.length >= messageHeadBytes) {
+      const [type] = rest
+      const end = messageHeadBytes + rest.readUIntBE(1, 3)
+      if (end > rest.length) break
+      if (type === MessageType.compressedCertificate) throw new Error(malformed)
+      if (type === MessageType.certificate)
+        checkChain(certificatesIn(rest.subarray(messageHeadBytes, end), isTls13))
+      if (type === MessageType.finished && isTls13) this.isFinished = true
+      rest = rest.subarray(end)
+    }
+    this.begun = rest
+  }
+}
+
+/** TLS 1.3 has a context before the list, and extensions after each certificate (RFC 8446, 4.4.2). */
+function certificatesIn(message: Buffer, isTls13: boolean): Buffer[] {
+  let rest = message
+  const take = (lengthBytes: number): Buffer => {
+    const end = lengthBytes + (rest.length < lengthBytes ? 0 : rest.readUIntBE(0, lengthBytes))
+    if (end > rest.length) throw new Error(malformed)
+    const field = rest.subarray(lengthBytes, end)
+    rest = rest.subarray(end)
+    return field
+  }
+  if (isTls13) take(1)
+  rest = take(3)
+  const certificates: Buffer[] = []
+  while (rest.length > 0) {
+    certificates.push(take(3))
+    if (isTls13) take(2)
+  }
+  return certificates
+}
