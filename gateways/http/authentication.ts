@@ -34,15 +34,11 @@ export async function authenticate(
   if (certified !== undefined) return check(host, request, 'EXTERNAL', certified, undefined)
   const credentials = readCredentials(tokens, authorization ?? '')
   if (credentials === undefined) {
-    // A browser that reads this header asks for user and password. The page sends an empty
-    // `Authorization` to prevent that.
+    // A browser that reads this header asks for user and password. The page has a form for that, and
+    // sends an empty `Authorization`, or a token that may have expired.
+    const isOfPage = authorization === '' || /^Bearer /i.test(authorization ?? '')
     const challenge = { 'www-authenticate': 'Basic realm="RabbitMQ Management"' }
-    throw new ApiError(
-      401,
-      'not_authorized',
-      'Not_Authorized',
-      authorization === '' ? {} : challenge,
-    )
+    throw new ApiError(401, 'not_authorized', 'Not_Authorized', isOfPage ? {} : challenge)
   }
   return login(host, request, credentials)
 }

@@ -29,6 +29,11 @@ describePage('the management page', (use) => {
     })
     await page.getByLabel('User name').waitFor()
     await page.getByText('Your session has ended.').waitFor()
+    // With this header, a browser that has a window would ask for the password by itself.
+    const refusal = await fetch(`${use().origin}/api/whoami`, {
+      headers: { authorization: 'Bearer old' },
+    })
+    expect([refusal.status, refusal.headers.get('www-authenticate')]).toEqual([401, null])
     use().expectComplaint('401')
   })
 
