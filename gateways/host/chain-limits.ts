@@ -5,10 +5,37 @@
 // certificate is valid and trusted is still decided by OpenSSL alone.
 
 /** RabbitMQ's default allows ten authorities between a client's certificate and the root. */
-export const certificatesMax = 12
+const certificatesMax = 12
 const exponentBytesMax = 8
+/** OpenSSL compares each name with each constraint. This limits the product of their sizes in bytes. */
+const namesTimesConstraintsMax = 2_000_000
+const copiedBytesMax = 64 * 1024
 
-const Tag = { integer: 0x02, bitString: 0x03, sequence: 0x30, version: 0xa0 } as const
+const Tag = {
+  boolean: 0x01,
+  integer: 0x02,
+  bitString: 0x03,
+  octetString: 0x04,
+  oid: 0x06,
+  sequence: 0x30,
+  issuerId: 0x81,
+  subjectId: 0x82,
+  version: 0xa0,
+  extensions: 0xa3,
+} as const
+const Extension = {
+  alternativeNames: '551d11',
+  nameConstraints: '551d1e',
+  distributionPoints: '551d1f',
+} as const
+
+interface Certificate {
+  readonly key: DerReader
+  readonly nameBytes: number
+  readonly constraintBytes: number
+  /** OpenSSL 3.0 may copy the name of the issuer for each distribution point. */
+  readonly copiedBytes: number
+}
 
 // These patterns match the content of an AlgorithmIdentifier, in hexadecimal digits.
 /** RSA and RSA-PSS. */
@@ -26,21 +53,57 @@ const otherKeys = [
 export function checkChain(certificates: readonly Buffer[]): void {
   if (certificates.length > certificatesMax)
     throw new Error(`the client has sent more than ${certificatesMax} certificates`)
-  for (const certificate of certificates) checkKey(keyOf(certificate))
+  const chain = certificates.map(readCertificate)
+  const total = (name: Exclude<keyof Certificate, 'key'>): number =>
+    chain.reduce((sum, each) => sum + each[name], 0)
+  for (const { key } of chain) checkKey(key)
+  if (total('nameBytes') * total('constraintBytes') > namesTimesConstraintsMax)
+    throw new Error('the certificates of the client have too many names for their name constraints')
+  if (total('copiedBytes') > copiedBytesMax)
+    throw new Error('the certificates of the client have too many CRL distribution points')
 }
 
-/** The SubjectPublicKeyInfo (RFC 5280, 4.1). */
-function keyOf(certificate: Buffer): DerReader {
+/** The fields are those of RFC 5280, 4.1. */
+function readCertificate(certificate: Buffer): Certificate {
   const fields = new DerReader(certificate).enter().enter()
-  if (fields.nextTag === Tag.version) fields.take(Tag.version)
+  fields.skipIf(Tag.version)
   fields.take(Tag.integer)
-  // These are the algorithm of the signature, the issuer, the validity and the subject.
-  for (let i = 0; i < 4; i++) fields.take(Tag.sequence)
-  return fields.enter()
+  const [_algorithm, issuer, _validity, subject] = [
+    fields.take(),
+    fields.take(),
+    fields.take(),
+    fields.take(),
+  ]
+  const found = {
+    key: fields.enter(),
+    nameBytes: subject.length,
+    constraintBytes: 0,
+    copiedBytes: 0,
+  }
+  fields.skipIf(Tag.issuerId)
+  fields.skipIf(Tag.subjectId)
+  for (const extension of fields.isAtEnd ? [] : listIn(fields.take(Tag.extensions))) {
+    const id = extension.take(Tag.oid).toString('hex')
+    extension.skipIf(Tag.boolean)
+    const value = extension.take(Tag.octetString)
+    if (id === Extension.alternativeNames) found.nameBytes += value.length
+    if (id === Extension.nameConstraints) found.constraintBytes += value.length
+    if (id === Extension.distributionPoints)
+      found.copiedBytes += listIn(value).length * issuer.length
+  }
+  return found
+}
+
+/** The elements of a sequence of sequences. */
+function listIn(bytes: Buffer): DerReader[] {
+  const list = new DerReader(bytes).enter()
+  const elements: DerReader[] = []
+  while (!list.isAtEnd) elements.push(list.enter())
+  return elements
 }
 
 function checkKey(key: DerReader): void {
-  const algorithm = key.take(Tag.sequence).toString('hex')
+  const algorithm = key.take().toString('hex')
   if (otherKeys.some((pattern) => pattern.test(algorithm))) return
   if (!rsa.test(algorithm))
     throw new Error(
@@ -52,7 +115,7 @@ function checkKey(key: DerReader): void {
     throw new Error('a certificate of the client has an RSA key with too large an exponent')
 }
 
-/** OpenSSL also takes other encodings of tags and lengths. They are refused, so that both find the same key. */
+/** OpenSSL also takes other encodings of tags and lengths. They are refused, so that both find the same fields. */
 class DerReader {
   private rest: Buffer
 
@@ -60,24 +123,28 @@ class DerReader {
     this.rest = bytes
   }
 
-  get nextTag(): number | undefined {
-    return this.rest[0]
+  get isAtEnd(): boolean {
+    return this.rest.length === 0
+  }
+
+  skipIf(tag: number): void {
+    if (this.rest[0] === tag) this.take(tag)
   }
 
   /** The content of the next element, which must have this tag. */
-  take(tag: number): Buffer {
+  take(tag: number = Tag.sequence): Buffer {
     const { rest } = this
     const [, first = 0] = rest
     const start = first < 0x80 ? 2 : 2 + first - 0x80
     const isDefinite = first !== 0x80 && start <= Math.min(rest.length, 6)
     const end = start + (isDefinite && start > 2 ? rest.readUIntBE(2, start - 2) : first)
-    if (this.nextTag !== tag || !isDefinite || end > rest.length)
+    if (rest[0] !== tag || !isDefinite || end > rest.length)
       throw new Error('a certificate of the client is not in DER format')
     this.rest = rest.subarray(end)
     return rest.subarray(start, end)
   }
 
   enter(): DerReader {
-    return new DerReader(this.take(Tag.sequence))
+    return new DerReader(this.take())
   }
 }

@@ -1,5 +1,6 @@
 // Finds the certificates in what a TLS client sends, and holds their last record back until they are checked.
 
+import type { TLSSocket } from 'node:tls'
 import { checkChain } from './chain-limits.ts'
 import { messageHeadBytes, RecordDecipher, RecordType, recordHeadBytes } from './tls-records.ts'
 
@@ -12,15 +13,15 @@ export class HandshakeFilter {
   held: Buffer = none
   /** The client's secret for a handshake of TLS 1.3, which it cannot use before OpenSSL has told it. */
   secret: Buffer | undefined
-  private readonly suite: () => string
+  private readonly socket: TLSSocket
   private decipher: RecordDecipher | undefined
   /** The beginning of a message. */
   private begun: Buffer = none
   private hasChangedCipher = false
   private isFinished = false
 
-  constructor(suite: () => string) {
-    this.suite = suite
+  constructor(socket: TLSSocket) {
+    this.socket = socket
   }
 
   /** Returns what OpenSSL may have now. Throws an Error with the reason if the client is refused. */
@@ -41,8 +42,9 @@ export class HandshakeFilter {
   private mayPass(record: Buffer): boolean {
     const [type] = record
     const body = record.subarray(recordHeadBytes)
-    if (type === RecordType.encrypted && this.secret !== undefined)
-      return this.decrypt(record, this.secret)
+    // In TLS 1.2, such a record has data that the client sends right behind its handshake.
+    if (type === RecordType.encrypted)
+      return this.socket.getProtocol() === 'TLSv1.2' || this.decrypt(record)
     if (type === RecordType.changeCipherSpec) {
       // OpenSSL would skip an empty one. After any other, it takes no certificates that are not encrypted.
       if (body.length !== 1 || this.begun.length > 0) throw new Error(malformed)
@@ -54,12 +56,13 @@ export class HandshakeFilter {
     return true
   }
 
-  private decrypt(record: Buffer, secret: Buffer): boolean {
+  /** False if that fails, as it does for early data, which a server that takes none has to skip. */
+  private decrypt(record: Buffer): boolean {
+    if (this.secret === undefined) return false
     if (this.decipher === undefined && this.begun.length > 0) throw new Error(malformed)
-    this.decipher ??= new RecordDecipher(this.suite(), secret)
+    this.decipher ??= new RecordDecipher(this.socket.getCipher().standardName, this.secret)
     const opened = this.decipher.open(record)
     if (opened?.type === RecordType.handshake) this.readMessages(opened.body, true)
-    // A server that takes no early data has to skip it, and cannot decrypt it.
     return opened !== undefined
   }
 

@@ -40,7 +40,7 @@ class MeteredHandshake {
   private readonly tcp: Handle
   private readonly tls: Handle & { receive(bytes: Buffer): void }
   private readonly begunAt = performance.now()
-  private readonly filter = new HandshakeFilter(() => this.secure.getCipher().standardName)
+  private readonly filter: HandshakeFilter
   private passedBytes = 0
   private isMetered = true
 
@@ -48,6 +48,7 @@ class MeteredHandshake {
     this.socket = socket
     this.secure = secure
     this.parts = parts
+    this.filter = new HandshakeFilter(secure)
     this.tcp = handleOf(socket) as Handle
     this.tls = handleOf(secure) as typeof this.tls
     this.tcp.readStop()

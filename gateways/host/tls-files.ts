@@ -2,8 +2,9 @@
 
 import { constants, createPrivateKey, X509Certificate } from 'node:crypto'
 import { readFileSync, statSync } from 'node:fs'
+import { Socket } from 'node:net'
 import type { SecureContext, SecureContextOptions } from 'node:tls'
-import { createSecureContext } from 'node:tls'
+import { createSecureContext, TLSSocket } from 'node:tls'
 import { pemBlocks } from '../../shared/certificates.ts'
 import type { KeyPairPlan, TlsPlan } from './listener-plan.ts'
 
@@ -100,7 +101,16 @@ function readKeyPair(plan: KeyPairPlan, common: SecureContextOptions): KeyPair {
   const context = explained(`${certFile} cannot be used with these ssl_options`, () =>
     createSecureContext(options),
   )
+  enableKeyLog(context)
   return { certificate, options, context }
+}
+
+/**
+ * The limits on handshakes need the event `keylog`. A server of Node.js 20 turns that on only for its main context,
+ * and loses it if a client sends a second hello for an SNI host. A client's socket turns it on for any context.
+ */
+function enableKeyLog(secureContext: SecureContext): void {
+  new TLSSocket(new Socket(), { secureContext }).on('keylog', () => {}).destroy()
 }
 
 // Node.js reads only the first revocation list of a text, and takes an empty one as "check nothing".

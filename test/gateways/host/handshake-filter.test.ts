@@ -1,6 +1,7 @@
 // What real clients send, and TLS 1.3, is in tls-server.test.ts.
 
 import { X509Certificate } from 'node:crypto'
+import type { TLSSocket } from 'node:tls'
 import { rootCertificates } from 'node:tls'
 import { expect, test } from 'vitest'
 import { checkChain } from '../../../gateways/host/chain-limits.ts'
@@ -30,6 +31,18 @@ test.each([
   expect(() => checkChain([withKey(type)])).toThrow(reason)
 })
 
+test.each([
+  ['name constraints', ['subjectAltName=URI:a://b', 'nameConstraints=excluded;URI:c']],
+  ['distribution points', ['crlDistributionPoints=URI:a']],
+])('some %s are allowed, but not thousands', (reason, extensions) => {
+  const check = (count: number): void => {
+    const repeated = extensions.map((text) => text + `,${text.split('=')[1]}`.repeat(count))
+    checkChain(makeChain('ED25519', 3, repeated).certificates.map(derOf))
+  }
+  expect(() => check(20)).not.toThrow()
+  expect(() => check(2000)).toThrow(reason)
+})
+
 test('a certificate that is cut off, or has an open length, is refused', () => {
   const whole = derOf(rootCertificates[0])
   const open = Buffer.concat([Buffer.of(0x30, 0x80), whole.subarray(4), Buffer.alloc(2)])
@@ -41,7 +54,11 @@ const record = (type: number, ...body: number[]): Buffer =>
   Buffer.of(type, 3, 3, 0, body.length, ...body)
 /** A message with one certificate, which is only the byte 9. */
 const message = [11, 0, 0, 7, 0, 0, 4, 0, 0, 1, 9]
-const newFilter = (): HandshakeFilter => new HandshakeFilter(() => 'TLS_AES_128_GCM_SHA256')
+const newFilter = (): HandshakeFilter =>
+  new HandshakeFilter({
+    getProtocol: () => 'TLSv1.3',
+    getCipher: () => ({ standardName: 'TLS_AES_128_GCM_SHA256' }),
+  } as TLSSocket)
 
 test('the end of a refused message never passes, however it is cut', () => {
   const filter = newFilter()
@@ -63,6 +80,7 @@ test.each([
 
 test('a record that cannot be decrypted does not pass', () => {
   const filter = newFilter()
+  expect(filter.filter(record(23, 1))).toHaveLength(0)
   filter.secret = Buffer.alloc(32)
   expect(filter.filter(Buffer.concat([record(23), record(23, ...Buffer.alloc(40))]))).toHaveLength(
     0,

@@ -147,13 +147,17 @@ describe.skipIf(process.platform === 'win32').each(['TLSv1.2', 'TLSv1.3'] as con
       expect(lines).toEqual([expect.stringContaining('more than 12 certificates')])
     })
 
-    test('has its chain checked in small records, and if the client has guessed the wrong group', async () => {
+    test('has its chain checked in small records, by SNI, and if the client has guessed the wrong group', async () => {
       await listen(...mutual, 'ssl_options.supported_groups.1=P-256')
       for (const [length, answer] of [
         [12, 'hi tls'],
         [13, 'closed'],
       ] as const) {
-        const socket = dialTls({ ...withChain(length), ecdhCurve: 'X25519:P-256' })
+        const socket = dialTls({
+          ...withChain(length),
+          ecdhCurve: 'X25519:P-256',
+          servername: 'a.shop.example',
+        })
         socket.setMaxSendFragment(512)
         expect(await ask(socket)).toBe(answer)
       }
