@@ -88,6 +88,8 @@ const rows: readonly (readonly [keys: string, ignored: RegExp, reason: string])[
   ],
 ]
 
+const keyPatterns = rows.map(([keys]) => new RegExp(`^${keys}$`))
+
 /** What to tell the user about such a line. Undefined for all other lines. */
 export function judgeForeignKey({
   key,
@@ -95,7 +97,7 @@ export function judgeForeignKey({
   value,
 }: Assignment): { readonly isIgnored: boolean; readonly text: string } | undefined {
   if (Object.hasOwn(settingTable, key)) return undefined
-  const row = rows.find(([keys]) => new RegExp(`^${keys}$`).test(key))
+  const row = rows[keyPatterns.findIndex((pattern) => pattern.test(key))]
   if (row === undefined) return undefined
   const [, ignored, reason] = row
   const isIgnored = ignored.test(value)
