@@ -42,7 +42,8 @@ export function openConnection(
   op: OpenConnection,
 ): Decision<Replies['openConnection']> {
   const { connectionCountMax } = context.settings
-  if (connectionCountMax !== undefined && (op.open ?? 0) >= connectionCountMax) {
+  const isLimited = op.ignoresLimits !== true
+  if (isLimited && connectionCountMax !== undefined && (op.open ?? 0) >= connectionCountMax) {
     const limit = `node connection limit (${connectionCountMax}) is reached`
     return refused(connectionRefusal('limit', 'NOT_ALLOWED', `connection refused: ${limit}`))
   }
@@ -52,10 +53,12 @@ export function openConnection(
   }
   const { users } = context.topology
   const limits = users.get(op.user)?.limits ?? {}
+  const overLimit =
+    checkVhostConnections(vhost, op.user, op.openInVhost ?? 0) ??
+    checkUserConnections(limits, op.user, op.openOfUser ?? 0)
   const denied =
     checkSameUser(users.get(op.user), op) ??
-    checkVhostConnections(vhost, op.user, op.openInVhost ?? 0) ??
-    checkUserConnections(limits, op.user, op.openOfUser ?? 0) ??
+    (isLimited ? overLimit : undefined) ??
     checkVhostAccess(users, { user: op.user, rights: op.grant && rightsOf(op.grant) }, op.vhost)
   return denied === undefined ? answered({ vhostId: vhost.id }) : refused(denied)
 }

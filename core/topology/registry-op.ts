@@ -100,6 +100,7 @@ export interface OpenConnection {
   readonly open?: number
   readonly openInVhost?: number
   readonly openOfUser?: number
+  readonly ignoresLimits?: boolean
 }
 
 /** What clients declare. To decide it, the registry needs to know the connection (Actor). */

@@ -69,6 +69,7 @@ export interface OpenOptions {
   readonly clientId?: string
   /** For the counters; undefined: it counts as AMQP 0-9-1. */
   readonly protocol?: ClientProtocol
+  readonly ignoresLimits?: boolean
 }
 
 /** Something that found a ring full, and is tried again when the bus has moved on. */
@@ -198,7 +199,7 @@ export class BusConnection implements ConnectionListener, Describable {
     done: (answer: Answer<'openConnection'>) => void,
   ): void {
     const { port, user } = this
-    const { clientId, name, protocol, vhost } = options
+    const { clientId, ignoresLimits, name, protocol, vhost } = options
     const slot = port.connections.add(this)
     const op = {
       op: 'openConnection',
@@ -211,6 +212,7 @@ export class BusConnection implements ConnectionListener, Describable {
       ...access,
       ...(clientId === undefined ? {} : { clientId }),
       ...(protocol === undefined ? {} : { protocol }),
+      ...(ignoresLimits === undefined ? {} : { ignoresLimits }),
     } as const
     this.slot = slot
     this.vhost = vhost

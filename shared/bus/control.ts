@@ -74,6 +74,8 @@ export type ControlOp =
       readonly exclusiveQueues?: readonly string[]
       /** In a cluster: a journal follows the connection, and wants the event `exclusiveQueueDeleted`. */
       readonly resumable?: boolean
+      /** The broker briefly acts for a client that is gone, which no limit of connections may prevent. */
+      readonly ignoresLimits?: boolean
     })
   /**
    * [all] In a cluster: the gateway has opened again what it had under the last leader, which is nothing if it

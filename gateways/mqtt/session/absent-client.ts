@@ -43,7 +43,9 @@ export class AbsentClient implements Source {
     const { clientId, incarnation, user, vhost } = this.name
     this.bus.user = user
     this.bus.incarnation = incarnation
-    this.bus.open({ vhost, clientId, name: 'absent client' }, ({ error }) => done(error))
+    this.bus.open({ vhost, clientId, name: 'absent client', ignoresLimits: true }, ({ error }) =>
+      done(error),
+    )
   }
 
   busChannel(): BusChannel {
