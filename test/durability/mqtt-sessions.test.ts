@@ -31,7 +31,7 @@ afterEach(async () => {
 
 async function start(shards: number): Promise<Broker> {
   const listen = `mqtt.listeners.tcp.local=127.0.0.1:${port}`
-  broker = await startWarren({ dataDir, settings: [`shards=${shards}`, listen] })
+  broker = await startWarren({ dataDir, admin: true, settings: [`shards=${shards}`, listen] })
   return broker
 }
 
@@ -176,6 +176,33 @@ test('sessions, their messages and retained messages are there after a kill', as
   for (const [i, clientId] of clientIds.entries()) await findSessions(after, clientId, `${i}`)
   await after.tidy()
 }, 60_000)
+
+test('neither a limit of connections nor the deletion of its user changes when a session ends', async () => {
+  const first = await start(1)
+  await first.must({ op: 'addUser', name: 'gone', password: 'guest', tags: [] })
+  const all = { configure: '.*', write: '.*', read: '.*' }
+  await first.must({ op: 'setPermissions', user: 'gone', vhost: '/', ...all })
+  const clients = new MqttClients(await current())
+  const stays = { clientId: 'stays', clean: false }
+  const ends = {
+    clientId: 'ends',
+    protocolVersion: 5,
+    properties: { sessionExpiryInterval: 1 },
+  } as const
+  for (const options of [stays, ends, { ...ends, clientId: 'orphan', username: 'gone' }])
+    await (await clients.connect(options)).client.subscribeAsync('t', { qos: 1 })
+  await first.must({ op: 'setVhostLimits', vhost: '/', limits: { 'max-connections': 0 } })
+  await first.must({ op: 'deleteUser', name: 'gone' })
+  await kill()
+  const second = await start(1)
+  for (const queue of ['ends', 'orphan'].map(sessionQueue)) {
+    const status = () => second.must({ op: 'queueStatus', vhost: '/', queue }).catch(String)
+    await expect.poll(status).toContain('no queue')
+  }
+  await second.must({ op: 'setVhostLimits', vhost: '/', limits: {} })
+  expect((await clients.connect(stays)).connack.sessionPresent).toBe(true)
+  await clients.tidy()
+})
 
 /** A session that stays, with messages, and two that expire soon. All topics are below `top`. */
 async function leaveSessions(clients: MqttClients, clientId: string, top: string): Promise<void> {

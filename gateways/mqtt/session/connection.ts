@@ -32,7 +32,7 @@ import { Login, ownerOf } from './login.ts'
 import type { MessageView } from './message-view.ts'
 import { Outbound } from './outbound.ts'
 import type { Qos0Deliveries } from './qos0-delivery.ts'
-import { deleteSessionQueues, mayPublish } from './queue-requests.ts'
+import { mayPublish } from './queue-requests.ts'
 import { ReceivedIds } from './received-ids.ts'
 import { RetainedFeed } from './retained-feed.ts'
 import type { RetainedStore } from './retained-store.ts'
@@ -43,6 +43,7 @@ import { forEver } from './session-record.ts'
 import type { SessionRows } from './session-rows.ts'
 import { isOfUser } from './session-user.ts'
 import { SharedQos2 } from './shared-qos2.ts'
+import type { SharedQueues } from './shared-queues.ts'
 import { Subscribing } from './subscribing.ts'
 import type { Subscription } from './subscription.ts'
 import { checkResume } from './subscription-access.ts'
@@ -61,6 +62,7 @@ export interface MqttThread extends LoginContext {
   readonly settings: MqttSettings
   readonly counters: Counters
   readonly bans: BanList
+  readonly sharedQueues: SharedQueues
   /** Reads the messages that come from the bus, one after another. */
   readonly view: MessageView
   readonly deliveries: Qos0Deliveries
@@ -430,6 +432,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     const outbound = new Outbound(client, view, rows)
     const retained = new RetainedFeed(client, outbound, rows, thread.retained, thread.sys)
     const subscribing = new Subscribing(client, deliveries.in(vhost), outbound, retained, rows, {
+      beforeQueue: () => this.changeRecord({ mayHaveQueue: true }, () => undefined),
       onQueue: (done) => this.changeRecord({ queue: true }, done),
       onSharedLeft: (left, done) => thread.sharedQueues.deleteAbandoned(client.bus, [left], done),
     })
@@ -445,9 +448,6 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
       outbound.sentTo = resumed.sentTo
       outbound.sentBefore = resumed.sentTo
     }
-    if (resumed !== undefined) {
-      sessionEnds.cancel(ownerOf(client), resumed.willAt, resumed.endAt)
-    }
     this.record = {
       user,
       incarnation,
@@ -458,6 +458,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
       endAt: 0,
       sentTo: 0,
       queue: resumed?.queue === true,
+      mayHaveQueue: resumed?.mayHaveQueue === true,
       received: resumed?.received === true,
       given: resumed?.given ?? [],
     }
@@ -468,7 +469,8 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
       })
     }
     this.isResumed = true
-    rows.save(this.record)
+    sessionEnds.cancel(ownerOf(client), resumed.willAt, 0)
+    rows.save(this.record, () => sessionEnds.cancel(ownerOf(client), 0, resumed.endAt))
     subscribing.resume(subscriptions, resumed.queue, () => {
       if (!this.wanted) return
       if (resumed.received) received.resume(() => this.loadInflight(this.parts as Parts))
@@ -674,12 +676,12 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
    * that a session which was to stay ends after all.
    */
   private endSession(parts: Parts, record: SessionRecord, done: () => void): void {
-    const { bus, session, subscriptions } = this.client
+    const { bus, subscriptions } = this.client
     const left = [...subscriptions.byName.values()]
     const leave = (): void => this.thread.sharedQueues.deleteAbandoned(bus, left, done)
     parts.subscribing.cancelAllShared(() => {
       if (record.expirySeconds === 0 && !this.isResumed) return leave()
-      parts.rows.discard(() => deleteSessionQueues(bus, session, record, leave))
+      this.thread.sessionEnds.end(bus, ownerOf(this.client), record, leave)
     })
   }
 

@@ -15,13 +15,11 @@ import { bridgeClientPrefix, sessionName, sessionQueue } from '../mapping/topic.
 import type { Client } from './client.ts'
 import type { KeyValueClient } from './key-value-client.ts'
 import { GuardedStore } from './key-value-client.ts'
-import { deleteSessionQueues } from './queue-requests.ts'
 import type { SessionEnds, SessionOwner } from './session-ends.ts'
 import type { SessionRecord } from './session-record.ts'
 import { forEver, hasExpired } from './session-record.ts'
 import { SessionRows } from './session-rows.ts'
 import { isOfUser, sessionUserOf } from './session-user.ts'
-import type { SharedQueues } from './shared-queues.ts'
 import { checkDiscard, firstRefusal } from './subscription-access.ts'
 import type { VhostChoice } from './vhost-choice.ts'
 import type { Will } from './will.ts'
@@ -49,7 +47,6 @@ export interface LoginContext {
   readonly vhosts: VhostChoice
   readonly store: KeyValueClient
   readonly sessionEnds: SessionEnds
-  readonly sharedQueues: SharedQueues
 }
 
 const protocolNames = {
@@ -232,7 +229,7 @@ export class Login {
       if (refusal === undefined) this.discard(rows, record)
       else this.refuse(refusal, refusal.text)
     }
-    if (record.queue) {
+    if (record.queue || record.mayHaveQueue) {
       const name = sessionQueue(client.session)
       firstRefusal(client, [{ kind: 'queue', name, access: 'configure' }], checked)
     } else if (isOfUser(client.bus, record)) checked()
@@ -242,7 +239,7 @@ export class Login {
   /** Ends the earlier session. Its will is published now, without waiting for its delay. */
   private discard(rows: SessionRows, record: SessionRecord): void {
     const { client, owner } = this
-    const { sessionEnds, sharedQueues } = this.context
+    const { sessionEnds } = this.context
     const of = ownerOf(client)
     // The CONNACK waits for the will too, so that it comes before what the client publishes next.
     let stepsLeft = record.willAt > 0 ? 2 : 1
@@ -257,13 +254,7 @@ export class Login {
     }
     if (record.willAt > 0)
       sessionEnds.takeWill(of, record.willAt, publish, () => client.bus.guard(onStepDone))
-    sessionEnds.cancel(of, 0, record.endAt)
-    rows.discard((left) => {
-      if (!owner.wanted) return
-      deleteSessionQueues(client.bus, client.session, record, () => {
-        sharedQueues.deleteAbandoned(client.bus, left, onStepDone)
-      })
-    })
+    sessionEnds.end(client.bus, of, record, onStepDone)
   }
 }
 

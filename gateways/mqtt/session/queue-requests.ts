@@ -78,7 +78,7 @@ export function deleteQueue(
   bus.requestMeanwhile(registryShard, op, done)
 }
 
-/** Deletes the queues of a session that has ended, in the name of its client. */
+/** Deletes the queues of a session that has ended. */
 export function deleteSessionQueues(
   bus: BusConnection,
   session: string,
@@ -87,7 +87,7 @@ export function deleteSessionQueues(
 ): void {
   const { shardCount } = bus.port
   const queues: string[] = []
-  if (record.queue) queues.push(sessionQueue(session))
+  if (record.queue || record.mayHaveQueue) queues.push(sessionQueue(session))
   if (record.received) queues.push(...receivedQueues(bus.vhost, session, shardCount))
   const given = givenQueues(bus.vhost, session, shardCount)
   for (const shard of record.given) queues.push(given[shard] ?? '')

@@ -6,16 +6,20 @@
 
 import { Buffer } from 'node:buffer'
 import type { GatewayPort } from '../../../shared/bus/gateway-port.ts'
+import type { Refusal } from '../../../shared/errors.ts'
 import type { Log } from '../../../shared/log.ts'
+import { nodeUser } from '../../../shared/topology/permissions.ts'
+import type { BusConnection } from '../../bus/bus-connection.ts'
 import type { Clock } from '../../host/protocol.ts'
 import type { MqttSettings } from '../mapping/settings.ts'
 import type { AbsentName } from './absent-client.ts'
 import { AbsentClient, busHostOf } from './absent-client.ts'
 import type { KeyValueClient } from './key-value-client.ts'
+import { GuardedStore } from './key-value-client.ts'
 import { deleteSessionQueues } from './queue-requests.ts'
 import type { RetainedStore } from './retained-store.ts'
 import type { Retries } from './retries.ts'
-import type { StoredSession } from './session-record.ts'
+import type { SessionRecord, StoredSession } from './session-record.ts'
 import { forEver, hasExpired } from './session-record.ts'
 import { SessionRows, scanSessions } from './session-rows.ts'
 import { readSessionUser } from './session-user.ts'
@@ -29,6 +33,8 @@ const timeBytes = 8
 const pageBytes = 16 * 1024
 /** The store is read at least this often, since other gateways write to it too. */
 const findDueMs = 30_000
+/** After this time, an end that was interrupted or could not begin is tried again. */
+const retryMs = 2000
 
 interface Due extends AbsentName {
   readonly kind: 'will' | 'end'
@@ -84,9 +90,29 @@ export class SessionEnds {
     this.add(owner, at, 'will', will)
   }
 
-  /** The session ends at `at` (ms since 1970), unless `cancel` comes first. */
+  /**
+   * The session ends at `at` (ms since 1970), unless `cancel` comes first. The record that names
+   * this time has to be saved afterwards, so that a crash leaves no record without its row.
+   */
   addEnd(owner: SessionOwner, at: number): void {
     this.add(owner, at, 'end', undefined)
+    this.context.store.send()
+  }
+
+  /**
+   * Ends a session now, by a connection that has its client id. The broker may crash or the client
+   * may hang up after any step. So the record is first marked as expired, and is deleted last:
+   * nobody resumes half a session, and whoever finds the record completes the work.
+   */
+  end(bus: BusConnection, owner: SessionOwner, record: SessionRecord, done: () => void): void {
+    if (bus.closed) return
+    const endAt = this.context.clock.wall() + retryMs
+    this.addEnd(owner, endAt)
+    const expired = { ...record, leftAt: 1, expirySeconds: 0, endAt }
+    this.rowsOf(bus, owner).save(expired, () => {
+      this.cancel(owner, 0, record.endAt)
+      this.remove(bus, owner, expired, done)
+    })
   }
 
   /**
@@ -118,7 +144,7 @@ export class SessionEnds {
 
   private add(owner: SessionOwner, at: number, kind: Due['kind'], will: Will | undefined): void {
     const { clientId, user, vhost } = owner
-    // An expired session has to go, whoever has the user's name by then.
+    // Earlier builds end a session in the name of its user, whoever has that name by then.
     const incarnation = will && owner.incarnation
     const value = { kind, user, incarnation, vhost, clientId, will: will && encodeWill(will) }
     const bytes = Buffer.from(JSON.stringify(value))
@@ -152,7 +178,7 @@ export class SessionEnds {
   }
 
   private act(due: Due): void {
-    if (due.kind === 'end') this.actFor(due, (client) => this.endIfExpired(client))
+    if (due.kind === 'end') this.actFor(asNode(due), (client) => this.endIfExpired(client))
     else if (due.will !== undefined) this.publishWill(due, due.will, () => undefined)
   }
 
@@ -176,7 +202,7 @@ export class SessionEnds {
   private actFor(
     name: AbsentName,
     act: (client: AbsentClient) => void,
-    refused: () => void = () => undefined,
+    refused: (error: Refusal) => void = () => undefined,
   ): void {
     const { clock, log, port, settings } = this.context
     const client = new AbsentClient(busHostOf(port, clock), settings, name)
@@ -186,7 +212,7 @@ export class SessionEnds {
         client_id: client.session,
         reason: error.text,
       })
-      refused()
+      refused(error)
     })
   }
 
@@ -196,28 +222,50 @@ export class SessionEnds {
    */
   private endIfExpired(client: AbsentClient, done: () => void = () => undefined): void {
     const { bus, session } = client
-    const { clock, sharedQueues, store } = this.context
+    const { clock, store } = this.context
+    const owner = { ...client.name, session, vhostId: bus.vhostId }
     const close = (): void => store.closeAfterWrites(bus, done)
     bus.takeFreeClientId(session, (taken) => {
-      if (!taken) return close()
-      const rows = new SessionRows(store, bus.vhostId, session)
+      const rows = this.rowsOf(bus, owner)
       rows.load((record) => {
         const now = clock.wall()
-        if (record === undefined) return close()
-        if (hasExpired(record, now)) {
-          return rows.discard((left) =>
-            deleteSessionQueues(bus, session, record, () =>
-              sharedQueues.deleteAbandoned(bus, left, close),
-            ),
-          )
+        if (record === undefined || record.expirySeconds >= forEver) return close()
+        if (taken && hasExpired(record, now)) return this.remove(bus, owner, record, close)
+        if (taken && record.leftAt === 0) {
+          const endAt = now + record.expirySeconds * 1000
+          this.addEnd(owner, endAt)
+          return rows.save({ ...record, leftAt: now, endAt }, close)
         }
-        if (record.leftAt !== 0) return close()
-        const endAt = now + record.expirySeconds * 1000
-        rows.save({ ...record, leftAt: now, endAt }, close)
-        const { user, vhost, vhostId } = bus
-        this.addEnd({ clientId: client.name.clientId, session, user, vhost, vhostId }, endAt)
+        // Whoever has the client id may go without ending the session, as a refused client does.
+        if (record.leftAt !== 0) this.addEnd(owner, Math.max(record.endAt, now + retryMs))
+        close()
       })
     })
+  }
+
+  /** Deletes the queues and then the rows of a session whose record says that it has expired. */
+  private remove(
+    bus: BusConnection,
+    owner: SessionOwner,
+    record: SessionRecord,
+    done: () => void,
+  ): void {
+    const rows = this.rowsOf(bus, owner)
+    const onRemoved = (): void => {
+      this.cancel(owner, 0, record.endAt)
+      done()
+    }
+    deleteSessionQueues(bus, owner.session, record, () =>
+      rows.loadSubscriptions((left) =>
+        this.context.sharedQueues.deleteAbandoned(bus, left, () =>
+          rows.discard(left, () => !bus.closed, onRemoved),
+        ),
+      ),
+    )
+  }
+
+  private rowsOf(bus: BusConnection, { session, vhostId }: SessionOwner): SessionRows {
+    return new SessionRows(new GuardedStore(this.context.store, bus), vhostId, session)
   }
 
   /**
@@ -226,7 +274,7 @@ export class SessionEnds {
    */
   private findStale(after: Uint8Array | null): void {
     scanSessions(this.context.store, after, (sessions, nextAt) => {
-      const now = this.context.clock.wall() - findDueMs
+      const now = this.context.clock.wall()
       const stale = sessions.filter(
         ({ record }) =>
           hasExpired(record, now) || (record.leftAt === 0 && record.expirySeconds < forEver),
@@ -241,16 +289,21 @@ export class SessionEnds {
   }
 
   private endStale({ record, session, vhostId }: StoredSession, done: () => void): void {
-    const { user, vhost } = record
     const act = (client: AbsentClient): void => this.endIfExpired(client, done)
     // The name of the session serves as client id: it leads to the same session even where the real
     // one was longer.
-    this.actFor({ user, vhost, clientId: session }, act, () => {
-      // The vhost or the user is gone. The queues were deleted with the vhost, or expire by
-      // themselves.
-      new SessionRows(this.context.store, vhostId, session).discard(done)
+    this.actFor(asNode({ vhost: record.vhost, clientId: session }), act, ({ reason }) => {
+      if (reason !== 'noVhost') return done()
+      // The vhost is gone, and the queues with it.
+      const rows = new SessionRows(this.context.store, vhostId, session)
+      rows.loadSubscriptions((left) => rows.discard(left, () => true, done))
     })
   }
+}
+
+/** The node itself ends sessions, since their users may have been deleted or have lost permissions. */
+function asNode({ clientId, vhost }: Omit<AbsentName, 'user'>): AbsentName {
+  return { user: nodeUser, vhost, clientId }
 }
 
 function keyOf(owner: SessionOwner, at: number, kind: Due['kind']): Buffer {

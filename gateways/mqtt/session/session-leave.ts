@@ -23,7 +23,7 @@ export function saveForLater(
   const sentTo = Math.max(1, outbound.sentTo)
   const endAt = expirySeconds >= forEver ? 0 : now + expirySeconds * 1000
   const willAt = will === undefined ? 0 : now + Math.min(will.delaySeconds, expirySeconds) * 1000
-  rows.save({ ...record, expirySeconds, leftAt: now, willAt, endAt, sentTo })
   if (endAt > 0) sessionEnds.addEnd(ownerOf(client), endAt)
+  rows.save({ ...record, expirySeconds, leftAt: now, willAt, endAt, sentTo })
   if (will !== undefined) sessionEnds.addWill(ownerOf(client), willAt, will)
 }

@@ -16,6 +16,8 @@ export interface SessionRecord extends SessionUser {
   readonly sentTo: number
   /** Whether it has a queue for messages of QoS 1 and 2. */
   readonly queue: boolean
+  /** Whether it has begun to declare that queue, which may then exist even if the SUBSCRIBE was cut off. */
+  readonly mayHaveQueue: boolean
   /** Whether it has queues for the packet ids of QoS 2 messages that the client has published. */
   readonly received: boolean
   /** The shards on which it has a queue for messages that shared subscriptions have given to it. */

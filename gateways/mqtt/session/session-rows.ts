@@ -31,6 +31,7 @@ const filters = 'mqtt.filter'
 const members = 'mqtt.member'
 const released = 'mqtt.released'
 const sent = 'mqtt.sent'
+const inflightTables = [released, sent]
 /** Bytes in front of a message: its QoS and the subscription identifier. */
 const sentHeadBytes = 5
 const pageBytes = 16 * 1024
@@ -73,8 +74,8 @@ export class SessionRows implements InflightStore {
   }
 
   removeSubscription(name: string, done: () => void): void {
-    this.store.write(filters, this.filterKey(name), null, done)
     this.writeMember(name, null)
+    this.store.write(filters, this.filterKey(name), null, done)
   }
 
   /** Finds out whether the session has a subscription, and keeps it while its client is away. */
@@ -122,21 +123,28 @@ export class SessionRows implements InflightStore {
     this.store.write(sent, this.packetKey(packetId), null, nothing)
   }
 
-  /** Deletes everything about the session. `done` gets the subscriptions that it had. */
-  discard(done: (left: readonly Subscription[]) => void): void {
-    this.store.write(sessions, this.key, null, nothing)
-    const drop = (table: string, next: () => void): void => {
+  /**
+   * Deletes all rows, and the record when the others are gone from the disk. It stops when `isOurs`
+   * returns false, since the next owner of the client id may have written rows by then.
+   */
+  discard(subscriptions: readonly Subscription[], isOurs: () => boolean, done: () => void): void {
+    if (!isOurs()) return
+    let stepsLeft = subscriptions.length + inflightTables.length
+    const onStepDone = (): void => {
+      if (--stepsLeft > 0 || !isOurs()) return
+      this.store.write(sessions, this.key, null, nothing)
+      done()
+    }
+    for (const { name } of subscriptions) this.removeSubscription(name, onStepDone)
+    for (const table of inflightTables) {
       this.store.scanAll(table, this.prefix, (rows) => {
-        for (const [key] of rows) {
-          this.store.write(table, Buffer.concat([this.prefix, key]), null, nothing)
-        }
-        next()
+        if (!isOurs()) return
+        stepsLeft += rows.length
+        for (const [key] of rows)
+          this.store.write(table, Buffer.concat([this.prefix, key]), null, onStepDone)
+        onStepDone()
       })
     }
-    this.loadSubscriptions((left) => {
-      for (const { name } of left) this.removeSubscription(name, nothing)
-      drop(released, () => drop(sent, () => done(left)))
-    })
   }
 
   private writeMember(name: string, value: Uint8Array | null): void {
@@ -228,6 +236,7 @@ function readRecord(value: Uint8Array | undefined): SessionRecord | undefined {
     endAt: Number(read['endAt'] ?? 0),
     sentTo: Number(read['sentTo'] ?? 0),
     queue: read['queue'] === true,
+    mayHaveQueue: read['mayHaveQueue'] === true,
     received: read['received'] === true,
     given: Array.isArray(read['given']) ? read['given'].map(Number) : [],
   }

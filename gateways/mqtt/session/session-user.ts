@@ -11,7 +11,7 @@ export interface SessionUser {
 
 /**
  * Without the client there is no token or password to ask a backend with. So for such users the node
- * itself ends the session later, and publishes the will, which was permitted at the CONNECT.
+ * itself publishes the will, which was permitted at the CONNECT.
  */
 export function sessionUserOf(bus: BusConnection): SessionUser {
   const { incarnation, user } = bus

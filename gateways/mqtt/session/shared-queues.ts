@@ -21,7 +21,7 @@ export class SharedQueues {
     this.clock = clock
   }
 
-  /** The session that has left these subscriptions must have no consumers or rows for them any more. */
+  /** The session that has left these subscriptions must have no consumers for them, and no rows unless it has expired. */
   deleteAbandoned(bus: BusConnection, left: readonly Subscription[], done: () => void): void {
     const { vhostId } = bus
     const step = ({ name, shared }: Subscription, next: () => void): void => {

@@ -23,6 +23,8 @@ import { isDirect, questionsFor } from './subscription-access.ts'
 
 /** What the connection does when subscriptions change. */
 export interface SubscribingOwner {
+  /** The session's queue is about to be declared. */
+  beforeQueue(): void
   /** The session has a queue from now on. `done` is called when that is on disk. */
   onQueue(done: () => void): void
   /** The session is no member of this shared subscription any more. */
@@ -314,6 +316,7 @@ export class Subscribing {
     const queue = sessionQueue(client.session)
     let refused: Refusal | undefined
     if (!this.hasQueue) {
+      this.owner.beforeQueue()
       const type = client.durable ? client.settings.durableQueueType : 'classic'
       declareQueue(client, queue, client.durable, type, ({ error }) => {
         refused = error

@@ -78,7 +78,7 @@ test('the rows of a session reach the store before its client id is free', () =>
   rig.answers.set('keyValueWrite', () => undefined)
   rig.send({ cmd: 'disconnect' })
   const asked = rig.asked.map(({ op, table }) => table ?? op)
-  expect(asked).toEqual(['mqtt.session', 'mqtt.due', 'closeConnection'])
+  expect(asked).toEqual(['mqtt.due', 'mqtt.session', 'closeConnection'])
 })
 
 test('a delayed will is published if its client starts clean and is gone before the CONNACK', () => {

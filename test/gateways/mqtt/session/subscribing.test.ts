@@ -17,7 +17,8 @@ test('a message that is queued while the session is being saved reaches the clie
   rig.drain()
   expect(rig.told).toMatchObject([{ cmd: 'publish', topic: 'a/b' }])
 
-  // The record that names the queue, and then the subscription.
+  // The record before and after the queue is declared, and then the subscription.
+  rig.answer('keyValueWrite', {})
   rig.answer('keyValueWrite', {})
   expect(rig.told).toHaveLength(1)
   rig.answer('keyValueWrite', {})

@@ -1,0 +1,136 @@
+// The end of a session takes many requests. It is interrupted after each of them in turn.
+
+import { expect, test } from 'vitest'
+import { mqtt } from '../../../../gateways/mqtt/index.ts'
+import { MqttRig } from './session-rig.ts'
+
+type Request = Readonly<Record<string, unknown>>
+
+const rowName = (table: unknown, key: unknown): string =>
+  `${table} ${Buffer.from(key as Uint8Array).toString('latin1')}`
+
+/** The rows and queues that outlive a gateway. */
+class Disk {
+  readonly rows = new Map<string, Buffer>()
+  readonly queues = new Set<unknown>()
+  /** After so many requests, no more are carried out. */
+  requestsLeft = Number.POSITIVE_INFINITY
+  private readonly operations: Record<string, (request: Request) => object> = {
+    keyValueGet: ({ keys, table }) => ({
+      values: (keys as unknown[]).map((key) => this.rows.get(rowName(table, key)) ?? null),
+    }),
+    keyValueWrite: ({ rows, table }) => {
+      for (const [key, value] of rows as [Buffer, Buffer | null][]) {
+        if (value === null) this.rows.delete(rowName(table, key))
+        else this.rows.set(rowName(table, key), Buffer.from(value))
+      }
+      return {}
+    },
+    keyValueTake: ({ key, table }) => {
+      const value = this.rows.get(rowName(table, key)) ?? null
+      this.rows.delete(rowName(table, key))
+      return { value }
+    },
+    keyValueScan: ({ prefix, table }) => {
+      const start = rowName(table, prefix)
+      const names = [...this.rows.keys()].filter((name) => name.startsWith(start)).sort()
+      const rows = names.map((name) => [
+        Buffer.from(name.slice(start.length), 'latin1'),
+        this.rows.get(name),
+      ])
+      return { rows, next: null }
+    },
+    queueDeclare: ({ queue }) => {
+      this.queues.add(queue)
+      return { queue, messages: 0 }
+    },
+    queueDelete: ({ queue }) => {
+      this.queues.delete(queue)
+      return {}
+    },
+  }
+
+  startGateway(): MqttRig {
+    this.requestsLeft = Number.POSITIVE_INFINITY
+    const rig = new MqttRig()
+    for (const [op, run] of Object.entries(this.operations))
+      rig.answers.set(op, (request) => (--this.requestsLeft < 0 ? undefined : run(request)))
+    return rig
+  }
+
+  content(): unknown[] {
+    return [...this.rows.keys(), ...this.queues]
+  }
+}
+
+const expiryMs = 3_600_000
+
+function passTime(rig: MqttRig, ms: number): void {
+  const wall = rig.host.wall() + ms
+  rig.host.wall = () => wall
+  rig.now += ms
+  mqtt.startBackground?.(rig.port, rig.host.log, {}, rig.host).onDeadline(rig.now)
+  rig.settle()
+}
+
+function subscribed(disk: Disk): MqttRig {
+  const rig = disk.startGateway().login(false)
+  rig.subscribe('q', 1)
+  rig.subscribe('$share/group/q', 1)
+  expect(disk.queues.size).toBe(2)
+  return rig
+}
+
+function afterLeaving(disk: Disk): MqttRig {
+  subscribed(disk).send({ cmd: 'disconnect' })
+  return disk.startGateway()
+}
+
+test.each<[string, (disk: Disk) => MqttRig, (rig: MqttRig) => void]>([
+  ['expires', afterLeaving, (rig) => passTime(rig, expiryMs)],
+  ['is replaced by a clean one', afterLeaving, (rig) => rig.enter()],
+  ['is resumed', afterLeaving, (rig) => rig.enter(false)],
+  ['is left', subscribed, (rig) => rig.send({ cmd: 'disconnect' })],
+  [
+    'is ended by its client',
+    subscribed,
+    (rig) => rig.send({ cmd: 'disconnect', properties: { sessionExpiryInterval: 0 } }),
+  ],
+  ['gets its queue', (disk) => disk.startGateway().login(false), (rig) => rig.subscribe('q', 1)],
+])('nothing stays for ever after a crash while a session %s', (_, prepare, act) => {
+  for (let requests = 0, isCut = true; isCut; requests++) {
+    const disk = new Disk()
+    const crashing = prepare(disk)
+    disk.requestsLeft = requests
+    act(crashing)
+    isCut = disk.requestsLeft < 0
+    const next = disk.startGateway()
+    passTime(next, crashing.host.wall() - next.host.wall())
+    passTime(next, expiryMs)
+    expect(disk.content(), `after ${requests} requests`).toEqual([])
+  }
+})
+
+test('the broker completes the end if a client that starts clean hangs up', () => {
+  const disk = new Disk()
+  const rig = afterLeaving(disk)
+  passTime(rig, 0)
+  const onDelete = rig.answers.get('queueDelete')
+  rig.answers.set('queueDelete', () => undefined)
+  rig.enter()
+  rig.session.onClosed(undefined)
+  rig.answers.set('queueDelete', (request) => onDelete?.(request))
+  passTime(rig, 5000)
+  expect(disk.content()).toEqual([])
+})
+
+test('a session ends later if its client id was in use when it expired', () => {
+  const disk = new Disk()
+  const rig = afterLeaving(disk)
+  rig.answers.set('takeClientId', () => ({ taken: false }))
+  passTime(rig, expiryMs)
+  expect(disk.queues.size).toBe(2)
+  rig.answers.set('takeClientId', () => ({ taken: true }))
+  passTime(rig, 5000)
+  expect(disk.content()).toEqual([])
+})
