@@ -1,5 +1,5 @@
-// Definitions as commands for the registry, in RabbitMQ's order, and their way there. A broker that
-// starts imports so, and the HTTP API.
+// Definitions as commands for the registry, and their way there. A broker that starts imports so, and the
+// HTTP API. An import can end after any step, and clients and links see each one, so their order matters.
 
 import type { CommandAnswer, CommandName, CommandOf, OperatorCommand } from '../bus/commands.ts'
 import type { Refusal } from '../errors.ts'
@@ -37,30 +37,32 @@ export function* importSteps(definitions: Definitions): Generator<ImportStep> {
   const { vhosts, users, permissions, topicPermissions, globalParameters, parameters } = definitions
   for (const user of users) yield* userSteps(user)
   for (const vhost of vhosts) yield* vhostSteps(vhost)
-  for (const permission of permissions) {
-    yield step({ op: 'setPermissions', ...permission }, labelOf('permissions', permission))
-  }
-  const exchanges = definitions.exchanges.map((exchange) => ({ exchange }))
-  yield* declarationSteps('declareMissing', exchanges)
+  // A user without topic permissions may use every topic, so they come before access to the vhost.
   for (const permission of topicPermissions) {
     yield step(
       { op: 'setTopicPermissions', ...permission },
       labelOf('topicPermissions', permission),
     )
   }
+  for (const permission of permissions) {
+    yield step({ op: 'setPermissions', ...permission }, labelOf('permissions', permission))
+  }
+  const exchanges = definitions.exchanges.map((exchange) => ({ exchange }))
+  yield* declarationSteps('declareMissing', exchanges)
   for (const parameter of globalParameters) {
     yield step({ op: 'setGlobalParameter', ...parameter }, labelOf('globalParameters', parameter))
   }
   for (const policy of definitions.policies) {
     yield step({ op: 'setPolicy', ...policy }, labelOf('policies', policy))
   }
-  for (const parameter of parameters) {
-    yield step({ op: 'setParameter', ...parameter }, labelOf('parameters', parameter))
-  }
   const queues = definitions.queues.map((queue) => ({ queue }))
   yield* declarationSteps('declareMissing', queues)
   const bindings = definitions.bindings.map((binding) => ({ binding }))
   yield* declarationSteps('declareMissing', bindings)
+  // A link starts at once. It would declare its queues itself, and lose messages that no binding takes.
+  for (const parameter of parameters) {
+    yield step({ op: 'setParameter', ...parameter }, labelOf('parameters', parameter))
+  }
   // Last, since the vhost may have got its limit when it had more queues already.
   for (const vhost of vhosts) yield* limitSteps(vhost)
 }
@@ -86,7 +88,7 @@ export async function runSteps(
   const underWay: { readonly count: number; readonly end: Promise<ImportResult['refused']> }[] = []
   let refused: ImportResult['refused']
   let done = 0
-  let wasList = false
+  let stage: CommandName | undefined
   const takeFirst = async (): Promise<void> => {
     const first = underWay.shift()
     const refusal = await first?.end
@@ -96,16 +98,20 @@ export async function runSteps(
     onProgress(done)
   }
   for (const each of steps) {
-    // Shards take their time for a list, and carry out other commands meanwhile.
-    const isList = 'items' in each.command
-    const mayBeUnderWay = isList === wasList ? windowSize - 1 : 0
-    wasList = isList
+    const mayBeUnderWay = stageOf(each) === stage ? windowSize - 1 : 0
+    stage = stageOf(each)
     while (underWay.length > mayBeUnderWay) await takeFirst()
     if (refused !== undefined) break
     underWay.push({ count: each.count, end: runStep(each, send, warnings) })
   }
   while (underWay.length > 0) await takeFirst()
   return { refused, warnings }
+}
+
+/** Steps of one stage are under way together. The next stage relies on them, and waits for their success. */
+function stageOf({ command: { op } }: ImportStep): CommandName {
+  if (op === 'setUserLimits') return 'addUser'
+  return op === 'changeVhost' ? 'addVhost' : op
 }
 
 async function runStep(

@@ -76,8 +76,11 @@ function* missing<K extends DefinitionKind>(
   return yield* filterGradually(there, (record) => !wanted.has(identityOf(kind, record)))
 }
 
-/** Deletes bindings first, and vhosts and users last. */
+/** Links go before the bindings that they publish by, and permissions before the topic permissions that narrow them. */
 export function* deletionSteps(superfluous: Definitions): Generator<ImportStep> {
+  yield* steps('parameters', superfluous, ({ vhost, component, name }) => {
+    return { op: 'clearParameter', vhost, component, name }
+  })
   const declarations: Declaration[] = [
     ...superfluous.bindings.map((binding) => ({ binding })),
     ...superfluous.queues.map((queue) => ({ queue })),
@@ -87,18 +90,15 @@ export function* deletionSteps(superfluous: Definitions): Generator<ImportStep> 
   yield* steps('policies', superfluous, ({ vhost, name, operator }) => {
     return { op: 'clearPolicy', vhost, name, operator }
   })
-  yield* steps('parameters', superfluous, ({ vhost, component, name }) => {
-    return { op: 'clearParameter', vhost, component, name }
-  })
   yield* steps('globalParameters', superfluous, ({ name }) => ({
     op: 'clearGlobalParameter',
     name,
   }))
-  yield* steps('topicPermissions', superfluous, ({ user, vhost, exchange }) => {
-    return { op: 'clearTopicPermissions', user, vhost, exchange }
-  })
   yield* steps('permissions', superfluous, ({ user, vhost }) => {
     return { op: 'clearPermissions', user, vhost }
+  })
+  yield* steps('topicPermissions', superfluous, ({ user, vhost, exchange }) => {
+    return { op: 'clearTopicPermissions', user, vhost, exchange }
   })
   yield* steps('vhosts', superfluous, ({ name }) => ({ op: 'deleteVhost', name }))
   yield* steps('users', superfluous, ({ name }) => ({ op: 'deleteUser', name }))

@@ -1,11 +1,13 @@
 // Imports of definitions: those that are under way, and the last ones that were. An import goes on when its
 // client hangs up, and the log tells how it has ended.
 
+import type { CommandAnswer, CommandName, CommandOf } from '../../../shared/bus/commands.ts'
 import type { ImportStep } from '../../../shared/definitions/import.ts'
 import { importSteps, runSteps } from '../../../shared/definitions/import.ts'
 import { logWarnings, warningsMax } from '../../../shared/definitions/warnings.ts'
 import type { Api } from '../api.ts'
 import { ApiError, badRequest } from '../api-error.ts'
+import { askLinks } from '../link-status.ts'
 import type { Json } from '../lists/list.ts'
 import type { UploadPlan } from './upload-plan.ts'
 
@@ -26,6 +28,7 @@ export class Import {
   private isCancelled: boolean
   private isLogged: boolean
   private warnings: readonly string[]
+  private linksStopped: Promise<unknown> | undefined
   /** Why it has ended before everything was done. */
   error: ApiError | undefined
 
@@ -97,11 +100,7 @@ export class Import {
     const { host } = this.api
     const result = await runSteps(
       this.steps(),
-      (command) =>
-        new Promise((resolve) => {
-          host.port.command(command, resolve)
-          host.flushSoon()
-        }),
+      (command) => this.send(command),
       (done) => {
         this.done = done
       },
@@ -117,6 +116,19 @@ export class Import {
     }
     this.endedAt = host.wall()
     this.log()
+  }
+
+  private async send<K extends CommandName>(command: CommandOf<K>): Promise<CommandAnswer<K>> {
+    const { host } = this.api
+    if (command.op === 'deleteDeclared') {
+      // Deleted links run for another moment, unless somebody asks for their status.
+      this.linksStopped ??= askLinks(host, { links: 'all' }).catch(() => undefined)
+      await this.linksStopped
+    }
+    return new Promise((resolve) => {
+      host.port.command(command, resolve)
+      host.flushSoon()
+    })
   }
 
   private *steps(): Generator<ImportStep> {

@@ -2,6 +2,8 @@
 
 import { describe, expect, test } from 'vitest'
 import type { Definitions } from '../../../shared/definitions/definitions.ts'
+import type { SendCommand } from '../../../shared/definitions/import.ts'
+import { importSteps, runSteps } from '../../../shared/definitions/import.ts'
 import type { Plan } from '../../../shared/definitions/plan.ts'
 import { planImport } from '../../../shared/definitions/plan.ts'
 import { planText } from '../../../shared/definitions/plan-text.ts'
@@ -153,4 +155,22 @@ describe('a plan', () => {
     }
     expect(changes(plan(empty, now, true))).toEqual([])
   })
+})
+
+test.each([
+  ['setPermissions', 'setTopicPermissions'],
+  ['setParameter', '"binding"'],
+  ['deleteDeclared', 'clearParameter'],
+  ['clearTopicPermissions', 'clearPermissions'],
+])('an import sends no %s unless %s has succeeded', async (later, earlier) => {
+  const emptied = { permissions: [], topic_permissions: [], parameters: [], bindings: [] }
+  const steps = [...importSteps(definitionsOf(file)), ...plan(emptied, file, true).deletions]
+  const sent: string[] = []
+  const send = async (command: { op: string }): Promise<object> => {
+    sent.push(command.op)
+    return JSON.stringify(command).includes(earlier) ? { error: {} } : {}
+  }
+  await runSteps(steps, send as SendCommand)
+  expect(steps.map(({ command }) => command.op)).toContain(later)
+  expect(sent).not.toContain(later)
 })
