@@ -58,6 +58,7 @@ import { modify, setPrefetch } from './settlement.ts'
 import { isStreamOp } from './stream-clients.ts'
 import { Takeover } from './takeover.ts'
 import { applyEffect } from './topology-effects.ts'
+import { VhostRows } from './vhost-rows.ts'
 
 type Op<K extends ControlOp['op']> = Extract<ControlOp, { op: K }>
 
@@ -108,6 +109,7 @@ export class RequestHandler {
   private gets: PendingGet[]
   private readonly clientIds: ClientIds
   private readonly keyValues: KeyValueRequests | undefined
+  readonly vhostRows: VhostRows | undefined
   private syncs: PendingSync[]
   private readonly feed: TopologyFeed
   private readonly questions: GatewayQuestions
@@ -125,6 +127,7 @@ export class RequestHandler {
     this.gets = []
     this.clientIds = new ClientIds(state.event)
     this.keyValues = state.shard === 0 ? new KeyValueRequests(metadata) : undefined
+    this.vhostRows = this.keyValues && new VhostRows(this.keyValues, state.topology)
     this.syncs = []
     this.feed = new TopologyFeed(state)
     this.questions = new GatewayQuestions(state)
@@ -136,6 +139,7 @@ export class RequestHandler {
     let any = false
     if (this.declarations?.turn() === true) any = true
     if (this.keyValues?.turn() === true) any = true
+    if (this.vhostRows?.turn() === true) any = true
     if (this.answerSyncs()) any = true
     if (this.takeover.kept.turn()) any = true
     if (this.gets.length > 0) {
@@ -396,6 +400,7 @@ export class RequestHandler {
     const { topology } = this.state
     for (const change of changes) {
       for (const effect of topology.apply(change)) applyEffect(this.parts, effect)
+      if (change.change === 'vhostDeleted') this.vhostRows?.sweep()
     }
     topology.lastId = Math.max(topology.lastId, lastId)
     this.feed.tell(changes)

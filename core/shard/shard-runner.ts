@@ -171,6 +171,8 @@ export class ShardRunner {
     declarations.restore(changes, lastId, () => {
       provision(declarations, this.config, provisioned, () => {
         this.shard.requests.recover(() => {
+          // After a takeover, the store would first be built from its log, while clients wait.
+          if (this.survivingGateways === 0) this.shard.requests.vhostRows?.sweep()
           if (this.survivingGateways > 0) ready()
           else deleteNonDurable(declarations, ready)
         })
