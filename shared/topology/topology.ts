@@ -82,7 +82,10 @@ export class Topology {
   readonly globalParameters: Map<string, unknown> = new Map()
   /** The highest id that a vhost, exchange or queue ever had. */
   lastId = 0
-  /** Whether a vhost ever had a parameter that defines a link. All do but HTTP sources, which the API serves. */
+  /**
+   * Whether a vhost ever had the queue of an MQTT bridge, or a parameter that defines a link. All do but HTTP
+   * sources, which the API serves.
+   */
   hadLinks = false
   readonly #tables: BindingTables
   readonly #arguments = new ArgumentCache()
@@ -331,6 +334,7 @@ export class Topology {
       else owned.add(queue)
     }
     this.lastId = Math.max(this.lastId, queue.id)
+    this.hadLinks ||= bridgeQueue.test(queue.name)
     return [{ effect: 'queueCreated', queue }]
   }
 
@@ -527,3 +531,6 @@ function isForPacketIds({ destination, routingKey }: BindingRecord): boolean {
   if (session === undefined || destination.kind !== 'queue') return false
   return session === packetIdQueue.exec(destination.name)?.[1]
 }
+
+/** The queue of an MQTT bridge's local session. It captures the bridge's name, which is shortened if it is long. */
+export const bridgeQueue: RegExp = /^mqtt-subscription-\$bridge\/(.*)qos1$/s

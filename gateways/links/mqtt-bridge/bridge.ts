@@ -4,6 +4,7 @@
 import type { ISubscription } from 'mqtt-packet'
 import type { BridgeDefinition, TopicRule } from '../../../shared/links/mqtt-bridge.ts'
 import type { LinkUri } from '../../../shared/links/uri.ts'
+import { parseUri } from '../../../shared/links/uri.ts'
 import type { JsonObject } from '../../../shared/message/json-table.ts'
 import { PacketType } from '../../mqtt/codec/constants.ts'
 import { bridgeClientPrefix } from '../../mqtt/mapping/topic.ts'
@@ -26,10 +27,10 @@ const newSessionMark = '$SYS/bridge/new-session'
 
 export class MqttBridge implements LinkTask {
   readonly reconnectDelayMs: number
-  private readonly vhost: string
+  readonly vhost: string
   /** False once the vhost is deleted, and the local session with it. */
   private readonly hasVhost: () => boolean
-  private readonly name: string
+  readonly name: string
   private readonly clientId: string
   private readonly definition: BridgeDefinition
   private readonly uris: UriRotation
@@ -63,7 +64,7 @@ export class MqttBridge implements LinkTask {
     const { incoming, isCleanSession, outgoing } = this.definition
     attempt.defer(() => this.collect(attempt))
     const remote = await this.uris.open((uri) => this.connectRemote(attempt, uri, isCleanSession))
-    const local = await this.connectLocal(attempt, remote.receiveMaximum, false)
+    const local = await connectLocal(attempt, this, remote.receiveMaximum, false)
     const isLocalNew = !local.hasSession || (await local.unmark(newSessionMark))
     // Only removing the mark tells whether it is there, and this attempt may still fail.
     if (isLocalNew) await local.mark(newSessionMark)
@@ -90,7 +91,7 @@ export class MqttBridge implements LinkTask {
 
   /** Ends both sessions, so that no broker collects messages for a bridge that is gone. */
   async discard(attempt: Attempt): Promise<void> {
-    if (this.hasVhost()) await this.connectLocal(attempt, 1, true)
+    if (this.hasVhost()) await connectLocal(attempt, this, 1, true)
     await this.connectRemote(attempt, this.uris.current(), true)
   }
 
@@ -98,7 +99,7 @@ export class MqttBridge implements LinkTask {
   private async collect({ ending, host, title }: Attempt): Promise<void> {
     if (this.phase !== 'new' || ending !== 'failed') return
     await Attempt.once(host, title, async (attempt) => {
-      const local = await this.connectLocal(attempt, 1, false)
+      const local = await connectLocal(attempt, this, 1, false)
       if (!local.hasSession) await local.mark(newSessionMark)
       await local.subscribe(
         subscriptionsOf(this.definition.outgoing, false).map((each) => ({
@@ -132,32 +133,33 @@ export class MqttBridge implements LinkTask {
     }
   }
 
-  private async connectLocal(
-    attempt: Attempt,
-    window: number,
-    clean: boolean,
-  ): Promise<MqttClient> {
-    const uri = { ...this.uris.current(), shown: 'this node', query: new URLSearchParams() }
-    const client = await new Promise<MqttClient>((resolve) => {
-      attempt.host.connectMqtt(attempt.title, this.vhost, (host) => {
-        const socket = new ClientSocket(attempt, uri, host, (own) => new MqttClient(own, 5))
-        resolve(socket.protocol as MqttClient)
-        return socket
-      })
-    })
-    attempt.defer(() => client.socket.end())
-    await client.connect({
-      clientId: bridgeClientPrefix + this.name,
-      ...sessionOptions(clean, window),
-    })
-    return client
-  }
-
   private notify(remote: MqttClient, payload: string): void {
     const { notificationTopic: topic } = this.definition
     if (topic !== undefined)
       remote.send({ cmd: 'publish', topic, payload, qos: 0, dup: false, retain: true })
   }
+}
+
+export async function connectLocal(
+  attempt: Attempt,
+  { name, vhost }: { readonly name: string; readonly vhost: string },
+  window: number,
+  clean: boolean,
+): Promise<MqttClient> {
+  const uri = { ...parseUri('mqtt://', 'uri', { mqtt: 0 }), shown: 'this node' }
+  const client = await new Promise<MqttClient>((resolve) => {
+    attempt.host.connectMqtt(attempt.title, vhost, (host) => {
+      const socket = new ClientSocket(attempt, uri, host, (own) => new MqttClient(own, 5))
+      resolve(socket.protocol as MqttClient)
+      return socket
+    })
+  })
+  attempt.defer(() => client.socket.end())
+  await client.connect({
+    clientId: bridgeClientPrefix + name,
+    ...sessionOptions(clean, window),
+  })
+  return client
 }
 
 function sessionOptions(clean: boolean, receiveMaximum: number): Partial<ConnectOptions> {
