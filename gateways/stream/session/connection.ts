@@ -303,6 +303,7 @@ export class StreamConnection implements Session, HandshakeOwner {
     this.isPartlyPublished = false
     this.publishers.end()
     this.subscriptions.clear()
+    this.superStreams.end()
     this.client.bus.close(next)
   }
 }

@@ -16,6 +16,8 @@ import type { StreamClient } from './client.ts'
 
 export class SuperStreams {
   private readonly client: StreamClient
+  /** The requests that `run` has not sent yet. */
+  private unsent: readonly SuperStreamRequest[] = []
 
   constructor(client: StreamClient) {
     this.client = client
@@ -43,6 +45,12 @@ export class SuperStreams {
       default:
         return false
     }
+  }
+
+  /** The connection closes and gets no more answers. Half a super stream must not stay, so the rest is sent now. */
+  end(): void {
+    for (const op of this.unsent)
+      this.client.bus.requestMeanwhile(registryShard, op, () => undefined)
   }
 
   private list(
@@ -144,7 +152,9 @@ export class SuperStreams {
   ): void {
     const op = requests[index]
     if (op === undefined) return next(undefined, index)
+    this.unsent = requests.slice(index + 1)
     this.client.bus.request(registryShard, op, ({ error }) => {
+      this.unsent = []
       if (error !== undefined) next(error, index)
       else this.run(requests, index + 1, next)
     })

@@ -40,3 +40,20 @@ test.each([
   if (rig.asked.some(({ op }) => op === 'streamUnsubscribe')) rig.answer('streamUnsubscribe', {})
   expect([...rig.port.consumers.values()]).toEqual([stranger])
 })
+
+test('a super stream is completed if its client hangs up after the first step', () => {
+  const rig = new StreamRig().login()
+  const error = { reason: 'notFound' }
+  rig.answers.set('superStream', () => ({ error }))
+  rig.answers.set('describeStreams', () => ({ refused: [error] }))
+  rig.answers.set('exchangeDeclare', () => undefined)
+  rig.send(Key.createSuperStream, u32(4), text('s'), u32(1), text('s-0'), u32(1), text('0'), u32(0))
+  rig.session.onClosed(undefined)
+  rig.settle()
+  expect(rig.asked.slice(2).map(({ op }) => op)).toEqual([
+    'exchangeDeclare',
+    'queueDeclare',
+    'queueBind',
+    'closeConnection',
+  ])
+})
