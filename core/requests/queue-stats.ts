@@ -2,6 +2,7 @@
 
 import { isGranted } from '../state/queue-seals.ts'
 import type { ShardState } from '../state/shard-state.ts'
+import { StreamQueue } from '../stream/stream-queue.ts'
 import type { QueueSeal, QueueStats } from '../topology/decision.ts'
 import type { Takeover } from './takeover.ts'
 
@@ -28,5 +29,7 @@ function statsOf({ queues }: ShardState, id: number): QueueStats {
   const queue = queues.loaded.get(id)
   if (queue === undefined) return { messages: 0, consumers: 0 }
   queue.used()
-  return { messages: queue.readyCount(), consumers: queue.consumers.all.size }
+  // A stream counts only what is committed, but its first messages may be on their way to the disk.
+  const messages = queue.readyCount() || (queue instanceof StreamQueue ? queue.counts.published : 0)
+  return { messages, consumers: queue.consumers.all.size }
 }

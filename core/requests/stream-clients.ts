@@ -148,7 +148,11 @@ export class StreamClients {
     const e = i + streamPublishEntryAt
     if (!state.log.hasRoom(words[e + 6] as number, 1)) return false
     const { stream, reference } = publisher
-    if (stream.deleted) {
+    if (stream.refused && !publisher.isRefused) {
+      publisher.isRefused = true
+      state.event(channel.outlet, { event: 'publisherEnded', channel: channel.id })
+    }
+    if (stream.deleted || publisher.isRefused) {
       channel.confirms.refuse(channel.confirms.push(0, 0))
     } else {
       const entries = words[i + 2] as number
@@ -268,6 +272,7 @@ export class StreamClients {
       stream: found,
       reference: op.reference,
       accessVersion: this.state.topology.version,
+      isRefused: false,
       rates: undefined,
       ratesVersion: -1,
     }

@@ -6,6 +6,7 @@
 
 import { MessageQueue } from '../queue/message-queue.ts'
 import type { Queue } from '../queue/queue.ts'
+import { StreamQueue } from '../stream/stream-queue.ts'
 import type { QueueSeal, QueueStats } from '../topology/decision.ts'
 import { RecentMap } from './recent-map.ts'
 
@@ -56,7 +57,7 @@ export class QueueSeals {
 
   /** Tells a queue whether it is sealed. That is also needed when it is loaded. */
   applyTo(queue: Queue | undefined): void {
-    if (queue instanceof MessageQueue)
+    if (queue instanceof MessageQueue || queue instanceof StreamQueue)
       queue.setSealed(this.of(queue.id).some(({ ifEmpty }) => ifEmpty))
   }
 

@@ -2,6 +2,7 @@
 // each consumer has its own place. Published messages go straight to the log and are not kept in
 // memory. What consumers read comes back from the log, a little ahead of what they may be sent.
 
+import { EntryFlag } from '../../shared/bus/wire.ts'
 import { fitsShortstr } from '../../shared/bytes/utf8.ts'
 import type { QueueSettings } from '../../shared/queue-settings.ts'
 import type { StreamEnd } from '../../shared/stream/chunk.ts'
@@ -50,7 +51,8 @@ export class StreamQueue implements Queue, StreamOwner {
   logPosition: number
   /** Position in the shard's log of the last batch that came by the stream protocol. */
   lastPosition: number
-  readonly refused: boolean
+  /** A stream refuses messages only while it is sealed. */
+  refused: boolean
   settings: QueueSettings
   /** How far the stream is committed, and the offset of its oldest message. */
   end: StreamEnd
@@ -145,8 +147,14 @@ export class StreamQueue implements Queue, StreamOwner {
     return 0
   }
 
+  /** See MessageQueue.setSealed. */
+  setSealed(isSealed: boolean): void {
+    this.refused = isSealed
+  }
+
   // HOT: once per publish and stream
   accept(words: Int32Array, e: number, flags: number, row: number): number {
+    if (this.refused && (flags & (EntryFlag.confirm | EntryFlag.moved)) !== 0) return row
     this.logPosition = this.deleted ? 0 : this.log.append(words, e, flags)
     this.counts.published++
     return row

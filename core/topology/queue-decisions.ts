@@ -82,7 +82,7 @@ export function deleteQueue(
   if (locked !== undefined) return refused(locked)
   if (stats === undefined) {
     const { ifEmpty, ifUnused } = op
-    const needsSeal = queue.type === 'classic' && (ifEmpty || ifUnused)
+    const needsSeal = queue.type !== 'quorum' && (ifEmpty || ifUnused)
     return {
       kind: 'needsQueueStats',
       queue,

@@ -5,6 +5,7 @@ import type { PeerLink } from '../../../core/state/peer-link.ts'
 import type { PeerOp } from '../../../core/state/shard-requests.ts'
 import { pack, unpack } from '../../../shared/bus/control.ts'
 import { Record } from '../../../shared/bus/wire.ts'
+import { textField } from '../../../shared/message/value.ts'
 import { Client } from '../dispatch/client.ts'
 import { StoredRows } from '../store/stored-rows.ts'
 import { queueDeclare } from '../topology/fixture.ts'
@@ -16,10 +17,10 @@ class Bench {
   readonly queue: string
   readonly answers: (number | 'deleted')[] = []
 
-  constructor(shard: number) {
+  constructor(shard: number, type = 'classic') {
     this.disk.durableUpTo = Number.POSITIVE_INFINITY
     this.client = new Client(3, undefined, undefined, this.disk)
-    this.queue = this.client.queue(shard)
+    this.queue = this.client.queue(shard, [['x-queue-type', textField(type)]])
     this.disk.sync()
   }
 
@@ -43,7 +44,7 @@ class Bench {
 
   /** Returns the code of the refusal, if there is one. */
   consume(): number | undefined {
-    const consumer = this.client.channel.consume(this.queue)
+    const consumer = this.client.channel.consume(this.queue, { prefetch: 1 })
     this.client.node.settle()
     return consumer.error?.code
   }
@@ -77,9 +78,13 @@ class Bench {
   }
 }
 
-describe.each([0, 1])('a queue on shard %i', (shard) => {
+describe.each([
+  ['classic', 0],
+  ['classic', 1],
+  ['stream', 1],
+])('a %s queue on shard %i', (type, shard) => {
   test('confirms nothing once it was found empty, however many delete it', () => {
-    const bench = new Bench(shard)
+    const bench = new Bench(shard, type)
     const slowShard = vi.spyOn(bench.client.node.shard(1), 'turn').mockReturnValue(false)
     for (let i = 0; i < 2; i++) bench.delete({ ifEmpty: true })
     slowShard.mockRestore()
@@ -90,22 +95,45 @@ describe.each([0, 1])('a queue on shard %i', (shard) => {
   })
 
   test('takes no consumer once it was found unused', () => {
-    const bench = new Bench(shard)
+    const bench = new Bench(shard, type)
     bench.delete({ ifUnused: true })
     expect([bench.consume(), bench.publish()]).toEqual([404, true])
   })
 
   test('goes on if the deletion fails, with the messages that nobody would send again', () => {
-    const bench = new Bench(shard)
+    const bench = new Bench(shard, type)
     const { client, queue } = bench
     bench.delete({ ifEmpty: true, ifUnused: true })
     const { mode } = client.channel
     for (client.channel.mode of [0, mode]) expect(bench.publish()).toBe(false)
     bench.endWrite('refuse')
-    expect(client.count(queue)).toBe(1)
+    // The simulated log never tells a stream what is committed.
+    expect(client.count(queue)).toBe(type === 'stream' ? 0 : 1)
     bench.delete({ ifEmpty: true })
     expect([bench.answers, bench.publish(), bench.consume()]).toEqual([[406, 406], true, undefined])
   })
+})
+
+test('a publisher of the stream protocol that meets a seal ends, so its ids have no gap', () => {
+  const bench = new Bench(1, 'stream')
+  const { channel, connection, node } = bench.client
+  const onPublisherEnded = vi.fn()
+  Object.assign(channel.port.channels.get(channel.slot) ?? {}, { onPublisherEnded })
+  connection.request(1, {
+    op: 'declarePublisher',
+    channel: channel.slot,
+    stream: bench.queue,
+    reference: '',
+  })
+  const publish = (): void => {
+    channel.port.link(1).publishStream(channel.slot, 1, 1, 0, 0, 0, 0, [])
+    node.settle()
+  }
+  bench.delete({ ifEmpty: true })
+  publish()
+  bench.endWrite('refuse')
+  publish()
+  expect([channel.nacked, onPublisherEnded.mock.calls.length]).toEqual([2, 1])
 })
 
 test('a message that another shard has routed to the queue before its deletion is refused after it', () => {
