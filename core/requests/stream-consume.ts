@@ -12,6 +12,7 @@ import type { QueueRecord } from '../../shared/topology/records.ts'
 import { offsetSpecOf } from '../stream/offset-argument.ts'
 import type { StreamQueue } from '../stream/stream-queue.ts'
 import type { ReadOptions } from '../stream/stream-reader.ts'
+import { startNameOf } from '../stream/stream-reader.ts'
 import { checkConsumerArguments } from '../topology/arguments.ts'
 import { notSupported, preconditionFailed } from '../topology/refusals.ts'
 
@@ -63,8 +64,11 @@ export function streamReadOptions(
  * How the consumer goes on under the next leader of a cluster: behind its last delivery, or where it begins now. One
  * with a name goes on behind what it has acknowledged, which the stream stores.
  */
-export function resumption({ end }: StreamQueue, { from, name }: ReadOptions): Replies['consume'] {
-  return { streamFrom: fixedStart(from, end), hasOffsets: name === undefined }
+export function resumption(stream: StreamQueue, { from, name }: ReadOptions): Replies['consume'] {
+  const start =
+    name !== undefined && from.kind === 'next' ? stream.storedOffset(startNameOf(name)) : undefined
+  const spec = start === undefined ? from : ({ kind: 'offset', value: start } as const)
+  return { streamFrom: fixedStart(spec, stream.end), hasOffsets: name === undefined }
 }
 
 export function streamGetRefusal(record: QueueRecord): Refusal {

@@ -78,6 +78,11 @@ const storeAfterMs = 500
 /** Words that a delivery takes in a ring if it has as many extents as there can be. */
 const deliverRoom: number = deliverWords + extentsMax * extentWords
 
+/** The name under which a stream stores where the first consumer with `name` has begun. */
+export function startNameOf(name: string): string {
+  return `${name} (start)`
+}
+
 export class StreamReader implements CursorOwner, GroupMember, TimerOwner {
   /** Set while the stream's list of readers to pump contains this one. */
   touched: boolean
@@ -143,11 +148,24 @@ export class StreamReader implements CursorOwner, GroupMember, TimerOwner {
 
   activate(): void {
     const { name, from, filter, matchUnfiltered } = this.options
-    const stored = name === undefined ? undefined : this.stream.storedOffset(name)
-    const start = stored === undefined ? from : ({ kind: 'offset', value: stored + 1 } as const)
+    const start = name === undefined ? from : this.placeOf(name, from)
     this.cursor = this.stream.log.openCursor({ from: start, filter, matchUnfiltered }, this)
     this.stream.consumers.unblock(this.consumer, Block.waiting)
     this.stream.touch(this)
+  }
+
+  /**
+   * Until a name has progress, `next` stays where it was for its first consumer. That is stored apart,
+   * since progress is the offset of a message that was processed.
+   */
+  private placeOf(name: string, from: OffsetSpec): OffsetSpec {
+    const { stream } = this
+    const progress = stream.storedOffset(name)
+    if (progress !== undefined) return { kind: 'offset', value: progress + 1 }
+    if (from.kind !== 'next') return from
+    const start = stream.storedOffset(startNameOf(name))
+    if (start === undefined) stream.storeOffset(startNameOf(name), stream.end.next)
+    return { kind: 'offset', value: start ?? stream.end.next }
   }
 
   /**

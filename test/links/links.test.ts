@@ -104,6 +104,32 @@ describe('shovels', () => {
       await near.status('shovels', { blocked_status: 'blocked' })
       expect((await near.texts('to', 10)).sort()).toEqual(numbered(10))
       await near.status('shovels', { blocked_status: 'running', forwarded: 10 })
+      if (protocol === 'amqp10') await printed(brokers[0], `${near.vhost}' seems to read a stream`)
+    },
+  )
+
+  it.each(['here', 'amqp091'] as const)(
+    'go on in a stream (%s) where they have stopped',
+    async (protocol) => {
+      const [near] = await sitesOf(pair)
+      const { api, channel, vhost } = near
+      await channel.assertQueue('from', { arguments: { 'x-queue-type': 'stream' } })
+      await near.publish('', 'from', ['too early'])
+      const ends = { ...near.end('src', protocol, 'from'), ...near.end('dest', 'here', 'to') }
+      const readers = (count: number) =>
+        eventually(
+          `${count} read`,
+          async () => (await channel.checkQueue('from')).consumerCount === count,
+        )
+      for (const bodies of [[], ['a', 'b'], ['c']]) {
+        await near.publish('', 'from', bodies)
+        await near.set('shovel', 's', ends)
+        await readers(1)
+        await near.status('shovels', { forwarded: bodies.length })
+        await api.delete(`/parameters/shovel/${vhost}/s`)
+        await readers(0)
+      }
+      expect(await near.texts('to', 3)).toEqual(['a', 'b', 'c'])
     },
   )
 

@@ -17,12 +17,17 @@ export function serverProperties(settings: AmqpSettings): FieldTable {
   return [
     ['capabilities', tableField(CAPABILITIES.map((name) => [name, boolField(true)]))],
     ['cluster_name', textField(settings.clusterName)],
-    ['copyright', textField('Copyright the authors of Warren')],
+    ['copyright', textField(COPYRIGHT)],
     ['information', textField('Licensed under the Apache License 2.0')],
     ['platform', textField(`Node.js ${process.versions.node}`)],
     ['product', textField(settings.product)],
     ['version', textField(settings.version)],
   ]
+}
+
+/** Whether these are the server properties of a Warren. The product does not tell, since it is a setting. */
+export function isWarren(properties: FieldTable): boolean {
+  return textOf(fieldOf(properties, 'copyright')) === COPYRIGHT
 }
 
 /** Reads the table `capabilities` from the client's properties. What is missing there is false. */
@@ -41,6 +46,8 @@ export function clientCapabilities(properties: FieldTable): ClientCapabilities {
 export function connectionName(properties: FieldTable): string {
   return textOf(fieldOf(properties, 'connection_name')) ?? ''
 }
+
+const COPYRIGHT = 'Copyright the authors of Warren'
 
 const CAPABILITIES = [
   'publisher_confirms',

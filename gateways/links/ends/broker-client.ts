@@ -43,6 +43,7 @@ export interface PublishOptions {
 /** It serves one source or one destination. */
 export interface BrokerClient {
   readonly site: Site & { readonly vhost: string }
+  readonly isWarren: boolean
   /** Rejects with BrokerError. Several may be on their way at once. */
   declare(declaration: Declaration): Promise<Declared>
   /** The source can be started again after it was stopped. */

@@ -20,22 +20,26 @@ import { openWebhook } from '../ends/http/destination.ts'
 import type { Attempt } from '../runtime/attempt.ts'
 import type { Destination, Source } from '../runtime/ends.ts'
 import { sectionEdits } from './section-edits.ts'
+import { maySkip, withPlace } from './stream-place.ts'
 
 export interface OpenedSource {
   readonly source: Source
   /** How many messages wait there, if the protocol tells. */
   readonly messages: number
+  /** If it is a stream, the next attempt may skip messages. */
+  readonly maySkip: boolean
 }
 
 export async function openSource(
   attempt: Attempt,
   { ackMode, destination, prefetch, source: end }: ShovelDefinition,
   uri: LinkUri,
+  vhost: string | undefined,
   name: string,
 ): Promise<OpenedSource> {
   if (end.protocol === 'amqp10') {
     const options = { address: end.address, ackMode, prefetch }
-    return { source: await openAmqp10Source(attempt, uri, options), messages: 0 }
+    return { source: await openAmqp10Source(attempt, uri, options), messages: 0, maySkip: true }
   }
   const client = await connectBroker(attempt, uri, shovelDefaultVhost)
   const { messages, queue } =
@@ -46,14 +50,18 @@ export async function openSource(
   // A webhook holds its messages while it retries, which can take longer than any consumer timeout.
   const patience: FieldTable =
     destination.protocol === 'http' && uri.host === '' ? [['x-consumer-timeout', longField(0)]] : []
+  // Shovels of other brokers may have the same name, and read the same stream.
+  const identity = [uri.host === '' ? '' : attempt.host.settings.cluster_name, vhost, name]
+  const { isWarren } = client
+  const args = isWarren ? withPlace(end.consumerArguments, identity) : end.consumerArguments
   const options = {
     queue,
     tag,
     prefetch,
     ackMode,
-    arguments: [...end.consumerArguments, ...patience],
+    arguments: [...args, ...patience],
   }
-  return { source: await client.openSource(options), messages }
+  return { source: await client.openSource(options), messages, maySkip: maySkip(args, isWarren) }
 }
 
 /** `origin` describes the shovel, for forward headers. */

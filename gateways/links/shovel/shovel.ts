@@ -11,6 +11,7 @@ import type { LinkTask } from '../runtime/link.ts'
 import { textTable } from '../runtime/transforms.ts'
 import { describeEnd, openDestination, openSource } from './shovel-ends.ts'
 import { shovelTransforms } from './shovel-transforms.ts'
+import { skipWarning } from './stream-place.ts'
 import { StreamRetries } from './stream-retries.ts'
 
 export class Shovel implements LinkTask {
@@ -50,8 +51,8 @@ export class Shovel implements LinkTask {
   async open(attempt: Attempt): Promise<void> {
     const { definition } = this
     const { ackMode, deleteAfter, maxRate } = definition
-    const { source, messages } = await this.sourceUris.open((uri) =>
-      openSource(attempt, definition, uri, this.name),
+    const { source, messages, maySkip } = await this.sourceUris.open((uri) =>
+      openSource(attempt, definition, uri, this.vhost, this.name),
     )
     const destination = await this.destinationUris.open((uri) =>
       openDestination(attempt, definition, uri, this.origin()),
@@ -60,6 +61,7 @@ export class Shovel implements LinkTask {
     const { quota } = this
     if (quota?.left === 0) return attempt.finish()
     const transforms = shovelTransforms(definition, this.origin(), this.host)
+    if (maySkip) transforms.unshift(skipWarning(attempt))
     const options = { ackMode, maxRate, quota, transforms }
     // A webhook retries by itself.
     if (ackMode !== 'on-confirm' || definition.destination.protocol === 'http')

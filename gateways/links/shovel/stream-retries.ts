@@ -1,13 +1,12 @@
 // A stream does not deliver again what is given back to it. So this stands in front of a shovel's destination,
 // keeps a copy of each message of a stream until it is confirmed, and retries refused ones, one at a time.
 
-import { offsetName } from '../../../shared/amqp10/stored-annotations.ts'
-import { fieldOf } from '../../../shared/message/value.ts'
 import { ConfirmOrder } from '../runtime/confirm-order.ts'
 import type { Destination, DestinationEvents, Settlement, Transform } from '../runtime/ends.ts'
 import type { ForwarderOwner } from '../runtime/forwarder.ts'
 import { nextRetryMs } from '../runtime/forwarder.ts'
 import type { LinkMessage } from '../runtime/message.ts'
+import { hasOffset } from './stream-place.ts'
 
 /** No further message is taken while the copies have more bytes than this. */
 const keptBytesMax = 32 * 1024 * 1024
@@ -39,12 +38,9 @@ export class StreamRetries implements Destination, DestinationEvents {
     this.order = new ConfirmOrder((count, settlement) => this.events?.onSettled(count, settlement))
   }
 
-  /**
-   * This has to be the first transform. No protocol tells the type of a queue, but each message of a stream
-   * has an offset. If that of another queue has one too, it costs only the copies.
-   */
+  /** This has to be the first transform. If it takes a queue for a stream, that costs only the copies. */
   readonly detect: Transform = (message) => {
-    this.isStream ??= fieldOf(message.headers(), offsetName) !== undefined
+    this.isStream ??= hasOffset(message)
     return true
   }
 

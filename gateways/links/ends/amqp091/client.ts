@@ -29,6 +29,7 @@ export async function connectAmqp091(
   await connection.open(vhost)
   return {
     site: { cluster: connection.clusterName, vhost },
+    isWarren: connection.isWarren,
     declare: async (declaration) => {
       const method = { ...declaration, kind: methodKinds[declaration.op], noWait: false } as Method
       const answer = await connection.request(declarationChannel, method)

@@ -15,6 +15,7 @@ import { BASIC_DELIVER, FRAME_END, FrameType } from '../../../amqp091/codec/cons
 import { FrameDecoder, FrameKind } from '../../../amqp091/codec/frame.ts'
 import type { Method, MethodKind, MethodOf } from '../../../amqp091/codec/method.ts'
 import { decodeMethod, encodeMethodFrame } from '../../../amqp091/codec/method.ts'
+import { isWarren } from '../../../amqp091/mapping/server-properties.ts'
 import { BrokerError } from '../broker-client.ts'
 import type { ClientProtocol, ClientSocket } from '../client-socket.ts'
 import { heartbeatOf } from '../client-socket.ts'
@@ -61,6 +62,7 @@ export class Amqp091Connection implements ClientProtocol {
   readonly socket: ClientSocket
   frameMax: number = frameMaxWanted
   clusterName: string | undefined
+  isWarren = false
   isBlocked = false
   user: ChannelUser | undefined
   private readonly decoder: FrameDecoder = new FrameDecoder(frameMaxAccepted)
@@ -77,6 +79,7 @@ export class Amqp091Connection implements ClientProtocol {
     this.socket.write(protocolHeader)
     const start = await this.expect('connection.start')
     this.clusterName = textOf(fieldOf(start.serverProperties, 'cluster_name'))
+    this.isWarren = isWarren(start.serverProperties)
     this.send(0, {
       kind: 'connection.start-ok',
       clientProperties: clientProperties(attempt.title),

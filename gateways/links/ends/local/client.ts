@@ -28,6 +28,7 @@ export async function connectLocal(
   await connection.ask((done) => bus.open({ vhost, name: attempt.title }, done))
   return {
     site: { cluster: attempt.host.settings.cluster_name, vhost },
+    isWarren: true,
     declare: (declaration) => declare(connection, declaration),
     openSource: async (options) => new LocalSource(connection, options),
     openDestination: async (options) => new LocalDestination(connection, options),
