@@ -1,7 +1,7 @@
 // A message whose route leads through deduplicating exchanges, and the target that accepts such
 // messages from their senders.
 
-import { EntryFlag } from '../../shared/bus/wire.ts'
+import { EntryFlag, FirstOutcome } from '../../shared/bus/wire.ts'
 import type { ExchangeRecord } from '../../shared/topology/records.ts'
 import type { MessageTable } from '../message/message-table.ts'
 import type { LateTarget } from '../queue/queue.ts'
@@ -174,7 +174,7 @@ export class DeduplicatedMessage implements Asker, JudgedMessage {
       if (this.visited.has(exchange.id)) continue
       this.firsts.delete(exchange)
       this.judgements.delete(exchange.id)
-      first.end(true)
+      first.end(FirstOutcome.refused)
     }
   }
 
@@ -241,9 +241,18 @@ export class DeduplicatedMessage implements Asker, JudgedMessage {
     }
     for (const exchange of this.firsts.keys()) {
       if (deepest > 0 && depths.of(exchange) < deepest) continue
-      this.firsts.get(exchange)?.end(this.refused)
+      this.firsts.get(exchange)?.end(this.outcomeFor(exchange, depths))
       this.firsts.delete(exchange)
     }
+  }
+
+  private outcomeFor(exchange: ExchangeRecord, depths: ExchangeDepths): number {
+    if (this.refused) return FirstOutcome.refused
+    if (this.openFirsts === undefined) return FirstOutcome.safe
+    // In a cycle, the message that this one duplicates may wait for this one, so its outcome cannot be awaited.
+    for (const open of this.openFirsts.values())
+      if (depths.areInOneCycle(exchange, open)) return FirstOutcome.unsure
+    return FirstOutcome.safe
   }
 
   /** This attempt has nothing more to tell the exchanges. */

@@ -2,6 +2,7 @@
 // when the first message with it is safe in its queues. Otherwise, after a crash in between, the
 // retry of the publisher would be dropped as a duplicate of a lost message.
 
+import { FirstOutcome } from '../../shared/bus/wire.ts'
 import type { DeduplicationSettings } from '../../shared/queue-settings.ts'
 import type { ExchangeRecord } from '../../shared/topology/records.ts'
 import { isStored } from '../../shared/topology/records.ts'
@@ -17,8 +18,8 @@ const defaultSize = 128
 
 /** The first message with an id, while it is being dispatched. */
 export interface FirstMessage {
-  /** The message is safe in its queues, or was refused. After a refusal, its id may come again. */
-  end(refused: boolean): void
+  /** Takes a `FirstOutcome`. Unless the message is safe, its id may come again. */
+  end(outcome: number): void
 }
 
 /** Whether a message is a duplicate, and of which one. */
@@ -82,15 +83,15 @@ export class DeduplicatingExchange implements JournalOwner {
       return { isDuplicate: true, first: this.open.get(id) }
     }
     const seen = this.window.add(id, now + (ttlMs ?? Number.POSITIVE_INFINITY))
-    const first = new OpenMessage((refused) => this.end(seen, first, refused))
+    const first = new OpenMessage((outcome) => this.end(seen, first, outcome))
     this.open.set(id, first)
     return { isDuplicate: false, first }
   }
 
-  private end(seen: SeenId, message: OpenMessage, refused: boolean): void {
+  private end(seen: SeenId, message: OpenMessage, outcome: number): void {
     // The id may have expired and come again while its first message was still being dispatched.
     if (this.open.get(seen.id) === message) this.open.delete(seen.id)
-    if (refused) this.window.forget(seen)
+    if (outcome !== FirstOutcome.safe) this.window.forget(seen)
     else if (this.window.find(seen.id, this.context.clock.now) === seen) this.journal?.add(seen)
   }
 
@@ -101,14 +102,14 @@ export class DeduplicatingExchange implements JournalOwner {
 }
 
 export class OpenMessage implements FirstMessage {
-  private readonly onEnd: (refused: boolean) => void
+  private readonly onEnd: (outcome: number) => void
   /**
    * Senders of duplicates, which wait for this message, and the sequence number to call each with.
    */
   private readonly listeners: AnswerListener[]
   private readonly sequences: number[]
 
-  constructor(onEnd: (refused: boolean) => void) {
+  constructor(onEnd: (outcome: number) => void) {
     this.onEnd = onEnd
     this.listeners = []
     this.sequences = []
@@ -120,11 +121,11 @@ export class OpenMessage implements FirstMessage {
     this.sequences.push(sequence)
   }
 
-  end(refused: boolean): void {
-    this.onEnd(refused)
+  end(outcome: number): void {
+    this.onEnd(outcome)
     const { listeners, sequences } = this
     for (let i = 0; i < listeners.length; i++) {
-      listeners[i]?.answered(sequences[i] as number, refused)
+      listeners[i]?.answered(sequences[i] as number, outcome === FirstOutcome.refused)
     }
   }
 }

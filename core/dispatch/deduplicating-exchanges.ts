@@ -118,17 +118,16 @@ export class DeduplicatingExchanges {
     this.questions.delete(number)
     if (judged === Judged.passes) asker.passed(exchange, undefined)
     else if (judged === Judged.first) {
-      const end = (refused: boolean): void =>
-        peer.lane.short(Record.firstEnded, number, refused ? 1 : 0)
+      const end = (outcome: number): void => peer.lane.short(Record.firstEnded, number, outcome)
       asker.passed(exchange, { end })
     } else if (judged === Judged.duplicate) asker.dropped(exchange, false)
     else asker.answered(exchange.id, judged === Judged.firstIsRefused)
   }
 
   /** Another shard tells the outcome of the first message that its question `number` was about. */
-  onEnded(peer: PeerLink, number: number, refused: boolean): void {
+  onEnded(peer: PeerLink, number: number, outcome: number): void {
     const firsts = this.firsts[peer.shard]
-    firsts?.get(number)?.end(refused)
+    firsts?.get(number)?.end(outcome)
     firsts?.delete(number)
   }
 

@@ -4,7 +4,8 @@
 import type { ExchangeRecord, VhostRecord } from '../../shared/topology/records.ts'
 import type { Topology } from '../../shared/topology/topology.ts'
 
-type Depths = ReadonlyMap<ExchangeRecord, number>
+/** The exchanges of one cycle share one object. */
+type Depths = Map<ExchangeRecord, { readonly depth: number }>
 type Ways = Map<ExchangeRecord, ExchangeRecord[]>
 
 export class ExchangeDepths {
@@ -17,13 +18,22 @@ export class ExchangeDepths {
 
   /** The exchanges of one cycle are equally deep. The depth of a deleted exchange is infinite. */
   of(exchange: ExchangeRecord): number {
+    return this.depthsAround(exchange).get(exchange)?.depth ?? Number.POSITIVE_INFINITY
+  }
+
+  areInOneCycle(one: ExchangeRecord, other: ExchangeRecord): boolean {
+    const depths = this.depthsAround(one)
+    return depths.has(one) && depths.get(one) === depths.get(other)
+  }
+
+  private depthsAround(exchange: ExchangeRecord): Depths {
     const { version } = this.topology
     let known = this.known.get(exchange.vhost)
     if (known?.version !== version) {
       known = { version, depths: depthsIn(exchange.vhost) }
       this.known.set(exchange.vhost, known)
     }
-    return known.depths.get(exchange) ?? Number.POSITIVE_INFINITY
+    return known.depths
   }
 }
 
@@ -33,7 +43,7 @@ function depthsIn(vhost: VhostRecord): Depths {
   const sources: Ways = new Map([...successors.keys()].map((exchange) => [exchange, []]))
   for (const [exchange, all] of successors)
     for (const next of all) sources.get(next)?.push(exchange)
-  const depths = new Map<ExchangeRecord, number>()
+  const depths: Depths = new Map()
   for (const first of finishingOrder(successors).reverse()) {
     if (depths.has(first)) continue
     const group = new Set([first])
@@ -41,13 +51,14 @@ function depthsIn(vhost: VhostRecord): Depths {
     // The loop also visits the exchanges that it adds.
     for (const exchange of group) {
       for (const source of sources.get(exchange) ?? []) {
-        const before = depths.get(source)
+        const before = depths.get(source)?.depth
         if (before === undefined) group.add(source)
         // Earlier versions put cycles behind all other exchanges, and a cluster must not have opposite orders.
         depth = Math.max(depth, (before ?? successors.size) + 1)
       }
     }
-    for (const exchange of group) depths.set(exchange, depth)
+    const shared = { depth }
+    for (const exchange of group) depths.set(exchange, shared)
   }
   return depths
 }

@@ -440,7 +440,7 @@ export class Shard {
       else if (type === Record.judged) {
         this.parts.deduplicating.onJudged(peer, words[i + 1] as number, words[i + 2] as number)
       } else if (type === Record.firstEnded) {
-        this.parts.deduplicating.onEnded(peer, words[i + 1] as number, words[i + 2] === 1)
+        this.parts.deduplicating.onEnded(peer, words[i + 1] as number, words[i + 2] as number)
       } else {
         const request = words[i + 1] as number
         const payload = peer.assembler.take(peer.in, i)

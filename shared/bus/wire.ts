@@ -107,13 +107,24 @@ export const Record = {
   judged: 22,
   /**
    * Shard -> shard: the message that the exchange had not seen is safe, or refused. [1] number of the
-   * question [2] 0 safe, 1 refused
+   * question [2] FirstOutcome
    */
   firstEnded: 23,
   /** Gateway -> shard: the publishes that follow came at this time. [1] time (see stampOf) */
   arrived: 24,
   /** Gateway -> shard: so many publishers' messages were confirmed lately. [1] after so many microseconds [2] count */
   confirmTimes: 25,
+} as const
+
+/** What has become of the first message with an id. */
+export const FirstOutcome = {
+  safe: 0,
+  refused: 1,
+  /**
+   * Its queues have it, but its sender may still be refused. Duplicates that wait are confirmed, and the id
+   * is forgotten. Earlier versions take this for `safe`.
+   */
+  unsure: 2,
 } as const
 
 /** The answers about a message that one shard gives to another in `Record.judged`. */

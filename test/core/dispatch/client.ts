@@ -68,14 +68,14 @@ export class Client {
     return queue
   }
 
-  bindExchange(source: string, destination: string): void {
+  bindExchange(source: string, destination: string, routingKey = ''): void {
     const { slot: connection } = this.connection
     this.request({
       op: 'exchangeBind',
       connection,
       source,
       destination,
-      routingKey: '',
+      routingKey,
       arguments: [],
     })
   }

@@ -498,6 +498,11 @@ function chainWithOpenFirst(distance: number, way = 'binding') {
   const alternate: FieldTable = way !== 'alternate' ? [] : [['alternate-exchange', textField(back)]]
   const front = client.exchange(ingress + distance, 'fanout', [...deduplicating, ...alternate])
   if (way !== 'alternate') client.bindExchange(front, back)
+  if (way === 'bound both ways') {
+    // The way back is not for these messages, or the first would have passed both exchanges.
+    client.bindExchange(back, 'amq.direct')
+    client.bindExchange('amq.direct', front, 'another key')
+  }
   if (way.endsWith('cycle')) {
     const other = way === 'in a cycle' ? front : 'amq.direct'
     client.bindExchange(other, 'amq.fanout')
@@ -521,10 +526,14 @@ test.each([
   [1, 'alternate'],
   [1, 'in a cycle'],
   [1, 'behind a cycle'],
+  [0, 'bound both ways'],
+  [1, 'bound both ways'],
 ])('an exchange forgets an id that is refused behind it (shard +%i, %s)', (distance, way) => {
   const { client, front, queue, slowShard } = chainWithOpenFirst(distance, way)
   const { channel, node } = client
-  for (let i = 0; i < 2; i++) client.publish(front, 'a', 'duplicate')
+  // In one cycle, the duplicate of a duplicate does not wait for the first message.
+  const duplicates = way === 'bound both ways' ? 1 : 2
+  for (let i = 0; i < duplicates; i++) client.publish(front, 'a', 'duplicate')
   node.settle()
   slowShard.mockRestore()
   node.settle()
@@ -532,7 +541,7 @@ test.each([
   node.settle()
   client.publish(front, 'a', 'retry')
   node.settle()
-  expect([client.count(queue), channel.confirmed, channel.nacked]).toEqual([1, 2, 3])
+  expect([client.count(queue), channel.confirmed, channel.nacked]).toEqual([1, 2, 1 + duplicates])
 })
 
 test.each(['side by side', 'in a circle', 'in a chain'])(
