@@ -1,6 +1,7 @@
 // Publishes delayed messages when their delay is over. Each is routed as if it had just been
 // published to its exchange. The exchange keeps the message, in the log too, until all destinations
-// have it. So a crash may deliver a message twice, but loses none.
+// have it. So a crash may deliver a message twice, but loses none. A destination that refuses the
+// message is not tried again; that is counted and logged.
 
 import { EntryFlag, entryWords, extentsMax } from '../../shared/bus/wire.ts'
 import type { ExchangeRecord } from '../../shared/topology/records.ts'
@@ -20,6 +21,8 @@ import type { SplittingDispatcher } from './splitting-dispatcher.ts'
 
 /** The most delayed messages that are published in one turn of the shard. */
 const releasesPerTurn = 512
+/** Refusals are logged at most so often for each exchange. */
+const reportMs = 60_000
 
 export class DelayedReleases {
   private readonly state: ShardState
@@ -32,6 +35,7 @@ export class DelayedReleases {
   private woken: DelayedMessages[]
   /** What releases may still cost in this turn. */
   private stepsLeft = 0
+  private readonly reportedAt: WeakMap<DelayedMessages, number> = new WeakMap()
   private readonly route: Route
   private readonly facts: DecodedFacts
   private readonly words: Int32Array
@@ -166,9 +170,21 @@ export class DelayedReleases {
     this.stepsLeft -= this.route.steps + to.local.length * stepsPerCopy
     const position = messages.due()
     messages.take()
-    const receipt = new CountedAnswers(() => messages.end(row, position))
+    const receipt = new CountedAnswers(({ refused }) => {
+      if (refused && !messages.deleted) this.onRefused(exchange, messages)
+      messages.end(row, position)
+    })
     this.dispatcher.send(to, words, flags, -1, receipt)
     return true
+  }
+
+  private onRefused({ id, name, vhost }: ExchangeRecord, messages: DelayedMessages): void {
+    const { clock, counters, report } = this.state
+    counters.onRefusedWhenDue(id)
+    if (clock.now < (this.reportedAt.get(messages) ?? Number.NEGATIVE_INFINITY) + reportMs) return
+    this.reportedAt.set(messages, clock.now)
+    const text = 'a queue has refused delayed messages when they were due, and will not get them'
+    report('warn', `exchange '${name}': ${text}`, { vhost: vhost.name })
   }
 
   /**

@@ -194,6 +194,10 @@ export class ShardCounters {
     this.exchanges.close(row)
   }
 
+  onRefusedWhenDue(exchange: number): void {
+    add(this.exchanges, this.exchangeRowOf(exchange) + ExchangeColumn.refusedWhenDue, 1)
+  }
+
   /** The route is still in use after its exchange was deleted, so it counts only for the sums. */
   detachRoute(route: RouteCounts): void {
     route.exchangeRow = this.exchanges.closedRow

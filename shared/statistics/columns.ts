@@ -44,6 +44,8 @@ export const ExchangeColumn = {
   dropped: 4,
   /** Messages whose publishers were promised a confirm. */
   confirmed: 5,
+  /** Delayed messages that a queue has refused when they were due. */
+  refusedWhenDue: 6,
 } as const
 
 /** What clients of a protocol publish (see client-protocols.ts), on each shard that they publish through. */

@@ -133,6 +133,11 @@ export const exchangeFamilies: Families<CounterMetric> = {
       'Other messages that no queue wanted',
       ofExchange.dropped,
     ),
+    sum(
+      'exchange_messages_delayed_refused_total',
+      'Delayed messages that a queue refused when they were due',
+      ofExchange.refusedWhenDue,
+    ),
   ],
 }
 

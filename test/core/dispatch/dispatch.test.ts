@@ -260,6 +260,29 @@ test.each([
 const delays: FieldTable = [['x-delayed-exchange', { type: 't', value: true }]]
 const delay: FieldTable = [['x-delay', { type: 'I', value: 5 }]]
 
+test.each([0, 1])(
+  'delayed messages that a queue on shard %i refuses are counted, and logged once a minute',
+  (shard) => {
+    const client = new Client(2)
+    const { channel, node } = client
+    const exchange = client.exchange(0, 'fanout', delays)
+    const full = client.queue(shard, [
+      ['x-max-length', { type: 'I', value: 1 }],
+      ['x-overflow', textField('reject-publish')],
+    ])
+    client.bindQueue(exchange, full)
+    channel.ingress = 0
+    const { state } = node.shard(0)
+    const spies = [vi.spyOn(state, 'report'), vi.spyOn(state.counters, 'onRefusedWhenDue')]
+    for (const ms of [10, 10, 10, 60_000]) {
+      client.publish(exchange, undefined, 'm', delay)
+      node.settle()
+      node.pass(ms)
+    }
+    expect(spies.map(({ mock }) => mock.calls.length)).toEqual([2, 3])
+  },
+)
+
 test.each([1, 2])(
   'a delayed duplicate takes the place of a refused first message (%i shards)',
   (shards) => {
