@@ -6,8 +6,9 @@ import type { Assignment } from './syntax.ts'
 
 const web = '(management|prometheus|web_mqtt|web_stomp)'
 const server = `(ssl_options|${web}\\.ssl)`
-const client = '(auth_(ldap|http)\\.ssl_options|auth_oauth2\\.https)'
+const client = '(auth_(ldap|http)\\.ssl_options|auth_oauth2(\\.oauth_providers\\..+)?\\.https)'
 const tls = `(${server}|${client})`
+const signOn = 'management(\\.oauth_resource_servers\\..+)?'
 const any = /^/
 
 const rows: readonly (readonly [keys: string, ignored: RegExp, reason: string])[] = [
@@ -35,16 +36,8 @@ const rows: readonly (readonly [keys: string, ignored: RegExp, reason: string])[
     "it tunes RabbitMQ's web server",
   ],
   ['auth_cache\\.cache_module', any, 'there is only one kind of cache'],
-  [
-    'management\\.oauth_response_type',
-    /^code$/,
-    'the page always uses the authorization code flow',
-  ],
-  [
-    'management\\.oauth_initiated_logon_type',
-    /^sp_initiated$/,
-    'a login always begins at the page',
-  ],
+  [`${signOn}\\.oauth_response_type`, /^code$/, 'the page always uses the authorization code flow'],
+  [`${signOn}\\.oauth_initiated_logon_type`, /^sp_initiated$/, 'a login always begins at the page'],
   ['management\\.headers\\.content_type_options', /^nosniff$/, 'nosniff is always sent'],
   [
     'management\\.(csp\\.policy|headers\\.xss_protection)',

@@ -1,7 +1,13 @@
 // Finds the setting that a key, or the name of an environment variable, stands for.
 
 import { settingTable } from '../../shared/config/schema.ts'
-import type { MemberSetting, ScalarSetting, Setting } from '../../shared/config/setting.ts'
+import { splitSectionMember } from '../../shared/config/sections.ts'
+import type {
+  MapSetting,
+  MemberSetting,
+  ScalarSetting,
+  Setting,
+} from '../../shared/config/setting.ts'
 
 /**
  * The setting that a key stands for. Some settings have members, like `listeners.tcp.default`: there
@@ -56,13 +62,25 @@ export function keyOfEnv(name: string): string | undefined {
     if (name === prefix) return key
     if (!name.startsWith(`${prefix}_`)) continue
     const member = name.slice(prefix.length + 1).toLowerCase()
-    // WARREN_AUTH_BACKENDS_1_AUTHN is auth_backends.1.authn.
-    if (setting.type === 'map') return `${key}.${member.replace(/^(\d+)_/, '$1.')}`
+    if (setting.type === 'map') return `${key}.${mapMemberOfEnv(setting, member)}`
     if (setting.type !== 'records') return `${key}.${member}`
     const field = Object.keys(setting.fields).find((each) => member.endsWith(`_${each}`))
     if (field !== undefined) return `${key}.${member.slice(0, -field.length - 1)}.${field}`
   }
   return undefined
+}
+
+function mapMemberOfEnv(setting: MapSetting, member: string): string {
+  const { name, field, item = member } = splitSectionMember(setting, member, '_') ?? {}
+  // WARREN_AUTH_BACKENDS_1_AUTHN is auth_backends.1.authn.
+  return [name, field, item.replace(/^(\d+)_/, '$1.')].filter(Boolean).join('.')
+}
+
+/** The fields of a map with sections, as they are written in keys. */
+export function fieldForms({ fields = {} }: MapSetting): string[] {
+  return Object.entries(fields).map(([field, kind]) =>
+    kind === 'list' ? `${field}.N` : kind === 'map' ? `${field}.NAME` : field,
+  )
 }
 
 /** The existing key that is most like an unknown one, if any is close. */

@@ -8,24 +8,22 @@ import {
   readBackendName,
 } from '../../shared/config/auth-backends.ts'
 import { parseLdapQuery, parseTagQueries } from '../../shared/config/ldap-query.ts'
+import type { SignOn } from '../../shared/config/resource-servers.ts'
+import {
+  readProviders,
+  readResourceServers,
+  readSignOns,
+} from '../../shared/config/resource-servers.ts'
 import type { Config, ConfigKey } from '../../shared/config/schema.ts'
 import { passwordProblem } from '../../shared/topology/passwords.ts'
 
 /** Runs `test` on the value of a setting. An error that it throws is a problem of that setting. */
 type Check = <K extends ConfigKey, T>(key: K, test: (value: Config[K]) => T) => T | undefined
 
-export function findLoginProblems(
-  config: Config,
-  complain: (key: string, text: string) => void,
-): void {
-  const check: Check = (key, test) => {
-    try {
-      return test(config[key])
-    } catch (error) {
-      complain(key, `${key}: ${(error as Error).message}`)
-      return undefined
-    }
-  }
+type Complain = (key: string, text: string) => void
+
+export function findLoginProblems(config: Config, complain: Complain): void {
+  const check = checkOf(config, complain)
   const chain = check('auth_backends', readBackendChain) ?? []
   const used = new Set<BackendName>(chain.flatMap(({ authn, authz }) => [authn, authz]))
   if (used.has('cache')) {
@@ -40,21 +38,25 @@ export function findLoginProblems(
       chain.some(({ authz }) => authz === 'http'),
     )
   if (used.has('ldap')) checkLdap(check, config)
-  if (used.has('oauth2')) checkOauth(check, config)
+  if (used.has('oauth2')) checkOauth(config, complain)
   if (config['management.oauth_enabled']) {
     check('management.oauth_enabled', () =>
       demand(used.has('oauth2'), 'it needs the backend oauth2'),
     )
-    check('management.oauth_client_id', neededBy('management.oauth_enabled'))
-    check('management.oauth_provider_url', (url) =>
-      demand(
-        isSecureUrl(url || config['auth_oauth2.issuer']),
-        'it, or auth_oauth2.issuer, must be an https URL',
-      ),
-    )
   }
   if (check('credential_validator.regexp', (pattern) => new RegExp(pattern)))
     checkPasswords(check, config)
+}
+
+function checkOf(config: Config, complain: Complain): Check {
+  return (key, test) => {
+    try {
+      return test(config[key])
+    } catch (error) {
+      complain(key, `${key}: ${(error as Error).message}`)
+      return undefined
+    }
+  }
 }
 
 function checkPasswords(check: Check, config: Config): void {
@@ -102,14 +104,54 @@ function checkLdap(check: Check, config: Config): void {
   checkTlsFiles(check, 'auth_ldap.ssl_options')
 }
 
-function checkOauth(check: Check, config: Config): void {
-  check('auth_oauth2.resource_server_id', neededBy('the backend oauth2'))
+function checkOauth(config: Config, complain: Complain): void {
+  const check = checkOf(config, complain)
+  const key = 'auth_oauth2.oauth_providers'
+  for (const [name, provider] of readProviders(config)) {
+    const inSection: Complain = (_, text) =>
+      complain(key, text.replaceAll('auth_oauth2.', `${key}.${name}.`))
+    checkProvider(checkOf(provider, inSection), provider)
+  }
+  const servers = check('auth_oauth2.resource_servers', () => readResourceServers(config))
+  if (servers === undefined) return
+  check('auth_oauth2.resource_server_id', () => neededBy('the backend oauth2')(servers))
+  if (servers.length === 0 || servers.some(({ provider }) => provider === ''))
+    checkProvider(check, config)
+  if (!config['management.oauth_enabled']) return
+  const signOns = check('management.oauth_resource_servers', () => readSignOns(config))
+  if (signOns !== undefined) checkSignOns(check, signOns)
+}
+
+function checkSignOns(check: Check, signOns: readonly SignOn[]): void {
+  check('management.oauth_enabled', () =>
+    demand(
+      signOns.length > 0,
+      'it needs a resource server with management.oauth_client_id, and with auth_oauth2.issuer or management.oauth_provider_url',
+    ),
+  )
+  for (const { config, id } of signOns) {
+    for (const key of ['management.oauth_provider_url', 'management.oauth_metadata_url'] as const) {
+      const url = config[key]
+      check(key, () =>
+        demand(url === '' || isSecureUrl(url), `it must be an https URL for '${id}'`),
+      )
+    }
+  }
+  check('management.oauth_client_secret', (secret) => {
+    const told = signOns.filter(({ config }) => config['management.oauth_client_secret'] === secret)
+    demand(
+      secret === '' || new Set(told.map(({ providerUrl }) => providerUrl)).size <= 1,
+      'it would be sent to several providers, so move it to management.oauth_resource_servers',
+    )
+  })
+}
+
+function checkProvider(check: Check, config: Config): void {
   const urls = ['auth_oauth2.issuer', 'auth_oauth2.jwks_uri'] as const
   const ofPage = [
     'auth_oauth2.authorization_endpoint',
     'auth_oauth2.token_endpoint',
     'auth_oauth2.end_session_endpoint',
-    'management.oauth_metadata_url',
   ] as const
   for (const key of [...urls, ...ofPage]) {
     check(key, (url) => demand(url === '' || isSecureUrl(url), 'it must be an https URL'))

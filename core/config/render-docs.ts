@@ -3,7 +3,7 @@
 import { settingTable } from '../../shared/config/schema.ts'
 import type { MemberSetting, Setting } from '../../shared/config/setting.ts'
 import { hidden, hideUrlPasswords } from '../../shared/redaction.ts'
-import { isScalar } from './key.ts'
+import { fieldForms, isScalar } from './key.ts'
 import type { EffectiveLine } from './resolution.ts'
 import { formatWritten } from './syntax.ts'
 import { describeKind } from './value.ts'
@@ -104,7 +104,11 @@ export function renderEffective(lines: readonly EffectiveLine[]): string {
 }
 
 function writtenKey(key: string, setting: Setting): string {
-  return code(isScalar(setting) ? key : `${key}${memberForms[setting.type]}`)
+  return code(
+    isScalar(setting)
+      ? key
+      : `${key}${memberForms['fields' in setting ? 'records' : setting.type]}`,
+  )
 }
 
 const memberForms = {
@@ -165,6 +169,8 @@ function describe(setting: Setting): string {
     )
     parts.push(`Fields: ${fields.join(', ')}.`)
   }
+  if (setting.type === 'map' && setting.fields !== undefined)
+    parts.push(`Fields: ${fieldForms(setting).map(code).join(', ')}.`)
   if (setting.type === 'string' && setting.secret) parts.push('A [secret](#secrets).')
   if (setting.aliases !== undefined) parts.push(`Also ${setting.aliases.map(code).join(', ')}.`)
   if (setting.env !== undefined) parts.push(`Also ${code(setting.env)} in the environment.`)

@@ -2,15 +2,17 @@
 
 import type { Config } from '../../shared/config/schema.ts'
 import { settings, settingTable } from '../../shared/config/schema.ts'
+import { isSecretMember, splitSectionMember } from '../../shared/config/sections.ts'
 import { tlsGroupOf, tlsListenerKeys } from '../../shared/config/services.ts'
 import type {
   ListenerAddress,
+  MapSetting,
   MemberSetting,
   RecordsSetting,
   ScalarSetting,
 } from '../../shared/config/setting.ts'
 import { webTlsGroups, webTlsOptions } from '../../shared/config/tls-settings.ts'
-import { isScalar, resolveKey, suggestKey } from './key.ts'
+import { fieldForms, isScalar, resolveKey, suggestKey } from './key.ts'
 import { findLoginProblems } from './login-problems.ts'
 import { checkSecuritySettings } from './security-checks.ts'
 import type { Assignment } from './syntax.ts'
@@ -72,7 +74,9 @@ export class Resolution {
       ? this.assignScalar(target.key, target.setting, assignment)
       : this.assignMember(target.key, target.setting, target.member, assignment)
     if (expected === undefined) return undefined
-    const shown = isSecret(target.setting, target.member) ? '' : ` '${value}'`
+    // The value of a misspelled field may be a secret too.
+    const shown =
+      'fields' in target.setting || isSecret(target.setting, target.member) ? '' : ` '${value}'`
     return `${origin}: bad value${shown} for ${key}: expected ${expected}`
   }
 
@@ -184,7 +188,8 @@ export class Resolution {
     const members = this.members.get(key)
     if (members === undefined) return setting.default
     if (setting.type === 'records') return records(setting, members.byName)
-    if (setting.type === 'map') return [...members.byName].map(([name, { text }]) => [name, text])
+    if (setting.type === 'map')
+      return [...members.byName].map(([name, { value }]) => [name, String(value)])
     if (setting.type === 'flags')
       return [...members.byName].filter(([, each]) => each.value === true).map(([name]) => name)
     return inOrder(setting, members.byName).map(([, each]) => each.value)
@@ -213,7 +218,7 @@ function parseMember(
     case 'flags':
       return parseBoolean(text)
     case 'map':
-      return { value: text }
+      return setting.fields === undefined ? { value: text } : parseField(setting, member, text)
     case 'list':
       if (!/^\d+$/.test(member)) return { expected: 'a number as the last part of the key' }
       return setting.values === undefined ? { value: text } : parseWord(setting.values, text)
@@ -226,9 +231,17 @@ function parseMember(
   }
 }
 
+function parseField(setting: MapSetting, member: string, text: string): Parsed<string | boolean> {
+  const kind = splitSectionMember(setting, member)?.kind
+  if (kind === undefined)
+    return { expected: `a key that ends in a name and one of ${fieldForms(setting).join(', ')}` }
+  if (kind === 'boolean') return parseBoolean(text)
+  return typeof kind === 'string' ? { value: text } : parseWord(kind, text)
+}
+
 function memberForm(setting: MemberSetting): string {
   if (setting.type === 'list') return '.1'
-  return setting.type === 'records' ? '.NAME.FIELD' : '.NAME'
+  return 'fields' in setting ? '.NAME.FIELD' : '.NAME'
 }
 
 /** Splits `a.b.password` into `a.b` and `password`. */
@@ -285,6 +298,7 @@ export function isSecretKey(key: string): boolean {
 
 function isSecret(setting: ScalarSetting | MemberSetting, member: string): boolean {
   if (setting.type === 'string') return setting.secret === true
+  if (setting.type === 'map') return isSecretMember(setting, member)
   if (setting.type !== 'records') return false
   return setting.fields[splitRecordMember(member)[1]]?.secret === true
 }

@@ -2,6 +2,7 @@
 // whether they let everybody in.
 
 import { isSecureUrl, usesBackend } from '../../shared/config/auth-backends.ts'
+import { readProviders } from '../../shared/config/resource-servers.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import { settings } from '../../shared/config/schema.ts'
 import type { Finding } from './finding.ts'
@@ -30,17 +31,27 @@ export function* checkBackends(config: Config): Generator<Finding> {
       'Use https in the paths of auth_http.',
     )
   }
-  for (const prefix of [
-    'auth_ldap.ssl_options',
-    'auth_http.ssl_options',
-    'auth_oauth2.https',
-  ] as const) {
-    if (config[`${prefix}.verify`] === 'verify_peer') continue
+  for (const prefix of unverifiedServers(config)) {
     yield unsafe(
       'backend_not_verified',
       `With ${prefix}.verify = verify_none, anybody on the network can pose as that server.`,
       `Remove it, and name the server's authority in ${prefix}.cacertfile.`,
     )
+  }
+}
+
+/** The prefixes of the TLS options that turn the check of a certificate off. */
+function* unverifiedServers(config: Config): Generator<string> {
+  for (const prefix of [
+    'auth_ldap.ssl_options',
+    'auth_http.ssl_options',
+    'auth_oauth2.https',
+  ] as const) {
+    if (config[`${prefix}.verify`] !== 'verify_peer') yield prefix
+  }
+  for (const [name, provider] of readProviders(config)) {
+    if (provider['auth_oauth2.https.verify'] !== 'verify_peer')
+      yield `auth_oauth2.oauth_providers.${name}.https`
   }
 }
 

@@ -22,6 +22,7 @@ import type {
 } from '../host/client-facts.ts'
 import type { Credentials } from '../login/credentials.ts'
 import type { ExternalLogin, LoginAnswer } from '../login/identity.ts'
+import { checkRenewal } from '../login/identity.ts'
 import { loginsOf } from '../login/logins.ts'
 import type { BusHost } from './bus-host.ts'
 import { SettleBacklog } from './settle-backlog.ts'
@@ -162,7 +163,8 @@ export class BusConnection implements ConnectionListener, Describable {
   login(credentials: Credentials, done: (answer: LoginAnswer) => void): void {
     const { gateway } = this.host
     assert(gateway !== undefined, 'a connection that logs in knows its gateway')
-    const answered = this.awaitingBackend((answer: LoginAnswer) => {
+    const answered = this.awaitingBackend((found: LoginAnswer) => {
+      const answer = checkRenewal(this.external, found)
       this.abandonLogin = undefined
       if (answer.error === undefined) {
         this.user = answer.user

@@ -94,6 +94,7 @@ export class BackendChain {
     const external: ExternalLogin = {
       credentials: { ...credentials, password: undefined },
       expiresAt,
+      resourceServer: account.resourceServer,
       hasInternalPermissions: permissions === 'internal',
       allows: (vhost, asked) => inBatches(asked, (permission) => ask({ vhost, permission })),
       grantFor: async (vhosts) => {

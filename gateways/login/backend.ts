@@ -24,6 +24,8 @@ export interface Account {
   readonly permissions: 'internal' | 'backend' | readonly Scope[]
   /** When the token expires, in milliseconds since 1970. */
   readonly expiresAt?: number
+  /** The resource server that has accepted the token. */
+  readonly resourceServer?: string
   /** What LDAP queries need: the user's entry, and whom to bind as. */
   readonly ldap?: { readonly userDn: string; readonly bind: LdapBind }
 }

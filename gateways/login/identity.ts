@@ -1,6 +1,7 @@
 // Who a client is, once it has logged in.
 
 import type { Answered } from '../../shared/bus/answered.ts'
+import { connectionRefusal } from '../../shared/errors.ts'
 import type { Grant, Permission } from '../../shared/topology/rights.ts'
 import type { Credentials } from './credentials.ts'
 
@@ -19,6 +20,8 @@ export interface ExternalLogin {
   readonly credentials: Credentials
   /** When the token expires, in milliseconds since 1970; undefined if there is no token. */
   readonly expiresAt: number | undefined
+  /** The resource server that has accepted the token. */
+  readonly resourceServer?: string | undefined
   /** Whether the permissions are those of the internal user of that name. */
   readonly hasInternalPermissions: boolean
   /** The user's rights in these vhosts; undefined if the broker's own database has them. */
@@ -28,3 +31,11 @@ export interface ExternalLogin {
 }
 
 export type LoginAnswer = Answered<Identity>
+
+/** A token is only replaced by one for the same resource server. Elsewhere, its name may be somebody else's. */
+export function checkRenewal(before: ExternalLogin | undefined, answer: LoginAnswer): LoginAnswer {
+  if (before?.resourceServer === undefined || answer.error !== undefined) return answer
+  if (answer.external?.resourceServer === before.resourceServer) return answer
+  const text = 'the new secret is no token for the same resource server'
+  return { error: connectionRefusal('login', 'ACCESS_REFUSED', text) }
+}

@@ -3,6 +3,7 @@
 import { hidden, hideUrlPasswords } from '../redaction.ts'
 import type { Config } from './schema.ts'
 import { settingTable } from './schema.ts'
+import { isSecretMember } from './sections.ts'
 import type { ListenerAddress, MapValue, RecordValue, Setting } from './setting.ts'
 
 type Line = readonly [key: string, value: unknown, secret?: boolean | undefined]
@@ -32,7 +33,11 @@ function linesOf(key: string, setting: Setting, value: unknown): readonly Line[]
     case 'flags':
       return members(key, value as readonly string[], (name) => [[`${key}.${name}`, true]])
     case 'map':
-      return (value as MapValue).map(([name, text]) => [`${key}.${name}`, text])
+      return (value as MapValue).map(([name, text]) => [
+        `${key}.${name}`,
+        text,
+        isSecretMember(setting, name),
+      ])
     case 'records':
       return (value as readonly RecordValue<typeof setting.fields>[]).flatMap((record) =>
         Object.entries(setting.fields).map(([field, { secret }]): Line => {

@@ -110,7 +110,12 @@ export interface FlagsSetting extends Described {
 export interface MapSetting extends Described {
   readonly type: 'map'
   readonly default: readonly []
+  /** If this is set, the members are grouped into sections with these fields, see sections.ts. */
+  readonly fields?: { readonly [field: string]: SectionField }
 }
+
+/** The type of a field, or the words that it can be. */
+export type SectionField = 'string' | 'secret' | 'boolean' | 'list' | 'map' | readonly string[]
 
 export type MapValue = readonly (readonly [name: string, text: string])[]
 

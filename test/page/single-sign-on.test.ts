@@ -18,7 +18,9 @@ const provider: IdentityProvider = await startIdentityProvider((path, fields, re
     state,
   } = fields
   if (path === 'authorize') {
-    response.writeHead(302, { location: `${redirect_uri}?code=${code_challenge}&state=${state}` })
+    response.writeHead(302, {
+      location: `${redirect_uri}?code=${code_challenge}&state=${state}&iss=${provider.url}`,
+    })
     return ''
   }
   const tokenOf = (sub: string): string => provider.token({ sub, scope: 'warren.tag:monitoring' })
@@ -34,10 +36,20 @@ describePage(
   (use) => {
     it('leads through the provider to the page that was asked for, and renews the token', async () => {
       const page = await use().openLoggedOut('exchanges')
+      await page.getByLabel('Account for').selectOption('Staff')
       await page.getByRole('button', { name: 'Use single sign-on' }).click()
       await page.getByText('renewed').waitFor()
       expect(page.url()).toBe(`${use().origin}/#/exchanges`)
       use().expectComplaint(`a request to ${provider.url}/authorize`)
+    })
+
+    it('gives no provider the code of another one', async () => {
+      const page = await use().openLoggedOut('exchanges')
+      await page.getByLabel('Account for').selectOption('rogue')
+      await page.getByRole('button', { name: 'Use single sign-on' }).click()
+      await page.getByText('does not come from the identity provider that was asked').waitFor()
+      use().expectComplaint(`a request to ${provider.url}/authorize`)
+      use().expectComplaint('400')
     })
 
     it('lends its client secret to no other grant, and can be the only way into the API', async () => {
@@ -51,12 +63,17 @@ describePage(
   },
   {
     settings: [
-      ...provider.settings,
+      `auth_oauth2.issuer=${provider.url}/rogue`,
+      `auth_oauth2.authorization_endpoint=${provider.url}/authorize`,
+      'auth_oauth2.resource_server_id=rogue',
+      `auth_oauth2.oauth_providers.own.issuer=${provider.url}`,
+      'auth_oauth2.resource_servers.warren.oauth_provider_id=own',
       'auth_backends.1=internal',
       'auth_backends.2=oauth2',
       'management.oauth_enabled=true',
       'management.oauth_client_id=page',
-      'management.oauth_client_secret=hush',
+      'management.oauth_resource_servers.warren.oauth_client_secret=hush',
+      'management.oauth_resource_servers.warren.label=Staff',
       'management.disable_basic_auth=true',
     ],
   },

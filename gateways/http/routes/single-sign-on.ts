@@ -4,6 +4,8 @@
 
 import { createHash, randomBytes } from 'node:crypto'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
+import type { SignOn } from '../../../shared/config/resource-servers.ts'
+import { readSignOns } from '../../../shared/config/resource-servers.ts'
 import { Provider } from '../../login/oauth/provider.ts'
 import type { Api } from '../api.ts'
 import { ApiError, badRequest, notFound } from '../api-error.ts'
@@ -19,30 +21,34 @@ const ofForm = { bodyLimit: 16 * 1024, config: { takesForm: true } } as const
 
 export function addSingleSignOnRoutes(server: FastifyInstance, api: Api): void {
   const { settings } = api
-  const provider = settings['management.oauth_enabled']
-    ? new Provider(
-        settings,
-        settings['management.oauth_provider_url'] || undefined,
-        settings['management.oauth_metadata_url'],
-      )
-    : undefined
-  const clientId = settings['management.oauth_client_id']
-  const ask = <T>(question: (provider: Provider) => Promise<T>): Promise<T> => {
-    if (provider === undefined) throw notFound()
-    return question(provider).catch(({ message }: Error) => {
-      throw new ApiError(
-        502,
-        'bad_gateway',
-        `The identity provider has refused or failed: ${message}`,
-      )
-    })
+  const signOns = (settings['management.oauth_enabled'] ? readSignOns(settings) : []).map(
+    (each) => ({
+      ...each,
+      remote: new Provider(
+        each.config,
+        each.providerUrl,
+        each.config['management.oauth_metadata_url'],
+      ),
+    }),
+  )
+  const [first] = signOns
+  const signOnOf = (request: FastifyRequest): (typeof signOns)[number] => {
+    const wanted = optionalFieldOf(request, 'resource_server')
+    // With several, a guess could send a code or a refresh token to the wrong provider.
+    const found =
+      signOns.length === 1 && wanted === '' ? first : signOns.find(({ id }) => id === wanted)
+    if (found === undefined) throw notFound()
+    return found
   }
 
   server.get('/api/auth', async ({ raw }) => ({
     certificate_user: certificateUserOf(api.host, raw),
-    oauth_enabled: provider !== undefined,
-    ...(provider && {
-      oauth_client_id: clientId,
+    oauth_enabled: first !== undefined,
+    ...(first && {
+      oauth_client_id: first.config['management.oauth_client_id'],
+      oauth_resource_servers: Object.fromEntries(
+        signOns.map(({ id, label }) => [id, { id, label }]),
+      ),
       oauth_disable_basic_auth:
         settings['management.oauth_disable_basic_auth'] ||
         settings['management.disable_basic_auth'],
@@ -51,16 +57,18 @@ export function addSingleSignOnRoutes(server: FastifyInstance, api: Api): void {
 
   // The challenge is computed here, because browsers have no SHA-256 for pages without HTTPS.
   server.post('/api/auth/oauth/authorize', ofForm, async (request) => {
-    const url = await ask((it) => it.endpoint('authorization_endpoint'))
-    const logout = await provider?.endpoint('end_session_endpoint').catch(() => undefined)
+    const { config, remote } = signOnOf(request)
+    const clientId = config['management.oauth_client_id']
+    const url = await remote.endpoint('authorization_endpoint').catch(failAsGateway)
+    const logout = await remote.endpoint('end_session_endpoint').catch(() => undefined)
     logout?.searchParams.set('client_id', clientId)
     const state = randomBytes(16).toString('base64url')
     const verifier = randomBytes(32).toString('base64url')
     const parameters = {
-      ...Object.fromEntries(settings['management.oauth_authorization_endpoint_params']),
+      ...Object.fromEntries(config['management.oauth_authorization_endpoint_params']),
       response_type: 'code',
       client_id: clientId,
-      scope: settings['management.oauth_scopes'],
+      scope: config['management.oauth_scopes'],
       redirect_uri: fieldOf(request, 'redirect_uri'),
       state,
       code_challenge: createHash('sha256').update(verifier).digest('base64url'),
@@ -74,21 +82,43 @@ export function addSingleSignOnRoutes(server: FastifyInstance, api: Api): void {
     const grant = fieldOf(request, 'grant_type')
     const fields = grantFields.get(grant)
     if (fields === undefined) throw badRequest('unsupported_grant_type')
-    const secret = settings['management.oauth_client_secret']
+    const signOn = signOnOf(request)
+    if (signOns.length > 1) checkIssuer(signOn, optionalFieldOf(request, 'iss'))
+    const { config, remote } = signOn
+    const secret = config['management.oauth_client_secret']
     const form = new URLSearchParams({
-      ...Object.fromEntries(settings['management.oauth_token_endpoint_params']),
+      ...Object.fromEntries(config['management.oauth_token_endpoint_params']),
       ...Object.fromEntries(fields.map((name) => [name, fieldOf(request, name)])),
       grant_type: grant,
-      client_id: clientId,
+      client_id: config['management.oauth_client_id'],
       ...(secret !== '' && { client_secret: secret }),
     })
-    const tokens = await ask(async (it) => it.request(await it.endpoint('token_endpoint'), form))
+    const url = await remote.endpoint('token_endpoint').catch(failAsGateway)
+    const tokens = await remote.request(url, form).catch(failAsGateway)
     return reply.header('cache-control', 'no-store').send(tokens)
   })
 }
 
-function fieldOf({ body }: FastifyRequest, name: string): string {
-  const value = (body as URLSearchParams | undefined)?.get(name) ?? ''
+/** A provider could send the browser on to another one, and so be given that one's code (RFC 9207). */
+function checkIssuer({ config, providerUrl }: SignOn, issuer: string): void {
+  const bare = (url: string): string => url.replace(/\/$/, '')
+  if (
+    issuer !== '' &&
+    ![providerUrl, config['auth_oauth2.issuer']].map(bare).includes(bare(issuer))
+  )
+    throw badRequest('The answer does not come from the identity provider that was asked.')
+}
+
+function failAsGateway({ message }: Error): never {
+  throw new ApiError(502, 'bad_gateway', `The identity provider has refused or failed: ${message}`)
+}
+
+function optionalFieldOf({ body }: FastifyRequest, name: string): string {
+  return (body as URLSearchParams | undefined)?.get(name) ?? ''
+}
+
+function fieldOf(request: FastifyRequest, name: string): string {
+  const value = optionalFieldOf(request, name)
   if (value === '') throw badRequest(`${name} is missing`)
   return value
 }

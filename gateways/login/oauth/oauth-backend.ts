@@ -1,7 +1,8 @@
 // The backend `oauth2`: the password is a signed token (JWT), which names the user and the permissions.
 
 import type { JWTPayload, JWTVerifyOptions } from 'jose'
-import { jwtVerify } from 'jose'
+import { decodeJwt, jwtVerify } from 'jose'
+import { readResourceServers } from '../../../shared/config/resource-servers.ts'
 import type { Config } from '../../../shared/config/schema.ts'
 import type { Account, Backend, Denial, LoginRequest } from '../backend.ts'
 import { isJwt } from '../credentials.ts'
@@ -12,42 +13,69 @@ import { KeysUnavailable, SigningKeys } from './signing-keys.ts'
 const clockSkewSeconds = 30
 
 export class OauthBackend implements Backend {
+  private readonly verifiers: readonly Verifier[]
+
+  constructor(config: Config) {
+    const keysByProvider = new Map<string, SigningKeys>()
+    this.verifiers = readResourceServers(config).map((server) => {
+      const keys = keysByProvider.get(server.provider) ?? new SigningKeys(server.config)
+      keysByProvider.set(server.provider, keys)
+      return new Verifier(server.config, keys)
+    })
+  }
+
+  async login({ password = '' }: LoginRequest): Promise<Account | Denial> {
+    if (!isJwt(password)) return { refused: 'the password is no token', isUnknown: true }
+    try {
+      return await this.verifierFor(password).verify(password)
+    } catch (error) {
+      if (error instanceof KeysUnavailable) throw error
+      return { refused: `the token is invalid: ${(error as Error).message.slice(0, 200)}` }
+    }
+  }
+
+  /** The audience is not verified yet. It only chooses the one provider that must have signed it. */
+  private verifierFor(token: string): Verifier {
+    const audiences = [decodeJwt(token).aud].flat()
+    const named = this.verifiers.filter(({ id }) => audiences.includes(id))
+    const [verifier, other] =
+      named.length > 0 ? named : this.verifiers.filter(({ needsAudience }) => !needsAudience)
+    if (verifier === undefined) throw new Error('its claim "aud" names no resource server')
+    if (other !== undefined) throw new Error('its claim "aud" fits several resource servers')
+    return verifier
+  }
+}
+
+/** Verifies and reads the tokens of one resource server. */
+class Verifier {
+  readonly id: string
+  readonly needsAudience: boolean
   private readonly keys: SigningKeys
   private readonly scopes: ScopeReader
   private readonly options: JWTVerifyOptions
   private readonly nameClaims: readonly string[]
 
-  constructor(config: Config) {
+  constructor(config: Config, keys: SigningKeys) {
     const algorithms = [...config['auth_oauth2.algorithms']]
     const issuer = config['auth_oauth2.issuer'].replace(/\/$/, '')
-    this.keys = new SigningKeys(config)
+    this.id = config['auth_oauth2.resource_server_id']
+    this.needsAudience = config['auth_oauth2.verify_aud']
+    this.keys = keys
     this.scopes = new ScopeReader(config)
     this.nameClaims = [...config['auth_oauth2.preferred_username_claims'], 'sub', 'client_id']
     this.options = {
       requiredClaims: ['exp'],
       clockTolerance: clockSkewSeconds,
       ...(algorithms.length > 0 && { algorithms }),
-      ...(config['auth_oauth2.verify_aud'] && {
-        audience: config['auth_oauth2.resource_server_id'],
-      }),
+      ...(this.needsAudience && { audience: this.id }),
       ...(config['auth_oauth2.verify_issuer'] &&
         issuer !== '' && { issuer: [issuer, `${issuer}/`] }),
     }
   }
 
-  async login({ password = '' }: LoginRequest): Promise<Account | Denial> {
-    if (!isJwt(password)) return { refused: 'the password is no token', isUnknown: true }
-    try {
-      const { payload } = await jwtVerify(
-        password,
-        (header) => this.keys.keyFor(header),
-        this.options,
-      )
-      return this.accountOf(payload)
-    } catch (error) {
-      if (error instanceof KeysUnavailable) throw error
-      return { refused: `the token is invalid: ${(error as Error).message.slice(0, 200)}` }
-    }
+  async verify(token: string): Promise<Account | Denial> {
+    const { payload } = await jwtVerify(token, (header) => this.keys.keyFor(header), this.options)
+    return this.accountOf(payload)
   }
 
   private accountOf(claims: JWTPayload): Account | Denial {
@@ -56,6 +84,11 @@ export class OauthBackend implements Backend {
       .find((name) => typeof name === 'string' && name !== '')
     if (typeof user !== 'string')
       return { refused: `the token has none of the claims ${this.nameClaims.join(', ')}` }
-    return { user, ...this.scopes.read(claims), expiresAt: (claims.exp ?? 0) * 1000 }
+    return {
+      user,
+      resourceServer: this.id,
+      ...this.scopes.read(claims),
+      expiresAt: (claims.exp ?? 0) * 1000,
+    }
   }
 }

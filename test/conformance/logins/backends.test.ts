@@ -122,6 +122,7 @@ beforeAll(async () => {
       ...['internal', 'oauth2', 'cache', 'http'].map((name, i) => `auth_backends.${i + 1}=${name}`),
       'auth_cache.cached_backend=ldap',
       ...provider.settings,
+      'auth_oauth2.resource_servers.second.scope_prefix=warren.',
       ...httpBackendSettings(service),
       'auth_http.request_timeout=1m',
       'auth_ldap.timeout=1m',
@@ -463,7 +464,14 @@ describe('a token', () => {
     await expect(publish()).rejects.toThrow('channel closed')
   })
 
-  it.each([{ sub: 'other' }, { aud: 'other' }, { exp: Date.now() / 1000 }])(
+  it('of a stream client is not replaced by one for another resource server', async () => {
+    const token = tokenLacking('nothing', { aud: 'second' })
+    const peer = await StreamPeer.login(broker.portOf('stream'), '', 0, token)
+    await peer.call(Command.authenticate, plain('', tokenLacking('nothing')))
+    await eventually('the connection ends', () => peer.closed)
+  })
+
+  it.each([{ sub: 'other' }, { aud: 'second' }, { aud: 'other' }, { exp: Date.now() / 1000 }])(
     'is not replaced by an unfit one (%#)',
     async (claims) => {
       const { connection } = await open(loginOf('oauth2'))

@@ -259,7 +259,7 @@ shards = infinity`
       "warren.conf:9: bad value 'PLAIN' for auth_mechanisms: expected none (other values belong to keys like auth_mechanisms.1)",
       "warren.conf:10: bad value 'PLAIN' for auth_mechanisms.first: expected a number as the last part of the key",
       "warren.conf:11: bad value 'plain' for auth_mechanisms.1: expected one of PLAIN, AMQPLAIN, ANONYMOUS, EXTERNAL",
-      "warren.conf:12: bad value 'red' for default_users.app.colour: expected a key that ends in one of name, password, tags, configure, write, read, vhost_pattern",
+      "warren.conf:12: bad value for default_users.app.colour: expected a key that ends in one of name, password, tags, configure, write, read, vhost_pattern",
       'warren.conf:13: bad value for default_pass: expected a plain value (encrypted ones are not supported)',
       "warren.conf:14: bad value 'infinity' for shards: expected a whole number from 1 to 64",
     ])
@@ -328,6 +328,8 @@ describe('keys of RabbitMQ without a setting', () => {
     'management.ssl.depth = 2',
     'web_mqtt.tcp.backlog = 1024',
     'management.tcp.idle_timeout = 60000',
+    'auth_oauth2.oauth_providers.a.https.depth = 10',
+    'management.oauth_resource_servers.a.oauth_response_type = code',
     'auth_oauth2.https.hostname_verification = wildcard',
   ])('%s gives a warning, and opens no port', (text) => {
     const { config, warnings } = load(text)

@@ -149,6 +149,7 @@ describe('settings', () => {
       ['auth_ldap.servers.1=localhost', 'auth_backends.1=ldap', 'auth_backends.1.authz=internal'],
       [],
     ],
+    [['auth_oauth2.oauth_providers.a.https.verify=verify_none'], ['backend_not_verified']],
     [['auth_oauth2.https.peer_verification=verify_none'], ['backend_not_verified']],
   ])('%j make the doctor report %j', (settings, codes) => {
     expect([...checkBackends(configOf(...settings))].map(({ code }) => code)).toEqual(codes)

@@ -1,5 +1,5 @@
 import { createHmac } from 'node:crypto'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
@@ -33,6 +33,14 @@ describe('the backend oauth2', () => {
     }
   }
 
+  function writeKey(): string {
+    const folder = mkdtempSync(join(tmpdir(), 'warren-key-'))
+    onTestFinished(() => rmSync(folder, { recursive: true }))
+    const file = join(folder, 'key')
+    writeFileSync(file, provider.key.publicKey.export({ type: 'spki', format: 'pem' }))
+    return file
+  }
+
   function skip(ms: number): void {
     const later = performance.now() + ms
     vi.spyOn(performance, 'now').mockReturnValue(later)
@@ -59,11 +67,9 @@ describe('the backend oauth2', () => {
   })
 
   it('refuses forged tokens, with keys from the provider and from files', async () => {
-    const { kid, publicKey } = provider.key
-    const pem = publicKey.export({ type: 'spki', format: 'pem' })
-    const folder = mkdtempSync(join(tmpdir(), 'warren-key-'))
-    onTestFinished(() => rmSync(folder, { recursive: true }))
-    writeFileSync(join(folder, 'key'), pem)
+    const { kid } = provider.key
+    const file = writeKey()
+    const pem = readFileSync(file)
     const genuine = provider.token(app)
     const withAlgorithm = (alg: string): string =>
       `${Buffer.from(JSON.stringify({ alg, kid })).toString('base64url')}.${genuine.split('.')[1]}`
@@ -72,7 +78,7 @@ describe('the backend oauth2', () => {
       `${withAlgorithm('HS256')}.${createHmac('sha256', pem).update(withAlgorithm('HS256')).digest('base64url')}`,
       provider.token(app, { ...newSigningKey(), kid }),
     ]
-    for (const verify of [verifier(), verifier(`signing_keys.${kid}=${join(folder, 'key')}`)]) {
+    for (const verify of [verifier(), verifier(`signing_keys.${kid}=${file}`)]) {
       expect(await verify(genuine)).toBe('app')
       for (const token of forged) expect(await verify(token)).toContain('invalid')
     }
@@ -91,6 +97,37 @@ describe('the backend oauth2', () => {
     provider.key = newSigningKey()
     skip(301_000)
     expect(await verify(token)).toContain('invalid')
+  })
+
+  it('verifies a token only with the keys of the resource server that it names', async () => {
+    const other = await startIdentityProvider()
+    onTestFinished(other.stop)
+    // With equal key ids and no issuer to compare, only the keys tell the providers apart.
+    other.key = { ...other.key, kid: provider.key.kid }
+    const verify = verifier(
+      'verify_issuer=false',
+      `signing_keys.${provider.key.kid}=${writeKey()}`,
+      `oauth_providers.other.jwks_uri=${other.url}/keys`,
+      'resource_servers.b.oauth_provider_id=other',
+      'resource_servers.c.oauth_provider_id=other',
+    )
+    for (const [aud, own, foreign] of [
+      ['warren', provider, other],
+      ['b', other, provider],
+      ['c', other, provider],
+    ] as const) {
+      expect(await verify(own.token({ ...app, aud: ['account', aud] }))).toBe('app')
+      expect(await verify(foreign.token({ ...app, aud }))).toContain('signature')
+    }
+    expect(await verify(other.token({ ...app, aud: ['b', 'c'] }))).toContain('several')
+    expect(other.keyDownloads).toBe(1)
+  })
+
+  it('gives a token without a known audience to the only server that needs none', async () => {
+    const token = provider.token({ ...app, aud: undefined })
+    const lax = 'resource_servers.b.verify_aud=false'
+    expect(await verifier(lax)(token)).toBe('app')
+    expect(await verifier(lax, 'verify_aud=false')(token)).toContain('several')
   })
 
   it('keeps its keys while the provider is down', async () => {

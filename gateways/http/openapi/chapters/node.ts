@@ -151,7 +151,10 @@ export const session: Chapter = {
     'POST /auth/oauth/authorize': {
       summary: 'Begins a login by the identity provider, with PKCE',
       bodyType: 'application/x-www-form-urlencoded',
-      body: allFields({ redirect_uri: text }),
+      body: {
+        ...fields({ redirect_uri: text, resource_server: text }),
+        required: ['redirect_uri'],
+      },
       answers: { 200: fields({ url: text, state: text, code_verifier: text, logout_url: text }) },
     },
     'POST /auth/oauth/token': {
@@ -163,6 +166,8 @@ export const session: Chapter = {
         code_verifier: text,
         redirect_uri: text,
         refresh_token: text,
+        resource_server: text,
+        iss: text,
       }),
       answers: { 200: table },
     },

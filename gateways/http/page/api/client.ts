@@ -19,6 +19,7 @@ interface Session {
 }
 
 export interface ProviderSession {
+  readonly resourceServer?: string | undefined
   readonly logoutUrl?: string | undefined
   readonly idToken?: string | undefined
   readonly refreshToken?: string | undefined

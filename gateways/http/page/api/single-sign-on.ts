@@ -10,6 +10,7 @@ interface Departure {
   readonly state: string
   readonly code_verifier: string
   readonly logout_url?: string
+  readonly resourceServer: string
   /** The page that the user wanted to see. */
   readonly hash: string
 }
@@ -28,10 +29,13 @@ const redirectUri = `${home}js/oidc-oauth/login-callback.html`
 const retryMs = 10_000
 const timerMsMax = 2 ** 31 - 1
 
-export async function goToProvider(): Promise<void> {
-  const form = new URLSearchParams({ redirect_uri: redirectUri })
+export async function goToProvider(resourceServer: string): Promise<void> {
+  const form = new URLSearchParams({ redirect_uri: redirectUri, resource_server: resourceServer })
   const departure = await request<Departure>('POST', 'auth/oauth/authorize', form)
-  sessionStorage.setItem(storageKey, JSON.stringify({ ...departure, hash: location.hash }))
+  sessionStorage.setItem(
+    storageKey,
+    JSON.stringify({ ...departure, resourceServer, hash: location.hash }),
+  )
   location.assign(departure.url)
 }
 
@@ -48,14 +52,15 @@ export async function returnFromProvider(): Promise<void> {
   try {
     const code = answer.get('code')
     if (code === null) throw new Error(answer.get('error_description') ?? answer.get('error') ?? '')
-    const { code_verifier, logout_url } = departure
+    const { code_verifier, logout_url, resourceServer } = departure
     const grant = {
       grant_type: 'authorization_code',
       code,
       code_verifier,
       redirect_uri: redirectUri,
+      iss: answer.get('iss') ?? '',
     }
-    await redeem(grant, { logoutUrl: logout_url })
+    await redeem(grant, { logoutUrl: logout_url, resourceServer })
   } catch (error) {
     logOut(`The single sign-on has failed. ${(error as Error).message}`)
   }
@@ -92,13 +97,14 @@ export function logOutEverywhere(): void {
 
 async function redeem(grant: Record<string, string>, before: ProviderSession): Promise<void> {
   const current = session.peek()
-  const tokens = await request<Tokens>('POST', 'auth/oauth/token', new URLSearchParams(grant))
+  const form = new URLSearchParams({ ...grant, resource_server: before.resourceServer ?? '' })
+  const tokens = await request<Tokens>('POST', 'auth/oauth/token', form)
   const authorization = `Bearer ${tokens.access_token}`
   const user = await request<User>('GET', 'whoami', undefined, undefined, { authorization })
   // The user may have logged out meanwhile.
   if (session.peek() !== current) return
   const provider = {
-    logoutUrl: before.logoutUrl,
+    ...before,
     idToken: tokens.id_token ?? before.idToken,
     refreshToken: tokens.refresh_token ?? before.refreshToken,
     renewAt: tokens.expires_in ? Date.now() + tokens.expires_in * 1000 * 0.75 : undefined,

@@ -4,12 +4,13 @@ import type { VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { logIn, logInByCertificate, request, sessionEnd } from '../api/client.ts'
 import { goToProvider } from '../api/single-sign-on.ts'
-import { Form, TextField, textIn } from '../parts/form.tsx'
+import { Form, SelectField, TextField, textIn } from '../parts/form.tsx'
 import { Logo } from './logo.tsx'
 
 interface LoginMethods {
   readonly certificate_user?: string
   readonly oauth_enabled?: boolean
+  readonly oauth_resource_servers?: Record<string, { readonly id: string; readonly label: string }>
   readonly oauth_disable_basic_auth?: boolean
 }
 
@@ -18,6 +19,7 @@ export function Login(): VNode {
   useEffect(() => {
     request<LoginMethods>('GET', 'auth').then(setMethods, () => setMethods({}))
   }, [])
+  const servers = Object.values(methods?.oauth_resource_servers ?? {})
   return (
     <main class="login">
       <h1>
@@ -30,8 +32,18 @@ export function Login(): VNode {
         </Form>
       )}
       {methods?.oauth_enabled && (
-        <Form verb="Use single sign-on" act={goToProvider}>
+        <Form
+          verb="Use single sign-on"
+          act={(fields) => goToProvider(textIn(fields, 'server') || (servers[0]?.id ?? ''))}
+        >
           <p>Log in with the account of your organization.</p>
+          {servers.length > 1 && (
+            <SelectField
+              label="Account for"
+              name="server"
+              options={servers.map(({ id, label }) => [id, label])}
+            />
+          )}
         </Form>
       )}
       {methods !== undefined && !methods.oauth_disable_basic_auth && (
