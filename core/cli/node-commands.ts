@@ -139,7 +139,7 @@ async function doctor(
   const findings = (await examine(loaded)).filter(({ code }) => !options.ignore?.includes(code))
   const text = options.json
     ? JSON.stringify(findings, null, 2)
-    : renderFindings(findings, loaded.file)
+    : renderFindings(findings, loaded.files)
   process.stdout.write(`${text}\n`)
   if (findings.some(({ severity }) => severity === 'unsafe')) process.exitCode = 1
 }
@@ -212,8 +212,7 @@ async function check(options: ConfigOptions): Promise<void> {
     process.exitCode = usageExitCode
     return
   }
-  const { file } = loaded
-  const subject = file === undefined ? 'without a configuration file' : file
+  const subject = loaded.files.join(', ') || 'without a configuration file'
   process.stdout.write(`${subject}: configuration is valid\n`)
 }
 

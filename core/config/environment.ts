@@ -9,6 +9,7 @@ import type { Assignment } from './syntax.ts'
 export interface EnvironmentReading {
   readonly assignments: readonly Assignment[]
   readonly configFile: string | undefined
+  readonly furtherFiles: string | undefined
   readonly warnings: readonly string[]
 }
 
@@ -28,7 +29,7 @@ export function readEnvironment(
     assignments.push(assignment(target, value, String(setting.env)))
   }
   for (const [name, value = ''] of Object.entries(env)) {
-    if (!name.startsWith('WARREN_') || name === 'WARREN_CONFIG_FILE' || value === '') continue
+    if (!name.startsWith('WARREN_') || /^WARREN_CONFIG_FILES?$/.test(name) || value === '') continue
     // Those are for the verbs of the command line (core/cli/client/target.ts).
     if (name.startsWith('WARREN_CLI_')) continue
     const key = secretFileKeyOf(name) ?? keyOfEnv(name)
@@ -38,7 +39,8 @@ export function readEnvironment(
     }
   }
   const configFile = env['WARREN_CONFIG_FILE'] || env['RABBITMQ_CONFIG_FILE'] || undefined
-  return { assignments, configFile, warnings }
+  const furtherFiles = env['WARREN_CONFIG_FILES'] || env['RABBITMQ_CONFIG_FILES'] || undefined
+  return { assignments, configFile, furtherFiles, warnings }
 }
 
 /** The key for a variable that names the file of a secret, such as WARREN_DEFAULT_PASS_FILE. */

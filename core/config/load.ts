@@ -9,6 +9,7 @@ import { queriesLeftBehind } from './advanced-config.ts'
 import { defaultDataDirectory } from './default-directory.ts'
 import { readEnvironment } from './environment.ts'
 import { judgeForeignKey } from './foreign-keys.ts'
+import { findFurtherFiles } from './further-files.ts'
 import type { EffectiveLine } from './resolution.ts'
 import { ConfigError, Resolution } from './resolution.ts'
 import { filesWithSecrets, isSecretFileKey, readSecretFile } from './secret-files.ts'
@@ -33,9 +34,11 @@ export interface ConfigSources {
 export interface LoadedConfig {
   readonly config: Config
   readonly lines: readonly EffectiveLine[]
-  /** The file that was read. */
-  readonly file: string | undefined
-  /** The files that secrets were read from. The configuration file may be one of them. */
+  /** The configuration files that were read, in their order. */
+  readonly files: readonly string[]
+  /** The folder that was searched for further ones. */
+  readonly folder: string | undefined
+  /** The files that secrets were read from. Configuration files may be among them. */
   readonly secretFiles: readonly string[]
   /** Mistakes that do not keep the broker from starting, one line for each. */
   readonly warnings: readonly string[]
@@ -47,15 +50,21 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
   const environment = readEnvironment(sources.env)
   const file = sources.file ?? environment.configFile
   const assignments: Assignment[] = []
-  const read = file === undefined ? undefined : readFile(file, sources.file === undefined)
-  if (read?.problem !== undefined) problems.push(read.problem)
-  if (read?.text !== undefined) {
-    const parsed = parseConfigText(read.text, read.path)
-    assignments.push(...parsed.assignments)
-    problems.push(...parsed.problems)
+  const secretFiles: string[] = []
+  const add = (found: readonly Assignment[], path?: string): void => {
+    assignments.push(...found)
+    secretFiles.push(...filesWithSecrets(found, path))
   }
-  assignments.push(...environment.assignments)
-  assignments.push(...readFlags(sources, problems))
+  const further = findFurtherFiles(file, environment.furtherFiles)
+  if (further.problem !== undefined) problems.push(further.problem)
+  const files = further.paths.map((path) => readFile(path, false))
+  if (file !== undefined) files.unshift(readFile(file, sources.file === undefined))
+  for (const { path, problem, text = '' } of files) {
+    const parsed = parseConfigText(text, path)
+    add(parsed.assignments, path)
+    problems.push(...(problem === undefined ? parsed.problems : [problem]))
+  }
+  add([...environment.assignments, ...readFlags(sources, problems)])
 
   const cores = availableParallelism()
   const workers = cores > 4 ? '1' : '0'
@@ -70,6 +79,7 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
     cluster_name: `warren@${hostname()}`,
   })
   const warnings = [...environment.warnings]
+  if (further.warning !== undefined) warnings.push(further.warning)
   for (const written of assignments) {
     const foreign = judgeForeignKey(written)
     if (foreign !== undefined) {
@@ -83,16 +93,19 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
   }
   if (problems.length === 0) problems.push(...resolution.contradictions())
   const [config, lines] = [resolution.config(), resolution.lines()]
+  const beside = file ?? further.folder
   const advanced =
-    sources.env['RABBITMQ_ADVANCED_CONFIG_FILE'] || (file && join(dirname(file), 'advanced.config'))
+    sources.env['RABBITMQ_ADVANCED_CONFIG_FILE'] ||
+    (beside && join(dirname(beside), 'advanced.config'))
   if (advanced && config['auth_ldap.servers'].length > 0)
     problems.push(...queriesLeftBehind(advanced, readFile(advanced, false).text ?? '', lines))
   if (problems.length > 0) throw new ConfigError(problems)
   return {
     config,
     lines,
-    file: read?.path,
-    secretFiles: filesWithSecrets(assignments, read?.path),
+    files: files.map(({ path }) => path),
+    folder: further.folder,
+    secretFiles,
     warnings,
   }
 }

@@ -24,10 +24,11 @@ export async function examine(loaded: LoadedConfig): Promise<Finding[]> {
 
 export function renderFindings(
   findings: readonly Finding[],
-  configFile: string | undefined,
+  configFiles: readonly string[],
 ): string {
   const count = findings.filter(({ severity }) => severity === 'unsafe').length
-  const subject = configFile ?? 'the settings without a configuration file (--config names one)'
+  const subject =
+    configFiles.join(', ') || 'the settings without a configuration file (--config names one)'
   return [
     ...findings.map(
       ({ severity, code, text, remedy }) =>

@@ -14,7 +14,8 @@ const Others = { read: 4, write: 2, enter: 1 } as const
 
 export function* checkPermissions({
   config,
-  file,
+  files,
+  folder,
   lines,
   secretFiles,
 }: LoadedConfig): Generator<Finding> {
@@ -29,7 +30,8 @@ export function* checkPermissions({
       `Run: chmod -R o-rwx ${dataDir}`,
     )
   }
-  if (file !== undefined && othersMay(Others.write, file)) {
+  for (const file of [...files, folder]) {
+    if (file === undefined || !othersMay(Others.write, file)) continue
     yield unsafe(
       'config_writable',
       `Every user of this machine can change ${file}.`,

@@ -33,8 +33,8 @@ function problemsOf(text: string | undefined, rest: Partial<ConfigSources> = {})
 
 describe('precedence', () => {
   test('without any source every setting has its default', () => {
-    const { config, file, warnings } = load(undefined)
-    expect(file).toBeUndefined()
+    const { config, files, warnings } = load(undefined)
+    expect(files).toEqual([])
     expect(warnings).toEqual([])
     expect(config.heartbeat).toBe(60)
     expect(config.frame_max).toBe(131072)
@@ -259,7 +259,7 @@ shards = infinity`
       "warren.conf:9: bad value 'PLAIN' for auth_mechanisms: expected none (other values belong to keys like auth_mechanisms.1)",
       "warren.conf:10: bad value 'PLAIN' for auth_mechanisms.first: expected a number as the last part of the key",
       "warren.conf:11: bad value 'plain' for auth_mechanisms.1: expected one of PLAIN, AMQPLAIN, ANONYMOUS, EXTERNAL",
-      "warren.conf:12: bad value for default_users.app.colour: expected a key that ends in one of name, password, tags, configure, write, read, vhost_pattern",
+      'warren.conf:12: bad value for default_users.app.colour: expected a key that ends in one of name, password, tags, configure, write, read, vhost_pattern',
       'warren.conf:13: bad value for default_pass: expected a plain value (encrypted ones are not supported)',
       "warren.conf:14: bad value 'infinity' for shards: expected a whole number from 1 to 64",
     ])

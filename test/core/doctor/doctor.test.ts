@@ -24,6 +24,8 @@ const safe = [
 ]
 writeFileSync(file, safe.join('\n'), { mode: 0o600 })
 mkdirSync(join(dir, 'data/metadata'), { recursive: true, mode: 0o700 })
+mkdirSync(join(dir, 'conf.d'), { mode: 0o700 })
+writeFileSync(join(dir, 'conf.d/user.conf'), 'default_pass = a-longer-password', { mode: 0o600 })
 
 async function codes(
   env: Readonly<Record<string, string>> = {},
@@ -68,6 +70,8 @@ test.each([
   ['secret_readable', 0o644, ['server.key']],
   ['secret_readable', 0o644, ['warren.conf']],
   ['config_writable', 0o602, ['warren.conf']],
+  ['secret_readable', 0o755, ['conf.d', 'conf.d/user.conf']],
+  ['config_writable', 0o703, ['conf.d']],
   ['data_dir_open', 0o777, ['data']],
   ['data_dir_open', 0o755, ['data', 'data/metadata']],
 ])(
@@ -81,6 +85,13 @@ test.each([
     for (const name of names) chmodSync(join(dir, name), 0o700)
   },
 )
+
+test('a file in conf.d that others can change is found', async () => {
+  chmodSync(join(dir, 'conf.d'), 0o701)
+  chmodSync(join(dir, 'conf.d/user.conf'), 0o602)
+  expect(await codes()).toEqual(['config_writable'])
+  chmodSync(join(dir, 'conf.d'), 0o700)
+})
 
 test('certificates are reported from 30 days before they expire', () => {
   const { config } = loadConfig({ file, env: {}, set: [] })
