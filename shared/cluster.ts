@@ -36,6 +36,7 @@ export interface ProcessFacts {
   readonly memoryLimit?: number
   readonly diskFree?: number | undefined
   readonly diskLimit?: number
+  readonly processors?: number
   readonly dataDir?: string
   readonly listeners?: readonly ListeningAddress[]
   readonly certificates?: readonly CertificateFile[] | undefined

@@ -23,6 +23,7 @@ import { replicaVerbs } from './verbs/replicas.ts'
 import { securityVerbs } from './verbs/security.ts'
 import { shellVerbs } from './verbs/shell.ts'
 import { shortStatus } from './verbs/status.ts'
+import { streamClientVerbs } from './verbs/stream-clients.ts'
 import { tail } from './verbs/tail.ts'
 import { top } from './verbs/top.ts'
 import { trace } from './verbs/trace.ts'
@@ -39,7 +40,7 @@ export interface VerbGroup {
 const forOperators: readonly VerbGroup[] = [
   { title: 'Queues', verbs: [...queueVerbs, ...queueControlVerbs, ...replicaVerbs] },
   { title: 'Exchanges and bindings', verbs: exchangeVerbs },
-  { title: 'Clients', verbs: connectionVerbs },
+  { title: 'Clients', verbs: [...connectionVerbs, ...streamClientVerbs] },
   { title: 'Users', verbs: userVerbs },
   { title: 'Permissions', verbs: permissionVerbs },
   { title: 'Security', verbs: securityVerbs },

@@ -1,6 +1,7 @@
 // The main thread of a cluster node. It connects the parts, and takes clients to the leaders.
 
 import type { Socket } from 'node:net'
+import { availableParallelism } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { CommandAnswer, CommandName, CommandOf } from '../../shared/bus/commands.ts'
 import type { ClusterMember, NodeAction, ProcessFacts } from '../../shared/cluster.ts'
@@ -78,6 +79,7 @@ export class ClusterNode {
   private readonly freeSpace: FreeSpaceWatch = new FreeSpaceWatch()
   private readonly certificates: CertificateWatch = new CertificateWatch()
   private readonly memory: BrokerMemory = new BrokerMemory()
+  private readonly processors: number = availableParallelism()
   private readonly memoryLimit: number
   private resident = { bytes: 0, at: Number.NEGATIVE_INFINITY }
   private knownId: string | undefined
@@ -350,6 +352,7 @@ export class ClusterNode {
         version: warrenVersion,
         pid: process.pid,
         uptimeMs: Math.round(now),
+        processors: this.processors,
         memoryUsed: this.resident.bytes,
         memoryLimit: this.memoryLimit,
         diskFree: this.freeSpace.freeBytes,

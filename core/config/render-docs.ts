@@ -37,7 +37,7 @@ const subjects: readonly (readonly [title: string, keys: RegExp])[] = [
   ['Threads and processes', /^(shards$|shard_thread$|gateways\.)/],
   ['Security', /^(login_throttle|allowed_addresses|max_connections_per_address|core_dumps)/],
   ['Log', /^log\./],
-  ['What clients are told, and what is deprecated', /^(cluster_name|product|deprecated)/],
+  ['What clients are told, and what is deprecated', /^(cluster_(name|tags)|product|deprecated)/],
   ['AMQP', /^/],
 ]
 

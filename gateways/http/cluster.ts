@@ -117,6 +117,7 @@ export function memberJson(member: ClusterMember): Record<string, unknown> {
       product_version: process.version,
       os_pid: String(process.pid),
       uptime: process.uptimeMs,
+      processors: process.processors,
       db_dir: process.dataDir,
       mem_used: process.memoryUsed,
       mem_limit: process.memoryLimit,

@@ -373,6 +373,11 @@ const ownSettings = {
     derived: 'warren@ and the host name',
     doc: 'Name announced to clients.',
   },
+  cluster_tags: {
+    type: 'map',
+    default: [],
+    doc: 'A label that `cluster_status` and `GET /api/overview` show. Give all nodes the same ones.',
+  },
   'product.name': {
     type: 'string',
     default: 'Warren',

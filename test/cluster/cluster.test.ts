@@ -155,6 +155,7 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
       status.listeners.filter(({ protocol }: { protocol: string }) => protocol === 'amqp'),
     ).toMatchObject([{ node: name, port: ports.amqp }])
     const all = await rabbitmqctl(follower, 'cluster_status')
+    expect(all).toContain(`Node: ${name}, available CPU cores: `)
     for (const node of cluster.nodes)
       expect(all).toContain(`${node.name}, interface: ${node.host}, port: ${node.ports.amqp},`)
     expect(await read('/health/checks/certificate-expiration/1/weeks')).toMatchObject({

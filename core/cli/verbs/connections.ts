@@ -5,10 +5,48 @@ import { path } from '../client/api.ts'
 import { usageError } from '../errors.ts'
 import { pause } from '../pause.ts'
 import type { Argument, Call, Verb } from '../verb.ts'
+import type { Column } from './listing.ts'
 import { listVerb, sameNames } from './listing.ts'
 import { askedNode } from './overview.ts'
 
 const reason: Argument = { name: 'reason', about: 'is told to the client' }
+
+export const connectionColumns: Readonly<Record<string, Column>> = {
+  // RabbitMQ names the Erlang process of a connection here. `close_connection` takes this name.
+  pid: 'name',
+  ...sameNames(
+    'name',
+    'port',
+    'host',
+    'peer_port',
+    'peer_host',
+    'ssl',
+    'ssl_protocol',
+    'ssl_key_exchange',
+    'ssl_cipher',
+    'ssl_hash',
+    'peer_cert_subject',
+    'peer_cert_issuer',
+    'peer_cert_validity',
+    'state',
+    'channels',
+    'protocol',
+    'auth_mechanism',
+    'user',
+    'vhost',
+    'container_id',
+    'timeout',
+    'frame_max',
+    'channel_max',
+    'client_properties',
+    'recv_oct',
+    'recv_cnt',
+    'send_oct',
+    'send_cnt',
+    'send_pend',
+    'connected_at',
+  ),
+}
 
 export const connectionVerbs: readonly Verb[] = [
   listVerb({
@@ -16,42 +54,7 @@ export const connectionVerbs: readonly Verb[] = [
     about: 'list the connections of clients',
     banner: () => 'Listing connections ...',
     path: () => '/connections',
-    columns: {
-      // RabbitMQ names the Erlang process of a connection here. `close_connection` takes this name.
-      pid: 'name',
-      ...sameNames(
-        'name',
-        'port',
-        'host',
-        'peer_port',
-        'peer_host',
-        'ssl',
-        'ssl_protocol',
-        'ssl_key_exchange',
-        'ssl_cipher',
-        'ssl_hash',
-        'peer_cert_subject',
-        'peer_cert_issuer',
-        'peer_cert_validity',
-        'state',
-        'channels',
-        'protocol',
-        'auth_mechanism',
-        'user',
-        'vhost',
-        'container_id',
-        'timeout',
-        'frame_max',
-        'channel_max',
-        'client_properties',
-        'recv_oct',
-        'recv_cnt',
-        'send_oct',
-        'send_cnt',
-        'send_pend',
-        'connected_at',
-      ),
-    },
+    columns: connectionColumns,
     usual: ['user', 'peer_host', 'peer_port', 'state'],
     examples: ['list_connections name user state'],
   }),

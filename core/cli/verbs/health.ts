@@ -60,6 +60,15 @@ export const healthVerbs: readonly Verb[] = [
     },
   },
   ...['check_running', 'await_startup', 'wait', 'is_running'].map(runningVerb),
+  {
+    name: 'is_booting',
+    about: 'see whether a node answers but cannot serve, as while it waits for its cluster',
+    banner: ({ node }) => `Asking node ${node} for its boot status ...`,
+    run: async (call) =>
+      (await serves(call))
+        ? answer(false, `${brokerName(call)} is fully booted`)
+        : answer(true, `${brokerName(call)} is booting`),
+  },
   checkVerb(
     'check_alarms',
     'fail if any node has too little memory or disk',
@@ -223,7 +232,7 @@ function runningVerb(name: string): Verb {
         ? `Waiting for node ${node} to start ...`
         : `Checking if ${tool === 'warren' ? 'the broker' : 'RabbitMQ'} is running on node ${node} ...`,
     run: async (call) => {
-      const broker = `${call.tool === 'warren' ? 'The broker' : 'RabbitMQ'} on node ${call.node}`
+      const broker = brokerName(call)
       const waitMs = call.has('timeout') ? call.timeoutMs : startupMs
       const end = Date.now() + waitMs
       while (!(await isRunning(call))) {
@@ -245,10 +254,18 @@ function answer(result: boolean, message: string): Report {
   return { text: message, value: { result, message } }
 }
 
-async function isRunning({ api }: Call): Promise<boolean> {
+function brokerName({ node, tool }: Call): string {
+  return `${tool === 'warren' ? 'The broker' : 'RabbitMQ'} on node ${node}`
+}
+
+/** A refused login is enough: the API answers only when clients can connect. */
+async function serves({ api }: Call): Promise<boolean> {
+  return (await api.send('GET', '/overview')).status < 500
+}
+
+async function isRunning(call: Call): Promise<boolean> {
   try {
-    // A refused login is enough: the API answers only when clients can connect.
-    return (await api.send('GET', '/overview')).status < 500
+    return await serves(call)
   } catch (error) {
     if (error instanceof CliError) return false
     throw error

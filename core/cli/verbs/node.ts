@@ -184,8 +184,16 @@ function clusterReport(overview: Item, nodes: readonly Item[], flags: readonly I
     rabbitmq_name: overview['product_name'],
     rabbitmq_version: overview['rabbitmq_version'],
   }
+  const cores = nodes.flatMap(({ name, processors }) =>
+    typeof processors === 'number' && running.includes(String(name))
+      ? [[String(name), processors] as const]
+      : [],
+  )
+  const totalCores = cores.reduce((sum, [, count]) => sum + count, 0)
   const value = {
     cluster_name: overview['cluster_name'],
+    cluster_tags: overview['cluster_tags'] ?? {},
+    cpu_cores: Object.fromEntries(cores),
     disk_nodes: names,
     ram_nodes: [],
     running_nodes: running,
@@ -205,13 +213,21 @@ function clusterReport(overview: Item, nodes: readonly Item[], flags: readonly I
     feature_flags: flags.map(({ name, state }) => ({ name, state })),
   }
   const text = sections([
-    ['Basics', [`Cluster name: ${value.cluster_name}`]],
+    [
+      'Basics',
+      [
+        `Cluster name: ${value.cluster_name}`,
+        `Total CPU cores available cluster-wide: ${totalCores}`,
+      ],
+    ],
+    ['Cluster Tags', Object.entries(value.cluster_tags).map(([key, tag]) => `${key}: ${tag}`)],
     ['Disk Nodes', names],
     ['Running Nodes', running],
     [
       'Versions',
       running.map((name) => `${name}: ${version.rabbitmq_name} ${version.rabbitmq_version}`),
     ],
+    ['CPU Cores', cores.map(([name, count]) => `Node: ${name}, available CPU cores: ${count}`)],
     [
       'Maintenance status',
       nodes.map((node) => `Node: ${node['name']}, status: ${maintenanceOf(node)}`),

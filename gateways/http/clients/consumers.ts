@@ -43,7 +43,7 @@ export async function consumerDetails(api: Api, queue: QueueRecord): Promise<Jso
 
 /** A subscription of the stream protocol, as a consumer of its stream. */
 function consumerOf(subscription: SubscriptionFacts): ListedConsumer {
-  const { active, connection, id, properties, singleActive, stream, user, vhost } = subscription
+  const { connection, id, properties, stream, user, vhost } = subscription
   return {
     tag: `stream.subid-${id}`,
     vhost,
@@ -54,7 +54,7 @@ function consumerOf(subscription: SubscriptionFacts): ListedConsumer {
     delivered: subscription.consumed,
     unacked: 0,
     arguments: Object.entries(properties).map(([key, text]) => [key, textField(text)]),
-    status: singleActive ? (active ? 'single_active' : 'waiting') : 'up',
+    status: activityOf(subscription),
     user,
     connection,
   }
@@ -104,4 +104,11 @@ async function readPages(read: (from: number) => Promise<ConsumerPage>): Promise
     from = page.next
   }
   return items
+}
+
+export function activityOf({
+  active,
+  singleActive,
+}: SubscriptionFacts): 'up' | 'single_active' | 'waiting' {
+  return singleActive ? (active ? 'single_active' : 'waiting') : 'up'
 }

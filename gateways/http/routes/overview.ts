@@ -46,7 +46,7 @@ export function addOverviewRoutes(server: FastifyInstance, api: Api): void {
       product_version: otherProcess(host, node)?.version ?? warrenVersion,
       rabbitmq_version: version,
       cluster_name: clusterNameOf(api),
-      cluster_tags: {},
+      cluster_tags: Object.fromEntries(config.cluster_tags),
       node_tags: {},
       exchange_types: exchangeTypes,
       default_queue_type: config.default_queue_type,

@@ -11,6 +11,7 @@ import type { Api } from '../api.ts'
 import { answerDone, listFor, paramsOf, wholeListFor } from '../api.ts'
 import { notFound } from '../api-error.ts'
 import { connectionDetails, connectionToJson } from '../clients/connection-json.ts'
+import { activityOf } from '../clients/consumers.ts'
 import { checkOwner, inOrder, shownUser, vhostIn } from '../clients/visibility.ts'
 import type { Json } from '../lists/list.ts'
 import { nodeName } from '../node-name.ts'
@@ -124,6 +125,7 @@ function subscriptionToJson(subscription: SubscriptionFacts): Json {
     offset: subscription.offset,
     offset_lag: subscription.lag,
     active: subscription.active,
+    activity_status: activityOf(subscription),
     properties: subscription.properties,
   }
 }

@@ -6,6 +6,7 @@ import { addAccount } from '../../support/api-accounts.ts'
 import { HttpApi } from '../../support/http-api.ts'
 import { CORE_PROFILES, describeBrokers } from '../../support/profiles.ts'
 import { connectRhea, discardRhea } from '../../support/rhea-client.ts'
+import { runWarren } from '../../support/run-warren.ts'
 import { connectAsGuest, streams } from '../../support/stream-library.ts'
 import { StreamPeer } from '../../support/stream-peer.ts'
 import { eventually } from '../../support/wait.ts'
@@ -103,6 +104,51 @@ describeBrokers(
     })
   },
   { listen: ['http', 'stream'], profiles: CORE_PROFILES },
+)
+
+describeBrokers(
+  'the command line',
+  (use) => {
+    const read = async (...args: string[]): Promise<unknown> => {
+      const env = { WARREN_CLI_PORT: String(use().broker.portOf('http')) }
+      return JSON.parse((await runWarren([...args, '--formatter', 'json'], { env })).out)
+    }
+
+    it('lists the clients of streams', async () => {
+      const client = await connectAsGuest(use().broker.portOf('stream'))
+      const stream = use().name('stream')
+      await client.createStream({ stream, arguments: {} })
+      const publisher = await client.declarePublisher({ stream, publisherRef: 'writer' })
+      await publisher.send(Buffer.from('x'))
+      const options = { stream, offset: streams.Offset.first(), consumerRef: 'reader' }
+      await new Promise((received) => void client.declareConsumer(options, received))
+      expect(await read('list_stream_connections')).toContainEqual({
+        node: expect.stringContaining('@'),
+        conn_name: expect.stringContaining(' -> '),
+      })
+      expect(await read('list_stream_publishers')).toMatchObject([
+        { stream, reference: 'writer', messages_published: 1 },
+      ])
+      expect(await read('list_stream_consumers')).toMatchObject([
+        { stream, messages_consumed: 1, activity_status: 'up' },
+      ])
+      expect(await read('list_stream_tracking', stream)).toEqual([
+        { type: 'writer', name: 'writer', tracking_value: 1 },
+      ])
+      expect(await read('list_stream_tracking', stream, '--offset')).toEqual([])
+      await client.close()
+    })
+
+    it('shows the tags of the cluster', async () => {
+      expect(await read('cluster_status')).toMatchObject({ cluster_tags: { region: 'north' } })
+    })
+  },
+  {
+    warrenOnly: true,
+    listen: ['http', 'stream'],
+    profiles: CORE_PROFILES.slice(0, 1),
+    settings: ['cluster_tags.region=north'],
+  },
 )
 
 describeBrokers(

@@ -451,6 +451,8 @@ describe('in a cluster', () => {
   })
 
   test.each<[string, object, ApiServer['answers']]>([
+    ['rabbitmq-diagnostics is_booting', { result: true }, { 'GET /overview': 503 }],
+    ['rabbitmq-diagnostics is_booting', { result: false }, {}],
     ['rabbitmq-diagnostics is_running', { result: false }, { 'GET /overview': 503 }],
     [
       'rabbitmqctl list_queues --local',

@@ -96,6 +96,7 @@ export const clients: Chapter = {
       offset: integer,
       offset_lag: integer,
       active: flag,
+      activity_status: text,
       properties: table,
     }),
   },
