@@ -13,30 +13,13 @@ import {
   X509Certificate,
 } from 'node:crypto'
 import { addressBytes } from '../../shared/addresses.ts'
+import { Tag } from '../../shared/der-tags.ts'
 
 /** Both in PEM format. */
 export interface Issued {
   readonly certificate: string
   readonly key: string
 }
-
-const Tag = {
-  boolean: 0x01,
-  integer: 0x02,
-  bitString: 0x03,
-  octetString: 0x04,
-  oid: 0x06,
-  utf8String: 0x0c,
-  utcTime: 0x17,
-  generalizedTime: 0x18,
-  sequence: 0x30,
-  set: 0x31,
-  keyIdentifier: 0x80,
-  dnsName: 0x82,
-  ipAddress: 0x87,
-  version: 0xa0,
-  extensions: 0xa3,
-} as const
 
 /** Object identifiers, encoded. */
 const oids = {

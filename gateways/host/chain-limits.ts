@@ -4,6 +4,8 @@
 // of its own can take most of a second merely to be parsed, so X509Certificate is of no use here. Whether a
 // certificate is valid and trusted is still decided by OpenSSL alone.
 
+import { Tag } from '../../shared/der-tags.ts'
+
 /** RabbitMQ's default allows ten authorities between a client's certificate and the root. */
 const certificatesMax = 12
 const exponentBytesMax = 8
@@ -11,18 +13,6 @@ const exponentBytesMax = 8
 const namesTimesConstraintsMax = 2_000_000
 const copiedBytesMax = 64 * 1024
 
-const Tag = {
-  boolean: 0x01,
-  integer: 0x02,
-  bitString: 0x03,
-  octetString: 0x04,
-  oid: 0x06,
-  sequence: 0x30,
-  issuerId: 0x81,
-  subjectId: 0x82,
-  version: 0xa0,
-  extensions: 0xa3,
-} as const
 const Extension = {
   alternativeNames: '551d11',
   nameConstraints: '551d1e',
