@@ -47,7 +47,7 @@ export function readTlsFiles(plan: TlsPlan): TlsFiles {
   }
   return {
     main: readKeyPair(plan, common),
-    sniHosts: sniHosts.map((host) => readKeyPair(host, common)),
+    sniHosts: sniHosts.map((host) => withKeyLog(readKeyPair(host, common))),
     ocspResponse: ocspFile ? readFileSync(ocspFile) : undefined,
   }
 }
@@ -72,8 +72,9 @@ function groupsOf({ groups = [] }: TlsPlan): readonly string[] {
     throw new Error(
       `ssl_options.supported_groups has '${unknown}', which this Node.js does not offer`,
     )
+  if (groups.length > 0) return groups
   availableGroups ??= defaultGroups.filter(isAvailable)
-  return groups.length > 0 ? groups : availableGroups
+  return availableGroups
 }
 
 /** That depends on the version of OpenSSL, and on whether it is in FIPS mode. */
@@ -101,7 +102,6 @@ function readKeyPair(plan: KeyPairPlan, common: SecureContextOptions): KeyPair {
   const context = explained(`${certFile} cannot be used with these ssl_options`, () =>
     createSecureContext(options),
   )
-  enableKeyLog(context)
   return { certificate, options, context }
 }
 
@@ -109,8 +109,9 @@ function readKeyPair(plan: KeyPairPlan, common: SecureContextOptions): KeyPair {
  * The limits on handshakes need the event `keylog`. A server of Node.js 20 turns that on only for its main context,
  * and loses it if a client sends a second hello for an SNI host. A client's socket turns it on for any context.
  */
-function enableKeyLog(secureContext: SecureContext): void {
-  new TLSSocket(new Socket(), { secureContext }).on('keylog', () => {}).destroy()
+function withKeyLog(pair: KeyPair): KeyPair {
+  new TLSSocket(new Socket(), { secureContext: pair.context }).on('keylog', () => {}).destroy()
+  return pair
 }
 
 // Node.js reads only the first revocation list of a text, and takes an empty one as "check nothing".
