@@ -7,6 +7,8 @@ import { messageHeadBytes, RecordDecipher, RecordType, recordHeadBytes } from '.
 const MessageType = { certificate: 11, finished: 20, compressedCertificate: 25 } as const
 const none: Buffer = Buffer.alloc(0)
 const malformed = 'the handshake is malformed'
+/** Early data usually has up to 16 KiB, which are 14 records if each has to fit into a packet. */
+const skippedRecordsMax = 32
 
 export class HandshakeFilter {
   /** The beginning of a record. OpenSSL has to get it when the handshake is over. */
@@ -17,6 +19,7 @@ export class HandshakeFilter {
   private decipher: RecordDecipher | undefined
   /** The beginning of a message. */
   private begun: Buffer = none
+  private skippedRecords = 0
   private hasChangedCipher = false
   private isFinished = false
 
@@ -33,6 +36,8 @@ export class HandshakeFilter {
       if (end > rest.length) break
       const record = rest.subarray(0, end)
       if (this.isFinished || this.mayPass(record)) passed.push(record)
+      else if (++this.skippedRecords > skippedRecordsMax)
+        throw new Error('the handshake has too many records that cannot be decrypted')
       rest = rest.subarray(end)
     }
     this.held = rest

@@ -86,3 +86,11 @@ test('a record that cannot be decrypted does not pass', () => {
     0,
   )
 })
+
+test('early data is skipped in records of the size of a packet, but not in thousands', () => {
+  const filter = newFilter()
+  filter.secret = Buffer.alloc(32)
+  const records = (count: number): Buffer => Buffer.concat(Array(count).fill(record(23)))
+  expect(filter.filter(records(16))).toHaveLength(0)
+  expect(() => filter.filter(records(3000))).toThrow('cannot be decrypted')
+})
