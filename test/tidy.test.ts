@@ -58,6 +58,7 @@ const clusterEntry = 'core/cluster-node/commands.ts'
 const hostForProtocols = [
   'gateways/host/protocol.ts',
   'gateways/host/heartbeat.ts',
+  'gateways/host/outgoing-tls.ts',
   'gateways/host/peer-address.ts',
   'gateways/host/setting-lookup.ts',
 ]

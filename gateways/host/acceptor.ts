@@ -19,7 +19,7 @@ import { forwardingServer, inheritOrigin } from './forwarded-listener.ts'
 import type { CertifiedSocket } from './http-app.ts'
 import { oneByOne } from './http-pipelining.ts'
 import type { ListenerPlan, TlsPlan, WebPlan } from './listener-plan.ts'
-import { meterHandshake } from './metered-handshake.ts'
+import { meterClient } from './metered-handshake.ts'
 import { endpoint, isLoopback, plainAddress } from './peer-address.ts'
 import type { Peer, WebFacts } from './protocol.ts'
 import type { ProxyFacts } from './proxy-header.ts'
@@ -166,10 +166,10 @@ async function createPlanned(
     } else if (tls === undefined) handOver(socket, server)
     else {
       const { handshakeBytesMax: bytesMax, verifyPeer } = tls.plan
-      const parts = { bytesMax, pace, handOver: () => handOver(socket, server) }
+      const begin = (): void => handOver(socket, server)
       awaitClientHello(socket, tls.plan, {
         onHello: () =>
-          pace('hello', verifyPeer ? () => meterHandshake(socket, parts) : parts.handOver),
+          pace('hello', verifyPeer ? () => meterClient(socket, bytesMax, pace, begin) : begin),
         onPlain: plain && (() => handOver(socket, plain)),
         onFailure: (why) => tls.logFailure(address, why),
       })

@@ -1,4 +1,4 @@
-// Refuses the chains of client certificates that would cost OpenSSL much time, before it sees them.
+// Refuses the chains of certificates that would cost OpenSSL much time, before it sees them.
 //
 // Node.js has every signature of a chain checked, even if no trusted authority is at its end. A key with a curve
 // of its own can take most of a second merely to be parsed, so X509Certificate is of no use here. Whether a
@@ -6,7 +6,7 @@
 
 import { Tag } from '../../shared/der-tags.ts'
 
-/** RabbitMQ's default allows ten authorities between a client's certificate and the root. */
+/** RabbitMQ's default allows ten authorities between a peer's certificate and the root. */
 const certificatesMax = 12
 const exponentBytesMax = 8
 /** OpenSSL compares each name with each constraint. This limits the product of their sizes in bytes. */
@@ -42,15 +42,15 @@ const otherKeys = [
 /** Takes certificates in DER format, and throws an Error with the reason if they are refused. */
 export function checkChain(certificates: readonly Buffer[]): void {
   if (certificates.length > certificatesMax)
-    throw new Error(`the client has sent more than ${certificatesMax} certificates`)
+    throw new Error(`the chain has more than ${certificatesMax} certificates`)
   const chain = certificates.map(readCertificate)
   const total = (name: Exclude<keyof Certificate, 'key'>): number =>
     chain.reduce((sum, each) => sum + each[name], 0)
   for (const { key } of chain) checkKey(key)
   if (total('nameBytes') * total('constraintBytes') > namesTimesConstraintsMax)
-    throw new Error('the certificates of the client have too many names for their name constraints')
+    throw new Error('the certificates have too many names for their name constraints')
   if (total('copiedBytes') > copiedBytesMax)
-    throw new Error('the certificates of the client have too many CRL distribution points')
+    throw new Error('the certificates have too many CRL distribution points')
 }
 
 /** The fields are those of RFC 5280, 4.1. */
@@ -96,13 +96,11 @@ function checkKey(key: DerReader): void {
   const algorithm = key.take().toString('hex')
   if (otherKeys.some((pattern) => pattern.test(algorithm))) return
   if (!rsa.test(algorithm))
-    throw new Error(
-      'a certificate of the client has a type of key, or a curve, that is not allowed',
-    )
+    throw new Error('a certificate has a type of key, or a curve, that is not allowed')
   const numbers = new DerReader(key.take(Tag.bitString).subarray(1)).enter()
   numbers.take(Tag.integer)
   if (numbers.take(Tag.integer).length > exponentBytesMax)
-    throw new Error('a certificate of the client has an RSA key with too large an exponent')
+    throw new Error('a certificate has an RSA key with too large an exponent')
 }
 
 /** OpenSSL also takes other encodings of tags and lengths. They are refused, so that both find the same fields. */
@@ -129,7 +127,7 @@ class DerReader {
     const isDefinite = first !== 0x80 && start <= Math.min(rest.length, 6)
     const end = start + (isDefinite && start > 2 ? rest.readUIntBE(2, start - 2) : first)
     if (rest[0] !== tag || !isDefinite || end > rest.length)
-      throw new Error('a certificate of the client is not in DER format')
+      throw new Error('a certificate is not in DER format')
     this.rest = rest.subarray(end)
     return rest.subarray(start, end)
   }

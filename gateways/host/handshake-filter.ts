@@ -1,19 +1,20 @@
-// Finds the certificates in what a TLS client sends, and holds their last record back until they are checked.
+// Finds the certificates in what the peer of a TLS socket sends, and holds their last record back until they are checked.
 
 import type { TLSSocket } from 'node:tls'
 import { checkChain } from './chain-limits.ts'
 import { messageHeadBytes, RecordDecipher, RecordType, recordHeadBytes } from './tls-records.ts'
 
 const MessageType = { certificate: 11, finished: 20, compressedCertificate: 25 } as const
+const recordTypes: readonly unknown[] = Object.values(RecordType)
 const none: Buffer = Buffer.alloc(0)
 const malformed = 'the handshake is malformed'
 /** Early data usually has up to 16 KiB, which are 14 records if each has to fit into a packet. */
 const skippedRecordsMax = 32
 
 export class HandshakeFilter {
-  /** The beginning of a record. OpenSSL has to get it when the handshake is over. */
+  /** What is not checked yet. OpenSSL has to get it when the handshake is over. */
   held: Buffer = none
-  /** The client's secret for a handshake of TLS 1.3, which it cannot use before OpenSSL has told it. */
+  /** The peer's secret for a handshake of TLS 1.3, once OpenSSL has told it. */
   secret: Buffer | undefined
   private readonly socket: TLSSocket
   private decipher: RecordDecipher | undefined
@@ -27,11 +28,18 @@ export class HandshakeFilter {
     this.socket = socket
   }
 
-  /** Returns what OpenSSL may have now. Throws an Error with the reason if the client is refused. */
-  filter(bytes: Buffer): Buffer {
+  /**
+   * Returns what OpenSSL may have now. When it has had that, another call may return more.
+   * Throws an Error with the reason if the peer is refused.
+   */
+  filter(bytes: Buffer = none): Buffer {
     const passed: Buffer[] = []
     let rest = Buffer.concat([this.held, bytes])
     while (rest.length >= recordHeadBytes) {
+      const [type] = rest
+      if (!recordTypes.includes(type)) throw new Error('the other side does not speak TLS')
+      // A server's records follow right behind its hello, from which OpenSSL learns their secret.
+      if (type === RecordType.encrypted && this.secret === undefined && passed.length > 0) break
       const end = recordHeadBytes + rest.readUInt16BE(3)
       if (end > rest.length) break
       const record = rest.subarray(0, end)
@@ -47,7 +55,7 @@ export class HandshakeFilter {
   private mayPass(record: Buffer): boolean {
     const [type] = record
     const body = record.subarray(recordHeadBytes)
-    // In TLS 1.2, such a record has data that the client sends right behind its handshake.
+    // In TLS 1.2, such a record has data that the peer sends right behind its handshake.
     if (type === RecordType.encrypted)
       return this.socket.getProtocol() === 'TLSv1.2' || this.decrypt(record)
     if (type === RecordType.changeCipherSpec) {

@@ -2,6 +2,7 @@
 
 import type { Socket } from 'node:net'
 import type { Config } from '../../shared/config/schema.ts'
+import type { Pace } from './admission.ts'
 import { BusWaits } from './bus-waits.ts'
 import type { Gateway } from './gateway.ts'
 import { createPipe } from './pipe-transport.ts'
@@ -12,6 +13,7 @@ export interface LinkHost extends GatewayHost {
   readonly settings: Config
   /** For logins at this node. */
   readonly gateway: GatewayHost
+  readonly pace: Pace
   readonly whenMoved: BusWaits['whenMoved']
   /** At that time, whoever waits in `whenMoved` and every blocked session tries again. */
   wakeAt(at: number): void
@@ -38,6 +40,7 @@ export function createLinkHost(gateway: Gateway, mqtt: Protocol): LinkHost {
     ...host,
     settings: host.settings as Config,
     gateway: host,
+    pace: (kind, step) => loop.slices.pace(kind, step),
     whenMoved: (proceed) => waits.whenMoved(proceed),
     wakeAt: (at) => loop.time.callAt(at, () => loop.retryWaiting()),
     adopt: (socket, createSession) => {

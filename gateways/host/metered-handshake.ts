@@ -1,12 +1,13 @@
-// Gives OpenSSL the bytes of a handshake step by step, on listeners that ask for client certificates.
+// Gives OpenSSL the bytes of a handshake step by step, where the peer may send certificates.
 //
 // OpenSSL reads a socket by itself, and a stranger could have it work for minutes on certificates that are made up
 // (see chain-limits.ts). So Node.js does not read such a socket until its handshake is over. We do, and check what
 // it has sent. Nothing tells us when more has arrived, so we look at growing intervals. A stream between the socket
 // and TLS would not need that, but would be in the way of all messages for the life of the connection.
 //
-// This uses `_init` of TLSSocket, and `fd`, `receive`, `reading`, `readStart` and `readStop` of the handles. They
-// are not documented, but the same in Node.js 20 to 26. On Windows a socket has no `fd`, and is not metered.
+// This uses `_init` of TLSSocket, and `_parent`, `fd`, `receive`, `reading`, `readStart` and `readStop` of the
+// handles. They are not documented, but the same in Node.js 20 to 26. On Windows a socket has no `fd`, and is not
+// metered.
 
 import { readSync } from 'node:fs'
 import type { Socket } from 'node:net'
@@ -16,21 +17,57 @@ import { HandshakeFilter } from './handshake-filter.ts'
 import type { Handle } from './socket-holds.ts'
 import { handleOf } from './socket-holds.ts'
 
+/** A server may have a thousand names, and may list all public authorities when it asks for a certificate. */
+const serverBytesMax = 64 * 1024
 const lookMsMax = 250
 const readBuffer = Buffer.allocUnsafeSlow(16 * 1024)
 
-export interface MeterParts {
+interface MeterParts {
+  readonly peer: 'CLIENT' | 'SERVER'
   readonly bytesMax: number
+  /** The reason for which a longer handshake fails. */
+  readonly tooLong: string
   readonly pace: Pace
-  /** Gives the socket to its TLS server. */
-  readonly handOver: () => void
+  readonly onFailure: (error: Error) => void
 }
 
-/** Begins the handshake of a paused socket that has its ClientHello in its buffer. */
-export function meterHandshake(socket: Socket, parts: MeterParts): void {
-  const secure = catchTlsSocket(parts.handOver)
-  if (secure !== undefined && (handleOf(socket)?.fd ?? -1) >= 0)
-    new MeteredHandshake(socket, secure, parts).step()
+/** Begins the handshake of a paused socket that has its ClientHello in its buffer. `handOver` gives it to its server. */
+export function meterClient(
+  socket: Socket,
+  bytesMax: number,
+  pace: Pace,
+  handOver: () => void,
+): void {
+  const secure = catchTlsSocket(handOver)
+  if (secure === undefined) return
+  meter(socket, secure, {
+    peer: 'CLIENT',
+    bytesMax,
+    tooLong: `it is longer than ssl_options.max_handshake_size (${bytesMax})`,
+    pace,
+    // The server reports this as it does any failed handshake, and closes the socket.
+    onFailure: (error) => secure.emit('error', error),
+  })
+}
+
+/** Takes a socket that `connect` has just returned. `socket` is the one that it was told to upgrade, if any. */
+export function meterServer(secure: TLSSocket, pace: Pace, socket: Socket = secure): TLSSocket {
+  const begin = (): void =>
+    meter(socket, secure, {
+      peer: 'SERVER',
+      bytesMax: serverBytesMax,
+      tooLong: `its TLS handshake is longer than ${serverBytesMax} bytes`,
+      pace,
+      onFailure: (error) => secure.destroy(error),
+    })
+  // Node.js makes new handles for each address that it tries.
+  if (secure.connecting) secure.once('connect', begin)
+  else begin()
+  return secure
+}
+
+function meter(socket: Socket, secure: TLSSocket, parts: MeterParts): void {
+  if ((handleOf(socket)?.fd ?? -1) >= 0) new MeteredHandshake(socket, secure, parts).begin()
 }
 
 class MeteredHandshake {
@@ -38,7 +75,7 @@ class MeteredHandshake {
   private readonly secure: TLSSocket
   private readonly parts: MeterParts
   private readonly tcp: Handle
-  private readonly tls: Handle & { receive(bytes: Buffer): void }
+  private readonly tls: Handle & { readonly _parent: Handle; receive(bytes: Buffer): void }
   private readonly begunAt = performance.now()
   private readonly filter: HandshakeFilter
   private passedBytes = 0
@@ -49,24 +86,34 @@ class MeteredHandshake {
     this.secure = secure
     this.parts = parts
     this.filter = new HandshakeFilter(secure)
-    this.tcp = handleOf(socket) as Handle
     this.tls = handleOf(secure) as typeof this.tls
+    this.tcp = this.tls._parent
     this.tcp.readStop()
     for (const handle of [this.tcp, this.tls]) handle.readStart = doNotRead
     secure.on('keylog', this.onSecret)
     secure.prependOnceListener('secure', () => this.release())
   }
 
-  readonly step = (): void => {
-    const { bytesMax, pace } = this.parts
+  begin(): void {
+    // Node.js would give what is in the buffer to OpenSSL in the next tick.
+    if (this.socket.readableLength > 0) this.step()
+    else this.planStep()
+  }
+
+  private readonly step = (): void => {
+    const { bytesMax, tooLong } = this.parts
     if (this.isOver()) return
     const bytes = this.read(bytesMax - this.passedBytes)
     if (bytes !== undefined) this.pass(bytes)
     if (this.isOver()) return
-    if (this.passedBytes >= bytesMax)
-      return this.fail(`it is longer than ssl_options.max_handshake_size (${bytesMax})`)
+    if (this.passedBytes >= bytesMax) this.parts.onFailure(new Error(tooLong))
+    else this.planStep()
+  }
+
+  private planStep(): void {
     const lookMs = Math.min(Math.ceil((performance.now() - this.begunAt) / 3), lookMsMax)
-    setTimeout(pace, lookMs, 'handshake', this.step).unref()
+    // The timer keeps the thread alive, as the socket would if it were read.
+    setTimeout(this.parts.pace, lookMs, 'handshake', this.step)
   }
 
   private isOver(): boolean {
@@ -75,15 +122,18 @@ class MeteredHandshake {
 
   private read(bytesMax: number): Buffer | undefined {
     const { socket } = this
-    // This is the hello. Node.js would give it to OpenSSL in the next tick, so the first step has to take it.
     if (socket.readableLength > 0) return socket.read(socket.readableLength).subarray(0, bytesMax)
     try {
       const size = readSync(this.tcp.fd, readBuffer.subarray(0, bytesMax))
       if (size > 0) return readBuffer.subarray(0, size)
-      this.fail('ECONNRESET')
+      this.parts.onFailure(
+        Object.assign(new Error('the connection was closed during the TLS handshake'), {
+          code: 'ECONNRESET',
+        }),
+      )
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException
-      if (code !== 'EAGAIN') this.fail(String(code))
+      if (code !== 'EAGAIN') this.parts.onFailure(error as Error)
     }
     return undefined
   }
@@ -91,24 +141,24 @@ class MeteredHandshake {
   private pass(bytes: Buffer): void {
     const { filter, secure, tls } = this
     this.passedBytes += bytes.length
-    let checked: Buffer
-    try {
-      checked = filter.filter(bytes)
-    } catch (error) {
-      return this.fail((error as Error).message)
-    }
-    tls.receive(checked)
+    for (let checked = this.check(bytes); checked?.length; checked = this.check())
+      tls.receive(checked)
     if (!this.isMetered && !secure.destroyed) tls.receive(filter.held)
+  }
+
+  private check(bytes?: Buffer): Buffer | undefined {
+    try {
+      return this.isOver() ? undefined : this.filter.filter(bytes)
+    } catch (error) {
+      this.parts.onFailure(error as Error)
+      return undefined
+    }
   }
 
   private readonly onSecret = (line: Buffer): void => {
     const [label, , digits = ''] = String(line).trimEnd().split(' ')
-    if (label === 'CLIENT_HANDSHAKE_TRAFFIC_SECRET') this.filter.secret = Buffer.from(digits, 'hex')
-  }
-
-  private fail(reason: string): void {
-    // The server reports this as it does any failed handshake, and closes the socket.
-    this.secure.emit('error', new Error(reason))
+    if (label === `${this.parts.peer}_HANDSHAKE_TRAFFIC_SECRET`)
+      this.filter.secret = Buffer.from(digits, 'hex')
   }
 
   private release(): void {

@@ -7,6 +7,7 @@ import type { SecureContext, SecureContextOptions } from 'node:tls'
 import { createSecureContext, TLSSocket } from 'node:tls'
 import { pemBlocks } from '../../shared/certificates.ts'
 import type { KeyPairPlan, TlsPlan } from './listener-plan.ts'
+import { cheapGroups, isAvailable } from './tls-groups.ts'
 
 /** A certificate with its key. */
 interface KeyPair {
@@ -20,13 +21,6 @@ export interface TlsFiles {
   readonly sniHosts: readonly KeyPair[]
   readonly ocspResponse: Buffer | undefined
 }
-
-/**
- * OpenSSL also offers the groups over finite fields. A stranger could choose the largest, and have the thread
- * compute for a tenth of a second or more with each message that it replays (CVE-2002-20001).
- */
-const defaultGroups = ['X25519MLKEM768', 'X25519', 'P-256', 'P-384', 'P-521']
-let availableGroups: readonly string[] | undefined
 
 /** Throws an Error that names the file if one is missing or unusable. */
 export function readTlsFiles(plan: TlsPlan): TlsFiles {
@@ -72,19 +66,7 @@ function groupsOf({ groups = [] }: TlsPlan): readonly string[] {
     throw new Error(
       `ssl_options.supported_groups has '${unknown}', which this Node.js does not offer`,
     )
-  if (groups.length > 0) return groups
-  availableGroups ??= defaultGroups.filter(isAvailable)
-  return availableGroups
-}
-
-/** That depends on the version of OpenSSL, and on whether it is in FIPS mode. */
-function isAvailable(group: string): boolean {
-  try {
-    createSecureContext({ ecdhCurve: group, ca: [] })
-    return true
-  } catch {
-    return false
-  }
+  return groups.length > 0 ? groups : cheapGroups()
 }
 
 function readKeyPair(plan: KeyPairPlan, common: SecureContextOptions): KeyPair {

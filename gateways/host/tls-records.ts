@@ -3,7 +3,7 @@
 import type { CipherCCMTypes } from 'node:crypto'
 import { createDecipheriv, createHmac } from 'node:crypto'
 
-export const RecordType = { changeCipherSpec: 20, handshake: 22, encrypted: 23 } as const
+export const RecordType = { changeCipherSpec: 20, alert: 21, handshake: 22, encrypted: 23 } as const
 export const recordHeadBytes = 5
 /** A message of the handshake begins with its type and three bytes for its length. */
 export const messageHeadBytes = 4
@@ -26,7 +26,7 @@ export class RecordDecipher {
 
   constructor(suite: string, secret: Buffer) {
     const found = suites[suite]
-    if (found === undefined) throw new Error(`${suite} cannot be used with client certificates`)
+    if (found === undefined) throw new Error(`certificates cannot be checked with ${suite}`)
     const [cipher, keyBytes, tagBytes] = found
     this.cipher = cipher
     this.tagBytes = tagBytes

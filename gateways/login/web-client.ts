@@ -4,8 +4,8 @@
 
 import type { IncomingMessage } from 'node:http'
 import { Agent, request } from 'node:http'
-import { Agent as TlsAgent } from 'node:https'
 import type { ConnectionOptions } from 'node:tls'
+import { createTlsAgent } from '../host/outgoing-tls.ts'
 
 export interface WebAnswer {
   readonly status: number
@@ -22,7 +22,7 @@ export class WebClient {
 
   constructor(tls: ConnectionOptions, timeoutMs: number) {
     this.plain = new Agent(pool)
-    this.secure = new TlsAgent({ ...tls, ...pool })
+    this.secure = createTlsAgent({ ...tls, ...pool })
     this.timeoutMs = timeoutMs
   }
 

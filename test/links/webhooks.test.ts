@@ -12,6 +12,7 @@ import { Webhook } from 'standardwebhooks'
 import { expect, it, onTestFinished } from 'vitest'
 import { checkLinkParameter, withoutSecrets } from '../../shared/links/parameters.ts'
 import { makeCertificates } from '../support/certificates.ts'
+import { makeChain } from '../support/made-up-chains.ts'
 import { CORE_PROFILES, describeBrokers } from '../support/profiles.ts'
 import { eventually } from '../support/wait.ts'
 import { numbered, Site } from './site.ts'
@@ -200,6 +201,26 @@ describeBrokers(
       expect(await site.texts('dead', 2)).toEqual(['a', 'b'])
       await site.status('shovels', { forwarded: 1, rejected: 2 })
     })
+
+    it.skipIf(process.platform === 'win32').each(['https', 'amqps'])(
+      'refuses a costly chain as any link does: %s',
+      async (scheme) => {
+        const { key, certificates } = makeChain('ED25519')
+        const { address } = await startReceiver(
+          createTlsServer({ key, cert: certificates.join('').repeat(13) }),
+        )
+        const site = await Site.on(use().broker)
+        await site.fill('q', ['a'])
+        await site.set('shovel', 'hook', {
+          ...site.end('src', 'here', 'q'),
+          'dest-uri': `${scheme}://${address}`,
+          [scheme === 'https' ? 'dest-retry-delay' : 'reconnect-delay']: 60,
+        })
+        await site.status('shovels', {
+          reason: expect.stringContaining('more than 12 certificates'),
+        })
+      },
+    )
 
     it('checks the certificate of its receiver', async () => {
       const { caFile, remove, serverCertFile, serverKeyFile } = makeCertificates('unused')

@@ -5,8 +5,8 @@ import { readFile, stat } from 'node:fs/promises'
 import type { Socket } from 'node:net'
 import { connect, isIP } from 'node:net'
 import type { ConnectionOptions } from 'node:tls'
-import { connect as connectTls } from 'node:tls'
 import type { LinkUri } from '../../../shared/links/uri.ts'
+import { connectTls } from '../../host/outgoing-tls.ts'
 import type { Attempt } from '../runtime/attempt.ts'
 import { messageOf } from '../runtime/attempt.ts'
 import { guardedLookup } from './egress.ts'
@@ -24,7 +24,7 @@ export async function dial(attempt: Attempt, uri: LinkUri): Promise<Socket> {
   try {
     const lookup = guardedLookup(host, attempt.host.settings['links.allowed_addresses'])
     const socket = uri.isTls
-      ? connectTls({ host, port, lookup, ...(await tlsOptionsOf(uri)) })
+      ? connectTls({ host, port, lookup, ...(await tlsOptionsOf(uri)) }, attempt.host.pace)
       : connect({ host, port, lookup })
     // An error without a listener would end the thread.
     socket.on('error', () => undefined)

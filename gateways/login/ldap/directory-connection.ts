@@ -3,9 +3,9 @@
 import type { Socket } from 'node:net'
 import { connect, isIP } from 'node:net'
 import type { ConnectionOptions, TLSSocket } from 'node:tls'
-import { connect as connectTls } from 'node:tls'
 import type { Entry, SearchOptions } from 'ldapts'
 import { BerReader, Client, EqualityFilter, ProtocolOperation, ResultCodeError } from 'ldapts'
+import { connectTls } from '../../host/outgoing-tls.ts'
 import type { LdapBind } from '../backend.ts'
 import { makeReaderStrict } from './strict-reader.ts'
 

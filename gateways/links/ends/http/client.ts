@@ -6,6 +6,7 @@ import { Agent as TlsAgent } from 'node:https'
 import { signatureOf } from '../../../../shared/links/signature.ts'
 import type { WebhookEnd } from '../../../../shared/links/webhook.ts'
 import { warrenVersion } from '../../../../shared/version.ts'
+import { createTlsAgent } from '../../../host/outgoing-tls.ts'
 import type { Attempt } from '../../runtime/attempt.ts'
 import { explainSocketError, tlsOptionsOf } from '../dial.ts'
 import { guardedLookup } from '../egress.ts'
@@ -30,7 +31,8 @@ export class WebhookClient {
     this.end = end
     this.shovel = headerValue(shovel)
     const lookup = guardedLookup(end.uris[0].host, attempt.host.settings['links.allowed_addresses'])
-    this.agent = new (end.uris[0].isTls ? TlsAgent : Agent)({ keepAlive: true, lookup })
+    const options = { keepAlive: true, lookup }
+    this.agent = end.uris[0].isTls ? createTlsAgent(options, attempt.host.pace) : new Agent(options)
     attempt.defer(() => this.agent.destroy())
   }
 
