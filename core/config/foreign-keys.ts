@@ -16,7 +16,7 @@ const rows: readonly (readonly [keys: string, ignored: RegExp, reason: string])[
   [
     `${tls}\\.depth`,
     /^([2-9]|[1-9]\d+)$/,
-    'a chain is limited only by the path lengths in its certificates',
+    'a chain is limited to 12 certificates, and by the path lengths in them',
   ],
   [`${tls}\\.crl_check`, /^false$/, 'revocation lists come only from the crlfile of a listener'],
   [`${tls}\\.honor_(cipher|ecc)_order`, any, 'listeners always go by their own order'],
