@@ -165,11 +165,9 @@ async function createPlanned(
       socket.destroy()
     } else if (tls === undefined) handOver(socket, server)
     else {
-      const { handshakeBytesMax: bytesMax, verifyPeer } = tls.plan
       const begin = (): void => handOver(socket, server)
       awaitClientHello(socket, tls.plan, {
-        onHello: () =>
-          pace('hello', verifyPeer ? () => meterClient(socket, bytesMax, pace, begin) : begin),
+        onHello: () => pace('hello', () => meterClient(socket, tls.plan, pace, begin)),
         onPlain: plain && (() => handOver(socket, plain)),
         onFailure: (why) => tls.logFailure(address, why),
       })

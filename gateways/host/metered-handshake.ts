@@ -1,4 +1,4 @@
-// Gives OpenSSL the bytes of a handshake step by step, where the peer may send certificates.
+// Gives OpenSSL the bytes of a handshake step by step, if the peer may send certificates or a second hello.
 //
 // OpenSSL reads a socket by itself, and a stranger could have it work for minutes on certificates that are made up
 // (see chain-limits.ts). So Node.js does not read such a socket until its handshake is over. We do, and check what
@@ -14,6 +14,7 @@ import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
 import type { Pace } from './admission.ts'
 import { HandshakeFilter } from './handshake-filter.ts'
+import type { TlsPlan } from './listener-plan.ts'
 import type { Handle } from './socket-holds.ts'
 import { handleOf } from './socket-holds.ts'
 
@@ -24,6 +25,7 @@ const readBuffer = Buffer.allocUnsafeSlow(16 * 1024)
 
 interface MeterParts {
   readonly peer: 'CLIENT' | 'SERVER'
+  readonly hasCertificates: boolean
   readonly bytesMax: number
   /** The reason for which a longer handshake fails. */
   readonly tooLong: string
@@ -34,7 +36,7 @@ interface MeterParts {
 /** Begins the handshake of a paused socket that has its ClientHello in its buffer. `handOver` gives it to its server. */
 export function meterClient(
   socket: Socket,
-  bytesMax: number,
+  { handshakeBytesMax: bytesMax, verifyPeer }: TlsPlan,
   pace: Pace,
   handOver: () => void,
 ): void {
@@ -42,6 +44,7 @@ export function meterClient(
   if (secure === undefined) return
   meter(socket, secure, {
     peer: 'CLIENT',
+    hasCertificates: verifyPeer,
     bytesMax,
     tooLong: `it is longer than ssl_options.max_handshake_size (${bytesMax})`,
     pace,
@@ -55,6 +58,7 @@ export function meterServer(secure: TLSSocket, pace: Pace, socket: Socket = secu
   const begin = (): void =>
     meter(socket, secure, {
       peer: 'SERVER',
+      hasCertificates: true,
       bytesMax: serverBytesMax,
       tooLong: `its TLS handshake is longer than ${serverBytesMax} bytes`,
       pace,
@@ -78,6 +82,7 @@ class MeteredHandshake {
   private readonly tls: Handle & { readonly _parent: Handle; receive(bytes: Buffer): void }
   private readonly begunAt = performance.now()
   private readonly filter: HandshakeFilter
+  private readonly giveBack: () => void
   private passedBytes = 0
   private isMetered = true
 
@@ -88,26 +93,37 @@ class MeteredHandshake {
     this.filter = new HandshakeFilter(secure)
     this.tls = handleOf(secure) as typeof this.tls
     this.tcp = this.tls._parent
-    this.tcp.readStop()
-    for (const handle of [this.tcp, this.tls]) handle.readStart = doNotRead
-    secure.on('keylog', this.onSecret)
-    secure.prependOnceListener('secure', () => this.release())
+    this.giveBack = takeOverReading(this.tcp, this.tls)
+    secure.on('keylog', this.onSecret).prependListener('secure', this.release)
   }
 
   begin(): void {
     // Node.js would give what is in the buffer to OpenSSL in the next tick.
-    if (this.socket.readableLength > 0) this.step()
-    else this.planStep()
+    if (this.socket.readableLength > 0) this.advance()
+    // From Node.js 24 on, a hello is answered only at the end of this round of the event loop.
+    setImmediate(() => {
+      if (this.isOver()) return
+      if (this.parts.hasCertificates || this.awaitsSecondHello()) return this.planStep()
+      this.release()
+      this.tls.receive(this.filter.held)
+    })
+  }
+
+  /** OpenSSL would take 128 KiB for it, which cost 0.2 s in records of one byte. */
+  private awaitsSecondHello(): boolean {
+    return this.secure.getProtocol() === 'TLSv1.3' && this.filter.secret === undefined
   }
 
   private readonly step = (): void => {
-    const { bytesMax, tooLong } = this.parts
-    if (this.isOver()) return
+    if (!this.isOver()) this.advance()
+    if (!this.isOver()) this.planStep()
+  }
+
+  private advance(): void {
+    const { bytesMax, onFailure, tooLong } = this.parts
     const bytes = this.read(bytesMax - this.passedBytes)
     if (bytes !== undefined) this.pass(bytes)
-    if (this.isOver()) return
-    if (this.passedBytes >= bytesMax) this.parts.onFailure(new Error(tooLong))
-    else this.planStep()
+    if (!this.isOver() && this.passedBytes >= bytesMax) onFailure(new Error(tooLong))
   }
 
   private planStep(): void {
@@ -161,15 +177,31 @@ class MeteredHandshake {
       this.filter.secret = Buffer.from(digits, 'hex')
   }
 
-  private release(): void {
+  private readonly release = (): void => {
     this.isMetered = false
-    this.secure.off('keylog', this.onSecret)
-    for (const handle of [this.tcp, this.tls]) Reflect.deleteProperty(handle, 'readStart')
-    if (this.tls.reading === true) this.tls.readStart()
+    this.secure.off('keylog', this.onSecret).off('secure', this.release)
+    this.giveBack()
   }
 }
 
-function doNotRead(): void {}
+/** Keeps Node.js from reading until the returned function is called. A socket that is held by then stays so. */
+function takeOverReading(tcp: Handle, tls: Handle): () => void {
+  let isWanted = tcp.reading === true
+  const want = (value: boolean) => (): void => {
+    isWanted = value
+  }
+  tcp.readStop()
+  for (const handle of [tcp, tls])
+    Object.assign(handle, { readStart: want(true), readStop: want(false) })
+  return () => {
+    for (const handle of [tcp, tls]) {
+      // To delete the properties would make V8 slower at all others of the handle.
+      const { readStart, readStop } = Object.getPrototypeOf(handle) as Handle
+      Object.assign(handle, { readStart, readStop })
+    }
+    if (isWanted) tls.readStart()
+  }
+}
 
 /** Returns the socket that a TLS server makes during `handOver`. The server shows it only after the handshake. */
 function catchTlsSocket(handOver: () => void): TLSSocket | undefined {

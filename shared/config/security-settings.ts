@@ -82,7 +82,7 @@ export const securitySettings = {
     default: 16384,
     min: 2048,
     max: 262144,
-    doc: 'How much a client may send in its first message, and with `verify_peer` in its whole handshake. The more that is, the longer a stranger can hold up other clients.',
+    doc: 'How much a client may send in its first message. With `verify_peer`, or if it is asked for a second hello, this is for its whole handshake. The more that is, the longer a stranger can hold up other clients.',
   },
   'ssl_options.allow_plain_ports': {
     type: 'list',

@@ -373,6 +373,16 @@ describe('the handshakes of a TLS listener', () => {
     },
   )
 
+  test.skipIf(process.platform === 'win32')('count a second hello toward their size', async () => {
+    await listen(...tls, 'ssl_options.supported_groups.1=P-256')
+    const ecdhCurve = 'X25519:P-256'
+    const ALPNProtocols = Array(40).fill('x'.repeat(250))
+    expect(await ask(dialTls({ ecdhCurve }))).toBe('hi tls')
+    expect(await ask(dialTls({ ecdhCurve: 'P-256', ALPNProtocols }))).toBe('hi tls')
+    expect(await ask(dialTls({ ecdhCurve, ALPNProtocols }))).toBe('closed')
+    expect(lines).toEqual([expect.stringContaining('longer than ssl_options.max_handshake_size')])
+  })
+
   test('leave all clients readable, also those that were held in their last step', async () => {
     await listen(...tls, 'ssl_handshake_timeout=60000')
     const clients = Array.from({ length: 3 * handshakesPerRound }, () => dialTls())
