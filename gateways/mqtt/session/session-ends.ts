@@ -37,6 +37,7 @@ const findDueMs = 30_000
 const retryMs = 2000
 
 interface Due extends AbsentName {
+  readonly vhostId: number
   readonly kind: 'will' | 'end'
   readonly will: Will | undefined
 }
@@ -135,8 +136,9 @@ export class SessionEnds {
     publish: (will: Will) => boolean,
     done: () => void,
   ): void {
-    this.context.store.take(table, keyOf(owner, at, 'will'), (value) => {
-      const due = value === undefined ? undefined : readDue(value)
+    const key = keyOf(owner, at, 'will')
+    this.context.store.take(table, key, (value) => {
+      const due = value === undefined ? undefined : readDue(key, value)
       if (due?.will !== undefined && !publish(due.will)) this.publishWill(due, due.will, done)
       else done()
     })
@@ -169,7 +171,7 @@ export class SessionEnds {
         }
         // Several gateways may find the same row. Only one of them can take it.
         store.take(table, key, (value) => {
-          const due = value === undefined ? undefined : readDue(value)
+          const due = value === undefined ? undefined : readDue(key, value)
           if (due !== undefined) this.act(due)
         })
       }
@@ -182,9 +184,11 @@ export class SessionEnds {
     else if (due.will !== undefined) this.publishWill(due, due.will, () => undefined)
   }
 
-  private publishWill(name: AbsentName, will: Will, done: () => void): void {
+  private publishWill(due: Due, will: Will, done: () => void): void {
     const { clock, retained, retries, store } = this.context
     const act = (client: AbsentClient): void => {
+      // The vhost may have been deleted, and its name given to another one.
+      if (client.bus.vhostId !== due.vhostId) return store.closeAfterWrites(client.bus, done)
       const publish = willAttempt(client, client.bus, clock, retained, will)
       retries.untilDone(() => {
         if (!publish()) return false
@@ -192,7 +196,7 @@ export class SessionEnds {
         return true
       })
     }
-    this.actFor(name, act, done)
+    this.actFor(due, act, done)
   }
 
   /**
@@ -312,7 +316,7 @@ function keyOf(owner: SessionOwner, at: number, kind: Due['kind']): Buffer {
   return Buffer.concat([time, Buffer.from(`${owner.vhostId}\0${owner.session}\0${kind}`)])
 }
 
-function readDue(value: Uint8Array): Due | undefined {
+function readDue(key: Uint8Array, value: Uint8Array): Due | undefined {
   const read: unknown = JSON.parse(Buffer.from(value).toString('utf8'))
   if (typeof read !== 'object' || read === null) return undefined
   const fields = read as Readonly<Record<string, unknown>>
@@ -323,6 +327,7 @@ function readDue(value: Uint8Array): Due | undefined {
     kind,
     ...readSessionUser(fields),
     vhost: String(vhost),
+    vhostId: Number.parseInt(Buffer.from(key).toString('latin1', timeBytes), 10),
     clientId: String(clientId),
     will: hasWill ? decodeWill(will as Record<string, unknown>) : undefined,
   }

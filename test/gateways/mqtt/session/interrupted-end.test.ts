@@ -134,3 +134,17 @@ test('a session ends later if its client id was in use when it expired', () => {
   passTime(rig, 5000)
   expect(disk.content()).toEqual([])
 })
+
+test.each([
+  ['its vhost', 1, true],
+  ['no later vhost of the same name', 2, false],
+])('a delayed will is published in %s', (_, vhostId, isPublished) => {
+  const disk = new Disk()
+  const leaving = disk.startGateway()
+  leaving.enter(false, { topic: 'will', payload: 'gone', properties: { willDelayInterval: 1 } })
+  leaving.send({ cmd: 'disconnect', reasonCode: 4 })
+  const rig = disk.startGateway()
+  rig.answers.set('openConnection', () => ({ vhostId }))
+  passTime(rig, 5000)
+  expect(rig.records.length > 0).toBe(isPublished)
+})

@@ -1,6 +1,6 @@
 // An MQTT session between a client that sends packets and shards that do as a test says.
 
-import type { Packet } from 'mqtt-packet'
+import type { IConnectPacket, Packet } from 'mqtt-packet'
 import { generate, parser } from 'mqtt-packet'
 import { mqtt } from '../../../../gateways/mqtt/index.ts'
 import { Record } from '../../../../shared/bus/wire.ts'
@@ -33,9 +33,14 @@ export class MqttRig extends GatewayRig {
     this.write(generate(packet, { protocolVersion }))
   }
 
-  enter(clean: boolean = true): void {
+  enter(clean: boolean = true, will?: IConnectPacket['will']): void {
     const properties = { sessionExpiryInterval: clean ? 0 : 3600 }
-    const who = { clientId: 'device', username: 'guest', password: Buffer.from('guest') }
+    const who = {
+      clientId: 'device',
+      username: 'guest',
+      password: Buffer.from('guest'),
+      ...(will && { will }),
+    }
     this.send({ cmd: 'connect', protocolId: 'MQTT', protocolVersion, clean, properties, ...who })
   }
 
