@@ -55,8 +55,10 @@ export const userVerbs: readonly Verb[] = [
     banner: (_, name) => `Changing password for user "${name}" ...`,
     run: async (call, name = '', given) => {
       const { api } = call
-      const { tags: its } = await existing(api, name)
+      if (given === undefined) await existing(api, name)
       const secret = given ?? (await readPassword())
+      // The user may have been deleted, or have lost tags, while the prompt was open.
+      const { tags: its } = await existing(api, name)
       await api.put(path`/users/${name}`, {
         password: secret,
         password_expires_at: call.option('expires'),

@@ -129,6 +129,13 @@ describe('changes', () => {
     ])
   })
 
+  test('do not give back a tag that was taken away while a password was typed', async () => {
+    const tags = ['administrator']
+    api.answers = { 'GET /users/app': () => ({ name: 'app', tags: tags.splice(0) }) }
+    await run(['rabbitmqctl', 'change_password', 'app'], { input: 'new' })
+    expect(api.changes()).toEqual([['PUT /users/app', { password: 'new', tags: [] }]])
+  })
+
   test('of what is not there end with a code that tells what is missing', async () => {
     expect(await run(['rabbitmqctl', 'change_password', 'no', 'x'])).toMatchObject({ code: 67 })
     expect(await run(['rabbitmqctl', 'delete_queue', 'none'])).toMatchObject({ code: 64 })
