@@ -23,7 +23,7 @@ import { isDirect, questionsFor } from './subscription-access.ts'
 
 /** What the connection does when subscriptions change. */
 export interface SubscribingOwner {
-  /** The session's queue is about to be declared. */
+  /** A queue that outlasts the connection is about to be declared for the session. */
   beforeQueue(): void
   /** The session has a queue from now on. `done` is called when that is on disk. */
   onQueue(done: () => void): void
@@ -229,6 +229,9 @@ export class Subscribing {
       if (typeof each === 'number') continue
       if (isDirect(each) || isOwnTopic(each.name) || each.shared !== undefined) {
         questions.push(...questionsFor(client, each))
+      } else if (client.durable && !this.hasQueue) {
+        // The record will name the queue before it is declared, and the node deletes what a record names.
+        questions.push({ kind: 'queue', name: sessionQueue(client.session), access: 'configure' })
       }
     }
     from.push(questions.length)
@@ -316,7 +319,7 @@ export class Subscribing {
     const queue = sessionQueue(client.session)
     let refused: Refusal | undefined
     if (!this.hasQueue) {
-      this.owner.beforeQueue()
+      if (client.durable) this.owner.beforeQueue()
       const type = client.durable ? client.settings.durableQueueType : 'classic'
       declareQueue(client, queue, client.durable, type, ({ error }) => {
         refused = error

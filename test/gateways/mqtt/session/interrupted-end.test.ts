@@ -124,6 +124,18 @@ test('the broker completes the end if a client that starts clean hangs up', () =
   expect(disk.content()).toEqual([])
 })
 
+test('a session does not take along a queue that its user may not configure', () => {
+  const disk = new Disk()
+  const rig = disk.startGateway().login(false)
+  const error = { reason: 'access', text: '' }
+  rig.answers.set('checkAccess', () => ({ refused: [error] }))
+  rig.answers.set('queueDeclare', () => ({ error }))
+  rig.subscribe('q', 1)
+  rig.send({ cmd: 'disconnect' })
+  passTime(rig, expiryMs)
+  expect([disk.content(), rig.askedOf('queueDelete')]).toEqual([[], []])
+})
+
 test('a session ends later if its client id was in use when it expired', () => {
   const disk = new Disk()
   const rig = afterLeaving(disk)
