@@ -517,9 +517,9 @@ export class BusConnection implements ConnectionListener, Describable {
   /**
    * Ends the connection on all shards. Its unsettled deliveries go back to their queues, and its
    * exclusive queues are deleted. `done` is called when that has happened. Nothing waits for
-   * answers any more.
+   * answers any more. The shards keep the connection until `finishWork` calls back.
    */
-  close(done: () => void): void {
+  close(done: () => void, finishWork = (next: () => void): void => next()): void {
     const { parts = none, slot } = this
     this.closed = true
     this.slot = 0
@@ -541,7 +541,7 @@ export class BusConnection implements ConnectionListener, Describable {
     }
     // The registry cannot close the connection before it has decided to open it.
     if (this.opening) this.whenOpened = () => this.closeOnShards(slot, closed)
-    else this.closeOnShards(slot, closed)
+    else finishWork(() => this.closeOnShards(slot, closed))
   }
 
   /** `part` is told when the connection ends. */

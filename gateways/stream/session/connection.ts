@@ -303,7 +303,6 @@ export class StreamConnection implements Session, HandshakeOwner {
     this.isPartlyPublished = false
     this.publishers.end()
     this.subscriptions.clear()
-    this.superStreams.end()
-    this.client.bus.close(next)
+    this.client.bus.close(next, (goOn) => this.superStreams.whenIdle(goOn))
   }
 }

@@ -16,8 +16,8 @@ import type { StreamClient } from './client.ts'
 
 export class SuperStreams {
   private readonly client: StreamClient
-  /** The requests that `run` has not sent yet. */
-  private unsent: readonly SuperStreamRequest[] = []
+  private isRunning = false
+  private onIdle: (() => void) | undefined
 
   constructor(client: StreamClient) {
     this.client = client
@@ -47,10 +47,16 @@ export class SuperStreams {
     }
   }
 
-  /** The connection closes and gets no more answers. Half a super stream must not stay, so the rest is sent now. */
-  end(): void {
-    for (const op of this.unsent)
-      this.client.bus.requestMeanwhile(registryShard, op, () => undefined)
+  /** Half a super stream must not stay, so a connection that closes waits for the remaining steps. */
+  whenIdle(next: () => void): void {
+    if (this.isRunning) this.onIdle = next
+    else next()
+  }
+
+  private answer(key: number, correlation: number, code: number): void {
+    this.isRunning = false
+    if (this.client.bus.closed) this.onIdle?.()
+    else this.client.respond(key, correlation, code).send()
   }
 
   private list(
@@ -80,8 +86,7 @@ export class SuperStreams {
     properties: ReadonlyMap<string, string>,
   ): void {
     const { client } = this
-    const answer = (code: number): void =>
-      client.respond(Key.createSuperStream, correlation, code).send()
+    const answer = (code: number): void => this.answer(Key.createSuperStream, correlation, code)
     const args = streamArguments(properties)
     const wrong =
       args === undefined ||
@@ -132,10 +137,8 @@ export class SuperStreams {
   }
 
   private delete(correlation: number, name: string): void {
-    const { client } = this
-    const { bus } = client
-    const answer = (code: number): void =>
-      client.respond(Key.deleteSuperStream, correlation, code).send()
+    const { bus } = this.client
+    const answer = (code: number): void => this.answer(Key.deleteSuperStream, correlation, code)
     const op = { op: 'superStream', connection: bus.slot, name, routingKey: undefined } as const
     bus.request(registryShard, op, (reply) => {
       if (reply.error !== undefined) return answer(codeOf(reply.error))
@@ -144,7 +147,7 @@ export class SuperStreams {
     })
   }
 
-  /** Sends one request after the other, until one is refused. */
+  /** Sends one request after the other, until one is refused. It goes on if the connection closes. */
   private run(
     requests: readonly SuperStreamRequest[],
     index: number,
@@ -152,11 +155,14 @@ export class SuperStreams {
   ): void {
     const op = requests[index]
     if (op === undefined) return next(undefined, index)
-    this.unsent = requests.slice(index + 1)
-    this.client.bus.request(registryShard, op, ({ error }) => {
-      this.unsent = []
-      if (error !== undefined) next(error, index)
-      else this.run(requests, index + 1, next)
+    const { bus } = this.client
+    this.isRunning = true
+    bus.beginWait()
+    bus.port.request(registryShard, op, {
+      onReply: ({ error }) => {
+        bus.endWait()
+        bus.guard(() => (error ? next(error, index) : this.run(requests, index + 1, next)))
+      },
     })
   }
 }

@@ -41,7 +41,10 @@ test.each([
   expect([...rig.port.consumers.values()]).toEqual([stranger])
 })
 
-test('a super stream is completed if its client hangs up after the first step', () => {
+test.each([
+  ['completed', {}, 'queueBind'],
+  ['taken back', { error: { reason: 'precondition' } }, 'exchangeDelete'],
+])('a super stream is %s if its client hangs up after the first step', (_, declared, last) => {
   const rig = new StreamRig().login()
   const error = { reason: 'notFound' }
   rig.answers.set('superStream', () => ({ error }))
@@ -49,11 +52,12 @@ test('a super stream is completed if its client hangs up after the first step', 
   rig.answers.set('exchangeDeclare', () => undefined)
   rig.send(Key.createSuperStream, u32(4), text('s'), u32(1), text('s-0'), u32(1), text('0'), u32(0))
   rig.session.onClosed(undefined)
-  rig.settle()
+  rig.answers.set('queueDeclare', () => declared)
+  rig.answer('exchangeDeclare', {})
   expect(rig.asked.slice(2).map(({ op }) => op)).toEqual([
     'exchangeDeclare',
     'queueDeclare',
-    'queueBind',
+    last,
     'closeConnection',
   ])
 })
