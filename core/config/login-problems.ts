@@ -140,10 +140,15 @@ function checkSignOns(check: Check, signOns: readonly SignOn[]): void {
   check('management.oauth_client_secret', (secret) => {
     const told = signOns.filter(({ config }) => config['management.oauth_client_secret'] === secret)
     demand(
-      secret === '' || new Set(told.map(({ providerUrl }) => providerUrl)).size <= 1,
+      secret === '' || new Set(told.map(recipientOf)).size <= 1,
       'it would be sent to several providers, so move it to management.oauth_resource_servers',
     )
   })
+}
+
+/** Each of these URLs can decide where a client secret is sent. */
+function recipientOf({ config, providerUrl }: SignOn): string {
+  return `${providerUrl} ${config['management.oauth_metadata_url']} ${config['auth_oauth2.token_endpoint']}`
 }
 
 function checkProvider(check: Check, config: Config): void {

@@ -68,6 +68,18 @@ test.each([
   expect(() => load([setting])).toThrow(problem)
 })
 
+test.each([`${providers}.q.token_endpoint`, `${page}.b.oauth_metadata_url`])(
+  'the common secret cannot reach a second provider by %s',
+  (key) => {
+    const shared = [
+      'management.oauth_client_secret=hush',
+      'management.oauth_provider_url=https://p',
+    ]
+    expect(() => load(shared)).not.toThrow()
+    expect(() => load([...shared, `${key}=https://q/x`])).toThrow('sent to several providers')
+  },
+)
+
 test.each([
   ['disabled=true', ['hush']],
   ['oauth_client_id=other', ['hush', '']],
