@@ -105,7 +105,6 @@ class MeteredHandshake {
       if (this.isOver()) return
       if (this.parts.hasCertificates || this.awaitsSecondHello()) return this.planStep()
       this.release()
-      this.tls.receive(this.filter.held)
     })
   }
 
@@ -157,6 +156,8 @@ class MeteredHandshake {
   private pass(bytes: Buffer): void {
     const { filter, secure, tls } = this
     this.passedBytes += bytes.length
+    // The filter would drop the records for which OpenSSL refuses a replay, and the socket would stay open.
+    if (!this.parts.hasCertificates) return tls.receive(bytes)
     for (let checked = this.check(bytes); checked?.length; checked = this.check())
       tls.receive(checked)
     if (!this.isMetered && !secure.destroyed) tls.receive(filter.held)

@@ -383,6 +383,17 @@ describe('the handshakes of a TLS listener', () => {
     expect(lines).toEqual([expect.stringContaining('longer than ssl_options.max_handshake_size')])
   })
 
+  test('fail at once if they are replayed', async () => {
+    await listen(...tls, 'ssl_handshake_timeout=600000')
+    const replay = Buffer.concat([
+      await clientHello(),
+      Buffer.of(23, 3, 3, 0, 50),
+      Buffer.alloc(50),
+    ])
+    await once(dial().end(replay).resume(), 'close')
+    expect(lines).toEqual([expect.stringContaining('BAD_RECORD_MAC')])
+  })
+
   test('leave all clients readable, also those that were held in their last step', async () => {
     await listen(...tls, 'ssl_handshake_timeout=60000')
     const clients = Array.from({ length: 3 * handshakesPerRound }, () => dialTls())
