@@ -76,11 +76,21 @@ function* missing<K extends DefinitionKind>(
   return yield* filterGradually(there, (record) => !wanted.has(identityOf(kind, record)))
 }
 
-/** Links go before the bindings that they publish by, and permissions before the topic permissions that narrow them. */
+/**
+ * Links go before the bindings that they publish by, and so do vhosts, whose links may publish to other vhosts.
+ * Permissions go before the topic permissions that narrow them.
+ */
 export function* deletionSteps(superfluous: Definitions): Generator<ImportStep> {
   yield* steps('parameters', superfluous, ({ vhost, component, name }) => {
     return { op: 'clearParameter', vhost, component, name }
   })
+  yield* steps('permissions', superfluous, ({ user, vhost }) => {
+    return { op: 'clearPermissions', user, vhost }
+  })
+  yield* steps('topicPermissions', superfluous, ({ user, vhost, exchange }) => {
+    return { op: 'clearTopicPermissions', user, vhost, exchange }
+  })
+  yield* steps('vhosts', superfluous, ({ name }) => ({ op: 'deleteVhost', name }))
   const declarations: Declaration[] = [
     ...superfluous.bindings.map((binding) => ({ binding })),
     ...superfluous.queues.map((queue) => ({ queue })),
@@ -94,13 +104,6 @@ export function* deletionSteps(superfluous: Definitions): Generator<ImportStep> 
     op: 'clearGlobalParameter',
     name,
   }))
-  yield* steps('permissions', superfluous, ({ user, vhost }) => {
-    return { op: 'clearPermissions', user, vhost }
-  })
-  yield* steps('topicPermissions', superfluous, ({ user, vhost, exchange }) => {
-    return { op: 'clearTopicPermissions', user, vhost, exchange }
-  })
-  yield* steps('vhosts', superfluous, ({ name }) => ({ op: 'deleteVhost', name }))
   yield* steps('users', superfluous, ({ name }) => ({ op: 'deleteUser', name }))
 }
 

@@ -161,9 +161,11 @@ test.each([
   ['setPermissions', 'setTopicPermissions'],
   ['setParameter', '"binding"'],
   ['deleteDeclared', 'clearParameter'],
+  ['deleteDeclared', 'deleteVhost'],
   ['clearTopicPermissions', 'clearPermissions'],
 ])('an import sends no %s unless %s has succeeded', async (later, earlier) => {
-  const emptied = { permissions: [], topic_permissions: [], parameters: [], bindings: [] }
+  const vhosts = file.vhosts.slice(0, 1)
+  const emptied = { vhosts, permissions: [], topic_permissions: [], parameters: [], bindings: [] }
   const steps = [...importSteps(definitionsOf(file)), ...plan(emptied, file, true).deletions]
   const sent: string[] = []
   const send = async (command: { op: string }): Promise<object> => {
