@@ -11,8 +11,9 @@ import {
   mkdtempSync,
   readdirSync,
 } from 'node:fs'
-import { rm } from 'node:fs/promises'
+import { rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Disk } from '../store/files/disk.ts'
 import type { FileOp } from './file-op.ts'
 import { dataBytesMax, decodeOp, encodeOp, FileOpKind, wordsOfOp, writeOps } from './file-op.ts'
@@ -23,6 +24,13 @@ import { replicaFiles, writeCheckpoint } from './replica.ts'
 /** The words of a file op, or as the last part the position of the snapshot. */
 export type SnapshotPart = Uint8Array | ReplicaPosition
 
+type SendOp = (op: FileOp) => Promise<void>
+
+const readBytesMax = 16 * dataBytesMax
+const entriesPerBatch = 32
+/** The small files of a batch together need no more memory than one read of a large file. */
+const smallFileBytes = readBytesMax / entriesPerBatch
+
 /** `folder` is that of `replica`. The links are made in `scratch`. */
 export async function sendSnapshot(
   folder: string,
@@ -32,23 +40,15 @@ export async function sendSnapshot(
 ): Promise<void> {
   const { position } = replica
   const links = mkdtempSync(join(scratch, 'snapshot-'))
-  const sendOp = (op: FileOp): Promise<void> => {
+  const sendOp: SendOp = (op) => {
     const words = new Int32Array(wordsOfOp(op))
     encodeOp(op, words)
     return send(Buffer.from(words.buffer))
   }
   try {
-    for (const { kind, path } of linkTree(replicaFiles(folder), links, '')) {
-      await sendOp({ kind, path })
-      if (kind !== FileOpKind.create) continue
-      let at = 0
-      for await (const data of createReadStream(join(links, path), {
-        highWaterMark: 16 * dataBytesMax,
-      })) {
-        await Promise.all(writeOps(path, at, data).map(sendOp))
-        at += data.length
-      }
-    }
+    const entries = linkTree(replicaFiles(folder), links, '')
+    for (let at = 0; at < entries.length; at += entriesPerBatch)
+      await sendBatch(links, entries.slice(at, at + entriesPerBatch), sendOp)
     const { id, failure } = replica
     // A block that the disk has refused may be in the files in part.
     await send({
@@ -58,6 +58,27 @@ export async function sendSnapshot(
   } finally {
     await rm(links, { recursive: true, force: true })
   }
+}
+
+/** Each step waits for a turn of the event loop, which is long on a busy leader. So small files go side by side. */
+async function sendBatch(folder: string, entries: FileOp[], sendOp: SendOp): Promise<void> {
+  await Promise.all(entries.map(sendOp))
+  const files = await Promise.all(
+    entries
+      .filter(({ kind }) => kind === FileOpKind.create)
+      .map(async ({ path }) => ({ path, size: (await stat(join(folder, path))).size })),
+  )
+  const sendData = async ({ path, size }: { path: string; size: number }): Promise<void> => {
+    let at = 0
+    // A busy file may grow between any two reads. The feed brings what is appended.
+    const options = { end: size - 1, highWaterMark: readBytesMax }
+    for await (const data of createReadStream(join(folder, path), options)) {
+      await Promise.all(writeOps(path, at, data).map(sendOp))
+      at += data.length
+    }
+  }
+  await Promise.all(files.filter(({ size }) => size > 0 && size <= smallFileBytes).map(sendData))
+  for (const file of files) if (file.size > smallFileBytes) await sendData(file)
 }
 
 /** Replaces the replica in `folder`, but only when the whole snapshot is on disk. */
@@ -73,7 +94,10 @@ export async function receiveSnapshot(
   try {
     let part = await receive()
     while (part instanceof Uint8Array) {
-      tree.apply(decodeOp(new Int32Array(new Uint8Array(part).buffer)))
+      const op = decodeOp(new Int32Array(new Uint8Array(part).buffer))
+      tree.apply(op)
+      // A new folder is synced at once. Hundreds of them in one turn would hold up this node's pings.
+      if (op.kind === FileOpKind.makeFolder) await nextTurn()
       part = await receive()
     }
     await tree.syncInBackground()

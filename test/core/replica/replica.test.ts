@@ -17,7 +17,13 @@ import { afterAll, expect, test, vi } from 'vitest'
 import { backUp } from '../../../core/backup/backup.ts'
 import { backupSource } from '../../../core/cluster-node/commands.ts'
 import type { FileOp } from '../../../core/replica/file-op.ts'
-import { encodeOp, FileOpKind, wordsOfOp } from '../../../core/replica/file-op.ts'
+import {
+  dataBytesMax,
+  encodeOp,
+  FileOpKind,
+  wordsOfOp,
+  writeOps,
+} from '../../../core/replica/file-op.ts'
 import { Replica, replicaFiles } from '../../../core/replica/replica.ts'
 import { replicatedDisk } from '../../../core/replica/replicated-disk.ts'
 import { RowFile } from '../../../core/replica/row-file.ts'
@@ -150,6 +156,58 @@ test.each(seeds)(
     expect(contentOf(replicaFiles(to))).toEqual(expected)
   },
 )
+
+test('a snapshot leaves to the feed what is appended to a file while it is sent', async () => {
+  const [from, to] = [newFolder(), newFolder()]
+  const source = new Replica(fastDisk, from, events)
+  const size = 40 * dataBytesMax
+  const write = (position: number) => writeOps('log', position, Buffer.from('x'))
+  source.write(blockOf(1, write(size - 1)))
+  const appended = blockOf(2, write(size))
+  const parts: SnapshotPart[] = []
+  await sendSnapshot(from, source, root, async (part) => {
+    if (parts.push(part) === 2) source.write(appended)
+  })
+  await receiveSnapshot(fastDisk, to, root, async () => parts.shift() as SnapshotPart)
+  const copied = () =>
+    readFileSync(join(replicaFiles(to), 'log'))
+      .subarray(size - 1)
+      .toString()
+  expect(copied()).toBe('x')
+  new Replica(fastDisk, to, events).write(appended)
+  expect(copied()).toBe('xx')
+})
+
+test('a snapshot sends small files side by side, but not all at once', async () => {
+  const [from, to] = [newFolder(), newFolder()]
+  const source = new Replica(fastDisk, from, events)
+  for (let i = 1; i <= 200; i++)
+    source.write(blockOf(i, writeOps(`${i % 7}/${i}`, 0, Buffer.from(`${i}`))))
+  const parts: SnapshotPart[] = []
+  let [waiting, most] = [0, 0]
+  await sendSnapshot(from, source, root, async (part) => {
+    parts.push(part)
+    most = Math.max(most, ++waiting)
+    await new Promise(setImmediate)
+    waiting--
+  })
+  expect(most).toBeGreaterThan(10)
+  expect(most).toBeLessThan(100)
+  await receiveSnapshot(fastDisk, to, root, async () => parts.shift() as SnapshotPart)
+  expect(contentOf(replicaFiles(to))).toEqual(contentOf(replicaFiles(from)))
+})
+
+test('a snapshot whose connection breaks fails, and leaves no links', async () => {
+  const [from, scratch] = [newFolder(), newFolder()]
+  const source = new Replica(fastDisk, from, events)
+  for (let i = 1; i <= 20; i++) source.write(blockOf(i, writeOps(`${i}`, 0, Buffer.from('x'))))
+  let parts = 0
+  const sent = sendSnapshot(from, source, scratch, async () => {
+    if (++parts > 25) throw new Error('closed')
+  })
+  await expect(sent).rejects.toThrow('closed')
+  expect(contentOf(scratch)).toEqual([])
+})
 
 test.each([1, 2])(
   'a snapshot costs no data if %i renames fail, and can be repeated',
