@@ -2,7 +2,7 @@
 
 import type { Config } from '../../shared/config/schema.ts'
 import type { ClusterSource } from '../backup/backup.ts'
-import { isInexact, replicaFiles } from '../replica/replica.ts'
+import { isInexact, replicaFiles } from '../replica/checkpoint.ts'
 import { replicaFolder } from '../store/files/layout.ts'
 import { printError } from '../supervisor/node.ts'
 import { forSingleNode, leaderLock } from './backup.ts'

@@ -15,11 +15,12 @@ import { rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Disk } from '../store/files/disk.ts'
+import type { ReplicaPosition } from './checkpoint.ts'
+import { replicaFiles, writeCheckpoint } from './checkpoint.ts'
 import type { FileOp } from './file-op.ts'
 import { dataBytesMax, decodeOp, encodeOp, FileOpKind, wordsOfOp, writeOps } from './file-op.ts'
 import { FileTree, syncIfThere } from './file-tree.ts'
-import type { Replica, ReplicaPosition } from './replica.ts'
-import { replicaFiles, writeCheckpoint } from './replica.ts'
+import type { Replica } from './replica.ts'
 
 /** The words of a file op, or as the last part the position of the snapshot. */
 export type SnapshotPart = Uint8Array | ReplicaPosition

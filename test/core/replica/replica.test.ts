@@ -16,6 +16,7 @@ import { crc32 } from 'node:zlib'
 import { afterAll, expect, test, vi } from 'vitest'
 import { backUp } from '../../../core/backup/backup.ts'
 import { backupSource } from '../../../core/cluster-node/commands.ts'
+import { replicaFiles } from '../../../core/replica/checkpoint.ts'
 import type { FileOp } from '../../../core/replica/file-op.ts'
 import {
   dataBytesMax,
@@ -24,7 +25,7 @@ import {
   wordsOfOp,
   writeOps,
 } from '../../../core/replica/file-op.ts'
-import { Replica, replicaFiles } from '../../../core/replica/replica.ts'
+import { Replica } from '../../../core/replica/replica.ts'
 import { replicatedDisk } from '../../../core/replica/replicated-disk.ts'
 import { RowFile } from '../../../core/replica/row-file.ts'
 import type { SnapshotPart } from '../../../core/replica/snapshot.ts'
