@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import type { Disk } from '../store/files/disk.ts'
 import { DataDirectoryError } from '../store/files/node-directory.ts'
 import type { BlockId } from '../store/format/feed-record.ts'
-import { feedStart, isBefore } from '../store/format/feed-record.ts'
+import { feedStart, isBefore, isSame } from '../store/format/feed-record.ts'
 
 export interface ReplicaPosition {
   /** The last block that is applied completely, and how much of the streams it covers. */
@@ -17,6 +17,13 @@ export interface ReplicaPosition {
   readonly exactAt?: BlockId
 }
 
+export interface Checkpoint {
+  /** All files are synced up to here. */
+  readonly all: ReplicaPosition
+  /** All but those of streams are synced up to here, and their earlier ops must not be applied again. */
+  readonly exceptStreams?: ReplicaPosition | undefined
+}
+
 /** Disks write one sector whole or not at all, so the checkpoint is overwritten in place. */
 const checkpointBytes = 512
 
@@ -24,17 +31,21 @@ export function replicaFiles(folder: string): string {
   return join(folder, 'files')
 }
 
+export function isEarlier(position: ReplicaPosition, other: ReplicaPosition | undefined): boolean {
+  if (other === undefined) return false
+  return isSame(position.id, other.id) ? position.ops < other.ops : isBefore(position.id, other.id)
+}
+
 /** Returns the path of the file, which has still to be synced. */
-export function writeCheckpoint(disk: Disk, folder: string, position: ReplicaPosition): string {
+export function writeCheckpoint(disk: Disk, folder: string, checkpoint: Checkpoint): string {
+  const { all, exceptStreams } = checkpoint
+  // Older builds would ignore a further field and repeat a rename. They refuse a second line.
+  const positions = isEarlier(all, exceptStreams) ? [all, exceptStreams] : [all]
+  const text = positions.map((position) => JSON.stringify(position)).join('\n')
   const path = join(folder, 'checkpoint')
   const fd = disk.open(path, true)
   try {
-    disk.write(
-      fd,
-      Buffer.from(JSON.stringify(position).padEnd(checkpointBytes)),
-      checkpointBytes,
-      0,
-    )
+    disk.write(fd, Buffer.from(text.padEnd(checkpointBytes)), checkpointBytes, 0)
     return path
   } finally {
     disk.close(fd)
@@ -44,7 +55,7 @@ export function writeCheckpoint(disk: Disk, folder: string, position: ReplicaPos
 /** Whether the replica of a stopped node is known to be a snapshot that the feed has not made exact yet. */
 export function isInexact(folder: string): boolean {
   try {
-    const { id, exactAt = id } = readCheckpoint(folder)
+    const { id, exactAt = id } = readCheckpoint(folder).all
     return isBefore(id, exactAt)
   } catch (error) {
     // A damaged checkpoint must not prevent the backup of the last node.
@@ -53,13 +64,17 @@ export function isInexact(folder: string): boolean {
   }
 }
 
-export function readCheckpoint(folder: string): ReplicaPosition {
+export function readCheckpoint(folder: string): Checkpoint {
   const path = join(folder, 'checkpoint')
   const text =
     existsSync(path) && existsSync(replicaFiles(folder)) ? readFileSync(path, 'utf8') : ''
-  if (text === '') return { id: feedStart, seen: [0, 0], ops: 0 }
+  if (text === '') return { all: { id: feedStart, seen: [0, 0], ops: 0 } }
   try {
-    return JSON.parse(text) as ReplicaPosition
+    const [all, exceptStreams] = text
+      .trimEnd()
+      .split('\n')
+      .map((line) => JSON.parse(line))
+    return { all, exceptStreams }
   } catch {
     throw new DataDirectoryError(
       `${path} is damaged: remove ${folder}, and the node gets a new copy from the leader`,

@@ -1,9 +1,9 @@
 // Applies file ops to a folder. No op but `rename` depends on what the files contain, and a missing file or
 // folder is created. So a run of ops without a rename can be applied again after a crash, with the same result.
 
-import { existsSync } from 'node:fs'
-import { open } from 'node:fs/promises'
+import { closeSync, existsSync, fsync, openSync } from 'node:fs'
 import { dirname, join, sep } from 'node:path'
+import { promisify } from 'node:util'
 import type { Disk } from '../store/files/disk.ts'
 import type { FileOp } from './file-op.ts'
 import { FileOpKind } from './file-op.ts'
@@ -43,14 +43,18 @@ export class FileTree {
     } else throw new Error(`the replication log has an op of the unknown kind ${kind}`)
   }
 
-  /** Makes all that was applied durable. */
-  sync(): void {
-    // `syncFolder` syncs whatever is at a path.
-    for (const path of this.unsynced.keys()) if (existsSync(path)) this.disk.syncFolder(path)
-    this.unsynced.clear()
+  /** Makes all that was applied durable, except in the files for which `mayWait` holds. Returns whether that was all. */
+  sync(mayWait?: (relative: string) => boolean): boolean {
+    for (const path of this.unsynced.keys()) {
+      if (mayWait?.(path.slice(this.folder.length + sep.length))) continue
+      // `syncFolder` syncs whatever is at a path.
+      if (existsSync(path)) this.disk.syncFolder(path)
+      this.unsynced.delete(path)
+    }
+    return this.unsynced.size === 0
   }
 
-  /** As `sync`, while further ops are applied. */
+  /** Makes all that was applied durable, while further ops are applied. */
   async syncInBackground(syncPath: SyncPath = syncIfThere): Promise<void> {
     for (const [path, changed] of [...this.unsynced]) {
       await syncPath(path)
@@ -107,10 +111,13 @@ export class FileTree {
 
 export type SyncPath = (path: string) => Promise<void>
 
+const syncFile = promisify(fsync)
+
+/** Only the sync itself is asynchronous, since each turn of the event loop is long on a busy node. */
 export async function syncIfThere(path: string): Promise<void> {
   try {
-    const file = await open(path, 'r')
-    await file.sync().finally(() => file.close())
+    const fd = openSync(path, 'r')
+    await syncFile(fd).finally(() => closeSync(fd))
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
   }

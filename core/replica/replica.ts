@@ -7,10 +7,12 @@
 import type { SyncedLog } from '../cluster/member.ts'
 import type { Disk } from '../store/files/disk.ts'
 import { isOutOfDescriptors } from '../store/files/disk.ts'
+import { isAboveStreams, isStreamPath } from '../store/files/layout.ts'
 import type { BlockId, FeedBlock } from '../store/format/feed-record.ts'
 import { isBefore } from '../store/format/feed-record.ts'
-import type { ReplicaPosition } from './checkpoint.ts'
-import { readCheckpoint, replicaFiles, writeCheckpoint } from './checkpoint.ts'
+import type { Checkpoint, ReplicaPosition } from './checkpoint.ts'
+import { isEarlier, readCheckpoint, replicaFiles, writeCheckpoint } from './checkpoint.ts'
+import type { FileOp } from './file-op.ts'
 import { decodeOp, FileOpKind, splitOps } from './file-op.ts'
 import type { SyncPath } from './file-tree.ts'
 import { FileTree, syncIfThere } from './file-tree.ts'
@@ -30,6 +32,9 @@ export class Replica implements SyncedLog {
   private readonly folder: string
   private readonly events: ReplicaEvents
   private readonly tree: FileTree
+  private readonly repeatOnlyStreamsUntil: ReplicaPosition | undefined
+  /** What was last written to the checkpoint file, which may be ahead of `synced`. */
+  private written: Checkpoint
   private synced: ReplicaPosition
   private isSyncing = false
   private isClosed = false
@@ -38,9 +43,13 @@ export class Replica implements SyncedLog {
     this.disk = disk
     this.folder = folder
     this.events = events
-    this.position = readCheckpoint(folder)
-    this.synced = this.position
-    if (this.position.id.epoch === 0 && this.position.ops === 0) disk.removeFolder(folder)
+    const found = readCheckpoint(folder)
+    const isNew = found.all.id.epoch === 0 && found.all.ops === 0
+    if (isNew) disk.removeFolder(folder)
+    this.written = isNew ? { all: found.all } : found
+    this.repeatOnlyStreamsUntil = this.written.exceptStreams
+    this.position = found.all
+    this.synced = found.all
     this.tree = new FileTree(disk, replicaFiles(folder))
     this.checkpoint()
     disk.syncFolder(folder)
@@ -95,37 +104,60 @@ export class Replica implements SyncedLog {
   }
 
   async checkpointInBackground(syncPath: SyncPath = syncIfThere): Promise<void> {
-    const { position, synced, folder } = this
+    const { position, synced } = this
     this.isSyncing = true
     await this.tree.syncInBackground(syncPath)
     // The folder may belong to a snapshot by now.
     if (this.isClosed) return
     // A rename may have made a later checkpoint meanwhile.
-    if (this.synced === synced) await syncPath(writeCheckpoint(this.disk, folder, position))
+    if (this.synced === synced) await syncPath(this.record({ all: position }))
     if (this.synced === synced) this.synced = position
     this.isSyncing = false
   }
 
-  private checkpoint(position: ReplicaPosition = this.position): void {
+  /** With `streamsMayWait`, the files of streams are left to the background. Thousands may be unsynced. */
+  private checkpoint(position: ReplicaPosition = this.position, streamsMayWait = false): void {
     try {
-      this.tree.sync()
-      this.disk.syncFolder(writeCheckpoint(this.disk, this.folder, position))
+      const isAll = this.tree.sync(streamsMayWait ? isStreamPath : undefined)
+      this.disk.syncFolder(this.record(isAll ? { all: position } : { exceptStreams: position }))
+      if (isAll) this.synced = position
     } catch (error) {
       if (!isOutOfDescriptors(error)) this.events.onBroken(error)
       throw error
     }
-    this.synced = position
+  }
+
+  /** Changes the checkpoint file, and returns its path. */
+  private record(change: Partial<Checkpoint>): string {
+    const checkpoint = { ...this.written, ...change }
+    const path = writeCheckpoint(this.disk, this.folder, checkpoint)
+    this.written = checkpoint
+    return path
   }
 
   private apply(words: Int32Array): void {
     const op = decodeOp(words)
+    const next = { ...this.position, ops: this.position.ops + 1 }
+    const isApplied =
+      isEarlier(this.position, this.repeatOnlyStreamsUntil) && !isStreamPath(op.path)
+    if (!isApplied) this.change(op, next)
+    this.position = next
+  }
+
+  private change(op: Required<FileOp>, next: ReplicaPosition): void {
     // An op that is applied again across a rename would change the wrong file. So there is a checkpoint on
-    // either side of it, and the rename counts only when both are made.
+    // either side of it, and the rename counts only when both are made. The same holds for an op that
+    // removes both streams and other files, since it can be neither skipped nor repeated for only one kind.
     const isRename = op.kind === FileOpKind.rename
-    if (isRename) this.checkpoint()
+    const needsCheckpoints =
+      isRename || (op.kind === FileOpKind.removeFolder && isAboveStreams(op.path))
+    const streamsMayWait =
+      isRename &&
+      ![op.path, Buffer.from(op.data).toString()].some(
+        (path) => isStreamPath(path) || isAboveStreams(path),
+      )
+    if (needsCheckpoints) this.checkpoint(this.position, streamsMayWait)
     this.tree.apply(op)
-    const position = { ...this.position, ops: this.position.ops + 1 }
-    if (isRename) this.checkpoint(position)
-    this.position = position
+    if (needsCheckpoints) this.checkpoint(next, streamsMayWait)
   }
 }

@@ -102,7 +102,7 @@ export async function receiveSnapshot(
       part = await receive()
     }
     await tree.syncInBackground()
-    await syncIfThere(writeCheckpoint(disk, copy, part))
+    await syncIfThere(writeCheckpoint(disk, copy, { all: part }))
     disk.syncFolder(copy)
     if (existsSync(folder)) disk.rename(folder, old)
     disk.rename(copy, folder)

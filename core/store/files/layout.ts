@@ -82,6 +82,16 @@ export function streamMark(shardFolder: string, queue: number): string {
   return join(streamMarksFolder(shardFolder), String(queue))
 }
 
+/** Whether a path, from the data directory on, is a `streamsFolder` or a `streamMarksFolder`, or is in one. */
+export function isStreamPath(path: string): boolean {
+  return /^shard-\d+[\\/]streams(-begun)?([\\/]|$)/.test(path)
+}
+
+/** Whether a path, from the data directory on, is a folder with both streams and other files. */
+export function isAboveStreams(path: string): boolean {
+  return /^(shard-\d+)?$/.test(path)
+}
+
 /** The folder to which unreadable parts of files are moved, in case somebody can still use them. */
 export function asideFolder(shardFolder: string): string {
   return join(shardFolder, 'damaged')

@@ -1,30 +1,14 @@
 // Random changes of files go to a plain folder and through a replica. Whatever happens to the replica on the way,
 // both must end up the same.
 
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-} from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { crc32 } from 'node:zlib'
-import { afterAll, expect, test, vi } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { backUp } from '../../../core/backup/backup.ts'
 import { backupSource } from '../../../core/cluster-node/commands.ts'
 import { replicaFiles } from '../../../core/replica/checkpoint.ts'
 import type { FileOp } from '../../../core/replica/file-op.ts'
-import {
-  dataBytesMax,
-  encodeOp,
-  FileOpKind,
-  wordsOfOp,
-  writeOps,
-} from '../../../core/replica/file-op.ts'
+import { dataBytesMax, FileOpKind, writeOps } from '../../../core/replica/file-op.ts'
 import { Replica } from '../../../core/replica/replica.ts'
 import { replicatedDisk } from '../../../core/replica/replicated-disk.ts'
 import { RowFile } from '../../../core/replica/row-file.ts'
@@ -33,30 +17,11 @@ import { receiveSnapshot, sendSnapshot } from '../../../core/replica/snapshot.ts
 import type { Disk } from '../../../core/store/files/disk.ts'
 import { nodeDisk } from '../../../core/store/files/disk.ts'
 import type { FeedBlock } from '../../../core/store/format/feed-record.ts'
-import { buildBlock } from '../../../core/store/format/feed-record.ts'
 import { applyBatches, RowBatch } from '../../../core/store/metadata/row-batch.ts'
 import { Random } from '../../sim/random.ts'
+import { blockOf, contentOf, events, fastDisk, newFolder, root } from './support.ts'
 
-const root = mkdtempSync(join(tmpdir(), 'warren-replica-'))
-afterAll(() => rmSync(root, { recursive: true }))
-const newFolder = (): string => mkdtempSync(join(root, 'folder-'))
-const fastDisk: Disk = {
-  ...nodeDisk,
-  sync: () => {},
-  syncFolder: () => {},
-  makeFolder: (path) => void mkdirSync(path, { recursive: true }),
-}
-const events = { onApplied: () => {}, onBroken: () => {} }
 const seeds = [1, 2, 3, 4, 5, 6]
-
-function blockOf(number: number, ops: readonly FileOp[]): FeedBlock {
-  const groups = ops.map((op) => {
-    const words = new Int32Array(wordsOfOp(op))
-    encodeOp(op, words)
-    return words
-  })
-  return buildBlock(0, { id: { epoch: 1, number }, seen: [number, 0], after: undefined }, groups)
-}
 
 function changeFiles(disk: Disk, folder: string, random: Random): void {
   const anyPath = (): string => join(folder, 'sub', String(random.between(1, 4)))
@@ -85,15 +50,6 @@ function changeFiles(disk: Disk, folder: string, random: Random): void {
       disk.close(fd)
     }
   }
-}
-
-function contentOf(folder: string): string[] {
-  const names = readdirSync(folder, { recursive: true, encoding: 'utf8' }).sort()
-  return names.map((name) =>
-    statSync(join(folder, name)).isFile()
-      ? `${name} ${crc32(readFileSync(join(folder, name)))}`
-      : name,
-  )
 }
 
 /** The blocks that a leader makes of the changes, three ops in each, and what a plain folder then holds. */
