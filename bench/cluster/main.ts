@@ -19,6 +19,7 @@ import { median, medianRatio } from '../runner/statistics.ts'
 import type { Cluster } from './clusters.ts'
 import { startRabbitmqCluster, startWarrenCluster } from './clusters.ts'
 import { measureFailover } from './failover.ts'
+import { measureManyStreams } from './many-streams.ts'
 
 const { values } = parseArgs({
   options: {
@@ -123,6 +124,7 @@ const rows: Readonly<Record<string, (cluster: Cluster) => Promise<number>>> = {
   'stream clients on a follower, 1 KiB, 1 reader, msg/s': (cluster) => streamOnFollower(cluster, 1),
   'stream clients on a follower, 1 KiB, 20 readers, msg/s': (cluster) =>
     streamOnFollower(cluster, 20),
+  '500 streams beside a queue, longest confirm, ms': (cluster) => measureManyStreams(cluster, 500),
   'failover, process killed, ms': (cluster) => measureFailover(cluster, { signal: 'SIGKILL' }),
   'failover, machine frozen, ms': (cluster) =>
     measureFailover(cluster, { signal: 'SIGSTOP', machine: true }),
