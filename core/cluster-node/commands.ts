@@ -2,8 +2,8 @@
 
 import type { Config } from '../../shared/config/schema.ts'
 import type { ClusterSource } from '../backup/backup.ts'
-import { isInexact, replicaFiles } from '../replica/checkpoint.ts'
-import { replicaFolder } from '../store/files/layout.ts'
+import { isInexact } from '../replica/checkpoint.ts'
+import { replicaFiles, replicaFolder } from '../store/files/layout.ts'
 import { printError } from '../supervisor/node.ts'
 import { forSingleNode, leaderLock } from './backup.ts'
 import { readClusterFacts } from './cluster-directory.ts'

@@ -7,7 +7,6 @@ import { checksumOf, TargetFolder } from '../backup/files.ts'
 import type { Manifest } from '../backup/manifest.ts'
 import { restore } from '../backup/restore.ts'
 import type { ReplicaPosition } from '../replica/checkpoint.ts'
-import { replicaFiles } from '../replica/checkpoint.ts'
 import { replaceFile } from '../replica/replicated-disk.ts'
 import { recordOf } from '../replica/row-file.ts'
 import { nodeDisk, placeMark } from '../store/files/disk.ts'
@@ -16,6 +15,7 @@ import {
   keyValueFolder,
   logMark,
   metadataFolder,
+  replicaFiles,
   replicaFolder,
   shardFolder,
 } from '../store/files/layout.ts'

@@ -3,6 +3,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Disk } from '../store/files/disk.ts'
+import { replicaFiles } from '../store/files/layout.ts'
 import { DataDirectoryError } from '../store/files/node-directory.ts'
 import type { BlockId } from '../store/format/feed-record.ts'
 import { feedStart, isBefore, isSame } from '../store/format/feed-record.ts'
@@ -26,10 +27,6 @@ export interface Checkpoint {
 
 /** Disks write one sector whole or not at all, so the checkpoint is overwritten in place. */
 const checkpointBytes = 512
-
-export function replicaFiles(folder: string): string {
-  return join(folder, 'files')
-}
 
 export function isEarlier(position: ReplicaPosition, other: ReplicaPosition | undefined): boolean {
   if (other === undefined) return false

@@ -13,6 +13,11 @@ export function replicaFolder(dataDir: string, group = 0): string {
   return join(dataDir, group === 0 ? 'replica' : `replica-${group}`)
 }
 
+/** The data directory of the broker within a `replicaFolder`. */
+export function replicaFiles(folder: string): string {
+  return join(folder, 'files')
+}
+
 /** A cluster node's temporary files. */
 export function scratchFolder(dataDir: string): string {
   return join(dataDir, 'scratch')
