@@ -13,7 +13,7 @@ import { nodeDisk } from '../../../core/store/files/disk.ts'
 import { replicaFiles } from '../../../core/store/files/layout.ts'
 import type { FeedBlock } from '../../../core/store/format/feed-record.ts'
 import { Random } from '../../sim/random.ts'
-import { blockOf, contentOf, events, fastDisk, newFolder } from './support.ts'
+import { blockOf, blocksOfThree, contentOf, events, fastDisk, newFolder } from './support.ts'
 
 const [stream, log, spare] = ['shard-0/streams/1/a', 'shard-0/wal/a', 'shard-0/wal/b']
 const opOf = (kind: number, path: string, data = '', position = 0): Required<FileOp> => ({
@@ -93,9 +93,7 @@ function history(random: Random): { blocks: FeedBlock[]; expected: string[] } {
     ops.push(op)
   }
   tree.close()
-  const blocks: FeedBlock[] = []
-  while (ops.length > 0) blocks.push(blockOf(blocks.length + 1, ops.splice(0, 3)))
-  return { blocks, expected: contentOf(folder) }
+  return { blocks: blocksOfThree(ops), expected: contentOf(folder) }
 }
 
 /** A disk on which the process may die at any sync. Files can lose their unsynced content, but not their names. */

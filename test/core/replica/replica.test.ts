@@ -19,7 +19,7 @@ import { replicaFiles } from '../../../core/store/files/layout.ts'
 import type { FeedBlock } from '../../../core/store/format/feed-record.ts'
 import { applyBatches, RowBatch } from '../../../core/store/metadata/row-batch.ts'
 import { Random } from '../../sim/random.ts'
-import { blockOf, contentOf, events, fastDisk, newFolder, root } from './support.ts'
+import { blockOf, blocksOfThree, contentOf, events, fastDisk, newFolder, root } from './support.ts'
 
 const seeds = [1, 2, 3, 4, 5, 6]
 
@@ -65,9 +65,7 @@ function history(seed: number): { blocks: FeedBlock[]; expected: string[] } {
     new Random(seed),
   )
   leader.close()
-  const blocks: FeedBlock[] = []
-  while (ops.length > 0) blocks.push(blockOf(blocks.length + 1, ops.splice(0, 3)))
-  return { blocks, expected: contentOf(plain) }
+  return { blocks: blocksOfThree(ops), expected: contentOf(plain) }
 }
 
 test.each(seeds)('a replica is exact after crashes and refused writes (seed %i)', async (seed) => {

@@ -33,6 +33,13 @@ export function blockOf(number: number, ops: readonly FileOp[]): FeedBlock {
   return buildBlock(0, { id: { epoch: 1, number }, seen: [number, 0], after: undefined }, groups)
 }
 
+export function blocksOfThree(ops: readonly FileOp[]): FeedBlock[] {
+  const blocks: FeedBlock[] = []
+  for (let at = 0; at < ops.length; at += 3)
+    blocks.push(blockOf(blocks.length + 1, ops.slice(at, at + 3)))
+  return blocks
+}
+
 export function contentOf(folder: string): string[] {
   const names = readdirSync(folder, { recursive: true, encoding: 'utf8' }).sort()
   return names.map((name) =>
