@@ -2,7 +2,7 @@
 
 import { existsSync, fstatSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, test, vi } from 'vitest'
+import { afterAll, expect, test, vi } from 'vitest'
 import { readCheckpoint } from '../../../core/replica/checkpoint.ts'
 import type { FileOp } from '../../../core/replica/file-op.ts'
 import { FileOpKind } from '../../../core/replica/file-op.ts'
@@ -13,7 +13,10 @@ import { nodeDisk } from '../../../core/store/files/disk.ts'
 import { replicaFiles } from '../../../core/store/files/layout.ts'
 import type { FeedBlock } from '../../../core/store/format/feed-record.ts'
 import { Random } from '../../sim/random.ts'
-import { blockOf, blocksOfThree, contentOf, events, fastDisk, newFolder } from './support.ts'
+import { newFolder, removeFolders } from '../store/store-bench.ts'
+import { blockOf, blocksOfThree, contentOf, events, fastDisk } from './support.ts'
+
+afterAll(removeFolders)
 
 const [stream, log, spare] = ['shard-0/streams/1/a', 'shard-0/wal/a', 'shard-0/wal/b']
 const opOf = (kind: number, path: string, data = '', position = 0): Required<FileOp> => ({

@@ -3,7 +3,7 @@
 
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, test, vi } from 'vitest'
+import { afterAll, expect, test, vi } from 'vitest'
 import { backUp } from '../../../core/backup/backup.ts'
 import { backupSource } from '../../../core/cluster-node/commands.ts'
 import type { FileOp } from '../../../core/replica/file-op.ts'
@@ -19,7 +19,11 @@ import { replicaFiles } from '../../../core/store/files/layout.ts'
 import type { FeedBlock } from '../../../core/store/format/feed-record.ts'
 import { applyBatches, RowBatch } from '../../../core/store/metadata/row-batch.ts'
 import { Random } from '../../sim/random.ts'
-import { blockOf, blocksOfThree, contentOf, events, fastDisk, newFolder, root } from './support.ts'
+import { newFolder, removeFolders } from '../store/store-bench.ts'
+import { blockOf, blocksOfThree, contentOf, events, fastDisk } from './support.ts'
+
+afterAll(removeFolders)
+const root = newFolder()
 
 const seeds = [1, 2, 3, 4, 5, 6]
 

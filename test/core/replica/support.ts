@@ -1,10 +1,8 @@
-// Folders, a disk that does not sync, and blocks for the tests of replicas.
+// A disk that does not sync, and blocks for the tests of replicas.
 
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
-import { afterAll } from 'vitest'
 import type { FileOp } from '../../../core/replica/file-op.ts'
 import { encodeOp, wordsOfOp } from '../../../core/replica/file-op.ts'
 import type { ReplicaEvents } from '../../../core/replica/replica.ts'
@@ -13,9 +11,6 @@ import { nodeDisk } from '../../../core/store/files/disk.ts'
 import type { FeedBlock } from '../../../core/store/format/feed-record.ts'
 import { buildBlock } from '../../../core/store/format/feed-record.ts'
 
-export const root: string = mkdtempSync(join(tmpdir(), 'warren-replica-'))
-afterAll(() => rmSync(root, { recursive: true }))
-export const newFolder = (): string => mkdtempSync(join(root, 'folder-'))
 export const fastDisk: Disk = {
   ...nodeDisk,
   sync: () => {},
