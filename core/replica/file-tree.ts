@@ -1,7 +1,7 @@
 // Applies file ops to a folder. No op but `rename` depends on what the files contain, and a missing file or
 // folder is created. So a run of ops without a rename can be applied again after a crash, with the same result.
 
-import { closeSync, existsSync, fsync, openSync } from 'node:fs'
+import { closeSync, existsSync, fsync, mkdirSync, openSync } from 'node:fs'
 import { dirname, join, sep } from 'node:path'
 import { promisify } from 'node:util'
 import type { Disk } from '../store/files/disk.ts'
@@ -33,7 +33,7 @@ export class FileTree {
     else if (kind === FileOpKind.zeros) this.writeZeros(this.toChange(path), position, data)
     else if (kind === FileOpKind.create) this.toChange(path)
     else if (kind === FileOpKind.truncate) disk.truncate(this.toChange(path), position)
-    else if (kind === FileOpKind.makeFolder) disk.makeFolder(path)
+    else if (kind === FileOpKind.makeFolder) this.makeFolder(path)
     else if (kind === FileOpKind.remove) disk.remove(this.forget(path))
     else if (kind === FileOpKind.removeFolder) disk.removeFolder(this.forget(path))
     else if (kind === FileOpKind.rename) {
@@ -71,6 +71,13 @@ export class FileTree {
     const path = join(this.folder, relative)
     if (isWithin(this.folder, path)) return path
     throw new Error(`the replication log names ${relative}, which is outside of the replica`)
+  }
+
+  /** `Disk.makeFolder` would sync at once, and one block may make thousands of folders. */
+  private makeFolder(path: string): void {
+    this.disk.makeFolder(dirname(path))
+    if (!existsSync(path)) mkdirSync(path, 0o700)
+    this.unsynced.set(dirname(path), this.applied)
   }
 
   /** Zeros behind the end of the file become a hole, which costs no writes. */

@@ -1,60 +1,104 @@
 // The disk of a thread on the leader. It changes no file itself: changes go through the feed, and come back
 // when a majority of the nodes has them. A sync waits for that. So does a read, which then uses the local files.
+//
+// One commit may open thousands of streams, and cannot afford a round trip for each. So their files and folders
+// are created with the next sync, and reading or syncing one waits only if that very one has changes.
 
 import { existsSync, openSync } from 'node:fs'
-import { relative } from 'node:path'
+import { dirname, join, relative } from 'node:path'
 import { assert } from '../../shared/assert.ts'
 import type { Disk } from '../store/files/disk.ts'
 import { nodeDisk } from '../store/files/disk.ts'
+import { isStreamPath } from '../store/files/layout.ts'
+import type { FileOp } from './file-op.ts'
 import { FileOpKind, writeOps } from './file-op.ts'
 import type { WriteBuffer } from './write-buffer.ts'
 
+interface OpenFile {
+  /** The path from the replicated folder on. */
+  name: string
+  /** A new file of a stream has none until it is read. */
+  fd: number | undefined
+}
+
 export function replicatedDisk(folder: string, buffer: Pick<WriteBuffer, 'add' | 'commit'>): Disk {
-  const paths = new Map<number, string>()
-  const pathOf = (fd: number): string => {
-    const path = paths.get(fd)
-    assert(path !== undefined, 'a file that is written is open')
-    return path
+  const files = new Map<number, OpenFile>()
+  let lastHandle = 0
+  /** The files and folders whose changes may not be in the local files yet. */
+  const changed = new Set<string>()
+  const nameOf = (path: string): string => relative(folder, path)
+  const fileOf = (handle: number): OpenFile => {
+    const file = files.get(handle)
+    assert(file !== undefined, 'a file that is used is open')
+    return file
   }
-  const change = (kind: number, path: string, data = ''): void => {
-    buffer.add({ kind, path: relative(folder, path), data: Buffer.from(data) })
-    buffer.commit()
+  const add = (op: FileOp): void => {
+    buffer.add(op)
+    changed.add(op.path)
   }
-  const local = (): Disk => {
+  const commit = (): void => {
     buffer.commit()
-    return nodeDisk
+    changed.clear()
+  }
+  const commitFor = (name: string): void => {
+    if (changed.has(name) || !isStreamPath(name)) commit()
+  }
+  const change = (kind: number, name: string, data = ''): void => {
+    add({ kind, path: name, data: Buffer.from(data) })
+    commit()
+  }
+  const create = (kind: number, name: string): void => {
+    if (!changed.has(name)) add({ kind, path: name })
+    changed.add(dirname(name))
+    if (!isStreamPath(dirname(name))) commit()
+  }
+  const remove = (kind: number, path: string): void => {
+    const name = nameOf(path)
+    if (changed.has(name) || existsSync(path)) change(kind, name)
+  }
+  const toRead = (handle: number): number => {
+    const file = fileOf(handle)
+    commitFor(file.name)
+    file.fd ??= openSync(join(folder, file.name), 'r')
+    return file.fd
   }
   return {
-    open: (path, create) => {
-      if (create && !existsSync(path)) change(FileOpKind.create, path)
-      const fd = openSync(path, 'r')
-      paths.set(fd, relative(folder, path))
-      return fd
+    open: (path, mayCreate) => {
+      const name = nameOf(path)
+      if (mayCreate && !existsSync(path)) create(FileOpKind.create, name)
+      const isNew = changed.has(name) && isStreamPath(name) && !existsSync(path)
+      files.set(++lastHandle, { name, fd: isNew ? undefined : openSync(path, 'r') })
+      return lastHandle
     },
-    close: (fd) => {
-      local().close(fd)
-      paths.delete(fd)
+    close: (handle) => {
+      const { name, fd } = fileOf(handle)
+      if (!isStreamPath(name)) commit()
+      files.delete(handle)
+      if (fd !== undefined) nodeDisk.close(fd)
     },
-    write: (fd, bytes, size, position) => {
-      for (const op of writeOps(pathOf(fd), position, bytes.subarray(0, size))) buffer.add(op)
+    write: (handle, bytes, size, position) => {
+      for (const op of writeOps(fileOf(handle).name, position, bytes.subarray(0, size))) add(op)
     },
-    truncate: (fd, position) =>
-      buffer.add({ kind: FileOpKind.truncate, path: pathOf(fd), position }),
-    sync: () => buffer.commit(),
-    syncFolder: () => buffer.commit(),
+    truncate: (handle, position) =>
+      add({ kind: FileOpKind.truncate, path: fileOf(handle).name, position }),
+    sync: (handle) => commitFor(fileOf(handle).name),
+    syncFolder: (path) => commitFor(nameOf(path)),
     rename: (from, to) => {
-      const [old, renamed] = [relative(folder, from), relative(folder, to)]
-      change(FileOpKind.rename, from, renamed)
-      for (const [fd, path] of paths) if (path === old) paths.set(fd, renamed)
+      const [old, renamed] = [nameOf(from), nameOf(to)]
+      change(FileOpKind.rename, old, renamed)
+      for (const file of files.values()) if (file.name === old) file.name = renamed
     },
-    remove: (path) => change(FileOpKind.remove, path),
-    removeFolder: (path) => change(FileOpKind.removeFolder, path),
+    remove: (path) => remove(FileOpKind.remove, path),
+    removeFolder: (path) => remove(FileOpKind.removeFolder, path),
     makeFolder: (path) => {
-      if (!existsSync(path)) change(FileOpKind.makeFolder, path)
+      if (!existsSync(path)) create(FileOpKind.makeFolder, nameOf(path))
     },
-    size: (fd) => local().size(fd),
-    read: (fd, bytes, at, size, position) => local().read(fd, bytes, at, size, position),
-    list: nodeDisk.list,
+    size: (handle) => nodeDisk.size(toRead(handle)),
+    read: (handle, ...range) => nodeDisk.read(toRead(handle), ...range),
+    list: (path) => {
+      if (changed.has(nameOf(path))) commit()
+      return nodeDisk.list(path)
+    },
     freeBytes: nodeDisk.freeBytes,
   }
 }

@@ -98,7 +98,7 @@ export async function receiveSnapshot(
     while (part instanceof Uint8Array) {
       const op = decodeOp(new Int32Array(new Uint8Array(part).buffer))
       tree.apply(op)
-      // A new folder is synced at once. Hundreds of them in one turn would hold up this node's pings.
+      // Creating the files of thousands of streams in one turn would hold up this node's pings.
       if (op.kind === FileOpKind.makeFolder) await nextTurn()
       part = await receive()
     }

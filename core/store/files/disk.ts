@@ -123,10 +123,15 @@ function isThere(error: unknown): boolean {
 
 /** Creates an empty file durably. False if the disk refuses. */
 export function placeMark(disk: Disk, path: string): boolean {
+  return placeMarks(disk, dirname(path), [path])
+}
+
+/** As `placeMark`, with one sync for all `paths`, which are in `folder`. */
+export function placeMarks(disk: Disk, folder: string, paths: readonly string[]): boolean {
   try {
-    disk.makeFolder(dirname(path))
-    disk.close(disk.open(path, true))
-    disk.syncFolder(dirname(path))
+    disk.makeFolder(folder)
+    for (const path of paths) disk.close(disk.open(path, true))
+    disk.syncFolder(folder)
     return true
   } catch {
     return false

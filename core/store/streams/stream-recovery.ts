@@ -32,10 +32,11 @@ export function recoverStreams(
   const marks = streamMarksFolder(folder)
   disk.makeFolder(marks)
   const marked = new Set(disk.list(marks))
+  // In a cluster, folders that are made in a row share one round trip.
+  for (const id of streams.ids()) disk.makeFolder(streamFolder(folder, id))
   for (const id of streams.ids()) {
     known.add(String(id))
     const path = streamFolder(folder, id)
-    disk.makeFolder(path)
     const { end, first, tracking, damage } = scanStream(disk, path, verify, asideFolder(folder))
     if (damage !== undefined) {
       const { cut, ...where } = damage

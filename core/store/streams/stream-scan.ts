@@ -4,7 +4,7 @@
 //
 //   found in the last segment            reason                        what is done
 //   valid chunks to the end of the file  an orderly stop               nothing
-//   zeros up to the end                  the file was extended ahead   cut off
+//   zeros up to the end                  the file was extended ahead   nothing
 //   a chunk that is cut short            a crash while writing         cut off, reported
 //   a chunk with a wrong checksum        a crash, or damage            cut off, reported
 //   the same, and chunks of later        damage: it had been synced    left there, reported;
@@ -324,7 +324,7 @@ class SegmentScan {
     }
   }
 
-  /** Cuts off what is behind the last valid chunk, and corrects the index. */
+  /** Cuts off what is behind the last valid chunk, unless it is zeros, and corrects the index. */
   mend(aside: string | undefined): void {
     const { disk, folder, base, position, size } = this
     const path = segmentPath(folder, base)
@@ -337,8 +337,8 @@ class SegmentScan {
         const isKept = kept !== undefined && copyRest(disk, fd, position, size, kept)
         const savedAs = isKept ? kept : undefined
         this.damage = { path, offset: position, size: size - position, cut: true, savedAs }
+        disk.truncate(fd, position)
       }
-      if (position < size) disk.truncate(fd, position)
       // A process that was killed may have left chunks that are not synced. From now on they are
       // delivered, and confirmed to a publisher that sends them again.
       disk.sync(fd)

@@ -16,7 +16,6 @@ import {
 } from '../../../shared/stream/chunk.ts'
 import type { StreamSettings } from '../../log/stream-log.ts'
 import type { Disk } from '../files/disk.ts'
-import { placeMark } from '../files/disk.ts'
 import type { StreamSegment, StreamState } from './stream-scan.ts'
 import {
   fileHeader,
@@ -80,14 +79,10 @@ export class StreamWriter {
   private unsynced: boolean
   /** The files may hold something of a commit that has failed. */
   private hasLeftovers: boolean
-  /**
-   * An empty file that is made after the first commit. It lets the next start tell a lost stream from
-   * a new one. Undefined if it is there already or not wanted.
-   */
-  private mark: string | undefined
+  private isFolderSynced: boolean
 
-  /** Continues the log in `folder`, or begins one there. `mark`: see streamMark. */
-  constructor(disk: Disk, folder: string, settings: StreamSettings, mark?: string) {
+  /** Continues the log in `folder`, or begins one there. */
+  constructor(disk: Disk, folder: string, settings: StreamSettings) {
     disk.makeFolder(folder)
     const state: StreamState = scanStream(disk, folder, false)
     const { end } = state
@@ -110,7 +105,7 @@ export class StreamWriter {
     this.indexFd = -1
     this.unsynced = false
     this.hasLeftovers = false
-    this.mark = mark
+    this.isFolderSynced = true
     this.durable = { ...end, chunks: this.chunks }
   }
 
@@ -123,6 +118,13 @@ export class StreamWriter {
   end(): StreamEnd {
     const { base, position, next, lastChunk } = this.durable
     return { base, position, next, lastChunk }
+  }
+
+  /** Opens or creates the files of the last segment. Appending does so too, if it is not done yet. */
+  prepare(): void {
+    if (this.hasLeftovers) this.removeLeftovers()
+    if (this.base < 0) this.openSegment(this.next)
+    else if (this.fd < 0) this.openFiles()
   }
 
   /**
@@ -180,9 +182,6 @@ export class StreamWriter {
     durable.lastChunk = this.lastChunk
     durable.chunks = this.chunks
     this.tracking.commit()
-    // Not before the first commit: if there were a mark but no messages, the next start would report
-    // a loss that never happened. If this fails, the next commit tries again.
-    if (this.mark !== undefined && placeMark(this.disk, this.mark)) this.mark = undefined
     // Not before the new segment is committed: until then, only the old one says where the log ends.
     // The size is taken as it was when that segment began, so the size of its first chunks does not matter.
     if (hasRolled) this.retain(now, this.position - fileHeaderBytes)
@@ -320,16 +319,13 @@ export class StreamWriter {
   }
 
   private makeRoom(size: number, type: number, now: number): void {
-    if (this.hasLeftovers) this.removeLeftovers()
-    if (this.base < 0) {
-      this.openSegment(this.next)
-      return
-    }
-    if (this.fd < 0) this.openFiles()
+    this.prepare()
     const full =
       this.position + size > this.settings.segmentBytesMax || this.chunks >= segmentChunksMax
-    if (!full || type !== ChunkType.user || this.next === this.base) return
-    this.roll(now)
+    if (full && type === ChunkType.user && this.next !== this.base) this.roll(now)
+    // Recovery goes on with any segment that has a chunk, so its name must be durable before that.
+    if (!this.isFolderSynced) this.disk.syncFolder(this.folder)
+    this.isFolderSynced = true
   }
 
   /** Extends the file with zeros, after a chunk of `size` bytes was written beyond its end. */
@@ -377,7 +373,8 @@ export class StreamWriter {
     this.indexFd = disk.open(indexPath(folder, base), true)
     disk.write(this.fd, fileHeader(segmentMagic), fileHeaderBytes, 0)
     disk.write(this.indexFd, fileHeader(indexMagic), fileHeaderBytes, 0)
-    disk.syncFolder(folder)
+    this.isFolderSynced = false
+    this.unsynced = true
     this.base = base
     this.position = fileHeaderBytes
     this.allocated = fileHeaderBytes

@@ -8,7 +8,8 @@ import { TrackingType } from '../../../shared/stream/chunk.ts'
 import { joinId } from '../../../shared/stream/publishing-id.ts'
 import type { StreamSettings } from '../../log/stream-log.ts'
 import type { Disk } from '../files/disk.ts'
-import { streamFolder, streamMark } from '../files/layout.ts'
+import { placeMarks } from '../files/disk.ts'
+import { streamFolder, streamMark, streamMarksFolder } from '../files/layout.ts'
 import {
   StreamRecord,
   StreamReply,
@@ -51,6 +52,8 @@ interface OpenStream {
   dirty: boolean
   /** The stream has advanced, and the shard is not told yet. */
   changed: boolean
+  /** See `streamMark`. */
+  hasMark: boolean
 }
 
 export class StreamWriters {
@@ -102,7 +105,12 @@ export class StreamWriters {
   /** Writes the records that were taken. Throws on disk errors: then call `fail`. */
   write(words: Int32Array): void {
     if (this.dirty.length === 0) return
-    const now = this.parts.clock()
+    const { disk, folder, clock } = this.parts
+    const now = clock()
+    // Each step is taken for all streams before the next, so that in a cluster they share its round trip.
+    for (const { id, writer } of this.dirty)
+      if (writer === undefined) disk.makeFolder(streamFolder(folder, id))
+    for (const stream of this.dirty) this.writerOf(stream).prepare()
     for (const stream of this.dirty) {
       const writer = this.writerOf(stream)
       this.builder.begin(writer, now)
@@ -124,6 +132,7 @@ export class StreamWriters {
       stream.dirty = false
       this.markChanged(stream)
     }
+    this.placeMissingMarks()
     this.dirty = []
   }
 
@@ -169,6 +178,19 @@ export class StreamWriters {
     this.changed.splice(0, told)
     replies.publish()
     return told > 0
+  }
+
+  /**
+   * A mark must follow the first commit, or the next start could report a loss that never happened.
+   * If the disk refuses, the next commit of the stream tries again.
+   */
+  private placeMissingMarks(): void {
+    const streams = this.dirty.filter(({ hasMark }) => !hasMark)
+    if (streams.length === 0) return
+    const { disk, folder } = this.parts
+    const paths = streams.map(({ id }) => streamMark(folder, id))
+    const arePlaced = placeMarks(disk, streamMarksFolder(folder), paths)
+    for (const stream of streams) stream.hasMark = arePlaced
   }
 
   /** Opening a stream reads its whole last segment, so one that is small enough stays closed. */
@@ -244,6 +266,7 @@ export class StreamWriters {
         records: [],
         dirty: false,
         changed: false,
+        hasMark: false,
       })
       return
     }
@@ -271,12 +294,7 @@ export class StreamWriters {
 
   private writerOf(stream: OpenStream): StreamWriter {
     const { disk, folder } = this.parts
-    stream.writer ??= new StreamWriter(
-      disk,
-      streamFolder(folder, stream.id),
-      stream.settings,
-      streamMark(folder, stream.id),
-    )
+    stream.writer ??= new StreamWriter(disk, streamFolder(folder, stream.id), stream.settings)
     return stream.writer
   }
 }

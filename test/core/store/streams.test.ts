@@ -383,15 +383,16 @@ describe('a stream that has vanished', () => {
     ['its segments', (folder: string) => join(streamFolder(folder, gone), '*')],
   ])('is told once: %s', (_, place) => {
     const folder = newFolder()
-    for (const id of [kept, gone, deleted]) {
-      const path = streamFolder(folder, id)
-      const writer = new StreamWriter(nodeDisk, path, unlimited, streamMark(folder, id))
-      expect(existsSync(streamMark(folder, id))).toBe(false)
-      appendOne(writer)
-      writer.sync()
-      writer.commit(1000)
-      writer.close()
-    }
+    const disk = { ...nodeDisk }
+    const store = new StoreBench(folder, [], { disk })
+    const owner = { restored: () => {}, advanced: () => {} }
+    for (const id of [kept, gone, deleted])
+      store.log.openStream(id, `${id}`, unlimited, owner).storeOffset('reader', 1)
+    disk.sync = () => fail('EIO')
+    expect(store.commit()).toBe('failed')
+    expect(existsSync(streamMark(folder, kept))).toBe(false)
+    disk.sync = nodeDisk.sync
+    store.commit()
     nodeDisk.removeFolder(streamFolder(folder, deleted))
     const path = place(folder)
     if (path.endsWith('*')) {
