@@ -5,7 +5,8 @@ import { basename, join } from 'node:path'
 import type { Disk } from '../files/disk.ts'
 import { streamMarksFolder, streamsFolder } from '../files/layout.ts'
 import type { StoredQueue } from '../metadata/restoration.ts'
-import { inspectSegment, segmentBases, segmentPath } from '../streams/stream-scan.ts'
+import { segmentBases, segmentPath } from '../streams/stream-files.ts'
+import { inspectSegment } from '../streams/stream-scan.ts'
 import type { Findings } from './directory-check.ts'
 
 /** `queues` are the durable queues of the shard, by id; `folder` is the shard's. */

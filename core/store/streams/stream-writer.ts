@@ -16,17 +16,18 @@ import {
 } from '../../../shared/stream/chunk.ts'
 import type { StreamSettings } from '../../log/stream-log.ts'
 import type { Disk } from '../files/disk.ts'
-import type { StreamSegment, StreamState } from './stream-scan.ts'
 import {
   fileHeader,
   indexPath,
+  indexRecordsOf,
   lastTimestampOf,
   removeSegment,
-  scanStream,
   segmentBases,
   segmentPath,
   writeIndexRecord,
-} from './stream-scan.ts'
+} from './stream-files.ts'
+import type { StreamSegment, StreamState } from './stream-scan.ts'
+import { scanStream } from './stream-scan.ts'
 import type { StreamTracking } from './stream-tracking.ts'
 
 /**
@@ -410,14 +411,5 @@ export class StreamWriter {
     if (this.indexFd >= 0) this.disk.close(this.indexFd)
     this.fd = -1
     this.indexFd = -1
-  }
-}
-
-function indexRecordsOf(disk: Disk, folder: string, base: number): number {
-  const fd = disk.open(indexPath(folder, base), true)
-  try {
-    return Math.max(0, Math.floor((disk.size(fd) - fileHeaderBytes) / indexRecordBytes))
-  } finally {
-    disk.close(fd)
   }
 }

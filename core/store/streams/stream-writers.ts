@@ -18,7 +18,7 @@ import {
   streamEntryAt,
 } from '../format/log-wire.ts'
 import { ChunkBuilder } from './chunk-builder.ts'
-import { streamBytes } from './stream-scan.ts'
+import { streamBytes } from './stream-files.ts'
 import { trackingRecord } from './stream-tracking.ts'
 import { StreamWriter } from './stream-writer.ts'
 
