@@ -14,6 +14,8 @@ import {
 } from '../../../shared/stream/chunk.ts'
 import type { Disk } from '../files/disk.ts'
 
+const recordsPerRead = 256
+
 /** Offsets of the first messages of the segments in `folder`, in order. */
 export function segmentBases(disk: Disk, folder: string): number[] {
   return disk
@@ -41,6 +43,11 @@ export function fileHeader(magic: number): Buffer {
   bytes.writeUInt32BE(magic, 0)
   bytes.writeUInt32BE(fileVersion, 4)
   return bytes
+}
+
+/** Where a record begins in its index. */
+export function indexPosition(record: number): number {
+  return fileHeaderBytes + record * indexRecordBytes
 }
 
 /** Writes the index record of a chunk at `bytes[at..]`. */
@@ -76,15 +83,17 @@ export function eachIndexRecord(
   disk: Disk,
   folder: string,
   base: number,
-  onRecord: (view: DataView) => boolean,
+  onRecord: (view: DataView, number: number) => boolean,
 ): void {
   const fd = disk.open(indexPath(folder, base), true)
   try {
-    const record = Buffer.alloc(indexRecordBytes)
-    const count = Math.floor((disk.size(fd) - fileHeaderBytes) / indexRecordBytes)
-    for (let i = count - 1; i >= 0; i--) {
-      disk.read(fd, record, 0, indexRecordBytes, fileHeaderBytes + i * indexRecordBytes)
-      if (onRecord(viewOf(record))) return
+    let to = Math.floor((disk.size(fd) - fileHeaderBytes) / indexRecordBytes)
+    const bytes = Buffer.alloc(recordsPerRead * indexRecordBytes)
+    for (; to > 0; to -= recordsPerRead) {
+      const from = Math.max(0, to - recordsPerRead)
+      disk.read(fd, bytes, 0, bytes.length, indexPosition(from))
+      for (let i = to - 1; i >= from; i--)
+        if (onRecord(new DataView(bytes.buffer, (i - from) * indexRecordBytes), i)) return
     }
   } finally {
     disk.close(fd)

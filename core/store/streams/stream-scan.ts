@@ -1,6 +1,6 @@
 // Reads the log of a stream at a start: where it ends, and what it says of publishers and
 // consumers. Only the last segment can be unfinished, since each is synced before the next one
-// begins.
+// begins. The same holds for all that precedes a snapshot of tracking, so reading begins at the last one.
 //
 //   found in the last segment            reason                        what is done
 //   valid chunks to the end of the file  an orderly stop               nothing
@@ -31,6 +31,8 @@ import {
   eachIndexRecord,
   fileHeader,
   indexPath,
+  indexPosition,
+  indexRecordsOf,
   removeSegment,
   segmentBases,
   segmentPath,
@@ -67,11 +69,14 @@ export interface StreamState {
   readonly segments: StreamSegment[]
   readonly lastTimestamp: number
   readonly tracking: StreamTracking
+  /** Where the last snapshot of tracking is in the last segment, or else where its chunks begin. */
+  readonly snapshotAt: number
   readonly damage: StreamDamage | undefined
 }
 
 /** Bytes read at once; a chunk that is larger is read alone. */
-const windowBytes: number = 1024 * 1024
+const windowBytes: number = 64 * 1024
+const zeros: Buffer = Buffer.alloc(windowBytes)
 
 /**
  * Reads the log in `folder`. With `verify`, checksums are tested, and a damaged end is cut off and
@@ -92,10 +97,10 @@ export function scanStream(
   let damage: StreamDamage | undefined
   for (let last = segments.pop(); last !== undefined; last = segments.pop()) {
     const scan = new SegmentScan(disk, folder, last.base, tracking, verify)
-    scan.run()
+    scan.run('last snapshot')
     if (verify) scan.mend(aside)
     // The log does not end in order, although that was expected: read it again and test everything.
-    else if (aside !== undefined && !scan.isZeroBehind()) {
+    else if (aside !== undefined && !scan.isInOrder()) {
       return scanStream(disk, folder, true, aside)
     }
     damage ??= scan.damage
@@ -110,10 +115,19 @@ export function scanStream(
     const lastChunk = scan.lastChunk >= 0 ? scan.lastChunk : lastUserChunk(disk, folder, segments)
     const end = { base: last.base, position: scan.position, next: scan.next, lastChunk }
     const first = segments[0]?.base ?? 0
-    return { end, first, segments, lastTimestamp: scan.lastTimestamp, tracking, damage }
+    const { lastTimestamp, snapshotAt } = scan
+    return { end, first, segments, lastTimestamp, tracking, snapshotAt, damage }
   }
   const end = { base: -1, position: 0, next: 0, lastChunk: -1 }
-  return { end, first: 0, segments, lastTimestamp: 0, tracking, damage }
+  return {
+    end,
+    first: 0,
+    segments,
+    lastTimestamp: 0,
+    tracking,
+    snapshotAt: fileHeaderBytes,
+    damage,
+  }
 }
 
 function lastUserChunk(disk: Disk, folder: string, segments: readonly StreamSegment[]): number {
@@ -173,12 +187,12 @@ export interface SegmentFacts {
 /** Reads the whole segment and changes nothing. */
 export function inspectSegment(disk: Disk, folder: string, base: number): SegmentFacts {
   const scan = new SegmentScan(disk, folder, base, new StreamTracking(), true)
-  scan.run()
+  scan.run('start')
   const { next, size, damage } = scan
   return { next, size, wholeTo: scan.isZeroBehind() ? size : scan.position, damage }
 }
 
-/** Reads one segment from its beginning. */
+/** Reads one segment. */
 class SegmentScan {
   /** Bytes of the file. */
   size: number
@@ -187,6 +201,7 @@ class SegmentScan {
   lastChunk: number
   lastTimestamp: number
   chunks: number
+  snapshotAt: number = fileHeaderBytes
   damage: StreamDamage | undefined
   private readonly disk: Disk
   private readonly folder: string
@@ -194,7 +209,9 @@ class SegmentScan {
   private readonly tracking: StreamTracking
   private readonly verify: boolean
   private readonly header: ChunkHeader
-  private readonly index: Buffer[]
+  /** The index records of the chunks that were read, which follow the `skippedChunks`. */
+  private index: Buffer
+  private skippedChunks = 0
   private window: Buffer
   private windowAt: number
   private windowSize: number
@@ -213,19 +230,20 @@ class SegmentScan {
     this.chunks = 0
     this.damage = undefined
     this.header = new ChunkHeader()
-    this.index = []
+    this.index = Buffer.alloc(indexRecordBytes)
     this.window = Buffer.allocUnsafeSlow(windowBytes)
     this.windowAt = 0
     this.windowSize = 0
   }
 
-  run(): void {
+  run(from: 'start' | 'last snapshot'): void {
     const path = segmentPath(this.folder, this.base)
     const fd = this.disk.open(path, false)
     try {
       const size = this.disk.size(fd)
       this.size = size
       if (this.load(fd, 0, fileHeaderBytes) && this.window.readUInt32BE(0) === segmentMagic) {
+        if (from === 'last snapshot' && size > windowBytes) this.skipToLastSnapshot(fd, size)
         while (this.position < size) {
           if (this.chunk(fd, size)) this.pass()
           else if (!this.passDamage(fd, size)) break
@@ -260,6 +278,11 @@ class SegmentScan {
     this.writeIndex()
   }
 
+  /** An orderly stop does not sync the index, so a power loss after it may have shortened that. */
+  isInOrder(): boolean {
+    return this.isZeroBehind() && indexRecordsOf(this.disk, this.folder, this.base) >= this.chunks
+  }
+
   /** Whether only zeros are behind the last valid chunk. */
   isZeroBehind(): boolean {
     if (this.position >= this.size) return true
@@ -269,6 +292,24 @@ class SegmentScan {
     } finally {
       this.disk.close(fd)
     }
+  }
+
+  /** The end of the index may be torn or left from a failed write, so the chunk has to agree with it. */
+  private skipToLastSnapshot(fd: number, size: number): void {
+    eachIndexRecord(this.disk, this.folder, this.base, (view, number) => {
+      if (view.getUint8(28) !== ChunkType.trackingSnapshot) return false
+      this.position = view.getUint32(24)
+      this.next = readU64(view, 0)
+      if (this.isWhole(fd, size) && this.header.type === ChunkType.trackingSnapshot) {
+        this.chunks = number
+        this.skippedChunks = number
+        this.snapshotAt = this.position
+        return true
+      }
+      this.position = fileHeaderBytes
+      this.next = this.base
+      return false
+    })
   }
 
   /**
@@ -340,10 +381,10 @@ class SegmentScan {
 
   /** Whether there are only zeros from `position` to `size`. */
   private isZero(fd: number, size: number): boolean {
-    for (let at = this.position; at < size; at += this.windowSize) {
-      this.windowSize = 0
-      if (!this.load(fd, at, 1)) return true
-      for (let i = 0; i < this.windowSize; i++) if (this.window[i] !== 0) return false
+    this.windowSize = 0
+    for (let at = this.position; at < size; at += windowBytes) {
+      const got = this.disk.read(fd, this.window, 0, windowBytes, at)
+      if (zeros.compare(this.window, 0, got, 0, got) !== 0) return false
     }
     return true
   }
@@ -363,7 +404,8 @@ class SegmentScan {
     if (!header.read(this.window, position - this.windowAt)) return false
     if (header.firstOffset !== this.next || position + header.size() > size) return false
     const dataAt = position + chunkHeaderBytes + header.bloomSize
-    if (this.verify) {
+    // A snapshot replaces all that was read before it, so it is always tested.
+    if (this.verify || header.type === ChunkType.trackingSnapshot) {
       if (!this.load(fd, position, header.size())) return false
       const at = dataAt - this.windowAt
       const dataTo = at + header.dataSize
@@ -394,9 +436,9 @@ class SegmentScan {
   private pass(): void {
     const { header } = this
     if (this.verify) {
-      const record = Buffer.alloc(indexRecordBytes)
-      writeIndexRecord(record, 0, header, this.position)
-      this.index.push(record)
+      const at = (this.chunks - this.skippedChunks) * indexRecordBytes
+      if (at === this.index.length) this.index = Buffer.concat([this.index], 2 * at)
+      writeIndexRecord(this.index, at, header, this.position)
     }
     if (header.type === ChunkType.user) this.lastChunk = header.firstOffset
     this.lastTimestamp = header.timestamp
@@ -417,16 +459,19 @@ class SegmentScan {
   }
 
   private writeIndex(): void {
-    const bytes = Buffer.concat([fileHeader(indexMagic), ...this.index])
+    const { chunks, skippedChunks } = this
+    const records = this.index.subarray(0, (chunks - skippedChunks) * indexRecordBytes)
+    const from = skippedChunks === 0 ? 0 : indexPosition(skippedChunks)
+    const bytes = from === 0 ? Buffer.concat([fileHeader(indexMagic), records]) : records
     const fd = this.disk.open(indexPath(this.folder, this.base), true)
     try {
-      if (this.disk.size(fd) === bytes.length) {
+      if (this.disk.size(fd) === from + bytes.length) {
         const have = Buffer.alloc(bytes.length)
-        this.disk.read(fd, have, 0, have.length, 0)
+        this.disk.read(fd, have, 0, have.length, from)
         if (have.equals(bytes)) return
       }
-      this.disk.truncate(fd, 0)
-      this.disk.write(fd, bytes, bytes.length, 0)
+      this.disk.truncate(fd, from)
+      this.disk.write(fd, bytes, bytes.length, from)
       this.disk.sync(fd)
     } finally {
       this.disk.close(fd)

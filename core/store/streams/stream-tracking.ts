@@ -1,6 +1,6 @@
 // What the log of a stream stores beside messages: the last publishing id of each named publisher,
 // and the offsets that consumers have stored. It is in the trailers of chunks and in chunks of
-// changes, and each segment begins with a snapshot of all of it.
+// changes, and each segment begins with a snapshot of all of it. Long segments have further snapshots.
 
 import { crc32 } from 'node:zlib'
 import { decodeUtf8Lossy } from '../../../shared/bytes/utf8.ts'
@@ -91,6 +91,11 @@ export class StreamTracking {
       if (this.sequences.size <= sequencesMax) break
       this.sequences.delete(name)
     }
+    return this.completeSnapshot()
+  }
+
+  /** The bytes of a snapshot that leaves out nothing. */
+  completeSnapshot(): Buffer {
     const parts: Buffer[] = []
     for (const [name, { chunk, id }] of this.sequences) {
       parts.push(trackingRecord(TrackingType.sequence, name, chunk, id))

@@ -19,6 +19,7 @@ import type { Disk } from '../files/disk.ts'
 import {
   fileHeader,
   indexPath,
+  indexPosition,
   indexRecordsOf,
   lastTimestampOf,
   removeSegment,
@@ -45,6 +46,16 @@ const growthBytesMax: number = 1024 * 1024
 /** No zeros are added behind a chunk that is larger than this: its sync takes long anyway. */
 const overwrittenBytesMax: number = 64 * 1024
 const zeros: Buffer = Buffer.alloc(64 * 1024)
+
+/**
+ * Recovery reads what follows the last snapshot of tracking. One is written after so many bytes, but since it
+ * costs a sync, a busy stream waits for `snapshotPauseMs` or for `snapshotDistanceMax`.
+ */
+const snapshotDistanceMin: number = 1024 * 1024
+const snapshotDistanceMax: number = 64 * 1024 * 1024
+const snapshotPauseMs = 1000
+/** A stream with very many stored offsets has large snapshots. They get at most this share of its bytes. */
+const snapshotShareMax = 0.02
 
 /** The state at the last commit, to which `fail` returns. */
 interface Durable {
@@ -81,6 +92,7 @@ export class StreamWriter {
   /** The files may hold something of a commit that has failed. */
   private hasLeftovers: boolean
   private isFolderSynced: boolean
+  private lastSnapshot: { position: number; readonly size: number; readonly time: number }
 
   /** Continues the log in `folder`, or begins one there. */
   constructor(disk: Disk, folder: string, settings: StreamSettings) {
@@ -107,6 +119,7 @@ export class StreamWriter {
     this.unsynced = false
     this.hasLeftovers = false
     this.isFolderSynced = true
+    this.lastSnapshot = { position: state.snapshotAt, size: 0, time: 0 }
     this.durable = { ...end, chunks: this.chunks }
   }
 
@@ -161,6 +174,18 @@ export class StreamWriter {
   /** Appends a chunk with changes of tracking (see StreamTracking). */
   appendTracking(changes: Buffer, now: number): void {
     this.writeTracking(ChunkType.trackingDelta, changes, now)
+  }
+
+  /** To be called after `prepare` and before anything is appended in a commit, when all earlier chunks are synced. */
+  snapshotIfDue(now: number): void {
+    const { position, lastSnapshot: last } = this
+    const isRecent = Math.abs(now - last.time) < snapshotPauseMs
+    const distance = isRecent ? snapshotDistanceMax : snapshotDistanceMin
+    if (position - last.position < Math.max(distance, last.size / snapshotShareMax)) return
+    this.disk.sync(this.indexFd)
+    const snapshot = this.tracking.completeSnapshot()
+    this.writeTracking(ChunkType.trackingSnapshot, snapshot, now)
+    this.lastSnapshot = { position, size: snapshot.length, time: now }
   }
 
   /** Syncs everything that was appended. */
@@ -296,8 +321,7 @@ export class StreamWriter {
     this.unsynced = true
     this.disk.write(this.fd, bytes.subarray(at, at + size), size, this.position)
     if (this.position + size > this.allocated) this.grow(size)
-    const indexAt = fileHeaderBytes + this.chunks * indexRecordBytes
-    this.disk.write(this.indexFd, this.records, indexRecordBytes, indexAt)
+    this.disk.write(this.indexFd, this.records, indexRecordBytes, indexPosition(this.chunks))
     this.position += size
     this.chunks++
     const segment = this.segments.at(-1)
@@ -380,6 +404,7 @@ export class StreamWriter {
     this.position = fileHeaderBytes
     this.allocated = fileHeaderBytes
     this.chunks = 0
+    this.lastSnapshot.position = fileHeaderBytes
     this.segments.push({ base, size: fileHeaderBytes, lastTimestamp: this.lastTimestamp })
   }
 
@@ -393,7 +418,7 @@ export class StreamWriter {
     if (this.base >= 0) {
       this.openFiles()
       disk.truncate(this.fd, this.position)
-      disk.truncate(this.indexFd, fileHeaderBytes + this.chunks * indexRecordBytes)
+      disk.truncate(this.indexFd, indexPosition(this.chunks))
       this.allocated = this.position
     }
     this.hasLeftovers = false

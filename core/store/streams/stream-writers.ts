@@ -113,6 +113,7 @@ export class StreamWriters {
     for (const stream of this.dirty) this.writerOf(stream).prepare()
     for (const stream of this.dirty) {
       const writer = this.writerOf(stream)
+      writer.snapshotIfDue(now)
       this.builder.begin(writer, now)
       const changes: Buffer[] = []
       for (const i of stream.records) this.add(stream, writer, words, i, changes)
@@ -193,7 +194,7 @@ export class StreamWriters {
     for (const stream of streams) stream.hasMark = arePlaced
   }
 
-  /** Opening a stream reads its whole last segment, so one that is small enough stays closed. */
+  /** Opening a stream reads the end of its last segment, so one that is small enough stays closed. */
   private mayExceedLimits(stream: OpenStream): boolean {
     const { ageMaxMs, bytesMax } = stream.settings
     if (ageMaxMs !== undefined) return true

@@ -2,13 +2,19 @@
 // again what it has no confirm for, as stream clients do, so each message must be there exactly once.
 
 import assert from 'node:assert/strict'
-import { afterEach, describe, expect, test } from 'vitest'
+import { readFileSync } from 'node:fs'
+import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { Log } from '../../../../core/log/log.ts'
 import type { StreamLog, StreamSettings } from '../../../../core/log/stream-log.ts'
 import { nodeDisk } from '../../../../core/store/files/disk.ts'
-import { segmentBases, segmentPath } from '../../../../core/store/streams/stream-files.ts'
+import {
+  indexPath,
+  indexPosition,
+  segmentBases,
+  segmentPath,
+} from '../../../../core/store/streams/stream-files.ts'
 import type { StreamEnd } from '../../../../shared/stream/chunk.ts'
-import { chunkHeaderBytes } from '../../../../shared/stream/chunk.ts'
+import { ChunkHeader, chunkHeaderBytes, fileHeaderBytes } from '../../../../shared/stream/chunk.ts'
 import { holdsMessages, LogCursor } from '../../../../shared/stream/log-cursor.ts'
 import { ReadWindow } from '../../../../shared/stream/read-window.ts'
 import { Random } from '../../../sim/random.ts'
@@ -23,6 +29,14 @@ describe.each([undefined, 100, 2_000_000])('a stream with a limit of %s bytes', 
   test.each(storeSeeds(4))('survives disk errors and crashes: seed %i', (seed) => {
     new Model(seed, settings).run()
   })
+})
+
+test.each(storeSeeds(4))('a stream with long segments survives the same: seed %i', (seed) => {
+  // They are rare unless time passes.
+  let now = Date.now()
+  const clock = vi.spyOn(Date, 'now').mockImplementation(() => (now += 1000))
+  onTestFinished(() => clock.mockRestore())
+  new Model(seed, { ...small, segmentBytesMax: 6_000_000 }).run()
 })
 
 const small = { bytesMax: undefined, ageMaxMs: undefined, segmentBytesMax: 100, filterBytes: 16 }
@@ -58,9 +72,20 @@ class Stream {
     assert.equal(this.end.next, this.sent, 'the stream ends with the last publishing id')
     assert(this.sent >= this.confirmed, 'confirmed messages are lost')
     const [first = 0] = segmentBases(nodeDisk, this.log.folder)
+    if (this.end.base >= 0) this.checkIndex()
     for (const from of [first, Math.max(first, this.sent - 3)]) {
       const wanted = Array.from({ length: this.sent - from }, (_, i) => from + i)
       assert.deepEqual(this.read(from), wanted)
+    }
+  }
+
+  private checkIndex(): void {
+    const index = readFileSync(indexPath(this.log.folder, this.end.base))
+    const segment = readFileSync(segmentPath(this.log.folder, this.end.base))
+    const header = new ChunkHeader()
+    for (let at = fileHeaderBytes, i = 0; at < this.end.position; at += header.size(), i++) {
+      assert(header.read(segment, at))
+      assert.equal(index.readUInt32BE(indexPosition(i) + 24), at, 'the index has each chunk')
     }
   }
 
