@@ -193,7 +193,7 @@ export class ClusterNode {
       others.map(({ name }) => name),
       Number.POSITIVE_INFINITY,
     )
-    replication.stop()
+    await replication.stop()
   }
 
   /** Makes the listeners that run on this node read their certificates again. */

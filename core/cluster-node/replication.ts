@@ -115,10 +115,10 @@ export class Replication {
     socket.destroySoon()
   }
 
-  stop(): void {
+  stop(): Promise<void> {
     this.member?.stop()
     this.member = undefined
-    this.replica.close()
+    return this.replica.closeInBackground()
   }
 
   private follow(feed: JetStreamFeed): void {
@@ -150,9 +150,10 @@ export class Replication {
 
   private async copyFromLeader(feed: JetStreamFeed): Promise<void> {
     const { log } = this.parts
-    this.stop()
+    const stopped = this.stop()
     this.parts.onCopying()
     log.info('this node has missed too much, so it copies the data from the leader')
+    await stopped
     await this.copyUntilDone()
     log.info('the copy of the data is complete')
     this.follow(feed)

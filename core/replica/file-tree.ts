@@ -5,6 +5,7 @@ import { closeSync, existsSync, fsync, mkdirSync, openSync } from 'node:fs'
 import { dirname, join, sep } from 'node:path'
 import { promisify } from 'node:util'
 import type { Disk } from '../store/files/disk.ts'
+import { isOutOfDescriptors } from '../store/files/disk.ts'
 import type { FileOp } from './file-op.ts'
 import { FileOpKind } from './file-op.ts'
 
@@ -14,6 +15,8 @@ export class FileTree {
   private readonly disk: Disk
   private readonly folder: string
   private readonly openFiles: Map<string, number> = new Map()
+  /** The files that were closed only for `openFilesMax`. Opening one again does not change its folder. */
+  private readonly evicted: Set<string> = new Set()
   /** The files and folders that are not synced, each with the number of the op that changed it last. */
   private readonly unsynced: Map<string, number> = new Map()
   private applied = 0
@@ -55,11 +58,18 @@ export class FileTree {
   }
 
   /** Makes all that was applied durable, while further ops are applied. */
-  async syncInBackground(syncPath: SyncPath = syncIfThere): Promise<void> {
-    for (const [path, changed] of [...this.unsynced]) {
-      await syncPath(path)
-      if (this.unsynced.get(path) === changed) this.unsynced.delete(path)
+  async syncInBackground(syncPath: SyncPath = syncIfThere, atOnce = 1): Promise<void> {
+    const left = [...this.unsynced].values()
+    const syncRest = async (): Promise<void> => {
+      for (const [path, changed] of left) {
+        if (this.unsynced.has(path)) await syncPath(path)
+        if (this.unsynced.get(path) === changed) this.unsynced.delete(path)
+      }
     }
+    const ends = await Promise.allSettled(Array.from({ length: atOnce }, syncRest))
+    const errors = ends.flatMap((end) => (end.status === 'rejected' ? [end.reason] : []))
+    // The system reports a failed sync only once, so a harmless error must not hide it.
+    if (errors.length > 0) throw errors.find((error) => !isOutOfDescriptors(error)) ?? errors[0]
   }
 
   close(): void {
@@ -96,16 +106,22 @@ export class FileTree {
   private descriptor(path: string): number {
     const known = this.openFiles.get(path)
     if (known !== undefined) return known
-    if (this.openFiles.size >= openFilesMax) this.close()
-    this.disk.makeFolder(dirname(path))
+    if (this.openFiles.size >= openFilesMax) {
+      for (const file of this.openFiles.keys()) this.evicted.add(file)
+      this.close()
+    }
+    if (!this.evicted.delete(path)) {
+      this.disk.makeFolder(dirname(path))
+      this.unsynced.set(dirname(path), this.applied)
+    }
     const fd = this.disk.open(path, true)
     this.openFiles.set(path, fd)
-    this.unsynced.set(dirname(path), this.applied)
     return fd
   }
 
   /** To be called for a file or folder that is about to lose its name. Returns `path`. */
   private forget(path: string): string {
+    for (const file of this.evicted) if (isWithin(path, file)) this.evicted.delete(file)
     for (const [file, fd] of this.openFiles) {
       if (!isWithin(path, file)) continue
       this.openFiles.delete(file)

@@ -24,6 +24,9 @@ export interface ReplicaEvents {
   onBroken(error: unknown): void
 }
 
+/** That is the size of the thread pool of Node.js. More would only make its other users wait. */
+const closingSyncs = 4
+
 export class Replica implements SyncedLog {
   position: ReplicaPosition
   /** The error of the last write, until one succeeds. */
@@ -101,6 +104,21 @@ export class Replica implements SyncedLog {
       // The last checkpoint still holds, as after a crash.
       if (!isOutOfDescriptors(error)) throw error
     }
+  }
+
+  /** As `close`, but sooner done if there are thousands of streams. Nothing may be written meanwhile. */
+  async closeInBackground(syncPath: SyncPath = syncIfThere): Promise<void> {
+    if (this.isClosed) return
+    try {
+      await this.tree.syncInBackground(syncPath, closingSyncs)
+    } catch (error) {
+      if (!isOutOfDescriptors(error)) {
+        this.isClosed = true
+        this.events.onBroken(error)
+        throw error
+      }
+    }
+    this.close()
   }
 
   async checkpointInBackground(syncPath: SyncPath = syncIfThere): Promise<void> {

@@ -1,7 +1,7 @@
 // A rename does not wait for the files of streams. The replica must still be exact after any crash.
 
 import { existsSync, fstatSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { join, relative } from 'node:path'
 import { afterAll, expect, test, vi } from 'vitest'
 import { readCheckpoint } from '../../../core/replica/checkpoint.ts'
 import type { FileOp } from '../../../core/replica/file-op.ts'
@@ -70,6 +70,42 @@ test('a rename does not count while its second checkpoint cannot be synced', () 
   }
   for (let tries = 0; tries < 2; tries++)
     expect(() => replica.write(blockOf(1, rotation))).toThrow('too many')
+})
+
+test.each([
+  [[], 1],
+  [['EMFILE'], 1],
+  [['EMFILE', 'EIO'], 0],
+])('a close whose syncs fail with %j leaves the checkpoint at block %i', async (codes, number) => {
+  const [folder, onBroken] = [newFolder(), vi.fn()]
+  const replica = new Replica(fastDisk, folder, { ...events, onBroken })
+  replica.write(blockOf(1, rotation))
+  let calls = 0
+  const closed = replica.closeInBackground(async () => {
+    const code = codes[calls++]
+    if (code !== undefined) throw Object.assign(new Error(code), { code })
+  })
+  expect(calls).toBeGreaterThan(1)
+  await closed.catch(() => replica.close())
+  expect(readCheckpoint(folder).all.id.number).toBe(number)
+  expect(onBroken).toHaveBeenCalledTimes(1 - number)
+})
+
+test('the folder of a file that was closed to make room is synced only if the file is made anew', () => {
+  const [folder, syncFolder] = [newFolder(), vi.fn()]
+  const tree = new FileTree({ ...fastDisk, syncFolder }, folder)
+  const syncsAfter = (kind: number, path: string): string[] => {
+    tree.sync()
+    syncFolder.mockClear()
+    tree.apply(opOf(kind, path, 'x'))
+    tree.sync()
+    return syncFolder.mock.calls.map(([synced]) => relative(folder, synced)).sort()
+  }
+  for (let i = 0; i < 300; i++) tree.apply(opOf(FileOpKind.create, `sub/${i}`))
+  expect(syncsAfter(FileOpKind.write, 'sub/0')).toEqual([join('sub', '0')])
+  tree.apply(opOf(FileOpKind.removeFolder, 'sub'))
+  expect(syncsAfter(FileOpKind.write, 'sub/1')).toEqual(['sub', join('sub', '1')])
+  tree.close()
 })
 
 /** Returns random blocks, and what a folder holds after them. */
