@@ -1,6 +1,7 @@
 /** For how long a publisher on another node gets no confirm when something happens to its queue's leader. */
 
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { ConfirmChannel } from 'amqplib'
 import { connect } from 'amqplib'
 import type { MqttClient } from 'mqtt'
 import mqtt from 'mqtt'
@@ -17,6 +18,8 @@ export type Fault = {
   readonly bystander?: true
   /** So many MQTT clients are on the other nodes, and have to stay connected. */
   readonly subscribers?: number
+  /** Streams that get so many messages of 16 KiB each. The first wait includes one more message for each. */
+  readonly streams?: { readonly count: number; readonly messages: number }
 }
 
 const handOverMsMax = 3000
@@ -26,7 +29,7 @@ const settleMs = 5000
 /** Returns the longest wait for a confirm in milliseconds, with a backlog also for a delivery. The publisher keeps its connection. */
 export async function measureFailover(
   cluster: Cluster,
-  { signal, machine, bystander, backlog = 0, subscribers = 0 }: Fault,
+  { signal, machine, bystander, backlog = 0, subscribers = 0, streams }: Fault,
 ): Promise<number> {
   const [leader, other, third] = (await cluster.leaderFirst()) as [Broker, Broker, Broker]
   const clients = await subscribe([other, third], subscribers)
@@ -48,6 +51,7 @@ export async function measureFailover(
     for (let i = 0; i < count; i++) channel.sendToQueue(queue, body, { persistent: true })
     await channel.waitForConfirms()
   }
+  const streamNames = streams ? await fillStreams(channel, queue, streams) : []
   const megabytes = (): string =>
     [other, third].map((node) => node.megabytes()?.toFixed()).join(' and ')
   const before = megabytes()
@@ -71,6 +75,7 @@ export async function measureFailover(
     performance.now() < until || (signal === 'SIGTERM' && signalProcess(pid, 0))
   for (let i = 0; i < 50 || isLeaving(); i++, await sleep(10)) {
     const since = performance.now()
+    if (i === 0) for (const name of streamNames) channel.sendToQueue(name, body)
     await publish(1)
     if (backlog > 0) await channel.get(queue, { noAck: true })
     longest = Math.max(longest, performance.now() - since)
@@ -83,9 +88,25 @@ export async function measureFailover(
   else await leader.restart()
   const [nextLeader] = await cluster.leaderFirst()
   if (signal === undefined && nextLeader === leader) throw new Error('the lead has not moved')
-  await channel.deleteQueue(queue)
+  for (const name of [queue, ...streamNames]) await channel.deleteQueue(name)
   await connection.close()
   return longest
+}
+
+async function fillStreams(
+  channel: ConfirmChannel,
+  prefix: string,
+  { count, messages }: NonNullable<Fault['streams']>,
+): Promise<string[]> {
+  const names = Array.from({ length: count }, (_, index) => `${prefix}.${index}`)
+  for (const name of names)
+    await channel.assertQueue(name, { arguments: { 'x-queue-type': 'stream' } })
+  const content = Buffer.alloc(16 * 1024, 'x')
+  for (let sent = 1; sent <= count * messages; sent++) {
+    channel.sendToQueue(names[sent % count] as string, content)
+    if (sent % 200 === 0) await channel.waitForConfirms()
+  }
+  return names
 }
 
 /** Half of them subscribe with QoS 0, and half with QoS 1. */

@@ -135,6 +135,10 @@ const rows: Readonly<Record<string, (cluster: Cluster) => Promise<number>>> = {
     cluster.setDrained ? measureFailover(cluster, {}) : Number.NaN,
   'process killed with a million messages, ms': (cluster) =>
     measureFailover(cluster, { signal: 'SIGKILL', backlog: 1_000_000 }),
+  'process killed with 1000 short streams, ms': (cluster) =>
+    measureFailover(cluster, { signal: 'SIGKILL', streams: { count: 1000, messages: 1 } }),
+  'process killed with 10 streams of 250 MB, ms': (cluster) =>
+    measureFailover(cluster, { signal: 'SIGKILL', streams: { count: 10, messages: 15_000 } }),
   // The nodes of RabbitMQ run without its plugin for MQTT here.
   'process killed beside 5000 MQTT subscribers, ms': async (cluster) =>
     cluster.nodes[0]?.target.mqttPort
