@@ -75,6 +75,54 @@ it('knows all 64 bits of publishing ids after a restart', async () => {
   }
 })
 
+it('knows publishers and stored offsets from megabytes before each kill', async () => {
+  const readerOf = (of: Streams.Client, round: number) =>
+    of.declareConsumer({ stream, consumerRef: `${round}`, offset: Offset.next() }, () => {})
+  const dataDir = await mkdtemp(join(tmpdir(), 'warren-streams-'))
+  let broker = await start(dataDir, 0)
+  try {
+    const sent: string[] = []
+    for (let round = 0; round < rounds; round++) {
+      const before = await client(broker)
+      if (round === 0) await before.createStream({ stream })
+      const reader = await readerOf(before, round)
+      await reader.storeOffset(BigInt(round))
+      expect(await reader.queryOffset()).toBe(BigInt(round))
+      const publisher = await before.declarePublisher({ stream, publisherRef: `${round}` })
+      for (let publishingId = 1n; publishingId <= 8n; publishingId++) {
+        const body = `${round}.${publishingId}`
+        const confirmed = new Promise((resolve) => publisher.on('publish_confirm', resolve))
+        await publisher.send(Buffer.from(body.padEnd(300_000)), { publishingId })
+        await publisher.flush()
+        await confirmed
+        sent.push(body)
+      }
+      await before.close()
+      broker.process?.kill('SIGKILL')
+      await broker.process?.exited
+      broker = await start(dataDir, 0)
+    }
+    const after = await client(broker)
+    for (let round = 0; round < rounds; round++) {
+      const publisher = await after.declarePublisher({ stream, publisherRef: `${round}` })
+      expect(await publisher.getLastPublishingId()).toBe(8n)
+      expect(await (await readerOf(after, round)).queryOffset()).toBe(BigInt(round))
+    }
+    const got: string[] = []
+    await after.declareConsumer({ stream, offset: Offset.first() }, ({ content }) => {
+      got.push(content.toString().trimEnd())
+    })
+    await eventually('all have come', () => got.length >= sent.length)
+    await after.close()
+    expect(got).toEqual(sent)
+    const byAmqp = await bodiesOf(broker, stream, sent.length)
+    expect(byAmqp.map((body) => body.trimEnd())).toEqual(sent)
+  } finally {
+    await broker.stop()
+    await rm(dataDir, { recursive: true, force: true })
+  }
+})
+
 it('leaves out what is damaged, says so, and gives all the rest', async () => {
   const dataDir = await mkdtemp(join(tmpdir(), 'warren-streams-'))
   try {
