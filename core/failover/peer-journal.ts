@@ -100,7 +100,11 @@ export class PeerJournal {
   }
 
   private open(): void {
-    if (!this.isPeerLeaving) this.outbox.open()
+    if (this.isPeerLeaving) return
+    // Clients that have published since the first warning are refused too. Without one of their own, their
+    // sessions would forget the ids of messages that other shards have taken.
+    if (this.outbox.refusesOnce) this.inbox.ask({ peer: 'outcomeUnknown' })
+    this.outbox.open()
   }
 
   private onMeta({ meta }: BridgeMeta): void {

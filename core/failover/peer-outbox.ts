@@ -51,7 +51,7 @@ export class PeerOutbox {
   private readonly firsts: Map<number, First> = new Map()
   private readonly requests: Map<number, Request> = new Map()
   /** A message of QoS 2 is refused, so those behind it are too, or they would overtake it. */
-  private refusesOnce = false
+  refusesOnce = false
 
   constructor(toShard: ItemWriter, toPeer: ItemWriter) {
     this.toShard = toShard

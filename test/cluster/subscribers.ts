@@ -3,6 +3,7 @@
 
 import { once } from 'node:events'
 import { crc32 } from 'node:zlib'
+import type { MqttClient, Packet } from 'mqtt'
 import mqtt from 'mqtt'
 import { Command, text, u8, u16, u32 } from '../support/stream-peer.ts'
 import { pause } from '../support/wait.ts'
@@ -35,6 +36,19 @@ function connectDurably({ host, ports }: TestNode, life: AbortController) {
   const client = mqtt.connect({ host, port: ports.mqtt, ...login, ...retries, resubscribe: false })
   life.signal.addEventListener('abort', () => client.end(true))
   return { client: client.on('error', () => {}), clientId }
+}
+
+/** The last packets show on which of its two ways a message was doubled or lost, and during which fault. */
+function recordPackets(client: MqttClient): () => string {
+  const lines: string[] = []
+  const record = (verb: string) => (packet: Packet) => {
+    if (packet.cmd === 'connect') return
+    const body = packet.cmd === 'publish' ? ` with ${packet.payload}` : ''
+    const line = `${new Date().toISOString()} ${verb} ${packet.cmd} ${packet.messageId ?? ''}${body}`
+    if (lines.push(line) > 24) lines.shift()
+  }
+  client.on('packetsend', record('sent')).on('packetreceive', record('got'))
+  return () => lines.join('\n')
 }
 
 export const subscribers: Readonly<Record<string, Subscriber>> = {
@@ -95,12 +109,15 @@ export const subscribers: Readonly<Record<string, Subscriber>> = {
     await once(life.signal, 'abort')
   },
   // A durable MQTT session that sends itself numbers with QoS 2, and connects again by itself. Each must come once.
-  'QoS 2': async (node, life, report) => {
+  'QoS 2': async (node, life, report, onMessage) => {
     const { client, clientId } = connectDurably(node, life)
+    const lastPackets = recordPackets(client)
     let expected = 0
     client.on('message', (_, body) => {
-      if (Number(body) !== expected) report(`${body} came instead of ${expected}`)
+      if (Number(body) !== expected)
+        report(`${body} came instead of ${expected}, after\n${lastPackets()}`)
       expected = Number(body) + 1
+      onMessage()
     })
     await client.subscribeAsync(clientId, { qos: 2 })
     for (let number = 0; !life.signal.aborted; number++) {

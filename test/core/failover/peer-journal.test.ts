@@ -109,6 +109,8 @@ test('messages of QoS 2 are refused instead of repeated, after their publishers 
   here.forward('once', EntryFlag.once)
   here.forward('b')
   here.journal.detach()
+  expect(here.got()).toEqual(['outcomeUnknown'])
+  // Its publisher may have been idle at that warning, and then needs another.
   here.forward('would overtake', EntryFlag.once)
   const toNext = connect(here, next)
   here.forward('later', EntryFlag.once)
