@@ -97,28 +97,23 @@ export class Replica implements SyncedLog {
   close(): void {
     if (this.isClosed) return
     this.isClosed = true
-    this.tree.close()
-    try {
-      this.checkpoint()
-    } catch (error) {
-      // The last checkpoint still holds, as after a crash.
-      if (!isOutOfDescriptors(error)) throw error
-    }
+    this.finishClosing()
   }
 
   /** As `close`, but sooner done if there are thousands of streams. Nothing may be written meanwhile. */
   async closeInBackground(syncPath: SyncPath = syncIfThere): Promise<void> {
     if (this.isClosed) return
+    // A checkpoint that is under way must not count, since it would not learn of a sync that fails here.
+    this.isClosed = true
     try {
       await this.tree.syncInBackground(syncPath, closingSyncs)
     } catch (error) {
       if (!isOutOfDescriptors(error)) {
-        this.isClosed = true
         this.events.onBroken(error)
         throw error
       }
     }
-    this.close()
+    this.finishClosing()
   }
 
   async checkpointInBackground(syncPath: SyncPath = syncIfThere): Promise<void> {
@@ -131,6 +126,16 @@ export class Replica implements SyncedLog {
     if (this.synced === synced) await syncPath(this.record({ all: position }))
     if (this.synced === synced) this.synced = position
     this.isSyncing = false
+  }
+
+  private finishClosing(): void {
+    this.tree.close()
+    try {
+      this.checkpoint()
+    } catch (error) {
+      // The last checkpoint still holds, as after a crash.
+      if (!isOutOfDescriptors(error)) throw error
+    }
   }
 
   /** With `streamsMayWait`, the files of streams are left to the background. Thousands may be unsynced. */

@@ -91,6 +91,18 @@ test.each([
   expect(onBroken).toHaveBeenCalledTimes(1 - number)
 })
 
+test('a checkpoint that is under way does not cover a file whose sync has failed in a close', async () => {
+  const folder = newFolder()
+  const replica = new Replica(fastDisk, folder, events)
+  replica.write(blockOf(1, rotation))
+  const underWay = replica.checkpointInBackground(async () => {})
+  const closed = replica.closeInBackground((path) =>
+    path.endsWith('a') ? Promise.reject(new Error('EIO')) : underWay,
+  )
+  await expect(closed).rejects.toThrow('EIO')
+  expect(readCheckpoint(folder).all.id.number).toBe(0)
+})
+
 test('the folder of a file that was closed to make room is synced only if the file is made anew', () => {
   const [folder, syncFolder] = [newFolder(), vi.fn()]
   const tree = new FileTree({ ...fastDisk, syncFolder }, folder)
