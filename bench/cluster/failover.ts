@@ -8,6 +8,7 @@ import mqtt from 'mqtt'
 import { signalProcess } from '../../core/feed/nats-server.ts'
 import type { Broker } from '../peers/broker.ts'
 import type { Cluster } from './clusters.ts'
+import { declareStreams } from './many-streams.ts'
 
 export type Fault = {
   /** Without one, the node is drained. */
@@ -98,9 +99,7 @@ async function fillStreams(
   prefix: string,
   { count, messages }: NonNullable<Fault['streams']>,
 ): Promise<string[]> {
-  const names = Array.from({ length: count }, (_, index) => `${prefix}.${index}`)
-  for (const name of names)
-    await channel.assertQueue(name, { arguments: { 'x-queue-type': 'stream' } })
+  const names = await declareStreams(channel, prefix, count)
   const content = Buffer.alloc(16 * 1024, 'x')
   for (let sent = 1; sent <= count * messages; sent++) {
     channel.sendToQueue(names[sent % count] as string, content)

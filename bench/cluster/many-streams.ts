@@ -1,6 +1,6 @@
 /** The longest wait for confirms while many streams are written, and a queue makes the log rotate its files. */
 
-import type { ChannelModel } from 'amqplib'
+import type { Channel, ChannelModel } from 'amqplib'
 import { connect } from 'amqplib'
 import type { Broker } from '../peers/broker.ts'
 import type { Cluster } from './clusters.ts'
@@ -12,7 +12,6 @@ const triesMax = 10
 export async function measureManyStreams(cluster: Cluster, count: number): Promise<number> {
   const [leader] = (await cluster.leaderFirst()) as [Broker]
   const queue = `${await cluster.runOn(leader)}.q0`
-  const streams = Array.from({ length: count }, (_, index) => `${queue}.${index}`)
   let connection: ChannelModel | undefined
   const open = async () => {
     const [{ target }] = (await cluster.leaderFirst()) as [Broker]
@@ -21,8 +20,7 @@ export async function measureManyStreams(cluster: Cluster, count: number): Promi
   }
   let channel = await open()
   await channel.assertQueue(queue, { maxLength: 100, arguments: { 'x-queue-type': 'quorum' } })
-  for (const name of streams)
-    await channel.assertQueue(name, { arguments: { 'x-queue-type': 'stream' } })
+  const streams = await declareStreams(channel, queue, count)
   const retried = async (step: () => Promise<unknown>): Promise<void> => {
     for (let tries = 1; ; tries++) {
       try {
@@ -54,4 +52,15 @@ export async function measureManyStreams(cluster: Cluster, count: number): Promi
   for (const name of [queue, ...streams]) await retried(() => channel.deleteQueue(name))
   await connection?.close()
   return longest
+}
+
+export async function declareStreams(
+  channel: Channel,
+  prefix: string,
+  count: number,
+): Promise<string[]> {
+  const names = Array.from({ length: count }, (_, index) => `${prefix}.${index}`)
+  for (const name of names)
+    await channel.assertQueue(name, { arguments: { 'x-queue-type': 'stream' } })
+  return names
 }
