@@ -390,7 +390,7 @@ describe('a stream that has vanished', () => {
       store.log.openStream(id, `${id}`, unlimited, owner).storeOffset('reader', 1)
     disk.sync = () => fail('EIO')
     expect(store.commit()).toBe('failed')
-    expect(existsSync(streamMark(folder, kept))).toBe(false)
+    for (const id of [kept, gone, deleted]) expect(existsSync(streamMark(folder, id))).toBe(false)
     disk.sync = nodeDisk.sync
     store.commit()
     nodeDisk.removeFolder(streamFolder(folder, deleted))
