@@ -126,3 +126,13 @@ export function writeU64(view: DataView, at: number, value: number): void {
   view.setUint32(at, Math.floor(value / 0x100000000))
   view.setUint32(at + 4, value >>> 0)
 }
+
+/** Where a record begins in its index. */
+export function indexPosition(record: number): number {
+  return fileHeaderBytes + record * indexRecordBytes
+}
+
+/** How many complete records an index of `size` bytes has. */
+export function indexRecordCount(size: number): number {
+  return Math.max(0, Math.floor((size - fileHeaderBytes) / indexRecordBytes))
+}

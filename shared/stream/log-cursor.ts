@@ -10,7 +10,9 @@ import {
   ChunkType,
   chunkHeaderBytes,
   fileHeaderBytes,
+  indexPosition,
   indexRecordBytes,
+  indexRecordCount,
   readU64,
   segmentBaseName,
   segmentBaseOf,
@@ -258,20 +260,19 @@ class IndexFile {
     let count = 0
     try {
       fd = files.open(path)
-      count = Math.floor((files.size(fd) - fileHeaderBytes) / indexRecordBytes)
+      count = indexRecordCount(files.size(fd))
     } catch (error) {
       if (fd >= 0) files.close(fd)
       if (fd >= 0 || !isMissing(error)) throw error
       // Without an index, the segment is read from its beginning.
     }
     this.fd = fd
-    this.count = Math.max(0, count)
+    this.count = count
   }
 
   /** One record. Its bytes are there until the next call. */
   record(index: number): DataView {
-    const position = fileHeaderBytes + index * indexRecordBytes
-    this.files.read(this.fd, this.bytes, 0, indexRecordBytes, position)
+    this.files.read(this.fd, this.bytes, 0, indexRecordBytes, indexPosition(index))
     return viewOf(this.bytes)
   }
 

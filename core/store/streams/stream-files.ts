@@ -6,7 +6,9 @@ import type { ChunkHeader } from '../../../shared/stream/chunk.ts'
 import {
   fileHeaderBytes,
   fileVersion,
+  indexPosition,
   indexRecordBytes,
+  indexRecordCount,
   readU64,
   segmentBaseName,
   segmentBaseOf,
@@ -43,11 +45,6 @@ export function fileHeader(magic: number): Buffer {
   bytes.writeUInt32BE(magic, 0)
   bytes.writeUInt32BE(fileVersion, 4)
   return bytes
-}
-
-/** Where a record begins in its index. */
-export function indexPosition(record: number): number {
-  return fileHeaderBytes + record * indexRecordBytes
 }
 
 /** Writes the index record of a chunk at `bytes[at..]`. */
@@ -87,7 +84,7 @@ export function eachIndexRecord(
 ): void {
   const fd = disk.open(indexPath(folder, base), true)
   try {
-    let to = Math.floor((disk.size(fd) - fileHeaderBytes) / indexRecordBytes)
+    let to = indexRecordCount(disk.size(fd))
     const bytes = Buffer.alloc(recordsPerRead * indexRecordBytes)
     for (; to > 0; to -= recordsPerRead) {
       const from = Math.max(0, to - recordsPerRead)
@@ -103,7 +100,7 @@ export function eachIndexRecord(
 export function indexRecordsOf(disk: Disk, folder: string, base: number): number {
   const fd = disk.open(indexPath(folder, base), true)
   try {
-    return Math.max(0, Math.floor((disk.size(fd) - fileHeaderBytes) / indexRecordBytes))
+    return indexRecordCount(disk.size(fd))
   } finally {
     disk.close(fd)
   }

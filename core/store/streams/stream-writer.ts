@@ -11,6 +11,7 @@ import {
   chunkHeaderBytes,
   fileHeaderBytes,
   indexMagic,
+  indexPosition,
   indexRecordBytes,
   segmentMagic,
 } from '../../../shared/stream/chunk.ts'
@@ -19,7 +20,6 @@ import type { Disk } from '../files/disk.ts'
 import {
   fileHeader,
   indexPath,
-  indexPosition,
   indexRecordsOf,
   lastTimestampOf,
   removeSegment,

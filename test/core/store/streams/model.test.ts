@@ -9,12 +9,16 @@ import type { StreamLog, StreamSettings } from '../../../../core/log/stream-log.
 import { nodeDisk } from '../../../../core/store/files/disk.ts'
 import {
   indexPath,
-  indexPosition,
   segmentBases,
   segmentPath,
 } from '../../../../core/store/streams/stream-files.ts'
 import type { StreamEnd } from '../../../../shared/stream/chunk.ts'
-import { ChunkHeader, chunkHeaderBytes, fileHeaderBytes } from '../../../../shared/stream/chunk.ts'
+import {
+  ChunkHeader,
+  chunkHeaderBytes,
+  fileHeaderBytes,
+  indexPosition,
+} from '../../../../shared/stream/chunk.ts'
 import { holdsMessages, LogCursor } from '../../../../shared/stream/log-cursor.ts'
 import { ReadWindow } from '../../../../shared/stream/read-window.ts'
 import { Random } from '../../../sim/random.ts'
@@ -32,7 +36,7 @@ describe.each([undefined, 100, 2_000_000])('a stream with a limit of %s bytes', 
 })
 
 test.each(storeSeeds(4))('a stream with long segments survives the same: seed %i', (seed) => {
-  // They are rare unless time passes.
+  // Snapshots within a segment are rare unless time passes.
   let now = Date.now()
   const clock = vi.spyOn(Date, 'now').mockImplementation(() => (now += 1000))
   onTestFinished(() => clock.mockRestore())

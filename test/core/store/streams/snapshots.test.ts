@@ -4,15 +4,11 @@ import { readFileSync, rmSync, truncateSync } from 'node:fs'
 import { afterEach, expect, test, vi } from 'vitest'
 import { nodeDisk } from '../../../../core/store/files/disk.ts'
 import { streamFolder } from '../../../../core/store/files/layout.ts'
-import {
-  indexPath,
-  indexPosition,
-  segmentPath,
-} from '../../../../core/store/streams/stream-files.ts'
+import { indexPath, segmentPath } from '../../../../core/store/streams/stream-files.ts'
 import { inspectSegment, scanStream } from '../../../../core/store/streams/stream-scan.ts'
 import { sequencesMax, trackingRecord } from '../../../../core/store/streams/stream-tracking.ts'
 import { StreamWriter } from '../../../../core/store/streams/stream-writer.ts'
-import { chunkHeaderBytes, TrackingType } from '../../../../shared/stream/chunk.ts'
+import { chunkHeaderBytes, indexPosition, TrackingType } from '../../../../shared/stream/chunk.ts'
 import { fastDisk } from '../../replica/support.ts'
 import { damage, newFolder, removeFolders, StoreBench } from '../store-bench.ts'
 
