@@ -4,12 +4,15 @@
 
 import type { ShardEvent } from '../../shared/bus/control.ts'
 import type { GatewayEnd, ShardConnection } from '../state/connections.ts'
+import type { RecentClientIds } from './recent-client-ids.ts'
 
 /** A connection that has an id, or waits for it. */
 interface Applicant {
   readonly connection: ShardConnection
-  readonly onTaken: () => void
+  readonly answer: Answer
 }
+
+type Answer = (isTaken: boolean) => void
 
 /**
  * The client ids of all connections. They are kept on the registry's shard, which is told of every
@@ -20,33 +23,51 @@ export class ClientIds {
   private readonly queues: Map<string, Applicant[]>
   private readonly idOf: Map<ShardConnection, string>
   private readonly tell: (end: GatewayEnd, event: ShardEvent) => void
+  private readonly recent: RecentClientIds
 
-  constructor(tell: (end: GatewayEnd, event: ShardEvent) => void) {
+  constructor(tell: (end: GatewayEnd, event: ShardEvent) => void, recent: RecentClientIds) {
+    this.recent = recent
     this.queues = new Map()
     this.idOf = new Map()
     this.tell = tell
   }
 
-  /** Gives a client id to a connection that has none. `onTaken` is called when it has the id. */
-  take(connection: ShardConnection, clientId: string, onTaken: () => void): void {
-    const key = `${connection.vhost.id} ${clientId}`
+  /** Gives a client id to a connection that has none. `answer` is called when it has the id, or is closed before. */
+  take(connection: ShardConnection, clientId: string, answer: Answer): void {
+    const key = keyOf(connection, clientId)
+    this.enqueue(connection, key, (isTaken) => {
+      if (isTaken) this.recent.onGiven(key)
+      answer(isTaken)
+    })
+  }
+
+  /** Gives the id back to a connection that had it on an earlier link, unless another has had it since. */
+  takeBack(connection: ShardConnection, clientId: string): boolean {
+    const key = keyOf(connection, clientId)
+    if (this.queues.has(key) || this.recent.wasGivenInAbsenceOf(connection.end.name, key))
+      return false
+    this.enqueue(connection, key, () => undefined)
+    return true
+  }
+
+  private enqueue(connection: ShardConnection, key: string, answer: Answer): void {
     const queue = this.queues.get(key)
     this.idOf.set(connection, key)
     if (queue === undefined) {
-      this.queues.set(key, [{ connection, onTaken }])
-      onTaken()
+      this.queues.set(key, [{ connection, answer }])
+      answer(true)
       return
     }
     // All others in the queue were already told that another connection wants the id.
     const last = queue[queue.length - 1] as Applicant
-    queue.push({ connection, onTaken })
+    queue.push({ connection, answer })
     const { end, id } = last.connection
     this.tell(end, { event: 'clientIdWanted', connection: id })
   }
 
   /** Gives the id to the connection only if it is free. Returns whether it was. */
   takeIfFree(connection: ShardConnection, clientId: string): boolean {
-    if (this.queues.has(`${connection.vhost.id} ${clientId}`)) return false
+    if (this.queues.has(keyOf(connection, clientId))) return false
     this.take(connection, clientId, () => undefined)
     return true
   }
@@ -58,8 +79,13 @@ export class ClientIds {
     if (key === undefined || queue === undefined) return
     this.idOf.delete(connection)
     const at = queue.findIndex((applicant) => applicant.connection === connection)
-    if (at >= 0) queue.splice(at, 1)
+    const [leaving] = queue.splice(at, 1)
     if (queue.length === 0) this.queues.delete(key)
-    else if (at === 0) queue[0]?.onTaken()
+    else if (at === 0) queue[0]?.answer(true)
+    else leaving?.answer(false)
   }
+}
+
+function keyOf({ vhost }: ShardConnection, clientId: string): string {
+  return `${vhost.id} ${clientId}`
 }

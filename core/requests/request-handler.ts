@@ -125,13 +125,13 @@ export class RequestHandler {
     this.declarations = state.shard === 0 ? this.createDeclarations(registry, metadata) : undefined
     this.committing = new Set()
     this.gets = []
-    this.clientIds = new ClientIds(state.event)
     this.keyValues = state.shard === 0 ? new KeyValueRequests(metadata) : undefined
     this.vhostRows = this.keyValues && new VhostRows(this.keyValues, state.topology)
     this.syncs = []
     this.feed = new TopologyFeed(state)
     this.questions = new GatewayQuestions(state)
     this.takeover = new Takeover(state, (queues, done) => this.deleteAllUnused(queues, done))
+    this.clientIds = new ClientIds(state.event, this.takeover.recentClientIds)
   }
 
   /** Goes on with requests that wait for room or for the disk. True if anything was done. */
@@ -382,6 +382,7 @@ export class RequestHandler {
 
   /** See Shard.loseGateway. */
   loseGateway(end: GatewayEnd, isMoving: boolean): void {
+    this.takeover.onGatewayLost(end)
     if (isMoving) {
       this.takeover.kept.onMoving(end)
       this.parts.streamClients.onMoving(end)
@@ -391,7 +392,6 @@ export class RequestHandler {
       if (isMoving) this.close(end, connection)
       else this.endConnection(end, connection, () => {})
     }
-    this.takeover.onGatewayLost(end)
     this.questions.onLost(end)
   }
 
@@ -477,8 +477,9 @@ export class RequestHandler {
     const take = (): void => {
       if (connection === undefined || end.connections[op.connection] !== connection)
         this.state.refuse(end, request, closed('connection'))
+      else if (op.resumed === true) answer(this.clientIds.takeBack(connection, op.name))
       else if (op.ifFree === true) answer(this.clientIds.takeIfFree(connection, op.name))
-      else this.clientIds.take(connection, op.name, () => answer(true))
+      else this.clientIds.take(connection, op.name, answer)
     }
     // During a takeover, the id of a client that is still connected to another node looks free.
     if (op.resumed === true) take()

@@ -13,6 +13,7 @@ import type { GatewayEnd } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import type { TimerOwner } from '../time/timer-wheel.ts'
 import { KeptDeliveries } from './kept-deliveries.ts'
+import { RecentClientIds } from './recent-client-ids.ts'
 
 export interface TakeoverPlan {
   /** How many gateways have served clients under the last leader, and are still alive. */
@@ -26,6 +27,7 @@ type DeleteQueues = (queues: readonly QueueRecord[], done: () => void) => void
 
 export class Takeover implements TimerOwner {
   readonly kept: KeptDeliveries
+  readonly recentClientIds: RecentClientIds = new RecentClientIds()
   private readonly state: ShardState
   private plan: TakeoverPlan = { gateways: 0, waitMs: 0 }
   private readonly deleteQueues: DeleteQueues
@@ -73,6 +75,7 @@ export class Takeover implements TimerOwner {
 
   private onRestored(end: GatewayEnd, request: RequestId<'restored'>, op: OpOf<'restored'>): void {
     const { state, plan, kept } = this
+    if (state.shard === registryShard) this.recentClientIds.onGatewayRestored(end.name)
     kept.whenAnswered(end, () => {
       this.whenOver(() => {
         kept.release(end)
@@ -91,6 +94,7 @@ export class Takeover implements TimerOwner {
   }
 
   onGatewayLost(end: GatewayEnd): void {
+    this.recentClientIds.onGatewayLost(end.name)
     if (this.phase === 'waiting') this.lost.add(end.name)
   }
 

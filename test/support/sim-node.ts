@@ -84,7 +84,7 @@ export class SimNode {
   }
 
   /** Starts a gateway that is linked to every shard. */
-  startGateway(): SimGateway {
+  startGateway(name: string = `gateway ${this.gateways.length}`): SimGateway {
     const bell = createDoorbell()
     const links = this.shards.map(() =>
       createLink(++this.lastLink, this.arena.slabCount, this.ringWords),
@@ -92,7 +92,7 @@ export class SimNode {
     const index = this.gateways.length
     const port = new GatewayPort({
       gateway: index,
-      name: `gateway ${index}`,
+      name,
       protocols: [],
       arena: this.memory,
       nodeWords: createNodeWords(),
@@ -104,7 +104,7 @@ export class SimNode {
     const gateway = { index, port, bell: new Doorbell(bell), links }
     this.gateways.push(gateway)
     for (const [shard, link] of links.entries()) {
-      this.shard(shard).addGateway(link, bell, `gateway ${index}`)
+      this.shard(shard).addGateway(link, bell, name)
     }
     return gateway
   }
