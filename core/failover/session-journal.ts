@@ -96,7 +96,7 @@ export class SessionJournal {
   private close(connection: number, reason: string): void {
     const shards = [...this.groups.values()].flatMap((group) => [...group.shards.values()])
     if (shards.every(({ open }) => !open.connections.has(connection))) return
-    for (const { open } of shards) open.removeConnection(connection)
+    for (const shard of shards) shard.cutOff(connection)
     const error = connectionRefusal('ended', 'CONNECTION_FORCED', reason)
     shards[0]?.tellGateway({ event: 'connectionClosed', connection, error })
   }

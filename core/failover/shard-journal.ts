@@ -14,6 +14,7 @@ import { addToWord, recordOf, wordOf } from './bridge-items.ts'
 import type { OpenChannel, OpenConnection, OpenConsumer } from './open-sessions.ts'
 import { isChange, OpenSessions } from './open-sessions.ts'
 import { changesRows, Receipts } from './receipts.ts'
+import { RowAuthors } from './row-authors.ts'
 import type { StreamJournalParts } from './stream-journal.ts'
 import { leadsToFiles, StreamJournal } from './stream-journal.ts'
 import type { DeliveryOwner } from './unsettled-deliveries.ts'
@@ -43,6 +44,7 @@ export class ShardJournal {
   private readonly parts: JournalParts
   private readonly streams: StreamJournal
   private readonly receipts: Receipts = new Receipts()
+  private readonly authors: RowAuthors
   /** Requests of the gateway that have no answer yet, oldest first. */
   private readonly requests: Map<number, ControlOp> = new Map()
   /** The same for those of the journal, with the connection that cannot go on if one is refused. */
@@ -51,12 +53,15 @@ export class ShardJournal {
   private readonly awaited: Set<number> = new Set()
   /** What is to be done with the answers to some of them. */
   private readonly answerTakers: Map<number, (reply: object) => void> = new Map()
+  /** The unanswered request for a client id, by the number of its connection. */
+  private readonly clientIdRequests: Map<number, number> = new Map()
   private nextRequest = firstOwnRequest
 
   constructor(shard: number, parts: JournalParts) {
     this.shard = shard
     this.parts = parts
     this.open = new OpenSessions(parts.onLastConsumerEnded)
+    this.authors = new RowAuthors(this.open.connections)
     this.streams = new StreamJournal({
       ...parts,
       open: this.open,
@@ -126,6 +131,7 @@ export class ShardJournal {
     const given = unpack<ControlOp>(payload)
     const op = this.resumable(given)
     if (op.op === 'consume') this.open.addConsumer(op)
+    if (op.op === 'takeClientId') this.clientIdRequests.set(op.connection, request)
     if (op.op === 'txCommit' || op.op === 'txRollback')
       this.open.channels.get(op.channel)?.uncommitted.splice(0)
     if (request === 0) this.open.apply(op, {})
@@ -136,7 +142,8 @@ export class ShardJournal {
 
   /** Adds what makes the shard provide for a takeover. */
   private resumable(op: ControlOp): ControlOp {
-    if (changesRows(op)) return this.receipts.addTo(op)
+    if (op.op === 'keyValueWrite') return this.receipts.addTo(this.authors.toSend(op))
+    if (op.op === 'keyValueTake') return this.receipts.addTo(op)
     return op.op === 'consume' || op.op === 'openConnection' ? { ...op, resumable: true } : op
   }
 
@@ -193,12 +200,24 @@ export class ShardJournal {
     const op = this.requests.get(request)
     this.requests.delete(request)
     this.receipts.onAnswer(op, reply)
+    this.endClientIdRequest(op)
     if (op !== undefined && error === undefined) this.open.apply(op, reply)
     else if (op?.op === 'consume') this.open.removeConsumer(op.consumer)
     const answer = (bytes: Uint8Array): void =>
       this.parts.toGateway.control(this.shard, Record.reply, request, bytes)
     if (op === undefined || error !== undefined || !leadsToFiles(op)) answer(payload)
     else this.streams.holdReply(op, unpack(payload), (local) => answer(pack(local)))
+  }
+
+  /**
+   * A leader of an older version does not answer a connection that is closed while it waits for its client id. If the
+   * request were repeated, the next connection with that number would take the id.
+   */
+  private endClientIdRequest(answered: ControlOp | undefined): void {
+    if (answered?.op === 'takeClientId') this.clientIdRequests.delete(answered.connection)
+    if (answered?.op !== 'closeConnection') return
+    const request = this.clientIdRequests.get(answered.connection)
+    if (request !== undefined) this.onShardReply(request, pack({ taken: false }))
   }
 
   onShardEvent(payload: Buffer): void {
@@ -219,6 +238,12 @@ export class ShardJournal {
 
   tellGateway(event: ShardEvent): void {
     this.parts.toGateway.control(this.shard, Record.control, 0, pack(event))
+  }
+
+  /** Forgets a connection that cannot go on. */
+  cutOff(connection: number): void {
+    this.authors.onCutOff(connection)
+    this.open.removeConnection(connection)
   }
 
   /** The first step with a new leader: connections are closed of which it is not known what the old one has done. */
@@ -265,17 +290,14 @@ export class ShardJournal {
         this.tellGateway({ event: 'connectionPaused', connection: slot, isPaused: false })
       connection.isPaused = false
       if (this.shard !== registryShard) continue
-      this.awaited.add(this.ask(slot, { ...op, exclusiveQueues: [...exclusiveQueues.keys()] }))
-      if (clientId === undefined) continue
-      this.awaited.add(
-        this.ask(slot, {
-          op: 'takeClientId',
-          connection: slot,
-          name: clientId,
-          ifFree: true,
-          resumed: true,
-        }),
-      )
+      // The registry knows the connection only once it has answered, which waits for declarations under way.
+      const takeClientId = (): void => {
+        if (clientId === undefined) return
+        const take = { op: 'takeClientId', connection: slot, name: clientId } as const
+        this.awaited.add(this.ask(slot, { ...take, ifFree: true, resumed: true }))
+      }
+      const open = { ...op, exclusiveQueues: [...exclusiveQueues.keys()] }
+      this.awaited.add(this.ask(slot, open, takeClientId))
     }
   }
 
@@ -309,7 +331,7 @@ export class ShardJournal {
   /** An MQTT client that has moved to another node must find what this one has written about its session. */
   private repeatRowChanges(): void {
     for (const [request, op] of this.requests) {
-      if (op.op === 'keyValueWrite') this.send(request, { ...op, isRepeated: true })
+      if (op.op === 'keyValueWrite') this.send(request, this.authors.toRepeat(op))
       else if (op.op === 'keyValueTake') this.send(request, op)
     }
   }

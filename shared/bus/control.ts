@@ -333,6 +333,8 @@ export type KeyValueOp =
       readonly op: 'keyValueWrite'
       readonly table: string
       readonly rows: readonly (readonly [key: Uint8Array, value: Uint8Array | null])[]
+      /** For each row, the connection for which it is written, or 0 (core/failover/row-authors.ts). */
+      readonly authors?: readonly number[]
       readonly receipt?: Receipt
       /** An earlier leader may have stored the receipt. */
       readonly isRepeated?: boolean

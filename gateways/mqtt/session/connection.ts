@@ -443,7 +443,8 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     outbound.sharedQos2 = sharedQos2
     outbound.onAcknowledged = () => retained.goOn()
     this.inbound = inbound
-    this.parts = { rows, received, inbound, outbound, sharedQos2, retained, subscribing }
+    const parts = { rows, received, inbound, outbound, sharedQos2, retained, subscribing }
+    this.parts = parts
     if (resumed !== undefined && resumed.sentTo > 0) {
       outbound.sentTo = resumed.sentTo
       outbound.sentBefore = resumed.sentTo
@@ -463,9 +464,9 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
       given: resumed?.given ?? [],
     }
     if (resumed === undefined) {
-      if (!client.durable) return this.accept(this.parts, false)
+      if (!client.durable) return this.accept(parts, false)
       return rows.save(this.record, () => {
-        if (this.wanted && this.parts !== undefined) this.accept(this.parts, false)
+        if (this.wanted) this.accept(parts, false)
       })
     }
     this.isResumed = true
@@ -473,8 +474,8 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     rows.save(this.record, () => sessionEnds.cancel(ownerOf(client), 0, resumed.endAt))
     subscribing.resume(subscriptions, resumed.queue, () => {
       if (!this.wanted) return
-      if (resumed.received) received.resume(() => this.loadInflight(this.parts as Parts))
-      else this.loadInflight(this.parts as Parts)
+      if (resumed.received) received.resume(() => this.loadInflight(parts))
+      else this.loadInflight(parts)
     })
   }
 
@@ -626,6 +627,9 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     const { client, parts } = this
     this.parts = undefined
     parts?.subscribing.close()
+    // The record says by now that the client is connected, so the session would never expire.
+    if (parts !== undefined && (client.durable || this.isResumed))
+      this.thread.sessionEnds.checkSoon(ownerOf(client))
     this.thread.store.closeAfterWrites(client.bus)
   }
 

@@ -180,7 +180,7 @@ export class Inbound {
     }
     const done = (): void => received.onRepairStep(packetId)
     if (decoder.retain && client.settings.retained) {
-      this.retained.keep(client.bus.vhostId, this.publishing.head.text(), publish, () =>
+      this.retained.keep(client.bus, this.publishing.head.text(), publish, () =>
         client.bus.guard(done),
       )
     } else done()
@@ -285,7 +285,7 @@ export class Inbound {
     const { client } = this
     if (!client.settings.retained) return
     if (sequence >= 0) this.awaited.mark(sequence, Awaited.storing)
-    this.retained.keep(client.bus.vhostId, this.publishing.head.text(), publish, () => {
+    this.retained.keep(client.bus, this.publishing.head.text(), publish, () => {
       if (sequence < 0) return
       this.awaited.unmark(sequence, Awaited.storing)
       client.bus.guard(() => this.flush())

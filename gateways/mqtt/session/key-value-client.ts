@@ -25,7 +25,7 @@ export type RowStore = Pick<KeyValueClient, 'get' | 'write' | 'scanAll'>
 
 export class KeyValueClient {
   private readonly port: GatewayPort
-  private gathered: Map<string, Row[]>
+  private gathered: Map<string, { readonly rows: Row[]; readonly authors: number[] }>
   private waiting: (() => void)[]
   /** Questions that came while another one about the same table was under way. */
   private readonly waitingQuestions: Map<string, Question[]>
@@ -49,11 +49,21 @@ export class KeyValueClient {
     return this.bytes > busyBytes
   }
 
-  /** Writes a row, or deletes it if `value` is null. `done` is called when that is on disk. */
-  write(table: string, key: Uint8Array, value: Uint8Array | null, done: () => void): void {
-    const rows = this.gathered.get(table)
-    if (rows === undefined) this.gathered.set(table, [[key, value]])
-    else rows.push([key, value])
+  /**
+   * Writes a row, or deletes it if `value` is null. `done` is called when that is on disk. In a cluster, nothing is
+   * written if the connection with the number `author` was closed for a change of the leader.
+   */
+  write(
+    table: string,
+    key: Uint8Array,
+    value: Uint8Array | null,
+    done: () => void,
+    author = 0,
+  ): void {
+    const batch = this.gathered.get(table) ?? { rows: [], authors: [] }
+    if (batch.rows.length === 0) this.gathered.set(table, batch)
+    batch.rows.push([key, value])
+    batch.authors.push(author)
     const size = key.length + (value?.length ?? 0)
     this.bytes += size
     this.gatheredBytes += size
@@ -62,7 +72,13 @@ export class KeyValueClient {
   }
 
   /** As `write`, but the registry checks a permission first. So the row is not gathered with others. */
-  writeIf(ifPermitted: TopicPublish, table: string, row: Row, done: () => void): void {
+  writeIf(
+    ifPermitted: TopicPublish,
+    table: string,
+    row: Row,
+    done: () => void,
+    author: number,
+  ): void {
     this.send()
     const size = row[0].length + (row[1]?.length ?? 0)
     this.bytes += size
@@ -70,7 +86,7 @@ export class KeyValueClient {
       this.bytes -= size
       done()
     }
-    const op = { op: 'keyValueWrite', table, rows: [row], ifPermitted } as const
+    const op = { op: 'keyValueWrite', table, rows: [row], authors: [author], ifPermitted } as const
     this.port.request(registryShard, op, { onReply })
   }
 
@@ -187,8 +203,8 @@ export class KeyValueClient {
       if (this.underWay === 0) this.send()
     }
     this.underWay += gathered.size
-    for (const [table, rows] of gathered) {
-      this.port.request(registryShard, { op: 'keyValueWrite', table, rows }, { onReply })
+    for (const [table, batch] of gathered) {
+      this.port.request(registryShard, { op: 'keyValueWrite', table, ...batch }, { onReply })
     }
   }
 }
@@ -208,7 +224,7 @@ export class GuardedStore implements RowStore {
   }
 
   write(...[table, key, value, done]: Parameters<RowStore['write']>): void {
-    this.store.write(table, key, value, () => this.bus.guard(done))
+    this.store.write(table, key, value, () => this.bus.guard(done), this.bus.slot)
   }
 
   scanAll(...[table, prefix, done]: Parameters<RowStore['scanAll']>): void {

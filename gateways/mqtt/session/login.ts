@@ -260,6 +260,6 @@ export class Login {
 
 /** The owner of the session that a connected client has. */
 export function ownerOf({ bus, clientId, session }: Client): SessionOwner {
-  const { vhost, vhostId } = bus
-  return { ...sessionUserOf(bus), clientId, session, vhost, vhostId }
+  const { slot, vhost, vhostId } = bus
+  return { ...sessionUserOf(bus), clientId, connection: slot, session, vhost, vhostId }
 }

@@ -6,6 +6,7 @@
 
 import { Buffer } from 'node:buffer'
 import type { TopicPublish } from '../../../shared/bus/control.ts'
+import type { BusConnection } from '../../bus/bus-connection.ts'
 import type { Clock } from '../../host/protocol.ts'
 import { matches } from '../mapping/topic.ts'
 import type { KeyValueClient } from './key-value-client.ts'
@@ -44,7 +45,7 @@ export class RetainedStore {
 
   /** A message without payload deletes the retained message of its topic. */
   keep(
-    vhostId: number,
+    { slot, vhostId }: BusConnection,
     topic: string,
     packet: Publish,
     done: () => void,
@@ -52,8 +53,8 @@ export class RetainedStore {
   ): void {
     const key = keyOf(vhostId, topic)
     const write = (value: Buffer | null): void => {
-      if (ifPermitted === undefined) this.store.write(table, key, value, done)
-      else this.store.writeIf(ifPermitted, table, [key, value], done)
+      if (ifPermitted === undefined) this.store.write(table, key, value, done, slot)
+      else this.store.writeIf(ifPermitted, table, [key, value], done, slot)
     }
     if (packet.payloadSize === 0) {
       write(null)

@@ -46,6 +46,8 @@ interface Due extends AbsentName {
 export interface SessionOwner extends AbsentName {
   readonly vhostId: number
   readonly session: string
+  /** The number of the connection that acts for it. */
+  readonly connection: number
 }
 
 /** What a gateway thread has for all its clients. */
@@ -100,6 +102,13 @@ export class SessionEnds {
     this.context.store.send()
   }
 
+  /** Has the record of a session checked when its client id is likely to be free. Returns when that is. */
+  checkSoon(owner: SessionOwner): number {
+    const at = this.context.clock.wall() + retryMs
+    this.addEnd(owner, at)
+    return at
+  }
+
   /**
    * Ends a session now, by a connection that has its client id. The broker may crash or the client
    * may hang up after any step. So the record is first marked as expired, and is deleted last:
@@ -107,8 +116,7 @@ export class SessionEnds {
    */
   end(bus: BusConnection, owner: SessionOwner, record: SessionRecord, done: () => void): void {
     if (bus.closed) return
-    const endAt = this.context.clock.wall() + retryMs
-    this.addEnd(owner, endAt)
+    const endAt = this.checkSoon(owner)
     const expired = { ...record, leftAt: 1, expirySeconds: 0, endAt }
     this.rowsOf(bus, owner).save(expired, () => {
       this.cancel(owner, 0, record.endAt)
@@ -121,9 +129,10 @@ export class SessionEnds {
    * says that there was none.
    */
   cancel(owner: SessionOwner, willAt: number, endAt: number): void {
-    const { store } = this.context
-    if (willAt > 0) store.write(table, keyOf(owner, willAt, 'will'), null, () => undefined)
-    if (endAt > 0) store.write(table, keyOf(owner, endAt, 'end'), null, () => undefined)
+    const remove = (key: Buffer): void =>
+      this.context.store.write(table, key, null, () => undefined, owner.connection)
+    if (willAt > 0) remove(keyOf(owner, willAt, 'will'))
+    if (endAt > 0) remove(keyOf(owner, endAt, 'end'))
   }
 
   /**
@@ -150,7 +159,9 @@ export class SessionEnds {
     const incarnation = will && owner.incarnation
     const value = { kind, user, incarnation, vhost, clientId, will: will && encodeWill(will) }
     const bytes = Buffer.from(JSON.stringify(value))
-    this.context.store.write(table, keyOf(owner, at, kind), bytes, () => undefined)
+    // An end is always written. It only has the record checked, without which the session might never expire.
+    const author = kind === 'will' ? owner.connection : 0
+    this.context.store.write(table, keyOf(owner, at, kind), bytes, () => undefined, author)
     this.nextAt = Math.min(
       this.nextAt,
       this.context.clock.now() + Math.max(0, at - this.context.clock.wall()),
@@ -227,7 +238,7 @@ export class SessionEnds {
   private endIfExpired(client: AbsentClient, done: () => void = () => undefined): void {
     const { bus, session } = client
     const { clock, store } = this.context
-    const owner = { ...client.name, session, vhostId: bus.vhostId }
+    const owner = { ...client.name, connection: bus.slot, session, vhostId: bus.vhostId }
     const close = (): void => store.closeAfterWrites(bus, done)
     bus.takeFreeClientId(session, (taken) => {
       const rows = this.rowsOf(bus, owner)

@@ -57,13 +57,13 @@ function publishWill(
   }
   if (!publishing.publish(packet)) return false
   if (retain && source.settings.retained) {
-    const { clientId, user, vhost, vhostId } = bus
+    const { clientId, user, vhost } = bus
     const { exchange } = source.settings
     const key = topicToRoutingKey(will.topic)
     // The check goes with the write, since a gateway that shuts down waits for no answer. Other
     // backends are asked only at CONNECT.
     const check = hasInternalPermissions(bus) ? { clientId, exchange, key, user, vhost } : undefined
-    retained.keep(vhostId, will.topic, packet, () => undefined, check)
+    retained.keep(bus, will.topic, packet, () => undefined, check)
   }
   return true
 }

@@ -105,6 +105,27 @@ test('an MQTT client gets its subscriptions again, unless another has its client
 })
 
 test.each([
+  ['answers', true],
+  ['is too old to answer', false],
+])('the wait for a client id ends with its connection if the leader %s', (_, isAnswered) => {
+  const { journal, gateway, leader, call, takeOver } = rig({ clientId: 'device' })
+  const answer = { request: 2, said: { taken: false } }
+  gateway({ request: 2, said: { op: 'takeClientId', connection: 1, name: 'device' } })
+  if (isAnswered) leader(answer)
+  call({ op: 'closeConnection', connection: 1 })
+  expect(itemsOf(journal.toGateway).filter(({ request }) => request === 2)).toEqual([answer])
+  expect([journal.isSettled(), takeOver()]).toEqual([true, []])
+})
+
+test('a client id is taken back only when the new leader has opened the connection', () => {
+  const { journal, call } = rig({ clientId: 'device' })
+  call({ op: 'takeClientId', connection: 1, name: 'device' }, { taken: true })
+  journal.toLeader.take()
+  journal.attach((path) => path)
+  expect(itemsOf(journal.toLeader)).toMatchObject([{ said: { op: 'openConnection' } }])
+})
+
+test.each([
   ['an unanswered commit', { request: 2, said: { op: 'txCommit', channel: 1 } }, {}],
   [
     'an unconfirmed message of QoS 2',

@@ -124,6 +124,44 @@ test('the broker completes the end if a client that starts clean hangs up', () =
   expect(disk.content()).toEqual([])
 })
 
+test('a session expires although its client has hung up while resuming it', () => {
+  const disk = new Disk()
+  const rig = afterLeaving(disk)
+  passTime(rig, 0)
+  const onScan = rig.answers.get('keyValueScan')
+  rig.answers.set('keyValueScan', (request) =>
+    request['table'] === 'mqtt.sent' && rig.session.blocked ? undefined : onScan?.(request),
+  )
+  rig.enter(false)
+  expect(rig.told).toEqual([])
+  rig.session.onClosed(undefined)
+  for (const ms of [5000, expiryMs]) passTime(rig, ms)
+  expect(disk.content()).toEqual([])
+})
+
+test.each([
+  [0, 'mqtt.retained'],
+  [1, 'mqtt.due'],
+])(
+  'a will with a delay of %i s and the record name their connection, but the end does not',
+  (willDelayInterval, table) => {
+    const rig = new Disk().startGateway()
+    rig.enter(false, {
+      topic: 'will',
+      payload: 'gone',
+      retain: true,
+      properties: { willDelayInterval },
+    })
+    const slot = rig.askedOf('openConnection')[0]?.['connection']
+    rig.send({ cmd: 'disconnect', reasonCode: 4 })
+    expect(rig.askedOf('keyValueWrite').slice(-3)).toMatchObject([
+      { table: 'mqtt.due', authors: [0] },
+      { table: 'mqtt.session', authors: [slot] },
+      { table, authors: [slot] },
+    ])
+  },
+)
+
 test('a session does not take along a queue that its user may not configure', () => {
   const disk = new Disk()
   const rig = disk.startGateway().login(false)
