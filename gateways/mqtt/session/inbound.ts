@@ -89,7 +89,8 @@ export class Inbound {
     publish.payloadBytes = decoder.bytes
     publish.payloadAt = decoder.payloadAt
     publish.payloadSize = decoder.payloadSize
-    if (qos === 2 && this.received.stateOf(packetId) === 'partial') return this.repair(decoder)
+    if (qos === 2 && this.received.stateOf(packetId, decoder.retain) === 'partial')
+      return this.repair(decoder)
     if (!this.publishing.publish(publish)) {
       client.bus.waits |= Wait.bus
       return false
@@ -177,7 +178,11 @@ export class Inbound {
         return false
       }
       received.onResent(packetId, shard)
+      // The next message gets there through another shard, and could overtake this one if it were read now.
+      const op = { op: 'sync', channel: client.busChannel().slot, atOnce: true } as const
+      client.bus.request(shard, op, () => undefined)
     }
+    received.onRepairSent(packetId)
     const done = (): void => received.onRepairStep(packetId)
     if (decoder.retain && client.settings.retained) {
       this.retained.keep(client.bus, this.publishing.head.text(), publish, () =>
@@ -196,7 +201,7 @@ export class Inbound {
     if (qos === 1) {
       if (decoder.dup && this.awaited.has(packetId)) return false
     } else {
-      const state = this.received.stateOf(packetId)
+      const state = this.received.stateOf(packetId, decoder.retain)
       if (state === 'known') client.ack(PacketType.pubrec, packetId, 0)
       if (state === 'partial') return true
       if (state !== 'unknown') return false

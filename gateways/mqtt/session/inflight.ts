@@ -13,8 +13,8 @@ const idsOfGivenQueues = 8192
 const capacityMax = 65536
 const free = 0
 
-/** How far a message is: sent (PUBLISH), or released (PUBREL) after the client has received it. */
-export const InflightState = { published: 1, released: 2 } as const
+/** How far a message is: sent (PUBLISH), received (PUBREC), or released (PUBREL) once that is on disk. */
+export const InflightState = { published: 1, received: 2, released: 3 } as const
 
 export class Inflight {
   count: number

@@ -58,6 +58,7 @@ export class Outbound {
   /** How many messages of QoS 1 and 2 the client may have before it acknowledges some. */
   private readonly window: SendWindow
   private pauses = 0
+  private isResumed = false
   private lastTopic: string
   private lastWish: Wish | undefined
 
@@ -154,6 +155,7 @@ export class Outbound {
    * connection ended.
    */
   resume(received: readonly { readonly packetId: number; readonly position: number }[]): void {
+    this.isResumed = true
     for (const { packetId, position } of received) {
       const givenShard = givenShardOf(packetId, this.client.bus.port.shardCount)
       this.releasedIn(givenShard).set(position, packetId)
@@ -222,18 +224,23 @@ export class Outbound {
     const { client, inflight } = this
     const slot = inflight.find(packetId)
     if (slot < 0 || inflight.qos[slot] !== 2) {
-      client.ack(PacketType.pubrel, packetId, Reason.packetIdNotFound)
+      // It may be for a message of an earlier connection that has not come again yet. After a PUBREL, the client
+      // would take that for a new one. Without one, it answers the repeated PUBLISH.
+      if (!this.isResumed) client.ack(PacketType.pubrel, packetId, Reason.packetIdNotFound)
       return
     }
+    if (inflight.state[slot] === InflightState.received) return
     if (inflight.state[slot] === InflightState.released) {
       client.ack(PacketType.pubrel, packetId, 0)
     } else if (reason >= Reason.unspecified) {
       this.settleAndForget(slot, Outcome.discard)
       this.goOn()
     } else {
-      inflight.state[slot] = InflightState.released
+      inflight.state[slot] = InflightState.received
       const position = inflight.positions[slot] as number
       const goOn = (): void => {
+        // The table may have grown meanwhile, which moves its slots.
+        inflight.state[inflight.find(packetId)] = InflightState.released
         client.ack(PacketType.pubrel, packetId, 0)
       }
       if (client.durable && position > 0) this.store.putReleased(packetId, position, goOn)

@@ -27,7 +27,9 @@ interface ReceivedId {
   /** How many queues have the id, and how many have deleted it, on disk. */
   expected: number
   deleted: number
-  /** If some shards lack the message after a crash: those that were sent it again. */
+  /** It is from an earlier connection, and its PUBLISH was not repeated yet. */
+  isInherited: boolean
+  /** For an id of an earlier connection: the shards that lacked the message and were sent it again. */
   resentTo: Set<number> | undefined
   /**
    * How many steps of this repair are still to be done before PUBREC. One of them is the repair as
@@ -105,12 +107,15 @@ export class ReceivedIds {
     this.whenComplete = undefined
   }
 
-  /** `partial` says that some shards have got the message before a crash and others have not. */
-  stateOf(packetId: number): 'unknown' | 'known' | 'publishing' | 'partial' {
+  /**
+   * `partial` says that a crash may have left only a part of the message: some shards lack it, or it is to be
+   * retained, which is a write of its own.
+   */
+  stateOf(packetId: number, retain: boolean): 'unknown' | 'known' | 'publishing' | 'partial' {
     const entry = this.entries.get(packetId)
     if (entry === undefined) return 'unknown'
-    if (entry.confirmed) return 'known'
-    return this.lacking(packetId).length > 0 ? 'partial' : 'publishing'
+    if (entry.isInherited && (retain || !entry.confirmed)) return 'partial'
+    return entry.confirmed ? 'known' : 'publishing'
   }
 
   /**
@@ -210,6 +215,14 @@ export class ReceivedIds {
     entry.stepsLeft++
   }
 
+  /** All parts of a `partial` message were sent again. */
+  onRepairSent(packetId: number): void {
+    const entry = this.entries.get(packetId)
+    if (entry === undefined) return
+    entry.isInherited = false
+    entry.confirmed = false
+  }
+
   /** One step of a repair is done. After the last one the client gets its PUBREC. */
   onRepairStep(packetId: number): void {
     const entry = this.entries.get(packetId)
@@ -276,6 +289,7 @@ export class ReceivedIds {
     return {
       confirmed: false,
       released: false,
+      isInherited: false,
       deliveryIds,
       expected,
       deleted: 0,
@@ -295,7 +309,7 @@ export class ReceivedIds {
     if (done === undefined) return
     for (const entry of this.entries.values()) {
       entry.confirmed = entry.expected === this.queues.length
-      if (entry.confirmed) continue
+      entry.isInherited = true
       entry.resentTo = new Set()
       entry.stepsLeft = 1
     }
@@ -403,7 +417,12 @@ export class ReceivedIds {
       prefetch: 0,
       arguments: EMPTY_TABLE,
     } as const
-    client.bus.requestMeanwhile(queue.shard, op, (reply) => done(reply.error === undefined))
+    client.bus.requestMeanwhile(queue.shard, op, ({ error }) => {
+      // The client is answered by the ids that are here, so a crash must neither remove one nor bring one back.
+      if (error === undefined && this.whenComplete !== undefined)
+        client.sync(queue.shard, () => done(true))
+      else done(error === undefined)
+    })
   }
 }
 
