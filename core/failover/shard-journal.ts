@@ -75,12 +75,13 @@ export class ShardJournal {
     return this.awaited.size > 0
   }
 
-  /** Whether nothing would have to be repeated to the next leader. */
+  /** Whether a leader that hands over has nothing more to wait for. */
   isSettled(): boolean {
     for (const { unconfirmed } of this.open.channels.values())
       if (unconfirmed.length > 0) return false
     for (const { isAsked } of this.open.connections.values()) if (isAsked) return false
-    return this.requests.size === 0 && this.answerTakers.size === 0
+    // A client id is freed by a close, which is held during a hand-over. Asking for it again does no harm.
+    return this.requests.size === this.clientIdRequests.size && this.answerTakers.size === 0
   }
 
   /** MQTT sessions need to know that a leader which stops has stored their acknowledgements, which have no answer. */

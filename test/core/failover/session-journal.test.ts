@@ -117,6 +117,13 @@ test.each([
   expect([journal.isSettled(), takeOver()]).toEqual([true, []])
 })
 
+test('a hand-over does not wait for a client id, which the next leader is asked for', () => {
+  const { journal, gateway, takeOver } = rig({ clientId: 'device' })
+  const item = { request: 2, said: { op: 'takeClientId', connection: 1, name: 'device' } }
+  gateway(item)
+  expect([journal.isSettled(), takeOver()]).toEqual([true, [item]])
+})
+
 test('a client id is taken back only when the new leader has opened the connection', () => {
   const { journal, call } = rig({ clientId: 'device' })
   call({ op: 'takeClientId', connection: 1, name: 'device' }, { taken: true })
