@@ -40,6 +40,8 @@ export interface BoundedQueue {
   die(row: number, position: number, reason: DeathReason): void
   /** `die` for a message that is on disk only. */
   dieOnDisk(position: number, reason: DeathReason): void
+  /** Whether an earlier message has to be read from disk before it can be dead-lettered. */
+  wouldOvertakeDeadLetter(position: number): boolean
   /** Whether the log has the message, and it is not settled. */
   isLogged(position: number): boolean
   /** The first message from position `from` on that waits on disk only. */
@@ -71,12 +73,15 @@ const sweepMs = 5
 const sweptPerMs = 20_000
 /** Keys that tell the two timers apart. */
 const sweepKey = 0
-const runsKey = 1
+const frontKey = 1
 /** So many messages may expire at once. Then other work of the shard has its turn. */
 const sliceMax = 500
+/** An expired message looks again after so long whether the dead letters before it have been read. */
+const diskWaitMs = 5
 const never: number = Number.POSITIVE_INFINITY
 
 export class Bounds implements ExpiryOwner, TimerOwner {
+  isFrontLate = false
   private readonly queue: BoundedQueue
   private readonly context: BoundsContext
   private readonly expiry: ExpiryIndex
@@ -91,11 +96,11 @@ export class Bounds implements ExpiryOwner, TimerOwner {
   /** Timer that looks for expired ones among the returned messages; -1: none is set. */
   private sweep: number
   /**
-   * Timer for the first message of `lowest`, if its time is in a run, and when it fires; -1: none
-   * is set.
+   * Timer for the first message of `lowest`, and when it fires; -1: none is set. A time in a run has
+   * no other timer.
    */
-  private runsTimer: number
-  private runsDue: number
+  private frontTimer: number
+  private frontDue: number
   /** The length limit has dropped all messages below this position that were on disk only. */
   private droppedTo: number
 
@@ -108,8 +113,8 @@ export class Bounds implements ExpiryOwner, TimerOwner {
     this.limit = undefined
     this.ttlMs = never
     this.sweep = -1
-    this.runsTimer = -1
-    this.runsDue = never
+    this.frontTimer = -1
+    this.frontDue = never
     this.droppedTo = 0
     this.configure(settings)
   }
@@ -206,7 +211,7 @@ export class Bounds implements ExpiryOwner, TimerOwner {
     const at = this.at[0] as number
     if (position >= levelSpan || !this.runs.add(position, this.at)) {
       this.expiry.set(position, at, waiting)
-    } else if (waiting && at < this.runsDue) this.armRuns(at)
+    } else if (waiting && at < this.frontDue) this.armFront(at)
   }
 
   /**
@@ -250,7 +255,7 @@ export class Bounds implements ExpiryOwner, TimerOwner {
       this.droppedTo = position
     if (at < never) {
       this.expiry.show(position)
-      if (at < this.runsDue) this.armRuns(at)
+      if (at < this.frontDue) this.armFront(at)
     }
     if (this.limit?.countsBytes === true) {
       this.limit.bytes += this.context.messages.bodySize[row] as number
@@ -294,7 +299,7 @@ export class Bounds implements ExpiryOwner, TimerOwner {
   /** Messages were read back from disk. Now their real sizes are known, in place of estimates. */
   readBack(): void {
     const { lowest } = this.queue
-    if (this.runs.isUsed() && lowest.size() > 0) this.armRuns(this.timeOf(lowest.firstPosition()))
+    if (this.runs.isUsed() && lowest.size() > 0) this.armFront(this.timeOf(lowest.firstPosition()))
     if (this.limit?.countsBytes !== true) return
     this.limit.bytes = this.queue.ready.bytes(this.context.messages)
   }
@@ -391,7 +396,9 @@ export class Bounds implements ExpiryOwner, TimerOwner {
   }
 
   onTimer(key: number): number {
-    return key === sweepKey ? this.sweepReturned() : this.expireRuns()
+    if (key === sweepKey) return this.sweepReturned()
+    this.frontTimer = -1
+    return this.expireFront()
   }
 
   /** Lets expired messages die among those that consumers have returned. */
@@ -411,14 +418,14 @@ export class Bounds implements ExpiryOwner, TimerOwner {
   }
 
   /** Lets expired messages at the front die, at most `sliceMax`. The others are next in turn. */
-  private expireRuns(): number {
-    this.runsTimer = -1
-    this.runsDue = never
+  expireFront(): number {
+    this.armFront(never)
+    this.isFrontLate = false
     const { lowest } = this.queue
     let done = 0
     while (lowest.size() > 0) {
       if (done >= sliceMax) {
-        this.armRuns(this.context.clock.now)
+        this.expireFrontIn(0)
         break
       }
       if (lowest.first() < 0) {
@@ -429,7 +436,11 @@ export class Bounds implements ExpiryOwner, TimerOwner {
       }
       const position = lowest.firstPosition()
       if (!this.isLate(position)) {
-        this.armRuns(this.timeOf(position))
+        this.armFront(this.timeOf(position))
+        break
+      }
+      if (this.queue.wouldOvertakeDeadLetter(position)) {
+        this.expireFrontIn(diskWaitMs)
         break
       }
       lowest.take()
@@ -440,7 +451,12 @@ export class Bounds implements ExpiryOwner, TimerOwner {
     return done + 1
   }
 
-  /** `expireRuns` for messages on disk only. Returns how many have died. */
+  private expireFrontIn(ms: number): void {
+    this.isFrontLate = true
+    this.armFront(this.context.clock.now + ms)
+  }
+
+  /** `expireFront` for messages on disk only. Returns how many have died. */
   private expireStored(): number {
     const { queue } = this
     const { stored } = queue.lowest
@@ -452,7 +468,7 @@ export class Bounds implements ExpiryOwner, TimerOwner {
       position = this.nextStored(position + 1)
     }
     stored.skipTo(Math.min(position, stored.to))
-    if (deaths === 0 && position < levelSpan) this.armRuns(this.timeOf(position))
+    if (deaths === 0 && position < levelSpan) this.armFront(this.timeOf(position))
     return deaths
   }
 
@@ -460,11 +476,11 @@ export class Bounds implements ExpiryOwner, TimerOwner {
     return this.queue.nextStored(from)?.position ?? never
   }
 
-  private armRuns(at: number): void {
+  private armFront(at: number): void {
     const { timers } = this.context
-    if (this.runsTimer >= 0) timers.cancel(this.runsTimer)
-    this.runsTimer = at === never ? -1 : timers.add(at, this, runsKey)
-    this.runsDue = at
+    if (this.frontTimer >= 0) timers.cancel(this.frontTimer)
+    this.frontTimer = at === never ? -1 : timers.add(at, this, frontKey)
+    this.frontDue = at
   }
 
   /** The queue is gone. */
@@ -472,7 +488,7 @@ export class Bounds implements ExpiryOwner, TimerOwner {
     this.expiry.destroy()
     if (this.sweep >= 0) this.context.timers.cancel(this.sweep)
     this.sweep = -1
-    this.armRuns(never)
+    this.armFront(never)
   }
 
   private isLate(position: number): boolean {

@@ -33,7 +33,13 @@ export interface ExpiryOwner {
    */
   expired(position: number): void
   /** While this is true, the owner is told nothing. */
-  isPaused?(): boolean
+  isPaused(): boolean
+  /**
+   * Lets expired messages at the front die, since pages that are due together fire in any order. Returns the work done.
+   */
+  expireFront(): number
+  /** Whether `expireFront` has left some for later. */
+  readonly isFrontLate: boolean
 }
 
 export class ExpiryIndex implements TimerOwner {
@@ -149,27 +155,28 @@ export class ExpiryIndex implements TimerOwner {
     page.timer = -1
     page.due = never
     const { now } = this.clock
-    if (this.owner.isPaused?.() === true) {
+    if (this.owner.isPaused()) {
       this.arm(page, now + pauseMs)
       return 1
     }
     this.scanned = page
-    let next = never
-    let died = 0
-    for (let slot = 0; slot < pagePositions; slot++) {
+    let work = this.owner.expireFront()
+    const waits = this.owner.isFrontLate
+    let next = waits ? now + pauseMs : never
+    for (let slot = 0; slot < pagePositions && !waits; slot++) {
       const at = page.times[slot] as number
       if (at <= 0) continue
       if (at > now) {
         if (at < next) next = at
         continue
       }
-      died++
+      work++
       this.owner.expired(page.start + slot)
     }
     this.scanned = undefined
     if (page.count === 0) this.forget(page)
     else if (next < page.due) this.arm(page, next)
-    return died + 1
+    return work
   }
 
   private arm(page: Page, at: number): void {

@@ -381,6 +381,12 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
     this.levels.deadLetterStored(position, reason)
   }
 
+  wouldOvertakeDeadLetter(position: number): boolean {
+    // Dead letters that find no target may wait for ever.
+    if (this.dyingCount >= dyingMax && this.atLeastOnce()) return false
+    return this.levels.at(position)?.waitingDeaths?.hasStoredBefore(position) === true
+  }
+
   /** Whether a dead letter stays until its targets have it. RabbitMQ wants reject-publish too. */
   atLeastOnce(): boolean {
     return keepsDeadLetters(this.settings)

@@ -100,6 +100,11 @@ export class WaitingDeaths implements SomeSink, TimerOwner {
     return this.inMemory.count + this.stored.count
   }
 
+  /** Whether a message below this position has still to be read from disk. */
+  hasStoredBefore(position: number): boolean {
+    return this.stored.count > 0 && this.stored.firstAlive(0) < position
+  }
+
   /**
    * Keeps a message that is in the log until it can be dead-lettered, and takes over the queue's
    * hold on its row.

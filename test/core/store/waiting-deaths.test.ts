@@ -350,3 +350,36 @@ test('a message that expires on disk is counted once', () => {
   expect(store.queue(1).counts).toMatchObject({ expired: 1, deadLettered: 1 })
   expect(store.queue(1).messages.bytes).toBe(9)
 })
+
+describe('messages with one TTL are dead-lettered in their order', () => {
+  /** Ten messages expire in each millisecond from 1000 on. The last ones are still in memory. */
+  function withBacklog(folder: string): ReturnType<typeof open> {
+    const opened = open(folder)
+    const { store } = opened
+    store.queue(1).configure({ ...store.queue(1).settings, messageTtlMs: 1000 })
+    for (const position of positions) {
+      store.publish(1, `${position}`)
+      if (position % 10 === 9) store.pass(1)
+      if (position % 100 === 99) store.commit()
+    }
+    return opened
+  }
+  const positions = Array.from({ length: 1750 }, (_, i) => i)
+
+  test('when the first ones have to be read from disk', () => {
+    const { store, dying } = withBacklog(newFolder())
+    store.pass(1000)
+    expect(deadLetter(store, dying).map(({ position }) => position)).toEqual(positions)
+  })
+
+  test('when they have expired during a takeover', () => {
+    const folder = newFolder()
+    withBacklog(folder).store.commit()
+    const { store, dying } = open(folder)
+    store.state.isTakingOver = true
+    for (let ms = 0; ms < 2050; ms++) store.pass(1)
+    store.state.isTakingOver = false
+    for (let ms = 0; ms < 100; ms++, store.commit()) store.pass(1)
+    expect(deadLetter(store, dying).map(({ position }) => position)).toEqual(positions)
+  })
+})
