@@ -1,0 +1,147 @@
+// Clients that hang up at any moment and come back through another node, while nodes fail. Those of load.ts stay with
+// their node, and wait for each answer.
+
+import { randomInt } from 'node:crypto'
+import { once } from 'node:events'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { pause } from '../support/wait.ts'
+import type { TestNode } from './cluster.ts'
+import { CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
+import { connectMqtt } from './publishers.ts'
+import { Qos2Device } from './qos2-device.ts'
+import { visits } from './visits.ts'
+
+const rounds = 3
+const isWanted = process.env['CLUSTER_LONG'] !== undefined && hasNatsServer()
+
+function lifeOfTest(): AbortController {
+  const life = new AbortController()
+  onTestFinished(() => life.abort())
+  return life
+}
+
+async function start(leaders: number): Promise<TestCluster> {
+  const cluster = new TestCluster()
+  onTestFinished(() => cluster.remove())
+  await cluster.plan({ settings: [`cluster.leaders=${leaders}`, 'shards=3'] })
+  await cluster.start()
+  return cluster
+}
+
+/** Kills, stops and freezes nodes. `progress` counts what the clients get done, which has to go on each time. */
+async function failNodes(cluster: TestCluster, progress: () => number): Promise<void> {
+  const goesOn = (from = progress()) =>
+    cluster.until('the clients go on', () => progress() > from + 50)
+  for (let round = 0; round < rounds; round++) {
+    for (const signal of ['SIGKILL', 'SIGTERM', 'SIGSTOP'] as const) {
+      const victim = (await cluster.spreadLeaders())[round % 2] as TestNode
+      await goesOn()
+      if (signal === 'SIGSTOP') victim.signal(signal)
+      else await victim.end(signal)
+      await cluster.healthy(cluster.nodes.filter((node) => node !== victim))
+      await goesOn()
+      if (signal === 'SIGSTOP') victim.signal('SIGCONT')
+      else victim.start()
+    }
+  }
+  await cluster.spreadLeaders()
+  expect(cluster.logs().filter((line) => /internal_error| crashed/.test(line))).toEqual([])
+}
+
+/** Returns whether the visit was complete within `ms`. Messages of other clients are added to `strays`. */
+async function visit(
+  cluster: TestCluster,
+  name: string,
+  ms: number,
+  strays: string[],
+): Promise<boolean> {
+  const [life, body] = [new AbortController(), Buffer.from(`${name} ${crypto.randomUUID()}`)]
+  let take = (_: unknown): void => {}
+  const echo = new Promise<void>((resolve) => {
+    take = (got) => {
+      if (`${got}` === `${body}`) resolve()
+      else if (!`${got}`.startsWith(`${name} `)) strays.push(`${name} got ${got}`)
+    }
+  })
+  const timer = setTimeout(() => life.abort(), ms)
+  const node = cluster.nodes[randomInt(3)] as TestNode
+  const work = visits[name.replace(/-\d+$/, '')]?.({ node, life, name, body, take, echo })
+  await Promise.race([once(life.signal, 'abort'), work?.catch(() => life.abort())])
+  const isComplete = !life.signal.aborted
+  clearTimeout(timer)
+  life.abort()
+  return isComplete
+}
+
+describe.runIf(isWanted).each([1, 3])(
+  'with %i leaders',
+  { timeout: 5 * CLUSTER_PATIENCE_MS },
+  (leaders) => {
+    test('each message of QoS 2 comes once and in order', async () => {
+      const [cluster, life] = [await start(leaders), lifeOfTest()]
+      const devices = Array.from({ length: 60 }, (_, index) => new Qos2Device(`device-${index}`))
+      const receiverOf = (index: number) => devices.at(index - 1) as Qos2Device
+      for (const device of devices) void device.run(cluster.nodes, life.signal)
+      await cluster.until('all have subscribed', () => devices.every((each) => each.isSubscribed))
+      const traffic = setInterval(() => {
+        for (const [index, device] of devices.entries()) {
+          if (randomInt(index % 2 === 0 ? 5 : 30) === 0) device.publish(receiverOf(index).name)
+          if (index % 3 === 1 && randomInt(100) === 0) device.dropConnection()
+          if (index % 3 === 2 && randomInt(100) === 0) device.abandonConnection()
+        }
+      }, 20)
+      const progress = (): number => devices.reduce((sum, { received }) => sum + received, 0)
+      await failNodes(cluster, progress).finally(() => clearInterval(traffic))
+      await cluster.until('all messages have come', () => {
+        for (const { problem, packets } of devices)
+          expect(problem, packets.slice(-40).join('\n')).toBeUndefined()
+        return devices.every(
+          ({ isIdle, sent }, index) => isIdle && receiverOf(index).received === sent,
+        )
+      })
+    })
+
+    test('interrupted visits leave nothing behind that is in the way of later ones', async () => {
+      const [cluster, life] = [await start(leaders), lifeOfTest()]
+      const names = Object.keys(visits).flatMap((kind) => [1, 2, 3].map((n) => `${kind}-${n}`))
+      const strays: string[] = []
+      let completed = 0
+      const clients = names.map(async (name) => {
+        // The patience of a client adapts, so that some visits are cut off however fast the machine is.
+        for (let ms = 300; !life.signal.aborted; await pause(randomInt(200))) {
+          const isComplete = await visit(cluster, name, Math.random() * ms, strays)
+          ms = isComplete ? ms * 0.8 : Math.min(4000, ms * 1.15)
+          if (isComplete) completed++
+        }
+      })
+      await failNodes(cluster, () => completed)
+      life.abort()
+      await Promise.all(clients)
+      await cluster.until('no connection or consumer is left', async () => {
+        const overview = await (await cluster.nodes[0]?.api('/overview'))?.text()
+        return overview?.includes('"connections":0') && overview.includes('"consumers":0')
+      })
+      for (const name of names)
+        expect(await visit(cluster, name, CLUSTER_PATIENCE_MS, strays), name).toBe(true)
+      expect(strays).toEqual([])
+    })
+
+    test('a node that wakes up does not retain the will of a client that has moved on', async () => {
+      const cluster = await start(leaders)
+      const [frozen, ...others] = await cluster.spreadLeaders()
+      const will = { topic: 'status', payload: Buffer.from('offline'), retain: true }
+      const first = await connectMqtt(frozen, lifeOfTest(), { clientId: 'device', will })
+      frozen.signal('SIGSTOP')
+      first.end(true)
+      await cluster.healthy(others)
+      const second = await connectMqtt(others[0], lifeOfTest(), { clientId: 'device' })
+      await second.publishAsync('status', 'online', { qos: 1, retain: true })
+      frozen.signal('SIGCONT')
+      await cluster.healthy()
+      const got: string[] = []
+      const reader = await connectMqtt(frozen, lifeOfTest(), {}, (_, body) => got.push(`${body}`))
+      await reader.subscribeAsync('status')
+      expect(await cluster.until('the status comes', () => got[0])).toBe('online')
+    })
+  },
+)
