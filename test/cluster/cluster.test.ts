@@ -23,6 +23,7 @@ import { announcedPorts } from '../support/listeners.ts'
 import { main, runWarren } from '../support/run-warren.ts'
 import type { TestNode } from './cluster.ts'
 import { CLUSTER_PATIENCE_MS, hasNatsServer, secret, TestCluster } from './cluster.ts'
+import { lifeOfTest } from './life-of-test.ts'
 import { Load } from './load.ts'
 import { connectAmqp, connectMqtt } from './publishers.ts'
 import { exchangeQos2 } from './qos2-traffic.ts'
@@ -33,8 +34,7 @@ const quorum = { arguments: { 'x-queue-type': 'quorum' } }
 const guest = { username: 'guest', password: 'guest' }
 
 async function open({ url }: TestNode) {
-  const life = new AbortController()
-  onTestFinished(() => life.abort())
+  const life = lifeOfTest()
   const connection = await connectAmqp(url, life)
   const closed = new Promise<string>((resolve) =>
     connection.on('close', (error) => resolve(String(error))),
@@ -51,8 +51,7 @@ async function rabbitmqctl({ dataDir, ports }: TestNode, ...words: string[]): Pr
 }
 
 async function openMqtt(node: TestNode, clientId: string) {
-  const life = new AbortController()
-  onTestFinished(() => life.abort())
+  const life = lifeOfTest()
   const got: string[] = []
   const client = await connectMqtt(node, life, { clientId, clean: false }, (topic) =>
     got.push(topic),

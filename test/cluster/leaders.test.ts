@@ -8,6 +8,7 @@ import { runWarren } from '../support/run-warren.ts'
 import { connectAsGuest } from '../support/stream-library.ts'
 import type { TestNode } from './cluster.ts'
 import { CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
+import { lifeOfTest } from './life-of-test.ts'
 import { Load } from './load.ts'
 import { connectAmqp, connectMqtt } from './publishers.ts'
 import { queueUsers } from './queue-users.ts'
@@ -21,12 +22,6 @@ function nameIn(group: number, prefix: string): string {
   for (let number = 0; ; number++)
     if (placeQueue('/', `${prefix}-${number}`, groups.length) === group)
       return `${prefix}-${number}`
-}
-
-function lifeOfTest(): AbortController {
-  const life = new AbortController()
-  onTestFinished(() => life.abort())
-  return life
 }
 
 async function openChannel({ url }: TestNode): Promise<ConfirmChannel> {

@@ -8,6 +8,7 @@ import { main as builtMain, runWarren } from '../support/run-warren.ts'
 import { eventually } from '../support/wait.ts'
 import type { TestNode } from './cluster.ts'
 import { TestCluster } from './cluster.ts'
+import { lifeOfTest } from './life-of-test.ts'
 import { Load } from './load.ts'
 import { connectAmqp } from './publishers.ts'
 
@@ -216,8 +217,7 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
         `\nrabbitmq_alarms_free_disk_space_watermark ${Number(node === low)}`,
       )
     }
-    const life = new AbortController()
-    onTestFinished(() => life.abort())
+    const life = lifeOfTest()
     const connection = await connectAmqp(other.url, life)
     const blocked = once(connection, 'blocked')
     const channel = await connection.createConfirmChannel()
@@ -236,8 +236,7 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
     const limit = 'vm_memory_high_watermark.absolute=900MB'
     const { cluster } = await startCluster(undefined, 'cluster.leaders=3', limit)
     const [first] = await cluster.spreadLeaders()
-    const life = new AbortController()
-    onTestFinished(() => life.abort())
+    const life = lifeOfTest()
     const connection = await connectAmqp(first.url, life)
     const channel = await connection.createConfirmChannel()
     const fieldOf = async (path: string, field: string) =>

@@ -8,6 +8,7 @@ import { connect } from 'amqplib'
 import mqtt from 'mqtt'
 import rhea from 'rhea'
 import stompit from 'stompit'
+import { connectRhea } from '../support/rhea-client.ts'
 import { Command, oneMessage, StreamPeer, text, u8 } from '../support/stream-peer.ts'
 import type { TestNode } from './cluster.ts'
 
@@ -25,6 +26,14 @@ export async function connectAmqp(url: string, life: AbortController): Promise<C
   const options = { signal: life.signal, noDelay: true }
   const connection = await connect(url, options)
   connection.on('error', () => {}).on('close', () => life.abort())
+  return connection
+}
+
+export function connectAmqp10({ host, ports }: TestNode, life: AbortController): rhea.Connection {
+  const connection = connectRhea({ host, port: ports.amqp })
+  for (const event of ['error', 'disconnected', 'connection_close'])
+    connection.container.on(event, () => life.abort())
+  life.signal.addEventListener('abort', () => connection['socket']?.destroy())
   return connection
 }
 
@@ -85,18 +94,8 @@ export const publishers: Readonly<Record<string, OpenPublisher>> = {
       )
     }
   },
-  amqp10: async ({ host, ports }, life) => {
-    const container = rhea.create_container()
-    for (const event of ['error', 'disconnected', 'connection_close'])
-      container.on(event, () => life.abort())
-    const connection = container.connect({
-      host,
-      port: ports.amqp,
-      username: 'guest',
-      password: 'guest',
-      reconnect: false,
-    })
-    life.signal.addEventListener('abort', () => connection['socket']?.destroy())
+  amqp10: async (node, life) => {
+    const connection = connectAmqp10(node, life)
     const sender = connection.open_sender(`/exchanges/amq.topic/${routingKey}`)
     const waiting = new WeakMap<object, () => void>()
     sender.on('accepted', ({ delivery }) => waiting.get(delivery)?.())

@@ -6,6 +6,7 @@ import type { Socket } from 'node:net'
 import { connect } from 'node:net'
 import type { Packet } from 'mqtt-packet'
 import { generate, parser } from 'mqtt-packet'
+import { describePacket, Qos2Session } from '../support/qos2-session.ts'
 import { pause } from '../support/wait.ts'
 import type { TestNode } from './cluster.ts'
 
@@ -23,9 +24,7 @@ export class Qos2Device {
   readonly packets: string[] = []
   private socket: Socket | undefined
   private isConnected = false
-  /** PUBLISH or PUBREL for each of its messages that is not complete, oldest first. */
-  private readonly open: Map<number, Packet> = new Map()
-  private readonly unreleased: Set<number> = new Set()
+  private readonly session: Qos2Session = new Qos2Session((payload) => this.check(Number(payload)))
 
   constructor(name: string) {
     this.name = name
@@ -58,47 +57,32 @@ export class Qos2Device {
 
   /** Publishes the next number, if it is connected and has a free packet id. */
   publish(topic: string): void {
-    const messageId = packetIds.find((id) => !this.open.has(id))
+    const messageId = packetIds.find((id) => !this.session.open.has(id))
     if (messageId === undefined || !this.isConnected) return
-    const payload = String(this.sent++)
-    const packet = { cmd: 'publish', topic, payload, messageId, qos: 2, retain: false } as const
-    this.open.set(messageId, { ...packet, dup: true })
-    this.send({ ...packet, dup: false })
+    this.send(this.session.publish(messageId, topic, String(this.sent++)))
   }
 
   get isIdle(): boolean {
-    return this.isConnected && this.open.size === 0 && this.unreleased.size === 0
+    return this.isConnected && this.session.open.size === 0 && this.session.unreleased.size === 0
   }
 
   private take(packet: Packet): void {
-    const { messageId = 0 } = packet
-    this.note(`got ${describe(packet)}`)
+    this.note(`got ${describePacket(packet)}`)
     switch (packet.cmd) {
       case 'connack':
         return packet.returnCode === 0 ? this.resume(packet.sessionPresent) : this.dropConnection()
       case 'suback':
         this.isSubscribed = true
         return
-      case 'publish':
-        if (!this.unreleased.has(messageId)) this.check(Number(packet.payload))
-        this.unreleased.add(messageId)
-        return this.send({ cmd: 'pubrec', messageId })
-      case 'pubrel':
-        this.unreleased.delete(messageId)
-        return this.send({ cmd: 'pubcomp', messageId })
-      case 'pubrec':
-        this.open.set(messageId, { cmd: 'pubrel', messageId })
-        return this.send({ cmd: 'pubrel', messageId })
-      case 'pubcomp':
-        return void this.open.delete(messageId)
       default:
-        this.problem ??= `it got ${packet.cmd}`
+        if (!this.session.take(packet, (answer) => this.send(answer)))
+          this.problem ??= `it got ${packet.cmd}`
     }
   }
 
   private resume(hasSession: boolean): void {
     this.isConnected = true
-    for (const packet of this.open.values()) this.send(packet)
+    for (const packet of this.session.open.values()) this.send(packet)
     if (!this.isSubscribed)
       this.send({ cmd: 'subscribe', messageId: 99, subscriptions: [{ topic: this.name, qos: 2 }] })
     else if (!hasSession) this.problem ??= 'its session is gone'
@@ -110,7 +94,7 @@ export class Qos2Device {
   }
 
   private send(packet: Packet): void {
-    this.note(`sent ${describe(packet)}`)
+    this.note(`sent ${describePacket(packet)}`)
     this.socket?.write(generate(packet))
   }
 
@@ -118,9 +102,4 @@ export class Qos2Device {
     if (this.problem === undefined)
       this.packets.push(`${new Date().toISOString()} ${this.name} ${text}`)
   }
-}
-
-function describe(packet: Packet): string {
-  const body = packet.cmd === 'publish' ? ` with ${packet.payload}` : ''
-  return `${packet.cmd} ${packet.messageId ?? ''}${body}`
 }

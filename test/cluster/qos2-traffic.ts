@@ -1,7 +1,8 @@
 // MQTT clients that always have messages of QoS 2 under way in both directions, and never connect again.
 
-import { expect, onTestFinished } from 'vitest'
+import { expect } from 'vitest'
 import type { TestCluster, TestNode } from './cluster.ts'
+import { lifeOfTest } from './life-of-test.ts'
 import { connectMqtt } from './publishers.ts'
 
 const underWay = 5
@@ -16,8 +17,7 @@ export async function exchangeQos2(
   from: TestNode,
   to: TestNode,
 ): Promise<(stoppedInOrder: boolean) => Promise<void>> {
-  const life = new AbortController()
-  onTestFinished(() => life.abort())
+  const life = lifeOfTest()
   const topic = `qos2-${++rounds}`
   const subscribe = async (kind: string, clean: boolean, filter: string): Promise<number[]> => {
     const got: number[] = []

@@ -7,18 +7,13 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { pause } from '../support/wait.ts'
 import type { TestNode } from './cluster.ts'
 import { CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
+import { lifeOfTest } from './life-of-test.ts'
 import { connectMqtt } from './publishers.ts'
 import { Qos2Device } from './qos2-device.ts'
 import { visits } from './visits.ts'
 
 const rounds = 3
 const isWanted = process.env['CLUSTER_LONG'] !== undefined && hasNatsServer()
-
-function lifeOfTest(): AbortController {
-  const life = new AbortController()
-  onTestFinished(() => life.abort())
-  return life
-}
 
 async function start(leaders: number): Promise<TestCluster> {
   const cluster = new TestCluster()

@@ -5,6 +5,7 @@ import { once } from 'node:events'
 import { crc32 } from 'node:zlib'
 import type { MqttClient, Packet } from 'mqtt'
 import mqtt from 'mqtt'
+import { describePacket } from '../support/qos2-session.ts'
 import { Command, text, u8, u16, u32 } from '../support/stream-peer.ts'
 import { pause } from '../support/wait.ts'
 import type { TestNode } from './cluster.ts'
@@ -43,8 +44,7 @@ function recordPackets(client: MqttClient): () => string {
   const lines: string[] = []
   const record = (verb: string) => (packet: Packet) => {
     if (packet.cmd === 'connect') return
-    const body = packet.cmd === 'publish' ? ` with ${packet.payload}` : ''
-    const line = `${new Date().toISOString()} ${verb} ${packet.cmd} ${packet.messageId ?? ''}${body}`
+    const line = `${new Date().toISOString()} ${verb} ${describePacket(packet)}`
     if (lines.push(line) > 24) lines.shift()
   }
   client.on('packetsend', record('sent')).on('packetreceive', record('got'))

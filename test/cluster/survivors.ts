@@ -6,6 +6,7 @@ import type { ChannelModel, ConsumeMessage, GetMessage } from 'amqplib'
 import { expect, onTestFinished } from 'vitest'
 import { connectAsGuest, streams } from '../support/stream-library.ts'
 import type { TestCluster, TestNode } from './cluster.ts'
+import { lifeOfTest } from './life-of-test.ts'
 import { connectAmqp, connectMqtt, connectStomp } from './publishers.ts'
 
 interface Place {
@@ -240,8 +241,7 @@ export async function connectSurvivors(
   cluster: TestCluster,
   node: TestNode,
 ): Promise<() => Promise<void>> {
-  const life = new AbortController()
-  onTestFinished(() => life.abort())
+  const life = lifeOfTest()
   const connection = await connectAmqp(node.url, life)
   const round = ++rounds
   const checks = await Promise.all(

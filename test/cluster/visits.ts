@@ -4,10 +4,15 @@
 import { once } from 'node:events'
 import type { Channel, Options } from 'amqplib'
 import type { IClientOptions } from 'mqtt'
-import { connectRhea } from '../support/rhea-client.ts'
 import { Command, oneMessage, text, u8, u16, u32 } from '../support/stream-peer.ts'
 import type { TestNode } from './cluster.ts'
-import { connectAmqp, connectMqtt, connectStomp, connectStream } from './publishers.ts'
+import {
+  connectAmqp,
+  connectAmqp10,
+  connectMqtt,
+  connectStomp,
+  connectStream,
+} from './publishers.ts'
 
 export interface Visit {
   readonly node: TestNode
@@ -118,27 +123,12 @@ export const visits: Readonly<Record<string, (visit: Visit) => Promise<void>>> =
     await visit.echo
   },
   amqp10: async (visit) => {
-    const {
-      node: { host, ports },
-      life,
-      name,
-      body,
-      take,
-      echo,
-    } = visit
+    const { node, life, name, body, take, echo } = visit
     await (await openChannel(visit)).assertQueue(name, typed('quorum'))
     life.signal.throwIfAborted()
-    const connection = connectRhea({ host, port: ports.amqp })
-    for (const event of [
-      'error',
-      'disconnected',
-      'connection_close',
-      'receiver_close',
-      'sender_close',
-      'session_close',
-    ])
+    const connection = connectAmqp10(node, life)
+    for (const event of ['receiver_close', 'sender_close', 'session_close'])
       connection.on(event, () => life.abort())
-    life.signal.addEventListener('abort', () => connection['socket']?.destroy())
     const receiver = connection.open_receiver(`/queues/${name}`)
     await once(
       receiver.on('message', ({ message }) => take(message.body)),

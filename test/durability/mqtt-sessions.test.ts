@@ -5,12 +5,13 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { connect as amqpConnect } from 'amqplib'
-import type { IPublishPacket, Packet } from 'mqtt-packet'
+import type { Packet } from 'mqtt-packet'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { sessionName, sessionQueue } from '../../gateways/mqtt/mapping/topic.ts'
 import type { Broker } from '../support/broker.ts'
 import { freePort, startWarren } from '../support/broker.ts'
 import { connectPacket, idsByShard, MqttClients, RawMqtt } from '../support/mqtt-clients.ts'
+import { Qos2Session } from '../support/qos2-session.ts'
 import { eventually } from '../support/wait.ts'
 
 const rounds = Number(process.env['WARREN_CRASH_ROUNDS'] ?? 2)
@@ -46,12 +47,9 @@ class Keeper {
   readonly clientId: string
   /** Payloads that came, each once unless the broker fails, by publisher. */
   readonly got: Map<string, number[]> = new Map()
-  /** Sent and not completed, oldest first. */
-  readonly open: { id: number; payload: number; released: boolean }[] = []
+  readonly session = new Qos2Session((payload) => this.#keep(payload))
   completed = 0
   raw: RawMqtt | undefined
-  /** Ids of QoS 2 messages that are not released. */
-  readonly #received = new Set<number>()
   #next = 0
   #lastId = 0
 
@@ -66,21 +64,17 @@ class Keeper {
     raw.send(connectPacket(4, { clientId: this.clientId, clean: false }))
     const { sessionPresent } = await raw.packet('connack')
     if (!sessionPresent) return false
-    // [MQTT-4.4.0-1]
-    for (const { id, payload, released } of this.open) {
-      if (released) raw.send({ cmd: 'pubrel', messageId: id })
-      else raw.send(message(id, `${this.clientId} ${payload}`, true))
-    }
+    for (const packet of this.session.open.values()) raw.send(packet)
     return true
   }
 
   /** Keeps `window` messages on their way. */
   publish(window: number): void {
-    while (this.open.length < window && this.raw?.closed === false) {
+    while (this.session.open.size < window && this.raw?.closed === false) {
       this.#lastId = (this.#lastId % 65535) + 1
-      const each = { id: this.#lastId, payload: this.#next++, released: false }
-      this.open.push(each)
-      this.raw.send(message(each.id, `${this.clientId} ${each.payload}`, false))
+      this.raw.send(
+        this.session.publish(this.#lastId, 'crash/2', `${this.clientId} ${this.#next++}`),
+      )
     }
   }
 
@@ -92,31 +86,9 @@ class Keeper {
   }
 
   #onPacket(raw: RawMqtt, packet: Packet): void {
-    const id = (packet as { messageId?: number }).messageId ?? 0
-    const mine = this.open.find((each) => each.id === id)
-    switch (packet.cmd) {
-      case 'publish':
-        if (!this.#received.has(id)) this.#keep(packet.payload.toString())
-        this.#received.add(id)
-        return raw.send({ cmd: 'pubrec', messageId: id })
-      case 'pubrel':
-        this.#received.delete(id)
-        return raw.send({ cmd: 'pubcomp', messageId: id })
-      case 'pubrec':
-        if (mine !== undefined) mine.released = true
-        return raw.send({ cmd: 'pubrel', messageId: id })
-      case 'pubcomp':
-        if (mine !== undefined) this.open.splice(this.open.indexOf(mine), 1)
-        this.completed++
-        return undefined
-      default:
-        return undefined
-    }
+    this.session.take(packet, (answer) => raw.send(answer))
+    if (packet.cmd === 'pubcomp') this.completed++
   }
-}
-
-function message(messageId: number, payload: string, dup: boolean): IPublishPacket {
-  return { cmd: 'publish', topic: 'crash/2', payload, qos: 2, messageId, dup, retain: false }
 }
 
 test.each([1, 3])(
@@ -158,8 +130,8 @@ test.each([1, 3])(
   60_000 + rounds * 10_000,
 )
 
-function isDone({ open }: Keeper): boolean {
-  return open.length === 0
+function isDone({ session }: Keeper): boolean {
+  return session.open.size === 0
 }
 
 /** A short client id, and one that is as long as a CONNECT may be: no queue can have its name. */
