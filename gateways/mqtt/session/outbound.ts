@@ -100,7 +100,8 @@ export class Outbound {
     // it.
     let index = this.consumedQueues.findIndex((consumed) => consumed.queue === queue)
     if (index < 0) index = this.consumedQueues.length
-    const released = this.releasedIn(givenShard)
+    // The notes name positions in the session's own queues, of which a shared queue says nothing.
+    const released = shared === undefined ? this.releasedIn(givenShard) : new Map()
     const consumed = new ConsumedQueue(this, index, queue, shard, shared, givenShard, released)
     this.consumedQueues[index] = consumed
     consumed.slot = channel.addConsumer(consumed)
@@ -501,7 +502,8 @@ export class Outbound {
     consumed.isAsked = true
     bus.requestMeanwhile(shard, { op: 'describeQueue', connection: bus.slot, queue }, (reply) => {
       consumed.isAsked = false
-      if (reply.error !== undefined || this.waiting.count > 0) return
+      // A connection that has ended ignores deliveries, so the queue only seems to be past them.
+      if (reply.error !== undefined || this.waiting.count > 0 || !this.client.live) return
       for (const [position, packetId] of released) {
         if (packetId > 0 || (reply.messages > 0 && position >= consumed.arrivedTo)) continue
         released.delete(position)
