@@ -165,12 +165,14 @@ export class GroupJournal {
       const keeps = isInTime && (isMqtt ? isInOrder && !incomplete.has(connection) : isNext)
       if (!keeps) for (const shard of shards) shard.forgetDeliveries(connection)
       if (!isMqtt) continue
-      first.tellGateway({
-        event: 'leaderChanged',
-        connection,
-        shards: this.parts.shards,
-        isSeamless: keeps,
-      })
+      // The gateway reads the rings of the shards in any order, so each has to mark where the old deliveries end.
+      for (const [number, shard] of this.shards)
+        shard.tellGateway({
+          event: 'leaderChanged',
+          connection,
+          shards: [number],
+          isSeamless: keeps,
+        })
     }
   }
 

@@ -54,6 +54,20 @@ test('one group is served while the other has no leader, which then gets what wa
   ])
 })
 
+test('the ring of each shard says where the deliveries of the old leader end', () => {
+  const journal = new SessionJournal({ shards: 2, groups: 1 }, () => {})
+  const group = journal.groups.get(0) as GroupJournal
+  for (const shard of group.shards.values())
+    shard.onGatewayRequest(
+      0,
+      Buffer.from(pack({ op: 'openConnection', connection: 1, clientId: 'c' })),
+    )
+  group.attach((path) => path)
+  expect(itemsOf(journal.toGateway)).toMatchObject(
+    [0, 1].map((shard) => ({ said: { event: 'leaderChanged', shards: [shard] } })),
+  )
+})
+
 test('a new leader hears of connections only when the new registry has checked them', () => {
   const { groupOf, attach } = twoGroups()
   groupOf(0).setServing(false)
