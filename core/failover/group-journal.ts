@@ -122,7 +122,8 @@ export class GroupJournal {
     this.isServing = true
     replica.onNewLeader()
     this.setAlarms(0)
-    for (const shard of shards.values()) shard.closeIncomplete()
+    const hasMissedLeader = (succession?.previous ?? 0) > (this.epoch ?? Number.POSITIVE_INFINITY)
+    for (const shard of shards.values()) shard.closeIncomplete(hasMissedLeader)
     this.sortDeliveries(succession)
     this.steps = [
       (shard) => shard.restoreConnections(),

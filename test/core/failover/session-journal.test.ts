@@ -220,3 +220,14 @@ test('a leader that hands over still gets the answers that its backlogs wait for
   expect(itemsOf(journal.toLeader)).toMatchObject(answers.map((op) => ({ said: { op } })))
   expect(journal.isSettled()).toBe(true)
 })
+
+test('a node that has missed a whole leader closes its MQTT connections, and no others', () => {
+  const [device, other] = [rig({ clientId: 'device' }), rig()]
+  device.call({ op: 'takeClientId', connection: 1, name: 'device' }, { taken: true })
+  const told = [device, other].map(({ succession, takeOver, journal }) => {
+    succession.epoch++
+    takeOver({ taken: true })
+    return itemsOf(journal.toGateway)
+  })
+  expect(told).toMatchObject([[{ said: { event: 'connectionClosed' } }], []])
+})
