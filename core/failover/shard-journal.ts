@@ -289,29 +289,41 @@ export class ShardJournal {
       deliveries.forgetAll()
   }
 
-  /** The second step. The registry checks each connection again. */
+  /** The second step. The registry checks each connection again, and each shard the client ids that it has given. */
   restoreConnections(): void {
     for (const [slot, connection] of this.open.connections) {
       const { op, isPaused, exclusiveQueues, clientId } = connection
       if (isPaused)
         this.tellGateway({ event: 'connectionPaused', connection: slot, isPaused: false })
       connection.isPaused = false
-      if (this.shard !== registryShard) continue
-      // The registry knows the connection only once it has answered, which waits for declarations under way.
-      const takeClientId = (): void => {
-        if (clientId === undefined) return
-        const take = { op: 'takeClientId', connection: slot, name: clientId } as const
-        this.awaited.add(this.ask(slot, { ...take, ifFree: true, resumed: true }))
+      if (this.shard === registryShard) {
+        // The registry knows the connection only once it has answered, which waits for declarations under way.
+        const open = { ...op, exclusiveQueues: [...exclusiveQueues.keys()] }
+        this.awaited.add(this.ask(slot, open, () => this.takeBack(slot, clientId)))
+      } else if (clientId !== undefined) {
+        this.send(0, op)
+        this.takeBack(slot, clientId)
       }
-      const open = { ...op, exclusiveQueues: [...exclusiveQueues.keys()] }
-      this.awaited.add(this.ask(slot, open, takeClientId))
     }
+  }
+
+  private takeBack(connection: number, clientId: string | undefined): void {
+    if (clientId === undefined) return
+    const op = {
+      op: 'takeClientId',
+      connection,
+      name: clientId,
+      ifFree: true,
+      resumed: true,
+    } as const
+    this.awaited.add(this.ask(connection, op))
   }
 
   /** The third step. It ends when all gateways have got so far (core/requests/takeover.ts). */
   restoreConsumers(isNew: boolean): void {
     const { channels, connections, consumers, subscriptions } = this.open
-    if (this.shard !== registryShard) for (const { op } of connections.values()) this.send(0, op)
+    for (const { op, clientId } of connections.values())
+      if (this.shard !== registryShard && clientId === undefined) this.send(0, op)
     for (const channel of channels.values()) this.restoreChannel(channel)
     for (const consumer of consumers.values()) {
       const { op, channel, reply, nextOffset } = consumer

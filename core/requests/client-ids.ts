@@ -16,7 +16,7 @@ type Answer = (isTaken: boolean) => void
 
 /**
  * The client ids of all connections. They are kept on the registry's shard, which is told of every
- * connection that ends.
+ * connection that ends. The shards of a cluster's other leaders keep those of durable sessions too.
  */
 export class ClientIds {
   /** For each vhost and client id: the connection that has the id, then those that wait for it. */

@@ -75,7 +75,7 @@ export class Takeover implements TimerOwner {
 
   private onRestored(end: GatewayEnd, request: RequestId<'restored'>, op: OpOf<'restored'>): void {
     const { state, plan, kept } = this
-    if (state.shard === registryShard) this.recentClientIds.onGatewayRestored(end.name)
+    this.recentClientIds.onGatewayRestored(end.name)
     kept.whenAnswered(end, () => {
       this.whenOver(() => {
         kept.release(end)

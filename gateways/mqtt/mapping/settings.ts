@@ -10,6 +10,8 @@ export interface MqttSettings {
   readonly anonymousPassword: string
   readonly vhost: string
   readonly exchange: string
+  /** Into how many groups a cluster divides its shards. */
+  readonly leaders: number
   readonly loginTimeoutMs: number
   readonly packetSizeUnauthenticated: number
   readonly packetSizeAuthenticated: number
@@ -44,6 +46,7 @@ export function readSettings(values: Values): MqttSettings {
     anonymousPassword: text(values, 'anonymous_login_pass'),
     vhost: text(values, 'mqtt.vhost'),
     exchange: text(values, 'mqtt.exchange'),
+    leaders: integer(values, 'cluster.leaders'),
     loginTimeoutMs: integer(values, 'mqtt.login_timeout'),
     packetSizeUnauthenticated: integer(values, 'mqtt.max_packet_size_unauthenticated'),
     packetSizeAuthenticated: integer(values, 'mqtt.max_packet_size_authenticated'),

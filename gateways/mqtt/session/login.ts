@@ -5,6 +5,7 @@
 
 import { randomUUID } from 'node:crypto'
 import type { Refusal } from '../../../shared/errors.ts'
+import { groupOfShard, registryGroup } from '../../../shared/placement.ts'
 import { nodeUser } from '../../../shared/topology/permissions.ts'
 import type { Version } from '../codec/constants.ts'
 import { Reason, Version as Versions } from '../codec/constants.ts'
@@ -200,12 +201,31 @@ export class Login {
     const rows = new SessionRows(new GuardedStore(this.context.store, bus), bus.vhostId, session)
     rows.load((record) => {
       if (!owner.wanted) return
-      if (record === undefined) return owner.onAccepted(rows, undefined)
+      if (record === undefined) return this.accept(rows, undefined)
       if (hasExpired(record, client.host.wall())) return this.discard(rows, record)
       if (this.clean) return this.discardIfPermitted(rows, record)
-      if (!record.queue) return owner.onAccepted(rows, record)
+      if (!record.queue) return this.accept(rows, record)
       this.checkQueue(rows, record)
     })
+  }
+
+  /**
+   * If the registry has lost the node of an earlier connection, the other leaders of a cluster may still serve that
+   * connection. It holds messages and ids of the session there, so each of their shards has to give up the client id too.
+   */
+  private accept(rows: SessionRows, resumed: SessionRecord | undefined): void {
+    const { bus, durable, session, settings } = this.client
+    const op = { op: 'takeClientId', connection: bus.slot, name: session } as const
+    let answersLeft = 1
+    const onAnswer = (): void => {
+      if (--answersLeft === 0 && this.owner.wanted) this.owner.onAccepted(rows, resumed)
+    }
+    for (const { shard } of durable || resumed !== undefined ? bus.port.links : []) {
+      if (groupOfShard(shard, settings.leaders) === registryGroup) continue
+      answersLeft++
+      bus.request(shard, op, onAnswer)
+    }
+    onAnswer()
   }
 
   /** If the queue has expired or was deleted, the session has ended with it. */
@@ -214,7 +234,7 @@ export class Login {
     const queue = sessionQueue(session)
     const op = { op: 'describeQueue', connection: bus.slot, queue } as const
     bus.request(bus.shardOf(queue), op, ({ error }) => {
-      if (error === undefined) this.owner.onAccepted(rows, record)
+      if (error === undefined) this.accept(rows, record)
       else if (error.isElsewhere) this.checkQueue(rows, record)
       else if (error.reason === 'notFound') this.discard(rows, record)
       else this.refuse(error, error.text)
@@ -244,7 +264,7 @@ export class Login {
     // The CONNACK waits for the will too, so that it comes before what the client publishes next.
     let stepsLeft = record.willAt > 0 ? 2 : 1
     const onStepDone = (): void => {
-      if (--stepsLeft === 0 && owner.wanted) owner.onAccepted(rows, undefined)
+      if (--stepsLeft === 0 && owner.wanted) this.accept(rows, undefined)
     }
     const publish = (will: Will): boolean => {
       // The will of another user must not get the permissions of this one.

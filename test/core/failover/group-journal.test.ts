@@ -88,3 +88,11 @@ test('publishers stay blocked while any leader has an alarm', () => {
   expect([told(1, Alarm.memory), told(0, 0)]).toEqual([memory, memory])
   expect(told(1, 0)).not.toEqual(memory)
 })
+
+test('another leader than the registry’s gives a client id back before the session goes on', () => {
+  const { groupOf, attach } = twoGroups()
+  const take = { op: 'takeClientId', connection: 1, name: 'c' } as const
+  groupOf(1).shards.get(1)?.open.apply(take, { taken: true })
+  const { answer } = attach(1)
+  expect([answer(), answer()]).toEqual([['openConnection', 'takeClientId'], ['restored']])
+})
