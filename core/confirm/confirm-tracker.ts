@@ -43,6 +43,11 @@ export class ConfirmTracker {
     return ((this.next - this.base) | 0) + this.runCount
   }
 
+  /** Whether the publish with this number, which may be the next one, is still to be answered. */
+  isOutstanding(sequence: number): boolean {
+    return (this.next - sequence) >>> 0 <= this.outstanding()
+  }
+
   // HOT: once per publish to be confirmed
   /**
    * Adds a publish that waits for `answers` of other shards, and for the log to be committed up to

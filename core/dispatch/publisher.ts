@@ -175,6 +175,7 @@ export class Publisher {
       else this.refuse(channel, words, e, flags, route.refusal)
       return true
     }
+    if ((flags & EntryFlag.once) !== 0) channel.lastQos2 = channel.confirms.nextSequence()
     const isSent =
       route.traced === undefined
         ? this.dispatch(channel, route, words, e, flags, row)

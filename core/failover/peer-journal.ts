@@ -103,7 +103,12 @@ export class PeerJournal {
     if (this.isPeerLeaving) return
     // Clients that have published since the first warning are refused too. Without one of their own, their
     // sessions would forget the ids of messages that other shards have taken.
-    if (this.outbox.refusesOnce) this.inbox.ask({ peer: 'outcomeUnknown' })
+    if (this.outbox.refusesOnce) {
+      this.inbox.ask({ peer: 'outcomeUnknown' }, () => {
+        // From its answer on, the shard forwards nothing more of those clients.
+        this.outbox.refusesOnce = false
+      })
+    }
     this.outbox.open()
   }
 

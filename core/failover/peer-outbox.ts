@@ -65,7 +65,8 @@ export class PeerOutbox {
     else if (!this.isOpen) {
       this.held.push(record)
       this.heldBytes += record.length
-    } else if (wordOf(record, 1) === 1) this.unanswered.push(record)
+    } else if (this.refusesOnce && isOnce(record)) return this.refuse()
+    else if (wordOf(record, 1) === 1) this.unanswered.push(record)
     if (this.isOpen) this.toPeer.record(0, record)
   }
 
@@ -133,8 +134,6 @@ export class PeerOutbox {
       this.ask(request, name, payload)
     }
     while (next < held.length) this.sendHeld(held[next++])
-    this.refusesOnce = false
-    this.answerForwards(0, 0)
     for (const first of this.firsts.values()) {
       first.phase = 'asked'
       this.toPeer.record(0, first.question)
@@ -143,9 +142,13 @@ export class PeerOutbox {
   }
 
   private sendHeld(record: Forward): void {
-    if (record === undefined || (this.refusesOnce && isOnce(record)))
-      this.unanswered.push(undefined)
+    if (record === undefined) this.refuse()
     else this.send(Record.forward, record)
+  }
+
+  private refuse(): void {
+    this.unanswered.push(undefined)
+    this.answerForwards(0, 0)
   }
 
   /** Sends nothing more over this link. Answers are still taken. */

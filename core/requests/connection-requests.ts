@@ -3,6 +3,7 @@
 import type { ControlOp } from '../../shared/bus/control.ts'
 import type { Answer } from '../../shared/bus/replies.ts'
 import { Outcome } from '../../shared/bus/wire.ts'
+import { connectionRefusal } from '../../shared/errors.ts'
 import { registryShard } from '../../shared/placement.ts'
 import { NodeColumn, ProtocolColumn } from '../../shared/statistics/columns.ts'
 import { checkAccess, checkVhostAccess } from '../../shared/topology/permissions.ts'
@@ -175,12 +176,19 @@ export function cancelConsumers(state: ShardState, consumers: Iterable<Consumer>
   }
 }
 
-/** Has the MQTT clients closed that publish with QoS 2. They resume such messages exactly once when they come back. */
-export function warnOfUnknownOutcome(state: ShardState): void {
+/**
+ * Has the MQTT clients closed that wait for the confirm of a message of QoS 2. They resume it exactly once when they
+ * come back. What they publish until they are closed is ignored, since it could overtake that message.
+ */
+export function closeQos2Publishers(state: ShardState): void {
+  const reason = 'a link between leaders has broken: messages of QoS 2 were under way'
+  const error = connectionRefusal('ended', 'CONNECTION_FORCED', reason)
   for (const end of state.ends) {
-    for (const connection of end.connections) {
-      if (connection?.clientId === undefined) continue
-      state.event(end, { event: 'leaderChanged', connection: connection.id, shards: [] })
+    for (const channel of end.channels) {
+      if (channel?.lastQos2 === undefined || !channel.confirms.isOutstanding(channel.lastQos2))
+        continue
+      channel.failed = true
+      state.event(end, { event: 'channelError', channel: channel.id, error })
     }
   }
 }

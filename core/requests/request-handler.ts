@@ -36,11 +36,11 @@ import { ClientIds } from './client-ids.ts'
 import {
   closeChannel,
   closeConnection,
+  closeQos2Publishers,
   globalPrefetch,
   openChannel,
   openConnection,
   recheckAccess,
-  warnOfUnknownOutcome,
 } from './connection-requests.ts'
 import { GatewayQuestions } from './gateway-questions.ts'
 import { KeyValueRequests } from './key-value-requests.ts'
@@ -347,7 +347,8 @@ export class RequestHandler {
         queues.seals.replaceAll(op.seals ?? [])
         return this.recovery.run(() => answer({}))
       case 'outcomeUnknown':
-        return warnOfUnknownOutcome(this.state)
+        closeQos2Publishers(this.state)
+        return answer({})
       case 'queueStats':
         return tellStats(this.state, this.takeover, op.queue, op.seal, answer)
       case 'queueUnused':

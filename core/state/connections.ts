@@ -175,6 +175,8 @@ export class ShardChannel implements ConsumerChannel, Receipt {
   commitRefused: boolean
   /** It has published through a deduplicating exchange, which routes messages later. */
   usesDeduplication = false
+  /** The number in `confirms` of its last publish with `EntryFlag.once`. */
+  lastQos2: number | undefined = undefined
   /** Set while a requeue is spread over turns. It has to be called before another range is settled. */
   finishRequeue: (() => void) | undefined = undefined
 

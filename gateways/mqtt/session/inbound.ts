@@ -47,6 +47,8 @@ export class Inbound {
    */
   private lastRetainable: string
   private expectsConfirms = true
+  /** A new message takes another way to a shard than a repaired one, and could overtake it until that is on disk. */
+  private unstoredRepairs = 0
   /** Set while `afterConfirms` waits. It looks whether the wait is over. */
   private checkEnd: (() => void) | undefined
 
@@ -91,7 +93,7 @@ export class Inbound {
     publish.payloadSize = decoder.payloadSize
     if (qos === 2 && this.received.stateOf(packetId, decoder.retain) === 'partial')
       return this.repair(decoder)
-    if (!this.publishing.publish(publish)) {
+    if (this.unstoredRepairs > 0 || !this.publishing.publish(publish)) {
       client.bus.waits |= Wait.bus
       return false
     }
@@ -178,9 +180,8 @@ export class Inbound {
         return false
       }
       received.onResent(packetId, shard)
-      // The next message gets there through another shard, and could overtake this one if it were read now.
-      const op = { op: 'sync', channel: client.busChannel().slot, atOnce: true } as const
-      client.bus.request(shard, op, () => undefined)
+      this.unstoredRepairs++
+      client.sync(shard, () => this.unstoredRepairs--)
     }
     received.onRepairSent(packetId)
     const done = (): void => received.onRepairStep(packetId)

@@ -113,13 +113,16 @@ test('messages of QoS 2 are refused instead of repeated, after their publishers 
   // Its publisher may have been idle at that warning, and then needs another.
   here.forward('would overtake', EntryFlag.once)
   const toNext = connect(here, next)
+  here.forward('before the shard has heard that', EntryFlag.once)
+  expect(here.got()).toEqual(['outcomeUnknown'])
+  here.reply()
   here.forward('later', EntryFlag.once)
   toNext()
   expect(next.got()).toEqual(['a', 'b', 'later'])
   next.say(Record.forwarded, 3, 0)
   toNext()
   const [taken, refused] = ['forwarded 1 0', 'forwarded 1 1']
-  expect(here.got()).toEqual(['outcomeUnknown', taken, refused, taken, refused, taken])
+  expect(here.got()).toEqual([taken, refused, taken, 'forwarded 2 1', taken])
 })
 
 test("an operator's command that was under way fails instead of running twice", () => {

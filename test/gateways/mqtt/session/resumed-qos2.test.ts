@@ -62,12 +62,13 @@ test('a client may hang up while its record is being saved', () => {
   expect(takeTold(rig)).toEqual([])
 })
 
-test('a new message waits until a shard has the one that it lacked', () => {
+test('a new message waits until a shard has stored the one that it lacked', () => {
   const rig = resume(1)
   rig.answers.set('sync', () => undefined)
   rig.send({ ...packet, retain: false })
   rig.send({ ...packet, retain: false, messageId: 2, payload: 'second' })
   expect(rig.bodies()).toEqual(['first'])
+  expect(rig.askedOf('sync').at(-1)).not.toHaveProperty('atOnce')
   rig.answer('sync', {})
   expect(rig.bodies()).toEqual(['first', 'second'])
 })
