@@ -13,7 +13,7 @@ export function tellStats(
   seal: QueueSeal | undefined,
   answer: (stats: QueueStats) => void,
 ): void {
-  if (seal === undefined) return answer(statsOf(state, queue))
+  if (seal === undefined) return takeover.whenDecided(queue, () => answer(statsOf(state, queue)))
   const { seals } = state.queues
   const { generation } = seals
   // During a takeover, a queue whose consumers are not back yet looks unused.

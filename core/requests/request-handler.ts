@@ -22,7 +22,7 @@ import { TopologyFeed } from '../registry/topology-feed.ts'
 import type { GatewayEnd, ShardChannel, ShardConnection } from '../state/connections.ts'
 import { forAll } from '../state/countdown.ts'
 import type { PeerLink } from '../state/peer-link.ts'
-import type { PeerOp, PeerReply } from '../state/shard-requests.ts'
+import type { PeerOp, PeerReply, QueueUnused } from '../state/shard-requests.ts'
 import { ShardRequests } from '../state/shard-requests.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import type { ShardStorage } from '../state/storage.ts'
@@ -130,7 +130,7 @@ export class RequestHandler {
     this.syncs = []
     this.feed = new TopologyFeed(state)
     this.questions = new GatewayQuestions(state)
-    this.takeover = new Takeover(state, (queues, done) => this.deleteAllUnused(queues, done))
+    this.takeover = new Takeover(state, (queues, done) => this.deleteAllUnused(queues, done, true))
     this.clientIds = new ClientIds(state.event, this.takeover.recentClientIds)
   }
 
@@ -352,7 +352,7 @@ export class RequestHandler {
       case 'queueStats':
         return tellStats(this.state, this.takeover, op.queue, op.seal, answer)
       case 'queueUnused':
-        return this.deleteUnused(op.queue, () => answer({}))
+        return this.takeover.whenChecked(op.queue, () => this.deleteUnused(op, () => answer({})))
       case 'replyOpen':
         return answer({ open: this.replies.isOpen(op.key) })
       case 'command':
@@ -668,18 +668,25 @@ export class RequestHandler {
       )
   }
 
-  private deleteAllUnused(queues: readonly { readonly id: number }[], done: () => void): void {
+  private deleteAllUnused(
+    queues: readonly { readonly id: number }[],
+    done: () => void,
+    ifAbandoned = false,
+  ): void {
     const registry = this.state.peers[0]
     const deleteOne = ({ id }: { readonly id: number }, deleted: () => void): void => {
-      if (registry === undefined) this.deleteUnused(id, deleted)
-      else this.peers.ask(registry, { peer: 'queueUnused', queue: id }, deleted)
+      const op = { peer: 'queueUnused', queue: id, ifAbandoned } as const
+      if (registry === undefined) this.deleteUnused(op, deleted)
+      else this.peers.ask(registry, op, deleted)
     }
     forAll(queues, deleteOne, done)
   }
 
-  private deleteUnused(queue: number, done: () => void): void {
+  private deleteUnused({ queue, ifAbandoned }: QueueUnused, done: () => void): void {
+    const { declarer = '', owner } = this.state.topology.queuesById.get(queue) ?? {}
+    if (ifAbandoned && this.state.resumableConnections.has(declarer)) return done()
     // An exclusive queue whose connection has missed a takeover may still have that one's consumer on another leader.
-    const ifUnused = this.state.topology.queuesById.get(queue)?.owner === undefined
+    const ifUnused = owner === undefined
     this.declarations?.run({ op: 'queueGone', queueId: queue, ifUnused }, undefined, done)
   }
 }

@@ -93,6 +93,20 @@ export class Takeover implements TimerOwner {
     else this.waiting.push(work)
   }
 
+  /** If another leader had an exclusive queue deleted before `checkResumed`, that would cost its connection. */
+  whenChecked(queue: number, work: () => void): void {
+    if (this.state.topology.queuesById.get(queue)?.owner === undefined) work()
+    else this.whenOver(work)
+  }
+
+  /** A client must not be told by another leader that it has declared an auto-delete queue which is about to go. */
+  whenDecided(queue: number, work: () => void): void {
+    const isInDoubt =
+      this.phase === 'waiting' && this.state.topology.queuesById.get(queue)?.autoDelete
+    if (isInDoubt) this.whenOver(work)
+    else work()
+  }
+
   onGatewayLost(end: GatewayEnd): void {
     this.recentClientIds.onGatewayLost(end.name)
     if (this.phase === 'waiting') this.lost.add(end.name)

@@ -36,7 +36,7 @@ export type PeerOp =
    * To the registry: the queue has to be deleted, since it has expired or its last consumer has left
    * (auto-delete). Reply: `{}`, when it is deleted.
    */
-  | { readonly peer: 'queueUnused'; readonly queue: number }
+  | QueueUnused
   /** An operator's command on queues or exchanges of the asked shard. Reply: `{ reply }`. */
   | { readonly peer: 'command'; readonly command: OperatorCommand }
   /** Asks whether a direct reply-to queue has its consumer. Reply: `{ open }`. */
@@ -51,8 +51,18 @@ export type PeerOp =
       /** These replace all seals of the shard. A registry of an earlier version has none. */
       readonly seals?: readonly QueueSeal[]
     }
-  /** Messages that must not arrive twice were lost with a link to another node, and are refused next. No reply. */
+  /** Messages that must not arrive twice were lost with a link to another node, and are refused next. */
   | { readonly peer: 'outcomeUnknown' }
+
+export interface QueueUnused {
+  readonly peer: 'queueUnused'
+  readonly queue: number
+  /**
+   * The queue stays if the connection that has declared it is open. A new leader of another group cannot tell that,
+   * since it hears of new connections only after its takeover.
+   */
+  readonly ifAbandoned?: boolean
+}
 
 export type PeerReply = Partial<QueueStats> & {
   readonly open?: boolean
