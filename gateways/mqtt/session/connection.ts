@@ -432,7 +432,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     const outbound = new Outbound(client, view, rows)
     const retained = new RetainedFeed(client, outbound, rows, thread.retained, thread.sys)
     const subscribing = new Subscribing(client, deliveries.in(vhost), outbound, retained, rows, {
-      beforeQueue: () => this.changeRecord({ mayHaveQueue: true }, () => undefined),
+      beforeQueue: (done) => this.changeRecord({ mayHaveQueue: true }, done),
       onQueue: (done) => this.changeRecord({ queue: true }, done),
       onSharedLeft: (left, done) => thread.sharedQueues.deleteAbandoned(client.bus, [left], done),
     })
@@ -472,7 +472,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     this.isResumed = true
     sessionEnds.cancel(ownerOf(client), resumed.willAt, 0)
     rows.save(this.record, () => sessionEnds.cancel(ownerOf(client), 0, resumed.endAt))
-    subscribing.resume(subscriptions, resumed.queue, () => {
+    subscribing.resume(subscriptions, resumed, () => {
       if (!this.wanted) return
       if (resumed.received) received.resume(() => this.loadInflight(parts))
       else this.loadInflight(parts)

@@ -16,6 +16,7 @@ import type { Qos0Delivery } from './qos0-delivery.ts'
 import { bindQueue, declareQueue } from './queue-requests.ts'
 import type { RetainedFeed } from './retained-feed.ts'
 import { inBatches, inSequence } from './sequence.ts'
+import type { SessionRecord } from './session-record.ts'
 import type { SessionRows } from './session-rows.ts'
 import type { Subscription } from './subscription.ts'
 import { levelsMax } from './subscription.ts'
@@ -23,8 +24,8 @@ import { isDirect, questionsFor } from './subscription-access.ts'
 
 /** What the connection does when subscriptions change. */
 export interface SubscribingOwner {
-  /** A queue that outlasts the connection is about to be declared for the session. */
-  beforeQueue(): void
+  /** A queue that outlasts the connection is about to be declared for the session, when `done` is called. */
+  beforeQueue(done: () => void): void
   /** The session has a queue from now on. `done` is called when that is on disk. */
   onQueue(done: () => void): void
   /** The session is no member of this shared subscription any more. */
@@ -55,6 +56,8 @@ export class Subscribing {
   private readonly owner: SubscribingOwner
   /** Whether the session's queue is declared and consumed. */
   private hasQueue: boolean
+  /** An earlier connection has ended while it declared the queue, so this one has to declare the same. */
+  private mayHaveDurableQueue = false
   /** Filters of the current SUBSCRIBE that the gateway thread has subscribed to in advance. */
   private prepared: readonly string[]
   private isClosed = false
@@ -137,9 +140,10 @@ export class Subscribing {
   /**
    * Restores the subscriptions of an earlier connection. `done` is called when they are in effect.
    */
-  resume(subscriptions: readonly Subscription[], queue: boolean, done: () => void): void {
+  resume(subscriptions: readonly Subscription[], record: SessionRecord, done: () => void): void {
     const { client } = this
-    this.hasQueue = queue
+    this.hasQueue = record.queue
+    this.mayHaveDurableQueue = record.mayHaveQueue === true
     for (const each of subscriptions) client.subscriptions.add(each)
     const restore = (batch: readonly Subscription[], next: () => void): void => {
       // Nothing would remove what is added after the connection's end.
@@ -302,7 +306,9 @@ export class Subscribing {
       this.qos0.add(client, subscription, () => finish(0))
     } else if (isOwnTopic(subscription.filter)) {
       this.qos0.add(client, { ...subscription, qos: 0 }, () => finish(0))
-    } else this.addQueued(subscription, finish)
+    } else if (hadQueue || !client.durable) this.addQueued(subscription, finish)
+    // After a crash, nobody would ever delete a queue that the record on disk does not name.
+    else this.owner.beforeQueue(() => this.isClosed || this.addQueued(subscription, finish))
   }
 
   /**
@@ -319,9 +325,9 @@ export class Subscribing {
     const queue = sessionQueue(client.session)
     let refused: Refusal | undefined
     if (!this.hasQueue) {
-      if (client.durable) this.owner.beforeQueue()
-      const type = client.durable ? client.settings.durableQueueType : 'classic'
-      declareQueue(client, queue, client.durable, type, ({ error }) => {
+      const isDurable = client.durable || this.mayHaveDurableQueue
+      const type = isDurable ? client.settings.durableQueueType : 'classic'
+      declareQueue(client, queue, isDurable, type, ({ error }) => {
         refused = error
       })
     }

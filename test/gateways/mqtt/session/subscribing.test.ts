@@ -11,18 +11,31 @@ test('a message that is queued while the session is being saved reaches the clie
   const rig = new MqttRig().login(false)
   rig.answers.set('keyValueWrite', () => undefined)
   rig.subscribe('a/#', 1)
+  // The record has to name the queue before that is declared.
+  expect(rig.askedOf('queueDeclare')).toEqual([])
+  rig.answer('keyValueWrite', {})
   const slot = rig.asked.find(({ op }) => op === 'consume')?.['consumer'] as number
   const exchangeAndKey = '\x09amq.topic\x03a.b'
   rig.deliver(slot, 1, { exchangeAndKey, extra: '', props: '\0\0', body: Buffer.from('early') })
   rig.drain()
   expect(rig.told).toMatchObject([{ cmd: 'publish', topic: 'a/b' }])
 
-  // The record before and after the queue is declared, and then the subscription.
-  rig.answer('keyValueWrite', {})
+  // The record is saved again, and then the subscription.
   rig.answer('keyValueWrite', {})
   expect(rig.told).toHaveLength(1)
   rig.answer('keyValueWrite', {})
   expect(rig.told[1]).toMatchObject({ cmd: 'suback', granted: [1] })
+})
+
+test('a session that ends with this connection takes up the queue of an interrupted SUBSCRIBE', () => {
+  const rig = new MqttRig()
+  const record = JSON.stringify({ expirySeconds: 3600, mayHaveQueue: true })
+  rig.answers.set('keyValueGet', ({ table }) => ({
+    values: [table === 'mqtt.session' ? Buffer.from(record) : null],
+  }))
+  rig.send({ cmd: 'connect', protocolVersion: 5, clean: false, clientId: 'device' })
+  rig.subscribe('a', 1)
+  expect(rig.askedOf('queueDeclare')).toMatchObject([{ exclusive: false }])
 })
 
 const filters = (count: number, end = '#'): string[] =>
