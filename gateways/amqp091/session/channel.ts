@@ -153,12 +153,13 @@ export class Channel
 
   onConsumerCancelled(consumer: Consumer): void {
     if (!this.open || this.consumers.get(consumer.tag) !== consumer) return
+    // A cancel request that is on its way still names the consumer. Its answer removes it, and tells the client.
+    if (consumer.cancelling) return
     this.endedConsumers.push(consumer.tag)
     // As in RabbitMQ, a client that deletes a queue gets that answer first, and is told afterwards
     // that its consumers have ended.
     if (!this.bus.isAwaiting()) this.tellEnded()
-    // A cancel request that is on its way still names the consumer. Its answer removes it.
-    if (!consumer.cancelling) this.removeConsumer(consumer)
+    this.removeConsumer(consumer)
   }
 
   /** Tells the client which of its consumers have ended by themselves. */

@@ -287,6 +287,18 @@ describe('consumers', () => {
     expect(rig.names()).toEqual(['queue.delete-ok', 'basic.cancel'])
   })
 
+  test('are not told of their end after they have cancelled', () => {
+    const rig = new SessionRig().login({ consumer_cancel_notify: true })
+    rig.call(1, 'basic.consume', { queue: 'q', consumerTag: 'a' })
+    rig.answers.set('cancel', ({ consumer }) => {
+      rig.shards[0]?.event({ event: 'consumerCancelled', consumer })
+      return {}
+    })
+    rig.forget()
+    rig.send(1, 'basic.cancel', { consumerTag: 'a' })
+    expect(rig.names()).toEqual(['basic.cancel-ok'])
+  })
+
   test('of replies: one per channel, and without acknowledgements', () => {
     const queue = 'amq.rabbitmq.reply-to'
     const rig = new SessionRig().login()
