@@ -1,9 +1,8 @@
 // Plays inputs of the fuzzer against a node.
 
 import { loadConfig } from '../../core/config/load.ts'
-import { Connection } from '../../gateways/host/connection.ts'
-import type { Peer, Protocol } from '../../gateways/host/protocol.ts'
-import type { Transport } from '../../gateways/host/transport.ts'
+import type { Connection } from '../../gateways/host/connection.ts'
+import type { Protocol } from '../../gateways/host/protocol.ts'
 import { planServices } from '../../gateways/services.ts'
 import { FuzzNode } from './fuzz-node.ts'
 import type { Dialect, Step } from './input.ts'
@@ -14,17 +13,6 @@ const { config } = loadConfig({
   env: {},
   set: ['shards=1', 'deprecated_features.permit.amqp_address_v1=true'],
 })
-
-const peer: Peer = {
-  name: '127.0.0.1:1 -> 127.0.0.1:2',
-  address: '127.0.0.1',
-  port: 1,
-  localAddress: '127.0.0.1',
-  localPort: 2,
-  loopback: true,
-  tls: false,
-  certificateUser: undefined,
-}
 
 export interface Outcome {
   /** What the broker has sent, by client. */
@@ -46,11 +34,7 @@ export class Player {
 
   private constructor(protocols: readonly Protocol[]) {
     this.protocols = protocols
-    const { background, host } = this.node
-    for (const protocol of protocols) {
-      const work = protocol.startBackground?.(host.port, host.log, config, host)
-      if (work !== undefined) background.push(work)
-    }
+    for (const protocol of protocols) this.node.gateway.startBackground(protocol)
   }
 
   static async create(): Promise<Player> {
@@ -98,8 +82,13 @@ export class Player {
 
   private connect(client: number, login: readonly Buffer[]): Connection {
     const protocol = this.protocols[client] as Protocol
-    const connection = new Connection(this.transportOf(client), peer, protocol, this.node)
-    this.node.connections.add(connection)
+    const connection = this.node.gateway.accept(protocol, {
+      write: (pieces) => {
+        this.received[client] += Buffer.concat(pieces).toString('latin1')
+      },
+      end: () => void this.ended.add(client),
+      destroyed: () => this.ended.has(client),
+    })
     this.clients.set(client, connection)
     for (const frame of login) {
       send(connection, Buffer.from(frame))
@@ -112,26 +101,6 @@ export class Player {
     this.clients.get(client)?.onClose()
     this.clients.delete(client)
     this.ended.delete(client)
-  }
-
-  private transportOf(client: number): Transport {
-    const end = (): void => void this.ended.add(client)
-    const ignore = (): void => {}
-    return {
-      reusesBuffer: true,
-      write: (pieces) => {
-        this.received[client] += Buffer.concat(pieces).toString('latin1')
-      },
-      queued: () => 0,
-      destroyed: () => this.ended.has(client),
-      describe: () => ({ bytesReceived: 0, bytesSent: 0, tls: undefined }),
-      end,
-      destroy: end,
-      start: ignore,
-      pause: ignore,
-      resume: ignore,
-      onTick: ignore,
-    }
   }
 }
 
