@@ -10,9 +10,6 @@ import { describePacket, Qos2Session } from '../support/qos2-session.ts'
 import { pause } from '../support/wait.ts'
 import type { TestNode } from './cluster.ts'
 
-/** There are so few ids that one which the broker remembers for too long soon costs a message. */
-const packetIds = [1, 2, 3, 4, 5, 6, 7, 8]
-
 export class Qos2Device {
   /** Its client id, and the topic that it subscribes to. */
   readonly name: string
@@ -57,13 +54,13 @@ export class Qos2Device {
 
   /** Publishes the next number, if it is connected and has a free packet id. */
   publish(topic: string): void {
-    const messageId = packetIds.find((id) => !this.session.open.has(id))
+    const messageId = this.session.freeId()
     if (messageId === undefined || !this.isConnected) return
     this.send(this.session.publish(messageId, topic, String(this.sent++)))
   }
 
   get isIdle(): boolean {
-    return this.isConnected && this.session.open.size === 0 && this.session.unreleased.size === 0
+    return this.isConnected && this.session.isIdle
   }
 
   private take(packet: Packet): void {

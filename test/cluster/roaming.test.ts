@@ -88,8 +88,14 @@ describe.runIf(isWanted).each([1, 3])(
       const progress = (): number => devices.reduce((sum, { received }) => sum + received, 0)
       await failNodes(cluster, progress).finally(() => clearInterval(traffic))
       await cluster.until('all messages have come', () => {
-        for (const { problem, packets } of devices)
-          expect(problem, packets.slice(-40).join('\n')).toBeUndefined()
+        for (const [index, sender] of devices.entries()) {
+          const { problem, packets } = receiverOf(index)
+          if (problem === undefined) continue
+          const earlier = sender.packets.filter((line) => line < (packets.at(-1) as string))
+          expect.fail(
+            [...cluster.logs(), ...earlier.slice(-80), ...packets.slice(-80), problem].join('\n'),
+          )
+        }
         return devices.every(
           ({ isIdle, sent }, index) => isIdle && receiverOf(index).received === sent,
         )

@@ -1,7 +1,8 @@
-// The long run: `npm run sim -- [--seeds N] [--first N] [--only rings|topologies|feed]`. Ends at the first
+// The long run: `npm run sim -- [--seeds N] [--first N] [--only rings|topologies|feed|failover]`. Ends at the first
 // seed that fails. SIM_SEED=n runs one.
 
 import { Member } from '../../core/cluster/member.ts'
+import { faultsPerRun, runFailover } from './failover/failover-run.ts'
 import { runFeed } from './feed/feed-run.ts'
 import { runSeed } from './simulation.ts'
 import { runScenario } from './topologies/run.ts'
@@ -26,12 +27,20 @@ const started = performance.now()
 let deliveries = 0
 let actions = 0
 let confirms = 0
+let faults = 0
 
 for (let seed = first; seed < first + seeds; seed++) {
   if (only === undefined || only === 'feed') {
     const { confirms: safe, violations } = await runFeed(seed, { Member })
     if (violations.length > 0) fail(`seed ${seed}: ${violations[0]}`)
     confirms += safe
+  }
+  if (only === undefined || only === 'failover') {
+    const { plan, violation, trace } = await runFailover(seed)
+    if (asked !== undefined)
+      await new Promise((resolve) => process.stdout.write(`${trace.join('\n')}\n`, resolve))
+    if (violation !== undefined) fail(`seed ${seed}, ${JSON.stringify(plan)}: ${violation}`)
+    faults += faultsPerRun
   }
   if (only === undefined || only === 'rings') {
     try {
@@ -52,5 +61,5 @@ for (let seed = first; seed < first + seeds; seed++) {
 }
 const seconds = ((performance.now() - started) / 1000).toFixed(1)
 console.log(
-  `${seeds} seeds, ${deliveries} deliveries, ${actions} actions, ${confirms} confirms in ${seconds} s: all hold`,
+  `${seeds} seeds, ${deliveries} deliveries, ${actions} actions, ${confirms} confirms, ${faults} faults in ${seconds} s: all hold`,
 )

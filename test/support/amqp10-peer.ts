@@ -51,9 +51,8 @@ export class Amqp10Peer {
   /** By channel: the id of the broker's first transfer, which RabbitMQ does not begin at 0. */
   private readonly firstIncoming: number[] = []
 
-  constructor(broker: Pick<Broker, 'host' | 'port'>) {
-    this.socket = connect(broker.port, broker.host)
-    this.socket.setNoDelay(true)
+  constructor(to: Pick<Broker, 'host' | 'port'> | Socket) {
+    this.socket = 'host' in to ? connect(to.port, to.host).setNoDelay(true) : to
     this.socket.on('data', (chunk: Buffer) => this.onData(chunk))
     this.socket.on('error', () => undefined)
     this.socket.on('close', () => {

@@ -2,6 +2,9 @@
 
 import type { Packet } from 'mqtt-packet'
 
+/** There are so few ids that one which the broker remembers for too long soon costs a message. */
+const packetIds = [1, 2, 3, 4, 5, 6, 7, 8]
+
 export class Qos2Session {
   /** What a new connection has to repeat for each message that is not complete, oldest first [MQTT-4.4.0-1]. */
   readonly open: Map<number, Packet> = new Map()
@@ -11,6 +14,14 @@ export class Qos2Session {
 
   constructor(onMessage: (payload: string) => void) {
     this.onMessage = onMessage
+  }
+
+  get isIdle(): boolean {
+    return this.open.size === 0 && this.unreleased.size === 0
+  }
+
+  freeId(): number | undefined {
+    return packetIds.find((id) => !this.open.has(id))
   }
 
   /** Returns the packet to send. */

@@ -168,6 +168,11 @@ export class RawClient {
     }
   }
 
+  /** All methods that have come, without waiting. */
+  takeAll(): Incoming[] {
+    return this.#inbox.splice(0)
+  }
+
   /** The next method on this channel, which must have this name. */
   async expect(channel: number, name: string): Promise<Incoming> {
     const got = await this.next(channel)

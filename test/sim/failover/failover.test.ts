@@ -1,0 +1,26 @@
+// Some seeds of the simulator of failovers; `npm run sim -- --only failover --seeds 1000` runs more.
+
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { ReceivedIds } from '../../../gateways/mqtt/session/received-ids.ts'
+import { faults } from './cluster.ts'
+import { runFailover, workloadNames } from './failover-run.ts'
+
+test.each(workloadNames)(
+  'the clients of the workload %s get what is promised, whatever fails',
+  async (workload) => {
+    const { violation, trace } = await runFailover(1, { workload, leaders: 3, faults })
+    expect(violation, trace.slice(-40).join('\n')).toBeUndefined()
+  },
+)
+
+test('it is found out if a resumed session forgets which messages of QoS 2 it has', async () => {
+  const broken = vi.spyOn(ReceivedIds.prototype, 'stateOf').mockReturnValue('unknown')
+  onTestFinished(() => broken.mockRestore())
+  const { violation } = await runFailover(1, {
+    workload: 'qos2',
+    leaders: 1,
+    shards: 2,
+    faults: ['cutUplink', 'crashLeader'],
+  })
+  expect(violation).toMatch(/twice/)
+})

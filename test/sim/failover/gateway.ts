@@ -1,0 +1,188 @@
+// The gateway of one node: real sessions behind a real bridge and journal. It follows the leaders as
+// core/cluster-node/gateway-uplinks.ts does.
+
+import type { GroupJournal } from '../../../core/failover/group-journal.ts'
+import { SessionJournal } from '../../../core/failover/session-journal.ts'
+import type { Protocol } from '../../../gateways/host/protocol.ts'
+import { mqtt } from '../../../gateways/mqtt/index.ts'
+import { Bridge } from '../../../shared/bus/bridge.ts'
+import { createBridgedStart } from '../../../shared/bus/bridge-memory.ts'
+import { createLog } from '../../../shared/log.ts'
+import { registryShard } from '../../../shared/placement.ts'
+import { SteppedGateway } from '../../support/stepped-gateway.ts'
+import { check } from '../violation.ts'
+import type { SimLeader } from './leader.ts'
+import type { Task } from './scheduler.ts'
+import { Process } from './scheduler.ts'
+import { Wire } from './wire.ts'
+import type { World } from './world.ts'
+import { arenaBytes, runBridge } from './world.ts'
+
+interface Uplink {
+  readonly wire: Wire
+  readonly leader: SimLeader
+}
+
+const replicaLagMs = 5
+
+export class SimGateway extends Process {
+  readonly name: string
+  readonly uplinks: Map<number, Uplink> = new Map()
+  readonly journal: SessionJournal
+  readonly thread: SteppedGateway
+  /** It has reached a leader, so it takes clients. */
+  isInService = false
+  /** The groups whose leader it cannot reach. */
+  readonly unreachable: Set<number> = new Set()
+  private isStopping = false
+  private readonly world: World
+  private readonly toThread: Wire
+
+  constructor(world: World, name: string, leaders: readonly SimLeader[]) {
+    super()
+    const { config, groups, scheduler } = world
+    const { shards } = config
+    this.world = world
+    this.name = name
+    this.journal = new SessionJournal({ shards, groups }, () => {})
+    this.toThread = new Wire(scheduler.random)
+    const start = createBridgedStart({
+      gateway: 1,
+      name,
+      protocols: [],
+      settings: config,
+      shards,
+      arenaBytes,
+    })
+    const log = createLog((level, text, fields) => {
+      check(fields?.['code'] !== 'internal_error', () => `${name}: ${fields?.['reason']}`)
+      if (level !== 'info') scheduler.note(`${name}: ${text} ${fields?.['client_id'] ?? ''}`)
+    })
+    this.thread = new SteppedGateway(start, scheduler, log, world.disk)
+    this.thread.startBackground(mqtt)
+    const { other } = this.toThread
+    runBridge(
+      scheduler,
+      this,
+      Bridge.forGateway(
+        other,
+        start,
+        () => {},
+        () => {},
+      ),
+      other,
+    )
+    scheduler.repeat(this, () => this.thread.loop.retryWaiting())
+    scheduler.start(this, this.tick())
+    scheduler.start(
+      this,
+      this.toThread.read((chunk) => {
+        this.journal.fromGateway.push(chunk)
+        this.flush()
+      }),
+    )
+    for (let group = 0; group < groups; group++)
+      scheduler.start(this, this.stayConnected(group, leaders))
+    this.flush()
+  }
+
+  /** Returns the client's end of a new connection. */
+  accept(protocol: Protocol): Wire {
+    const wire = new Wire(this.world.scheduler.random)
+    this.world.scheduler.start(this, this.serve(protocol, wire))
+    this.atEnd.push(() => wire.cut())
+    return wire.other
+  }
+
+  /** Closes its clients in order. */
+  *stop(): Task {
+    const { scheduler } = this.world
+    const { connections, loop } = this.thread
+    this.isStopping = true
+    this.isInService = false
+    for (const connection of connections) connection.onShutdown('shutdown')
+    loop.end()
+    yield* scheduler.until(() => connections.size === 0, 3000)
+    yield* scheduler.sleep(scheduler.random.below(30))
+    this.end()
+  }
+
+  private *serve(protocol: Protocol, wire: Wire): Task {
+    const connection = this.thread.accept(protocol, {
+      write: (pieces) => wire.writeAll(pieces),
+      end: () => wire.end(),
+      destroyed: () => wire.isEnded,
+      pause: () => wire.pause(),
+      resume: () => wire.resume(),
+    })
+    yield* wire.read((chunk) => {
+      connection.onData(chunk)
+      connection.onDataEnd()
+    })
+    connection.onClose()
+  }
+
+  private *tick(): Task {
+    for (; ; yield* this.world.scheduler.sleep(50)) {
+      this.thread.tick()
+      this.flush()
+    }
+  }
+
+  private *stayConnected(group: number, leaders: readonly SimLeader[]): Task {
+    const { scheduler } = this.world
+    for (let last: SimLeader | undefined; !this.isStopping; yield) {
+      const leader = leaders[group] as SimLeader
+      if (!leader.isServing || this.unreachable.has(group)) continue
+      if (this.meetsKnownGap(group, last, leader)) return this.end()
+      last = leader
+      const wire = leader.openGateway(this.name)
+      scheduler.note(`${this.name} reaches leader ${leader.succession.epoch} of group ${group}`)
+      this.atEnd.push(() => wire.cut())
+      this.isInService = true
+      this.uplinks.set(group, { wire, leader })
+      const reader = (this.journal.groups.get(group) as GroupJournal).attach(
+        (path) => path,
+        leader.succession,
+      )
+      this.flush()
+      yield* wire.read((chunk) => {
+        // A leader has lost its lease before another one begins.
+        if (leaders[group] === leader) reader.push(chunk)
+        this.flush()
+      })
+      this.uplinks.delete(group)
+      this.flush()
+    }
+  }
+
+  /**
+   * A node that has lost its link to a leader, and then reaches the next one, can bring back MQTT connections whose
+   * clients have moved (see core/cluster/README.md). The simulator avoids that case by killing the gateway.
+   */
+  private meetsKnownGap(group: number, last: SimLeader | undefined, next: SimLeader): boolean {
+    if (next.succession.previous !== last?.succession.epoch || !last.absent.has(this.name))
+      return false
+    const connections = this.journal.groups.get(group)?.shards.get(registryShard)?.open.connections
+    return [...(connections?.values() ?? [])].some(({ clientId }) => clientId !== undefined)
+  }
+
+  private flush(): void {
+    const { journal, uplinks, toThread } = this
+    for (const [number, group] of journal.groups) {
+      const uplink = uplinks.get(number)
+      group.setServing(uplink?.leader.isHandingOver === false)
+      group.replica.onReplicaAt({ epoch: 0, number: this.world.scheduler.now() - replicaLagMs })
+    }
+    toThread.pause()
+    for (const [number, group] of journal.groups) {
+      const [uplink, pieces] = [uplinks.get(number), group.toLeader.take()]
+      uplink?.wire.writeAll(pieces)
+      if (group.isOpen && uplink?.wire.other.isEnded === false)
+        uplink.leader.absent.delete(this.name)
+      if (uplink?.leader.isHandingOver && group.isSettled()) uplink.wire.end()
+      if (group.isOpen || (uplink?.leader.isHandingOver && !uplink.wire.isEnded)) toThread.resume()
+    }
+    toThread.writeAll(journal.toGateway.take())
+  }
+}
