@@ -3,6 +3,7 @@
 
 import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
+import { connectAsync } from 'mqtt'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { pause } from '../support/wait.ts'
 import type { TestNode } from './cluster.ts'
@@ -125,6 +126,42 @@ describe.runIf(isWanted).each([1, 3])(
       for (const name of names)
         expect(await visit(cluster, name, CLUSTER_PATIENCE_MS, strays), name).toBe(true)
       expect(strays).toEqual([])
+    })
+
+    test('a gateway that is stalled during a takeover sends no message of QoS 2 twice', async () => {
+      const cluster = await start(leaders)
+      const [leader, stalled, other] = await cluster.spreadLeaders()
+      // There are enough of them to have a queue on each shard.
+      const got = Array.from({ length: 12 }, (): string[] => [])
+      for (const [index, bodies] of got.entries()) {
+        const login = {
+          clientId: `device-${index}`,
+          username: 'guest',
+          password: 'guest',
+          clean: false,
+        }
+        const client = await connectAsync({
+          host: stalled.host,
+          port: stalled.ports.mqtt,
+          ...login,
+          reconnectOnConnackError: true,
+        })
+        onTestFinished(() => void client.end(true))
+        client.on('error', () => {}).on('message', (_, body) => bodies.push(`${body}`))
+        await client.subscribeAsync('news', { qos: 2 })
+      }
+      const publish = async (body: string) =>
+        (await connectMqtt(other, lifeOfTest())).publishAsync('news', body, { qos: 2 })
+      stalled.freezeGateway()
+      await publish('first')
+      await leader.end('SIGKILL')
+      await cluster.healthy([other, stalled])
+      await publish('second')
+      stalled.signal('SIGCONT')
+      await cluster.until('all have the second', () =>
+        got.every((bodies) => bodies.includes('second')),
+      )
+      expect(got).toEqual(got.map(() => ['first', 'second']))
     })
 
     test('a node that wakes up does not retain the will of a client that has moved on', async () => {
