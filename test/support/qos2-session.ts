@@ -25,8 +25,8 @@ export class Qos2Session {
   }
 
   /** Returns the packet to send. */
-  publish(messageId: number, topic: string, payload: string): Packet {
-    const packet = { cmd: 'publish', topic, payload, messageId, qos: 2, retain: false } as const
+  publish(messageId: number, topic: string, payload: string, retain = false): Packet {
+    const packet = { cmd: 'publish', topic, payload, messageId, qos: 2, retain } as const
     this.open.set(messageId, { ...packet, dup: true })
     return { ...packet, dup: false }
   }

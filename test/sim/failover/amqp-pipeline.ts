@@ -20,6 +20,13 @@ const queueArguments = {
   'single-active': { ...quorum, 'x-single-active-consumer': true },
   stream: { 'x-queue-type': 'stream' },
   'dead-letters': quorum,
+  deduplicating: { ...quorum, 'x-message-deduplication': true, 'x-cache-size': 100_000 },
+  retrying: {
+    ...quorum,
+    'x-delayed-retry-type': 'returned',
+    'x-delayed-retry-min': 20,
+    'x-delayed-retry-max': 50,
+  },
 } satisfies Record<string, FieldTable>
 type Kind = keyof typeof queueArguments
 
@@ -79,7 +86,8 @@ class Publisher extends AmqpClient {
       if (cluster.hasTraffic && unconfirmed.size < 20) {
         const body = `${this.name}/${this.connections} ${++tag}`
         unconfirmed.set(tag, body)
-        this.publish(exchange, '', body, isDelayed ? { 'x-delay': 50 } : {})
+        const headers = { 'x-deduplication-header': body, ...(isDelayed && { 'x-delay': 50 }) }
+        this.publish(exchange, '', body.padEnd(random.chance(0.02) ? 30_000 : 0), headers)
       }
       if (!this.isTransactional || unconfirmed.size === 0 || random.chance(0.6)) continue
       yield* this.call('tx.commit')
@@ -143,12 +151,17 @@ class Consumer extends AmqpClient {
   protected override takes(method: Incoming): boolean {
     if (method.name !== 'basic.deliver') return super.takes(method)
     const { queue, name, unsettled } = this
-    const body = String(method.body)
+    const body = String(method.body).trimEnd()
     unsettled.set(numberOf(method, 'deliveryTag'), body)
     const { isOrderly } = this.cluster
     check(
       unsettled.size <= this.prefetch || !isOrderly || this.kind === 'stream',
       () => `${name} has more than its prefetch`,
+    )
+    const mustBeNew = this.kind === 'deduplicating' && method.fields['redelivered'] === false
+    check(
+      !mustBeNew || !queue.seen.has(body),
+      () => `${name} got ${body} again, and not as redelivered`,
     )
     queue.onDelivery(body, isOrderly)
     return true

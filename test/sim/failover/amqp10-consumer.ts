@@ -67,7 +67,7 @@ export class Amqp10Consumer extends ScriptedClient<Frame> {
     if (performative.kind === 'flow')
       this.deliveryCount = performative.deliveryCount ?? this.deliveryCount
     else if (performative.kind === 'transfer')
-      this.onTransfer(performative.deliveryId ?? 0, bodyOf(payload))
+      this.onTransfer(performative.deliveryId ?? 0, bodyOf(payload).trimEnd())
     else return false
     check(this.deliveryCount <= this.deliveryLimit, () => `${this.name} got more than its credit`)
     return true

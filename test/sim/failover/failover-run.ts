@@ -44,6 +44,11 @@ export interface FailoverOutcome {
 }
 
 export const faultsPerRun = 8
+const unusualSettings = [
+  'queue_memory_budget=1024',
+  'mqtt.durable_queue_type=quorum',
+  'mqtt.prefetch=2',
+]
 const patienceMs = 20_000
 
 /** The seed chooses what `wanted` leaves open. */
@@ -55,7 +60,7 @@ export async function runFailover(
   const plan = { ...randomPlan(random), ...wanted }
   const scheduler = new Scheduler(random)
   const set = [`shards=${Math.max(plan.shards, plan.leaders)}`, `cluster.leaders=${plan.leaders}`]
-  if (random.chance(0.2)) set.push('queue_memory_budget=1024')
+  set.push(...unusualSettings.filter(() => random.chance(0.2)))
   const cluster = new SimCluster(scheduler, loadConfig({ env: {}, set }).config, plan.leaders)
   let violation: string | undefined
   try {

@@ -4,6 +4,7 @@
 import type { GroupJournal } from '../../../core/failover/group-journal.ts'
 import { SessionJournal } from '../../../core/failover/session-journal.ts'
 import type { Protocol } from '../../../gateways/host/protocol.ts'
+import type { TurnMember } from '../../../gateways/host/turn-loop.ts'
 import { mqtt } from '../../../gateways/mqtt/index.ts'
 import { Bridge } from '../../../shared/bus/bridge.ts'
 import { createBridgedStart } from '../../../shared/bus/bridge-memory.ts'
@@ -72,7 +73,13 @@ export class SimGateway extends Process {
       ),
       other,
     )
-    scheduler.repeat(this, () => this.thread.loop.retryWaiting())
+    // A run never returns to the event loop, where connections wait that have read much at once.
+    const yielding: TurnMember[] = []
+    this.thread.loop.yieldToOthers = (member) => yielding.push(member)
+    scheduler.repeat(this, () => {
+      for (const member of yielding.splice(0)) member.onOthersServed()
+      this.thread.loop.retryWaiting()
+    })
     scheduler.start(this, this.tick())
     scheduler.start(
       this,

@@ -56,7 +56,8 @@ class MqttDevice extends MqttClient {
     for (this.isPrepared = true; ; yield) {
       const id =
         this.cluster.hasTraffic && this.random.chance(this.publishChance) && session.freeId()
-      if (id) this.send(session.publish(id, name, `${name} ${this.sent++}`))
+      if (id)
+        this.send(session.publish(id, name, `${name} ${this.sent++}`, this.random.chance(0.1)))
     }
   }
 

@@ -6,7 +6,7 @@ import type { ScriptedClient } from './scripted-client.ts'
 export class QueueLedger {
   readonly name: string
   readonly consumers: ScriptedClient<unknown>[] = []
-  private readonly seen: Set<string> = new Set()
+  readonly seen: Set<string> = new Set()
   private readonly acknowledged: Set<string> = new Set()
   /** The messages that a consumer has, or has acknowledged, and so has no reason to expect again. */
   private readonly taken: Set<string> = new Set()

@@ -41,7 +41,7 @@ export class Scheduler {
   readonly wall = (): number => epoch + this.time
 
   note(text: string): void {
-    this.trace.push(`${this.time} ${text}`)
+    this.trace.push(`${this.time} ${text.trimEnd()}`)
   }
 
   start(process: Process, task: Task): void {
