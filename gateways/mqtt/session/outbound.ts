@@ -15,6 +15,7 @@
 import type { GatewayLink } from '../../../shared/bus/gateway-link.ts'
 import { EntryFlag, entryWords, extentWords, Outcome } from '../../../shared/bus/wire.ts'
 import { numberAt } from '../../../shared/bytes/words.ts'
+import type { Refusal } from '../../../shared/errors.ts'
 import { EMPTY_TABLE } from '../../../shared/message/value.ts'
 import { PacketType, Reason } from '../codec/constants.ts'
 import type { Client } from './client.ts'
@@ -82,13 +83,13 @@ export class Outbound {
   }
 
   /**
-   * Consumes a queue. `done(false)` says that the client has no permission, or that the queue is
+   * Consumes a queue. An error says that the client has no permission, or that the queue is
    * gone. `givenShard` is explained at ConsumedQueue.
    */
   consume(
     queue: string,
     shared: Subscription | undefined,
-    done: (ok: boolean) => void,
+    done: (error: Refusal | undefined) => void,
     givenShard: number = -1,
   ): void {
     const { client } = this
@@ -122,7 +123,7 @@ export class Outbound {
       if (reply.error !== undefined) this.drop(consumed)
       else this.forgetCompleted(consumed)
       if (reply.error?.isElsewhere) this.consume(queue, shared, done, givenShard)
-      else done(reply.error === undefined)
+      else done(reply.error)
     })
   }
 

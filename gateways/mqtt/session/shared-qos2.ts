@@ -13,7 +13,7 @@ import { declareQueue } from './queue-requests.ts'
 
 /** Who consumes the session's queues. */
 export interface SharedQos2Owner {
-  consumeGiven(queue: string, shard: number, done: (ok: boolean) => void): void
+  consumeGiven(queue: string, shard: number, done: (error: Refusal | undefined) => void): void
   /**
    * The session has such a queue on this shard from now on. `done` is called when that is on disk.
    */
@@ -86,9 +86,9 @@ export class SharedQos2 {
       if (error !== undefined) return done(error)
       this.opened.push(shard)
       this.owner.onGiven(shard, () => {
-        this.owner.consumeGiven(queue, shard, (ok) => {
+        this.owner.consumeGiven(queue, shard, (refusal) => {
           // Without deliveries, the messages that the member takes over would reach nobody.
-          if (ok) done(undefined)
+          if (refusal === undefined) done(undefined)
           else client.owner.disconnect(Reason.notAuthorized, 'may not read its session’s queue')
         })
       })

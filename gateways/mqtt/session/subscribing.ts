@@ -47,6 +47,9 @@ interface Results {
 
 const noFilters: readonly string[] = []
 
+/** A missing exchange is refused in the same way as a queue that has just been deleted, so the attempts have to end. */
+const joinAttemptsMax = 10
+
 export class Subscribing {
   private readonly client: Client
   private readonly qos0: Qos0Delivery
@@ -159,8 +162,9 @@ export class Subscribing {
   consume(): void {
     const { client, outbound } = this
     if (this.hasQueue) {
-      outbound.consume(sessionQueue(client.session), undefined, (ok) => {
-        if (!ok) client.owner.disconnect(Reason.notAuthorized, 'may not read its session’s queue')
+      outbound.consume(sessionQueue(client.session), undefined, (error) => {
+        if (error !== undefined)
+          client.owner.disconnect(Reason.notAuthorized, 'may not read its session’s queue')
       })
     }
     for (const each of client.subscriptions.byName.values()) {
@@ -342,21 +346,27 @@ export class Subscribing {
   }
 
   private consumeQueue(queue: string, qos: number, done: Reply): void {
-    this.outbound.consume(queue, undefined, (ok) => {
-      this.hasQueue = ok
-      done(ok ? qos : Reason.notAuthorized)
+    this.outbound.consume(queue, undefined, (error) => {
+      this.hasQueue = error === undefined
+      done(this.hasQueue ? qos : Reason.notAuthorized)
     })
   }
 
-  private addShared(subscription: Subscription, done: Reply): void {
+  private addShared(subscription: Subscription, done: Reply, attempt = 1): void {
     const { client, outbound } = this
     const { shared } = subscription
     if (shared === undefined) return done(Reason.unspecified)
     const queue = sharedQueue(shared)
+    // Another member that leaves deletes the queue, as long as this one does not consume it yet.
+    const onRefused = (error: Refusal): void => {
+      if (error.reason !== 'notFound' || attempt === joinAttemptsMax || this.isClosed)
+        done(codeOf(error))
+      else this.addShared(subscription, done, attempt + 1)
+    }
     const bound = (): void => {
       outbound.cancel(queue, () => {
-        outbound.consume(queue, subscription, (ok) =>
-          done(ok ? subscription.qos : Reason.notAuthorized),
+        outbound.consume(queue, subscription, (error) =>
+          error === undefined ? done(subscription.qos) : onRefused(error),
         )
       })
     }
@@ -364,7 +374,7 @@ export class Subscribing {
       if (declared.error !== undefined) return done(codeOf(declared.error))
       bindQueue(client, 'queueBind', queue, shared.filter, (reply) => {
         const { sharedQos2 } = outbound
-        if (reply.error !== undefined) done(codeOf(reply.error))
+        if (reply.error !== undefined) onRefused(reply.error)
         else if (!client.durable || subscription.qos < 2 || sharedQos2 === undefined) bound()
         else {
           const shard = client.bus.shardOf(queue)

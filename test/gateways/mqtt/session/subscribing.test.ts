@@ -38,6 +38,19 @@ test('a session that ends with this connection takes up the queue of an interrup
   expect(rig.askedOf('queueDeclare')).toMatchObject([{ exclusive: false }])
 })
 
+test.each([
+  ['queueBind', 2, 1],
+  ['consume', 2, 1],
+  ['queueBind', 100, 128],
+])('if %s finds no shared queue %i times, the subscription gets %i', (op, times, code) => {
+  const rig = new MqttRig().login()
+  rig.answers.set(op, () =>
+    rig.askedOf('queueDeclare').length <= times ? { error: { reason: 'notFound' } } : {},
+  )
+  rig.subscribe('$share/all/topic', 1)
+  expect(rig.told).toMatchObject([{ cmd: 'suback', granted: [code] }])
+})
+
 const filters = (count: number, end = '#'): string[] =>
   Array.from({ length: count }, (_, i) => `${i}/${end}`)
 const subscribeTo = (rig: MqttRig, topics: string[]): void =>
