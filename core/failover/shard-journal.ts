@@ -55,6 +55,8 @@ export class ShardJournal {
   private readonly answerTakers: Map<number, (reply: object) => void> = new Map()
   /** The unanswered request for a client id, by the number of its connection. */
   private readonly clientIdRequests: Map<number, number> = new Map()
+  /** Until their numbers are used again. The queues that such a connection would delete may be in use by its successor. */
+  private readonly cutOffConnections: Set<number> = new Set()
   private nextRequest = firstOwnRequest
 
   constructor(shard: number, parts: JournalParts) {
@@ -137,6 +139,9 @@ export class ShardJournal {
       this.open.channels.get(op.channel)?.uncommitted.splice(0)
     if (request === 0) this.open.apply(op, {})
     else this.requests.set(request, op)
+    if (op.op === 'openConnection') this.cutOffConnections.delete(op.connection)
+    if ('connection' in op && this.cutOffConnections.has(op.connection) && isChange(op))
+      return this.giveUp(request, op)
     const sent = this.withLocalPlace(this.withLeadersIds(op))
     this.send(request, sent, sent === given ? payload : undefined)
   }
@@ -243,6 +248,7 @@ export class ShardJournal {
 
   /** Forgets a connection that cannot go on. */
   cutOff(connection: number): void {
+    this.cutOffConnections.add(connection)
     this.authors.onCutOff(connection)
     this.open.removeConnection(connection)
   }

@@ -231,3 +231,19 @@ test('a node that has missed a whole leader closes its MQTT connections, and no 
   })
   expect(told).toMatchObject([[{ said: { event: 'connectionClosed' } }], []])
 })
+
+test('a connection that has lost its client id deletes no queues, and the next with its number does', () => {
+  const { call, gateway, takeOver, journal } = rig({ clientId: 'device' })
+  const deletion = {
+    request: 5,
+    said: { op: 'queueDelete', connection: 1, queue: 'of the session' },
+  }
+  call({ op: 'takeClientId', connection: 1, name: 'device' }, { taken: true })
+  takeOver({ taken: false })
+  gateway(deletion)
+  expect(itemsOf(journal.toLeader)).toEqual([])
+  expect(itemsOf(journal.toGateway).at(-1)).toMatchObject({ request: 5, said: { error: {} } })
+  for (const op of ['closeConnection', 'openConnection']) call({ op, connection: 1 })
+  gateway(deletion)
+  expect(itemsOf(journal.toLeader).at(-1)).toEqual(deletion)
+})
