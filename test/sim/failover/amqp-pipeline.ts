@@ -158,11 +158,8 @@ class Consumer extends AmqpClient {
       unsettled.size <= this.prefetch || !isOrderly || this.kind === 'stream',
       () => `${name} has more than its prefetch`,
     )
-    const mustBeNew = this.kind === 'deduplicating' && method.fields['redelivered'] === false
-    check(
-      !mustBeNew || !queue.seen.has(body),
-      () => `${name} got ${body} again, and not as redelivered`,
-    )
+    if (this.kind === 'deduplicating' && method.fields['redelivered'] === false)
+      queue.onFirstDelivery(body)
     queue.onDelivery(body, isOrderly)
     return true
   }

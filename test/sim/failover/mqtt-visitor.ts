@@ -33,7 +33,13 @@ export class MqttVisitor extends MqttClient {
         this.retained === payload,
         () => `the status is '${this.retained}' instead of '${payload}'`,
       )
-      this.send({ cmd: 'unsubscribe', messageId: 2, unsubscriptions: [filter, `${topic}/#`] })
+      // Members join this group while others leave it.
+      yield* this.subscribe('$share/all/common', 1)
+      this.send({
+        cmd: 'unsubscribe',
+        messageId: 2,
+        unsubscriptions: [filter, `${topic}/#`, '$share/all/common'],
+      })
       yield* this.next('unsuback')
     }
   }

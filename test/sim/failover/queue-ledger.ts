@@ -6,7 +6,8 @@ import type { ScriptedClient } from './scripted-client.ts'
 export class QueueLedger {
   readonly name: string
   readonly consumers: ScriptedClient<unknown>[] = []
-  readonly seen: Set<string> = new Set()
+  private readonly deliveredFirst: Set<string> = new Set()
+  private readonly seen: Set<string> = new Set()
   private readonly acknowledged: Set<string> = new Set()
   /** The messages that a consumer has, or has acknowledged, and so has no reason to expect again. */
   private readonly taken: Set<string> = new Set()
@@ -26,6 +27,12 @@ export class QueueLedger {
     }
     seen.add(body)
     taken.add(body)
+  }
+
+  /** It is not marked as redelivered. A slow node can still pass it on after a later delivery. */
+  onFirstDelivery(body: string): void {
+    check(!this.deliveredFirst.has(body), () => `${this.name} has delivered ${body} twice as new`)
+    this.deliveredFirst.add(body)
   }
 
   onSettled(body: string, isRequeued: boolean): void {
