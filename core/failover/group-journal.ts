@@ -165,14 +165,21 @@ export class GroupJournal {
       const isInTime = op.grant?.kind !== 'backend' || succession?.resumesAtOnce === true
       const keeps = isInTime && (isMqtt ? isInOrder && !incomplete.has(connection) : isNext)
       if (!keeps) for (const shard of shards) shard.forgetDeliveries(connection)
-      if (!isMqtt) continue
-      // The gateway reads the rings of the shards in any order, so each has to mark where the old deliveries end.
-      for (const [number, shard] of this.shards)
+      if (isMqtt) this.tellOfNewLeader(connection, keeps)
+    }
+  }
+
+  /** The gateway may read one ring before another, so each that brings deliveries has to mark where the old ones end. */
+  private tellOfNewLeader(connection: number, isSeamless: boolean): void {
+    const all = this.parts.shards
+    for (const [number, shard] of this.shards) {
+      const isFirst = number === all[0]
+      if (isFirst || shard.open.hasConsumers(connection))
         shard.tellGateway({
           event: 'leaderChanged',
           connection,
-          shards: [number],
-          isSeamless: keeps,
+          shards: isFirst ? all : [number],
+          isSeamless,
         })
     }
   }

@@ -139,6 +139,12 @@ export class OpenSessions {
     return 'channel' in op ? this.channels.get(op.channel)?.connection : undefined
   }
 
+  hasConsumers(connection: number): boolean {
+    for (const { consumers } of this.connections.get(connection)?.channels ?? [])
+      if (consumers.size > 0) return true
+    return false
+  }
+
   /** To be called when the request is sent, since credit may follow before the answer. */
   addConsumer(op: OpOf<'consume'>): void {
     const channel = this.channels.get(op.channel)

@@ -54,17 +54,16 @@ test('one group is served while the other has no leader, which then gets what wa
   ])
 })
 
-test('the ring of each shard says where the deliveries of the old leader end', () => {
-  const journal = new SessionJournal({ shards: 2, groups: 1 }, () => {})
+test('the ring of each shard with a consumer says where the deliveries of the old leader end', () => {
+  const journal = new SessionJournal({ shards: 3, groups: 1 }, () => {})
   const group = journal.groups.get(0) as GroupJournal
-  for (const shard of group.shards.values())
-    shard.onGatewayRequest(
-      0,
-      Buffer.from(pack({ op: 'openConnection', connection: 1, clientId: 'c' })),
-    )
+  const ids = { connection: 1, clientId: 'c', channel: 1, consumer: 1 }
+  for (const [number, shard] of group.shards)
+    for (const op of ['openConnection', 'openChannel', 'consume'].slice(0, number + 1))
+      shard.onGatewayRequest(0, Buffer.from(pack({ op, ...ids })))
   group.attach((path) => path)
   expect(itemsOf(journal.toGateway)).toMatchObject(
-    [0, 1].map((shard) => ({ said: { event: 'leaderChanged', shards: [shard] } })),
+    [[0, 1, 2], [2]].map((shards) => ({ said: { event: 'leaderChanged', shards } })),
   )
 })
 
