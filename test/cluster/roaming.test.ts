@@ -3,7 +3,6 @@
 
 import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
-import { connectAsync } from 'mqtt'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { pause } from '../support/wait.ts'
 import type { TestNode } from './cluster.ts'
@@ -11,6 +10,7 @@ import { CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
 import { connectMqtt } from './publishers.ts'
 import { Qos2Device } from './qos2-device.ts'
+import { connectDurably } from './subscribers.ts'
 import { visits } from './visits.ts'
 
 const rounds = 3
@@ -133,21 +133,9 @@ describe.runIf(isWanted).each([1, 3])(
       const [leader, stalled, other] = await cluster.spreadLeaders()
       // There are enough of them to have a queue on each shard.
       const got = Array.from({ length: 12 }, (): string[] => [])
-      for (const [index, bodies] of got.entries()) {
-        const login = {
-          clientId: `device-${index}`,
-          username: 'guest',
-          password: 'guest',
-          clean: false,
-        }
-        const client = await connectAsync({
-          host: stalled.host,
-          port: stalled.ports.mqtt,
-          ...login,
-          reconnectOnConnackError: true,
-        })
-        onTestFinished(() => void client.end(true))
-        client.on('error', () => {}).on('message', (_, body) => bodies.push(`${body}`))
+      for (const bodies of got) {
+        const { client } = connectDurably(stalled, lifeOfTest())
+        client.on('message', (_, body) => bodies.push(`${body}`))
         await client.subscribeAsync('news', { qos: 2 })
       }
       const publish = async (body: string) =>

@@ -30,7 +30,10 @@ function gapFinder(report: Report): (body: Buffer) => void {
   }
 }
 
-function connectDurably({ host, ports }: TestNode, life: AbortController) {
+export function connectDurably(
+  { host, ports }: TestNode,
+  life: AbortController,
+): { client: MqttClient; clientId: string } {
   const clientId = `once-${crypto.randomUUID()}`
   const login = { username: 'guest', password: 'guest', clientId, clean: false }
   const retries = { reconnectPeriod: 200, connectTimeout: 5000, reconnectOnConnackError: true }
