@@ -204,7 +204,11 @@ export class SimLeader extends Process {
       random: () => random.next(),
       replicatesTransient: config['cluster.replicate_transient'],
       onRecovered: index === registryShard ? undefined : () => this.readyShards++,
-      report: (...[, text]) => this.world.onLateGateway(`shard ${index}: ${text}`),
+      report: (...[, text]) => {
+        if (text.startsWith('the takeover goes on without'))
+          this.world.onLateGateway(`shard ${index}: ${text}`)
+        else scheduler.note(`shard ${index}: ${text}`)
+      },
     })
     for (const [peer, toPeer] of start.toShards.entries())
       if (toPeer)
