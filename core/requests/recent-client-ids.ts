@@ -18,8 +18,6 @@ export class RecentClientIds {
 
   onGatewayRestored(gateway: string): void {
     this.present.add(gateway)
-    // No client of a cluster gets an id before this, and a single node needs no table.
-    this.givenIn ??= new Uint32Array(slotCount)
   }
 
   onGatewayLost(gateway: string): void {
@@ -27,7 +25,10 @@ export class RecentClientIds {
   }
 
   onGiven(key: string): void {
-    if (this.givenIn !== undefined) this.givenIn[slotOf(key)] = this.period
+    // Only in a cluster do gateways restore their clients, and a single node needs no table.
+    if (this.present.size + this.presentUntil.size === 0) return
+    this.givenIn ??= new Uint32Array(slotCount)
+    this.givenIn[slotOf(key)] = this.period
   }
 
   wasGivenInAbsenceOf(gateway: string, key: string): boolean {
