@@ -2,8 +2,9 @@
 
 import type { Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { GroupJournal, Succession } from '../failover/group-journal.ts'
+import type { GroupJournal } from '../failover/group-journal.ts'
 import type { SessionJournal } from '../failover/session-journal.ts'
+import type { Succession } from '../failover/succession.ts'
 import type { BlockId } from '../store/format/feed-record.ts'
 import { countPassedBytes } from './buffer-garbage.ts'
 import type { SocketLike } from './relay.ts'

@@ -2,6 +2,7 @@
 
 import { randomBytes, randomUUID } from 'node:crypto'
 import { once } from 'node:events'
+import { existsSync, readFileSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import type { Socket } from 'node:net'
 import { connect } from 'node:net'
@@ -17,10 +18,12 @@ import { nodeNameVariable } from '../../shared/node-name.ts'
 import type { Leader } from '../cluster/leader.ts'
 import type { MemberList } from '../cluster/member-list.ts'
 import type { LoadedConfig } from '../config/load.ts'
+import type { LostLinksFile } from '../failover/succession.ts'
+import { LostLinks } from '../failover/succession.ts'
 import { FileOpKind } from '../replica/file-op.ts'
 import { StartSignal } from '../replica/start-signal.ts'
 import { WriteBuffers } from '../replica/write-buffer.ts'
-import { replicaFiles, replicaFolder } from '../store/files/layout.ts'
+import { lostLinksName, replicaFiles, replicaFolder } from '../store/files/layout.ts'
 import { cleanStop, hasCleanStop } from '../store/files/node-directory.ts'
 import type { BlockId } from '../store/format/feed-record.ts'
 import { feedStart } from '../store/format/feed-record.ts'
@@ -80,9 +83,8 @@ export class LeaderBroker {
   private port = 0
   private shards = 0
   private isReady = false
-  /** Whether the last leader has stopped in order. */
-  private stoppedCleanly = false
-  /** The next leader would believe that of this one too. */
+  private lostLinks: LostLinks | undefined
+  /** The last leader has stopped in order, and the next one would believe that of this one too. */
   private isMarkedClean = false
   private others: OtherLeaders | undefined
   /** What needs `others`, which are there when the node leads and its broker listens. */
@@ -139,9 +141,13 @@ export class LeaderBroker {
   start(leader: Leader, gateways: number): void {
     this.leader = leader
     this.state = 'starting'
-    this.applied = { epoch: leader.lead.epoch, number: 1 }
+    const { epoch, after } = leader.lead
+    this.applied = { epoch, number: 1 }
     const stoppedCleanly = hasCleanStop(replicaFiles(this.parts.directory.replica))
-    this.stoppedCleanly = stoppedCleanly
+    this.lostLinks = new LostLinks(
+      { epoch, previous: after.epoch, stoppedCleanly },
+      this.lostLinksFile(),
+    )
     if (stoppedCleanly) this.removeCleanStop()
     this.post({ mail: 'start', gateways, stoppedCleanly })
     this.proceed()
@@ -154,6 +160,17 @@ export class LeaderBroker {
       this.isMarkedClean = false
       this.proceed()
     })
+  }
+
+  private lostLinksFile(): LostLinksFile {
+    const path = join(replicaFiles(this.parts.directory.replica), lostLinksName)
+    return {
+      read: () => (existsSync(path) ? readFileSync(path, 'utf8') : ''),
+      overwrite: (text) => {
+        const op = { kind: FileOpKind.write, path: lostLinksName, data: Buffer.from(text) }
+        if (this.state !== 'ended') this.writes.write(op, () => {})
+      },
+    }
   }
 
   onApplied(id: BlockId, ops: number): void {
@@ -191,10 +208,9 @@ export class LeaderBroker {
 
   /** Connects a gateway of any node with the shards. A BridgeGreeting comes first. */
   openGateway(name: string): SocketLike {
-    const { gateways, leader, stoppedCleanly } = this
-    if (gateways === undefined || leader === undefined) throw new Error('the broker has ended')
-    const { epoch, after } = leader.lead
-    return this.track(gateways.open(name, { epoch, previous: after.epoch, stoppedCleanly }))
+    const { gateways, lostLinks } = this
+    if (gateways === undefined || lostLinks === undefined) throw new Error('the broker has ended')
+    return this.track(gateways.open(name, lostLinks))
   }
 
   private open(purpose: BrokerPurpose): Socket {

@@ -7,7 +7,7 @@ import type { BridgeMeta } from '../../shared/bus/bridge-wire.ts'
 import { createDoorbell } from '../../shared/bus/doorbell.ts'
 import { createLink } from '../../shared/bus/link.ts'
 import type { ShardMail } from '../../shared/bus/mail.ts'
-import type { Succession } from '../failover/group-journal.ts'
+import type { LostLinks, Succession } from '../failover/succession.ts'
 import type { BlockId } from '../store/format/feed-record.ts'
 import { until } from '../supervisor/until.ts'
 import type { ShardMemory } from './broker-mail.ts'
@@ -57,7 +57,7 @@ export class RemoteGateways {
   }
 
   /** Throws if the leader is handing over. */
-  open(name: string, succession: Succession): ShardStream {
+  open(name: string, lostLinks: LostLinks): ShardStream {
     const { streams } = this
     const { replica, shards, applied, tellShard } = this.parts
     if (this.isHandingOver) throw new Error('the leader hands over')
@@ -67,7 +67,7 @@ export class RemoteGateways {
     const greeting = frameOf({
       shards: memory.links.length,
       replica,
-      succession: { ...succession, resumesAtOnce: true },
+      succession: lostLinks.successionFor(name),
     } satisfies BridgeGreeting)
     let counters: CounterSource | undefined
     const onMeta = (meta: BridgeMeta): void => {
@@ -79,6 +79,7 @@ export class RemoteGateways {
     }
     const onDetached = (): void => {
       streams.delete(name)
+      if (!this.isHandingOver) lostLinks.add(name)
       for (const [shard, { id }] of memory.links.entries())
         tellShard(shard, { mail: 'gatewayLost', link: id, isMoving: this.isHandingOver })
     }

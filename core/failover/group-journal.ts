@@ -9,6 +9,8 @@ import { ItemReader, ItemWriter } from './bridge-items.ts'
 import { ReplicaWait } from './replica-wait.ts'
 import type { JournalParts } from './shard-journal.ts'
 import { ShardJournal } from './shard-journal.ts'
+import type { Succession } from './succession.ts'
+import { areClientIdsInDoubt } from './succession.ts'
 
 export interface GroupParts
   extends Pick<JournalParts, 'toGateway' | 'close' | 'onLastConsumerEnded' | 'withLocalPlace'> {
@@ -18,15 +20,6 @@ export interface GroupParts
   readonly onAlarms: () => void
   /** Has to lead to a call of `proceed`. */
   readonly onProgress: () => void
-}
-
-/** What a leader says of itself, and of the last one before it that has committed anything. */
-export interface Succession {
-  readonly epoch: number
-  readonly previous: number
-  readonly stoppedCleanly: boolean
-  /** It opens consumers again without asking their users' backend. Older versions do not say. */
-  readonly resumesAtOnce?: boolean
 }
 
 /** A record or request that is held costs about so many bytes besides its own. */
@@ -48,7 +41,9 @@ export class GroupJournal {
   private isServing = false
   private isNew = true
   /** That of the leader, unless it is of an older version, which does not say. */
-  private epoch: number | undefined
+  private succession: Succession | undefined
+  /** That of the last link before this one on which all client ids were checked. */
+  private checkedOn: Succession | undefined
   private localPath = (path: string): string => path
 
   constructor(parts: GroupParts) {
@@ -122,8 +117,7 @@ export class GroupJournal {
     this.isServing = true
     replica.onNewLeader()
     this.setAlarms(0)
-    const hasMissedLeader = (succession?.previous ?? 0) > (this.epoch ?? Number.POSITIVE_INFINITY)
-    for (const shard of shards.values()) shard.closeIncomplete(hasMissedLeader)
+    this.closeIncomplete(succession)
     this.sortDeliveries(succession)
     this.steps = [
       (shard) => shard.restoreConnections(),
@@ -146,6 +140,17 @@ export class GroupJournal {
     })
   }
 
+  private closeIncomplete(next: Succession | undefined): void {
+    const shards = [...this.shards.values()]
+    const stepsUnfinished = this.steps.length + (shards.some(({ isWaiting }) => isWaiting) ? 1 : 0)
+    // The first of the three steps checks the client ids.
+    if (stepsUnfinished < 3) this.checkedOn = this.succession
+    const last = this.checkedOn
+    const areIdsInDoubt =
+      last !== undefined && next !== undefined && areClientIdsInDoubt(last, next)
+    for (const shard of shards) shard.closeIncomplete(areIdsInDoubt)
+  }
+
   /**
    * Decides which deliveries are kept. A position names the same message only for a leader and its direct successor.
    * An MQTT session cannot tell the others from those that are kept, so it keeps all of them or none.
@@ -154,11 +159,13 @@ export class GroupJournal {
     const shards = [...this.shards.values()]
     const [first] = shards as [ShardJournal]
     const isNext =
-      succession !== undefined && succession.previous === this.epoch && !this.isRestoring
+      succession !== undefined &&
+      succession.previous === this.succession?.epoch &&
+      !this.isRestoring
     const isInOrder =
       isNext && succession.stoppedCleanly && shards.every(({ isStored }) => isStored)
     const incomplete = new Set(shards.flatMap((shard) => shard.forgetUnkept()))
-    this.epoch = succession?.epoch
+    this.succession = succession
     for (const shard of shards) shard.setServing(true)
     for (const [connection, { op }] of first.open.connections) {
       const isMqtt = op.clientId !== undefined

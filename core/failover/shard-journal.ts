@@ -254,18 +254,17 @@ export class ShardJournal {
   }
 
   /** The first step with a new leader: connections are closed of which it is not known what the old one has done. */
-  closeIncomplete(hasMissedLeader: boolean): void {
+  closeIncomplete(areClientIdsInDoubt: boolean): void {
     this.ownRequests.clear()
     this.awaited.clear()
     this.answerTakers.clear()
     for (const [slot, connection] of this.open.connections) {
       const reason = whyIncomplete(connection)
       if (reason !== undefined) this.parts.close(slot, reason)
-      // Only the leader in between knew whether the client has moved to another node (recent-client-ids.ts).
-      else if (hasMissedLeader && connection.clientId !== undefined)
+      else if (areClientIdsInDoubt && connection.clientId !== undefined)
         this.parts.close(
           slot,
-          'this node has missed the one before, so the session may be taken over',
+          'the one before has served without this node, so the session may be taken over',
         )
     }
     for (const [request, op] of this.requests) if (isChange(op)) this.giveUp(request, op)

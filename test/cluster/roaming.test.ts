@@ -152,22 +152,30 @@ describe.runIf(isWanted).each([1, 3])(
       expect(got).toEqual(got.map(() => ['first', 'second']))
     })
 
-    test('a node that wakes up does not retain the will of a client that has moved on', async () => {
-      const cluster = await start(leaders)
-      const [frozen, ...others] = await cluster.spreadLeaders()
-      const will = { topic: 'status', payload: Buffer.from('offline'), retain: true }
-      const first = await connectMqtt(frozen, lifeOfTest(), { clientId: 'device', will })
-      frozen.signal('SIGSTOP')
-      first.end(true)
-      await cluster.healthy(others)
-      const second = await connectMqtt(others[0], lifeOfTest(), { clientId: 'device' })
-      await second.publishAsync('status', 'online', { qos: 1, retain: true })
-      frozen.signal('SIGCONT')
-      await cluster.healthy()
-      const got: string[] = []
-      const reader = await connectMqtt(frozen, lifeOfTest(), {}, (_, body) => got.push(`${body}`))
-      await reader.subscribeAsync('status')
-      expect(await cluster.until('the status comes', () => got[0])).toBe('online')
-    })
+    test.each(['before', 'after'])(
+      'a node that wakes up does not retain the will of a client that has moved on %s a takeover',
+      async (when) => {
+        const cluster = await start(leaders)
+        const [leader, follower, other] = await cluster.spreadLeaders()
+        const frozen = when === 'after' ? leader : follower
+        const will = { topic: 'status', payload: Buffer.from('offline'), retain: true }
+        const first = await connectMqtt(frozen, lifeOfTest(), { clientId: 'device', will })
+        frozen.signal('SIGSTOP')
+        first.end(true)
+        await cluster.healthy([other, frozen === leader ? follower : leader])
+        const second = await connectMqtt(other, lifeOfTest(), { clientId: 'device' })
+        await second.publishAsync('status', 'online', { qos: 1, retain: true })
+        if (when === 'before') {
+          await second.endAsync()
+          await leader.end('SIGKILL')
+        }
+        frozen.signal('SIGCONT')
+        await cluster.healthy(cluster.nodes.filter(({ isRunning }) => isRunning))
+        const got: string[] = []
+        const reader = await connectMqtt(frozen, lifeOfTest(), {}, (_, body) => got.push(`${body}`))
+        await reader.subscribeAsync('status')
+        expect(await cluster.until('the status comes', () => got[0])).toBe('online')
+      },
+    )
   },
 )

@@ -64,6 +64,9 @@ export function segmentFolder(shardFolder: string): string {
   return join(shardFolder, 'segments')
 }
 
+/** A file in `replicaFiles`, which core/failover/succession.ts describes. */
+export const lostLinksName = 'lost-links'
+
 /** The streams of one shard. */
 export function streamsFolder(shardFolder: string): string {
   return join(shardFolder, 'streams')

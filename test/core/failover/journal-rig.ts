@@ -3,6 +3,7 @@
 import { ItemReader, ItemWriter, recordOf } from '../../../core/failover/bridge-items.ts'
 import type { GroupJournal } from '../../../core/failover/group-journal.ts'
 import { SessionJournal } from '../../../core/failover/session-journal.ts'
+import type { Succession } from '../../../core/failover/succession.ts'
 import type { BridgeMeta } from '../../../shared/bus/bridge-wire.ts'
 import { pack, unpack } from '../../../shared/bus/control.ts'
 import { Record } from '../../../shared/bus/wire.ts'
@@ -58,7 +59,7 @@ export interface Rig {
   /** What the last leader got before the gateway was allowed to go on. */
   readonly restored: readonly object[]
   /** What the next leader will say of the one before it. */
-  readonly succession: { epoch: number; stoppedCleanly: boolean; resumesAtOnce?: boolean }
+  readonly succession: { -readonly [Key in keyof Omit<Succession, 'previous'>]: Succession[Key] }
 }
 
 /** A journal that knows connection 1 with channel 1. */

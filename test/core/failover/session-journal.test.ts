@@ -221,17 +221,6 @@ test('a leader that hands over still gets the answers that its backlogs wait for
   expect(journal.isSettled()).toBe(true)
 })
 
-test('a node that has missed a whole leader closes its MQTT connections, and no others', () => {
-  const [device, other] = [rig({ clientId: 'device' }), rig()]
-  device.call({ op: 'takeClientId', connection: 1, name: 'device' }, { taken: true })
-  const told = [device, other].map(({ succession, takeOver, journal }) => {
-    succession.epoch++
-    takeOver({ taken: true })
-    return itemsOf(journal.toGateway)
-  })
-  expect(told).toMatchObject([[{ said: { event: 'connectionClosed' } }], []])
-})
-
 test('a connection that has lost its client id deletes no queues, and the next with its number does', () => {
   const { call, gateway, takeOver, journal } = rig({ clientId: 'device' })
   const deletion = {

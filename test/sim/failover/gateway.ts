@@ -9,7 +9,6 @@ import { mqtt } from '../../../gateways/mqtt/index.ts'
 import { Bridge } from '../../../shared/bus/bridge.ts'
 import { createBridgedStart } from '../../../shared/bus/bridge-memory.ts'
 import { createLog } from '../../../shared/log.ts'
-import { registryShard } from '../../../shared/placement.ts'
 import { SteppedGateway } from '../../support/stepped-gateway.ts'
 import { check } from '../violation.ts'
 import type { SimLeader } from './leader.ts'
@@ -138,19 +137,18 @@ export class SimGateway extends Process {
 
   private *stayConnected(group: number, leaders: readonly SimLeader[]): Task {
     const { scheduler } = this.world
-    for (let last: SimLeader | undefined; !this.isStopping; yield) {
+    for (; !this.isStopping; yield) {
       const leader = leaders[group] as SimLeader
       if (!leader.isServing || this.unreachable.has(group)) continue
-      if (this.meetsKnownGap(group, last, leader)) return this.end()
-      last = leader
       const wire = leader.openGateway(this.name)
-      scheduler.note(`${this.name} reaches leader ${leader.succession.epoch} of group ${group}`)
+      const succession = leader.lostLinks.successionFor(this.name)
+      scheduler.note(`${this.name} reaches leader ${succession.epoch} of group ${group}`)
       this.atEnd.push(() => wire.cut())
       this.isInService = true
       this.uplinks.set(group, { wire, leader })
       const reader = (this.journal.groups.get(group) as GroupJournal).attach(
         (path) => path,
-        leader.succession,
+        succession,
       )
       this.flush()
       yield* wire.read((chunk) => {
@@ -161,17 +159,6 @@ export class SimGateway extends Process {
       this.uplinks.delete(group)
       this.flush()
     }
-  }
-
-  /**
-   * A node that has lost its link to a leader, and then reaches the next one, can bring back MQTT connections whose
-   * clients have moved (see core/cluster/README.md). The simulator avoids that case by killing the gateway.
-   */
-  private meetsKnownGap(group: number, last: SimLeader | undefined, next: SimLeader): boolean {
-    if (next.succession.previous !== last?.succession.epoch || !last.absent.has(this.name))
-      return false
-    const connections = this.journal.groups.get(group)?.shards.get(registryShard)?.open.connections
-    return [...(connections?.values() ?? [])].some(({ clientId }) => clientId !== undefined)
   }
 
   private flush(): void {
@@ -185,8 +172,6 @@ export class SimGateway extends Process {
     for (const [number, group] of journal.groups) {
       const [uplink, pieces] = [uplinks.get(number), group.toLeader.take()]
       uplink?.wire.writeAll(pieces)
-      if (group.isOpen && uplink?.wire.other.isEnded === false)
-        uplink.leader.absent.delete(this.name)
       if (uplink?.leader.isHandingOver && group.isSettled()) uplink.wire.end()
       if (group.isOpen || (uplink?.leader.isHandingOver && !uplink.wire.isEnded)) toThread.resume()
     }

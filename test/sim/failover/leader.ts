@@ -2,7 +2,7 @@
 // It starts, hands over and treats gateways as core/cluster-node/leader-broker.ts and remote-gateways.ts do.
 
 import { MessageChannel } from 'node:worker_threads'
-import type { Succession } from '../../../core/failover/group-journal.ts'
+import { LostLinks } from '../../../core/failover/succession.ts'
 import type { Declarations } from '../../../core/registry/declarations.ts'
 import { deleteNonDurable } from '../../../core/registry/non-durable.ts'
 import { provision, registrySettings } from '../../../core/registry/provision.ts'
@@ -33,6 +33,7 @@ export class GroupFiles {
   readonly rows: StoredRows = new StoredRows()
   epoch = 0
   stoppedCleanly = false
+  lostLinks = ''
 }
 
 interface ShardThread {
@@ -49,12 +50,10 @@ interface RemoteGateway {
 const handOverMs = 2000
 
 export class SimLeader extends Process {
-  readonly succession: Succession
+  readonly lostLinks: LostLinks
   readonly threads: ShardThread[] = []
   readonly peers: SimPeer[] = []
   readonly gateways: Map<string, RemoteGateway> = new Map()
-  /** The gateways that it has served clients without, until they have restored their sessions. */
-  readonly absent: Set<string> = new Set()
   isHandingOver = false
   private readonly world: World
   private readonly files: GroupFiles
@@ -70,7 +69,15 @@ export class SimLeader extends Process {
     const { stoppedCleanly } = files
     this.world = world
     this.files = files
-    this.succession = { previous: files.epoch, epoch: ++files.epoch, stoppedCleanly }
+    this.lostLinks = new LostLinks(
+      { previous: files.epoch, epoch: ++files.epoch, stoppedCleanly },
+      {
+        read: () => files.lostLinks,
+        overwrite: (text) => {
+          files.lostLinks = text
+        },
+      },
+    )
     files.stoppedCleanly = false
     this.metadata = new SimMetadata(files.rows, (mail) => this.threads[0]?.mail.push(mail))
     scheduler.repeat(this, () => {
@@ -105,7 +112,6 @@ export class SimLeader extends Process {
   openGateway(name: string): Wire {
     const { scheduler } = this.world
     this.gateways.get(name)?.detach()
-    if (!this.threads[0]?.shard.state.isTakingOver) this.absent.add(name)
     const { arena, nodeWords, bells: shardBells } = this.starts[0] as ShardStart
     const [wire, bell] = [new Wire(scheduler.random), createDoorbell()]
     const links = shardBells.map(() => createLink(++this.lastLink, new Arena(arena).slabCount))
@@ -123,7 +129,7 @@ export class SimLeader extends Process {
     const detach = (): void => {
       const isMoving = this.isHandingOver
       process.end()
-      if (this.isAlive && !isMoving) this.absent.add(name)
+      if (this.isAlive && !isMoving) this.lostLinks.add(name)
       wire.end()
       this.gateways.delete(name)
       this.tellShards((shard) => shard.loseGateway(linkOf(shard).id, isMoving))
