@@ -6,7 +6,6 @@ import type { BackgroundWork, Clock, Protocol, Session, SessionHost } from '../h
 import type { MqttSettings } from './mapping/settings.ts'
 import { readSettings } from './mapping/settings.ts'
 import { BanList } from './session/ban-list.ts'
-import type { MqttThread } from './session/connection.ts'
 import { MqttConnection } from './session/connection.ts'
 import { Counters } from './session/counters.ts'
 import { KeyValueClient } from './session/key-value-client.ts'
@@ -17,6 +16,7 @@ import { Retries } from './session/retries.ts'
 import { SessionEnds } from './session/session-ends.ts'
 import { SharedQueues } from './session/shared-queues.ts'
 import { SysTopics } from './session/sys-topics.ts'
+import type { MqttThread } from './session/thread.ts'
 import { VhostChoice } from './session/vhost-choice.ts'
 
 export const mqtt: Protocol = {

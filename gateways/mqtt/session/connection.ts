@@ -19,35 +19,28 @@ import type { Connect } from '../codec/packets.ts'
 import { parseConnect, parsePacket } from '../codec/packets.ts'
 import { connackFor, connectRefusal } from '../mapping/connack.ts'
 import { codeOf } from '../mapping/refusal-code.ts'
-import type { MqttSettings } from '../mapping/settings.ts'
 import { Awaited } from './awaited-confirms.ts'
-import type { BanList } from './ban-list.ts'
 import type { ClientOwner } from './client.ts'
 import { Client } from './client.ts'
 import { describeClient } from './client-facts.ts'
-import type { Counters } from './counters.ts'
 import { Inbound } from './inbound.ts'
-import type { LoginContext, LoginOwner } from './login.ts'
+import type { LoginOwner } from './login.ts'
 import { Login, ownerOf } from './login.ts'
-import type { MessageView } from './message-view.ts'
 import { Outbound } from './outbound.ts'
-import type { Qos0Deliveries } from './qos0-delivery.ts'
 import { mayPublish } from './queue-requests.ts'
 import { ReceivedIds } from './received-ids.ts'
 import { RetainedFeed } from './retained-feed.ts'
-import type { RetainedStore } from './retained-store.ts'
-import type { Attempt, Retries } from './retries.ts'
+import type { Attempt } from './retries.ts'
 import { saveForLater } from './session-leave.ts'
 import type { ReleasedMessage, SentRetained, SessionRecord } from './session-record.ts'
 import { forEver } from './session-record.ts'
 import type { SessionRows } from './session-rows.ts'
 import { isOfUser } from './session-user.ts'
 import { SharedQos2 } from './shared-qos2.ts'
-import type { SharedQueues } from './shared-queues.ts'
 import { Subscribing } from './subscribing.ts'
 import type { Subscription } from './subscription.ts'
 import { checkResume } from './subscription-access.ts'
-import type { SysTopics } from './sys-topics.ts'
+import type { MqttThread } from './thread.ts'
 import type { Will } from './will.ts'
 import { willOf } from './will.ts'
 import { willAttempt } from './will-publish.ts'
@@ -56,20 +49,6 @@ type Phase = 'connect' | 'login' | 'open' | 'refused' | 'ended'
 
 /** A client that may be guessing passwords waits this long for its answer. */
 const guessPauseMs = 3000
-
-/** What a gateway thread has for all its connections. */
-export interface MqttThread extends LoginContext {
-  readonly settings: MqttSettings
-  readonly counters: Counters
-  readonly bans: BanList
-  readonly sharedQueues: SharedQueues
-  /** Reads the messages that come from the bus, one after another. */
-  readonly view: MessageView
-  readonly deliveries: Qos0Deliveries
-  readonly retained: RetainedStore
-  readonly sys: SysTopics
-  readonly retries: Retries
-}
 
 /** The parts of an open session. */
 interface Parts {
