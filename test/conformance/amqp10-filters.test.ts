@@ -80,7 +80,7 @@ describeBrokers('filters of AMQP 1.0 on streams', (use) => {
 
     it('serves others beside a slow filter, whose deliveries, drain and detach keep their order', async () => {
       const { peer, address } = await filled(200)
-      const slow = `'${'a'.repeat(1200)}' LIKE '%${'a'.repeat(600)}b' OR parity = 0`
+      const slow = `'${'🥕'.repeat(1200)}' LIKE '%${'🥕'.repeat(600)}b' OR parity = 0`
       const attach = (handle: number, filter: AmqpMap[number]) => {
         const source = composite('source', { address: utf8(address), filter: [first, filter] })
         return peer.attachReceiver(handle, address, 0, { sndSettleMode, source })
@@ -93,7 +93,7 @@ describeBrokers('filters of AMQP 1.0 on streams', (use) => {
       expect(transfers()).toHaveLength(100)
       expect(await bodies(peer, 100)).toEqual(Array.from({ length: 100 }, (_, i) => `m${2 * i}`))
 
-      const slower = `'${'a'.repeat(2000)}' LIKE '%${'a'.repeat(1000)}b' OR parity = 0`
+      const slower = `'${'🥕'.repeat(2000)}' LIKE '%${'🥕'.repeat(1000)}b' OR parity = 0`
       // This is seconds of work, of which little is done before the detach.
       for (let from = 200; from < 2000; from += 200) {
         publish(peer, from, 200)

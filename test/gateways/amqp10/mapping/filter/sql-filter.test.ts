@@ -178,14 +178,25 @@ test('LIKE is what a regular expression says', () => {
   const alphabet = fc.constantFrom('a', 'b', 'é', '🥕', '%', '_')
   const text = fc.array(fc.constantFrom('a', 'b', 'é', '🥕'), { maxLength: 12 })
   fc.assert(
-    fc.property(text, fc.array(alphabet, { maxLength: 8 }), (subject, items) => {
-      const source = items.map((each) => (each === '%' ? '.*' : each === '_' ? '.' : each)).join('')
-      const expected = new RegExp(`^${source}$`, 'su').test(subject.join(''))
-      const pattern = parseLike(items.join(''), undefined)
-      const bytes = Buffer.from(subject.join('')).toString('latin1')
-      expect(pattern && isLike(bytes, pattern)).toBe(expected)
-    }),
-    { numRuns: 2000 },
+    fc.property(
+      text,
+      fc.array(alphabet, { maxLength: 8 }),
+      fc.nat(70),
+      fc.nat(8),
+      (end, rest, length, at) => {
+        // The padding moves the states across the borders of words.
+        const padded = (list: string[]) => list.toSpliced(at, 0, 'a'.repeat(length))
+        const [subject, items] = [padded(end), padded(rest)]
+        const source = items
+          .map((each) => (each === '%' ? '.*' : each === '_' ? '.' : each))
+          .join('')
+        const expected = new RegExp(`^${source}$`, 'su').test(subject.join(''))
+        const pattern = parseLike(items.join(''), undefined)
+        const bytes = Buffer.from(subject.join('')).toString('latin1')
+        expect(pattern && isLike(bytes, pattern)).toBe(expected)
+      },
+    ),
+    { numRuns: 10_000 },
   )
 })
 
@@ -195,6 +206,6 @@ test('LIKE has no pattern that takes long', () => {
   expect(pattern && isLike('a'.repeat(20_000), pattern)).toBe(false)
   const late = parseLike(`%${'a'.repeat(2000)}b%`, undefined)
   expect(late && isLike('a'.repeat(10_000_000), late)).toBeUndefined()
-  expect(late && isLike(`${'a'.repeat(2000)}b`, late)).toBe(true)
+  expect(late && isLike(`${'a'.repeat(10_000)}b`, late)).toBe(true)
   expect(performance.now() - from).toBeLessThan(5000)
 })
