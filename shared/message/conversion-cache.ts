@@ -8,8 +8,15 @@ export const largePropertiesMin = 4096
 /** This is more than a connection gets at once. When the properties have more bytes, all are forgotten. */
 export const cachedBytesMax: number = 2 * 1024 * 1024
 
+interface Conversion<T> {
+  readonly source: Buffer
+  readonly variant: number
+  readonly result: T
+}
+
 export class ConversionCache<T> {
-  private readonly results = new Map<string, T>()
+  /** To compare bytes is much cheaper than to make a key of them. */
+  private readonly bySize = new Map<number, Conversion<T>[]>()
   private bytes = 0
 
   /**
@@ -18,16 +25,20 @@ export class ConversionCache<T> {
    */
   get(bytes: Uint8Array, at: number, size: number, convert: () => T, variant = 0): T {
     if (size < largePropertiesMin) return convert()
-    const key = `${variant} ${Buffer.from(bytes.buffer, bytes.byteOffset + at, size).toString('latin1')}`
-    const known = this.results.get(key)
-    if (known !== undefined) return known
+    const source = bytes.subarray(at, at + size)
+    const known = this.bySize
+      .get(size)
+      ?.findLast((each) => each.variant === variant && each.source.equals(source))
+    if (known !== undefined) return known.result
     const result = convert()
     this.bytes += size
     if (this.bytes > cachedBytesMax) {
-      this.results.clear()
+      this.bySize.clear()
       this.bytes = size
     }
-    this.results.set(key, result)
+    const alike = this.bySize.get(size) ?? []
+    alike.push({ source: Buffer.from(source), variant, result })
+    this.bySize.set(size, alike)
     return result
   }
 }

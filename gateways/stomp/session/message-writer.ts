@@ -73,31 +73,26 @@ export class MessageWriter {
     if (headSize + bodySize <= inlineMax && words[at + 6] === 0) {
       out.reserve(headSize + bodySize)
       const view = out.dataView
-      const to = this.writeHead(view, out.at, lines, tag, redelivered, bodySize)
+      const linesAt = this.writeStart(view, out.at, tag, redelivered)
+      if (lines.at > 0) copyViewed(viewOf(lines.bytes), 0, view, linesAt, lines.at)
+      const to = endHead(view, linesAt + lines.at, bodySize)
       copyViewed(entry, propsAt + propsSize, view, to, bodySize)
       out.at = this.end.copyTo(view, to + bodySize)
     } else {
-      const scratch = new Uint8Array(headSize)
-      copyOut(
-        out,
-        scratch,
-        0,
-        this.writeHead(viewOf(scratch), 0, lines, tag, redelivered, bodySize),
-      )
+      const scratch = viewOf(new Uint8Array(headSize - lines.at))
+      copyOut(out, scratch.bytes, 0, this.writeStart(scratch, 0, tag, redelivered))
+      // Shared lines never change, so they need no copy for each subscriber.
+      if (lines === this.lines) copyOut(out, lines.bytes, 0, lines.at)
+      else out.view(lines.bytes.subarray(0, lines.at), () => {})
+      copyOut(out, scratch.bytes, 0, endHead(scratch, 0, bodySize))
       writeBody(out, arena, link, words, at)
       copyOut(out, this.end.view.bytes, 0, this.end.size)
     }
     out.touch()
   }
 
-  private writeHead(
-    view: ByteView,
-    at: number,
-    lines: Writer,
-    tag: number,
-    redelivered: boolean,
-    bodySize: number,
-  ): number {
+  /** Writes the head up to the lines for properties. */
+  private writeStart(view: ByteView, at: number, tag: number, redelivered: boolean): number {
     const { head, ackLine } = this
     const { bytes } = view
     let to = writeDecimal(bytes, head.copyTo(view, at), tag)
@@ -106,15 +101,6 @@ export class MessageWriter {
       to = writeDecimal(bytes, ackLine.copyTo(view, to), tag)
       view.setUint8(to++, lf)
     }
-    if (lines.at > 0) {
-      copyViewed(viewOf(lines.bytes), 0, view, to, lines.at)
-      to += lines.at
-    }
-    if (bodySize > 0) {
-      to = writeDecimal(bytes, contentLength.copyTo(view, to), bodySize)
-      view.setUint8(to++, lf)
-    }
-    view.setUint8(to++, lf)
     return to
   }
 
@@ -142,6 +128,16 @@ export class MessageWriter {
     }
     return this.lines
   }
+}
+
+function endHead(view: ByteView, at: number, bodySize: number): number {
+  let to = at
+  if (bodySize > 0) {
+    to = writeDecimal(view.bytes, contentLength.copyTo(view, to), bodySize)
+    view.setUint8(to++, lf)
+  }
+  view.setUint8(to++, lf)
+  return to
 }
 
 const cache = new ConversionCache<Writer>()

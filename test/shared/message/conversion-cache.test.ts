@@ -20,6 +20,13 @@ test('large properties are converted once, wherever they lie, until others have 
   expect([get(0, 0, 10), get(0, 0, 10)]).toEqual([5, 6])
 })
 
+test('other properties in the same memory get their own result', () => {
+  const [cache, bytes] = [new ConversionCache<number>(), Buffer.alloc(largePropertiesMin)]
+  expect([1, 2].map((byte) => cache.get(bytes.fill(byte), 0, bytes.length, () => byte))).toEqual([
+    1, 2,
+  ])
+})
+
 test('the same properties of an MQTT publisher and of another one get their own sections', () => {
   const value = 'a'.repeat(largePropertiesMin)
   const bytes = encodeProperties({ correlationId: 'c', headers: [['h', { type: 'S', value }]] })
