@@ -37,6 +37,26 @@ export const heavyLoads: readonly HeavyLoad[] = [
     'a fan-out to 10 k connections',
     { ...wide, consumers: 10_000, confirm: 0, rate: 2 },
   ],
+  [
+    'large-broadcast',
+    'a fan-out of 1 MB to 200 connections',
+    { ...wide, queues: 200, consumers: 200, size: 1_000_000, confirm: 0, rate: 1 },
+  ],
+  [
+    'medium-broadcast',
+    'a fan-out of 8 KB to 1500 connections',
+    { ...wide, queues: 1500, consumers: 1500, size: 8000, confirm: 0, rate: 2 },
+  ],
+  [
+    'readers',
+    '100 readers of a stream',
+    { mode: 'log', consumers: 100, size: 1024, confirm: 1000 },
+  ],
+  [
+    'medium-devices',
+    'MQTT of 8 KB to 1500 subscribers',
+    { mode: 'mqtt', consumers: 1500, size: 8000, confirm: 1 },
+  ],
   ['devices', 'MQTT QoS 0 to 10 k subscribers', { mode: 'mqtt', consumers: 10_000, confirm: 200 }],
   ['idle', '10 k idle connections', { mode: 'scale-connections', consumers: 10_000 }],
   ['storm', '5000 clients that reconnect', { mode: 'scale-storm', consumers: 5000 }],

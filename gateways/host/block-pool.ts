@@ -7,11 +7,14 @@ import { blockBytes } from './protocol.ts'
  * The size of the block that a connection begins with. It is enough for confirms and small replies.
  */
 export const smallBlockBytes: number = 4096
+/** It holds any message whose body is copied, so a broadcast needs no large block for each connection. */
+export const mediumBlockBytes: number = 32 * 1024
 
 // 64 large blocks are 8 MiB, as much as the busy connections of one thread usually send at the same time.
 // The small ones are 4 MiB, enough for a turn that writes to 1000 connections. Further blocks stay
 // while they are used, since allocating and collecting them for each broadcast would take most of its time.
 export const largeBlocksKept = 64
+const mediumBlocksKept = 128
 export const smallBlocksKept = 1024
 export const trimAfterMs = 10_000
 
@@ -48,26 +51,31 @@ class FreeBlocks {
   }
 }
 
-/** The blocks of one thread, in two sizes. */
+/** The blocks of one thread, in three sizes. */
 export class BlockPool {
+  /** The size of all blocks that outboxes and sockets hold. */
+  takenBytes = 0
   private readonly small = new FreeBlocks(smallBlockBytes, smallBlocksKept)
+  private readonly medium = new FreeBlocks(mediumBlockBytes, mediumBlocksKept)
   private readonly large = new FreeBlocks(blockBytes, largeBlocksKept)
   private trimAt = 0
 
   /** Gives a block of at least `size` bytes, which may be at most `blockBytes`. */
   take(size: number): Buffer {
-    return (size > smallBlockBytes ? this.large : this.small).take()
+    const block = this.freeFor(size).take()
+    this.takenBytes += block.length
+    return block
   }
 
   /** Takes a block back. */
   give(block: Buffer): void {
-    if (block.length === blockBytes) this.large.give(block)
-    else this.small.give(block)
+    this.takenBytes -= block.length
+    this.freeFor(block.length).give(block)
   }
 
   /** Whether `trim` may still find something to free. */
   hasSurplus(): boolean {
-    return this.small.surplus > 0 || this.large.surplus > 0
+    return this.small.surplus > 0 || this.medium.surplus > 0 || this.large.surplus > 0
   }
 
   /** Leaves the blocks that have not been needed for a while to the garbage collector. */
@@ -75,6 +83,12 @@ export class BlockPool {
     if (now < this.trimAt) return
     this.trimAt = now + trimAfterMs
     this.small.trim()
+    this.medium.trim()
     this.large.trim()
+  }
+
+  private freeFor(size: number): FreeBlocks {
+    if (size <= smallBlockBytes) return this.small
+    return size <= mediumBlockBytes ? this.medium : this.large
   }
 }

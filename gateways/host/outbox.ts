@@ -26,6 +26,10 @@ export class BlockOutbox implements Outbox {
   at: number
   /** The size of the last batch. */
   lastFlushBytes: number
+  /** How many bytes of `pieces` are views, and how many are in blocks. */
+  private viewBytes = 0
+  private copiedBytes = 0
+  private lastCopiedBytes = 0
   private start: number
   private pieces: Uint8Array[]
   private blocks: Buffer[]
@@ -54,11 +58,16 @@ export class BlockOutbox implements Outbox {
   view(bytes: Uint8Array, onSent: () => void): void {
     this.endPiece()
     this.pieces.push(bytes)
+    this.viewBytes += bytes.length
     this.onSent.push(onSent)
   }
 
   touch(): void {
     this.onTouch()
+  }
+
+  size(): number {
+    return this.viewBytes + this.copiedBytes + this.at - this.start
   }
 
   /** Whether it holds no more memory than one small block. */
@@ -83,9 +92,11 @@ export class BlockOutbox implements Outbox {
       this.giveBlocks()
       return undefined
     }
-    let size = 0
-    for (const piece of pieces) size += piece.length
+    const size = this.size()
     this.lastFlushBytes = size
+    this.lastCopiedBytes = this.copiedBytes
+    this.viewBytes = 0
+    this.copiedBytes = 0
     const onSent = this.onSent
     this.pieces = []
     if (onSent.length > 0) this.onSent = []
@@ -113,15 +124,16 @@ export class BlockOutbox implements Outbox {
   private endPiece(): void {
     if (this.at === this.start) return
     this.pieces.push(this.bytes.subarray(this.start, this.at))
+    this.copiedBytes += this.at - this.start
     this.start = this.at
   }
 
   private takeBlock(size: number): void {
     assert(size <= blockBytes, 'a reserve fits in a block')
     this.endPiece()
-    // A connection that has filled a small block in this turn or the last one gets a large one.
-    const busy = this.lastFlushBytes > smallBlockBytes || this.blocks.length > 0
-    const block = this.pool.take(busy ? blockBytes : size)
+    // A connection that has written much in this turn or the last one is likely to go on.
+    const expected = Math.max(this.copiedBytes + size, this.lastCopiedBytes)
+    const block = this.pool.take(Math.min(expected, blockBytes))
     this.blocks.push(block)
     this.bytes = block
     this.dataView = viewOf(block)

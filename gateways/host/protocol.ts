@@ -151,6 +151,8 @@ export interface Session {
    * window back to the shards.
    */
   onFlushed(): void
+  /** A large outbox waits until other sockets are served, which does not mean that the peer is slow. */
+  onPostponed?(): void
   /**
    * When `onDeadline` is to be called, on the clock of `now`, or Infinity for never. The host asks
    * about twice a second. A deadline that is known half a second before is met within a few

@@ -40,6 +40,8 @@ const ownRoundMs = 0.4
  */
 const slicingMs = 5
 const slicingMsMax = 100
+/** A client that had to wait for a long round does not look interactive, so it is remembered for this long. */
+export const interactiveMemoryMs = 2000
 /** So many handshake steps need not wait in each round, while no client is interactive. */
 const immediateSteps = 2
 
@@ -60,7 +62,7 @@ export class SliceScheduler {
   private turn = 0
   private immediateCount = 0
   private lastRoundMs = 0
-  private slicingUntil = 0
+  private slicingUntil = Number.NEGATIVE_INFINITY
   /** Until this time, steps have had more than their share. */
   private overdrawnUntil = 0
   private eagerReadAt = 0
@@ -94,6 +96,10 @@ export class SliceScheduler {
   /** Whether traffic in bulk has to be divided into steps. */
   isSlicing(now: number): boolean {
     return now < this.slicingUntil
+  }
+
+  hadInteractiveClient(now: number): boolean {
+    return now < this.slicingUntil + interactiveMemoryMs
   }
 
   /** Whether a step of a handshake may run right now. If not, it has to be given to `add`. */

@@ -8,15 +8,17 @@
 
 import type { GatewayPort } from '../../shared/bus/gateway-port.ts'
 import type { LocalShard } from '../../shared/bus/local-shard.ts'
+import type { BlockOutbox } from './outbox.ts'
 import type { StepKind } from './slice-scheduler.ts'
 import { SliceScheduler } from './slice-scheduler.ts'
 import type { TimeSource } from './time-source.ts'
 
 /** What the loop needs of a connection. */
 export interface TurnMember {
+  readonly out?: Pick<BlockOutbox, 'isSmall' | 'size'>
   /** Sends the outbox to the socket. */
   flush(): void
-  /** Asked instead of `flush` in a turn with very many outboxes. True if it can be flushed later. */
+  /** Asked instead of `flush` in a turn with very much to write. True if it can be flushed later. */
   postpone(): boolean
   /**
    * Records from the bus were handled, so the connection tries to go on with bytes that wait. False
@@ -27,7 +29,7 @@ export interface TurnMember {
   onOthersServed(): void
 }
 
-type Write = Pick<TurnMember, 'flush'>
+type Write = Pick<TurnMember, 'flush' | 'out'>
 
 /** After so many turns of a shard on this thread, the sockets are looked at again. */
 const localTurnsMax = 2
@@ -35,6 +37,10 @@ const localTurnsMax = 2
 export const writesPerTurn = 128
 /** So many postponed outboxes are sent in one step while a client is interactive. */
 const writesPerStep = 4
+/** An outbox counts as a further write for so many of its bytes. */
+export const bytesPerWrite: number = 128 * 1024
+/** While a client is interactive, the sockets are read after any turn of the shard that takes so many milliseconds. */
+export const longTurnMs = 4
 
 /** Each thread has one. */
 export class TurnLoop {
@@ -43,11 +49,14 @@ export class TurnLoop {
   readonly slices: SliceScheduler
   /** The time at the beginning of the turn, in milliseconds of the monotonic clock. */
   now: number
+  /** The shard of this thread gets no further turn until an interactive client is read, or the round ends. */
+  hadLongTurn = false
   private touched: TurnMember[]
   private flushing: TurnMember[]
   private waiting: TurnMember[]
   private readonly yielding: TurnMember[]
   private readonly postponed: Set<Write>
+  private readonly postponedLarge: Set<Write> = new Set()
   private rotation: number
   private readonly localShard: LocalShard | undefined
   private isTurnPlanned: boolean
@@ -152,6 +161,7 @@ export class TurnLoop {
    */
   afterRead(isAwaited: boolean): void {
     if (!this.isWakeDue) return
+    if (isAwaited) this.hadLongTurn = false
     if (++this.readsInRound === 1 && this.readsInLastRound <= 1 && isAwaited) this.wake()
   }
 
@@ -180,24 +190,38 @@ export class TurnLoop {
     this.touched = this.flushing
     this.flushing = members
     const areMany = members.length > writesPerTurn
+    const areManyLarge = this.areManyLarge(members)
     for (const member of members) {
-      if (areMany && member.postpone()) this.postpone(member)
+      const mayWait = isLarge(member) ? areManyLarge : areMany
+      if (mayWait && member.postpone()) this.postpone(member)
       else member.flush()
     }
     members.length = 0
   }
 
+  /** To write large outboxes in steps costs throughput, so that is done only for the sake of an interactive client. */
+  private areManyLarge(members: readonly TurnMember[]): boolean {
+    if (!this.slices.hadInteractiveClient(this.now)) return false
+    // Clients that ask for more one by one must not overtake those that wait.
+    if (this.postponedLarge.size > 0) return true
+    return members.length > 1 && members.reduce(addLargeWrites, 0) > writesPerTurn
+  }
+
   private postpone(write: Write): void {
     if (this.postponed.size === 0) this.defer('sweep', this.flushPostponed)
     this.postponed.add(write)
+    if (isLarge(write)) this.postponedLarge.add(write)
   }
 
   private readonly flushPostponed = (): void => {
-    let left = this.isSlicing() ? writesPerStep : writesPerTurn
+    const writesMax = this.isSlicing() ? writesPerStep : writesPerTurn
+    let writes = 0
     for (const member of this.postponed) {
       this.postponed.delete(member)
+      this.postponedLarge.delete(member)
+      writes += writesOf(member)
       member.flush()
-      if (--left === 0) break
+      if (writes >= writesMax) break
     }
     if (this.postponed.size > 0) this.defer('sweep', this.flushPostponed)
   }
@@ -236,15 +260,16 @@ export class TurnLoop {
     if (localShard === undefined) return
     this.begin()
     let more = true
-    for (let turns = 0; more && turns < localTurnsMax; turns++) {
+    for (let turns = 0; more && turns < localTurnsMax && !this.hadLongTurn; turns++) {
       more = localShard.turn()
       port.drain()
       this.proceedAll()
       this.sendOut()
       port.flush()
       if (localShard.isAsked()) more = true
+      this.hadLongTurn = this.isSlicing() && this.time.now() - this.now >= longTurnMs
     }
-    if (more || this.touched.length > 0) this.wakeSoon()
+    if (more || this.hadLongTurn || this.touched.length > 0) this.wakeSoon()
   }
 
   /**
@@ -260,6 +285,7 @@ export class TurnLoop {
 
   private readonly endRound = (): void => {
     this.wakePlanned = false
+    this.hadLongTurn = false
     this.readsInLastRound = this.readsInRound
     this.readsInRound = 0
     this.wake()
@@ -300,4 +326,16 @@ export class TurnLoop {
       if (member.proceed()) this.waiting.push(member)
     }
   }
+}
+
+function isLarge({ out }: Write): boolean {
+  return out?.isSmall() === false
+}
+
+function addLargeWrites(sum: number, write: Write): number {
+  return isLarge(write) ? sum + writesOf(write) : sum
+}
+
+function writesOf({ out }: Write): number {
+  return 1 + Math.floor((out?.size() ?? 0) / bytesPerWrite)
 }

@@ -14,6 +14,7 @@ import { costlyChains } from './chains.ts'
 import { guessPrefix, pipelinedLogins, wrongLogins } from './logins.ts'
 import { churn, decompressionBombs, headerBombs, pathTricks, patterns } from './payloads.ts'
 import {
+  bodiesToMany,
   costlyFilters,
   growingFrames,
   hashCollisions,
@@ -62,6 +63,7 @@ const attacks: Readonly<Record<string, Attack>> = {
   routes: costlyRoutes,
   filters: manyFilters,
   'deep-filters': deepFilters,
+  'body-fan-out': bodiesToMany,
   'header-fan-out': headersToMany,
   'header-bindings': headersAgainstBindings,
   policies: policiesOnMany,

@@ -53,7 +53,7 @@ export async function connectMqtt(
 }
 
 export function connectStomp(
-  { host, ports }: TestNode,
+  { host, ports }: { host: string; ports: { stomp: number } },
   life: AbortController,
 ): Promise<stompit.Client> {
   const address = { host, port: ports.stomp, signal: life.signal }

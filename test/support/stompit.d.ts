@@ -1,7 +1,8 @@
 // What the tests use of stompit, which comes without types.
 
 declare module 'stompit' {
-  interface Message {
+  interface Message extends NodeJS.ReadableStream {
+    readonly headers: Readonly<Record<string, string>>
     readString(encoding: string, done: (error: Error | null, body?: string) => void): void
   }
 

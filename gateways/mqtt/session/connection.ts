@@ -147,6 +147,10 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     this.parts?.retained.onFlushed()
   }
 
+  onPostponed(): void {
+    this.client.onFlushed()
+  }
+
   deadline(): number {
     if (this.phase === 'open' && this.parts?.sharedQos2.isHeldUp) return 0
     const silence = this.keepAliveMs === 0 ? forEverMs : this.heardAt + this.keepAliveMs

@@ -4,8 +4,14 @@ import { setImmediate as nextRound } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
 import { copyChunk, recycleChunk } from '../../../gateways/host/chunk-copies.ts'
 import { ReadPace } from '../../../gateways/host/read-pace.ts'
+import { interactiveMemoryMs } from '../../../gateways/host/slice-scheduler.ts'
 import { systemTime } from '../../../gateways/host/time-source.ts'
-import { TurnLoop, writesPerTurn } from '../../../gateways/host/turn-loop.ts'
+import {
+  bytesPerWrite,
+  longTurnMs,
+  TurnLoop,
+  writesPerTurn,
+} from '../../../gateways/host/turn-loop.ts'
 import { Doorbell } from '../../../shared/bus/doorbell.ts'
 import { GatewayPort } from '../../../shared/bus/gateway-port.ts'
 import { createGatewayStart } from '../../shared/bus/fake-shard.ts'
@@ -75,7 +81,12 @@ describe('reads', () => {
 describe('a round of the event loop', () => {
   let now = 0
   const newLoop = (): TurnLoop =>
-    new TurnLoop(new GatewayPort(createGatewayStart(1)), { ...systemTime, now: () => (now += 10) })
+    new TurnLoop(
+      new GatewayPort(createGatewayStart(1)),
+      { ...systemTime, now: () => (now += 10) },
+      undefined,
+      true,
+    )
   const member = (served: number[], id: number, canWait = true) => ({
     flush: () => served.push(id),
     onOthersServed: () => served.push(id),
@@ -96,6 +107,35 @@ describe('a round of the event loop', () => {
     }
   })
 
+  const out = { isSmall: () => false, size: () => (writesPerTurn / 2) * bytesPerWrite }
+
+  test('sends large outboxes at once if no client has been interactive for some time', () => {
+    const loop = newLoop()
+    const served: number[] = []
+    loop.slices.onInteractive(now - 2 * interactiveMemoryMs, false)
+    for (let i = 0; i < 4; i++) loop.touch({ ...member(served, i), out })
+    loop.end()
+    expect(served).toHaveLength(4)
+  })
+
+  test('sends large outboxes in steps and in order, and small ones ahead of them', async () => {
+    const loop = newLoop()
+    const served: number[] = []
+    loop.slices.onInteractive(now, false)
+    for (let i = 0; i < 4; i++) loop.touch({ ...member(served, i), out })
+    loop.touch(member(served, -1))
+    loop.end()
+    loop.touch({ ...member(served, 4), out })
+    loop.end()
+    for (const expected of [[-1], [0, 1], [2, 3], [4]]) {
+      expect(served.splice(0)).toEqual(expected)
+      await nextRound()
+    }
+    loop.touch({ ...member(served, 5), out })
+    loop.end()
+    expect(served).toEqual([5])
+  })
+
   test('tells a shard that a broadcast is written only after its last outbox', async () => {
     const loop = newLoop()
     const served: number[] = []
@@ -110,7 +150,7 @@ describe('a round of the event loop', () => {
 
 describe('a shard on the thread of the sockets', () => {
   /** `read` stands for a socket that has sent something, and returns how many turns the shard has had. */
-  function newThread() {
+  function newThread(turnMs = 0) {
     const start = createGatewayStart(1)
     let isAsked = false
     let turns = 0
@@ -120,7 +160,8 @@ describe('a shard on the thread of the sockets', () => {
       return false
     }
     const shard = { isAsked: () => isAsked, isPaused: (): boolean => false, turn, onDue: () => {} }
-    const loop = new TurnLoop(new GatewayPort(start), systemTime, shard)
+    const time = { ...systemTime, now: () => turns * turnMs }
+    const loop = new TurnLoop(new GatewayPort(start), time, shard, true)
     const read = (isAwaited: boolean): number => {
       loop.begin()
       isAsked = true
@@ -139,6 +180,18 @@ describe('a shard on the thread of the sockets', () => {
       await nextRound()
     }
     expect(rounds).toEqual([[1], [1], [3, 3, 3], [4, 4], [5], [7]])
+  })
+
+  test.each([
+    [0, 3],
+    [longTurnMs, 1],
+  ])('whose turns take %i ms gets %i in a row beside an interactive client', async (ms, count) => {
+    const { loop, shard, turns } = newThread(ms)
+    loop.slices.onInteractive(0, false)
+    for (let i = 0; i < 3; i++) shard.onDue()
+    expect(turns()).toBe(count)
+    await nextRound()
+    expect(turns()).toBeGreaterThan(1)
   })
 
   test('counts as paused bulk work while its backlogs rest', () => {

@@ -2,6 +2,7 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import {
   BlockPool,
   largeBlocksKept,
+  mediumBlockBytes,
   smallBlockBytes,
   smallBlocksKept,
   trimAfterMs,
@@ -45,21 +46,30 @@ describe('an outbox', () => {
     expect(textOf(batch)).toBe('hello world')
   })
 
-  test('goes on in a large block when the small one is full', () => {
-    const text = 'abcdefghij'.repeat(1000)
+  test('goes on in larger blocks when the small one is full', () => {
+    const text = 'abcdefghij'.repeat(4000)
     for (let i = 0; i < text.length; i += 100) write(text.slice(i, i + 100))
     expect(out.bytes.length).toBe(blockBytes)
     const batch = out.collect(false)
-    expect(batch?.blocks.map((block) => block.length)).toEqual([smallBlockBytes, blockBytes])
+    expect(batch?.blocks.map((block) => block.length)).toEqual([
+      smallBlockBytes,
+      mediumBlockBytes,
+      blockBytes,
+    ])
     expect(textOf(batch)).toBe(text)
   })
 
-  test('begins with a large block after a turn that filled a small one', () => {
-    write('x'.repeat(smallBlockBytes))
+  test.each([
+    [smallBlockBytes, mediumBlockBytes],
+    [mediumBlockBytes, blockBytes],
+  ])('begins with a larger block after a turn that filled one of %i bytes', (filled, next) => {
+    write('x'.repeat(filled))
     write('y')
     out.collect(false)
     write('z')
-    expect(out.bytes.length).toBe(blockBytes)
+    expect(out.bytes.length).toBe(next)
+    // A view needs no room in a block.
+    out.view(Buffer.alloc(blockBytes), () => {})
     out.collect(false)
     write('z')
     expect(out.bytes.length).toBe(smallBlockBytes)
