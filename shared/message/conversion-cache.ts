@@ -15,8 +15,8 @@ interface Conversion<T> {
 }
 
 export class ConversionCache<T> {
-  /** To compare bytes is much cheaper than to make a key of them. */
-  private readonly bySize = new Map<number, Conversion<T>[]>()
+  /** They are sorted, since a binary search is much cheaper than to make a key of the bytes. */
+  private readonly conversions: Conversion<T>[] = []
   private bytes = 0
 
   /**
@@ -26,19 +26,23 @@ export class ConversionCache<T> {
   get(bytes: Uint8Array, at: number, size: number, convert: () => T, variant = 0): T {
     if (size < largePropertiesMin) return convert()
     const source = bytes.subarray(at, at + size)
-    const known = this.bySize
-      .get(size)
-      ?.findLast((each) => each.variant === variant && each.source.equals(source))
-    if (known !== undefined) return known.result
+    const { conversions } = this
+    let low = 0
+    for (let high = conversions.length; low < high; ) {
+      const middle = (low + high) >> 1
+      const known = conversions[middle] as Conversion<T>
+      const order = known.variant - variant || known.source.compare(source)
+      if (order === 0) return known.result
+      if (order < 0) low = middle + 1
+      else high = middle
+    }
     const result = convert()
     this.bytes += size
     if (this.bytes > cachedBytesMax) {
-      this.bySize.clear()
+      conversions.length = 0
       this.bytes = size
     }
-    const alike = this.bySize.get(size) ?? []
-    alike.push({ source: Buffer.from(source), variant, result })
-    this.bySize.set(size, alike)
+    conversions.splice(low, 0, { source: Buffer.from(source), variant, result })
     return result
   }
 }

@@ -27,6 +27,15 @@ test('other properties in the same memory get their own result', () => {
   ])
 })
 
+test('each of many properties is found again, in whichever order they came', () => {
+  const cache = new ConversionCache<number>()
+  const bytes = Array.from({ length: 100 }, (_, i) => (i * 37) % 100)
+  const get = (byte: number, result: number): number =>
+    cache.get(Buffer.alloc(largePropertiesMin, byte), 0, largePropertiesMin, () => result, byte % 2)
+  for (const byte of bytes) get(byte, byte)
+  expect(bytes.map((byte) => get(byte, -1))).toEqual(bytes)
+})
+
 test('the same properties of an MQTT publisher and of another one get their own sections', () => {
   const value = 'a'.repeat(largePropertiesMin)
   const bytes = encodeProperties({ correlationId: 'c', headers: [['h', { type: 'S', value }]] })
