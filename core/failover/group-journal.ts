@@ -75,6 +75,10 @@ export class GroupJournal {
     return this.isServing && this.steps.length <= 1
   }
 
+  private get isWaiting(): boolean {
+    return [...this.shards.values()].some((shard) => shard.isWaiting)
+  }
+
   isSettled(): boolean {
     return [...this.shards.values()].every((shard) => shard.isSettled())
   }
@@ -141,14 +145,13 @@ export class GroupJournal {
   }
 
   private closeIncomplete(next: Succession | undefined): void {
-    const shards = [...this.shards.values()]
-    const stepsUnfinished = this.steps.length + (shards.some(({ isWaiting }) => isWaiting) ? 1 : 0)
+    const stepsUnfinished = this.steps.length + (this.isWaiting ? 1 : 0)
     // The first of the three steps checks the client ids.
     if (stepsUnfinished < 3) this.checkedOn = this.succession
     const last = this.checkedOn
     const areIdsInDoubt =
       last !== undefined && next !== undefined && areClientIdsInDoubt(last, next)
-    for (const shard of shards) shard.closeIncomplete(areIdsInDoubt)
+    for (const shard of this.shards.values()) shard.closeIncomplete(areIdsInDoubt)
   }
 
   /**
@@ -192,10 +195,9 @@ export class GroupJournal {
   }
 
   proceed(): void {
-    const shards = [...this.shards.values()]
-    while (this.isServing && this.isRestoring && !shards.some((shard) => shard.isWaiting)) {
+    while (this.isServing && this.isRestoring && !this.isWaiting) {
       const step = this.steps.shift()
-      for (const shard of shards) step?.(shard)
+      for (const shard of this.shards.values()) step?.(shard)
     }
     if (!this.isOpen) return
     this.heldBytes = 0
