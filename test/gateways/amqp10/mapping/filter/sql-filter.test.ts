@@ -206,6 +206,7 @@ test('LIKE has no pattern that takes long', () => {
   expect(pattern && isLike('a'.repeat(20_000), pattern)).toBe(false)
   const late = parseLike(`%${'a'.repeat(2000)}b%`, undefined)
   expect(late && isLike('a'.repeat(10_000_000), late)).toBeUndefined()
+  expect(late && isLike(`${'a'.repeat(2000)}b`, late)).toBe(true)
   expect(late && isLike(`${'a'.repeat(10_000)}b`, late)).toBe(true)
   expect(performance.now() - from).toBeLessThan(5000)
 })
