@@ -9,9 +9,9 @@ import type {
 import { pack, unpack } from '../../shared/bus/control.ts'
 import { SlotTable } from '../../shared/bus/slot-table.ts'
 import { Record } from '../../shared/bus/wire.ts'
+import { forAll } from '../../shared/countdown.ts'
 import type { TopologyChange } from '../../shared/topology/topology-change.ts'
 import type { QueueSeal, QueueStats } from '../topology/decision.ts'
-import { forAll } from './countdown.ts'
 import type { PeerLink } from './peer-link.ts'
 
 export type PeerOp =
