@@ -1,4 +1,4 @@
-// Shards use callbacks instead of promises, since they have no event loop. This is their `Promise.all`.
+// Shards and sessions use callbacks instead of promises, since they work in turns. This is their `Promise.all`.
 
 /** Begins `work` for each item, and calls `done` when all have finished, or at once if there are none. */
 export function forAll<T>(

@@ -4,6 +4,7 @@
 //   check -> authenticate -> vhost -> open on the bus -> take the client id -> session -> accepted
 
 import { randomUUID } from 'node:crypto'
+import { forAll } from '../../../shared/countdown.ts'
 import type { Refusal } from '../../../shared/errors.ts'
 import { groupOfShard, registryGroup } from '../../../shared/placement.ts'
 import { nodeUser } from '../../../shared/topology/permissions.ts'
@@ -216,16 +217,14 @@ export class Login {
   private accept(rows: SessionRows, resumed: SessionRecord | undefined): void {
     const { bus, durable, session, settings } = this.client
     const op = { op: 'takeClientId', connection: bus.slot, name: session } as const
-    let answersLeft = 1
-    const onAnswer = (): void => {
-      if (--answersLeft === 0 && this.owner.wanted) this.owner.onAccepted(rows, resumed)
-    }
-    for (const { shard } of durable || resumed !== undefined ? bus.port.links : []) {
-      if (groupOfShard(shard, settings.leaders) === registryGroup) continue
-      answersLeft++
-      bus.request(shard, op, onAnswer)
-    }
-    onAnswer()
+    const links = durable || resumed !== undefined ? bus.port.links : []
+    forAll(
+      links.filter(({ shard }) => groupOfShard(shard, settings.leaders) !== registryGroup),
+      ({ shard }, answered) => bus.request(shard, op, answered),
+      () => {
+        if (this.owner.wanted) this.owner.onAccepted(rows, resumed)
+      },
+    )
   }
 
   /** If the queue has expired or was deleted, the session has ended with it. */
