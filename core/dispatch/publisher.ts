@@ -171,7 +171,7 @@ export class Publisher {
     if (route.refusal === undecided) return false
     if ((flags & EntryFlag.transactional) !== 0) return this.hold(channel, route, words, e, flags)
     if (route.refusal !== undefined) {
-      if ((flags & EntryFlag.lenient) === 0) this.fail(channel, route.refusal)
+      if ((flags & EntryFlag.lenient) === 0) this.context.failChannel(channel, route.refusal)
       else this.refuse(channel, words, e, flags, route.refusal)
       return true
     }
@@ -240,17 +240,12 @@ export class Publisher {
     flags: number,
   ): boolean {
     const { refusal, rates } = route
-    if (refusal !== undefined) this.fail(channel, refusal)
+    if (refusal !== undefined) this.context.failChannel(channel, refusal)
     else {
       channel.held.push({ row: this.context.messages.add(words, e, flags), flags })
       if (rates !== undefined) chargePublish(this.context, channel, rates, 1)
     }
     return true
-  }
-
-  private fail(channel: ShardChannel, error: Refusal): void {
-    channel.failed = true
-    this.context.event(channel.outlet, { event: 'channelError', channel: channel.id, error })
   }
 
   /**

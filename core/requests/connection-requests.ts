@@ -185,10 +185,8 @@ export function closeQos2Publishers(state: ShardState): void {
   const error = connectionRefusal('ended', 'CONNECTION_FORCED', reason)
   for (const end of state.ends) {
     for (const channel of end.channels) {
-      if (channel?.lastQos2 === undefined || !channel.confirms.isOutstanding(channel.lastQos2))
-        continue
-      channel.failed = true
-      state.event(end, { event: 'channelError', channel: channel.id, error })
+      if (channel?.lastQos2 !== undefined && channel.confirms.isOutstanding(channel.lastQos2))
+        state.failChannel(channel, error)
     }
   }
 }

@@ -215,6 +215,12 @@ export class ShardState implements ShardMemory {
     if (!end.lost) end.lane.control(Record.control, 0, pack(event))
   }
 
+  /** The channel takes no further publishes, and its gateway closes it. */
+  failChannel(channel: ShardChannel, error: Refusal): void {
+    channel.failed = true
+    this.event(channel.outlet, { event: 'channelError', channel: channel.id, error })
+  }
+
   /** Answers a request of a gateway. Number 0 means that the gateway wants no answer. */
   reply<K extends RequestName>(
     end: GatewayEnd,
