@@ -106,6 +106,8 @@ export interface SessionHost extends Clock {
    * nothing has come from the bus.
    */
   wakeAt(at: number): void
+  /** Runs a step of reading streams when the thread has time for it. It has to be short beside an interactive client. */
+  deferReplay(step: (isShort: boolean) => void): void
   /**
    * The session waits for its login, which can take seconds, so `resume` is not called in each turn.
    * It has to end this while it is still `blocked`. Hosts in tests may not offer it.

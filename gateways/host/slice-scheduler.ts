@@ -9,9 +9,9 @@ import type { TimeSource } from './time-source.ts'
 
 /**
  * These kinds take turns. A `sweep` goes over many connections, to write to them or to check their
- * deadlines. A `handshake` opens or closes one.
+ * deadlines. A `handshake` opens or closes one. A `replay` sends chunks of streams to one.
  */
-const turns = ['read', 'sweep', 'handshake'] as const
+const turns = ['read', 'sweep', 'handshake', 'replay'] as const
 /**
  * A `hello` begins a TLS handshake. It waits until no `handshake` does, and an `accept` until neither does,
  * since the timeouts of the other clients run already. So what a client can repeat at will must be a `read`.
@@ -21,6 +21,8 @@ export type StepKind = (typeof turns)[number] | 'hello' | 'accept'
 /** A slice begins no further step after this time, in milliseconds, unless the thread is busy anyway. */
 const sliceMs = 0.2
 const sliceMsMax = 2
+/** While no client is interactive, readers of streams may have so many milliseconds of a round. */
+export const replayMsMax = 50
 /** Beside an eager client, rounds with a slice get this share of the time. */
 const timeShare = 0.4
 /** A shorter pause would be over before the client gets the CPU, so short ones are added up. */
@@ -53,6 +55,7 @@ export class SliceScheduler {
     read: [],
     sweep: [],
     handshake: [],
+    replay: [],
     hello: [],
     accept: [],
   }
@@ -173,6 +176,7 @@ export class SliceScheduler {
       const waiting = accept.length + hello.length
       do this.takeStep()()
       while (this.stepCount > 0 && accept.length + hello.length === waiting && time.now() < until)
+      if (!this.hadInteractiveClient(start)) this.runReplays(start + replayMsMax)
       this.finishTurn()
     }
     const end = time.now()
@@ -182,6 +186,15 @@ export class SliceScheduler {
     this.overdrawnUntil = Math.min(from + usedMs / timeShare, end + pauseMsMax)
     this.state = 'idle'
     if (this.stepCount > 0) this.plan(end)
+  }
+
+  /** Readers of streams do not slow their publishers, so they fall behind unless each has a step in each round. */
+  private runReplays(until: number): void {
+    const { replay } = this.steps
+    for (let left = replay.length; left > 0 && this.time.now() < until; left--) {
+      this.stepCount--
+      replay.shift()?.()
+    }
   }
 
   private takeStep(): () => void {

@@ -12,13 +12,16 @@ export const times = <T>(count: number, make: (i: number) => T): T[] =>
   Array.from({ length: count }, (_, i) => make(i))
 
 /** Sends the frames, and waits until the answers have `last` in them. The socket stays open. */
-export async function converse(
+export function converse(
   target: Target,
   listener: ListenerName,
   frames: Buffer[],
   last: string,
 ): Promise<Socket> {
-  const socket = target.dial(listener).setEncoding('latin1')
+  return converseOn(target.dial(listener).setEncoding('latin1'), frames, last)
+}
+
+export async function converseOn(socket: Socket, frames: Buffer[], last: string): Promise<Socket> {
   let tail = ''
   const answered = new Promise<void>((resolve) => {
     socket.on('data', (text) => {

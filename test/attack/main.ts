@@ -21,7 +21,6 @@ import {
   headersAgainstBindings,
   headersToMany,
   policiesOnMany,
-  skippedChunks,
 } from './products.ts'
 import { forgedLine } from './requests.ts'
 import {
@@ -38,6 +37,7 @@ import {
   slowSockets,
   tlsRecords,
 } from './sockets.ts'
+import { manyFilteredReaders, manyReplays, skippedChunks } from './streams.ts'
 import type { Attack } from './target.ts'
 import { Target } from './target.ts'
 import { keptDeadLetters, manyExchanges, massRemovals, randomExchanges } from './topologies.ts'
@@ -70,6 +70,8 @@ const attacks: Readonly<Record<string, Attack>> = {
   collisions: hashCollisions,
   'sql-filters': costlyFilters,
   'skipped-chunks': skippedChunks,
+  'filtered-readers': manyFilteredReaders,
+  replays: manyReplays,
   'growing-frames': growingFrames,
   'random-exchanges': randomExchanges,
   'many-exchanges': manyExchanges,

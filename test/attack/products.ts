@@ -2,14 +2,12 @@
 // headers times bindings, patterns times queues, and keys times keys.
 
 import assert from 'node:assert'
-import { connect } from 'amqplib'
 import type { AmqpValue, Described } from '../../shared/amqp10/value.ts'
 import { list, NULL, ulong, utf8 } from '../../shared/amqp10/value.ts'
 import { hashBytes, hashText } from '../../shared/placement.ts'
 import { amqp10, fromStream } from '../fuzz/seeds/amqp10.ts'
 import { declarations } from '../fuzz/seeds/amqp091.ts'
 import { stomp } from '../fuzz/seeds/stomp.ts'
-import { stream, subscribe } from '../fuzz/seeds/stream.ts'
 import { frameBytes } from '../support/amqp10-peer.ts'
 import { collidingKeys } from '../support/colliding-keys.ts'
 import { pause } from '../support/wait.ts'
@@ -81,22 +79,6 @@ export const costlyFilters: Attack = async (target) => {
   target.dial('amqp').write(Buffer.concat([...amqp10.login, ...reading]))
   await pause(5000)
   return 'an SQL filter with 40 times LIKE on a stream of 1000 messages that nearly match'
-}
-
-export const skippedChunks: Attack = async (target) => {
-  await sendAsUser(target, declarations)
-  const connection = await connect(`amqp://127.0.0.1:${target.broker.port}`, { noDelay: true })
-  const channel = await connection.createConfirmChannel()
-  for (let i = 0; i < 3000; i++) {
-    channel.sendToQueue('s', Buffer.of(), {
-      headers: { 'x-stream-filter-value': i < 2999 ? 'apple' : 'pear' },
-    })
-    await channel.waitForConfirms()
-  }
-  await connection.close()
-  const filters = Object.fromEntries(times(45_000, (i) => [`filter.${i}`, 'pear']))
-  await converse(target, 'stream', [...stream.login, subscribe(filters)], 'pear')
-  return 'a reader with 45,000 filter values that passes over 3000 chunks'
 }
 
 export const growingFrames: Attack = async (target) => {

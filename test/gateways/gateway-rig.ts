@@ -135,6 +135,7 @@ export class ShardsRig {
       out: this.outbox,
       sentAt: 0,
       receivedAt: 0,
+      deferReplay: (step) => step(false),
       wakeAt: (at) => {
         this.wakeAt = at
       },

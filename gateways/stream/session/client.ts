@@ -15,8 +15,6 @@ export class StreamClient {
   readonly bus: BusConnection
   readonly settings: StreamProtocolSettings
   readonly writer: FrameWriter
-  /** Bytes that were written since the socket had last taken everything. */
-  unflushed: number
   /** How the client has logged in. */
   mechanism: string
   /** What it has said about itself. */
@@ -39,7 +37,6 @@ export class StreamClient {
     })
     this.settings = settings
     this.writer = new FrameWriter(host.out)
-    this.unflushed = 0
     this.mechanism = ''
     this.properties = ''
     this.tuned = undefined

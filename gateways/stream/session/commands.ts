@@ -207,12 +207,13 @@ export class Commands {
   /** Other clients are served between the steps of the search. */
   private search(steps: Gradual<number>, done: (offset: number) => void): void {
     const { bus, host } = this.client
-    const step = bus.closed ? steps.return(0) : steps.next()
-    if (step.done !== true)
-      return bus.port.afterWrites(() => bus.guard(() => this.search(steps, done)))
-    done(step.value)
-    // After a later step, no record from the bus tells the host to read on.
-    if (!bus.closed) host.wakeAt(host.now())
+    host.deferReplay(() => {
+      const step = bus.closed ? steps.return(0) : steps.next()
+      if (step.done !== true) return this.search(steps, done)
+      done(step.value)
+      // No record from the bus tells the host to read on.
+      if (!bus.closed) host.wakeAt(host.now())
+    })
   }
 
   /** The first offset that a reader with this specification would get. */

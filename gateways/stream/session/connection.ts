@@ -101,8 +101,7 @@ export class StreamConnection implements Session, HandshakeOwner {
   }
 
   onFlushed(): void {
-    this.client.unflushed = 0
-    this.subscriptions.sendChunks()
+    this.subscriptions.scheduler.onFlushed()
   }
 
   deadline(): number {

@@ -14,21 +14,22 @@ import type { Outbox } from '../../host/protocol.ts'
 import { Key } from '../codec/commands.ts'
 import { deliverHeadBytes, deliverHeadBytes2 } from '../codec/sizes.ts'
 import type { FollowedStream, FollowedStreams, Follower } from './follower.ts'
+import type { ReaderScheduler } from './reader-scheduler.ts'
+import { stepCost } from './reader-scheduler.ts'
 
 /**
  * Up to this size, chunks are copied to the outbox. Larger ones are read into memory of their own,
  * which the socket takes without a copy.
  */
 const copyBytesMax: number = 32 * 1024
+const unfilteredChunksPerStep = 4096
 
 /** What a subscription needs of its connection. */
 export interface SubscriptionOwner {
   readonly out: Outbox
   /** The version of the deliver command that the client understands: 1 or 2. */
   readonly deliverVersion: number
-  /** How many bytes may be written now. */
-  room(): number
-  wrote(bytes: number): void
+  readonly scheduler: ReaderScheduler
   onGone(subscription: Subscription): void
   onActive(subscription: Subscription, active: boolean): void
   onDamage(subscription: Subscription, reason: string): void
@@ -72,8 +73,8 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
   private consumed: number
   private chunkAt: number
   private chunkSize: number
-  /** It has passed over many chunks, and goes on when other clients have been served. */
-  private isYielding = false
+  /** What it costs to look at a chunk. One that is passed over takes no credit, and a stream may have millions. */
+  private readonly lookCost: number
 
   constructor(options: SubscribeOptions, bus: BusConnection, owner: SubscriptionOwner) {
     this.options = options
@@ -84,6 +85,7 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
     this.owner = owner
     const { filter, matchUnfiltered } = options
     this.matcher = filter.length === 0 ? undefined : new BloomMatcher(filter, matchUnfiltered)
+    this.lookCost = Math.ceil(stepCost / (this.matcher?.chunksPerTurn ?? unfilteredChunksPerStep))
     this.streams = undefined
     this.stream = undefined
     this.cursor = undefined
@@ -119,6 +121,7 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
   /** Another subscription of the same name reads from now on, or none does. */
   stop(): void {
     this.active = false
+    this.owner.scheduler.forget(this)
     this.cursor?.close()
     this.cursor = undefined
   }
@@ -173,52 +176,45 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
   }
 
   /**
-   * Sends chunks as long as there are some, the client has given credit, and the socket takes them.
+   * Sends chunks as long as there are some, the client has given credit, and the scheduler admits them.
    */
   sendChunks(): void {
     const { cursor, stream, owner, streams } = this
     if (cursor === undefined || stream === undefined || streams === undefined) return
-    if (this.isYielding) return
-    let wrote = false
-    let chunksLeft = this.matcher?.chunksPerTurn ?? Number.POSITIVE_INFINITY
+    const { scheduler } = owner
+    if (scheduler.isWaiting(this)) return
+    let hasToWait = false
     try {
       this.attach(cursor, stream)
-      for (; chunksLeft > 0 && this.credit > 0 && owner.room() > 0; chunksLeft--) {
+      while (this.credit > 0) {
         const found = cursor.look(stream.end, streams.window)
         if (found === 'end') break
-        if (found === 'damaged') {
-          this.tellDamage(cursor.position)
-          if (!cursor.skipDamage(stream.end)) break
-          continue
-        }
-        if (this.isWanted(cursor, cursor.limit(stream.end))) {
-          if (!this.send(cursor, stream, streams)) {
-            this.tellDamage(cursor.position)
-            if (!cursor.skipDamage(stream.end)) break
-            continue
-          }
-          wrote = true
-          this.credit--
-          this.consumed += cursor.header.records
-          this.chunkAt = cursor.header.firstOffset
-          this.chunkSize = cursor.header.records
-        }
-        cursor.pass()
+        hasToWait = !scheduler.admits(
+          this.lookCost + (found === 'chunk' ? cursor.header.dataSize : 0),
+        )
+        if (hasToWait) break
+        scheduler.charge(this.lookCost)
+        if (found === 'chunk' && this.takeChunk(cursor, stream, streams)) continue
+        this.tellDamage(cursor.position)
+        if (!cursor.skipDamage(stream.end)) break
       }
     } catch (error) {
       owner.onRefused(this, error)
     }
-    if (wrote) owner.out.touch()
-    if (chunksLeft === 0) this.yieldToOthers()
+    if (hasToWait) scheduler.wait(this)
   }
 
-  /** Chunks that a filter passes over take neither credit nor room, and a stream may have millions. */
-  private yieldToOthers(): void {
-    this.isYielding = true
-    this.bus.port.afterWrites(() => {
-      this.isYielding = false
-      this.bus.guard(() => this.sendChunks())
-    })
+  /** Sends the chunk at the cursor or passes over it. Returns false if it is damaged. */
+  private takeChunk(cursor: LogCursor, stream: FollowedStream, streams: FollowedStreams): boolean {
+    if (this.isWanted(cursor, cursor.limit(stream.end))) {
+      if (!this.send(cursor, stream, streams)) return false
+      this.credit--
+      this.consumed += cursor.header.records
+      this.chunkAt = cursor.header.firstOffset
+      this.chunkSize = cursor.header.records
+    }
+    cursor.pass()
+    return true
   }
 
   /** For ConnectionPart. */
@@ -288,7 +284,8 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
       window.bytes.copy(out.bytes, out.at, at + dataFrom, at + dataFrom + dataSize)
       out.at += dataSize
     } else out.view(large, nothing)
-    this.owner.wrote(head + chunkHeaderBytes + dataSize)
+    out.touch()
+    this.owner.scheduler.onWritten(head + chunkHeaderBytes + dataSize)
     return true
   }
 }

@@ -9,13 +9,10 @@ import type { FieldReader } from '../codec/frame-reader.ts'
 import { codeOf } from '../mapping/codes.ts'
 import type { StreamClient } from './client.ts'
 import { followedStreams } from './follower.ts'
+import { ReaderScheduler } from './reader-scheduler.ts'
 import type { SubscribeOptions, SubscriptionOwner } from './subscription.ts'
 import { Subscription } from './subscription.ts'
 
-/**
- * How much may be written before the socket has taken it: some large chunks, or many small ones.
- */
-const unflushedMax: number = 1024 * 1024
 /** How long a client may take to answer a consumer update. */
 const updateMs = 60_000
 
@@ -28,6 +25,7 @@ interface OpenUpdate {
 
 export class Subscriptions implements SubscriptionOwner {
   readonly out: Outbox
+  readonly scheduler: ReaderScheduler
   deliverVersion: number
   /** When to call `retry`; Infinity if no subscription waits for a file. */
   retryAt: number
@@ -40,6 +38,7 @@ export class Subscriptions implements SubscriptionOwner {
   /** `onStreamGone` is called when a stream that has a subscription is deleted. */
   constructor(client: StreamClient, onStreamGone: (stream: string) => void) {
     this.out = client.host.out
+    this.scheduler = new ReaderScheduler(client.host)
     this.deliverVersion = 1
     this.retryAt = Number.POSITIVE_INFINITY
     this.client = client
@@ -96,19 +95,6 @@ export class Subscriptions implements SubscriptionOwner {
     subscription.start(readOffset(fields) ?? subscription.options.from)
   }
 
-  /** Sends chunks to all subscriptions. */
-  sendChunks(): void {
-    for (const subscription of this.subscriptions.values()) subscription.sendChunks()
-  }
-
-  room(): number {
-    return unflushedMax - this.client.unflushed
-  }
-
-  wrote(bytes: number): void {
-    this.client.unflushed += bytes
-  }
-
   onGone(subscription: Subscription): void {
     if (this.has(subscription)) this.onStreamGone(subscription.options.stream)
   }
@@ -161,7 +147,7 @@ export class Subscriptions implements SubscriptionOwner {
   /** Lets subscriptions try again whose files were refused. */
   retry(): void {
     const { retryAt } = this
-    this.sendChunks()
+    for (const subscription of this.subscriptions.values()) subscription.sendChunks()
     if (this.retryAt === retryAt) this.retryAt = Number.POSITIVE_INFINITY
   }
 

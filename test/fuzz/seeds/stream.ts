@@ -18,16 +18,22 @@ const command = (key: number, ...fields: Buffer[]): Buffer =>
   sized(join(u16(key), u16(1), ...fields))
 const request = (key: number, ...fields: Buffer[]): Buffer => command(key, u32(1), ...fields)
 
-export const subscribe = (properties: Readonly<Record<string, string>>): Buffer =>
+export const subscribe = (
+  properties: Readonly<Record<string, string>>,
+  id = 1,
+  chunks = 5,
+): Buffer =>
   request(
     Key.subscribe,
-    u8(1),
+    u8(id),
     text('s'),
     u16(OffsetType.offset),
     u64(0),
-    u16(5),
+    u16(chunks),
     pairs(properties),
   )
+export const credit = (id: number, chunks: number): Buffer =>
+  command(Key.credit, u8(id), u16(chunks))
 export const publisher: Buffer = request(Key.declarePublisher, u8(1), text('p'), text('s'))
 const entry = sized(join(Buffer.of(0, 0x53, 0x75, 0xa0, 1, 0x61)))
 const publish = (id: number, bytes: Buffer): Buffer =>
@@ -67,7 +73,7 @@ export const stream: Dialect = {
       publisher,
       sized(join(u16(Key.publish), u16(2), u8(1), u32(1), u64(1), text('f'), entry)),
       subscribe({ 'filter.0': 'f', 'match-unfiltered': 'true' }),
-      command(Key.credit, u8(1), u16(1)),
+      credit(1, 1),
       request(Key.resolveOffsetSpec, text('s'), u16(OffsetType.timestamp), u64(1), pairs({})),
       request(Key.queryPublisherSequence, text('p'), text('s')),
       request(Key.deletePublisher, u8(1)),

@@ -69,6 +69,7 @@ function clientsOf(node: SimNode, { port }: SimGateway, count: number): Socket[]
       peer: { ...peer, loopback: true, tls: false, certificateUser: undefined },
       sentAt: 0,
       receivedAt: 0,
+      deferReplay: () => {},
       wakeAt: () => {},
       end: () => {},
       destroy: () => {},

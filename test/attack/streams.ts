@@ -1,0 +1,62 @@
+// Attacks of a user who may read a stream.
+
+import type { Socket } from 'node:net'
+import { connect } from 'amqplib'
+import { declarations } from '../fuzz/seeds/amqp091.ts'
+import { credit, stream, subscribe } from '../fuzz/seeds/stream.ts'
+import { pause } from '../support/wait.ts'
+import { converse, converseOn, sendAsUser, times } from './conversations.ts'
+import { paced } from './requests.ts'
+import type { Attack, Target } from './target.ts'
+
+/** Only the last chunk has the filter value `pear`. */
+async function fillStream(target: Target, chunks: number, bytesEach: number): Promise<void> {
+  await sendAsUser(target, declarations)
+  const connection = await connect(`amqp://127.0.0.1:${target.broker.port}`, { noDelay: true })
+  const channel = await connection.createConfirmChannel()
+  for (let i = 1; i <= chunks; i++) {
+    channel.sendToQueue('s', Buffer.alloc(bytesEach), {
+      headers: { 'x-stream-filter-value': i < chunks ? 'apple' : 'pear' },
+    })
+    await channel.waitForConfirms()
+  }
+  await connection.close()
+}
+
+/** Subscribes without credit, then gives it to all at one moment, and waits until each connection has the last chunk. */
+async function readTogether(
+  target: Target,
+  connections: number,
+  readersEach: number,
+  properties: Record<string, string>,
+): Promise<void> {
+  const frames = [...stream.login, ...times(readersEach, (id) => subscribe(properties, id, 0))]
+  const sockets: Socket[] = []
+  await paced(
+    connections,
+    100,
+    async () => void sockets.push(await converse(target, 'stream', frames, 'advertised')),
+  )
+  await pause(3000)
+  const credits = times(readersEach, (id) => credit(id, 10_000))
+  await Promise.all(sockets.map((socket) => converseOn(socket, credits, 'pear')))
+}
+
+export const skippedChunks: Attack = async (target) => {
+  await fillStream(target, 3000, 0)
+  const filters = Object.fromEntries(times(45_000, (i) => [`filter.${i}`, 'pear']))
+  await converse(target, 'stream', [...stream.login, subscribe(filters)], 'pear')
+  return 'a reader with 45,000 filter values that passes over 3000 chunks'
+}
+
+export const manyFilteredReaders: Attack = async (target) => {
+  await fillStream(target, 300, 40_000)
+  await readTogether(target, 20, 250, { 'filter.0': 'pear' })
+  return '5000 readers on 20 connections that begin to pass over 300 chunks at one moment'
+}
+
+export const manyReplays: Attack = async (target) => {
+  await fillStream(target, 20, 200_000)
+  await readTogether(target, 500, 1, {})
+  return '500 connections that begin to read a stream of 4 MB at one moment'
+}
