@@ -1,12 +1,12 @@
 // The streams that subscriptions of a gateway thread read: how far each may be read, and the files
 // and buffers that the subscriptions share.
 
-import type { Buffer } from 'node:buffer'
 import type { GatewayPort, StreamEvents } from '../../../shared/bus/gateway-port.ts'
 import type { StreamEnd } from '../../../shared/stream/chunk.ts'
 import type { LogFiles } from '../../../shared/stream/log-cursor.ts'
 import { ReadWindow } from '../../../shared/stream/read-window.ts'
 import { SharedFiles } from '../../../shared/stream/shared-files.ts'
+import { ChunkCache } from './chunk-cache.ts'
 
 /** How much is read from a file at once. It holds many small chunks. */
 const windowBytes: number = 64 * 1024
@@ -23,17 +23,12 @@ export class FollowedStream implements StreamEvents {
   readonly folder: string
   readonly followers: Set<Follower>
   end: StreamEnd
-  /**
-   * The last large chunk that was read, for other subscriptions that have come to the same place.
-   */
-  chunk: { readonly fd: number; readonly position: number; readonly bytes: Buffer } | undefined
 
   constructor(id: number, folder: string, end: StreamEnd) {
     this.id = id
     this.folder = folder
     this.end = end
     this.followers = new Set()
-    this.chunk = undefined
   }
 
   onAdvanced(next: number, lastChunk: number, base: number, position: number): void {
@@ -46,6 +41,7 @@ export class FollowedStream implements StreamEvents {
 export class FollowedStreams {
   readonly files: SharedFiles
   readonly window: ReadWindow
+  readonly largeChunks: ChunkCache
   private readonly port: GatewayPort
   private readonly streams: Map<number, FollowedStream>
 
@@ -53,10 +49,9 @@ export class FollowedStreams {
     this.port = port
     this.streams = new Map()
     this.files = new SharedFiles(files, (fd) => this.forget(fd))
-    this.window = new ReadWindow(
-      (fd, bytes, at, size, position) => files.read(fd, bytes, at, size, position),
-      windowBytes,
-    )
+    const readAt = files.read.bind(files)
+    this.window = new ReadWindow(readAt, windowBytes)
+    this.largeChunks = new ChunkCache(readAt)
   }
 
   /** `follower` reads the stream from now on. What lies before `end` is safely on disk. */
@@ -81,9 +76,7 @@ export class FollowedStreams {
 
   private forget(fd: number): void {
     this.window.forget(fd)
-    for (const stream of this.streams.values()) {
-      if (stream.chunk?.fd === fd) stream.chunk = undefined
-    }
+    this.largeChunks.forget(fd)
   }
 }
 

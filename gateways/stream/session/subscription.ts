@@ -1,7 +1,6 @@
 // One subscription. Chunks go from the stream's files to the socket as they are: one for each
 // credit, as fast as the socket takes them.
 
-import { Buffer } from 'node:buffer'
 import type { DeliveryEvents, SlotKind } from '../../../shared/bus/gateway-port.ts'
 import { viewOf } from '../../../shared/bytes/view.ts'
 import { BloomMatcher } from '../../../shared/stream/bloom.ts'
@@ -18,8 +17,8 @@ import type { ReaderScheduler } from './reader-scheduler.ts'
 import { stepCost } from './reader-scheduler.ts'
 
 /**
- * Up to this size, chunks are copied to the outbox. Larger ones are read into memory of their own,
- * which the socket takes without a copy.
+ * Up to this size, chunks are copied to the outbox. Larger ones are read into a cache, from
+ * which the socket takes them without a copy.
  */
 const copyBytesMax: number = 32 * 1024
 const unfilteredChunksPerStep = 4096
@@ -258,7 +257,7 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
   private send(
     cursor: LogCursor,
     stream: FollowedStream,
-    { window, files }: FollowedStreams,
+    { window, largeChunks }: FollowedStreams,
   ): boolean {
     const { out, deliverVersion } = this.owner
     const { header, fd, position } = cursor
@@ -267,7 +266,7 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
     const isSmall = dataSize <= copyBytesMax
     const wanted = isSmall ? dataFrom + dataSize : chunkHeaderBytes
     const at = window.find(fd, position, wanted, cursor.limit(stream.end))
-    const large = isSmall ? undefined : readLarge(stream, files, fd, position + dataFrom, dataSize)
+    const large = isSmall ? undefined : largeChunks.read(fd, position + dataFrom, dataSize)
     if (at < 0 || (!isSmall && large === undefined)) return false
     const head = deliverVersion === 2 ? deliverHeadBytes2 : deliverHeadBytes
     out.reserve(head + chunkHeaderBytes)
@@ -283,33 +282,12 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
       out.reserve(dataSize)
       window.bytes.copy(out.bytes, out.at, at + dataFrom, at + dataFrom + dataSize)
       out.at += dataSize
-    } else out.view(large, nothing)
+    } else large.sendTo(out)
     out.touch()
     this.owner.scheduler.onWritten(head + chunkHeaderBytes + dataSize)
     return true
   }
 }
-
-/**
- * Reads the data of a large chunk, which subscriptions at the same place share. Undefined if the
- * file does not have all of it.
- */
-function readLarge(
-  stream: FollowedStream,
-  files: FollowedStreams['files'],
-  fd: number,
-  position: number,
-  size: number,
-): Buffer | undefined {
-  const { chunk } = stream
-  if (chunk?.fd === fd && chunk.position === position) return chunk.bytes
-  const bytes = Buffer.allocUnsafeSlow(size)
-  if (files.read(fd, bytes, 0, size, position) < size) return undefined
-  stream.chunk = { fd, position, bytes }
-  return bytes
-}
-
-function nothing(): void {}
 
 /** The properties that the client has subscribed with, as far as they mean something. */
 function propertiesOf(options: SubscribeOptions): Record<string, string> {
