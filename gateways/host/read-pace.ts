@@ -30,6 +30,8 @@ const exchangeBytesMax = 2048
 /** A client is interactive after so many small exchanges, each within so many milliseconds of the last. */
 const exchangesMin = 8
 const exchangeGapMs = 250
+/** It stays interactive if a read has no more than one small exchange for each span of so many milliseconds. */
+const delayedExchangeMs = 4
 /** A large exchange counts so many up, and a small one counts one down. The upper half means bulk. */
 const largeExchangeScore = 4
 const bulkScoreMax = 64
@@ -45,6 +47,7 @@ export class ReadPace {
   private messageBytes: number = smallMessageBytes
   private writtenSinceRead = 0
   private smallExchanges = 0
+  private lastGapMs = 0
   private bulkScore = 0
   private slowSteps = 0
   private eagerness = 0
@@ -79,8 +82,13 @@ export class ReadPace {
 
   /** Other records for the shards count as fractions of `messages`. */
   onRead(bytes: number, messages: number, msSinceLast: number): void {
+    // The exchanges of a client that is kept waiting add up, and so do the answers before its next read.
+    const waitedMs = this.isInteractive ? Math.max(msSinceLast, this.lastGapMs) : 0
+    const exchanges = Math.max(1, waitedMs / delayedExchangeMs)
     const isSmall =
-      messages <= exchangeMessagesMax && Math.max(bytes, this.writtenSinceRead) <= exchangeBytesMax
+      messages <= exchanges * exchangeMessagesMax &&
+      Math.max(bytes, this.writtenSinceRead) <= exchanges * exchangeBytesMax
+    this.lastGapMs = Math.round(Math.min(msSinceLast, exchangeGapMs))
     const isSoon = msSinceLast <= exchangeGapMs
     this.smallExchanges = isSoon && isSmall ? Math.min(this.smallExchanges + 1, exchangesMin) : 0
     const score = isSoon ? this.bulkScore + (isSmall ? -1 : largeExchangeScore) : 0

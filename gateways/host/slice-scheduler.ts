@@ -68,6 +68,7 @@ export class SliceScheduler {
   private slicingUntil = Number.NEGATIVE_INFINITY
   /** Until this time, steps have had more than their share. */
   private overdrawnUntil = 0
+  private interactiveAt = Number.NEGATIVE_INFINITY
   private eagerReadAt = 0
   private unusedPauses = 0
   private backoffUntil = 0
@@ -87,8 +88,17 @@ export class SliceScheduler {
   onInteractive(now: number, isEager: boolean): void {
     if (!this.isEnabled) return
     this.slicingUntil = Math.min(Math.max(this.slicingUntil, now) + slicingMs, now + slicingMsMax)
+    this.interactiveAt = now
     if (isEager) this.eagerReadAt = now
     this.checkPause(now)
+  }
+
+  /**
+   * No client could be read for so long, which must not count as its silence. Otherwise one slow step would end
+   * the slicing, and all other bulk work would follow in one piece.
+   */
+  onLongTurn(ms: number): void {
+    this.slicingUntil = Math.min(this.slicingUntil + ms, this.interactiveAt + interactiveMemoryMs)
   }
 
   /** Whether steps wait so that eager clients have the thread to themselves. */
@@ -102,7 +112,7 @@ export class SliceScheduler {
   }
 
   hadInteractiveClient(now: number): boolean {
-    return now < this.slicingUntil + interactiveMemoryMs
+    return now < this.interactiveAt + interactiveMemoryMs
   }
 
   /** Whether a step of a handshake may run right now. If not, it has to be given to `add`. */

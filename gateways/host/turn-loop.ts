@@ -153,6 +153,16 @@ export class TurnLoop {
     if (this.touched.length > 0) this.planTurn()
     // Much at once is told to a shard without delay, but one on this thread still needs its turn.
     if (this.port.show() || this.localShard?.isAsked() === true) this.wakeSoon()
+    this.endLongTurn()
+  }
+
+  /** Returns whether the turn has kept an interactive client waiting. If so, what follows counts as a new turn. */
+  private endLongTurn(): boolean {
+    const ms = this.isSlicing() ? this.time.now() - this.now : 0
+    if (ms < longTurnMs) return false
+    this.slices.onLongTurn(ms)
+    this.begin()
+    return true
   }
 
   /**
@@ -267,7 +277,7 @@ export class TurnLoop {
       this.sendOut()
       port.flush()
       if (localShard.isAsked()) more = true
-      this.hadLongTurn = this.isSlicing() && this.time.now() - this.now >= longTurnMs
+      this.hadLongTurn = this.endLongTurn()
     }
     if (more || this.hadLongTurn || this.touched.length > 0) this.wakeSoon()
   }

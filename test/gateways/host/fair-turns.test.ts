@@ -37,6 +37,20 @@ describe('reads', () => {
     expect(paces.map((pace) => pace.isBulk(100))).toEqual([false, false, true, true])
   })
 
+  test('a client stays interactive if its messages have only added up during a stall', () => {
+    const [stalled, flooding] = [paceAfter(100, 1, 100), paceAfter(100, 1, 100)]
+    stalled.onRead(5000, 50, 100)
+    stalled.onWrite(5000)
+    stalled.onRead(100, 1, 2)
+    flooding.onRead(5000, 50, 2)
+    const batching = paceAfter(5000, 50, 0, 100)
+    expect([stalled, flooding, batching].map((pace) => pace.isInteractive)).toEqual([
+      true,
+      false,
+      false,
+    ])
+  })
+
   test('a client is eager if it mostly sends at once after an answer', () => {
     const isEager = (...delays: number[]): boolean => {
       const pace = new ReadPace()

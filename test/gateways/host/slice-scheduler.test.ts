@@ -12,6 +12,7 @@ import type { ConnectionOwner } from '../../../gateways/host/connection.ts'
 import { Connection } from '../../../gateways/host/connection.ts'
 import { createPipe } from '../../../gateways/host/pipe-transport.ts'
 import type { Peer, Session } from '../../../gateways/host/protocol.ts'
+import { interactiveMemoryMs, replayMsMax } from '../../../gateways/host/slice-scheduler.ts'
 import { TurnLoop } from '../../../gateways/host/turn-loop.ts'
 import { GatewayPort } from '../../../shared/bus/gateway-port.ts'
 import { createGatewayStart } from '../../shared/bus/fake-shard.ts'
@@ -55,6 +56,34 @@ describe('steps', () => {
       counts.push(done.length)
     }
     expect(counts).toEqual([2, 3, 11, 12])
+  })
+
+  test.each([
+    [true, 1],
+    [false, replayMsMax * 4],
+  ])(
+    'of replays, with an interactive client %s, are %i in a round',
+    async (isInteractive, count) => {
+      const { clock, slices, done, step } = newThread()
+      if (isInteractive) slices.onInteractive(clock.now, false)
+      for (let i = 0; i <= count; i++) slices.add('replay', step(''))
+      await nextRound()
+      expect(done).toHaveLength(count)
+      await nextRound()
+      expect(done).toHaveLength(count + 1)
+    },
+  )
+
+  test('go on after long turns, until the interactive client is forgotten', () => {
+    const { clock, loop, slices } = newThread()
+    slices.onInteractive(clock.now, false)
+    const isSlicing = [1, 2, 3].map(() => {
+      loop.begin()
+      clock.now += 0.4 * interactiveMemoryMs
+      loop.end()
+      return slices.isSlicing(clock.now)
+    })
+    expect(isSlicing).toEqual([true, true, false])
   })
 
   test('begin one TLS handshake or accept one connection in each round, however quick that is', async () => {
@@ -167,6 +196,20 @@ describe('a large read beside an interactive client', () => {
     connection.onLoggedIn('kim')
     expect(await isAtOnce()).toBe(true)
   })
+
+  test.each([
+    [false, 8192],
+    [true, 4096],
+  ])(
+    'gets larger steps only if the shard has had its turn (held back: %s)',
+    async (hadLongTurn, bytes) => {
+      const { loop, session, done } = afterRead()
+      session.onBytes = (chunk) => void done.push(chunk.toString())
+      loop.hadLongTurn = hadLongTurn
+      await nextRound()
+      expect(done[1]).toHaveLength(bytes)
+    },
+  )
 
   test('is not lost if the socket breaks meanwhile', async () => {
     const { connection, done } = afterRead()
