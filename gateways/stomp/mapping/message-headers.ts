@@ -96,38 +96,37 @@ function writeTable(out: Writer, props: Uint8Array, from: number, end: number): 
       writeEscaped(out, props, keyAt, keyEnd)
       out.u8(colon)
       if (type === FieldTag.longstr) writeEscaped(out, props, valueAt + 4, next)
-      else if (!writePlainValue(out, props, type, valueAt)) out.at = start
+      else if (!writePlainValue(out, view, type, valueAt)) out.at = start
       if (out.at > start) out.u8(lf)
     }
     i = next
   }
 }
 
-function writePlainValue(out: Writer, props: Uint8Array, type: number, at: number): boolean {
-  const view = Buffer.from(props.buffer, props.byteOffset + at, props.length - at)
-  const text = plainText(String.fromCodePoint(type), view)
-  if (text !== undefined) out.raw(encodeUtf8(text))
+function writePlainValue(out: Writer, props: DataView, type: number, at: number): boolean {
+  const text = plainText(String.fromCodePoint(type), props, at)
+  if (text !== undefined) out.text(text, text.length)
   return text !== undefined
 }
 
-function plainText(type: string, value: Buffer): string | undefined {
+function plainText(type: string, props: DataView, at: number): string | undefined {
   switch (type) {
     case 't':
-      return value.readUInt8() === 0 ? 'false' : 'true'
+      return props.getUint8(at) === 0 ? 'false' : 'true'
     case 'b':
-      return String(value.readInt8())
+      return String(props.getInt8(at))
     case 'B':
-      return String(value.readUInt8())
+      return String(props.getUint8(at))
     case 's':
-      return String(value.readInt16BE())
+      return String(props.getInt16(at))
     case 'u':
-      return String(value.readUInt16BE())
+      return String(props.getUint16(at))
     case 'I':
-      return String(value.readInt32BE())
+      return String(props.getInt32(at))
     case 'i':
-      return String(value.readUInt32BE())
+      return String(props.getUint32(at))
     case 'l':
-      return String(value.readBigInt64BE())
+      return String(props.getBigInt64(at))
     default:
       return undefined
   }
