@@ -4,6 +4,7 @@ import { MemoryLog } from '../../core/log/log.ts'
 import { MessageTable } from '../../core/message/message-table.ts'
 import type { ConsumerChannel } from '../../core/queue/consumer.ts'
 import { Consumer } from '../../core/queue/consumer.ts'
+import { HeaderBudget } from '../../core/queue/header-budget.ts'
 import { Latencies } from '../../core/queue/latencies.ts'
 import { MessageQueue } from '../../core/queue/message-queue.ts'
 import { Unacked } from '../../core/queue/unacked.ts'
@@ -136,7 +137,12 @@ function makeBench(noAck: boolean, prefetch: number, settings: Partial<QueueSett
   const lastReference = reclaimer.watch(1, lane.ring, new Int32Array(arena.slabCount))
   const channel: ConsumerChannel = {
     id: 1,
-    outlet: { lane, lastReference, stalled: [] },
+    outlet: {
+      lane,
+      lastReference,
+      stalled: [],
+      headerBudget: new HeaderBudget<Consumer>(lane.ring),
+    },
     window: { bytes: 0, stalled: [] },
     unacked: new Unacked(),
     tokenMode: false,

@@ -16,6 +16,8 @@ import type { Pace } from './split-publish.ts'
 export const wideRouteMin = 32
 /** So many steps of a search for a route cost as much as one copy. */
 export const stepsPerCopy = 8
+/** To read so many bytes of headers costs as much as one such step. */
+export const headerBytesPerStep = 4
 /** The budget of a turn, in messages times queues: about a millisecond of work. */
 export const copiesPerTurn: number = 8 * 1024
 /** Dead letters and deduplicated messages each have the same budget for their routes. */

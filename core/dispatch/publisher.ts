@@ -42,7 +42,12 @@ import type { DeduplicatedMessages } from './deduplicated-messages.ts'
 import { addQueue, durableHere, partsOf, queuesPerPart } from './destinations.ts'
 import type { Dispatcher } from './dispatch.ts'
 import type { FanOutScheduler } from './fan-out-scheduler.ts'
-import { copiesPerTurn, stepsPerCopy, wideRouteMin } from './fan-out-scheduler.ts'
+import {
+  copiesPerTurn,
+  headerBytesPerStep,
+  stepsPerCopy,
+  wideRouteMin,
+} from './fan-out-scheduler.ts'
 import { allowsSteps, steppedRouteMin, stepsOf } from './fan-out-steps.ts'
 import type { GatewaySubscriptions } from './gateway-subscriptions.ts'
 import { DecodedFacts } from './message-facts.ts'
@@ -208,6 +213,8 @@ export class Publisher {
       messages.release(row)
       done++
       copies += commitCopies + route.fanOut + this.searchCopies
+      // The gateway may have to convert the headers for a consumer.
+      copies += Math.floor((this.heldWords[4] as number) / (headerBytesPerStep * stepsPerCopy))
       if (copies >= copiesPerTurn) break
     }
     this.isPermitted = false

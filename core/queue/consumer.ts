@@ -4,6 +4,7 @@ import type { Lane } from '../../shared/bus/lane.ts'
 import type { FieldTable } from '../../shared/message/value.ts'
 import type { DeathReason } from '../log/delivery-history.ts'
 import type { DeliveryHolder, QueueEnd } from './delivery-holder.ts'
+import type { HeaderBudget } from './header-budget.ts'
 import { LinkCredit } from './link-credit.ts'
 import type { Unacked } from './unacked.ts'
 
@@ -13,7 +14,7 @@ export const Block = {
   prefetch: 1,
   /** Too much of what was sent to its connection is not written to the socket yet. */
   window: 2,
-  /** The ring to its gateway is full. */
+  /** The ring to its gateway is full, or has all the large headers that it may have (header-budget.ts). */
   ring: 4,
   /**
    * Its channel has a global prefetch, and has used up the tokens that the gateway gave this shard.
@@ -43,6 +44,7 @@ export interface Outlet {
   readonly lastReference: Float64Array
   /** Consumers to unblock when the ring has room: those with `Block.ring`. */
   readonly stalled: Consumer[]
+  readonly headerBudget: HeaderBudget<Consumer>
 }
 
 /** How many bytes a connection may still be sent, so that a slow client can't fill the memory. */
@@ -59,6 +61,8 @@ export interface ConsumerChannel {
   readonly outlet: Outlet
   readonly window: Window
   readonly unacked: Unacked
+  /** The gateway converts the headers of deliveries for another protocol. */
+  readonly convertsHeaders?: boolean
   /**
    * With a global prefetch (`basic.qos`), each delivery takes one of `tokens`. The gateway hands
    * them out, since the channel's consumers may be on several shards.
@@ -240,6 +244,15 @@ export class ConsumerRing {
   block(consumer: Consumer, reason: number): void {
     if (consumer.blocked === 0 && consumer.following !== undefined) this.unlink(consumer)
     consumer.blocked |= reason
+  }
+
+  /** Whether the consumer may be sent large headers now. If not, it is blocked until its turn. */
+  admitsLargeHeaders(consumer: Consumer): boolean {
+    const { headerBudget } = consumer.channel.outlet
+    if (!headerBudget.isSpent) return true
+    this.block(consumer, Block.ring)
+    headerBudget.waiting.push(consumer)
+    return false
   }
 
   /** Takes back one reason. True when it was the last, so that the consumer can be served again. */

@@ -286,25 +286,26 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
     while (!ready.isEmpty()) {
       const c = this.consumers.pick()
       if (c === undefined) return
-      if (!this.sender.canServe(c)) continue
+      if (!this.sender.canServeBacklog(c)) continue
       if (ready.levelToRead() >= 0) messages.fetch()
       // The next message is still being read from disk. The queue is pumped when it is here.
       if (!ready.take()) return
       const position = ready.takenPosition
       if (messages.isLate(ready.takenRow, position)) continue
-      this.sendRow(c, ready.takenRow, position, ready.takenReturned)
-      this.consumers.served(c)
+      this.deliver(c, ready.takenRow, position, ready.takenReturned)
     }
   }
 
   /** Whether `consumer` can be sent a message now. */
   canServe(consumer: Consumer): boolean {
-    return consumer.blocked === 0 && !consumer.ended && this.sender.canServe(consumer)
+    return consumer.blocked === 0 && !consumer.ended && this.sender.canServeBacklog(consumer)
   }
 
   /** Sends a message that was taken out of `ready`. */
   deliver(consumer: Consumer, row: number, position: number, returned: boolean): void {
+    const propsSize = this.context.messages.propsSize[row] as number
     this.sendRow(consumer, row, position, returned)
+    this.sender.chargeHeaders(consumer, propsSize, returned)
     this.consumers.served(consumer)
   }
 

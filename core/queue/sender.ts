@@ -14,12 +14,15 @@ import type { MessageTable } from '../message/message-table.ts'
 import type { Consumer, ConsumerChannel, ConsumerRing } from './consumer.ts'
 import { Block } from './consumer.ts'
 import { commitDelivery } from './delivery-record.ts'
+import { largeHeaderBytes } from './header-budget.ts'
 
 /** Sends messages to the consumers of one queue. */
 export class Sender {
   private readonly consumers: ConsumerRing
   private readonly messages: MessageTable
   private readonly want: (channel: ConsumerChannel) => void
+  /** The next waiting message is expected to be like the last one, since it may not be in memory yet. */
+  private expectsLargeHeaders = true
 
   /** `want` asks the gateway for tokens (see QueueContext). */
   constructor(
@@ -56,6 +59,20 @@ export class Sender {
       return false
     }
     return true
+  }
+
+  // HOT: once per delivery of a message that has waited
+  /** Like `canServe`, with the budget for large headers. New messages need none: their publishers are paced. */
+  canServeBacklog(c: Consumer): boolean {
+    return this.canServe(c) && (!this.expectsLargeHeaders || this.consumers.admitsLargeHeaders(c))
+  }
+
+  // HOT: once per delivery of a message that has waited
+  /** A message that has `returned` counts for any protocol, since the shard may add its delivery count to the headers. */
+  chargeHeaders({ channel }: Consumer, propsSize: number, returned: boolean): void {
+    this.expectsLargeHeaders =
+      propsSize >= largeHeaderBytes && (returned || channel.convertsHeaders === true)
+    if (this.expectsLargeHeaders) channel.outlet.headerBudget.charge(propsSize)
   }
 
   // HOT: once per delivery without acknowledgement

@@ -44,6 +44,7 @@ export function openConnection(
     op.clientId,
     protocol,
   )
+  connection.convertsHeaders = op.convertsHeaders ?? protocol !== 'amqp091'
   state.setGrant(connection, op.grant)
   setTokenExpiry(state, connection, op.expiresAt)
   end.connections[op.connection] = connection

@@ -31,6 +31,7 @@ import { Publisher } from '../dispatch/publisher.ts'
 import { SplittingDispatcher } from '../dispatch/splitting-dispatcher.ts'
 import { Compactor } from '../message/compactor.ts'
 import { Redrives } from '../operator/redrive.ts'
+import type { Consumer } from '../queue/consumer.ts'
 import { Block } from '../queue/consumer.ts'
 import type { Queue } from '../queue/queue.ts'
 import { DeliveryTimeouts } from '../requests/delivery-timeouts.ts'
@@ -458,7 +459,7 @@ export class Shard {
 
   /**
    * Delivers messages: from the queues that were woken, and to the consumers whose ring was full and
-   * has room again. Returns whether copies of traced messages were sent: that may have woken queues.
+   * has room again. Returns whether another turn is due, for example since copies of traced messages have woken queues.
    */
   private serve(): boolean {
     const { state } = this
@@ -469,19 +470,31 @@ export class Shard {
         release(end.stalled, Block.ring)
       }
     }
-    for (let i = 0; i < state.woken.length; i++) {
-      const queue = state.woken[i] as Queue
-      queue.woken = false
-      if (!queue.deleted) queue.pump()
-    }
-    state.woken.length = 0
+    this.pumpWoken()
+    let isTurnDue = false
+    for (const end of state.ends) if (end.headerBudget.renew(this.serveConsumer)) isTurnDue = true
     for (const channel of state.granted) {
       if (channel.tokens === 0 || channel.closed) continue
       channel.outlet.lane.short(Record.unused, channel.id, channel.tokens)
       channel.tokens = 0
     }
     state.granted.length = 0
-    return this.firehose.turn()
+    return this.firehose.turn() || isTurnDue
+  }
+
+  private pumpWoken(): void {
+    const { state } = this
+    for (let i = 0; i < state.woken.length; i++) {
+      const queue = state.woken[i] as Queue
+      queue.woken = false
+      if (!queue.deleted) queue.pump()
+    }
+    state.woken.length = 0
+  }
+
+  private readonly serveConsumer = (consumer: Consumer): void => {
+    release([consumer], Block.ring)
+    this.pumpWoken()
   }
 
   /** Whether anything on this shard waits for the log to be synced further. */

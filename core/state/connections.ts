@@ -13,6 +13,7 @@ import type { UserRecord, VhostRecord } from '../../shared/topology/records.ts'
 import type { Rights } from '../../shared/topology/rights.ts'
 import { ConfirmTracker } from '../confirm/confirm-tracker.ts'
 import type { Consumer, ConsumerChannel, Outlet, Window } from '../queue/consumer.ts'
+import { HeaderBudget } from '../queue/header-budget.ts'
 import type { Receipt } from '../queue/receipt.ts'
 import { Unacked } from '../queue/unacked.ts'
 import type { PublishRoute } from './route-cache.ts'
@@ -36,6 +37,7 @@ export class GatewayEnd implements Outlet {
    */
   readonly holdsConfirms: boolean
   readonly stalled: Consumer[]
+  readonly headerBudget: HeaderBudget<Consumer>
   readonly connections: (ShardConnection | undefined)[]
   readonly channels: (ShardChannel | undefined)[]
   readonly consumers: (Consumer | undefined)[]
@@ -56,6 +58,7 @@ export class GatewayEnd implements Outlet {
     this.lastReference = reclaimer.watch(memory.id, writer, new Int32Array(memory.pins))
     this.holdsConfirms = memory.confirms !== undefined
     this.stalled = []
+    this.headerBudget = new HeaderBudget(writer)
     this.connections = []
     this.channels = []
     this.consumers = []
@@ -82,6 +85,7 @@ export class ShardConnection implements Window {
   /** The client id of MQTT; undefined for other protocols. */
   readonly clientId: string | undefined
   readonly protocol: ClientProtocol
+  convertsHeaders = false
   readonly channels: Set<ShardChannel>
   readonly stalled: Consumer[]
   bytes: number
@@ -138,6 +142,7 @@ export class ShardChannel implements ConsumerChannel, Receipt {
   readonly outlet: GatewayEnd
   readonly window: Window
   readonly unacked: Unacked
+  readonly convertsHeaders: boolean
   readonly consumers: Set<Consumer>
   readonly starved: Consumer[]
   readonly confirms: ConfirmTracker
@@ -198,6 +203,7 @@ export class ShardChannel implements ConsumerChannel, Receipt {
     this.window = connection
     this.unacked = new Unacked(clock)
     this.consumers = new Set()
+    this.convertsHeaders = connection.convertsHeaders
     this.starved = []
     this.confirms = new ConfirmTracker()
     this.tokenMode = false

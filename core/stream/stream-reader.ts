@@ -19,6 +19,7 @@ import type { CursorOwner, StreamCursor, StreamLog } from '../log/stream-log.ts'
 import type { MessageTable } from '../message/message-table.ts'
 import type { Consumer, ConsumerRing } from '../queue/consumer.ts'
 import { Block } from '../queue/consumer.ts'
+import { largeHeaderBytes } from '../queue/header-budget.ts'
 import type { QueueCounts } from '../queue/queue-counts.ts'
 import type { ShardClock } from '../time/clock.ts'
 import type { TimerOwner, TimerWheel } from '../time/timer-wheel.ts'
@@ -193,8 +194,10 @@ export class StreamReader implements CursorOwner, GroupMember, TimerOwner {
     this.touched = false
     const { consumer } = this
     if (consumer.ended) return
-    while (this.head < this.rows.length && consumer.blocked === 0 && this.canServe()) {
-      this.sendRow(this.rows[this.head] as number, this.offsets[this.head] as number)
+    while (this.head < this.rows.length && consumer.blocked === 0) {
+      const row = this.rows[this.head] as number
+      if (!this.canServe(this.messages.propsSize[row] as number)) break
+      this.sendRow(row, this.offsets[this.head] as number)
       this.head++
     }
     if (this.head === this.rows.length && this.head > 0) {
@@ -210,7 +213,11 @@ export class StreamReader implements CursorOwner, GroupMember, TimerOwner {
   onEntry(offset: number, words: Int32Array, e: number, flags: number): void {
     const { consumer } = this
     this.asked--
-    if (consumer.blocked === 0 && this.head === this.rows.length && this.canServe()) {
+    if (
+      consumer.blocked === 0 &&
+      this.head === this.rows.length &&
+      this.canServe(words[e + 4] as number)
+    ) {
       this.sendEntry(words, e, offset)
     } else {
       this.rows.push(this.messages.add(words, e, flags))
@@ -313,7 +320,7 @@ export class StreamReader implements CursorOwner, GroupMember, TimerOwner {
   }
 
   // HOT: once per delivery
-  private canServe(): boolean {
+  private canServe(propsSize: number): boolean {
     const c = this.consumer
     const { channel } = c
     if (channel.window.bytes <= 0) {
@@ -326,7 +333,11 @@ export class StreamReader implements CursorOwner, GroupMember, TimerOwner {
       channel.outlet.stalled.push(c)
       return false
     }
-    return true
+    return !this.needsBudget(propsSize) || this.stream.consumers.admitsLargeHeaders(c)
+  }
+
+  private needsBudget(propsSize: number): boolean {
+    return propsSize >= largeHeaderBytes && this.consumer.channel.convertsHeaders === true
   }
 
   // HOT: once per delivery that need not wait
@@ -377,6 +388,8 @@ export class StreamReader implements CursorOwner, GroupMember, TimerOwner {
     )
     this.takenBytes += cost
     lane.ring.commit(size)
+    const propsSize = to[index + 8] as number
+    if (this.needsBudget(propsSize)) channel.outlet.headerBudget.charge(propsSize)
     const { total } = lane.ring
     lastReference[to[index + 4] as number] = total
     const end = index + size - this.extraWords

@@ -70,6 +70,8 @@ export interface OpenOptions {
   readonly clientId?: string
   /** For the counters; undefined: it counts as AMQP 0-9-1. */
   readonly protocol?: ClientProtocol
+  /** See the request `openConnection`. */
+  readonly convertsHeaders?: boolean
   readonly ignoresLimits?: boolean
 }
 
@@ -201,7 +203,7 @@ export class BusConnection implements ConnectionListener, Describable {
     done: (answer: Answer<'openConnection'>) => void,
   ): void {
     const { port, user } = this
-    const { clientId, ignoresLimits, name, protocol, vhost } = options
+    const { name, vhost, ...details } = options
     const slot = port.connections.add(this)
     const op = {
       op: 'openConnection',
@@ -212,13 +214,11 @@ export class BusConnection implements ConnectionListener, Describable {
       vhost,
       window: connectionWindow,
       ...access,
-      ...(clientId === undefined ? {} : { clientId }),
-      ...(protocol === undefined ? {} : { protocol }),
-      ...(ignoresLimits === undefined ? {} : { ignoresLimits }),
+      ...details,
     } as const
     this.slot = slot
     this.vhost = vhost
-    this.clientId = clientId
+    this.clientId = options.clientId
     this.opening = true
     this.host.onLoggedIn?.(user)
     const opened = this.awaiting((answer: Answer<'openConnection'>) => {

@@ -68,6 +68,8 @@ export type ControlOp =
       readonly clientId?: string
       /** Undefined: AMQP 0-9-1, or something that counts as such. */
       readonly protocol?: ClientProtocol | undefined
+      /** The gateway converts the headers of deliveries, although the connection counts as AMQP 0-9-1. */
+      readonly convertsHeaders?: boolean
       /** Bytes that may be on their way to this connection's socket, per shard. */
       readonly window: number
       /** In a cluster: queues that the connection has declared under an earlier leader, and must still have. */

@@ -36,13 +36,13 @@ export class SimConnection {
   /** By shard: bytes delivered and not given back. */
   readonly owed: number[]
 
-  constructor(port: GatewayPort, owner: string, window: number = 1 << 20) {
+  constructor(port: GatewayPort, owner: string, window: number = 1 << 20, convertsHeaders = false) {
     this.port = port
     this.owner = owner
     this.owed = new Array<number>(port.shardCount).fill(0)
     this.slot = port.connections.add({ onClosed: () => undefined })
     const op = { op: 'openConnection', connection: this.slot, owner, user: 'guest' } as const
-    const whole = { ...op, vhost: '/', window }
+    const whole = { ...op, vhost: '/', window, convertsHeaders }
     this.request(0, whole, () => {
       for (let shard = 1; shard < port.shardCount; shard++) port.notify(shard, whole)
       this.open = true

@@ -78,7 +78,7 @@ function readRequest(client: StompClient, frame: Frame | undefined): LoginReques
 function open(client: StompClient, request: LoginRequest, owner: LoginOwner): void {
   const { host } = client
   const { vhost } = request
-  client.bus.open({ vhost, name: host.peer.name }, ({ error }) => {
+  client.bus.open({ vhost, name: host.peer.name, convertsHeaders: true }, ({ error }) => {
     if (error !== undefined) {
       host.log.error(`STOMP login refused: ${error.text}`, {
         code: 'login_refused',

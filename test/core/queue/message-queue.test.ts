@@ -7,6 +7,7 @@ import { MessageTable } from '../../../core/message/message-table.ts'
 import type { ConsumerChannel } from '../../../core/queue/consumer.ts'
 import { Block, Consumer } from '../../../core/queue/consumer.ts'
 import type { DeliveryHolder } from '../../../core/queue/delivery-holder.ts'
+import { HeaderBudget } from '../../../core/queue/header-budget.ts'
 import { Latencies } from '../../../core/queue/latencies.ts'
 import { MessageQueue } from '../../../core/queue/message-queue.ts'
 import { rowsPerStep } from '../../../core/queue/row-release.ts'
@@ -55,7 +56,12 @@ class Bench {
     const lastReference = new Float64Array(arena.slabCount)
     this.channel = {
       id: 1,
-      outlet: { lane: this.lane, lastReference, stalled: [] },
+      outlet: {
+        lane: this.lane,
+        lastReference,
+        stalled: [],
+        headerBudget: new HeaderBudget<Consumer>(this.lane.ring),
+      },
       window: { bytes: 1 << 30, stalled: [] },
       unacked: new Unacked(),
       tokenMode: false,

@@ -9,6 +9,7 @@ import type { ConsumerChannel } from '../../../core/queue/consumer.ts'
 import { Consumer } from '../../../core/queue/consumer.ts'
 import type { DeathSink } from '../../../core/queue/death.ts'
 import type { DeliveryHolder } from '../../../core/queue/delivery-holder.ts'
+import { HeaderBudget } from '../../../core/queue/header-budget.ts'
 import { MessageQueue } from '../../../core/queue/message-queue.ts'
 import { Unacked } from '../../../core/queue/unacked.ts'
 import { newDestinations } from '../../../core/state/destinations.ts'
@@ -239,7 +240,12 @@ export class StoreBench {
     this.reader = new RingReader(outRing)
     this.channel = {
       id: 1,
-      outlet: { lane, lastReference: new Float64Array(this.state.arena.slabCount), stalled: [] },
+      outlet: {
+        lane,
+        lastReference: new Float64Array(this.state.arena.slabCount),
+        stalled: [],
+        headerBudget: new HeaderBudget<Consumer>(lane.ring),
+      },
       window: { bytes: 1 << 30, stalled: [] },
       unacked: new Unacked(),
       tokenMode: false,
