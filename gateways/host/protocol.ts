@@ -106,7 +106,7 @@ export interface SessionHost extends Clock {
    * nothing has come from the bus.
    */
   wakeAt(at: number): void
-  /** Runs a step of reading streams when the thread has time for it. It has to be short beside an interactive client. */
+  /** Runs a step of sending stored messages when the thread has time for it. It has to be short beside an interactive client. */
   deferReplay(step: (isShort: boolean) => void): void
   /**
    * The session waits for its login, which can take seconds, so `resume` is not called in each turn.

@@ -9,7 +9,7 @@ import type { TimeSource } from './time-source.ts'
 
 /**
  * These kinds take turns. A `sweep` goes over many connections, to write to them or to check their
- * deadlines. A `handshake` opens or closes one. A `replay` sends chunks of streams to one.
+ * deadlines. A `handshake` opens or closes one. A `replay` sends chunks of streams or retained messages to one.
  */
 const turns = ['read', 'sweep', 'handshake', 'replay'] as const
 /**

@@ -22,6 +22,8 @@ interface Transfer {
 
 /** The size of a page. The next one is read only when fewer bytes than this wait in the outbox. */
 const pageBytes = 64 * 1024
+/** Thousands of clients may subscribe at one moment, and each gets its first page at once. */
+const firstPageBytes = 1024
 /** So many transfers may wait, besides two for each subscription, before outdated ones are dropped. */
 const spareTransfers = 1000
 
@@ -135,25 +137,42 @@ export class RetainedFeed {
 
   private fetch(transfer: Transfer): void {
     const { client } = this
+    const sendPage = (): void => {
+      this.asking = false
+      this.goOn()
+    }
+    this.asking = true
+    if (transfer.after === null)
+      return this.readPage(transfer, firstPageBytes, () => client.bus.guard(sendPage))
+    this.store.takeTurn((endTurn) => {
+      const step = (): void => {
+        endTurn()
+        sendPage()
+      }
+      if (client.live) this.readPage(transfer, pageBytes, () => client.host.deferReplay(step))
+      else client.host.deferReplay(endTurn)
+    })
+  }
+
+  private readPage(transfer: Transfer, bytesMax: number, done: () => void): void {
+    const { client } = this
     const overtaken = new Set<string>()
     let topics: Set<string> | undefined
     this.overtaken = overtaken
     client.onRetainedOvertaken = (topic) => {
       if (topics === undefined || topics.has(topic)) overtaken.add(topic)
     }
-    this.asking = true
     this.store.find(
       client.bus.vhostId,
       transfer.subscription.filter,
       transfer.after,
-      pageBytes,
+      bytesMax,
       (messages, next) => {
-        this.asking = false
         topics = new Set(messages.map(({ topic }) => topic))
         transfer.messages = [...messages]
         transfer.after = next
         transfer.more = next !== null
-        client.bus.guard(() => this.goOn())
+        done()
       },
     )
   }

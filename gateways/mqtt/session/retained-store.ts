@@ -28,10 +28,14 @@ export interface RetainedMessage {
 const table = 'mqtt.retained'
 const version = 1
 const headBytes = 12
+/** So many clients of a thread may read a large page at a time. Each takes milliseconds, and up to a megabyte. */
+export const turnsMax = 4
 
 export class RetainedStore {
   private readonly store: KeyValueClient
   private readonly clock: Clock
+  private readonly waiting: ((endTurn: () => void) => void)[] = []
+  private turns = 0
 
   constructor(store: KeyValueClient, clock: Clock) {
     this.store = store
@@ -76,6 +80,17 @@ export class RetainedStore {
     at += scan.lastingSize
     value.set(payloadBytes.subarray(payloadAt, payloadAt + payloadSize), at)
     write(value)
+  }
+
+  /** Calls `read` when a large page may be read. It has to call `endTurn` once, even if its client has gone. */
+  takeTurn(read: (endTurn: () => void) => void): void {
+    if (++this.turns <= turnsMax) read(this.endTurn)
+    else this.waiting.push(read)
+  }
+
+  private readonly endTurn = (): void => {
+    this.turns--
+    this.waiting.shift()?.(this.endTurn)
   }
 
   /**
