@@ -4,7 +4,15 @@ import { generate } from 'mqtt-packet'
 import { password, user } from '../fuzz/input.ts'
 import { encodePublish } from '../support/amqp-wire.ts'
 import { pause } from '../support/wait.ts'
-import { bind, converse, declare, sendAsUser, times } from './conversations.ts'
+import {
+  bind,
+  converse,
+  converseMany,
+  converseOn,
+  declare,
+  sendAsUser,
+  times,
+} from './conversations.ts'
 import type { Attack, Target } from './target.ts'
 
 export const costlyRoutes: Attack = async (target) => {
@@ -32,11 +40,14 @@ const subscribeTo = (filters: readonly string[]): Buffer =>
     subscriptions: filters.map((topic) => ({ topic, qos: 0 })),
   })
 
+const connectAs = (clientId: string): Buffer =>
+  generate({ cmd: 'connect', clientId, username: user, password: Buffer.from(password) })
+const ping = generate({ cmd: 'pingreq' })
+const pong = '\xd0\0'
+
 /** Sends the packets in a clean session, which waits for no disk, and leaves when they are answered. */
 async function visit(target: Target, ...packets: Buffer[]): Promise<void> {
-  const who = { clientId: 'c', username: user, password: Buffer.from(password) }
-  const frames = [generate({ cmd: 'connect', ...who }), ...packets, generate({ cmd: 'pingreq' })]
-  const socket = await converse(target, 'mqtt', frames, '\xd0\0')
+  const socket = await converse(target, 'mqtt', [connectAs('c'), ...packets, ping], pong)
   socket.destroy()
   // The broker removes the subscriptions meanwhile.
   await pause(2000)
@@ -45,6 +56,14 @@ async function visit(target: Target, ...packets: Buffer[]): Promise<void> {
 export const deepFilters: Attack = async (target) => {
   await visit(target, subscribeTo(times(2000, (i) => `${i}${'/a'.repeat(999)}`)))
   return 'one packet with 2000 MQTT filters of 1000 levels'
+}
+
+export const retainedToMany: Attack = async (target) => {
+  const retained = { cmd: 'publish', payload: 'on', qos: 0, dup: false, retain: true } as const
+  await visit(target, ...times(2000, (i) => generate({ ...retained, topic: `lamp/${1000 + i}` })))
+  const sockets = await converseMany(500, target, 'mqtt', (i) => [connectAs(`c${i}`), ping], pong)
+  await Promise.all(sockets.map((socket) => converseOn(socket, [subscribeTo(['#'])], 'lamp/2999')))
+  return '500 MQTT clients that subscribe to 2000 retained messages at one moment'
 }
 
 export const manyFilters: Attack = async (target) => {

@@ -34,6 +34,20 @@ export async function converseOn(socket: Socket, frames: Buffer[], last: string)
   return socket
 }
 
+/** Opens so many connections, one after the other. */
+export async function converseMany(
+  count: number,
+  target: Target,
+  listener: ListenerName,
+  framesOf: (i: number) => readonly Buffer[],
+  last: string,
+): Promise<Socket[]> {
+  const sockets: Socket[] = []
+  for (let i = 0; i < count; i++)
+    sockets.push(await converse(target, listener, [...framesOf(i)], last))
+  return sockets
+}
+
 export const declare = (queue: string): Buffer => encodeMethod(1, 'queue.declare', { queue })
 
 export const bind = (exchange: string, routingKey: string, args: FieldTable = {}): Buffer =>

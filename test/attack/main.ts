@@ -9,7 +9,8 @@ import { password } from '../fuzz/input.ts'
 import type { Broker } from '../support/broker.ts'
 import { startNode, throughCluster } from '../support/broker.ts'
 import { pause, within } from '../support/wait.ts'
-import { costlyRoutes, deepFilters, manyFilters } from './bindings.ts'
+import { headerBacklog, headerCommit, headerRedeliveries, headerReplays } from './backlogs.ts'
+import { costlyRoutes, deepFilters, manyFilters, retainedToMany } from './bindings.ts'
 import { costlyChains } from './chains.ts'
 import { guessPrefix, pipelinedLogins, wrongLogins } from './logins.ts'
 import { churn, decompressionBombs, headerBombs, pathTricks, patterns } from './payloads.ts'
@@ -37,7 +38,7 @@ import {
   slowSockets,
   tlsRecords,
 } from './sockets.ts'
-import { manyFilteredReaders, manyReplays, skippedChunks } from './streams.ts'
+import { manyFilteredReaders, manyLongFrames, manyReplays, skippedChunks } from './streams.ts'
 import type { Attack } from './target.ts'
 import { Target } from './target.ts'
 import { keptDeadLetters, manyExchanges, massRemovals, randomExchanges } from './topologies.ts'
@@ -72,6 +73,12 @@ const attacks: Readonly<Record<string, Attack>> = {
   'skipped-chunks': skippedChunks,
   'filtered-readers': manyFilteredReaders,
   replays: manyReplays,
+  'long-frames': manyLongFrames,
+  'header-backlog': headerBacklog,
+  'header-replays': headerReplays,
+  'header-commit': headerCommit,
+  'header-redeliveries': headerRedeliveries,
+  retained: retainedToMany,
   'growing-frames': growingFrames,
   'random-exchanges': randomExchanges,
   'many-exchanges': manyExchanges,

@@ -1,12 +1,10 @@
 // Attacks of a user who may read a stream.
 
-import type { Socket } from 'node:net'
 import { connect } from 'amqplib'
 import { declarations } from '../fuzz/seeds/amqp091.ts'
 import { credit, stream, subscribe } from '../fuzz/seeds/stream.ts'
 import { pause } from '../support/wait.ts'
-import { converse, converseOn, sendAsUser, times } from './conversations.ts'
-import { paced } from './requests.ts'
+import { converse, converseMany, converseOn, sendAsUser, times } from './conversations.ts'
 import type { Attack, Target } from './target.ts'
 
 /** Only the last chunk has the filter value `pear`. */
@@ -31,21 +29,26 @@ async function readTogether(
   properties: Record<string, string>,
 ): Promise<void> {
   const frames = [...stream.login, ...times(readersEach, (id) => subscribe(properties, id, 0))]
-  const sockets: Socket[] = []
-  await paced(
-    connections,
-    100,
-    async () => void sockets.push(await converse(target, 'stream', frames, 'advertised')),
-  )
+  const sockets = await converseMany(connections, target, 'stream', () => frames, 'advertised')
   await pause(3000)
   const credits = times(readersEach, (id) => credit(id, 10_000))
   await Promise.all(sockets.map((socket) => converseOn(socket, credits, 'pear')))
 }
 
+const longSubscribe = (): Buffer =>
+  subscribe(Object.fromEntries(times(45_000, (i) => [`filter.${i}`, 'pear'])))
+
+export const manyLongFrames: Attack = async (target) => {
+  await fillStream(target, 1, 0)
+  const frames = [longSubscribe()]
+  const sockets = await converseMany(40, target, 'stream', () => stream.login, 'advertised')
+  await Promise.all(sockets.map((socket) => converseOn(socket, frames, 'pear')))
+  return '40 connections that each subscribe with 45,000 filter values at one moment'
+}
+
 export const skippedChunks: Attack = async (target) => {
   await fillStream(target, 3000, 0)
-  const filters = Object.fromEntries(times(45_000, (i) => [`filter.${i}`, 'pear']))
-  await converse(target, 'stream', [...stream.login, subscribe(filters)], 'pear')
+  await converse(target, 'stream', [...stream.login, longSubscribe()], 'pear')
   return 'a reader with 45,000 filter values that passes over 3000 chunks'
 }
 

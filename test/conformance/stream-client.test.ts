@@ -89,6 +89,25 @@ describeBrokers(
       expect(inbox.offsets).toEqual(range(0, 1000).map(BigInt))
     })
 
+    it('gives large chunks unharmed to readers at different places, which share a cache', async () => {
+      const [client, stream] = await filled(use, 0)
+      const channel = await use().confirmChannel()
+      const bodies = range(100, 140).map((text) => text.repeat(90_000))
+      for (const body of bodies) {
+        channel.sendToQueue(stream, Buffer.from(body))
+        await channel.waitForConfirms()
+      }
+      await Promise.all(
+        [0, 1, 20].map(async (from) => {
+          const inbox = await read(client, stream, Offset.offset(BigInt(from)))
+          await eventually('all has come', () => inbox.bodies.length >= bodies.length - from)
+          expect(inbox.bodies.map((body) => String(bodies.indexOf(body)))).toEqual(
+            range(from, bodies.length),
+          )
+        }),
+      )
+    })
+
     it('begins where the offset says', async () => {
       const [client, stream, publisher] = await filled(use, 100)
       const began = new Date(Date.now() - 3_600_000)
