@@ -141,6 +141,7 @@ function streamMessages(node: EmbeddedNode, stream: StreamQueue): Message[] {
         )
       },
       onCaughtUp: () => {},
+      onPermitWanted: () => cursor.permit(),
     },
   )
   cursor.allow(1000, 0)

@@ -224,7 +224,7 @@ export class MemoryLog implements Log {
       writer: () => 1,
       storeOffset: () => {},
       configure: () => {},
-      openCursor: () => ({ allow: () => {}, close: () => {} }),
+      openCursor: () => ({ allow: () => {}, permit: () => {}, close: () => {} }),
       delete: () => {},
     }
   }

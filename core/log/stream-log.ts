@@ -33,6 +33,8 @@ export interface CursorOwner {
   onEntry(offset: number, words: Int32Array, e: number, flags: number): void
   /** Everything before `offset` was read. The cursor goes on when more is committed. */
   onCaughtUp(offset: number): void
+  /** The next message is too large to be read ahead now, so the cursor waits for a call of `permit`. */
+  onPermitWanted(): void
 }
 
 /** Reads a stream for one consumer, as far as it is allowed to. */
@@ -42,6 +44,8 @@ export interface StreamCursor {
    * delivered.
    */
   allow(messages: number, bytes: number): void
+  /** Lets the cursor read the message for which it has called `onPermitWanted`. */
+  permit(): void
   close(): void
 }
 

@@ -223,9 +223,10 @@ export class StreamQueue implements Queue, StreamOwner {
   }
 
   unblock(consumer: Consumer, reason: number): void {
-    if (!this.consumers.unblock(consumer, reason)) return
+    const isFree = this.consumers.unblock(consumer, reason)
     const reader = this.readers.get(consumer)
-    if (reader !== undefined) this.touch(reader)
+    // One that stays blocked has to pass its permit on.
+    if (reader !== undefined && (isFree || reader.permit !== undefined)) this.touch(reader)
   }
 
   grantCredit(consumer: Consumer, deliveryCount: number, credit: number, flags: number): void {

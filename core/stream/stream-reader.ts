@@ -25,6 +25,7 @@ import type { ShardClock } from '../time/clock.ts'
 import type { TimerOwner, TimerWheel } from '../time/timer-wheel.ts'
 import { AckWindow } from './ack-window.ts'
 import type { ActiveGroup, GroupMember } from './active-group.ts'
+import { ReadPermit } from './read-permit.ts'
 
 /** How a consumer wants to read. */
 export interface ReadOptions {
@@ -87,6 +88,8 @@ export function startNameOf(name: string): string {
 export class StreamReader implements CursorOwner, GroupMember, TimerOwner {
   /** Set while the stream's list of readers to pump contains this one. */
   touched: boolean
+  /** Undefined until the log has asked for one. */
+  permit: ReadPermit | undefined = undefined
   private readonly stream: ReadStream
   private readonly consumer: Consumer
   private readonly options: ReadOptions
@@ -148,9 +151,8 @@ export class StreamReader implements CursorOwner, GroupMember, TimerOwner {
   }
 
   activate(): void {
-    const { name, from, filter, matchUnfiltered } = this.options
-    const start = name === undefined ? from : this.placeOf(name, from)
-    this.cursor = this.stream.log.openCursor({ from: start, filter, matchUnfiltered }, this)
+    const { name, from } = this.options
+    this.openCursor(name === undefined ? from : this.placeOf(name, from))
     this.stream.consumers.unblock(this.consumer, Block.waiting)
     this.stream.touch(this)
   }
@@ -179,14 +181,28 @@ export class StreamReader implements CursorOwner, GroupMember, TimerOwner {
 
   /** The consumer has left. */
   end(): void {
+    this.closeCursor()
+    this.store()
+    this.group?.remove(this)
+  }
+
+  private openCursor(from: OffsetSpec): void {
+    const { filter, matchUnfiltered } = this.options
+    this.asked = 0
+    this.takenBytes = 0
+    this.caughtUpTo = -1
+    this.cursor = this.stream.log.openCursor({ from, filter, matchUnfiltered }, this)
+  }
+
+  private closeCursor(): void {
     this.cursor?.close()
     this.cursor = undefined
     for (let i = this.head; i < this.rows.length; i++) this.messages.release(this.rows[i] as number)
     this.rows = []
     this.offsets = []
     this.head = 0
-    this.store()
-    this.group?.remove(this)
+    this.permit?.leaveLine()
+    this.permit = undefined
   }
 
   /** Delivers what the consumer can take now, and asks the log for more. */
@@ -205,8 +221,32 @@ export class StreamReader implements CursorOwner, GroupMember, TimerOwner {
       this.offsets.length = 0
       this.head = 0
     }
+    if (this.permit !== undefined) this.updatePermit(this.permit)
     this.ask()
     if (this.linkOwed) this.answerLink()
+  }
+
+  onPermitWanted(): void {
+    this.permit ??= new ReadPermit(this.consumer.channel.window, () => this.stream.touch(this))
+    this.permit.isWanted = true
+    this.stream.touch(this)
+  }
+
+  private updatePermit(permit: ReadPermit): void {
+    const { blocked } = this.consumer
+    // Any other reason may last for ever, while the other consumers of the connection could be served.
+    const mayWait = (blocked & ~(Block.window | Block.ring)) === 0
+    const waitingOffset = this.offsets[this.head]
+    if (permit.isGiven) {
+      if (mayWait || waitingOffset === undefined) return
+      this.closeCursor()
+      this.openCursor({ kind: 'offset', value: waitingOffset })
+    } else if (!permit.isWanted || !mayWait || waitingOffset !== undefined) permit.leaveLine()
+    else if (permit.lineUp() && blocked === 0 && this.canServe(0)) {
+      permit.isWanted = false
+      permit.isGiven = true
+      this.cursor?.permit()
+    }
   }
 
   // HOT: once per message read
@@ -222,12 +262,15 @@ export class StreamReader implements CursorOwner, GroupMember, TimerOwner {
     } else {
       this.rows.push(this.messages.add(words, e, flags))
       this.offsets.push(offset)
+      if (this.permit !== undefined) this.stream.touch(this)
     }
     if (this.asked < aheadMin >> 1 || this.takenBytes > 8192) this.stream.touch(this)
   }
 
   onCaughtUp(offset: number): void {
     this.caughtUpTo = offset
+    // The message for which a permit was given may have been damaged.
+    if (this.head === this.rows.length) this.permit?.leaveLine()
     if (this.linkOwed) this.stream.touch(this)
   }
 
@@ -387,6 +430,7 @@ export class StreamReader implements CursorOwner, GroupMember, TimerOwner {
       to[index + 9] as number,
     )
     this.takenBytes += cost
+    this.permit?.leaveLine()
     lane.ring.commit(size)
     const propsSize = to[index + 8] as number
     if (this.needsBudget(propsSize)) channel.outlet.headerBudget.charge(propsSize)

@@ -201,7 +201,9 @@ export class ShardStreams {
       else if (type === ReaderReply.closed) this.cursors.remove(words[i + 1] as number)
       else {
         const cursor = this.cursors.get(words[i + 1] as number)
-        if (cursor?.closed === false) cursor.owner.onCaughtUp(numberAt(words, i + 2))
+        if (cursor === undefined || cursor.closed) continue
+        if (type === ReaderReply.permitWanted) cursor.owner.onPermitWanted()
+        else cursor.owner.onCaughtUp(numberAt(words, i + 2))
       }
     }
     if (fromReader.release()) readerBell.ring()
@@ -362,6 +364,10 @@ class DiskCursor implements StreamCursor {
     words[index + 2] = messages
     words[index + 3] = bytes
     this.lane.ring.commit(allowWords)
+  }
+
+  permit(): void {
+    this.lane.short(ReaderRequest.permit, this.id)
   }
 
   close(): void {

@@ -19,6 +19,8 @@ export const ReaderRequest = {
   allow: 3,
   /** [1] cursor */
   close: 4,
+  /** The answer to `permitWanted`. [1] cursor */
+  permit: 5,
 } as const
 
 /** Reader -> shard. */
@@ -31,6 +33,8 @@ export const ReaderReply = {
   seal: 3,
   /** The cursor is closed, and nothing more comes from it. [1] cursor */
   closed: 4,
+  /** The cursor waits before a large message (core/stream/read-permit.ts). [1] cursor */
+  permitWanted: 5,
 } as const
 
 export const advancedWords = 10

@@ -110,6 +110,7 @@ class ReadCursor {
   /** When to try again after the system has refused a file; -1 if it has not. */
   retryAt: number
   closed: boolean
+  permit: 'none' | 'wanted' | 'given' = 'none'
 
   constructor(open: OpenCursor, stream: ReadStream, files: SharedFiles) {
     this.id = open.cursor
@@ -146,6 +147,8 @@ export class StreamReaders {
   private readonly window: ReadWindow
   private readonly slabs: SlabWriter
   private busy: ReadCursor[]
+  /** The sum over all cursors. */
+  private bytesOut = 0
   /** The last batch that was decompressed. */
   private batch:
     | { readonly fd: number; readonly position: number; readonly bytes: Buffer }
@@ -209,6 +212,12 @@ export class StreamReaders {
         if (cursor === undefined) continue
         cursor.allowed += words[i + 2] as number
         cursor.bytesOut -= words[i + 3] as number
+        this.bytesOut -= words[i + 3] as number
+        this.list(cursor)
+      } else if (type === ReaderRequest.permit) {
+        const cursor = this.cursors.get(words[i + 1] as number)
+        if (cursor === undefined) continue
+        cursor.permit = 'given'
         this.list(cursor)
       } else if (type === ReaderRequest.advanced) this.onAdvanced(words, i)
       else if (type === ReaderRequest.close) {
@@ -239,6 +248,7 @@ export class StreamReaders {
     const cursor = this.cursors.get(id)
     if (cursor === undefined) return
     cursor.closed = true
+    this.bytesOut -= cursor.bytesOut
     cursor.log.close()
     cursor.stream.cursors.delete(cursor)
     this.cursors.delete(id)
@@ -279,7 +289,7 @@ export class StreamReaders {
     const share = Math.floor(bytesOutMax / Math.max(1, this.cursors.size))
     const bytesMax = Math.min(cursorBytesMax, Math.max(cursorBytesMin, share))
     for (let count = 0; count < entriesPerStep && cursor.allowed > 0; ) {
-      if (cursor.bytesOut >= bytesMax) return 'end'
+      if (cursor.bytesOut >= bytesMax || cursor.permit === 'wanted') return 'end'
       if (!cursor.inChunk) {
         const found = this.nextChunk(cursor)
         if (found === 'end') return this.sayCaughtUp(cursor)
@@ -384,11 +394,12 @@ export class StreamReaders {
       if (head >= 0x80000000) {
         const sent = this.readBatch(cursor, position, limit, countMax - count, bytesMax)
         if (sent < 0) return false
-        if (!cursor.inChunk) return true
+        if (!cursor.inChunk || cursor.permit === 'wanted') return true
         count += sent
         continue
       }
       if (cursor.offset >= log.startOffset) {
+        if (head > bytesMax && !this.mayReadLarge(cursor)) return true
         const at = window.find(log.fd, position + 4, head, limit)
         if (at < 0) return this.leaveTorn(cursor)
         if (!this.send(cursor, window.bytes, at, head)) return false
@@ -400,6 +411,14 @@ export class StreamReaders {
     log.pass()
     cursor.inChunk = false
     return true
+  }
+
+  /** Whether the cursor may read a message that is larger than its share. If not, it asks the shard for a permit. */
+  private mayReadLarge(cursor: ReadCursor): boolean {
+    if (this.bytesOut < bytesOutMax || cursor.permit === 'given') return true
+    cursor.permit = 'wanted'
+    this.parts.out.short(ReaderReply.permitWanted, cursor.id)
+    return false
   }
 
   /** A message in the chunk can't be read to its end, so the chunk is damaged. */
@@ -456,6 +475,7 @@ export class StreamReaders {
         if (codec !== BatchCodec.none && end - from > this.parts.messageBytesMax) {
           this.parts.onPacked(cursor.folder, cursor.offset, 1, codec)
         } else if (cursor.offset >= log.startOffset) {
+          if (end - from > bytesMax && !this.mayReadLarge(cursor)) return sent
           if (!this.send(cursor, data, from, end - from)) return -1
           sent++
         }
@@ -528,7 +548,9 @@ export class StreamReaders {
     }
     this.announce(cursor, slab, to)
     cursor.allowed--
+    cursor.permit = 'none'
     cursor.bytesOut += prefix + bodySize
+    this.bytesOut += prefix + bodySize
     return true
   }
 
