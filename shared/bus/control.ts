@@ -350,7 +350,13 @@ export type KeyValueOp =
       readonly key: Uint8Array
       readonly receipt?: Receipt
     }
-  | { readonly op: 'keyValueGet'; readonly table: string; readonly keys: readonly Uint8Array[] }
+  | {
+      readonly op: 'keyValueGet'
+      readonly table: string
+      readonly keys: readonly Uint8Array[]
+      /** The store may answer 'tooLarge' in place of a larger value. */
+      readonly valueBytesMax?: number
+    }
   /**
    * Some of the rows whose keys begin with `prefix`, in their order. What is behind the prefix is a
    * path, levels parted by a zero byte; `filter` says which are wanted, as an MQTT topic filter does
@@ -364,6 +370,8 @@ export type KeyValueOp =
       readonly after: Uint8Array | null
       /** Bytes of rows after which an answer ends. */
       readonly bytesMax: number
+      /** The store may answer `isTooLarge` in place of rows of which one has a larger value. */
+      readonly valueBytesMax?: number
     }
 
 /**

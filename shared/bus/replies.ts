@@ -81,11 +81,12 @@ export interface Replies {
   /** Comes when it is on disk that the row is gone. Null: there was none, or somebody else has got it. */
   readonly keyValueTake: { readonly value: Uint8Array | null }
   /** For each key its value, or null. */
-  readonly keyValueGet: { readonly values: readonly (Uint8Array | null)[] }
+  readonly keyValueGet: { readonly values: readonly (Uint8Array | null | 'tooLarge')[] }
   /** `next`: what to give as `after` to go on; null when that was all. */
   readonly keyValueScan: {
     readonly rows: readonly (readonly [key: Uint8Array, value: Uint8Array])[]
     readonly next: Uint8Array | null
+    readonly isTooLarge?: true
   }
   readonly checkTarget: Done
   readonly describeQueue: {

@@ -13,6 +13,7 @@ export interface SortedRows {
 export interface KeyValueRows {
   readonly rows: (readonly [key: Buffer, value: Buffer])[]
   readonly next: Buffer | null
+  readonly isTooLarge?: true
 }
 
 /**
@@ -25,13 +26,22 @@ const stepsPerSeek = 6
 
 export function scanRows(
   db: SortedRows,
-  { table, prefix, filter, after, bytesMax }: OpOf<'keyValueScan'>,
+  {
+    table,
+    prefix,
+    filter,
+    after,
+    bytesMax,
+    valueBytesMax = Number.POSITIVE_INFINITY,
+  }: OpOf<'keyValueScan'>,
 ): KeyValueRows {
   const from = tableKey(table, prefix)
   const path = filter === null ? undefined : new PathFilter(from, filter)
   const first = path?.start().subarray(0, keyBytesMax) ?? from
   const start = after === null ? first : Buffer.from(after)
-  return new Scan(db, from, path, start, after !== null, bytesMax).run()
+  const part = new Scan(db, from, path, start, after !== null, bytesMax).run()
+  const isTooLarge = part.rows.some(([, value]) => value.length > valueBytesMax)
+  return isTooLarge ? { rows: [], next: null, isTooLarge } : part
 }
 
 /** One part of a scan. */

@@ -49,10 +49,20 @@ export class KeyValueStore {
     return writes.map(() => ({}))
   }
 
-  get({ table, keys }: Op<'keyValueGet'>): (Buffer | null)[] {
+  get({
+    table,
+    keys,
+    valueBytesMax = Number.POSITIVE_INFINITY,
+  }: Op<'keyValueGet'>): (Buffer | null | 'tooLarge')[] {
     if (this.isBlank()) return keys.map(() => null)
-    const db = this.opened()
-    return keys.map((key) => db.getBinary(tableKey(table, key)) ?? null)
+    return keys.map((key) => {
+      // This gives a view that the next read overwrites, and whose `length` alone tells its size.
+      const value = this.opened().getBinaryFast(tableKey(table, key))
+      if (value === undefined) return null
+      return value.length > valueBytesMax
+        ? 'tooLarge'
+        : Buffer.from(value.subarray(0, value.length))
+    })
   }
 
   /** Returns a row and removes it. The removal is on disk when this returns. */
@@ -60,8 +70,8 @@ export class KeyValueStore {
     const { table, key, receipt } = op
     const taken = this.findReceipt(receipt)
     if (taken !== null) return taken
-    const [value] = this.get({ op: 'keyValueGet', table, keys: [key] })
-    if (value === undefined || value === null) return null
+    const value = this.find(table, key)
+    if (value === null) return null
     const removal = new RowBatch()
     collectTake(op, value, removal)
     this.write([removal.take()])
@@ -84,8 +94,11 @@ export class KeyValueStore {
   }
 
   private findReceipt(receipt: Receipt | undefined): Buffer | null {
-    const keys = receipt === undefined ? [] : [Buffer.from(receipt.key)]
-    return this.get({ op: 'keyValueGet', table: receiptTable, keys })[0] ?? null
+    return receipt === undefined ? null : this.find(receiptTable, Buffer.from(receipt.key))
+  }
+
+  private find(table: string, key: Uint8Array): Buffer | null {
+    return this.isBlank() ? null : (this.opened().getBinary(tableKey(table, key)) ?? null)
   }
 
   /** Whether nothing was ever written. Then a read need not create the file. */

@@ -2,17 +2,24 @@
 // and sent together: many retained messages at once cost only as many transactions as the disk can
 // take.
 
+import { Buffer } from 'node:buffer'
 import { assert } from '../../../shared/assert.ts'
-import type { TopicPublish } from '../../../shared/bus/control.ts'
+import type { OpOf, TopicPublish } from '../../../shared/bus/control.ts'
+import { pack } from '../../../shared/bus/control.ts'
 import type { GatewayPort } from '../../../shared/bus/gateway-port.ts'
 import type { Answer, Replies } from '../../../shared/bus/replies.ts'
 import { registryShard } from '../../../shared/placement.ts'
 import type { BusConnection } from '../../bus/bus-connection.ts'
+import { LargeReads, largeValueBytes, SharedValues } from './large-reads.ts'
 
 /**
  * When more bytes than this are on their way to the disk, whoever wants to write more has to wait.
  */
 const busyBytes: number = 8 * 1024 * 1024
+/** So many keys are asked for in one request, which limits the size of its answer. */
+export const questionsMax = 256
+
+type ReadName = 'keyValueGet' | 'keyValueScan' | 'keyValueTake'
 
 interface Question {
   readonly key: Uint8Array
@@ -33,6 +40,9 @@ export class KeyValueClient {
   /** Bytes that are not on disk yet, including those that are not sent yet. */
   private bytes: number
   private gatheredBytes: number
+  private readonly waitingWriters: (() => void)[] = []
+  private readonly largeReads: LargeReads = new LargeReads()
+  private readonly values: SharedValues = new SharedValues()
 
   constructor(port: GatewayPort) {
     this.port = port
@@ -47,6 +57,17 @@ export class KeyValueClient {
   /** Whether so much is on its way to the disk that no more should be written now. */
   isBusy(): boolean {
     return this.bytes > busyBytes
+  }
+
+  /** For a writer that has found the store busy: calls `write` when that is over. */
+  whenFree(write: () => void): void {
+    this.waitingWriters.push(write)
+  }
+
+  private onWritten(bytes: number, callbacks: readonly (() => void)[]): void {
+    this.bytes -= bytes
+    for (const done of callbacks) done()
+    while (this.waitingWriters.length > 0 && !this.isBusy()) this.waitingWriters.shift()?.()
   }
 
   /**
@@ -82,10 +103,7 @@ export class KeyValueClient {
     this.send()
     const size = row[0].length + (row[1]?.length ?? 0)
     this.bytes += size
-    const onReply = (): void => {
-      this.bytes -= size
-      done()
-    }
+    const onReply = (): void => this.onWritten(size, [done])
     const op = { op: 'keyValueWrite', table, rows: [row], authors: [author], ifPermitted } as const
     this.port.request(registryShard, op, { onReply })
   }
@@ -102,24 +120,35 @@ export class KeyValueClient {
   }
 
   private ask(table: string, questions: readonly Question[]): void {
-    this.send()
     const keys = questions.map(({ key }) => key)
-    this.port.request(
-      registryShard,
-      { op: 'keyValueGet', table, keys },
-      {
-        onReply: (reply) => {
-          const next = this.waitingQuestions.get(table) ?? []
-          this.waitingQuestions.delete(table)
-          if (next.length > 0) {
-            this.waitingQuestions.set(table, [])
-            this.ask(table, next)
-          }
-          const { values } = unrefused(reply)
-          for (const [i, { done }] of questions.entries()) done(values[i] ?? undefined)
-        },
+    this.read<'keyValueGet'>(
+      { op: 'keyValueGet', table, keys, valueBytesMax: largeValueBytes },
+      ({ values }) => {
+        const next = this.waitingQuestions.get(table)?.splice(0, questionsMax) ?? []
+        if (next.length > 0) this.ask(table, next)
+        else this.waitingQuestions.delete(table)
+        for (const [i, question] of questions.entries()) {
+          const value = values[i]
+          if (value === 'tooLarge') this.getLarge(table, question)
+          else question.done(value ?? undefined)
+        }
       },
     )
+  }
+
+  private getLarge(table: string, { done, key }: Question): void {
+    const op = { op: 'keyValueGet', table, keys: [key] } as const
+    const start = (onRead: Question['done']): void =>
+      this.read<'keyValueGet'>(op, ({ values: [value] }) =>
+        onRead(value instanceof Uint8Array ? this.values.share(value) : undefined),
+      )
+    this.largeReads.add(nameOf(op), start, done)
+  }
+
+  /** The gathered rows go first, so that the answer has them. */
+  private read<K extends ReadName>(op: OpOf<K>, done: (reply: Replies[K]) => void): void {
+    this.send()
+    this.port.request<K>(registryShard, op, { onReply: (reply) => done(unrefused(reply)) })
   }
 
   /**
@@ -127,11 +156,8 @@ export class KeyValueClient {
    * gateway has taken it.
    */
   take(table: string, key: Uint8Array, done: (value: Uint8Array | undefined) => void): void {
-    this.send()
-    this.port.request(
-      registryShard,
-      { op: 'keyValueTake', table, key },
-      { onReply: (reply) => done(unrefused(reply).value ?? undefined) },
+    this.read<'keyValueTake'>({ op: 'keyValueTake', table, key }, ({ value }) =>
+      done(value ?? undefined),
     )
   }
 
@@ -144,17 +170,17 @@ export class KeyValueClient {
     bytesMax: number,
     done: (rows: readonly (readonly [Uint8Array, Uint8Array])[], next: Uint8Array | null) => void,
   ): void {
-    this.send()
-    this.port.request(
-      registryShard,
-      { op: 'keyValueScan', table, prefix, filter, after, bytesMax },
-      {
-        onReply: (reply) => {
-          const { rows, next } = unrefused(reply)
-          done(rows, next)
-        },
-      },
-    )
+    const op = { op: 'keyValueScan', table, prefix, filter, after, bytesMax } as const
+    const valueBytesMax = Math.max(largeValueBytes, bytesMax)
+    const onPage = ({ rows, next }: Replies['keyValueScan']): void => done(rows, next)
+    const startLarge = (onRead: typeof onPage): void =>
+      this.read<'keyValueScan'>(op, ({ rows, next }) =>
+        onRead({ rows: rows.map(([key, value]) => [key, this.values.share(value)]), next }),
+      )
+    this.read<'keyValueScan'>({ ...op, valueBytesMax }, (page) => {
+      if (page.isTooLarge) this.largeReads.add(nameOf(op), startLarge, onPage)
+      else onPage(page)
+    })
   }
 
   /**
@@ -198,8 +224,7 @@ export class KeyValueClient {
       open--
       this.underWay--
       if (open > 0) return
-      this.bytes -= gatheredBytes
-      for (const done of waiting) done()
+      this.onWritten(gatheredBytes, waiting)
       if (this.underWay === 0) this.send()
     }
     this.underWay += gathered.size
@@ -234,10 +259,12 @@ export class GuardedStore implements RowStore {
 
 const scanBytes = 64 * 1024
 
+function nameOf(op: OpOf<ReadName>): string {
+  return Buffer.from(pack(op)).toString('latin1')
+}
+
 /** The store never refuses a request. If the disk is full, the answer comes late. */
-function unrefused<K extends 'keyValueGet' | 'keyValueTake' | 'keyValueScan'>(
-  answer: Answer<K>,
-): Replies[K] {
+function unrefused<K extends ReadName>(answer: Answer<K>): Replies[K] {
   assert(answer.error === undefined, 'the key-value store refuses nothing')
   return answer
 }

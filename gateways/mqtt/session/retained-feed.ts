@@ -1,9 +1,9 @@
 // Sends retained messages to a client that has subscribed: page by page, as fast as it takes them.
 
-import type { Buffer } from 'node:buffer'
 import { isOwnTopic } from '../mapping/topic.ts'
 import type { Client } from './client.ts'
 import type { Outbound } from './outbound.ts'
+import type { RetainedPacket } from './retained-packet.ts'
 import { retainedPacket, writeAll } from './retained-packet.ts'
 import type { RetainedMessage, RetainedStore } from './retained-store.ts'
 import { readRetained } from './retained-store.ts'
@@ -126,7 +126,7 @@ export class RetainedFeed {
     packetId: number,
     id: number,
     dup: boolean,
-  ): Buffer {
+  ): RetainedPacket {
     const { client } = this
     const { topic, payload, properties, expiresAt } = message
     const seconds = Math.ceil((expiresAt - client.host.wall()) / 1000)
@@ -135,19 +135,20 @@ export class RetainedFeed {
     return retainedPacket(client.isV5, topic, payload, form)
   }
 
+  private endWait(): void {
+    this.asking = false
+    this.goOn()
+  }
+
   private fetch(transfer: Transfer): void {
     const { client } = this
-    const sendPage = (): void => {
-      this.asking = false
-      this.goOn()
-    }
     this.asking = true
     if (transfer.after === null)
-      return this.readPage(transfer, firstPageBytes, () => client.bus.guard(sendPage))
+      return this.readPage(transfer, firstPageBytes, () => client.bus.guard(() => this.endWait()))
     this.store.takeTurn((endTurn) => {
       const step = (): void => {
         endTurn()
-        sendPage()
+        this.endWait()
       }
       if (client.live) this.readPage(transfer, pageBytes, () => client.host.deferReplay(step))
       else client.host.deferReplay(endTurn)
@@ -189,10 +190,16 @@ export class RetainedFeed {
     })
   }
 
-  /** False means that the client can take no more messages of QoS 1 and 2 now. */
+  /** False means that the client, or the disk, can take no more messages of QoS 1 and 2 now. */
   private send(subscription: Subscription, message: RetainedMessage): boolean {
     const { client } = this
     const qos = Math.min(subscription.qos, message.qos)
+    const needsCopyOnDisk = qos > 0 && client.durable
+    if (needsCopyOnDisk && this.store.isBusy()) {
+      this.asking = true
+      this.store.whenFree(() => client.bus.guard(() => this.endWait()))
+      return false
+    }
     let packetId = 0
     if (qos > 0) {
       packetId = this.outbound.takeId(qos)
@@ -210,7 +217,7 @@ export class RetainedFeed {
       writeAll(client.out, packet)
       client.counters.sent++
     }
-    if (qos === 0 || !client.durable) send()
+    if (!needsCopyOnDisk) send()
     else {
       // A newer message of the topic must not be sent while this one waits for the disk.
       const resume = this.outbound.pause()

@@ -6,6 +6,7 @@ import { copyOut } from '../../bus/message-output.ts'
 import type { Outbox } from '../../host/protocol.ts'
 import { PropertyId } from '../codec/constants.ts'
 import { publishHead, varintSize, writeU16, writeVarint } from '../codec/encoder.ts'
+import { largeValueBytes } from './large-reads.ts'
 
 export interface RetainedForm {
   readonly qos: number
@@ -18,13 +19,20 @@ export interface RetainedForm {
   readonly id: number
 }
 
+export interface RetainedPacket {
+  /** Everything before the payload. */
+  readonly head: Buffer
+  readonly payload: Uint8Array
+  readonly length: number
+}
+
 /** A PUBLISH with the retain flag. */
 export function retainedPacket(
   isV5: boolean,
   topic: string,
   payload: Uint8Array,
   form: RetainedForm,
-): Buffer {
+): RetainedPacket {
   const topicSize = Buffer.byteLength(topic)
   const { expirySeconds, id, packetId, properties, qos } = form
   const expirySize = expirySeconds < 0 ? 0 : 5
@@ -32,31 +40,32 @@ export function retainedPacket(
   const propsSize = properties.length + expirySize + idSize
   const propsPart = isV5 ? varintSize(propsSize) + propsSize : 0
   const remaining = 2 + topicSize + (qos > 0 ? 2 : 0) + propsPart + payload.length
-  const packet = Buffer.alloc(1 + varintSize(remaining) + remaining)
-  packet[0] = publishHead(qos, form.dup === true, true)
-  let at = writeVarint(packet, 1, remaining)
-  at = writeU16(packet, at, topicSize)
-  at += packet.write(topic, at)
-  if (qos > 0) at = writeU16(packet, at, packetId)
+  const length = 1 + varintSize(remaining) + remaining
+  const head = Buffer.alloc(length - payload.length)
+  head[0] = publishHead(qos, form.dup === true, true)
+  let at = writeVarint(head, 1, remaining)
+  at = writeU16(head, at, topicSize)
+  at += head.write(topic, at)
+  if (qos > 0) at = writeU16(head, at, packetId)
   if (isV5) {
-    at = writeVarint(packet, at, propsSize)
+    at = writeVarint(head, at, propsSize)
     if (expirySize > 0) {
-      packet[at] = PropertyId.messageExpiry
-      at = packet.writeUInt32BE(expirySeconds, at + 1)
+      head[at] = PropertyId.messageExpiry
+      at = head.writeUInt32BE(expirySeconds, at + 1)
     }
     if (idSize > 0) {
-      packet[at] = PropertyId.subscriptionId
-      at = writeVarint(packet, at + 1, id)
+      head[at] = PropertyId.subscriptionId
+      at = writeVarint(head, at + 1, id)
     }
-    packet.set(properties, at)
-    at += properties.length
+    head.set(properties, at)
   }
-  packet.set(payload, at)
-  return packet
+  return { head, payload, length }
 }
 
-/** Writes a packet of any size. */
-export function writeAll(out: Outbox, packet: Buffer): void {
-  copyOut(out, packet, 0, packet.length)
+/** A large payload is not copied, since many clients may be sent it. */
+export function writeAll(out: Outbox, { head, payload }: RetainedPacket): void {
+  copyOut(out, head, 0, head.length)
+  if (payload.length > largeValueBytes) out.view(payload, () => {})
+  else copyOut(out, payload, 0, payload.length)
   out.touch()
 }

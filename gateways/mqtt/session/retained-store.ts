@@ -47,6 +47,10 @@ export class RetainedStore {
     return this.store.isBusy()
   }
 
+  whenFree(write: () => void): void {
+    this.store.whenFree(write)
+  }
+
   /** A message without payload deletes the retained message of its topic. */
   keep(
     { slot, vhostId }: BusConnection,

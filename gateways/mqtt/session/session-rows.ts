@@ -270,7 +270,7 @@ function readSent(key: Uint8Array, value: Uint8Array): SentRetained | undefined 
   if (key.length !== 2) return undefined
   const packetId = ((key[0] as number) << 8) | (key[1] as number)
   if (value.length < sentHeadBytes) return { packetId, qos: 2, id: 0, message: undefined }
-  const bytes = Buffer.from(value)
+  const bytes = Buffer.from(value.buffer, value.byteOffset, value.length)
   const message = bytes.subarray(sentHeadBytes)
   return { packetId, qos: value[0] as number, id: bytes.readUInt32BE(1), message }
 }

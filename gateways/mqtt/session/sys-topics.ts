@@ -83,6 +83,6 @@ function give(client: Client, topic: string, value: string, id: number, retain: 
   const form = { qos: 0, packetId: 0, properties: empty, expirySeconds: -1, id }
   const packet = retainedPacket(client.isV5, topic, Buffer.from(value), form)
   // The lowest bit of the first byte is the retain flag.
-  if (!retain) packet[0] = (packet[0] as number) & ~1
+  if (!retain) packet.head[0] = (packet.head[0] as number) & ~1
   if (client.takesDirect(packet.length)) writeAll(client.out, packet)
 }

@@ -79,10 +79,12 @@ export class SimMetadata implements MetadataStore {
   }
 
   private get(table: string, key: Uint8Array): Uint8Array | null {
-    return (
-      (this.read({ op: 'keyValueGet', table, keys: [key] }) as Replies['keyValueGet']).values[0] ??
-      null
-    )
+    const { values } = this.read({
+      op: 'keyValueGet',
+      table,
+      keys: [key],
+    }) as Replies['keyValueGet']
+    return values[0] instanceof Uint8Array ? values[0] : null
   }
 
   private read(op: OpOf<'keyValueGet' | 'keyValueScan'>): Answer<KeyValueReadName> {

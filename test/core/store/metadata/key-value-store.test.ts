@@ -73,6 +73,24 @@ describe('rows', () => {
     expect(scan(null)).toEqual(['b/c'])
   })
 
+  test('are left out if they are larger than the reader wants', () => {
+    put('a', 'bb')
+    const limit = { table: 't', valueBytesMax: 1 }
+    expect(store.get({ op: 'keyValueGet', ...limit, keys: ['a', 'bb'].map(pathKey) })).toEqual([
+      Buffer.from('a'),
+      'tooLarge',
+    ])
+    const op = {
+      op: 'keyValueScan',
+      ...limit,
+      prefix: Buffer.of(),
+      after: null,
+      bytesMax: 99,
+    } as const
+    expect(store.scan({ ...op, filter: 'a' }).rows).toHaveLength(1)
+    expect(store.scan({ ...op, filter: '#' })).toEqual({ rows: [], next: null, isTooLarge: true })
+  })
+
   test('with long keys are told apart', () => {
     const long = 'xyz'.repeat(1700)
     put(`${long}1`, `${long}2`, `a/${long}/1`)
