@@ -19,6 +19,7 @@ import { MessageQueue } from '../queue/message-queue.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import { badRequest, noQueue } from '../topology/refusals.ts'
+import { PageBudget } from './page-budget.ts'
 import type { Redrives } from './redrive.ts'
 
 const peekCountPreset = 50
@@ -51,15 +52,18 @@ export function peekQueue(
   }
   const count = Math.min(numberOf(command.count, peekCountPreset), peekCountMax)
   const bytes = Math.min(numberOf(command.bytes, peekBytesPreset), peekBytesMax)
+  const budget = new PageBudget()
   if (command.unacked === true) {
-    return done({ items: unsettled(state, queue, count, bytes) })
+    return done({ items: unsettled(state, queue, count, bytes, budget) })
   }
   const from = numberOf(command.from, 0)
   const found = browse(queue.messages.ready, from, count + 1)
-  const inMemory = found
-    .slice(0, count)
-    .map(({ row, position }) => describe(state, queue, row, position, bytes))
-  const end = found[count]?.position
+  const inMemory: PeekedMessage[] = []
+  for (const { row, position } of found.slice(0, count)) {
+    inMemory.push(describe(state, queue, row, position, bytes, budget))
+    if (budget.isSpent) break
+  }
+  const end = found[inMemory.length]?.position
   const stored = queue.messages.nextStored(from)
   if (stored === undefined || (end !== undefined && stored.position >= end)) {
     return done({ items: inMemory, next: end, onDisk: queue.messages.onDiskCount() })
@@ -80,10 +84,14 @@ interface StoredPeek {
 }
 
 function peekStored(state: ShardState, queue: MessageQueue, peek: StoredPeek): void {
-  const { count, bytes, inMemory, end, stored, done } = peek
+  const { count, bytes, inMemory, stored, done } = peek
+  let { end } = peek
+  const budget = new PageBudget()
   const items = [...inMemory]
   const onMessage = (row: number, position: number): void => {
-    items.push(describe(state, queue, row, position, bytes))
+    // Messages may come in any order, and the first is always shown so that the next page begins further on.
+    if (budget.isSpent && position !== stored.position) end = earlier(end, position)
+    else items.push(describe(state, queue, row, position, bytes, budget))
     state.messages.release(row)
   }
   const onEnd = (exhausted: boolean): void => {
@@ -205,6 +213,7 @@ export function unsettled(
   queue: MessageQueue,
   count: number,
   bytes: number,
+  budget?: PageBudget,
 ): PeekedMessage[] {
   const items: PeekedMessage[] = []
   for (const end of state.ends) {
@@ -215,10 +224,10 @@ export function unsettled(
         const slot = unacked.slotOf(id)
         const holder = slot < 0 ? undefined : state.holders.get(unacked.holders[slot] as number)
         if (holder?.queue !== queue) continue
-        if (items.length === count) return items
+        if (items.length === count || budget?.isSpent) return items
         const row = unacked.rows[slot] as number
         items.push({
-          ...describe(state, queue, row, unacked.positions[slot] as number, bytes),
+          ...describe(state, queue, row, unacked.positions[slot] as number, bytes, budget),
           consumerTag: holder instanceof Consumer ? holder.tag : undefined,
           heldMs: state.clock.now - (unacked.times[slot] as number),
         })
@@ -234,10 +243,12 @@ function describe(
   row: number,
   position: number,
   bytes: number,
+  budget: PageBudget | undefined,
 ): PeekedMessage {
   const { arena, messages } = state
   const words = new Int32Array(entryWords + extentsMax * extentWords)
   messages.writeEntry(row, words, 0)
+  budget?.charge(words[4] as number, Math.min(bytes, words[5] as number))
   const history = queue.messages.history?.get(position) ?? 0
   return {
     position,

@@ -14,6 +14,8 @@ import { badRequest } from '../topology/refusals.ts'
 const copiesPerSecond = 20
 const keptMax = 50
 const bodyBytesMax = 4096
+/** A message with larger properties counts as several, for both limits. */
+const propertyBytesPerCopy = 4096
 const idleTimeoutMs = 30_000
 
 export function tailQueue(
@@ -33,6 +35,8 @@ class QueueTail implements ArrivalTap, TimerOwner {
   private readonly state: ShardState
   private readonly queue: MessageQueue
   private readonly kept: TailedMessage[] = []
+  /** For each of `kept`, as how many messages it counts. */
+  private readonly weights: number[] = []
   private next = 0
   private timer = -1
   private copiesLeft = 0
@@ -57,9 +61,14 @@ class QueueTail implements ArrivalTap, TimerOwner {
       this.secondEndsAt = clock.now + 1000
       this.copiesLeft = copiesPerSecond
     }
-    if (this.copiesLeft === 0) return
-    this.copiesLeft--
-    if (this.kept.length === keptMax) this.kept.shift()
+    if (this.copiesLeft <= 0) return
+    const weight = 1 + Math.floor((words[e + 4] as number) / propertyBytesPerCopy)
+    this.copiesLeft -= weight
+    this.weights.push(weight)
+    while (this.kept.length > 0 && this.weights.reduce((sum, each) => sum + each) > keptMax) {
+      this.kept.shift()
+      this.weights.shift()
+    }
     this.kept.push({
       ...readContent(arena, words, e, bodyBytesMax),
       sequence,

@@ -22,10 +22,17 @@ export const queueControlVerbs: readonly Verb[] = [
     options: { count: { value: 'number', about: 'how many messages (10)' } },
     examples: ['peek orders', 'peek orders --count 100 --json'],
     run: async ({ api, vhost, option }, name = '', from = '0') => {
-      const query = `from=${encodeURIComponent(from)}&count=${countOf(option('count') ?? '10')}`
-      const { items } = await api.item(`${path`/queues/${vhost}/${name}/peek`}?${query}`)
+      const count = countOf(option('count') ?? '10')
+      const rows: Item[] = []
+      // A page ends early if its messages are large.
+      for (let next: unknown = from; next !== undefined && rows.length < count; ) {
+        const query = `from=${encodeURIComponent(String(next))}&count=${count - rows.length}`
+        const page = await api.item(`${path`/queues/${vhost}/${name}/peek`}?${query}`)
+        rows.push(...itemsOf(page['items']))
+        next = page['next']
+      }
       const columns = ['position', 'exchange', 'routing_key', 'payload_bytes', 'payload']
-      return { columns, rows: itemsOf(items) }
+      return { columns, rows }
     },
   },
   ...['pause', 'resume'].map(
