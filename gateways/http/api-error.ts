@@ -47,6 +47,15 @@ export function notAuthorised(reason: string): ApiError {
   return new ApiError(401, 'not_authorised', reason)
 }
 
+/** The same request may succeed later. */
+export function unavailable(reason: string): ApiError {
+  return new ApiError(503, 'service_unavailable', reason, { 'retry-after': '5' })
+}
+
+export function clientGone(): ApiError {
+  return badRequest('the client has closed its connection')
+}
+
 /** What a shard has refused to declare, delete or change. */
 export function refusedError(refusal: Refusal): ApiError {
   const { code, reason, text } = refusal

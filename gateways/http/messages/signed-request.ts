@@ -4,7 +4,8 @@ import { createHmac, timingSafeEqual } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import type { HttpSourceDefinition } from '../../../shared/links/http-source.ts'
 import { signatureOf } from '../../../shared/links/signature.ts'
-import { ApiError, badRequest, notAuthorised } from '../api-error.ts'
+import { notAuthorised } from '../api-error.ts'
+import type { UnverifiedBodies } from './unverified-bodies.ts'
 
 /** What the headers of a request claim. */
 interface Claim {
@@ -21,9 +22,10 @@ export async function readSignedRequest(
   request: IncomingMessage,
   { bodyBytesMax, secrets, signature }: HttpSourceDefinition,
   now: number,
+  bodies: UnverifiedBodies,
 ): Promise<{ readonly id: string; readonly body: Buffer }> {
   const claim = signature === 'github' ? githubClaim(request) : standardClaim(request, now)
-  const body = await readBody(request, bodyBytesMax)
+  const body = await bodies.read(request, bodyBytesMax)
   const given = claim.signatures.map((text) => Buffer.from(text))
   const isSigned = secrets.some((secret) => {
     const expected = Buffer.from(claim.expected(secret, body))
@@ -63,23 +65,4 @@ function headerOf({ headers }: IncomingMessage, name: string): string {
   const value = headers[name]
   if (typeof value === 'string' && value !== '') return value
   throw notAuthorised(`the header ${name} is missing`)
-}
-
-function readBody(request: IncomingMessage, bytesMax: number): Promise<Buffer> {
-  return new Promise((resolve, reject) => {
-    const chunks: Buffer[] = []
-    let size = 0
-    const onData = (chunk: Buffer): void => {
-      size += chunk.length
-      chunks.push(chunk)
-      if (size <= bytesMax) return
-      // The rest is read and dropped, since most clients look for an answer only when they have sent all.
-      request.off('data', onData)
-      chunks.length = 0
-      reject(new ApiError(413, 'payload_too_large', `this source takes at most ${bytesMax} bytes`))
-    }
-    request.on('data', onData)
-    request.on('end', () => resolve(Buffer.concat(chunks)))
-    request.on('error', () => reject(badRequest('the request was aborted')))
-  })
 }

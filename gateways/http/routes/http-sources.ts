@@ -10,18 +10,20 @@ import { textField } from '../../../shared/message/value.ts'
 import { nodeUser } from '../../../shared/topology/permissions.ts'
 import type { Api } from '../api.ts'
 import { answerDone, paramsOf } from '../api.ts'
-import { ApiError, notFound } from '../api-error.ts'
+import { ApiError, notFound, unavailable } from '../api-error.ts'
 import { shortTextOf } from '../body-fields.ts'
 import { BusSession } from '../bus-session.ts'
 import type { OutgoingMessage } from '../messages/message-head.ts'
 import { publishMessage } from '../messages/publication.ts'
 import { readSignedRequest } from '../messages/signed-request.ts'
+import { UnverifiedBodies } from '../messages/unverified-bodies.ts'
 
 export function addHttpSourceRoutes(server: FastifyInstance, api: Api): void {
   void server.register(async (scope) => {
     // The body is read only when the source and its limit are known.
     scope.removeAllContentTypeParsers()
     scope.addContentTypeParser('*', (_request, _body, done) => done(null))
+    const bodies = new UnverifiedBodies()
     const config = { readsOwnBody: true }
     scope.post('/api/http-sources/:vhost/:name', { config }, async (request, reply) => {
       const { name = '', vhost = '' } = paramsOf(request)
@@ -31,7 +33,12 @@ export function addHttpSourceRoutes(server: FastifyInstance, api: Api): void {
       const source = readHttpSource(value)
       const bodyBytesMax = Math.min(source.bodyBytesMax, api.settings.max_message_size)
       const now = api.host.wall()
-      const { body, id } = await readSignedRequest(request.raw, { ...source, bodyBytesMax }, now)
+      const { body, id } = await readSignedRequest(
+        request.raw,
+        { ...source, bodyBytesMax },
+        now,
+        bodies,
+      )
       const properties = propertiesOf(source, request.headers, id, now)
       await publish(api, vhost, {
         exchange: source.exchange,
@@ -77,8 +84,4 @@ async function publish(api: Api, vhost: string, message: OutgoingMessage): Promi
     throw error instanceof ApiError ? unavailable(error.message) : error
   })
   if (!isRouted) throw unavailable('no queue gets the messages of this source')
-}
-
-function unavailable(reason: string): ApiError {
-  return new ApiError(503, 'service_unavailable', reason, { 'retry-after': '5' })
 }
