@@ -26,6 +26,7 @@ import type { ListSource } from './lists/list.ts'
 import { answerList, joinLists } from './lists/list.ts'
 import { readListQuery } from './lists/list-query.ts'
 import { LocalToken } from './local-token.ts'
+import { RequestMemory } from './request-memory.ts'
 import type { Statistics } from './statistics/statistics.ts'
 
 declare module 'fastify' {
@@ -36,6 +37,8 @@ declare module 'fastify' {
     readonly takesForm?: boolean
     /** Whether it takes a body without a login, and limits its size itself. */
     readonly readsOwnBody?: boolean
+    /** Whether a GET collects connections, channels or consumers, of which there may be very many. */
+    readonly listsClients?: boolean
     /** Whether it only refuses methods that its path does not have. */
     readonly isRefusal?: boolean
   }
@@ -58,6 +61,7 @@ export class Api {
   readonly rates: Rates
   readonly clientHistories: ClientHistories
   readonly localToken: LocalToken
+  readonly memory: RequestMemory = new RequestMemory()
 
   constructor(host: HttpHost, catalog: Catalog, statistics: Statistics) {
     this.host = host

@@ -5,11 +5,13 @@ import type { Json } from './lists/list.ts'
 
 /** Far more than RabbitMQ's clients need. */
 const depthMax = 100
+/** An empty object has two bytes in JSON, and takes thirty times as many in memory. */
+const valuesMax = 250_000
 
 /** The object in a body; an empty one where there is no body, or null. Throws a 400 for anything else. */
 export function readJsonBody(text: string): Json {
   if (text === '' || text === 'undefined') return {}
-  if (isTooDeep(text)) throw badRequest('too many objects within each other')
+  checkStructure(text)
   let body: unknown
   try {
     body = parse(text)
@@ -48,17 +50,21 @@ function parse(text: string): unknown {
   }
 }
 
-/** Bodies go on to other threads, none of which may run out of stack. */
-function isTooDeep(text: string): boolean {
+/** Bodies go on to other threads, none of which may run out of stack or memory. */
+function checkStructure(text: string): void {
+  let values = 0
   let depth = 0
   for (let at = 0; at < text.length; at++) {
     const character = text[at]
     if (character === '"') at = endOfText(text, at)
-    else if (character === '[' || character === '{') depth++
-    else if (character === ']' || character === '}') depth--
-    if (depth > depthMax) return true
+    else if (character === ',') values++
+    else if (character === '[' || character === '{') {
+      depth++
+      values++
+    } else if (character === ']' || character === '}') depth--
+    if (depth > depthMax) throw badRequest('too many objects within each other')
+    if (values > valuesMax) throw badRequest(`a body may have at most ${valuesMax} values`)
   }
-  return false
 }
 
 /** Where the text ends that begins with the quotation mark at `start`. */

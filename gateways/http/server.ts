@@ -60,6 +60,7 @@ export async function createServer(api: Api, settings: ServerSettings): Promise<
       request.user = await api.withGrant(request, request.user)
     if (request.method === 'GET') await api.statistics.written.haveCaughtUp()
   })
+  api.memory.addHooks(server)
   // JSON is always in UTF-8, and some clients compare the type as a whole.
   server.addHook('onSend', async (_request, reply, payload) => {
     const type = reply.getHeader('content-type')

@@ -38,7 +38,7 @@ export function answerList<T>(source: ListSource<T>, query: ListQuery): unknown 
   const { name, page, sort } = query
   const isLong = source.items.length > shortList
   if (isLong && (page === undefined || name !== undefined || sort !== undefined)) {
-    return Readable.from(textOf(source, query))
+    return Readable.from(textOf(source, query), { highWaterMark: 1 })
   }
   return wrap(source, query, finish(select(source, query)))
 }

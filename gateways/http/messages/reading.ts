@@ -4,7 +4,7 @@ import type { GatewayLink } from '../../../shared/bus/gateway-link.ts'
 import { EntryFlag, Outcome } from '../../../shared/bus/wire.ts'
 import { BusChannel } from '../../bus/bus-channel.ts'
 import type { ApiError } from '../api-error.ts'
-import { badRequest, refusedRead } from '../api-error.ts'
+import { clientGone, refusedRead } from '../api-error.ts'
 import type { BusSession } from '../bus-session.ts'
 import type { ReceivedMessage } from './received-message.ts'
 import { copyMessage } from './received-message.ts'
@@ -35,26 +35,30 @@ export interface ReadMessage extends ReceivedMessage {
 
 /** So many bytes of messages go into one answer. Further messages stay in their queue. */
 const answerBytesMax = 64 * 1024 * 1024
+const smallAnswerBytes = 1024 * 1024
 /** A message takes about so many bytes of an answer besides its body, properties and routing key. */
 const bytesPerMessage = 200
 
-/** Throws an ApiError if the queue cannot be read so, or as soon as the client `isGone`. */
+/** Throws an ApiError if the queue cannot be read so, or as soon as the client `isGone`. It asks `mayGrow` once it has read much. */
 export async function readMessages(
   session: BusSession,
   queue: string,
   { bytesMax, count, mode }: ReadOptions,
   isGone: () => boolean,
+  mayGrow: () => Promise<boolean>,
 ): Promise<ReadMessage[]> {
   const reader = new QueueReader(session, queue, bytesMax)
   const outcome = outcomeOf(mode)
   const messages: ReadMessage[] = []
   let bytes = 0
   while (messages.length < count && bytes < answerBytesMax) {
-    if (isGone()) throw badRequest('the client has closed its connection')
+    if (isGone()) throw clientGone()
     const message = await reader.next(outcome === undefined)
     if (message === undefined) break
+    const wasSmall = bytes <= smallAnswerBytes
     bytes += bytesPerMessage + message.headSize + message.body.length
     messages.push(message)
+    if (wasSmall && bytes > smallAnswerBytes && !(await mayGrow())) break
   }
   // Only now: before, the same message would have come again.
   if (outcome !== undefined && messages.length > 0) await reader.settleAll(outcome)

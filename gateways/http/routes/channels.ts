@@ -18,7 +18,7 @@ import { checkOwner, shownUser, vhostIn } from '../clients/visibility.ts'
 import { readSpan } from '../statistics/spans.ts'
 
 export function addChannelRoutes(server: FastifyInstance, api: Api): void {
-  const management = { config: { access: 'management' } } as const
+  const management = { config: { access: 'management', listsClients: true } } as const
 
   const list = (request: FastifyRequest): Promise<unknown> =>
     listChannels(api, request, { vhost: vhostIn(api, request), user: shownUser(request.user) })

@@ -15,7 +15,7 @@ import { readSpan } from '../statistics/spans.ts'
 import { listChannels } from './channels.ts'
 
 export function addConnectionRoutes(server: FastifyInstance, api: Api): void {
-  const management = { config: { access: 'management' } } as const
+  const management = { config: { access: 'management', listsClients: true } } as const
   const render = (facts: ConnectionFacts): Json =>
     connectionToJson(facts, api.rates, api.host.now())
 

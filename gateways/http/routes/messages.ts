@@ -43,7 +43,16 @@ export function addMessageRoutes(server: FastifyInstance, api: Api): void {
       requireFields(json, ['ackmode', 'count', 'encoding'])
       const isBase64 = wantsBase64(json['encoding'])
       const isGone = (): boolean => reply.raw.destroyed
-      const messages = await readMessages(session, queue.name, readOptionsOf(json), isGone)
+      const options = readOptionsOf(json)
+      await api.memory.claim('messageReads', reply)
+      const mayGrow = async (): Promise<boolean> => {
+        // These messages have left their queue already, and would be lost if the client gave up waiting.
+        if (options.mode === 'ack_requeue_false' && api.memory.isSpent('largeMessageReads', reply))
+          return false
+        await api.memory.claim('largeMessageReads', reply)
+        return true
+      }
+      const messages = await readMessages(session, queue.name, options, isGone, mayGrow)
       return reply.send(messages.map((message) => renderMessage(message, isBase64)))
     }),
   )

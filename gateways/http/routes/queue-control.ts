@@ -1,7 +1,7 @@
 // What can be done to queues beyond RabbitMQ's API: pause and resume them, look at messages without taking
 // them, move messages, and send dead letters back.
 
-import type { FastifyInstance, FastifyRequest } from 'fastify'
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import type {
   CommandOf,
   MessageContent,
@@ -41,10 +41,15 @@ export function addQueueControlRoutes(server: FastifyInstance, api: Api): void {
     })
   }
 
-  const peek = async (request: FastifyRequest, options: Query): Promise<Json> => {
+  const peek = async (
+    request: FastifyRequest,
+    reply: FastifyReply,
+    options: Query,
+  ): Promise<Json> => {
     const name = queueNameOf(api, request)
     await api.checkAccess(request, 'queue', name.queue, 'read')
     const isBase64 = wantsBase64(options['encoding'] ?? 'auto')
+    await api.memory.claim('largeMessageReads', reply)
     const found = await api.command<'peekQueue'>({
       op: 'peekQueue',
       ...name,
@@ -60,13 +65,14 @@ export function addQueueControlRoutes(server: FastifyInstance, api: Api): void {
     }
   }
   const path = '/api/queues/:vhost/:queue/peek'
-  server.get(path, management, (request) => peek(request, queryOf(request)))
-  server.post(path, management, (request) => peek(request, bodyOf(request)))
+  server.get(path, management, (request, reply) => peek(request, reply, queryOf(request)))
+  server.post(path, management, (request, reply) => peek(request, reply, bodyOf(request)))
 
-  server.get('/api/queues/:vhost/:queue/tail', management, async (request) => {
+  server.get('/api/queues/:vhost/:queue/tail', management, async (request, reply) => {
     const name = queueNameOf(api, request)
     await api.checkAccess(request, 'queue', name.queue, 'read')
     const from = countOf(queryOf(request)['from']) ?? 0
+    await api.memory.claim('largeMessageReads', reply)
     const { items, next } = await api.command({ op: 'tailQueue', ...name, from })
     return { items: items.map(renderTailed), next }
   })

@@ -20,6 +20,7 @@ import { readSpans } from '../statistics/spans.ts'
 import type { Spans } from '../statistics/statistics.ts'
 
 const management = { config: { access: 'management' } } as const
+const withConsumers = { config: { access: 'management', listsClients: true } } as const
 const administrator = { config: { access: 'administrator' } } as const
 
 export function addQueueRoutes(server: FastifyInstance, api: Api): void {
@@ -43,7 +44,7 @@ export function addQueueRoutes(server: FastifyInstance, api: Api): void {
     return reply.send(listFor(request, listOfBindings(inBindingOrder(bindings))))
   })
 
-  server.get('/api/queues/:vhost/:queue', management, async (request) => {
+  server.get('/api/queues/:vhost/:queue', withConsumers, async (request) => {
     const queue = queueOf(api, request)
     const consumers = await consumerDetails(api, queue)
     const { operatorPolicy, policy } = queue

@@ -17,7 +17,7 @@ import type { Json } from '../lists/list.ts'
 import { nodeName } from '../node-name.ts'
 import { closeConnections } from './connections.ts'
 
-const management = { config: { access: 'management' } } as const
+const management = { config: { access: 'management', listsClients: true } } as const
 
 export function addStreamClientRoutes(server: FastifyInstance, api: Api): void {
   const filterOf = (request: FastifyRequest): ClientFilter => ({

@@ -14,3 +14,8 @@ test('other escapes mean what JSON says', () => {
   expect(() => readJsonBody(String.raw`{"text":"\u00"}`)).toThrow('not_json')
   expect(() => readJsonBody('{"text":"\\')).toThrow('not_json')
 })
+
+test('a body may have only so many values, but any number of commas in a text', () => {
+  expect(() => readJsonBody(JSON.stringify({ list: Array(300_000).fill(0) }))).toThrow('at most')
+  expect(readJsonBody(JSON.stringify({ text: ','.repeat(300_000) }))).toHaveProperty('text')
+})

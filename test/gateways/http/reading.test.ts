@@ -12,12 +12,30 @@ function endlessQueue() {
 }
 
 test('properties count towards the size of an answer', async () => {
-  expect(await readMessages(endlessQueue().session, 'q', options, () => false)).toHaveLength(512)
+  const mayGrow = vi.fn(async () => true)
+  expect(
+    await readMessages(endlessQueue().session, 'q', options, () => false, mayGrow),
+  ).toHaveLength(512)
+  expect(mayGrow).toHaveBeenCalledOnce()
 })
 
 test('no more messages are taken for a client that has gone', async () => {
   const { get, session } = endlessQueue()
   const isGone = (): boolean => get.mock.calls.length >= 3
-  await expect(readMessages(session, 'q', options, isGone)).rejects.toThrow()
+  await expect(readMessages(session, 'q', options, isGone, vi.fn())).rejects.toThrow()
   expect(get).toHaveBeenCalledTimes(3)
+})
+
+test('an answer that may not grow has all messages that were taken', async () => {
+  const { get, session } = endlessQueue()
+  expect(
+    await readMessages(
+      session,
+      'q',
+      options,
+      () => false,
+      async () => false,
+    ),
+  ).toHaveLength(8)
+  expect(get).toHaveBeenCalledTimes(8)
 })
