@@ -1,13 +1,14 @@
-// Attacks of a user who lets messages with many headers pile up, and then has them all delivered at one moment.
+// Attacks of a user who lets large messages pile up, and then has them all delivered at one moment.
 
 import { amqp091, declarations } from '../fuzz/seeds/amqp091.ts'
 import { stomp } from '../fuzz/seeds/stomp.ts'
-import { encodeMethod } from '../support/amqp-wire.ts'
+import { encodeMethod, encodePublish } from '../support/amqp-wire.ts'
 import { pause } from '../support/wait.ts'
 import {
   converseMany,
   converseOn,
   declare,
+  fanOutTo,
   numbered,
   publish,
   sendAsUser,
@@ -82,3 +83,26 @@ export const headerRedeliveries: Attack = async (target) => {
   await pause(3000)
   return `${what} that 40 consumers of a quorum queue give back at one moment`
 }
+
+/** `isBacklog`: the messages are there before their consumers. */
+export const bodiesToQueues =
+  (isBacklog: boolean): Attack =>
+  async (target) => {
+    const message = (text: string): Buffer =>
+      encodePublish(1, { exchange: 'amq.fanout' }, Buffer.from(text.padStart(50_000)))
+    const messages = [...times(19, () => message('')), message('the end')]
+    await sendAsUser(target, [...fanOutTo(300), ...(isBacklog ? messages : [])])
+    const sockets = await converseMany(
+      300,
+      target,
+      'amqp',
+      () => [...amqp091.login, declare('ready')],
+      'ready',
+    )
+    const consumed = sockets.map((socket, i) =>
+      converseOn(socket, [encodeMethod(1, 'basic.consume', { queue: `q${i}` })], 'the end'),
+    )
+    if (!isBacklog) await pause(1000).then(() => sendAsUser(target, messages))
+    await Promise.all(consumed)
+    return `20 ${isBacklog ? 'waiting' : 'new'} messages of 50 KB to each of 300 consumers`
+  }

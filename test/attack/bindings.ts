@@ -58,11 +58,24 @@ export const deepFilters: Attack = async (target) => {
   return 'one packet with 2000 MQTT filters of 1000 levels'
 }
 
-export const retainedToMany: Attack = async (target) => {
-  const retained = { cmd: 'publish', payload: 'on', qos: 0, dup: false, retain: true } as const
-  await visit(target, ...times(2000, (i) => generate({ ...retained, topic: `lamp/${1000 + i}` })))
+const retain = (topic: string, payload: string): Buffer =>
+  generate({ cmd: 'publish', topic, payload, qos: 0, dup: false, retain: true })
+
+/** Subscribes with 500 clients at one moment, and waits until each has got `last`. */
+async function subscribeTogether(target: Target, last: string): Promise<void> {
   const sockets = await converseMany(500, target, 'mqtt', (i) => [connectAs(`c${i}`), ping], pong)
-  await Promise.all(sockets.map((socket) => converseOn(socket, [subscribeTo(['#'])], 'lamp/2999')))
+  await Promise.all(sockets.map((socket) => converseOn(socket, [subscribeTo(['#'])], last)))
+}
+
+export const largeRetained: Attack = async (target) => {
+  await visit(target, retain('firmware', 'the end'.padStart(2e6)))
+  await subscribeTogether(target, 'the end')
+  return '500 MQTT clients that subscribe to a retained message of 2 MB at one moment'
+}
+
+export const retainedToMany: Attack = async (target) => {
+  await visit(target, ...times(2000, (i) => retain(`lamp/${1000 + i}`, 'on')))
+  await subscribeTogether(target, 'lamp/2999')
   return '500 MQTT clients that subscribe to 2000 retained messages at one moment'
 }
 

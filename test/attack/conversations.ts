@@ -53,6 +53,13 @@ export const declare = (queue: string): Buffer => encodeMethod(1, 'queue.declare
 export const bind = (exchange: string, routingKey: string, args: FieldTable = {}): Buffer =>
   encodeMethod(1, 'queue.bind', { queue: 'q', exchange, routingKey, arguments: args })
 
+/** Declares the queues `q0`, `q1` and so on, and binds them to `amq.fanout`. */
+export const fanOutTo = (queues: number): Buffer[] =>
+  times(queues, (i) => [
+    declare(`q${i}`),
+    encodeMethod(1, 'queue.bind', { queue: `q${i}`, exchange: 'amq.fanout' }),
+  ]).flat()
+
 export const publish = (
   exchange: string,
   routingKey: string,

@@ -9,8 +9,20 @@ import { password } from '../fuzz/input.ts'
 import type { Broker } from '../support/broker.ts'
 import { startNode, throughCluster } from '../support/broker.ts'
 import { pause, within } from '../support/wait.ts'
-import { headerBacklog, headerCommit, headerRedeliveries, headerReplays } from './backlogs.ts'
-import { costlyRoutes, deepFilters, manyFilters, retainedToMany } from './bindings.ts'
+import {
+  bodiesToQueues,
+  headerBacklog,
+  headerCommit,
+  headerRedeliveries,
+  headerReplays,
+} from './backlogs.ts'
+import {
+  costlyRoutes,
+  deepFilters,
+  largeRetained,
+  manyFilters,
+  retainedToMany,
+} from './bindings.ts'
 import { costlyChains } from './chains.ts'
 import { guessPrefix, pipelinedLogins, wrongLogins } from './logins.ts'
 import { churn, decompressionBombs, headerBombs, pathTricks, patterns } from './payloads.ts'
@@ -42,6 +54,14 @@ import { manyFilteredReaders, manyLongFrames, manyReplays, skippedChunks } from 
 import type { Attack } from './target.ts'
 import { Target } from './target.ts'
 import { keptDeadLetters, manyExchanges, massRemovals, randomExchanges } from './topologies.ts'
+import {
+  costlyPeeks,
+  unfinishedBodies,
+  unfinishedWebhooks,
+  unreadGets,
+  unreadLists,
+  unreadStream,
+} from './unread.ts'
 
 const attacks: Readonly<Record<string, Attack>> = {
   'half-open': halfOpenSockets,
@@ -79,6 +99,15 @@ const attacks: Readonly<Record<string, Attack>> = {
   'header-commit': headerCommit,
   'header-redeliveries': headerRedeliveries,
   retained: retainedToMany,
+  'large-retained': largeRetained,
+  'body-backlogs': bodiesToQueues(true),
+  'body-queues': bodiesToQueues(false),
+  'unread-stream': unreadStream,
+  'unread-gets': unreadGets,
+  'unread-lists': unreadLists,
+  peeks: costlyPeeks,
+  'unfinished-bodies': unfinishedBodies,
+  'unfinished-webhooks': unfinishedWebhooks,
   'growing-frames': growingFrames,
   'random-exchanges': randomExchanges,
   'many-exchanges': manyExchanges,
