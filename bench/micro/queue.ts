@@ -4,7 +4,7 @@ import { MemoryLog } from '../../core/log/log.ts'
 import { MessageTable } from '../../core/message/message-table.ts'
 import type { ConsumerChannel } from '../../core/queue/consumer.ts'
 import { Consumer } from '../../core/queue/consumer.ts'
-import { HeaderBudget } from '../../core/queue/header-budget.ts'
+import { DeliveryBudget } from '../../core/queue/delivery-budget.ts'
 import { Latencies } from '../../core/queue/latencies.ts'
 import { MessageQueue } from '../../core/queue/message-queue.ts'
 import { Unacked } from '../../core/queue/unacked.ts'
@@ -141,7 +141,7 @@ function makeBench(noAck: boolean, prefetch: number, settings: Partial<QueueSett
       lane,
       lastReference,
       stalled: [],
-      headerBudget: new HeaderBudget<Consumer>(lane.ring),
+      deliveryBudget: new DeliveryBudget<Consumer>(lane.ring),
     },
     window: { bytes: 0, stalled: [] },
     unacked: new Unacked(),

@@ -3,8 +3,8 @@
 import type { Lane } from '../../shared/bus/lane.ts'
 import type { FieldTable } from '../../shared/message/value.ts'
 import type { DeathReason } from '../log/delivery-history.ts'
+import type { DeliveryBudget } from './delivery-budget.ts'
 import type { DeliveryHolder, QueueEnd } from './delivery-holder.ts'
-import type { HeaderBudget } from './header-budget.ts'
 import { LinkCredit } from './link-credit.ts'
 import type { Unacked } from './unacked.ts'
 
@@ -14,7 +14,7 @@ export const Block = {
   prefetch: 1,
   /** Too much of what was sent to its connection is not written to the socket yet. */
   window: 2,
-  /** The ring to its gateway is full, or has all the large headers that it may have (header-budget.ts). */
+  /** The ring to its gateway is full, or has all the large headers that it may have (delivery-budget.ts). */
   ring: 4,
   /**
    * Its channel has a global prefetch, and has used up the tokens that the gateway gave this shard.
@@ -44,7 +44,7 @@ export interface Outlet {
   readonly lastReference: Float64Array
   /** Consumers to unblock when the ring has room: those with `Block.ring`. */
   readonly stalled: Consumer[]
-  readonly headerBudget: HeaderBudget<Consumer>
+  readonly deliveryBudget: DeliveryBudget<Consumer>
 }
 
 /** How many bytes a connection may still be sent, so that a slow client can't fill the memory. */
@@ -248,10 +248,10 @@ export class ConsumerRing {
 
   /** Whether the consumer may be sent large headers now. If not, it is blocked until its turn. */
   admitsLargeHeaders(consumer: Consumer): boolean {
-    const { headerBudget } = consumer.channel.outlet
-    if (!headerBudget.isSpent) return true
+    const { deliveryBudget } = consumer.channel.outlet
+    if (!deliveryBudget.isSpent) return true
     this.block(consumer, Block.ring)
-    headerBudget.waiting.push(consumer)
+    deliveryBudget.waiting.push(consumer)
     return false
   }
 

@@ -13,8 +13,8 @@ import { highWord, lowWord } from '../../shared/bytes/words.ts'
 import type { MessageTable } from '../message/message-table.ts'
 import type { Consumer, ConsumerChannel, ConsumerRing } from './consumer.ts'
 import { Block } from './consumer.ts'
+import { largeHeaderBytes } from './delivery-budget.ts'
 import { commitDelivery } from './delivery-record.ts'
-import { largeHeaderBytes } from './header-budget.ts'
 
 /** Sends messages to the consumers of one queue. */
 export class Sender {
@@ -72,7 +72,7 @@ export class Sender {
   chargeHeaders({ channel }: Consumer, propsSize: number, returned: boolean): void {
     this.expectsLargeHeaders =
       propsSize >= largeHeaderBytes && (returned || channel.convertsHeaders === true)
-    if (this.expectsLargeHeaders) channel.outlet.headerBudget.charge(propsSize)
+    if (this.expectsLargeHeaders) channel.outlet.deliveryBudget.charge(propsSize)
   }
 
   // HOT: once per delivery without acknowledgement

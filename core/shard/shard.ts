@@ -472,7 +472,7 @@ export class Shard {
     }
     this.pumpWoken()
     let isTurnDue = false
-    for (const end of state.ends) if (end.headerBudget.renew(this.serveConsumer)) isTurnDue = true
+    for (const end of state.ends) if (end.deliveryBudget.renew(this.serveConsumer)) isTurnDue = true
     for (const channel of state.granted) {
       if (channel.tokens === 0 || channel.closed) continue
       channel.outlet.lane.short(Record.unused, channel.id, channel.tokens)

@@ -13,7 +13,7 @@ import type { UserRecord, VhostRecord } from '../../shared/topology/records.ts'
 import type { Rights } from '../../shared/topology/rights.ts'
 import { ConfirmTracker } from '../confirm/confirm-tracker.ts'
 import type { Consumer, ConsumerChannel, Outlet, Window } from '../queue/consumer.ts'
-import { HeaderBudget } from '../queue/header-budget.ts'
+import { DeliveryBudget } from '../queue/delivery-budget.ts'
 import type { Receipt } from '../queue/receipt.ts'
 import { Unacked } from '../queue/unacked.ts'
 import type { PublishRoute } from './route-cache.ts'
@@ -37,7 +37,7 @@ export class GatewayEnd implements Outlet {
    */
   readonly holdsConfirms: boolean
   readonly stalled: Consumer[]
-  readonly headerBudget: HeaderBudget<Consumer>
+  readonly deliveryBudget: DeliveryBudget<Consumer>
   readonly connections: (ShardConnection | undefined)[]
   readonly channels: (ShardChannel | undefined)[]
   readonly consumers: (Consumer | undefined)[]
@@ -58,7 +58,7 @@ export class GatewayEnd implements Outlet {
     this.lastReference = reclaimer.watch(memory.id, writer, new Int32Array(memory.pins))
     this.holdsConfirms = memory.confirms !== undefined
     this.stalled = []
-    this.headerBudget = new HeaderBudget(writer)
+    this.deliveryBudget = new DeliveryBudget(writer)
     this.connections = []
     this.channels = []
     this.consumers = []

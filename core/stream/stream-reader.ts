@@ -19,7 +19,7 @@ import type { CursorOwner, StreamCursor, StreamLog } from '../log/stream-log.ts'
 import type { MessageTable } from '../message/message-table.ts'
 import type { Consumer, ConsumerRing } from '../queue/consumer.ts'
 import { Block } from '../queue/consumer.ts'
-import { largeHeaderBytes } from '../queue/header-budget.ts'
+import { largeHeaderBytes } from '../queue/delivery-budget.ts'
 import type { QueueCounts } from '../queue/queue-counts.ts'
 import type { ShardClock } from '../time/clock.ts'
 import type { TimerOwner, TimerWheel } from '../time/timer-wheel.ts'
@@ -433,7 +433,7 @@ export class StreamReader implements CursorOwner, GroupMember, TimerOwner {
     this.permit?.leaveLine()
     lane.ring.commit(size)
     const propsSize = to[index + 8] as number
-    if (this.needsBudget(propsSize)) channel.outlet.headerBudget.charge(propsSize)
+    if (this.needsBudget(propsSize)) channel.outlet.deliveryBudget.charge(propsSize)
     const { total } = lane.ring
     lastReference[to[index + 4] as number] = total
     const end = index + size - this.extraWords

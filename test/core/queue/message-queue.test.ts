@@ -6,8 +6,8 @@ import { MemoryLog } from '../../../core/log/log.ts'
 import { MessageTable } from '../../../core/message/message-table.ts'
 import type { ConsumerChannel } from '../../../core/queue/consumer.ts'
 import { Block, Consumer } from '../../../core/queue/consumer.ts'
+import { DeliveryBudget } from '../../../core/queue/delivery-budget.ts'
 import type { DeliveryHolder } from '../../../core/queue/delivery-holder.ts'
-import { HeaderBudget } from '../../../core/queue/header-budget.ts'
 import { Latencies } from '../../../core/queue/latencies.ts'
 import { MessageQueue } from '../../../core/queue/message-queue.ts'
 import { rowsPerStep } from '../../../core/queue/row-release.ts'
@@ -60,7 +60,7 @@ class Bench {
         lane: this.lane,
         lastReference,
         stalled: [],
-        headerBudget: new HeaderBudget<Consumer>(this.lane.ring),
+        deliveryBudget: new DeliveryBudget<Consumer>(this.lane.ring),
       },
       window: { bytes: 1 << 30, stalled: [] },
       unacked: new Unacked(),

@@ -8,8 +8,8 @@ import { Dispatcher } from '../../../core/dispatch/dispatch.ts'
 import type { ConsumerChannel } from '../../../core/queue/consumer.ts'
 import { Consumer } from '../../../core/queue/consumer.ts'
 import type { DeathSink } from '../../../core/queue/death.ts'
+import { DeliveryBudget } from '../../../core/queue/delivery-budget.ts'
 import type { DeliveryHolder } from '../../../core/queue/delivery-holder.ts'
-import { HeaderBudget } from '../../../core/queue/header-budget.ts'
 import { MessageQueue } from '../../../core/queue/message-queue.ts'
 import { Unacked } from '../../../core/queue/unacked.ts'
 import { newDestinations } from '../../../core/state/destinations.ts'
@@ -244,7 +244,7 @@ export class StoreBench {
         lane,
         lastReference: new Float64Array(this.state.arena.slabCount),
         stalled: [],
-        headerBudget: new HeaderBudget<Consumer>(lane.ring),
+        deliveryBudget: new DeliveryBudget<Consumer>(lane.ring),
       },
       window: { bytes: 1 << 30, stalled: [] },
       unacked: new Unacked(),

@@ -10,7 +10,7 @@ export const largeHeaderBytes = 1024
 export const unreadHeaderBytesMax: number = 256 * 1024
 
 /** A shard has one for each gateway. */
-export class HeaderBudget<Consumer> {
+export class DeliveryBudget<Consumer> {
   /** The first of these is served next. */
   readonly waiting: Consumer[] = []
   private readonly ring: RingWriter

@@ -1,7 +1,7 @@
 // How many messages with large headers a shard puts into the ring of a gateway.
 
 import { expect, test, vi } from 'vitest'
-import { unreadHeaderBytesMax } from '../../../core/queue/header-budget.ts'
+import { unreadHeaderBytesMax } from '../../../core/queue/delivery-budget.ts'
 import { EntryFlag, Outcome } from '../../../shared/bus/wire.ts'
 import { encodeHeader } from '../../support/amqp-wire.ts'
 import { SimNode } from '../../support/sim-node.ts'
