@@ -5,9 +5,9 @@
 // Their messages count as fan-outs (see FanOutScheduler), and only so many may wait to be written to sockets.
 
 import { topicToRoutingKey } from '../../shared/message/native-part.ts'
+import { UnwrittenBytes } from '../queue/unwritten-bytes.ts'
 import { TopicTrie } from '../routing/topic-trie.ts'
 import type { ShardState } from '../state/shard-state.ts'
-import type { TimerOwner } from '../time/timer-wheel.ts'
 
 /** Bytes that may wait for all subscribers together. With 10,000 of them, each has less than a small block. */
 export const unwrittenBytesMax: number = 32 * 1024 * 1024
@@ -21,24 +21,14 @@ interface PopularFilter {
 }
 
 /** Those of one gateway in one vhost. */
-export class Broadcasts implements TimerOwner {
-  private readonly state: ShardState
+export class Broadcasts {
+  readonly unwritten: UnwrittenBytes
   private readonly filters: Map<string, PopularFilter> = new Map()
   private readonly trie: TopicTrie<PopularFilter> = new TopicTrie()
-  private readonly askGateway: () => void
-  private unwrittenBytes = 0
-  /** How many of those the gateway was asked about; 0: no question is open. */
-  private askedBytes = 0
-  private timer = -1
 
-  /** `askGateway` makes the gateway call `onWritten` when it has written all that it was sent. */
   constructor(state: ShardState, askGateway: () => void) {
-    this.state = state
-    this.askGateway = askGateway
-  }
-
-  get isFull(): boolean {
-    return this.unwrittenBytes >= unwrittenBytesMax
+    const limit = { bytesMax: unwrittenBytesMax, patienceMs: writtenWithinMs }
+    this.unwritten = new UnwrittenBytes(state, limit, askGateway)
   }
 
   /** Undefined: the filter has only a few, or none. */
@@ -63,33 +53,7 @@ export class Broadcasts implements TimerOwner {
 
   // HOT: once per broadcast
   onSent(subscribers: number, bodySize: number): void {
-    this.unwrittenBytes += subscribers * (headBytes + bodySize)
-    this.askIfDue()
-  }
-
-  onTimer(): number {
-    this.timer = -1
-    this.onWritten()
-    return 1
-  }
-
-  onWritten(): void {
-    this.stopTimer()
-    this.unwrittenBytes -= this.askedBytes
-    this.askedBytes = 0
-    this.askIfDue()
-  }
-
-  stopTimer(): void {
-    if (this.timer >= 0) this.state.timers.cancel(this.timer)
-    this.timer = -1
-  }
-
-  /** The question comes early, so that a publisher whom the gateway keeps up with never waits. */
-  private askIfDue(): void {
-    if (this.askedBytes > 0 || this.unwrittenBytes < unwrittenBytesMax / 2) return
-    this.askedBytes = this.unwrittenBytes
-    this.timer = this.state.timers.add(this.state.clock.now + writtenWithinMs, this, 0)
-    this.askGateway()
+    this.unwritten.add(subscribers * (headBytes + bodySize))
+    this.unwritten.askIfDue()
   }
 }

@@ -74,7 +74,7 @@ export class GatewaySubscription {
     if (subscribers === 0) return brake
     return {
       subscribers,
-      holdsUp: (gateway) => broadcasts.isFull || brake.holdsUp(gateway),
+      holdsUp: (gateway) => broadcasts.unwritten.isFull || brake.holdsUp(gateway),
       onSent: (bodySize) => broadcasts.onSent(subscribers, bodySize),
     }
   }
@@ -111,7 +111,7 @@ export class GatewaySubscription {
   destroy(): void {
     for (const binding of this.bindings.values()) binding.source.table.remove(binding)
     this.bindings.clear()
-    this.broadcasts.stopTimer()
+    this.broadcasts.unwritten.stopTimer()
     this.queue.removeConsumer(this.consumer)
     this.queue.destroy()
     this.end.consumers[this.consumer.id] = undefined
@@ -142,7 +142,8 @@ export class GatewaySubscriptions {
   run(end: GatewayEnd, request: number, op: SubscriptionOp): void {
     if (op.op === 'openSubscription') this.open(end, op)
     else if (op.op === 'subscriptionKeys') this.listKeys(end, request, op)
-    else if (op.op === 'subscriptionWritten') this.of(end, op.subscription)?.broadcasts.onWritten()
+    else if (op.op === 'subscriptionWritten')
+      this.of(end, op.subscription)?.broadcasts.unwritten.onWritten()
     else this.bind(end, request, op)
   }
 
