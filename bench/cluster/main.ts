@@ -89,6 +89,12 @@ async function loadHomeQueue(cluster: Cluster, options: Partial<LoadOptions>): P
   return load(cluster, { ...home.target, run, ...transient, ...options })
 }
 
+async function largeFanOut(cluster: Cluster, options: Partial<LoadOptions>): Promise<number> {
+  const [, follower] = (await cluster.leaderFirst()) as [Broker, Broker]
+  const shape = { size: 65_536, exchange: 'fanout', queues: 50, consumers: 50, confirm: 10 }
+  return (await load(cluster, { ...follower.target, ...options, ...shape })).deliveredPerS
+}
+
 const rows: Readonly<Record<string, (cluster: Cluster) => Promise<number>>> = {
   'throughput, 16 B, msg/s': async (cluster) => (await load(cluster, { size: 16 })).deliveredPerS,
   'throughput, 1 KiB, msg/s': async (cluster) =>
@@ -107,6 +113,9 @@ const rows: Readonly<Record<string, (cluster: Cluster) => Promise<number>>> = {
         confirm: 100,
       })
     ).deliveredPerS,
+  'large fan-out to 50 quorum queues, 64 KiB, deliveries/s': (cluster) => largeFanOut(cluster, {}),
+  'large fan-out to 50 classic queues, 64 KiB, deliveries/s': (cluster) =>
+    largeFanOut(cluster, transient),
   'a queue on each node, 1 KiB, msg/s': async (cluster) => (await loadAllNodes(cluster)).perS,
   'a queue on each node, 1 KiB, µs for a message in the busiest main process': async (cluster) =>
     (await loadAllNodes(cluster)).busiestUs,

@@ -93,7 +93,10 @@ export class RemoteGateways {
     const { shards, tellShard } = this.parts
     const { arena, nodeWords, bells: shardBells } = shards[0] as ShardMemory
     const bell = createDoorbell()
-    const links = shardBells.map(() => createLink(++this.lastLink, new Arena(arena).slabCount))
+    const links = shardBells.map(() => ({
+      ...createLink(++this.lastLink, new Arena(arena).slabCount),
+      isRemote: true,
+    }))
     for (const [shard, link] of links.entries())
       tellShard(shard, { mail: 'gateway', link, bell, name })
     return { arena, nodeWords, bell, shardBells, links }

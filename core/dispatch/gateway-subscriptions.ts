@@ -4,6 +4,7 @@
 // not listed among the declared queues.
 
 import type { ControlOp, RequestId } from '../../shared/bus/control.ts'
+import { wholeGateway } from '../../shared/bus/control.ts'
 import { topicFilterArgument, topicToRoutingKey } from '../../shared/message/native-part.ts'
 import { EMPTY_TABLE, textField } from '../../shared/message/value.ts'
 import { plainSettings } from '../../shared/topology/effective-settings.ts'
@@ -142,9 +143,9 @@ export class GatewaySubscriptions {
   run(end: GatewayEnd, request: number, op: SubscriptionOp): void {
     if (op.op === 'openSubscription') this.open(end, op)
     else if (op.op === 'subscriptionKeys') this.listKeys(end, request, op)
-    else if (op.op === 'subscriptionWritten')
-      this.of(end, op.subscription)?.broadcasts.unwritten.onWritten()
-    else this.bind(end, request, op)
+    else if (op.op !== 'subscriptionWritten') this.bind(end, request, op)
+    else if (op.subscription === wholeGateway) end.deliveryBudget.remote?.onWritten()
+    else this.of(end, op.subscription)?.broadcasts.unwritten.onWritten()
   }
 
   private open(end: GatewayEnd, op: Op<'openSubscription'>): void {

@@ -14,7 +14,7 @@ export const Block = {
   prefetch: 1,
   /** Too much of what was sent to its connection is not written to the socket yet. */
   window: 2,
-  /** The ring to its gateway is full, or has all the large headers that it may have (delivery-budget.ts). */
+  /** The ring to its gateway is full, or has all the costly deliveries that it may have (delivery-budget.ts). */
   ring: 4,
   /**
    * Its channel has a global prefetch, and has used up the tokens that the gateway gave this shard.
@@ -246,8 +246,8 @@ export class ConsumerRing {
     consumer.blocked |= reason
   }
 
-  /** Whether the consumer may be sent large headers now. If not, it is blocked until its turn. */
-  admitsLargeHeaders(consumer: Consumer): boolean {
+  /** Whether the consumer may be sent a costly delivery now. If not, it is blocked until its turn. */
+  admitsCostly(consumer: Consumer): boolean {
     const { deliveryBudget } = consumer.channel.outlet
     if (!deliveryBudget.isSpent) return true
     this.block(consumer, Block.ring)

@@ -6,6 +6,7 @@ import type { FieldTable } from '../../shared/message/value.ts'
 import type { QueueSettings } from '../../shared/queue-settings.ts'
 import type { Consumer, ConsumerChannel } from './consumer.ts'
 import { Block, ConsumerRing } from './consumer.ts'
+import { largeMessageBytes } from './delivery-budget.ts'
 import type { DeliveryHolder } from './delivery-holder.ts'
 import { IdleExpiry } from './idle-expiry.ts'
 import type { Latencies } from './latencies.ts'
@@ -148,7 +149,10 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
     }
     const { ready } = messages
     if (ready.isEmpty()) {
+      const bytes = (words[e + 4] as number) + (words[e + 5] as number)
       for (let c = this.consumers.pick(); c !== undefined; c = this.consumers.pick()) {
+        // `acceptBounded` does not ask, since there a message could expire or be dropped for having to wait.
+        if (bytes >= largeMessageBytes && !this.sender.admitsLarge(c, bytes)) continue
         if (c.noAck) {
           if (!this.sender.sendEntry(c, words, e, flags)) continue
           if (--this.latencies.deliveries.left === 0) this.timeDelivery(-1)
@@ -303,9 +307,8 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
 
   /** Sends a message that was taken out of `ready`. */
   deliver(consumer: Consumer, row: number, position: number, returned: boolean): void {
-    const propsSize = this.context.messages.propsSize[row] as number
+    this.sender.chargeBacklog(consumer, row, returned)
     this.sendRow(consumer, row, position, returned)
-    this.sender.chargeHeaders(consumer, propsSize, returned)
     this.consumers.served(consumer)
   }
 
@@ -369,7 +372,7 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
       this.context.counted(this)
       return 'empty'
     }
-    if (!this.sender.hasRoomForGot(channel, first)) return 'full'
+    if (!this.sender.admitsGot(channel, first)) return 'full'
     ready.take()
     const position = ready.takenPosition
     messages.bounds?.taken(first, position)

@@ -13,7 +13,6 @@ import { highWord, lowWord } from '../../shared/bytes/words.ts'
 import type { MessageTable } from '../message/message-table.ts'
 import type { Consumer, ConsumerChannel, ConsumerRing } from './consumer.ts'
 import { Block } from './consumer.ts'
-import { largeHeaderBytes } from './delivery-budget.ts'
 import { commitDelivery } from './delivery-record.ts'
 
 /** Sends messages to the consumers of one queue. */
@@ -22,7 +21,7 @@ export class Sender {
   private readonly messages: MessageTable
   private readonly want: (channel: ConsumerChannel) => void
   /** The next waiting message is expected to be like the last one, since it may not be in memory yet. */
-  private expectsLargeHeaders = true
+  private expectsCostly = true
 
   /** `want` asks the gateway for tokens (see QueueContext). */
   constructor(
@@ -62,17 +61,36 @@ export class Sender {
   }
 
   // HOT: once per delivery of a message that has waited
-  /** Like `canServe`, with the budget for large headers. New messages need none: their publishers are paced. */
+  /** Like `canServe`, with the budget for costly deliveries. */
   canServeBacklog(c: Consumer): boolean {
-    return this.canServe(c) && (!this.expectsLargeHeaders || this.consumers.admitsLargeHeaders(c))
+    return this.canServe(c) && (!this.expectsCostly || this.consumers.admitsCostly(c))
   }
 
   // HOT: once per delivery of a message that has waited
   /** A message that has `returned` counts for any protocol, since the shard may add its delivery count to the headers. */
-  chargeHeaders({ channel }: Consumer, propsSize: number, returned: boolean): void {
-    this.expectsLargeHeaders =
-      propsSize >= largeHeaderBytes && (returned || channel.convertsHeaders === true)
-    if (this.expectsLargeHeaders) channel.outlet.deliveryBudget.charge(propsSize)
+  chargeBacklog({ channel }: Consumer, row: number, returned: boolean): void {
+    const cost = this.costOf(channel, row, returned || channel.convertsHeaders === true)
+    this.expectsCostly = cost > 0
+    if (cost > 0) channel.outlet.deliveryBudget.charge(cost)
+  }
+
+  /** Like `canServe` for a large new message, which has to be sent then. Its publisher is paced for its headers. */
+  admitsLarge(c: Consumer, bytes: number): boolean {
+    const { deliveryBudget } = c.channel.outlet
+    const cost = deliveryBudget.costOf(0, bytes, false)
+    if (cost === 0) return true
+    if (!this.canServe(c) || !this.consumers.admitsCostly(c)) return false
+    deliveryBudget.charge(cost)
+    return true
+  }
+
+  private costOf({ outlet }: ConsumerChannel, row: number, isConverted: boolean): number {
+    const { bodySize, propsSize } = this.messages
+    return outlet.deliveryBudget.costOf(
+      propsSize[row] as number,
+      bodySize[row] as number,
+      isConverted,
+    )
   }
 
   // HOT: once per delivery without acknowledgement
@@ -156,9 +174,11 @@ export class Sender {
     if (c.prefetch !== 0 && c.unacked >= c.prefetch) this.consumers.block(c, Block.prefetch)
   }
 
-  /** Whether the ring has room for the message of `row` as the answer to a `basic.get`. */
-  hasRoomForGot(channel: ConsumerChannel, row: number): boolean {
-    return channel.outlet.lane.hasRoom(this.gotWords(row))
+  /** Whether the message of `row` can be the answer to a `basic.get` now. If so, it has to be sent. */
+  admitsGot(channel: ConsumerChannel, row: number): boolean {
+    const { deliveryBudget, lane } = channel.outlet
+    const cost = this.costOf(channel, row, false)
+    return lane.hasRoom(this.gotWords(row)) && (cost === 0 || deliveryBudget.admitsAnswer(cost))
   }
 
   /**

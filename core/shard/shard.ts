@@ -6,7 +6,7 @@ import { assert } from '../../shared/assert.ts'
 import type { Audit } from '../../shared/audit.ts'
 import type { ArenaMemory } from '../../shared/bus/arena.ts'
 import type { ControlOp } from '../../shared/bus/control.ts'
-import { unpack } from '../../shared/bus/control.ts'
+import { unpack, wholeGateway } from '../../shared/bus/control.ts'
 import type { LinkMemory } from '../../shared/bus/link.ts'
 import type { ShardCounters } from '../../shared/bus/mail.ts'
 import { confirmAtWords, confirmWords, Record } from '../../shared/bus/wire.ts'
@@ -33,7 +33,9 @@ import { Compactor } from '../message/compactor.ts'
 import { Redrives } from '../operator/redrive.ts'
 import type { Consumer } from '../queue/consumer.ts'
 import { Block } from '../queue/consumer.ts'
+import { remoteLimit } from '../queue/delivery-budget.ts'
 import type { Queue } from '../queue/queue.ts'
+import { UnwrittenBytes } from '../queue/unwritten-bytes.ts'
 import { DeliveryTimeouts } from '../requests/delivery-timeouts.ts'
 import { requeueBeforeClose, takesSettlement } from '../requests/mass-requeue.ts'
 import { PermissionGate } from '../requests/permission-gate.ts'
@@ -223,7 +225,12 @@ export class Shard {
   }
 
   addGateway(link: LinkMemory, bell: SharedArrayBuffer, name: string): void {
-    this.state.ends.push(new GatewayEnd(link, bell, name, this.state.reclaimer))
+    const { state } = this
+    const ask = (): void =>
+      state.event(end, { event: 'awaitsWrites', subscription: wholeGateway, shard: state.shard })
+    const remote = link.isRemote ? new UnwrittenBytes(state, remoteLimit, ask) : undefined
+    const end = new GatewayEnd(link, bell, name, state.reclaimer, remote)
+    state.ends.push(end)
   }
 
   /**
@@ -237,6 +244,7 @@ export class Shard {
     const end = ends[index]
     if (end === undefined) return
     end.lost = true
+    end.deliveryBudget.remote?.stopTimer()
     ends.splice(index, 1)
     this.requests.loseGateway(end, isMoving)
     this.parts.subscriptions.dropEnd(end)

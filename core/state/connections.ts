@@ -16,6 +16,7 @@ import type { Consumer, ConsumerChannel, Outlet, Window } from '../queue/consume
 import { DeliveryBudget } from '../queue/delivery-budget.ts'
 import type { Receipt } from '../queue/receipt.ts'
 import { Unacked } from '../queue/unacked.ts'
+import type { UnwrittenBytes } from '../queue/unwritten-bytes.ts'
 import type { PublishRoute } from './route-cache.ts'
 import type { StreamPublisher } from './stream-publisher.ts'
 
@@ -47,7 +48,13 @@ export class GatewayEnd implements Outlet {
   /** The gateway has ended, so nothing is read from its rings or written to them any more. */
   lost: boolean
 
-  constructor(memory: LinkMemory, bell: SharedArrayBuffer, name: string, reclaimer: SlabReclaimer) {
+  constructor(
+    memory: LinkMemory,
+    bell: SharedArrayBuffer,
+    name: string,
+    reclaimer: SlabReclaimer,
+    remote?: UnwrittenBytes,
+  ) {
     const writer = new RingWriter(memory.toGateway)
     this.id = memory.id
     this.name = name
@@ -58,7 +65,7 @@ export class GatewayEnd implements Outlet {
     this.lastReference = reclaimer.watch(memory.id, writer, new Int32Array(memory.pins))
     this.holdsConfirms = memory.confirms !== undefined
     this.stalled = []
-    this.deliveryBudget = new DeliveryBudget(writer)
+    this.deliveryBudget = new DeliveryBudget(writer, remote)
     this.connections = []
     this.channels = []
     this.consumers = []

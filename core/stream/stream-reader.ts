@@ -19,7 +19,6 @@ import type { CursorOwner, StreamCursor, StreamLog } from '../log/stream-log.ts'
 import type { MessageTable } from '../message/message-table.ts'
 import type { Consumer, ConsumerRing } from '../queue/consumer.ts'
 import { Block } from '../queue/consumer.ts'
-import { largeHeaderBytes } from '../queue/delivery-budget.ts'
 import type { QueueCounts } from '../queue/queue-counts.ts'
 import type { ShardClock } from '../time/clock.ts'
 import type { TimerOwner, TimerWheel } from '../time/timer-wheel.ts'
@@ -212,7 +211,13 @@ export class StreamReader implements CursorOwner, GroupMember, TimerOwner {
     if (consumer.ended) return
     while (this.head < this.rows.length && consumer.blocked === 0) {
       const row = this.rows[this.head] as number
-      if (!this.canServe(this.messages.propsSize[row] as number)) break
+      if (
+        !this.canServe(
+          this.messages.propsSize[row] as number,
+          this.messages.bodySize[row] as number,
+        )
+      )
+        break
       this.sendRow(row, this.offsets[this.head] as number)
       this.head++
     }
@@ -242,7 +247,7 @@ export class StreamReader implements CursorOwner, GroupMember, TimerOwner {
       this.closeCursor()
       this.openCursor({ kind: 'offset', value: waitingOffset })
     } else if (!permit.isWanted || !mayWait || waitingOffset !== undefined) permit.leaveLine()
-    else if (permit.lineUp() && blocked === 0 && this.canServe(0)) {
+    else if (permit.lineUp() && blocked === 0 && this.canServe(0, 0)) {
       permit.isWanted = false
       permit.isGiven = true
       this.cursor?.permit()
@@ -256,7 +261,7 @@ export class StreamReader implements CursorOwner, GroupMember, TimerOwner {
     if (
       consumer.blocked === 0 &&
       this.head === this.rows.length &&
-      this.canServe(words[e + 4] as number)
+      this.canServe(words[e + 4] as number, words[e + 5] as number)
     ) {
       this.sendEntry(words, e, offset)
     } else {
@@ -363,7 +368,8 @@ export class StreamReader implements CursorOwner, GroupMember, TimerOwner {
   }
 
   // HOT: once per delivery
-  private canServe(propsSize: number): boolean {
+  /** If it returns true, a message with these sizes is charged to the gateway's budget. */
+  private canServe(propsSize: number, bodySize: number): boolean {
     const c = this.consumer
     const { channel } = c
     if (channel.window.bytes <= 0) {
@@ -376,11 +382,12 @@ export class StreamReader implements CursorOwner, GroupMember, TimerOwner {
       channel.outlet.stalled.push(c)
       return false
     }
-    return !this.needsBudget(propsSize) || this.stream.consumers.admitsLargeHeaders(c)
-  }
-
-  private needsBudget(propsSize: number): boolean {
-    return propsSize >= largeHeaderBytes && this.consumer.channel.convertsHeaders === true
+    const { deliveryBudget } = channel.outlet
+    const cost = deliveryBudget.costOf(propsSize, bodySize, channel.convertsHeaders === true)
+    if (cost === 0) return true
+    if (!this.stream.consumers.admitsCostly(c)) return false
+    deliveryBudget.charge(cost)
+    return true
   }
 
   // HOT: once per delivery that need not wait
@@ -432,8 +439,6 @@ export class StreamReader implements CursorOwner, GroupMember, TimerOwner {
     this.takenBytes += cost
     this.permit?.leaveLine()
     lane.ring.commit(size)
-    const propsSize = to[index + 8] as number
-    if (this.needsBudget(propsSize)) channel.outlet.deliveryBudget.charge(propsSize)
     const { total } = lane.ring
     lastReference[to[index + 4] as number] = total
     const end = index + size - this.extraWords

@@ -468,6 +468,9 @@ export type ShardEvent =
   /** An operator closes the connection, or its vhost went. */
   | { readonly event: 'connectionClosed'; readonly connection: number; readonly error: Refusal }
 
+/** Stands for the subscription in `awaitsWrites` if the shard asks about all deliveries. No slot has this number. */
+export const wholeGateway = 0
+
 const packr = new Packr({ useRecords: false, mapsAsObjects: true })
 
 /** msgpack of a control payload. */

@@ -43,6 +43,8 @@ export interface LinkMemory {
   readonly pins: SharedArrayBuffer
   /** Undefined if the gateway cannot see the log. Then the shard sends each confirm when it is due. */
   readonly confirms: CommitProgress | undefined
+  /** In a cluster, each delivery is copied to its gateway. */
+  readonly isRemote?: boolean
 }
 
 /**

@@ -84,7 +84,7 @@ export class SimNode {
   }
 
   /** Starts a gateway that is linked to every shard. */
-  startGateway(name: string = `gateway ${this.gateways.length}`): SimGateway {
+  startGateway(name: string = `gateway ${this.gateways.length}`, isRemote = false): SimGateway {
     const bell = createDoorbell()
     const links = this.shards.map(() =>
       createLink(++this.lastLink, this.arena.slabCount, this.ringWords),
@@ -104,7 +104,7 @@ export class SimNode {
     const gateway = { index, port, bell: new Doorbell(bell), links }
     this.gateways.push(gateway)
     for (const [shard, link] of links.entries()) {
-      this.shard(shard).addGateway(link, bell, name)
+      this.shard(shard).addGateway({ ...link, isRemote }, bell, name)
     }
     return gateway
   }

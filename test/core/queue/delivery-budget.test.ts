@@ -1,7 +1,11 @@
-// How many messages with large headers a shard puts into the ring of a gateway.
+// How many costly deliveries a shard puts into the ring of a gateway.
 
 import { expect, test, vi } from 'vitest'
-import { unreadHeaderBytesMax } from '../../../core/queue/delivery-budget.ts'
+import {
+  remoteLimit,
+  unreadHeaderBytesMax,
+  unsentRemoteBytesMax,
+} from '../../../core/queue/delivery-budget.ts'
 import { EntryFlag, Outcome } from '../../../shared/bus/wire.ts'
 import { encodeHeader } from '../../support/amqp-wire.ts'
 import { SimNode } from '../../support/sim-node.ts'
@@ -12,9 +16,9 @@ const large = encodeHeader(1, 0, {
   headers: { h: 'a'.repeat(unreadHeaderBytesMax / batch) },
 }).subarray(19, -1)
 
-function setUp(convertsHeaders = true) {
-  const node = new SimNode({ shards: 1, slabBytes: 256 * 1024 })
-  const { port } = node.startGateway()
+function setUp(convertsHeaders = true, isRemote = false) {
+  const node = new SimNode({ shards: 1, slabBytes: 256 * 1024, slabs: 128 })
+  const { port } = node.startGateway('amqp', isRemote)
   const connection = new SimConnection(port, 'a 1', 1 << 30, convertsHeaders)
   node.settle()
   const flags = {
@@ -28,9 +32,8 @@ function setUp(convertsHeaders = true) {
     connection.request(0, { op: 'queueDeclare', connection: connection.slot, queue, ...flags })
   const channel = new SimChannel(connection)
   node.settle()
-  const publish = (queue: string, count: number, props = large): void => {
-    for (let i = 0; i < count; i++)
-      expect(channel.publish('', queue, Buffer.of(), { props })).toBe(true)
+  const publish = (queue: string, count: number, props = large, body = Buffer.of()): void => {
+    for (let i = 0; i < count; i++) expect(channel.publish('', queue, body, { props })).toBe(true)
   }
   const consume = (queues: string, prefetch = 0): void => {
     for (const queue of queues) channel.consume(queue, { noAck: false, prefetch })
@@ -104,4 +107,38 @@ test('a consumer that leaves while it waits holds up nobody', () => {
   read()
   channel.cancel(leaving)
   expect(read()).toBe('b'.repeat(batch))
+})
+
+const noProperties = Buffer.alloc(2)
+const largeBody = Buffer.alloc(unsentRemoteBytesMax / batch)
+
+test.each([true, false])('large bodies let small ones pass only in a cluster (%s)', (isRemote) => {
+  const { publish, consume, read } = setUp(false, isRemote)
+  consume('ab')
+  read()
+  publish('a', 3 * batch, noProperties, largeBody)
+  publish('b', 1, noProperties)
+  const all = read() + read() + read()
+  expect([all.indexOf('b'), all.length]).toEqual([isRemote ? batch : 3 * batch, 3 * batch + 1])
+})
+
+test('a gateway of a cluster has to say that it has written them, or the shard waits for a while', () => {
+  const { node, port, publish, consume, read } = setUp(true, true)
+  port.afterWrites = () => {}
+  publish('a', 3 * batch)
+  consume('a')
+  expect(read() + read() + read()).toHaveLength(2 * batch)
+  node.now += 2 * remoteLimit.patienceMs
+  expect(read()).toHaveLength(batch)
+})
+
+test('large answers to basic.get go to a gateway of a cluster in batches', () => {
+  const { port, channel, publish, read } = setUp(false, true)
+  publish('a', 2 * batch, noProperties, largeBody)
+  read()
+  const release = vi.spyOn(port.link(0).in, 'release')
+  for (let i = 0; i < 2 * batch; i++) channel.get('a', false, () => {})
+  expect(read()).toHaveLength(batch)
+  expect(release).toHaveLastReturnedWith(true)
+  expect(read()).toHaveLength(batch)
 })

@@ -114,7 +114,10 @@ export class SimLeader extends Process {
     this.gateways.get(name)?.detach()
     const { arena, nodeWords, bells: shardBells } = this.starts[0] as ShardStart
     const [wire, bell] = [new Wire(scheduler.random), createDoorbell()]
-    const links = shardBells.map(() => createLink(++this.lastLink, new Arena(arena).slabCount))
+    const links = shardBells.map(() => ({
+      ...createLink(++this.lastLink, new Arena(arena).slabCount),
+      isRemote: true,
+    }))
     const linkOf = ({ state }: Shard) => links[state.shard] as (typeof links)[number]
     this.tellShards((shard) => shard.addGateway(linkOf(shard), bell, name))
     const bridge: Bridge = Bridge.forCore(
