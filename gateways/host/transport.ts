@@ -8,6 +8,7 @@ import { adoptSocket, descriptorOf } from './read-buffer.ts'
 import type { Strangers } from './strangers.ts'
 import { onLoggedIn, strangersOf } from './strangers.ts'
 import { tlsFactsOf } from './tls-facts.ts'
+import { encryptInParts } from './tls-writes.ts'
 
 /** The events of a transport. */
 export interface TransportEvents {
@@ -79,6 +80,7 @@ export class SocketTransport implements Transport {
   constructor(socket: Socket, plain: boolean) {
     this.socket = socket
     this.plain = plain
+    encryptInParts(socket)
     this.reusesBuffer = false
   }
 

@@ -7,6 +7,7 @@ import type { WebSocket } from 'ws'
 import type { Pace } from './admission.ts'
 import { StepwiseReads } from './stepwise-reads.ts'
 import { onLoggedIn } from './strangers.ts'
+import { encryptInParts } from './tls-writes.ts'
 import type { Transport, TransportEvents, TransportFacts } from './transport.ts'
 import { transportFactsOf } from './transport.ts'
 
@@ -63,6 +64,7 @@ export class WebSocketTransport implements Transport {
   constructor(web: WebSocket, socket: Socket, options: WebSocketOptions) {
     this.web = web
     this.socket = socket
+    encryptInParts(socket)
     this.options = options
     this.reusesBuffer = true
     this.kind = options.kind

@@ -1,0 +1,69 @@
+// Node.js encrypts all of a write at once, and keeps the result until the peer has read it. A large message to many
+// slow clients would so be in memory once for each of them, although they share its plain text.
+
+import type { Socket } from 'node:net'
+import { TLSSocket } from 'node:tls'
+
+export const partBytes: number = 256 * 1024
+/** Parts cost up to a quarter of the throughput, so a thread may have so many bytes in larger writes. */
+export const wholeBytesMax: number = 64 * 1024 * 1024
+let wholeBytes = 0
+
+type Chunks = { chunk: Buffer | string; encoding: BufferEncoding }[]
+type Done = (error?: Error | null) => void
+
+/** Beyond `wholeBytesMax`, a TLS socket encrypts a part of a large write only when the kernel has taken the part before. */
+export function encryptInParts(socket: Socket): void {
+  if (!(socket instanceof TLSSocket)) return
+  socket._write = writeOne
+  socket._writev = writeMany
+}
+
+function writeOne(
+  this: Socket,
+  chunk: Buffer | string,
+  encoding: BufferEncoding,
+  done: Done,
+): void {
+  if (chunk.length > partBytes) writeMany.call(this, [{ chunk, encoding }], done)
+  else TLSSocket.prototype._write.call(this, chunk, encoding, done)
+}
+
+function writeMany(this: Socket, chunks: Chunks, done: Done): void {
+  const bytes = chunks.reduce((sum, { chunk }) => sum + chunk.length, 0)
+  if (wholeBytes + bytes > wholeBytesMax) return writeParts(this, partsOf(chunks), done)
+  wholeBytes += bytes
+  TLSSocket.prototype._writev?.call(this, chunks, (error) => {
+    wholeBytes -= bytes
+    done(error)
+  })
+}
+
+function writeParts(socket: Socket, parts: Chunks[], done: Done): void {
+  const writeNext: Done = (error) => {
+    // The memory of the chunks is used again as soon as the socket is closed.
+    const part = error || socket.destroyed ? undefined : parts.shift()
+    if (part === undefined) done(error)
+    else TLSSocket.prototype._writev?.call(socket, part, writeNext)
+  }
+  writeNext()
+}
+
+function partsOf(chunks: Chunks): Chunks[] {
+  let part: Chunks = []
+  let room = partBytes
+  const parts = [part]
+  for (let { chunk, encoding } of chunks) {
+    if (typeof chunk === 'string') chunk = Buffer.from(chunk, encoding)
+    while (chunk.length > room) {
+      part.push({ chunk: chunk.subarray(0, room), encoding })
+      chunk = chunk.subarray(room)
+      part = []
+      parts.push(part)
+      room = partBytes
+    }
+    part.push({ chunk, encoding })
+    room -= chunk.length
+  }
+  return parts
+}
