@@ -151,8 +151,11 @@ export class FanOutScheduler {
   inOrder(end: GatewayEnd, request: number, op: ControlOp, run: () => void): void {
     if (op.op === 'subscriptionWritten') this.discount()
     const connection = mayOvertake(request, op) ? undefined : senderOf(end, op)
-    if (connection?.backlog === undefined) return run()
+    // These go over any number of bindings, so each takes the rest of a turn's budget.
+    const isCostly = op.op === 'listBindings' || op.op === 'superStream'
+    if (connection === undefined || (connection.backlog === undefined && !isCostly)) return run()
     this.defer(connection, () => {
+      if (isCostly) this.budget = 0
       if (!end.lost) run()
       return true
     })

@@ -6,12 +6,14 @@ import type {
   ConsumerPage,
   ListedConsumer,
 } from '../../shared/bus/commands.ts'
+import { pack } from '../../shared/bus/control.ts'
 import { connectionRefusal } from '../../shared/errors.ts'
 import type { QueueRecord } from '../../shared/topology/records.ts'
 import { Block, Consumer } from '../queue/consumer.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { ShardChannel } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
+import { PageBudget } from './page-budget.ts'
 
 /** Consumers in one answer: well below a millisecond of work. */
 const consumersPerPage = 250
@@ -44,8 +46,9 @@ export function listConsumers(
   const { holders, topology } = state
   const items: ListedConsumer[] = []
   const end = Math.min(holders.end, from + placesPerPage)
+  const budget = new PageBudget()
   let at = from
-  for (; at < end && items.length < consumersPerPage; at++) {
+  for (; at < end && items.length < consumersPerPage && !budget.isSpent; at++) {
     const consumer = holders.get(at)
     if (!(consumer instanceof Consumer) || consumer.ended) continue
     const queue = consumer.queue as Queue
@@ -53,7 +56,7 @@ export function listConsumers(
     const record = topology.queuesById.get(queue.id)
     if (record === undefined || (vhost !== undefined && record.vhost.name !== vhost)) continue
     if (connection !== undefined && connectionOf(consumer).name !== connection) continue
-    items.push(tell(consumer, queue, record))
+    items.push(tell(consumer, queue, record, budget))
   }
   return { items, next: at < holders.end ? at : undefined }
 }
@@ -64,12 +67,21 @@ export function queueConsumers(
   { from = 0 }: CommandOf<'queueConsumers'>,
 ): ConsumerPage {
   const { all } = queue.consumers
-  const to = from + consumersPerPage
-  const items = [...all].slice(from, to).map((consumer) => tell(consumer, queue, record))
+  const budget = new PageBudget()
+  const items: ListedConsumer[] = []
+  for (const consumer of [...all].slice(from, from + consumersPerPage))
+    if (!budget.isSpent) items.push(tell(consumer, queue, record, budget))
+  const to = from + items.length
   return { items, next: to < all.size ? to : undefined }
 }
 
-function tell(consumer: Consumer, queue: Queue, record: QueueRecord): ListedConsumer {
+function tell(
+  consumer: Consumer,
+  queue: Queue,
+  record: QueueRecord,
+  budget: PageBudget,
+): ListedConsumer {
+  if (consumer.arguments.length > 0) budget.charge(pack(consumer.arguments).length, 0)
   const { exclusive, noAck, prefetch, tag, timeoutMs } = consumer
   const waits = (consumer.blocked & Block.waiting) !== 0
   const { name, user } = connectionOf(consumer)

@@ -55,12 +55,14 @@ import type { Attack } from './target.ts'
 import { Target } from './target.ts'
 import { keptDeadLetters, manyExchanges, massRemovals, randomExchanges } from './topologies.ts'
 import {
+  bindingLists,
   costlyPeeks,
   unfinishedBodies,
   unfinishedWebhooks,
   unreadGets,
   unreadLists,
   unreadStream,
+  unreadTls,
 } from './unread.ts'
 
 const attacks: Readonly<Record<string, Attack>> = {
@@ -105,6 +107,8 @@ const attacks: Readonly<Record<string, Attack>> = {
   'unread-stream': unreadStream,
   'unread-gets': unreadGets,
   'unread-lists': unreadLists,
+  'unread-tls': unreadTls,
+  'binding-lists': bindingLists,
   peeks: costlyPeeks,
   'unfinished-bodies': unfinishedBodies,
   'unfinished-webhooks': unfinishedWebhooks,

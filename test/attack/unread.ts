@@ -2,12 +2,17 @@
 
 import assert from 'node:assert'
 import type { Socket } from 'node:net'
+import { connect } from 'node:tls'
+import { amqp10, manage } from '../fuzz/seeds/amqp10.ts'
 import { amqp091, declarations } from '../fuzz/seeds/amqp091.ts'
 import { encodeMethod, encodePublish } from '../support/amqp-wire.ts'
 import { HttpApi } from '../support/http-api.ts'
 import { pause } from '../support/wait.ts'
 import {
+  bind,
   converse,
+  converseMany,
+  converseOn,
   declare,
   fanOutTo,
   numbered,
@@ -107,4 +112,30 @@ export const unfinishedWebhooks: Attack = async (target) => {
   )
   await sendWithoutReading(httpSockets(target, 2000), () => request.subarray(0, -1))
   return '2000 bodies of 1 MB from strangers to an HTTP source, each without its last byte'
+}
+
+export const unreadTls: Attack = async (target) => {
+  await sendAsUser(target, fanOutTo(200))
+  for (let i = 0; i < 200; i++) {
+    const socket = connect({ socket: target.dial('amqp/ssl'), rejectUnauthorized: false })
+    const consume = encodeMethod(1, 'basic.consume', { queue: `q${i}`, consumerTag: 'ready' })
+    await converseOn(
+      socket.on('error', () => {}),
+      [...amqp091.login, consume],
+      'ready',
+    )
+    socket.pause()
+  }
+  await sendAsUser(target, [encodePublish(1, { exchange: 'amq.fanout' }, Buffer.alloc(5e6))])
+  await pause(5000)
+  return 'a message of 5 MB to 200 consumers with TLS that read nothing'
+}
+
+export const bindingLists: Attack = async (target) => {
+  await sendAsUser(target, [declare('q'), ...times(10_000, (i) => bind('amq.direct', 'k', { i }))])
+  const sockets = await converseMany(50, target, 'amqp', () => amqp10.login, 'product')
+  await sendWithoutReading(sockets, () =>
+    Buffer.concat(manage(['GET', '/bindings?src=amq.direct&dstq=q&key=k'])),
+  )
+  return '50 clients of AMQP 1.0 that ask for 10,000 bindings at one moment'
 }

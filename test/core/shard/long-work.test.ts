@@ -1,10 +1,12 @@
 // Requests that are much work, through real rings: what one turn does, and what keeps its order.
 
 import { describe, expect, test } from 'vitest'
+import { pagePropertyBytesMax } from '../../../core/operator/page-budget.ts'
 import { requeuesPerTurn } from '../../../core/requests/mass-requeue.ts'
 import { httpRequestsPerTurn } from '../../../core/shard/shard.ts'
 import { ownedQueuesPerDecision } from '../../../core/topology/queue-decisions.ts'
 import { EntryFlag, Outcome } from '../../../shared/bus/wire.ts'
+import { textField } from '../../../shared/message/value.ts'
 import { SimNode } from '../../support/sim-node.ts'
 import { SimChannel, SimConnection } from '../../support/sim-session.ts'
 
@@ -128,3 +130,45 @@ test('a flood of requests from the HTTP gateway is read over several turns', () 
   node.settle()
   expect(answers).toBe(100)
 })
+
+test('a turn lists bindings for one connection, and other requests pass those that wait', () => {
+  const { node, port, turn } = newClient()
+  const answered: string[] = []
+  const connections = [1, 2, 3].map((i) => new SimConnection(port, `b ${i}`))
+  node.settle()
+  const list = {
+    op: 'listBindings',
+    source: 'amq.direct',
+    destination: 'q',
+    destinationKind: 'queue',
+    routingKey: '',
+  } as const
+  for (const [i, each] of connections.entries()) {
+    const op = i < 2 ? list : ({ op: 'describeQueue', queue: 'q' } as const)
+    each.request(0, { ...op, connection: each.slot }, () => answered.push(op.op))
+  }
+  turn()
+  expect(answered).toEqual(['describeQueue', 'listBindings'])
+  node.settle()
+  expect(answered).toHaveLength(3)
+})
+
+test.each(['listConsumers', 'queueConsumers'] as const)(
+  '%s ends a page early for large arguments',
+  (op) => {
+    const { channel, node, port } = newClient()
+    for (let i = 0; i < 5; i++)
+      channel.consume('q', { arguments: [['a', textField('a'.repeat(pagePropertyBytesMax / 2))]] })
+    node.settle()
+    const sizes: number[] = []
+    const read = (from: number): void =>
+      port.command<typeof op>({ op, shard: 0, vhost: '/', queue: 'q', from }, (page) => {
+        if (page.error !== undefined) return
+        sizes.push(page.items.length)
+        if (page.next !== undefined) read(page.next)
+      })
+    read(0)
+    node.settle()
+    expect(sizes).toEqual([2, 2, 1])
+  },
+)
