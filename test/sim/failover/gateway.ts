@@ -59,6 +59,8 @@ export class SimGateway extends Process {
       if (level !== 'info') scheduler.note(`${name}: ${text} ${fields?.['client_id'] ?? ''}`)
     })
     this.thread = new SteppedGateway(start, scheduler, log, world.disk)
+    // The real one waits for the event loop, which does not run during a simulation.
+    this.thread.loop.port.afterWrites = (step) => step()
     this.thread.startBackground(mqtt)
     const { other } = this.toThread
     runBridge(
