@@ -34,6 +34,8 @@ const activeMs = 2
 /** Backlogs wait for other clients so many times as long as they have worked, up to a limit. */
 const restFactor = 1.5
 const restMsMax = 50
+/** A costly request gets one of so many turns even if consumers never stop waiting for room in the ring. */
+const costlyWaitTurns = 4
 
 export class FanOutScheduler {
   private readonly state: ShardState
@@ -50,6 +52,7 @@ export class FanOutScheduler {
   private othersSeenAt = 0
   /** How many records of this turn tell of no other client: fan-outs, settlements and the like. */
   private discounted = 0
+  private waitedTurns = 0
 
   constructor(state: ShardState) {
     this.state = state
@@ -155,10 +158,19 @@ export class FanOutScheduler {
     const isCostly = op.op === 'listBindings' || op.op === 'superStream'
     if (connection === undefined || (connection.backlog === undefined && !isCostly)) return run()
     this.defer(connection, () => {
-      if (isCostly) this.budget = 0
-      if (!end.lost) run()
+      if (end.lost) return true
+      if (isCostly && !this.admitsCostly(end)) return false
+      run()
       return true
     })
+  }
+
+  /** An answer can be larger than the ring. When all of it is written, the consumers that it has held up get a turn. */
+  private admitsCostly(end: GatewayEnd): boolean {
+    if (!end.lane.writeWaiting()) return false
+    this.budget = 0
+    this.waitedTurns = end.stalled.length > 0 ? (this.waitedTurns + 1) % costlyWaitTurns : 0
+    return this.waitedTurns === 0
   }
 
   /** Works on the backlogs, after so many `records` were read in this turn. True if anything was done. */
