@@ -255,6 +255,13 @@ export class ConsumerRing {
     return false
   }
 
+  /** Like `admitsCostly` for a known cost. If it returns true, the cost is charged and the delivery has to follow. */
+  tryCharge(consumer: Consumer, cost: number): boolean {
+    if (!this.admitsCostly(consumer)) return false
+    consumer.channel.outlet.deliveryBudget.charge(cost)
+    return true
+  }
+
   /** Takes back one reason. True when it was the last, so that the consumer can be served again. */
   unblock(consumer: Consumer, reason: number): boolean {
     if ((consumer.blocked & reason) === 0) return false

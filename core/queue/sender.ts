@@ -78,10 +78,7 @@ export class Sender {
   admitsLarge(c: Consumer, bytes: number): boolean {
     const { deliveryBudget } = c.channel.outlet
     const cost = deliveryBudget.costOf(0, bytes, false)
-    if (cost === 0) return true
-    if (!this.canServe(c) || !this.consumers.admitsCostly(c)) return false
-    deliveryBudget.charge(cost)
-    return true
+    return cost === 0 || (this.canServe(c) && this.consumers.tryCharge(c, cost))
   }
 
   private costOf({ outlet }: ConsumerChannel, row: number, isConverted: boolean): number {

@@ -384,10 +384,7 @@ export class StreamReader implements CursorOwner, GroupMember, TimerOwner {
     }
     const { deliveryBudget } = channel.outlet
     const cost = deliveryBudget.costOf(propsSize, bodySize, channel.convertsHeaders === true)
-    if (cost === 0) return true
-    if (!this.stream.consumers.admitsCostly(c)) return false
-    deliveryBudget.charge(cost)
-    return true
+    return cost === 0 || this.stream.consumers.tryCharge(c, cost)
   }
 
   // HOT: once per delivery that need not wait
