@@ -2,6 +2,7 @@
 // RabbitMQ's have. Endpoints are in routes/.
 
 import type { IncomingMessage } from 'node:http'
+import { Readable } from 'node:stream'
 import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import fastify from 'fastify'
 import type { Config } from '../../shared/config/schema.ts'
@@ -65,7 +66,10 @@ export async function createServer(api: Api, settings: ServerSettings): Promise<
   server.addHook('onSend', async (_request, reply, payload) => {
     const type = reply.getHeader('content-type')
     // Long lists are sent as streams, which have no type.
-    if (type === 'application/json; charset=utf-8' || (type === undefined && isStream(payload))) {
+    if (
+      type === 'application/json; charset=utf-8' ||
+      (type === undefined && payload instanceof Readable)
+    ) {
       reply.header('content-type', 'application/json')
     }
   })
@@ -89,10 +93,6 @@ export async function createServer(api: Api, settings: ServerSettings): Promise<
   )
   await server.ready()
   return server
-}
-
-function isStream(payload: unknown): boolean {
-  return typeof payload === 'object' && payload !== null && 'pipe' in payload
 }
 
 /** Scripts send JSON by `curl -d`, which says that it is a form. */
