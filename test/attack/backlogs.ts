@@ -1,9 +1,9 @@
 // Attacks of a user who lets large messages pile up, and then has them all delivered at one moment.
 
-import { password, user } from '../fuzz/input.ts'
 import { amqp091, declarations } from '../fuzz/seeds/amqp091.ts'
+import { stomp } from '../fuzz/seeds/stomp.ts'
 import { encodeMethod, encodePublish } from '../support/amqp-wire.ts'
-import { pause } from '../support/wait.ts'
+import { eventually, pause } from '../support/wait.ts'
 import {
   converseMany,
   converseOn,
@@ -32,10 +32,7 @@ async function consume(
   headersOf: (i: number) => string,
   then?: () => Promise<void>,
 ): Promise<void> {
-  const login = Buffer.from(
-    `CONNECT\naccept-version:1.2\nlogin:${user}\npasscode:${password}\n\n\0`,
-  )
-  const sockets = await converseMany(40, target, 'stomp', () => [login], 'CONNECTED')
+  const sockets = await converseMany(40, target, 'stomp', () => stomp.login, 'CONNECTED')
   const readers = sockets.map((socket, i) =>
     converseOn(socket, [Buffer.from(`SUBSCRIBE\nid:1\n${headersOf(i)}\n\n\0`)], 'number 1399'),
   )
@@ -52,7 +49,10 @@ export const headerBacklog: Attack = async (target) => {
 export const headerReplays: Attack = async (target) => {
   await sendAsUser(target, [...declarations, ...messagesFor('s')])
   // An offset beyond the end would stand for the end.
-  while ((await target.api.get('/queues/%2F/s')).body.messages < 400) await pause(200)
+  await eventually(
+    'the stream has all messages',
+    async () => (await target.api.get('/queues/%2F/s')).body.messages >= 400,
+  )
   await consume(
     target,
     (i) =>
