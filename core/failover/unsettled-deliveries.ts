@@ -29,7 +29,7 @@ export class UnsettledDeliveries {
   // HOT: once per delivery
   add(id: number, holder: number, position: number): void {
     const { table } = this
-    while (((id - table.next) | 0) > 0) table.skip()
+    if (((id - table.next) | 0) > 0) table.next = id
     table.push(0, position, holder)
   }
 
@@ -38,8 +38,7 @@ export class UnsettledDeliveries {
     const { table } = this
     const slot = table.slotOf(id)
     if (slot >= 0) table.clear(slot)
-    while (isUpTo && table.base !== table.next && ((id - table.base) | 0) >= 0)
-      table.clear(table.slotOf(table.base))
+    while (isUpTo && table.oldestUpTo(id) >= 0) table.clear(table.oldestUpTo(id))
   }
 
   forgetAll(): void {
@@ -75,9 +74,12 @@ export class UnsettledDeliveries {
 
   private each(visit: (id: number, holder: number, position: number) => void): void {
     const { table } = this
-    for (let id = table.base; id !== table.next; id = (id + 1) | 0) {
-      const slot = table.slotOf(id)
-      if (slot >= 0) visit(id, table.holders[slot] as number, table.positions[slot] as number)
+    for (const slot of table.slots()) {
+      visit(
+        table.ids[slot] as number,
+        table.holders[slot] as number,
+        table.positions[slot] as number,
+      )
     }
   }
 }

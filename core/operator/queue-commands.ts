@@ -220,9 +220,8 @@ export function unsettled(
     for (const channel of end.channels) {
       if (channel === undefined) continue
       const { unacked } = channel
-      for (let id = unacked.base; id !== unacked.next; id = (id + 1) | 0) {
-        const slot = unacked.slotOf(id)
-        const holder = slot < 0 ? undefined : state.holders.get(unacked.holders[slot] as number)
+      for (const slot of unacked.slots()) {
+        const holder = state.holders.get(unacked.holders[slot] as number)
         if (holder?.queue !== queue) continue
         if (items.length === count || budget?.isSpent) return items
         const row = unacked.rows[slot] as number

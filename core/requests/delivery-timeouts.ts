@@ -76,20 +76,11 @@ export class DeliveryTimeouts implements TimerOwner {
     const oldest = unacked.oldestTime()
     if (now - oldest < this.shortestMs) return
     const { holders } = this.state
-    for (let id = unacked.base; id !== unacked.next; id = (id + 1) | 0) {
-      const slot = unacked.slotOf(id)
-      if (slot < 0) continue
+    for (const slot of unacked.slots()) {
       const held = now - (unacked.times[slot] as number)
       if (held < this.shortestMs) return
       const ms = this.timeoutOf(holders.get(unacked.holders[slot] as number))
-      if (ms === 0 || held < ms) continue
-      channel.timedOut = true
-      this.state.event(channel.outlet, {
-        event: 'deliveryTimeout',
-        channel: channel.id,
-        timeoutMs: ms,
-      })
-      return
+      if (ms !== 0 && held >= ms) return timeOut(this.state, channel, ms)
     }
   }
 
@@ -104,4 +95,11 @@ export class DeliveryTimeouts implements TimerOwner {
     const record = this.state.topology.queuesById.get(queue)
     return record?.settings.consumerTimeoutMs ?? this.presetMs
   }
+}
+
+/** Tells the gateway to close the channel, unless it has been told already. */
+export function timeOut(state: ShardState, channel: ShardChannel, timeoutMs: number): void {
+  if (channel.timedOut) return
+  channel.timedOut = true
+  state.event(channel.outlet, { event: 'deliveryTimeout', channel: channel.id, timeoutMs })
 }

@@ -149,10 +149,11 @@ function keep(
     }
     queue?.giveAgain(consumer, given)
   }
-  for (let id = unacked.next; id <= lastId; id++) {
-    const delivery = kept.get(id)
-    if (delivery === undefined) unacked.skip()
-    else unacked.push(delivery.row, delivery.position, delivery.holder)
+  for (const [id, { row, position, holder }] of [...kept].sort(([a], [b]) => a - b)) {
+    if (id < unacked.next) continue
+    unacked.next = id
+    unacked.push(row, position, holder)
   }
+  unacked.next = Math.max(unacked.next, lastId + 1)
   return lost
 }

@@ -64,7 +64,7 @@ function requeue(
   backlogs.defer(channel.connection, () => {
     if (channel.finishRequeue !== finish) return true
     if (!areMany(channel, lastId)) finish()
-    else settleUpTo(state, channel, (channel.unacked.base + requeuesPerTurn - 1) | 0, outcome)
+    else settleUpTo(state, channel, (channel.unacked.idBehind(requeuesPerTurn) - 1) | 0, outcome)
     backlogs.charge(requeuesPerTurn)
     return channel.finishRequeue === undefined
   })
@@ -79,6 +79,6 @@ function lastIdOf({ unacked }: ShardChannel): number {
 }
 
 function areMany({ unacked }: ShardChannel, lastId: number): boolean {
-  const { base, next } = unacked
-  return Math.min((lastId + 1 - base) | 0, (next - base) | 0) > requeuesPerTurn
+  const id = unacked.idBehind(requeuesPerTurn)
+  return id !== unacked.next && ((lastId - id) | 0) >= 0
 }

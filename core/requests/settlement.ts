@@ -7,6 +7,7 @@ import { Block, Consumer } from '../queue/consumer.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { GatewayEnd, ShardChannel } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
+import { timeOut } from './delivery-timeouts.ts'
 
 type Op<K extends ControlOp['op']> = Extract<ControlOp, { op: K }>
 
@@ -66,11 +67,10 @@ export function settleUpTo(
   outcome: number,
 ): void {
   const { unacked } = channel
-  const end = unacked.next
-  for (let next = unacked.base; next !== end && ((id - next) | 0) >= 0; next = (next + 1) | 0) {
-    const slot = unacked.slotOf(next)
-    if (slot >= 0) settleSlot(state, channel, slot, outcome)
-  }
+  // What is delivered meanwhile is not meant.
+  const last = ((id - unacked.next) | 0) < 0 ? id : (unacked.next - 1) | 0
+  for (let slot = unacked.oldestUpTo(last); slot >= 0; slot = unacked.oldestUpTo(last))
+    settleSlot(state, channel, slot, outcome)
 }
 
 // HOT: once per settled delivery
@@ -79,6 +79,8 @@ function settleSlot(state: ShardState, channel: ShardChannel, slot: number, outc
   const holder = state.holders.get(unacked.holders[slot] as number)
   const row = unacked.rows[slot] as number
   const position = unacked.positions[slot] as number
+  if (unacked.isOutOfIds)
+    timeOut(state, channel, Math.round(state.clock.now - unacked.oldestTime()))
   unacked.clear(slot)
   if (holder === undefined) return
   if (outcome === Outcome.complete && --state.latencies.acknowledgements.left === 0) {
@@ -108,7 +110,7 @@ export function transfer(
   state.messages.writeEntry(row, transferWords, 0)
   if (!state.log.hasRoom(transferWords[6] as number, 2)) return false
   target.accept(transferWords, 0, publishFlagsOf(state.messages, row), row)
-  // The target may have delivered the message on this channel, whose table has other slots when it has grown.
+  // The target may have delivered the message on this channel, which can change the slots of its table.
   const outcome = target.refused ? Outcome.discard : Outcome.complete
   settleSlot(state, channel, unacked.slotOf(deliveryId), outcome)
   return true

@@ -1,6 +1,8 @@
 // The offsets delivered to a named consumer of a stream. Its progress is the offset up to which it
 // has settled everything, which this works out from single settlements.
 
+const lengthMin = 256
+
 export class AckWindow {
   /**
    * Delivered offsets in rising order. Those before `head` are settled, and so is everything before
@@ -9,6 +11,7 @@ export class AckWindow {
   private offsets: number[]
   private settled: boolean[]
   private head: number
+  private compactsAt: number = lengthMin
 
   constructor() {
     this.offsets = []
@@ -17,6 +20,7 @@ export class AckWindow {
   }
 
   push(offset: number): void {
+    if (this.offsets.length >= this.compactsAt) this.compact()
     this.offsets.push(offset)
     this.settled.push(false)
   }
@@ -31,13 +35,18 @@ export class AckWindow {
     this.settled[at] = true
     if (at !== this.head) return -1
     while (this.settled[this.head] === true) this.head++
-    const upTo = this.offsets[this.head - 1] as number
-    if (this.head > 64 && this.head * 2 > this.offsets.length) {
-      this.offsets = this.offsets.slice(this.head)
-      this.settled = this.settled.slice(this.head)
-      this.head = 0
-    }
-    return upTo
+    return this.offsets[this.head - 1] as number
+  }
+
+  /** Of settled offsets in a row, only the last one can become the progress. */
+  private compact(): void {
+    const { head, settled } = this
+    const isNeeded = (_: unknown, i: number): boolean =>
+      i >= head && !(settled[i] && settled[i + 1])
+    this.offsets = this.offsets.filter(isNeeded)
+    this.settled = settled.filter(isNeeded)
+    this.head = 0
+    this.compactsAt = lengthMin + 2 * this.offsets.length
   }
 
   private find(offset: number): number {

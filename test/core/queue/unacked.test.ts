@@ -7,7 +7,6 @@ import { Unacked } from '../../../core/queue/unacked.ts'
 /** An empty table whose next id is `id`. */
 function startingAt(id: number): Unacked {
   const unacked = new Unacked()
-  unacked.base = id
   unacked.next = id
   return unacked
 }
@@ -94,3 +93,20 @@ describe.each([1, 2 ** 31 - 40, -40])('from id %i', (start) => {
     )
   })
 })
+
+test.each([1, 2 ** 31 - 5000, -5000])(
+  'from id %i, held deliveries take no room for later ones',
+  (start) => {
+    const unacked = startingAt(start)
+    const held: number[] = []
+    for (let i = 0; i < 10_000; i++) {
+      const id = unacked.push(i, i, 0)
+      if (i % 1000 === 0) held.push(id)
+      else settle(unacked, id)
+    }
+    expect(unacked.rows.length).toBeLessThanOrEqual(32)
+    expect(Array.from(unacked.slots(), (slot) => unacked.ids[slot])).toEqual(held)
+    expect(held.map((id) => unacked.rows[unacked.slotOf(id)])).toEqual(held.map((_, i) => i * 1000))
+    expect(held.filter((id) => settle(unacked, (id + 1) | 0))).toEqual([])
+  },
+)
