@@ -269,7 +269,7 @@ export class Publisher {
     const at = words[e + 1] as number
     const exchange = bytes.toString('utf8', at + 1, at + 1 + (bytes[at] as number))
     const awaited = (flags & EntryFlag.confirm) !== 0
-    const sequence = awaited ? channel.confirms.push(0, 0) : -1
+    const sequence = awaited ? channel.confirms.push(0, 0) >>> 0 : -1
     if (awaited) this.context.confirmed(channel)
     this.context.event(channel.outlet, {
       event: 'publishRefused',

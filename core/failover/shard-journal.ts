@@ -236,7 +236,7 @@ export class ShardJournal {
     if (event.event === 'consumerCancelled') this.open.removeConsumer(event.consumer)
     else if (event.event === 'channelError' && channel !== undefined) channel.hasFailed = true
     else if (event.event === 'publishRefused' && event.sequence !== -1) {
-      event = { ...event, sequence: (event.sequence + (channel?.confirmedBase ?? 0)) | 0 }
+      event = { ...event, sequence: (event.sequence + (channel?.confirmedBase ?? 0)) >>> 0 }
     } else if (event.event === 'permissionsAsked' && connection) connection.isAsked = true
     else if (event.event === 'connectionPaused' && connection) connection.isPaused = event.isPaused
     this.tellGateway(event)

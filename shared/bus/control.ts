@@ -404,7 +404,7 @@ export type ShardEvent =
   | { readonly event: 'channelError'; readonly channel: number; readonly error: Refusal }
   /**
    * A publish with EntryFlag.lenient was refused, and that one alone. `sequence` as in the record
-   * `returned`; -1: it is not to be confirmed. A confirm follows where it is.
+   * `returned`, but unsigned; -1: it is not to be confirmed. A confirm follows where it is.
    */
   | {
       readonly event: 'publishRefused'
