@@ -378,7 +378,14 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
     messages.bounds?.taken(first, position)
     const flags = messages.beginDelivery(position, ready.takenReturned)
     const id = noAck ? 0 : channel.unacked.push(first, position, getter.slot)
-    this.sender.sendGot(channel, request, first, id, flags, ready.size())
+    this.sender.sendGot(
+      channel,
+      request,
+      first,
+      id,
+      noAck ? flags | EntryFlag.settled : flags,
+      ready.size(),
+    )
     this.readyCountChanged()
     if (ready.takenReturned) this.counts.redelivered++
     else if (--this.latencies.deliveries.left === 0) this.timeDelivery(first)

@@ -179,8 +179,7 @@ export class Sender {
   }
 
   /**
-   * Answers the `basic.get` with number `request`. `id` 0: the message need not be acknowledged.
-   * `ready` messages are left in the queue.
+   * Answers the `basic.get` with number `request`. `ready` messages are left in the queue.
    */
   sendGot(
     channel: ConsumerChannel,
@@ -198,7 +197,7 @@ export class Sender {
     words[index] = (size << 8) | Record.got
     words[index + 1] = request
     words[index + 2] = id
-    words[index + 3] = id === 0 ? flags | EntryFlag.settled : flags
+    words[index + 3] = flags
     messages.writeEntry(row, words, index + 4)
     words[index + size - 1] = ready
     commitDelivery(outlet, size, messages.slab[row] as number, messages.extentsOf(row))

@@ -135,7 +135,7 @@ export class OutgoingLink implements DeliveryEvents, SendingLink, Unsent {
     if (!this.live) {
       // The delivery was on its way when the link was detached. It goes back to its queue.
       this.countSkipped(from, words, at)
-      if (busId !== 0) this.onLateDelivery?.(from.shard, busId)
+      if (!this.settled) this.onLateDelivery?.(from.shard, busId)
       return
     }
     if (this.filter !== undefined && !this.passes(this.filter, from, words, at, busId)) return
@@ -234,7 +234,7 @@ export class OutgoingLink implements DeliveryEvents, SendingLink, Unsent {
     }
     credit.onFiltered()
     this.countSkipped(from, words, at)
-    if (busId !== 0) this.owner.complete(from.shard, busId)
+    if (!this.settled) this.owner.complete(from.shard, busId)
     // During a drain, credit is granted again only after the shard's answer.
     if (!credit.draining && credit.left(this.deliveryCount) > 0) this.grantAgain(credit, 0)
     return false

@@ -2,6 +2,8 @@
 // table is a set of columns with as few slots as are needed. Packet ids come from positions in a
 // queue, so most are neighbours and do not collide.
 
+import { noDoubles } from '../../../shared/bytes/empty.ts'
+
 const firstCapacity = 16
 /** This many ids, from 1 on, are for messages of the session's own queue. */
 const idsOfOwnQueue = 49_152
@@ -16,17 +18,20 @@ const free = 0
 /** How far a message is: sent (PUBLISH), received (PUBREC), or released (PUBREL) once that is on disk. */
 export const InflightState = { published: 1, received: 2, released: 3 } as const
 
+/** In place of a delivery id. Those wrap around, so each 32-bit integer can be one. */
+export const noDelivery: number = 2 ** 31
+
 export class Inflight {
   count: number
   // One row for each slot; `find` returns the slot.
   qos: Uint8Array
   state: Uint8Array
   /**
-   * The delivery to settle at the end. 0 stands for a retained message, which is in no queue, and
+   * The delivery to settle at the end. `noDelivery` stands for a retained message, which is in no queue, and
    * for a message that the client has from an earlier connection and whose delivery has not come
    * again yet.
    */
-  deliveryIds: Int32Array
+  deliveryIds: Float64Array
   queueIndexes: Uint16Array
   positions: Float64Array
   private ids: Uint16Array
@@ -36,9 +41,9 @@ export class Inflight {
     this.count = 0
     this.qos = noBytes
     this.state = noBytes
-    this.deliveryIds = noInts
+    this.deliveryIds = noDoubles
     this.queueIndexes = noIds
-    this.positions = noPositions
+    this.positions = noDoubles
     this.ids = noIds
     this.mask = -1
   }
@@ -109,7 +114,7 @@ export class Inflight {
     this.qos = new Uint8Array(capacity)
     this.state = new Uint8Array(capacity)
     this.queueIndexes = new Uint16Array(capacity)
-    this.deliveryIds = new Int32Array(capacity)
+    this.deliveryIds = new Float64Array(capacity)
     this.positions = new Float64Array(capacity)
     for (let from = 0; from < old; from++) {
       const id = ids[from] as number
@@ -153,6 +158,4 @@ function collides(ids: Uint16Array, capacity: number): boolean {
 }
 
 const noBytes = new Uint8Array(0)
-const noInts = new Int32Array(0)
 const noIds = new Uint16Array(0)
-const noPositions = new Float64Array(0)

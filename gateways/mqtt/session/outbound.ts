@@ -20,7 +20,7 @@ import { EMPTY_TABLE } from '../../../shared/message/value.ts'
 import { PacketType, Reason } from '../codec/constants.ts'
 import type { Client } from './client.ts'
 import { ConsumedQueue } from './consumed-queue.ts'
-import { givenShardOf, Inflight, InflightState, idOfPosition } from './inflight.ts'
+import { givenShardOf, Inflight, InflightState, idOfPosition, noDelivery } from './inflight.ts'
 import type { MessageView } from './message-view.ts'
 import type { PublishForm } from './publish-writer.ts'
 import { packetSize, writePublish } from './publish-writer.ts'
@@ -161,7 +161,7 @@ export class Outbound {
     for (const { packetId, position } of received) {
       const givenShard = givenShardOf(packetId, this.client.bus.port.shardCount)
       this.releasedIn(givenShard).set(position, packetId)
-      this.inflight.add(packetId, 2, noQueue, 0, position, InflightState.released)
+      this.inflight.add(packetId, 2, noQueue, noDelivery, position, InflightState.released)
       this.client.ack(PacketType.pubrel, packetId, 0)
     }
   }
@@ -261,9 +261,9 @@ export class Outbound {
     const deliveryId = inflight.deliveryIds[slot] as number
     const shard = this.shardOf(slot)
     if (!client.durable || position === 0) {
-      if (deliveryId !== 0) this.hasUnsyncedQos2 = true
+      if (deliveryId !== noDelivery) this.hasUnsyncedQos2 = true
       this.settleAndForget(slot, Outcome.complete)
-    } else if (deliveryId === 0) {
+    } else if (deliveryId === noDelivery) {
       // The delivery of this message may still come again, so its note stays (see `forgetCompleted`).
       inflight.remove(slot)
       const givenShard = givenShardOf(packetId, client.bus.port.shardCount)
@@ -282,7 +282,7 @@ export class Outbound {
    */
   resumeRetained(packetId: number, qos: number, released: boolean): void {
     const state = released ? InflightState.released : InflightState.published
-    this.inflight.add(packetId, qos, noQueue, 0, 0, state)
+    this.inflight.add(packetId, qos, noQueue, noDelivery, 0, state)
     if (released) this.client.ack(PacketType.pubrel, packetId, 0)
   }
 
@@ -291,7 +291,7 @@ export class Outbound {
     const { inflight } = this
     if (this.waiting.count > 0 || inflight.count >= this.window.least) return 0
     const packetId = inflight.unused()
-    if (packetId !== 0) inflight.add(packetId, qos, noQueue, 0, 0, InflightState.published)
+    if (packetId !== 0) inflight.add(packetId, qos, noQueue, noDelivery, 0, InflightState.published)
     return packetId
   }
 
@@ -523,7 +523,7 @@ export class Outbound {
     const consumed = this.consumedQueues[inflight.queueIndexes[slot] as number]
     if (consumed?.shared === undefined || inflight.qos[slot] !== 2) return
     const deliveryId = inflight.deliveryIds[slot] as number
-    if (deliveryId !== 0) this.client.settle(consumed.shard, deliveryId, Outcome.complete)
+    if (deliveryId !== noDelivery) this.client.settle(consumed.shard, deliveryId, Outcome.complete)
   }
 
   /** Settles a delivery for which no acknowledgement will come. */
@@ -534,7 +534,7 @@ export class Outbound {
 
   private settleAndForget(slot: number, outcome: number): void {
     const deliveryId = this.inflight.deliveryIds[slot] as number
-    if (deliveryId !== 0) this.client.settle(this.shardOf(slot), deliveryId, outcome)
+    if (deliveryId !== noDelivery) this.client.settle(this.shardOf(slot), deliveryId, outcome)
     const consumed = this.consumedQueues[this.inflight.queueIndexes[slot] as number]
     if (this.isRetained(slot)) this.store.removeSent(this.inflight.idAt(slot))
     this.inflight.remove(slot)

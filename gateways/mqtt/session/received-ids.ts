@@ -14,6 +14,7 @@ import { registryShard } from '../../../shared/placement.ts'
 import { PacketType } from '../codec/constants.ts'
 import { receivedQueues } from '../mapping/topic.ts'
 import type { Client } from './client.ts'
+import { noDelivery } from './inflight.ts'
 import type { MessageView } from './message-view.ts'
 import { declareQueue } from './queue-requests.ts'
 
@@ -22,7 +23,7 @@ interface ReceivedId {
   confirmed: boolean
   /** The client has sent PUBREL. */
   released: boolean
-  /** Deliveries of the id from the queues, by shard. 0 where none has come yet. */
+  /** Deliveries of the id from the queues, by shard. `noDelivery` where none has come yet. */
   readonly deliveryIds: number[]
   /** How many queues have the id, and how many have deleted it, on disk. */
   expected: number
@@ -174,10 +175,10 @@ export class ReceivedIds {
     this.hasForgotten = true
     for (const { shard } of this.queues) {
       const deliveryId = entry.deliveryIds[shard] as number
-      if (deliveryId !== 0) this.client.settle(shard, deliveryId, Outcome.complete)
+      if (deliveryId !== noDelivery) this.client.settle(shard, deliveryId, Outcome.complete)
       else if (wasRouted) this.lateIds++
       // A publish that was not routed has no delivery, so this is the late one of an earlier publish.
-      if (deliveryId !== 0 && !wasRouted && this.lateIds > 0) this.lateIds--
+      if (deliveryId !== noDelivery && !wasRouted && this.lateIds > 0) this.lateIds--
     }
     this.remove(packetId)
   }
@@ -203,7 +204,7 @@ export class ReceivedIds {
     if (entry === undefined || resentTo === undefined) return []
     return this.queues
       .map(({ shard }) => shard)
-      .filter((shard) => entry.deliveryIds[shard] === 0 && !resentTo.has(shard))
+      .filter((shard) => entry.deliveryIds[shard] === noDelivery && !resentTo.has(shard))
   }
 
   /** A `partial` message was sent again to a shard. */
@@ -264,7 +265,7 @@ export class ReceivedIds {
   private onId(queue: IdQueue, packetId: number, deliveryId: number, isOld: boolean): void {
     const { shard } = queue
     let entry = this.entries.get(packetId)
-    if (this.lateIds > 0 && entry?.deliveryIds[shard] !== 0) {
+    if (this.lateIds > 0 && entry?.deliveryIds[shard] !== noDelivery) {
       // If the client has used the id again, the earlier delivery was that of the rejected publish.
       const late = entry?.deliveryIds[shard] ?? deliveryId
       if (entry?.released !== true) this.client.settle(shard, late, Outcome.complete)
@@ -285,7 +286,8 @@ export class ReceivedIds {
 
   private newEntry(expected: number): ReceivedId {
     const deliveryIds: number[] = []
-    for (let shard = 0; shard < this.client.bus.port.shardCount; shard++) deliveryIds.push(0)
+    for (let shard = 0; shard < this.client.bus.port.shardCount; shard++)
+      deliveryIds.push(noDelivery)
     return {
       confirmed: false,
       released: false,
@@ -323,7 +325,7 @@ export class ReceivedIds {
 
   private settle(queue: IdQueue, packetId: number, entry: ReceivedId): void {
     const deliveryId = entry.deliveryIds[queue.shard] as number
-    if (deliveryId === 0) return
+    if (deliveryId === noDelivery) return
     this.client.settle(queue.shard, deliveryId, Outcome.complete)
     queue.settled.push(packetId)
     this.sync(queue)
