@@ -97,10 +97,7 @@ export class Outbound {
     if (bus.closed) return
     const channel = client.busChannel()
     const shard = bus.shardOf(queue)
-    // A consumer that was cancelled keeps its index: the client may still acknowledge messages from
-    // it.
-    let index = this.consumedQueues.findIndex((consumed) => consumed.queue === queue)
-    if (index < 0) index = this.consumedQueues.length
+    const index = this.indexFor(queue)
     // The notes name positions in the session's own queues, of which a shared queue says nothing.
     const released = shared === undefined ? this.releasedIn(givenShard) : new Map()
     const consumed = new ConsumedQueue(this, index, queue, shard, shared, givenShard, released)
@@ -125,6 +122,20 @@ export class Outbound {
       if (reply.error?.isElsewhere) this.consume(queue, shared, done, givenShard)
       else done(reply.error)
     })
+  }
+
+  /** A consumer that was cancelled keeps its index as long as the client may acknowledge messages from it. */
+  private indexFor(queue: string): number {
+    const { consumedQueues, inflight } = this
+    const known = consumedQueues.find((consumed) => consumed.queue === queue)
+    if (known !== undefined) return known.index
+    const ended = consumedQueues.filter(({ shared, slot }) => shared !== undefined && slot === 0)
+    if (ended.length === 0) return consumedQueues.length
+    const used = new Set(this.waiting.queueIndexes())
+    inflight.forEach((_, slot) => {
+      used.add(inflight.queueIndexes[slot] as number)
+    })
+    return ended.find(({ index }) => !used.has(index))?.index ?? consumedQueues.length
   }
 
   /** Stops consuming a queue. */

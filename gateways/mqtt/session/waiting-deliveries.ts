@@ -70,6 +70,11 @@ export class WaitingDeliveries {
     this.end = 0
   }
 
+  *queueIndexes(): Generator<number> {
+    const { words, end } = this
+    for (let at = this.head; at < end; at += words[at] as number) yield words[at + 1] as number
+  }
+
   clear(): void {
     while (this.count > 0) this.shift()
   }

@@ -5,6 +5,8 @@ import { expect, test } from 'vitest'
 import { filtersMax } from '../../../../gateways/mqtt/codec/constants.ts'
 import { filtersPerBatch } from '../../../../gateways/mqtt/session/sequence.ts'
 import { levelsMax } from '../../../../gateways/mqtt/session/subscription.ts'
+import { Record } from '../../../../shared/bus/wire.ts'
+import { placeQueue } from '../../../../shared/placement.ts'
 import { MqttRig } from './session-rig.ts'
 
 test('a message that is queued while the session is being saved reaches the client', () => {
@@ -189,4 +191,27 @@ test('an UNSUBSCRIBE that goes on after its connection has closed cancels nobody
   expect(countOf(rig, 'closeConnection')).toBe(1)
   rig.answer('keyValueWrite', {})
   expect(countOf(rig, 'cancel')).toBe(0)
+})
+
+test('a delivery of a shared subscription that has ended is settled on its own shard', () => {
+  const rig = new MqttRig({ shards: 2 }).login()
+  const message = {
+    exchangeAndKey: '\x09amq.topic\x01t',
+    extra: '',
+    props: '\0\0',
+    body: Buffer.of(),
+  }
+  const shards = Array.from({ length: 8 }, (_, i) => {
+    rig.subscribe(`$share/${i}/t`, 1)
+    const { consumer, queue } = rig.askedOf('consume').at(-1) ?? expect.unreachable()
+    const shard = placeQueue('/', queue as string, 2)
+    rig.deliver(consumer as number, 10 * i + 1, message, 0, shard)
+    rig.drain()
+    rig.send({ cmd: 'unsubscribe', messageId: 1, unsubscriptions: [`$share/${i}/t`] })
+    return shard
+  })
+  rig.write(rig.pubacks(8))
+  const settled = rig.records.filter(({ type }) => type === Record.settle)
+  expect(settled.map(({ shard }) => shard).sort()).toEqual(shards.sort())
+  expect(new Set(shards).size).toBe(2)
 })
