@@ -108,7 +108,7 @@ class HeadersTable implements BindingTable {
     if (table === undefined) return
     indexHeaders(table)
     input.steps += Math.max(stepsPerHeader * table.length, input.facts.stepsPerRead ?? 0)
-    this.#stamp = (this.#stamp + 1) | 0
+    this.#stamp++
     // A key that is repeated must not lead through its lists again.
     for (const key of (headers.size < this.#lists.size ? headers : this.#lists).keys()) {
       const byToken = this.#lists.get(key)

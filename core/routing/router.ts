@@ -271,7 +271,7 @@ export class Router {
     input.keyStart = keyStart
     input.keyEnd = keyEnd
     input.facts = facts
-    this.#stamp = (this.#stamp + 1) | 0
+    this.#stamp++
     exchange.routeMark = this.#stamp
     this.#work.push(exchange)
     for (;;) {

@@ -39,6 +39,8 @@ const HASH_CHILD = 1
 const CHILD_COUNT = 2
 /** The number of the last match that has collected this node's targets. */
 const SEEN = 3
+/** After so many searches all stamps are cleared, so that an old one is never taken for a new one. */
+const STAMP_MAX = 1 << 24
 
 /** How many words of `key` are `#`. */
 export function countHashWords(key: string): number {
@@ -110,7 +112,11 @@ export class TopicTrie<T = RouteTarget> {
   ): number {
     this.#steps = 0
     this.#key.read(bytes, start, end, separator, this.#edges)
-    this.#stamp = (this.#stamp + 1) | 0
+    if (this.#stamp === STAMP_MAX) {
+      for (let at = SEEN; at < this.#rows.length; at += ROW) this.#rows[at] = 0
+      this.#stamp = 0
+    }
+    this.#stamp++
     this.#out = out
     if (this.#syntax.hidesDollar && end > start && bytes[start] === DOLLAR) this.#walkPlain()
     else this.#walk(ROOT, 0)
