@@ -5,11 +5,13 @@
 //
 //   times      for each limit, when its next message is due, in microseconds since 1970 (Int64)
 //   keys       for each limit, the hash of its name (Int64); 0: the slot is free. Slots are found by
-//              linear probing and are never freed.
+//              linear probing. If none is free, a limit takes the one that has been idle for longest,
+//              which is most likely that of a deleted queue.
 
 import { createHash } from 'node:crypto'
 
 const slots = 16 * 1024
+const probesMax = 128
 /** How far a publisher may be ahead before it has to wait, so that short bursts are not slowed down. */
 const toleranceUs = 100_000
 /** The longest time between two messages, however low the rate is, even for a rate of 0. */
@@ -66,13 +68,14 @@ export class PublishRates {
     const hash = createHash('sha256').update(name).digest().readBigInt64LE()
     const key = hash === 0n ? 1n : hash
     let slot = Number(BigInt.asUintN(32, key)) % slots
-    for (let i = 0; i < slots; i++) {
+    let idlest = slot
+    for (let i = 0; i < probesMax; i++) {
       const found = Atomics.compareExchange(this.keys, slot, 0n, key)
       if (found === 0n || found === key) return slot
+      if (Atomics.load(this.times, slot) < Atomics.load(this.times, idlest)) idlest = slot
       slot = (slot + 1) % slots
     }
-    // All slots are taken. This limit shares one with another, so publishers may wait longer than
-    // they should.
-    return slot
+    Atomics.store(this.keys, idlest, key)
+    return idlest
   }
 }

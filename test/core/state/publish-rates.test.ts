@@ -1,0 +1,12 @@
+import { expect, test } from 'vitest'
+import { createRateMemory, PublishRates } from '../../../core/state/publish-rates.ts'
+
+test('after more queues than there are slots, new limits still leave a busy one alone', () => {
+  const rates = new PublishRates(createRateMemory())
+  const busy = Array.from({ length: 100 }, (_, i) => rates.limit(`busy ${i}`, 1))
+  rates.charge(busy, 1, 1000)
+  let waits = 0
+  for (let i = 1; i < 17_500; i++) waits += rates.charge([rates.limit(`${i}`, 1000)], i, 1)
+  expect(waits).toBe(0)
+  expect(busy.map((_, i) => rates.limit(`busy ${i}`, 1))).toEqual(busy)
+})
