@@ -26,6 +26,7 @@ import { collectNodeRow, collectRows } from '../store/metadata/metadata-rows.ts'
 import type { MetadataStore } from '../store/metadata/metadata-store.ts'
 import { RowBatch } from '../store/metadata/row-batch.ts'
 import type { DeleteConditions, QueueSeal, QueueStats } from '../topology/decision.ts'
+import { warnOfFewIds } from '../topology/id-limit.ts'
 import type { OperatorRequest } from '../topology/operator-declarations.ts'
 import type { Registry } from '../topology/registry.ts'
 import type {
@@ -399,6 +400,7 @@ export class Declarations {
       collectRows(this.topology, change, this.batch)
       this.topology.apply(change)
     }
+    warnOfFewIds(this.context.state.report, before, this.topology.lastId)
     // The last id is written only along with other rows. An id that no row contains may be used
     // again after a restart.
     if (this.topology.lastId > before && !this.batch.isEmpty()) {

@@ -24,6 +24,7 @@ import { bind, unbind } from './binding-decisions.ts'
 import type { Decision, QueueStats, RegistryContext, RegistrySettings } from './decision.ts'
 import { refused } from './decision.ts'
 import { declareExchange, deleteExchange } from './exchange-decisions.ts'
+import { idMax, outOfIds } from './id-limit.ts'
 import { authenticate, openConnection, openUserChannel } from './logins.ts'
 import {
   clearGlobalParameter,
@@ -81,7 +82,9 @@ export class Registry {
     stats?: QueueStats,
   ): Decision<RegistryReplies[K]> {
     const name: K = op.op
-    return decisions[name](this.#context, op, { actor, stats })
+    const lastId = this.#lastId
+    const decision = decisions[name](this.#context, op, { actor, stats })
+    return this.#lastId > Math.max(lastId, idMax) ? refused(outOfIds) : decision
   }
 
   /**
