@@ -241,7 +241,8 @@ export class DeadLetters implements DeathSink, TimerOwner {
       this.stepsLeft -= this.route.steps
       if (this.route.isTooCostly) return undefined
       found = this.deduplicated.destinationsOf(this.route, { exchange })
-      if (this.route.cacheable) this.cache.add(vhost.id, bytes, 0, keysEnd, found)
+      if (this.route.cacheable)
+        this.cache.add(vhost.id, bytes, 0, keysEnd, found, this.route.queues.length)
     }
     if (death.reason === 'rejected' && open === undefined) return found
     // A message that no consumer has rejected must not return to a queue in which it has died.

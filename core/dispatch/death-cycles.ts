@@ -5,8 +5,9 @@ import type { QueueRecord } from '../../shared/topology/records.ts'
 import type { PastDeath } from '../message/death-entry.ts'
 import { isDeathCycle } from '../message/death-entry.ts'
 import type { Destinations } from '../state/destinations.ts'
+import { idsOf } from '../state/destinations.ts'
 import type { ShardState } from '../state/shard-state.ts'
-import { idsOf, without } from './destinations.ts'
+import { without } from './destinations.ts'
 
 /** With up to six queues that dead-letter to each other, a message never reaches this. */
 const copiesMax = 1000

@@ -6,7 +6,7 @@ import type { ExchangeRecord } from '../../shared/topology/records.ts'
 import type { MessageTarget } from '../queue/queue.ts'
 import type { Route } from '../routing/router.ts'
 import type { Destinations, RemoteTarget } from '../state/destinations.ts'
-import { newDestinations } from '../state/destinations.ts'
+import { idsOf, newDestinations } from '../state/destinations.ts'
 import type { ShardState } from '../state/shard-state.ts'
 
 /** What is needed to find a queue. Reply queues have no `QueueRecord`. */
@@ -98,10 +98,6 @@ export const queuesPerPart: number = 16_000
 
 export function needsParts({ local, remote }: Destinations): boolean {
   return local.length > queuesPerPart || remote.some(({ queues }) => queues.length > queuesPerPart)
-}
-
-export function idsOf({ local, remote }: Destinations): number[] {
-  return [...local.map(({ id }) => id), ...remote.flatMap(({ queues }) => queues)]
 }
 
 /** Divides `to` into parts that each fit into the rings. */

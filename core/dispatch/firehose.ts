@@ -166,7 +166,8 @@ export class Firehose {
     router.route(vhost, bytes, 0, exchangeAndKeySize, 0, facts, route)
     if (route.exchange === undefined) return newDestinations()
     const to = this.deduplicated.destinationsOf(route, { exchange: route.exchange })
-    if (route.cacheable) this.cache.add(vhost.id, bytes, 0, exchangeAndKeySize, to)
+    if (route.cacheable)
+      this.cache.add(vhost.id, bytes, 0, exchangeAndKeySize, to, route.queues.length)
     return to
   }
 

@@ -491,8 +491,9 @@ export class Publisher {
       if (found.refusal !== undefined && channel.connection.rights !== undefined) return found
       // Another client of the same user may have other permissions.
       if (!this.dependsOnClient) {
-        found = this.shared.oneFor(scope, found)
-        this.cache.add(scope, bytes, at, size, found)
+        const shared = this.shared.oneFor(scope, found)
+        this.cache.add(scope, bytes, at, size, shared, shared === found ? queues.length : 0)
+        found = shared
       }
     }
     if (size <= keyBytesMax) {
@@ -576,14 +577,15 @@ export class Publisher {
       }
     }
     const rates = ratesOf(context, channel, queues)
-    const brakes = queues.flatMap(({ id }) =>
-      id < 0 ? (subscriptions.find(id)?.brakeFor(topic ?? key) ?? []) : [],
-    )
+    const brakes = queues
+      .filter(({ id }) => id < 0)
+      .flatMap(({ id }) => subscriptions.find(id)?.brakeFor(topic ?? key) ?? [])
     const fanOut = brakes.reduce((sum, { subscribers }) => sum + subscribers, copies)
     const counts = context.counters.countsFor(exchange.id, copies, protocol)
     // Subscriptions of gateways have no names.
-    const named = queues.filter(({ id }) => id >= 0).map((queue) => queue.name)
-    const traced = this.taps.watches(channel.connection.vhost) ? named : undefined
+    const traced = this.taps.watches(channel.connection.vhost)
+      ? queues.filter(({ id }) => id >= 0).map((queue) => queue.name)
+      : undefined
     return { version, to, refusal, rates, brakes, fanOut, counts, traced }
   }
 

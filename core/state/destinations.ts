@@ -48,3 +48,7 @@ export function newDestinations(): Destinations {
     isOpen: false,
   }
 }
+
+export function idsOf({ local, remote }: Destinations): number[] {
+  return local.map(({ id }) => id).concat(...remote.map(({ queues }) => queues))
+}

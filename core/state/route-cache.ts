@@ -44,6 +44,8 @@ const firstKeyBytes = 256
 /** A cache that cannot grow is emptied; then each key that is in use has to be routed once more. */
 const slotsMax = 1 << 16
 const keyBytesMax = 16 * 1024 * 1024
+/** The most queues in all routes together. Each takes about 10 bytes. */
+export const cachedTargetsMax = 2_000_000
 
 /** The words of a slot. */
 const Word = { hash: 0, scope: 1, keyAt: 2, keySize: 3 } as const
@@ -62,6 +64,7 @@ export class RouteCache<Remembered> {
   private keys: ByteView = viewOf(new Uint8Array(firstKeyBytes))
   private keysEnd = 0
   private count = 0
+  private targets = 0
   private version = -1
 
   // HOT: on every change of key of a channel
@@ -97,8 +100,23 @@ export class RouteCache<Remembered> {
     return undefined
   }
 
-  add(scope: number, bytes: Uint8Array, at: number, size: number, route: Remembered): void {
-    if (this.count * 2 >= slotsMax || this.keysEnd + size > keyBytesMax) this.clear()
+  /** `targets` is the number of queues in the route, or 0 if it shares them with an earlier one. */
+  add(
+    scope: number,
+    bytes: Uint8Array,
+    at: number,
+    size: number,
+    route: Remembered,
+    targets = 0,
+  ): void {
+    // Cut to a word, such a scope could be that of another user.
+    if (scope > 0x7fffffff) return
+    if (
+      this.count * 2 >= slotsMax ||
+      this.keysEnd + size > keyBytesMax ||
+      this.targets > cachedTargetsMax
+    )
+      this.clear()
     else if (this.count * 2 >= this.routes.length) this.grow()
     const keyAt = this.keysEnd
     this.keysEnd += size
@@ -110,6 +128,7 @@ export class RouteCache<Remembered> {
     copyBytes(bytes, at, this.keys.bytes, keyAt, size)
     this.insert([hashKey(scope, this.keys, keyAt, size), scope, keyAt, size], route)
     this.count++
+    this.targets += targets
   }
 
   private clear(): void {
@@ -118,6 +137,7 @@ export class RouteCache<Remembered> {
     this.routes = freeSlots(firstSlots)
     this.keysEnd = 0
     this.count = 0
+    this.targets = 0
   }
 
   private grow(): void {

@@ -13,6 +13,7 @@ import { SlotTable } from '../../shared/bus/slot-table.ts'
 import { Record } from '../../shared/bus/wire.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { Refusal } from '../../shared/errors.ts'
+import { keepNewest } from '../../shared/keep-newest.ts'
 import type { WriteLog } from '../../shared/log.ts'
 import type { ClientProtocol } from '../../shared/statistics/client-protocols.ts'
 import type { Grant } from '../../shared/topology/rights.ts'
@@ -43,6 +44,9 @@ import { QueueTable } from './queue-table.ts'
 import { RequestAudit } from './request-audit.ts'
 import { ShardCounters } from './shard-counters.ts'
 import type { ShardMemory } from './shard-memory.ts'
+
+/** The next connection of a user whose scope is forgotten gets a new one. */
+const scopesKept = 4096
 
 export interface ShardStateOptions {
   readonly shards: number
@@ -127,8 +131,7 @@ export class ShardState implements ShardMemory {
   readonly counters: ShardCounters
   readonly clients: ClientWatch
   readonly latencies: Latencies
-  /** Connections with rights of their own have scopes of their own, which are negative. */
-  private lastOwnScope = 0
+  private lastScope = 0
   private readonly scopes: Map<string, number>
 
   constructor({ shards, memory, log, ...options }: ShardStateOptions) {
@@ -176,12 +179,13 @@ export class ShardState implements ShardMemory {
     this.scopes = new Map()
   }
 
-  /** A number for a user, a vhost and a protocol, always the same for the same three. */
-  scopeOf(user: string, vhost: number, protocol: ClientProtocol): number {
+  /** A number for a user, a vhost and a protocol, whose connections share their routes. No others ever get it. */
+  private scopeOf(user: string, vhost: number, protocol: ClientProtocol): number {
     const key = `${protocol} ${vhost} ${user}`
     let scope = this.scopes.get(key)
     if (scope === undefined) {
-      scope = this.scopes.size + 1
+      scope = ++this.lastScope
+      keepNewest(this.scopes, scopesKept)
       this.scopes.set(key, scope)
     }
     return scope
@@ -192,7 +196,7 @@ export class ShardState implements ShardMemory {
     const { protocol, user, vhost } = connection
     connection.rights = grant && rightsOf(grant)
     connection.scope =
-      grant === undefined ? this.scopeOf(user, vhost.id, protocol) : --this.lastOwnScope
+      grant === undefined ? this.scopeOf(user, vhost.id, protocol) : ++this.lastScope
     for (const channel of connection.channels) channel.lastRoute = undefined
   }
 

@@ -3,7 +3,7 @@
 import { describe, expect, test } from 'vitest'
 import type { Destinations } from '../../../core/state/destinations.ts'
 import { newDestinations } from '../../../core/state/destinations.ts'
-import { RouteCache } from '../../../core/state/route-cache.ts'
+import { cachedTargetsMax, RouteCache } from '../../../core/state/route-cache.ts'
 
 const version = 7
 
@@ -92,4 +92,21 @@ test('of thousands of keys with the same hash, only a few are remembered', () =>
   for (const [i, key] of keys.entries())
     if (find(key) === undefined) cache.add(1, key, 0, key.length, i)
   expect(keys.flatMap((key) => find(key) ?? [])).toEqual([...new Array(64).keys()])
+})
+
+test('the cache is emptied when its routes have too many queues', () => {
+  const cache = new RouteCache<number>()
+  const keys = Buffer.from('abc')
+  const find = (at: number) => cache.find(version, 1, keys, at, 1)
+  for (const at of [0, 1, 2])
+    if (find(at) === undefined) cache.add(1, keys, at, 1, at, cachedTargetsMax)
+  expect([0, 1, 2].map(find)).toEqual([undefined, undefined, 2])
+})
+
+test('a scope beyond 32 bits is not taken for another one', () => {
+  const cache = new RouteCache<string>()
+  const key = Buffer.from('a')
+  cache.find(version, 1, key, 0, 1)
+  cache.add(2 ** 32 + 1, key, 0, 1, 'permitted')
+  expect(cache.find(version, 1, key, 0, 1)).toBeUndefined()
 })

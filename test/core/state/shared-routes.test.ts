@@ -28,3 +28,11 @@ test('routes are shared only if scope, exchange, queues and topology are the sam
   for (const other of [routeTo([5]), routeTo([5, 7]), routeTo([5, 6], 2), routeTo([5, 6], 1, 2)])
     expect(shared.oneFor(1, other)).toBe(other)
 })
+
+test('so are routes to many queues', () => {
+  const shared = new SharedRoutes()
+  const ids = [...new Array(1000).keys()]
+  const first = shared.oneFor(1, routeTo(ids))
+  expect(shared.oneFor(1, routeTo(ids))).toBe(first)
+  expect(shared.oneFor(1, routeTo(ids.with(500, 1000)))).not.toBe(first)
+})
