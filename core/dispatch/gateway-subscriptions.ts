@@ -14,6 +14,7 @@ import type { MessageQueue } from '../queue/message-queue.ts'
 import type { GatewayEnd } from '../state/connections.ts'
 import { ShardChannel, ShardConnection } from '../state/connections.ts'
 import type { QueueFactory } from '../state/queue-factory.ts'
+import { replyIdMin } from '../state/queue-table.ts'
 import type { Brake } from '../state/route-cache.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import { Broadcasts } from './broadcasts.ts'
@@ -26,9 +27,6 @@ type SubscriptionOp = Op<
   | 'subscriptionWritten'
   | 'subscriptionKeys'
 >
-
-/** The ids of subscriptions count down from here, below those of reply queues. */
-const firstId = -0x40000000
 
 /**
  * A gateway has to wait before it publishes more to its own subscription while this many messages
@@ -132,7 +130,7 @@ export class GatewaySubscriptions {
     this.state = state
     this.queues = queues
     this.byId = new Map()
-    this.last = firstId
+    this.last = replyIdMin
   }
 
   /** The subscription to which a queue id in a route belongs, if it is one. */

@@ -9,8 +9,11 @@ import { MessageQueue } from '../queue/message-queue.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { QueueContext } from '../queue/queue-context.ts'
 import type { ShardChannel } from '../state/connections.ts'
+import { replyIdMin } from '../state/queue-table.ts'
 
 const pseudoName = 'amq.rabbitmq.reply-to'
+/** Cached routes keep closed queues in memory, so they are dropped each time that so many were closed. */
+const closedMax = 1024
 
 interface ReplyQueue {
   readonly name: string
@@ -27,7 +30,9 @@ export class ReplyQueues {
   /** The random part of each queue's name, by queue id. It prevents that a name can be guessed. */
   private readonly secrets: Map<number, string>
   private readonly channels: Map<ShardChannel, Set<number>>
+  private readonly dropRoutes: () => void
   private last: number
+  private closed = 0
 
   /** `queues` is the shard's table of queues by id. */
   constructor(
@@ -35,7 +40,9 @@ export class ReplyQueues {
     queues: Map<number, Queue>,
     context: QueueContext,
     random: () => number,
+    dropRoutes: () => void,
   ) {
+    this.dropRoutes = dropRoutes
     this.shard = shard
     this.queues = queues
     this.context = context
@@ -48,7 +55,9 @@ export class ReplyQueues {
   /** Opens a reply queue for a channel. `name` is the address that the client's requests carry. */
   open(channel: ShardChannel): ReplyQueue {
     const secret = `${this.random().toString(36)}${this.random().toString(36)}`
-    return this.add(channel, this.last - 1, secret)
+    do this.last = this.last > replyIdMin ? this.last - 1 : -1
+    while (this.queues.has(this.last))
+    return this.add(channel, this.last, secret)
   }
 
   /** Opens a queue under the name that an earlier leader of a cluster has given it, unless its id is taken. */
@@ -90,6 +99,7 @@ export class ReplyQueues {
     this.queues.get(id)?.destroy()
     this.queues.delete(id)
     this.secrets.delete(id)
+    if (++this.closed % closedMax === 0) this.dropRoutes()
   }
 
   /** The shard and id of the reply queue that a routing key names; undefined if there is none. */

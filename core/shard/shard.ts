@@ -160,7 +160,13 @@ export class Shard {
     const firehose = new Firehose(state, splitting, deduplicated)
     const taps = new MessageTaps(state, firehose, options.interceptor)
     const queues = new QueueFactory(state, deadLetters, (queue) => taps.tapFor(queue))
-    const replies = new ReplyQueues(shard, state.queues.loaded, queues, random)
+    const replies = new ReplyQueues(
+      shard,
+      state.queues.loaded,
+      queues,
+      random,
+      () => state.topology.version++,
+    )
     const subscriptions = new GatewaySubscriptions(state, queues)
     this.state = state
     this.dispatcher = dispatcher

@@ -16,3 +16,6 @@ export class QueueTable {
     return this.loaded.get(id) ?? this.load(id)
   }
 }
+
+/** Reply queues have the ids from -1 down to this one. The subscriptions of gateways have those below it. */
+export const replyIdMin = -0x40000000

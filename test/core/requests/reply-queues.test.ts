@@ -7,6 +7,7 @@ import { Latencies } from '../../../core/queue/latencies.ts'
 import type { MessageQueue } from '../../../core/queue/message-queue.ts'
 import { isReplyName, ReplyQueues, replyTarget } from '../../../core/requests/reply-queues.ts'
 import type { ShardChannel } from '../../../core/state/connections.ts'
+import { replyIdMin } from '../../../core/state/queue-table.ts'
 import { ShardClock } from '../../../core/time/clock.ts'
 import { TimerWheel } from '../../../core/time/timer-wheel.ts'
 import { Arena, createArena } from '../../../shared/bus/arena.ts'
@@ -22,7 +23,7 @@ interface Rig {
   readonly queues: Map<number, MessageQueue>
 }
 
-function rig(shard: number): Rig {
+function rig(shard: number, dropRoutes = (): void => {}): Rig {
   const arena = new Arena(createArena(0, 4096))
   const queues = new Map<number, MessageQueue>()
   const context = {
@@ -40,7 +41,10 @@ function rig(shard: number): Rig {
     want: (): void => {},
   }
   let last = 0
-  return { replies: new ReplyQueues(shard, queues, context, () => ++last * 0x1234567), queues }
+  return {
+    replies: new ReplyQueues(shard, queues, context, () => ++last * 0x1234567, dropRoutes),
+    queues,
+  }
 }
 
 // A channel is a key here, no more.
@@ -169,4 +173,19 @@ test('no name reaches a declared queue, on whichever shard', () => {
     }
   }
   expect(node.messageCount()).toBe(0)
+})
+
+test('ids begin again before they reach those of subscriptions, and leave out those in use', () => {
+  const { replies } = rig(0)
+  replies.open(channel())
+  replies.reopen(channel(), forged(`0:${-replyIdMin - 1}`))
+  expect([1, 2, 3].map(() => replies.open(channel()).queue.id)).toEqual([replyIdMin, -2, -3])
+})
+
+test('cached routes are dropped now and then, since they keep closed queues in memory', () => {
+  let drops = 0
+  const { replies } = rig(0, () => drops++)
+  const own = channel()
+  for (let i = 0; i < 2500; i++) replies.closeQueue(own, replies.open(own).queue)
+  expect(drops).toBe(2)
 })
