@@ -53,7 +53,8 @@ export class Metadata {
   /** Writes batches (see RowBatch). All of them are on disk when it returns, or none after an error. */
   write(batches: readonly Uint8Array[]): void {
     const rows = Buffer.concat(batches)
-    if (this.journal.append(rows)) this.recent.push(rows)
+    // Without the copy, a few bytes would keep a whole block of Node's buffer pool in memory.
+    if (this.journal.append(rows)) this.recent.push(new Uint8Array(rows))
     else {
       // The journal has to be empty first, or its older rows would replace some of these after a crash.
       this.moveToTables()

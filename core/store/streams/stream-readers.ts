@@ -77,6 +77,7 @@ export interface StreamReadersParts {
 }
 
 interface ReadStream {
+  readonly id: number
   end: StreamEnd
   readonly cursors: Set<ReadCursor>
 }
@@ -235,7 +236,7 @@ export class StreamReaders {
   private open(open: OpenCursor): void {
     let stream = this.streams.get(open.stream)
     if (stream === undefined) {
-      stream = { end: open.end, cursors: new Set() }
+      stream = { id: open.stream, end: open.end, cursors: new Set() }
       this.streams.set(open.stream, stream)
     }
     stream.end = open.end
@@ -251,6 +252,7 @@ export class StreamReaders {
     this.bytesOut -= cursor.bytesOut
     cursor.log.close()
     cursor.stream.cursors.delete(cursor)
+    if (cursor.stream.cursors.size === 0) this.streams.delete(cursor.stream.id)
     this.cursors.delete(id)
   }
 
