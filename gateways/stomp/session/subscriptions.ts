@@ -2,6 +2,7 @@
 
 import { Outcome } from '../../../shared/bus/wire.ts'
 import { utf8Size } from '../../../shared/bytes/utf8.ts'
+import { keepNewest } from '../../../shared/keep-newest.ts'
 import type { FieldTable } from '../../../shared/message/value.ts'
 import { EMPTY_TABLE } from '../../../shared/message/value.ts'
 import { registryShard } from '../../../shared/placement.ts'
@@ -50,6 +51,9 @@ interface Plan {
   readonly prefetch: number
   readonly arguments: FieldTable
 }
+
+/** A queue that a connection has forgotten is declared again by its next SEND. */
+const declaredKept = 10_000
 
 export class Subscriptions implements SubscriptionOwner {
   private readonly client: StompClient
@@ -231,6 +235,7 @@ export class Subscriptions implements SubscriptionOwner {
         return
       }
       this.declared.add(reply.queue)
+      keepNewest(this.declared, declaredKept)
       next(reply.queue)
     })
   }
