@@ -83,6 +83,7 @@ export class EmbeddedNode implements EmbeddedHost {
       nodeName: nodeNameOn(hostname()),
       random: () => randomInt(0x100000000),
       deliveryTimeoutMs: config.consumer_timeout,
+      trackedNamesMax: config['stream.max_tracked_names'],
       counters: parts.counters,
       rates: parts.rates,
       loginRules: config,

@@ -80,11 +80,23 @@ export interface StreamLog {
     writer: number,
     sequence: PublishingId,
   ): number
-  /** The number by which `appendBatch` knows a publisher reference, from 1 on. */
+  /** The number by which the next `appendBatch` knows a publisher reference, from 1 on. */
   writer(reference: string): number
   storeOffset(name: string, offset: number): void
   configure(settings: StreamSettings): void
   openCursor(options: CursorOptions, owner: CursorOwner): StreamCursor
   /** Deletes the stream with all its messages. */
   delete(): void
+}
+
+/**
+ * A stream keeps this many offsets whose messages are deleted: the highest. Without its offset,
+ * a consumer would begin like a new one and miss the messages that are left.
+ */
+const outdatedOffsetsMax = 1000
+
+export function forgetOutdatedOffsets(offsets: Map<string, number>, firstOffset: number): void {
+  const outdated = [...offsets].filter(([, offset]) => offset < firstOffset)
+  outdated.sort(([, a], [, b]) => b - a)
+  for (const [name] of outdated.slice(outdatedOffsetsMax)) offsets.delete(name)
 }

@@ -127,7 +127,8 @@ export function consume(
   }
   const { queue, record } = found
   const stream = queue instanceof StreamQueue ? queue : undefined
-  const options = stream && streamReadOptions(record, op, channel.tokenMode, state.clock.wall)
+  const options =
+    stream && streamReadOptions(stream, record, op, channel.tokenMode, state.clock.wall)
   if (options !== undefined && 'code' in options) return state.refuse(end, request, options)
   let reply: Replies['consume'] = {}
   if (op.resumable === true)

@@ -105,7 +105,7 @@ export class StreamClients {
         }))
       case 'streamTracking':
         return this.answer(end, request, op, 'read', ({ offsets, sequences }) => ({
-          offsets: [...offsets],
+          offsets: [...offsets.byName],
           // These become JSON, for which a gateway cannot take a bigint.
           sequences: [...sequences].map(([reference, id]) => [reference, Number(id)] as const),
         }))

@@ -23,6 +23,7 @@ type Consume = Extract<ControlOp, { op: 'consume' }>
  * `hasGlobalPrefetch` is about its channel. `now` is in milliseconds since 1970.
  */
 export function streamReadOptions(
+  stream: StreamQueue,
   record: QueueRecord,
   op: Consume,
   hasGlobalPrefetch: boolean,
@@ -50,6 +51,14 @@ export function streamReadOptions(
   const consumerName = textOf(fieldOf(op.arguments, 'x-stream-consumer-name'))
   if (consumerName !== undefined && !fitsShortstr(consumerName)) {
     return preconditionFailed(`x-stream-consumer-name is longer than 255 bytes for ${resource}`)
+  }
+  if (
+    consumerName !== undefined &&
+    op.resumed === undefined &&
+    stream.storedOffset(startNameOf(consumerName)) === undefined &&
+    !stream.offsets.makeRoom(consumerName, stream.first)
+  ) {
+    return preconditionFailed(`${resource} has too many consumer names (stream.max_tracked_names)`)
   }
   return {
     from,

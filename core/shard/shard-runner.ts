@@ -137,6 +137,7 @@ export class ShardRunner {
       // Names of direct reply-to queues are made of these numbers, and no client may guess those.
       random: () => randomInt(0x100000000),
       deliveryTimeoutMs: this.config.consumer_timeout,
+      trackedNamesMax: this.config['stream.max_tracked_names'],
       replicatesTransient: isClustered(this.config)
         ? this.config['cluster.replicate_transient']
         : 'none',

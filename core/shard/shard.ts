@@ -75,6 +75,7 @@ export interface ShardOptions {
    * undefined: for ever.
    */
   readonly deliveryTimeoutMs?: number
+  readonly trackedNamesMax?: number
   /** Without it, nothing is written to the node's log. */
   readonly report?: WriteLog
   /** The settings for throttling and address ranges. Without them, there are none. */

@@ -27,6 +27,7 @@ export class QueueFactory implements QueueContext, StreamContext, UnloadedQueues
   readonly messages: MessageTable
   readonly log: Log
   readonly queueMemoryBudget: number
+  readonly trackedNamesMax: number
   readonly clock: ShardClock
   readonly timers: TimerWheel
   readonly latencies: Latencies
@@ -50,6 +51,7 @@ export class QueueFactory implements QueueContext, StreamContext, UnloadedQueues
     this.messages = state.messages
     this.log = state.log
     this.queueMemoryBudget = state.queueMemoryBudget
+    this.trackedNamesMax = state.trackedNamesMax
     this.clock = state.clock
     this.timers = state.timers
     this.latencies = state.latencies
@@ -120,6 +122,13 @@ export class QueueFactory implements QueueContext, StreamContext, UnloadedQueues
     const queue = new MessageQueue(id, false, settings, this)
     this.state.queues.loaded.set(id, queue)
     return queue
+  }
+
+  /** See StreamContext. */
+  readonly onOffsetRefused = ({ id, name }: StreamQueue, consumer: string): void => {
+    const vhost = this.state.topology.queuesById.get(id)?.vhost.name
+    const text = `stream '${name}' stores no offsets for new consumer names: it has reached stream.max_tracked_names`
+    this.state.report('warn', text, { vhost, consumer, limit: this.trackedNamesMax })
   }
 
   /** See QueueContext. */

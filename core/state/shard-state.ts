@@ -56,6 +56,8 @@ export interface ShardStateOptions {
   readonly queueMemoryBudget: number
   /** The classic queues that treat every message as persistent. Without it, there are none. */
   readonly replicatesTransient?: Config['cluster.replicate_transient']
+  /** The setting `stream.max_tracked_names`. Without it, there is no limit. */
+  readonly trackedNamesMax?: number
   /** As the HTTP API tells it. */
   readonly nodeName?: string | undefined
   /** Returns the next random number, from 0 to 2^32 - 1. */
@@ -83,6 +85,7 @@ export class ShardState implements ShardMemory {
   readonly log: Log
   readonly queueMemoryBudget: number
   readonly replicatesTransient: Config['cluster.replicate_transient']
+  readonly trackedNamesMax: number
   readonly clock: ShardClock
   readonly timers: TimerWheel
   readonly copier: EntryCopier
@@ -146,6 +149,7 @@ export class ShardState implements ShardMemory {
     this.log = log
     this.queueMemoryBudget = options.queueMemoryBudget
     this.replicatesTransient = options.replicatesTransient ?? 'none'
+    this.trackedNamesMax = options.trackedNamesMax ?? Number.POSITIVE_INFINITY
     this.clock = new ShardClock()
     this.timers = new TimerWheel()
     this.copier = new EntryCopier(this.arena, this.slabs)

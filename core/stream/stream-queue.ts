@@ -4,6 +4,7 @@
 
 import { EntryFlag } from '../../shared/bus/wire.ts'
 import { fitsShortstr } from '../../shared/bytes/utf8.ts'
+import { keepNewest } from '../../shared/keep-newest.ts'
 import type { QueueSettings } from '../../shared/queue-settings.ts'
 import type { StreamEnd } from '../../shared/stream/chunk.ts'
 import type { PublishingId } from '../../shared/stream/publishing-id.ts'
@@ -16,12 +17,16 @@ import type { GetOutcome, Queue } from '../queue/queue.ts'
 import { QueueCounts } from '../queue/queue-counts.ts'
 import { ActiveGroup } from './active-group.ts'
 import { intervalMs } from './offset-argument.ts'
+import { StoredOffsets } from './stored-offsets.ts'
 import type { ReaderContext, ReadOptions } from './stream-reader.ts'
 import { StreamReader } from './stream-reader.ts'
 
 /** What the streams of a shard get from it. */
 export interface StreamContext extends ReaderContext {
   readonly log: Log
+  /** The setting `stream.max_tracked_names`. */
+  readonly trackedNamesMax: number
+  readonly onOffsetRefused: (stream: StreamQueue, name: string) => void
   /** Makes the shard call `pump` of the stream before its turn ends. */
   readonly wake: (queue: Queue) => void
   /** The counts of the stream have changed, or how many messages or consumers it has. */
@@ -35,6 +40,7 @@ export interface StreamContext extends ReaderContext {
 /** The defaults of RabbitMQ: segments of 500 MB, Bloom filters of 16 bytes. */
 export const defaultSegmentBytes = 500_000_000
 const defaultFilterBytes = 16
+const warningPauseMs = 60_000
 
 export class StreamQueue implements Queue, StreamOwner {
   readonly id: number
@@ -62,7 +68,7 @@ export class StreamQueue implements Queue, StreamOwner {
    * each consumer name.
    */
   readonly sequences: Map<string, PublishingId>
-  readonly offsets: Map<string, number>
+  readonly offsets: StoredOffsets
   readonly log: StreamLog
   /**
    * Gateways that read the stream's files themselves, for clients of the stream protocol, with the
@@ -75,6 +81,8 @@ export class StreamQueue implements Queue, StreamOwner {
   private readonly options: Map<Consumer, ReadOptions>
   private readonly groups: Map<string, ActiveGroup>
   private dirty: StreamReader[]
+  private lastReference = ''
+  private warnsFrom = 0
 
   constructor(id: number, name: string, settings: QueueSettings, context: StreamContext) {
     this.id = id
@@ -95,7 +103,7 @@ export class StreamQueue implements Queue, StreamOwner {
     this.end = { base: -1, position: 0, next: 0, lastChunk: -1 }
     this.first = 0
     this.sequences = new Map()
-    this.offsets = new Map()
+    this.offsets = new StoredOffsets(context.trackedNamesMax)
     this.followers = new Map()
     this.context = context
     this.readers = new WeakMap()
@@ -118,7 +126,7 @@ export class StreamQueue implements Queue, StreamOwner {
     offsets: ReadonlyMap<string, number>,
   ): void {
     for (const [reference, id] of sequences) this.sequences.set(reference, id)
-    for (const [name, offset] of offsets) this.offsets.set(name, offset)
+    for (const [name, offset] of offsets) this.offsets.byName.set(name, offset)
   }
 
   advanced(end: StreamEnd, first: number): void {
@@ -185,7 +193,11 @@ export class StreamQueue implements Queue, StreamOwner {
     messages: number,
   ): number {
     const writer = this.log.writer(reference)
-    this.sequences.set(reference, sequence)
+    const { sequences } = this
+    // The map is in the order of the last publishes.
+    if (reference !== this.lastReference) sequences.delete(reference)
+    this.lastReference = reference
+    keepNewest(sequences.set(reference, sequence), this.context.trackedNamesMax)
     this.counts.published += messages
     this.lastPosition = this.log.appendBatch(words, e, skipped, entries, messages, writer, sequence)
     return this.lastPosition
@@ -270,13 +282,19 @@ export class StreamQueue implements Queue, StreamOwner {
   storeOffset(name: string, offset: number): void {
     // A gateway of an earlier build passes on any name.
     if (!fitsShortstr(name)) return
-    this.offsets.set(name, offset)
+    if (!this.offsets.makeRoom(name, this.first)) {
+      const { now } = this.context.clock
+      if (now < this.warnsFrom) return
+      this.warnsFrom = now + warningPauseMs
+      return this.context.onOffsetRefused(this, name)
+    }
+    this.offsets.byName.set(name, offset)
     if (!this.deleted) this.log.storeOffset(name, offset)
   }
 
   /** The offset that was stored for a consumer name; undefined: none was. */
   storedOffset(name: string): number | undefined {
-    return this.offsets.get(name)
+    return this.offsets.byName.get(name)
   }
 
   /** Makes the next `pump` include `reader`. */

@@ -79,4 +79,11 @@ export const streamSettings = {
     unit: 'bytes',
     doc: 'Largest size of a batch of a stream client when it is unpacked.',
   },
+  'stream.max_tracked_names': {
+    type: 'integer',
+    default: 100_000,
+    min: 2000,
+    max: 5_000_000,
+    doc: 'For so many consumer names a stream stores offsets, and for so many publishers it drops duplicates.',
+  },
 } as const

@@ -144,3 +144,6 @@ export const retireWords = 2
  * ms.
  */
 export const logRingWords: number = 256 * 1024
+
+/** A batch names its publisher by the number of one of the last so many `writer` records of its stream. */
+export const streamWritersMax = 1024

@@ -24,7 +24,12 @@ import type {
   StreamSettings,
 } from '../../log/stream-log.ts'
 import { streamFolder } from '../files/layout.ts'
-import { StreamRecord, streamBatchEntryAt, streamEntryAt } from '../format/log-wire.ts'
+import {
+  StreamRecord,
+  streamBatchEntryAt,
+  streamEntryAt,
+  streamWritersMax,
+} from '../format/log-wire.ts'
 import type { OpenCursor } from './stream-reader-wire.ts'
 import {
   advancedWords,
@@ -230,6 +235,7 @@ class DiskStream implements StreamLog {
   cursors: number
   private readonly streams: ShardStreams
   private readonly writers: Map<string, number>
+  private lastWriter = 0
 
   constructor(streams: ShardStreams, id: number, name: string, owner: StreamOwner, folder: string) {
     this.streams = streams
@@ -293,7 +299,9 @@ class DiskStream implements StreamLog {
   writer(reference: string): number {
     let writer = this.writers.get(reference)
     if (writer === undefined) {
-      writer = this.writers.size + 1
+      if (this.writers.size === streamWritersMax) this.writers.clear()
+      this.lastWriter = (this.lastWriter % 0x7fffffff) + 1
+      writer = this.lastWriter
       this.writers.set(reference, writer)
       this.put(StreamRecord.writer, [writer], reference)
     }

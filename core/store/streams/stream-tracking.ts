@@ -5,17 +5,16 @@
 import { crc32 } from 'node:zlib'
 import { decodeUtf8Lossy } from '../../../shared/bytes/utf8.ts'
 import { viewOf } from '../../../shared/bytes/view.ts'
+import { keepNewest } from '../../../shared/keep-newest.ts'
 import { readU64, TrackingType, writeU64 } from '../../../shared/stream/chunk.ts'
 import type { PublishingId } from '../../../shared/stream/publishing-id.ts'
 import { readId } from '../../../shared/stream/publishing-id.ts'
+import { forgetOutdatedOffsets } from '../../log/stream-log.ts'
 
 /** A snapshot has the ids of at most this many publishers: those that published last. */
 export const sequencesMax = 255
-/**
- * A snapshot has at most this many offsets whose messages are deleted: the highest. Without its offset,
- * a consumer would begin like a new one and miss the messages that are left.
- */
-const outdatedOffsetsMax = 1000
+/** Within a segment, the ids of so many publishers are kept. */
+const segmentSequencesKept = 100_000
 
 /** The last publishing id of a publisher, and the chunk that it came in. */
 export interface WriterSequence {
@@ -65,6 +64,7 @@ export class StreamTracking {
     // Put at the end, so that the first ones are those that published longest ago.
     this.sequences.delete(reference)
     this.sequences.set(reference, { chunk, id })
+    keepNewest(this.sequences, segmentSequencesKept)
   }
 
   /** Reads the records of a trailer, or of a chunk of changes, at `bytes[at, at + size)`. */
@@ -80,13 +80,11 @@ export class StreamTracking {
   }
 
   /**
-   * The bytes of a snapshot. It leaves out offsets before `firstOffset` beyond
-   * `outdatedOffsetsMax`, and publishers beyond `sequencesMax`.
+   * The bytes of a snapshot. It leaves out most offsets before `firstOffset`,
+   * and publishers beyond `sequencesMax`.
    */
   snapshot(firstOffset: number): Buffer {
-    const outdated = [...this.offsets].filter(([, offset]) => offset < firstOffset)
-    outdated.sort(([, a], [, b]) => b - a)
-    for (const [name] of outdated.slice(outdatedOffsetsMax)) this.offsets.delete(name)
+    forgetOutdatedOffsets(this.offsets, firstOffset)
     for (const name of this.sequences.keys()) {
       if (this.sequences.size <= sequencesMax) break
       this.sequences.delete(name)

@@ -4,6 +4,7 @@
 import type { Arena } from '../../../shared/bus/arena.ts'
 import type { RingWriter } from '../../../shared/bus/ring.ts'
 import { highWord, joinWords, lowWord } from '../../../shared/bytes/words.ts'
+import { keepNewest } from '../../../shared/keep-newest.ts'
 import { TrackingType } from '../../../shared/stream/chunk.ts'
 import { joinId } from '../../../shared/stream/publishing-id.ts'
 import type { StreamSettings } from '../../log/stream-log.ts'
@@ -16,6 +17,7 @@ import {
   streamAdvancedWords,
   streamBatchEntryAt,
   streamEntryAt,
+  streamWritersMax,
 } from '../format/log-wire.ts'
 import { ChunkBuilder } from './chunk-builder.ts'
 import { streamBytes } from './stream-files.ts'
@@ -46,7 +48,7 @@ interface OpenStream {
   writer: StreamWriter | undefined
   /** The size of its files, which does not change while it has no writer. Measured when first needed. */
   unopenedBytes: number | undefined
-  readonly references: string[]
+  readonly references: Map<number, string>
   /** Indexes of records in the ring. */
   readonly records: number[]
   dirty: boolean
@@ -89,7 +91,7 @@ export class StreamWriters {
     if (stream === undefined) return 0
     if (type === StreamRecord.deleted) this.delete(stream)
     else if (type === StreamRecord.writer) {
-      stream.references[words[i + 2] as number] = textAt(words, i + 3)
+      stream.references.set(words[i + 2] as number, textAt(words, i + 3))
     } else {
       if (!stream.dirty) {
         stream.dirty = true
@@ -130,6 +132,7 @@ export class StreamWriters {
     const now = this.parts.clock()
     for (const stream of this.dirty) {
       stream.writer?.commit(now)
+      keepNewest(stream.references, streamWritersMax)
       stream.dirty = false
       this.markChanged(stream)
     }
@@ -234,7 +237,7 @@ export class StreamWriters {
     if (type === StreamRecord.entry) {
       builder.addEntry(words, i + streamEntryAt, words[i + 2] as number)
     } else if (type === StreamRecord.batch) {
-      const reference = stream.references[words[i + 5] as number]
+      const reference = stream.references.get(words[i + 5] as number)
       const at = i + streamBatchEntryAt
       const skipped = words[i + 2] as number
       builder.addBatch(words, at, skipped, words[i + 3] as number, words[i + 4] as number)
@@ -263,7 +266,7 @@ export class StreamWriters {
         settings,
         writer: undefined,
         unopenedBytes: undefined,
-        references: [],
+        references: new Map(),
         records: [],
         dirty: false,
         changed: false,

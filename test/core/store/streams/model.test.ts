@@ -7,6 +7,7 @@ import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { Log } from '../../../../core/log/log.ts'
 import type { StreamLog, StreamSettings } from '../../../../core/log/stream-log.ts'
 import { nodeDisk } from '../../../../core/store/files/disk.ts'
+import { streamWritersMax } from '../../../../core/store/format/log-wire.ts'
 import {
   indexPath,
   segmentBases,
@@ -53,16 +54,22 @@ test('a chunk whose publishing id is torn is cut off, so the publisher sends it 
   new Model(1, small).tearTrailer()
 })
 
+test('each of thousands of publishers has its own last id', () => {
+  new Model(1, { ...small, segmentBytesMax: 6_000_000 }).changePublishers()
+})
+
 /** A stream and its one publisher, whose publishing ids are the offsets. */
 class Stream {
   log!: StreamLog
   end: StreamEnd = { base: -1, position: 0, next: 0, lastChunk: -1 }
   sent = 0
   confirmed = 0
+  restored: ReadonlyMap<string, unknown> = new Map()
 
   open(log: Log, id: number, settings: StreamSettings): void {
     this.log = log.openStream(id, `${id}`, settings, {
       restored: (sequences) => {
+        this.restored = sequences
         // The broker confirms all ids up to this one without storing them again.
         this.sent = Number(sequences.get('publisher') ?? -1) + 1
       },
@@ -159,6 +166,23 @@ class Model {
     }
   }
 
+  changePublishers(): void {
+    const [stream] = this.streams as [Stream]
+    const lastIds = new Map<string, number>()
+    for (let round = 0; round < 6; round++) {
+      for (let i = 0; i < 2 * streamWritersMax; i++) {
+        const publisher = `${this.random.below(3 * streamWritersMax)}`
+        lastIds.set(publisher, stream.sent)
+        this.publish(stream, 8, publisher)
+      }
+      this.faults.plan(0, round % 2)
+      this.store.commit()
+      this.store.commit()
+    }
+    this.store = this.open()
+    assert.deepEqual(stream.restored, lastIds)
+  }
+
   tearTrailer(): void {
     const [stream] = this.streams as [Stream]
     for (let i = 0; i < 3; i++) {
@@ -185,13 +209,13 @@ class Model {
     return store
   }
 
-  private publish(stream: Stream, size: number): void {
+  private publish(stream: Stream, size: number, publisher = 'publisher'): void {
     const { arena, slabs } = this.store.state
     assert(slabs.take(size))
     const { slab, at } = slabs
     arena.slab(slab).writeUInt32BE(size - 4, at)
     arena.slab(slab).writeUInt32BE(stream.sent, at + 4)
-    const writer = stream.log.writer('publisher')
+    const writer = stream.log.writer(publisher)
     stream.log.appendBatch(
       Int32Array.of(slab, at, 0, 0, 0, size, 0),
       0,
