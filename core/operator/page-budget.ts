@@ -2,7 +2,7 @@
 
 /** A byte of properties or arguments takes far longer than one of a body, since it is decoded. */
 export const pagePropertyBytesMax: number = 512 * 1024
-export const pageBodyBytesMax: number = 4 * 1024 * 1024
+const pageBodyBytesMax: number = 4 * 1024 * 1024
 
 /** Ends a page early if its items are large. */
 export class PageBudget {

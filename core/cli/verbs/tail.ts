@@ -77,7 +77,7 @@ async function tailQueue(call: Call, name: string, feed: MessageFeed): Promise<v
     const items = await peek(from, batch)
     feed.show(items)
     for (const { position } of items) from = Math.max(from, Number(position) + 1)
-    if (items.length < batch && !feed.ended.aborted) await pause(idleMs, feed.ended)
+    if (items.length === 0 && !feed.ended.aborted) await pause(idleMs, feed.ended)
   }
 }
 
