@@ -1,7 +1,7 @@
 // Commands about streams: create, delete, metadata, offsets, statistics.
 
+import { Buffer } from 'node:buffer'
 import type { Replies } from '../../../shared/bus/replies.ts'
-import type { Refusal } from '../../../shared/errors.ts'
 import type { Gradual } from '../../../shared/gradual.ts'
 import { registryShard } from '../../../shared/placement.ts'
 import { BloomMatcher } from '../../../shared/stream/bloom.ts'
@@ -10,7 +10,7 @@ import type { OffsetSpec } from '../../../shared/stream/log-cursor.ts'
 import { LogCursor } from '../../../shared/stream/log-cursor.ts'
 import { streamArguments } from '../../bus/stream-declarations.ts'
 import { Code, commandVersions, Key, OffsetType } from '../codec/commands.ts'
-import type { FieldReader } from '../codec/frame-reader.ts'
+import { FieldReader } from '../codec/frame-reader.ts'
 import { codeOf } from '../mapping/codes.ts'
 import type { StreamClient } from './client.ts'
 import { followedStreams } from './follower.ts'
@@ -43,7 +43,7 @@ export class Commands {
         this.delete(correlation, fields.string())
         return true
       case Key.metadata:
-        this.metadata(correlation, fields.strings())
+        this.metadata(correlation, fields)
         return true
       case Key.queryOffset:
         this.queryOffset(correlation, fields.string(), fields.string())
@@ -86,58 +86,75 @@ export class Commands {
     if (args === undefined || stream === '' || stream.startsWith('amq.')) {
       return answer(Code.preconditionFailed)
     }
-    this.describe([stream], ([refused]) => {
-      const op = {
-        op: 'queueDeclare',
-        connection: client.bus.slot,
-        queue: stream,
-        passive: false,
-        durable: true,
-        exclusive: false,
-        autoDelete: false,
-        arguments: args,
-      } as const
-      client.bus.request(registryShard, op, ({ error }) => {
-        if (error === undefined && refused === null) return answer(Code.streamExists)
-        return answer(codeOf(error))
-      })
-    })
+    this.describe(
+      1,
+      () => stream,
+      ([found]) => {
+        const op = {
+          op: 'queueDeclare',
+          connection: client.bus.slot,
+          queue: stream,
+          passive: false,
+          durable: true,
+          exclusive: false,
+          autoDelete: false,
+          arguments: args,
+        } as const
+        client.bus.request(registryShard, op, ({ error }) => {
+          if (error === undefined && found === Code.ok) return answer(Code.streamExists)
+          return answer(codeOf(error))
+        })
+      },
+    )
   }
 
   private delete(correlation: number, stream: string): void {
     const { client } = this
     const answer = (code: number): void => client.respond(Key.delete, correlation, code).send()
-    this.describe([stream], ([refused]) => {
-      if (refused?.reason === 'notFound') return answer(Code.noStream)
-      const op = {
-        op: 'queueDelete',
-        connection: client.bus.slot,
-        queue: stream,
-        ifUnused: false,
-        ifEmpty: false,
-      } as const
-      client.bus.request(registryShard, op, ({ error }) => answer(codeOf(error)))
-    })
+    this.describe(
+      1,
+      () => stream,
+      ([found]) => {
+        if (found === Code.noStream) return answer(Code.noStream)
+        const op = {
+          op: 'queueDelete',
+          connection: client.bus.slot,
+          queue: stream,
+          ifUnused: false,
+          ifEmpty: false,
+        } as const
+        client.bus.request(registryShard, op, ({ error }) => answer(codeOf(error)))
+      },
+    )
   }
 
-  private metadata(correlation: number, streams: readonly string[]): void {
+  private metadata(correlation: number, fields: FieldReader): void {
     const { client } = this
-    this.describe(streams, (refused) => {
-      const { host, port } = advertisedAddress(client)
-      const { writer } = client
-      writer.begin(Key.metadata | 0x8000).u32(correlation)
-      writer.u32(1).u16(0).string(host).u32(port)
-      writer.u32(streams.length)
-      for (const [i, stream] of streams.entries()) {
-        const code = codeOf(refused[i])
-        writer
-          .string(stream)
-          .u16(code)
-          .u16(code === Code.ok ? 0 : noReference)
-          .u32(0)
-      }
-      writer.send()
-    })
+    // The names wait for the shard as bytes. As strings, they would take many times the memory.
+    const bytes = Buffer.from(fields.bytes.subarray(fields.at + 4, fields.end))
+    const count = fields.strings().length
+    const names = new FieldReader()
+    names.set(bytes, 0, bytes.length)
+    this.describe(
+      count,
+      () => names.string(),
+      (codes) => {
+        names.at = 0
+        const { host, port } = advertisedAddress(client)
+        const { writer } = client
+        writer.begin(Key.metadata | 0x8000).u32(correlation)
+        writer.u32(1).u16(0).string(host).u32(port)
+        writer.u32(count)
+        for (const code of codes) {
+          writer
+            .string(names.string())
+            .u16(code)
+            .u16(code === Code.ok ? 0 : noReference)
+            .u32(0)
+        }
+        writer.send()
+      },
+    )
   }
 
   private queryOffset(correlation: number, name: string, stream: string): void {
@@ -246,20 +263,20 @@ export class Commands {
     }
   }
 
-  /** Finds out for each stream why it cannot be used, null if it can. */
-  describe(streams: readonly string[], next: (refused: readonly (Refusal | null)[]) => void): void {
+  /** Finds the response code of each stream, which says whether it can be used. */
+  private describe(count: number, nextName: () => string, next: (codes: Uint8Array) => void): void {
     const { bus } = this.client
-    const refused: (Refusal | null)[] = []
-    const ask = (): void => {
-      const part = streams.slice(refused.length, refused.length + streamsPerRequest)
+    const codes = new Uint8Array(count)
+    const ask = (from: number): void => {
+      const part = Array.from({ length: Math.min(count - from, streamsPerRequest) }, nextName)
       const op = { op: 'describeStreams', connection: bus.slot, streams: part } as const
       bus.request(registryShard, op, (answer) => {
         const { error } = answer
-        refused.push(...(error === undefined ? answer.refused : part.map(() => error)))
-        if (refused.length < streams.length) ask()
-        else next(refused)
+        codes.set((error === undefined ? answer.refused : part.map(() => error)).map(codeOf), from)
+        if (from + part.length < count) ask(from + part.length)
+        else next(codes)
       })
     }
-    ask()
+    ask(0)
   }
 }
