@@ -34,8 +34,8 @@ const activeMs = 2
 /** Backlogs wait for other clients so many times as long as they have worked, up to a limit. */
 const restFactor = 1.5
 const restMsMax = 50
-/** A costly request gets one of so many turns even if consumers never stop waiting for room in the ring. */
-const costlyWaitTurns = 4
+/** While consumers wait for room in the ring, so many bytes of answers may pass them. */
+export const passingAnswerBytesMax: number = 128 * 1024
 
 export class FanOutScheduler {
   private readonly state: ShardState
@@ -52,7 +52,6 @@ export class FanOutScheduler {
   private othersSeenAt = 0
   /** How many records of this turn tell of no other client: fan-outs, settlements and the like. */
   private discounted = 0
-  private waitedTurns = 0
 
   constructor(state: ShardState) {
     this.state = state
@@ -154,23 +153,27 @@ export class FanOutScheduler {
   inOrder(end: GatewayEnd, request: number, op: ControlOp, run: () => void): void {
     if (op.op === 'subscriptionWritten') this.discount()
     const connection = mayOvertake(request, op) ? undefined : senderOf(end, op)
-    // These go over any number of bindings, so each takes the rest of a turn's budget.
-    const isCostly = op.op === 'listBindings' || op.op === 'superStream'
-    if (connection === undefined || (connection.backlog === undefined && !isCostly)) return run()
-    this.defer(connection, () => {
-      if (end.lost) return true
-      if (isCostly && !this.admitsCostly(end)) return false
+    if (connection === undefined || !mustWait(connection, op)) return run()
+    this.attemptInOrder(connection, op, () => {
       run()
       return true
     })
   }
 
-  /** An answer can be larger than the ring. When all of it is written, the consumers that it has held up get a turn. */
-  private admitsCostly(end: GatewayEnd): boolean {
+  /** As `inOrder`, for a request whose `attempt` returns false if it has to be tried again. */
+  attemptInOrder(connection: ShardConnection, op: ControlOp, attempt: () => boolean): void {
+    const { end } = connection
+    if (mustWait(connection, op) || !attempt())
+      this.defer(connection, () => end.lost || (this.admitsRequest(end, op) && attempt()))
+  }
+
+  private admitsRequest(end: GatewayEnd, op: ControlOp): boolean {
+    if (yieldsToConsumers(end, op)) return false
+    if (!isCostly(op)) return true
+    // Such an answer can be larger than the ring, so only one is on its way at a time.
     if (!end.lane.writeWaiting()) return false
     this.budget = 0
-    this.waitedTurns = end.stalled.length > 0 ? (this.waitedTurns + 1) % costlyWaitTurns : 0
-    return this.waitedTurns === 0
+    return true
   }
 
   /** Works on the backlogs, after so many `records` were read in this turn. True if anything was done. */
@@ -219,6 +222,29 @@ export class FanOutScheduler {
  */
 function mayOvertake(request: number, { op }: ControlOp): boolean {
   return request === 0 || op === 'openChannel' || op === 'consume'
+}
+
+function mustWait({ backlog, end }: ShardConnection, op: ControlOp): boolean {
+  return backlog !== undefined || isCostly(op) || yieldsToConsumers(end, op)
+}
+
+/**
+ * Answers go into the ring before deliveries, so clients that never stop asking could starve all consumers.
+ * A request that ends consumers does not wait, since what they got meanwhile could be lost.
+ */
+function yieldsToConsumers(end: GatewayEnd, { op }: ControlOp): boolean {
+  return (
+    end.stalled.length > 0 &&
+    end.answerBytes > passingAnswerBytesMax &&
+    op !== 'cancel' &&
+    op !== 'closeChannel' &&
+    op !== 'closeConnection'
+  )
+}
+
+/** These go over any number of bindings, so each takes the rest of a turn's budget. */
+function isCostly(op: ControlOp): boolean {
+  return op.op === 'listBindings' || op.op === 'superStream'
 }
 
 export function senderOf(end: GatewayEnd, op: ControlOp): ShardConnection | undefined {

@@ -47,7 +47,7 @@ export class PermissionGate {
       else return false
       return true
     }
-    if (connection.backlog !== undefined || !attempt()) backlogs.defer(connection, attempt)
+    backlogs.attemptInOrder(connection, op, attempt)
   }
 
   /** A backend can be asked about a server-named queue only if the name is known. */

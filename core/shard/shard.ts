@@ -22,7 +22,7 @@ import { DeduplicatedMessages } from '../dispatch/deduplicated-messages.ts'
 import { DeduplicatingExchanges } from '../dispatch/deduplicating-exchanges.ts'
 import { DelayedReleases } from '../dispatch/delayed-releases.ts'
 import { Dispatcher } from '../dispatch/dispatch.ts'
-import { FanOutScheduler } from '../dispatch/fan-out-scheduler.ts'
+import { FanOutScheduler, passingAnswerBytesMax } from '../dispatch/fan-out-scheduler.ts'
 import { Firehose } from '../dispatch/firehose.ts'
 import { GatewaySubscriptions } from '../dispatch/gateway-subscriptions.ts'
 import type { MessageInterceptor } from '../dispatch/message-taps.ts'
@@ -478,15 +478,18 @@ export class Shard {
    */
   private serve(): boolean {
     const { state } = this
+    let isTurnDue = false
     for (const end of state.ends) {
       // `hasRoom` is true when twice as much is free. So consumers wait until a quarter of the ring is
       // free, and are not woken for each single delivery.
-      if (end.stalled.length > 0 && end.lane.hasRoom(end.lane.ring.words.length >> 3)) {
-        release(end.stalled, Block.ring)
-      }
+      const mayBeFull = end.stalled.length > 0 || end.answerBytes > 0
+      if (!mayBeFull || !end.lane.hasRoom(end.lane.ring.words.length >> 3)) continue
+      release(end.stalled, Block.ring)
+      // Requests may have waited for this.
+      if (end.answerBytes > passingAnswerBytesMax) isTurnDue = true
+      end.answerBytes = 0
     }
     this.pumpWoken()
-    let isTurnDue = false
     for (const end of state.ends) if (end.deliveryBudget.renew(this.serveConsumer)) isTurnDue = true
     for (const channel of state.granted) {
       if (channel.tokens === 0 || channel.closed) continue

@@ -38,6 +38,8 @@ export class GatewayEnd implements Outlet {
    */
   readonly holdsConfirms: boolean
   readonly stalled: Consumer[]
+  /** The bytes of the answers that were sent since the ring last had room for those. */
+  answerBytes = 0
   readonly deliveryBudget: DeliveryBudget<Consumer>
   readonly connections: (ShardConnection | undefined)[]
   readonly channels: (ShardChannel | undefined)[]

@@ -236,7 +236,10 @@ export class ShardState implements ShardMemory {
     answer: Answer<NoInfer<K>>,
   ): void {
     this.audit?.onReply(end, request, answer)
-    if (request !== 0 && !end.lost) end.lane.control(Record.reply, request, pack(answer))
+    if (request === 0 || end.lost) return
+    const bytes = pack(answer)
+    end.lane.control(Record.reply, request, bytes)
+    end.answerBytes += bytes.length
   }
 
   refuse(end: GatewayEnd, request: number, error: Refusal): void {

@@ -10,8 +10,8 @@ import { textField } from '../../../shared/message/value.ts'
 import { SimNode } from '../../support/sim-node.ts'
 import { SimChannel, SimConnection } from '../../support/sim-session.ts'
 
-function newClient() {
-  const node = new SimNode({ shards: 1, ringWords: 256 * 1024 })
+function newClient(ringWords = 256 * 1024) {
+  const node = new SimNode({ shards: 1, ringWords })
   const { port } = node.startGateway()
   const connection = new SimConnection(port, 'a 1')
   node.settle()
@@ -172,3 +172,24 @@ test.each(['listConsumers', 'queueConsumers'] as const)(
     expect(sizes).toEqual([2, 2, 1])
   },
 )
+
+test('clients that keep the ring full of answers starve no consumer, and are all answered', () => {
+  const { node, port, channel, turn } = newClient(16 * 1024)
+  channel.consume('q', { noAck: false, prefetch: 0 })
+  const clients = Array.from({ length: 40 }, (_, i) => new SimConnection(port, `b ${i}`))
+  node.settle()
+  let asking = clients.length
+  let isOver = false
+  const ask = (connection: number): void => {
+    const op = { op: 'describeStreams', connection, streams: new Array(128).fill('s') } as const
+    port.request(0, op, { onReply: () => (isOver ? asking-- : ask(connection)) })
+  }
+  for (const { slot } of clients) ask(slot)
+  turn()
+  channel.publish('', 'q', Buffer.of())
+  for (let i = 0; i < 30; i++) turn()
+  expect(channel.unacked).toHaveLength(1)
+  isOver = true
+  node.settle()
+  expect(asking).toBe(0)
+})
