@@ -18,13 +18,12 @@ import type {
   ConnectionState,
   Describable,
   OwnerFacts,
-  ProtocolFacts,
 } from '../host/client-facts.ts'
 import type { Credentials } from '../login/credentials.ts'
 import type { ExternalLogin, LoginAnswer } from '../login/identity.ts'
 import { checkRenewal } from '../login/identity.ts'
 import { loginsOf } from '../login/logins.ts'
-import type { BusHost } from './bus-host.ts'
+import type { BusHost, ConnectionEvents } from './bus-host.ts'
 import { SettleBacklog } from './settle-backlog.ts'
 import { Window } from './window.ts'
 
@@ -44,23 +43,6 @@ export const Wait = {
    */
   channelReply: 16,
 } as const
-
-/** Events that a connection has not asked for. */
-export interface ConnectionEvents {
-  /**
-   * An operator ends the connection, or its vhost or user was deleted. The client has to be told.
-   */
-  onForced(error: Refusal): void
-  /**
-   * Another connection wants to use this one's client id. It gets the id when this connection is
-   * closed.
-   */
-  onClientIdWanted?(): void
-  /** A cluster has a new leader, see the event `leaderChanged`. Only told with a client id. */
-  onLeaderChanged?(shards: readonly number[], isSeamless: boolean): void
-  /** What operators are told of the connection. Undefined as long as it is not open. */
-  describe?(): ProtocolFacts | undefined
-}
 
 export interface OpenOptions {
   readonly vhost: string

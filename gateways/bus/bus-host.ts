@@ -1,7 +1,8 @@
 // The side of a BusConnection that faces its gateway.
 
 import type { GatewayPort } from '../../shared/bus/gateway-port.ts'
-import type { SocketFacts } from '../host/client-facts.ts'
+import type { Refusal } from '../../shared/errors.ts'
+import type { ProtocolFacts, SocketFacts } from '../host/client-facts.ts'
 import type { GatewayHost, Peer } from '../host/protocol.ts'
 
 /** What a connection needs from its surroundings. The host of every session provides it. */
@@ -24,4 +25,21 @@ export interface BusHost {
   onLoggedIn?(user: string): void
   /** See `SessionHost`. Without it, the exception ends the thread. */
   onFault?(error: unknown): void
+}
+
+/** Events that a connection has not asked for. */
+export interface ConnectionEvents {
+  /**
+   * An operator ends the connection, or its vhost or user was deleted. The client has to be told.
+   */
+  onForced(error: Refusal): void
+  /**
+   * Another connection wants to use this one's client id. It gets the id when this connection is
+   * closed.
+   */
+  onClientIdWanted?(): void
+  /** A cluster has a new leader, see the event `leaderChanged`. Only told with a client id. */
+  onLeaderChanged?(shards: readonly number[], isSeamless: boolean): void
+  /** What operators are told of the connection. Undefined as long as it is not open. */
+  describe?(): ProtocolFacts | undefined
 }

@@ -1,7 +1,7 @@
 // A client of the bus without a protocol or a socket, on scripted shards.
 
-import type { ConnectionEvents } from '../../../gateways/bus/bus-connection.ts'
 import { BusConnection } from '../../../gateways/bus/bus-connection.ts'
+import type { ConnectionEvents } from '../../../gateways/bus/bus-host.ts'
 import type { RigOptions } from '../gateway-rig.ts'
 import { ShardsRig } from '../gateway-rig.ts'
 
