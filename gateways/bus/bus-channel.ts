@@ -406,7 +406,9 @@ export class BusChannel implements ConnectionPart, Unsent {
     const fenceSameRing = !('channel' in op)
     connection.whenSent(() => {
       this.passFences(this.takeFences(shard, fenceSameRing), () => {
-        if (this.open) connection.port.request(shard, op, new EndOfWait(this, op, sink))
+        if (!this.open) return
+        connection.port.request(shard, op, new EndOfWait(this, op, sink))
+        connection.waitForRoom(shard)
       })
     })
   }

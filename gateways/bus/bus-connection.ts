@@ -293,12 +293,20 @@ export class BusConnection implements ConnectionListener, Describable {
     done: (answer: Answer<K>) => void,
   ): void {
     this.port.request(shard, op, { onReply: this.awaiting(done) })
+    this.waitForRoom(shard)
   }
 
   /** Sends a request that has no answer. Nothing more is read while it waits for room in the ring. */
   notify(shard: number, op: ControlOp): void {
-    const { out } = this.port.link(shard)
     this.port.notify(shard, op)
+    this.waitForRoom(shard)
+  }
+
+  /** Publishes get into a ring only when no request waits for it, so a client must not keep adding requests. */
+  waitForRoom(shard: number): void {
+    // Without a socket, nobody would end the wait.
+    if (this.host.onBlocked === undefined) return
+    const { out } = this.port.link(shard)
     if (!out.writeWaiting()) this.retryLater({ retry: () => out.writeWaiting() })
   }
 

@@ -93,6 +93,15 @@ test('a request without an answer stops the reading only while it finds no room'
   expect([rig.bus.waits, rig.requests()]).toEqual([0, ['globalPrefetch@0', 'globalPrefetch@0']])
 })
 
+test('so does one with an answer, or its client could keep all publishers out of the ring', () => {
+  const rig = new BusRig().open()
+  rig.fill()
+  rig.bus.request(0, { op: 'fence', channel: 1 }, () => {})
+  expect(rig.bus.waits).toBe(Wait.reply | Wait.bus)
+  rig.settle()
+  expect(rig.bus.waits).toBe(0)
+})
+
 describe('a client id', () => {
   test('may be asked for with the vhost, and means nothing where that is refused', () => {
     const rig = new BusRig()
