@@ -2,7 +2,7 @@
 
 import { generate } from 'mqtt-packet'
 import { password, user } from '../fuzz/input.ts'
-import { encodePublish } from '../support/amqp-wire.ts'
+import { encodeMethod, encodePublish } from '../support/amqp-wire.ts'
 import { pause } from '../support/wait.ts'
 import {
   bind,
@@ -84,4 +84,16 @@ export const manyFilters: Attack = async (target) => {
   const unsubscribe = generate({ cmd: 'unsubscribe', messageId: 1, unsubscriptions: filters })
   await visit(target, subscribeTo(filters), unsubscribe, subscribeTo(filters))
   return 'packets with 50,000 MQTT filters: subscribe, unsubscribe, subscribe and leave'
+}
+
+export const wideRoutes: Attack = async (target) => {
+  const queues = times(3000, (i) => [
+    encodeMethod(1, 'queue.declare', { queue: `q${i}`, arguments: { 'x-max-length': 1 } }),
+    encodeMethod(1, 'queue.bind', { queue: `q${i}`, exchange: 'amq.topic', routingKey: 'order.*' }),
+  ])
+  const messages = times(20_000, (i) =>
+    encodePublish(1, { exchange: 'amq.topic', routingKey: `order.${i}` }, Buffer.of()),
+  )
+  await sendAsUser(target, [...queues.flat(), ...messages])
+  return '20,000 messages with different keys to the same 3000 queues'
 }

@@ -22,6 +22,7 @@ import {
   largeRetained,
   manyFilters,
   retainedToMany,
+  wideRoutes,
 } from './bindings.ts'
 import { costlyChains } from './chains.ts'
 import { guessPrefix, pipelinedLogins, wrongLogins } from './logins.ts'
@@ -50,7 +51,15 @@ import {
   slowSockets,
   tlsRecords,
 } from './sockets.ts'
-import { manyFilteredReaders, manyLongFrames, manyReplays, skippedChunks } from './streams.ts'
+import {
+  endlessRequests,
+  longMetadata,
+  manyFilteredReaders,
+  manyLongFrames,
+  manyReplays,
+  offsetNames,
+  skippedChunks,
+} from './streams.ts'
 import type { Attack } from './target.ts'
 import { Target } from './target.ts'
 import { keptDeadLetters, manyExchanges, massRemovals, randomExchanges } from './topologies.ts'
@@ -112,6 +121,10 @@ const attacks: Readonly<Record<string, Attack>> = {
   peeks: costlyPeeks,
   'unfinished-bodies': unfinishedBodies,
   'unfinished-webhooks': unfinishedWebhooks,
+  'wide-routes': wideRoutes,
+  'offset-names': offsetNames,
+  'long-metadata': longMetadata,
+  'endless-requests': endlessRequests,
   'growing-frames': growingFrames,
   'random-exchanges': randomExchanges,
   'many-exchanges': manyExchanges,

@@ -2,7 +2,7 @@
 
 import { connect } from 'amqplib'
 import { declarations } from '../fuzz/seeds/amqp091.ts'
-import { credit, stream, subscribe } from '../fuzz/seeds/stream.ts'
+import { credit, metadata, storeOffset, stream, subscribe } from '../fuzz/seeds/stream.ts'
 import { pause } from '../support/wait.ts'
 import { converse, converseMany, converseOn, sendAsUser, times } from './conversations.ts'
 import type { Attack, Target } from './target.ts'
@@ -62,4 +62,25 @@ export const manyReplays: Attack = async (target) => {
   await fillStream(target, 20, 200_000)
   await readTogether(target, 500, 1, {})
   return '500 connections that begin to read a stream of 4 MB at one moment'
+}
+
+export const offsetNames: Attack = async (target) => {
+  await sendAsUser(target, declarations)
+  const offsets = times(1_000_000, (i) => storeOffset(`${i}`.padEnd(200)))
+  await converse(target, 'stream', [...stream.login, ...offsets, metadata(['last'])], 'last')
+  return 'offsets under a million names of 200 bytes'
+}
+
+export const longMetadata: Attack = async (target) => {
+  const frames = [metadata([...times(100_000, (i) => `s${i}`), 'last'])]
+  const sockets = await converseMany(40, target, 'stream', () => stream.login, 'advertised')
+  await Promise.all(sockets.map((socket) => converseOn(socket, frames, 'last')))
+  return '40 connections that each ask for the metadata of 100,000 streams at one moment'
+}
+
+export const endlessRequests: Attack = async (target) => {
+  const frames = [...Array(100).fill(metadata(['n'.repeat(30_000)])), metadata(['last'])]
+  const sockets = await converseMany(100, target, 'stream', () => stream.login, 'advertised')
+  await Promise.all(sockets.map((socket) => converseOn(socket, frames, 'last')))
+  return '100 connections that each send 100 requests of 30 KB in a row'
 }

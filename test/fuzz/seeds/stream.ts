@@ -34,6 +34,10 @@ export const subscribe = (
   )
 export const credit = (id: number, chunks: number): Buffer =>
   command(Key.credit, u8(id), u16(chunks))
+export const storeOffset = (name: string): Buffer =>
+  command(Key.storeOffset, text(name), text('s'), u64(1))
+export const metadata = (streams: readonly string[]): Buffer =>
+  request(Key.metadata, u32(streams.length), Buffer.concat(streams.map(text)))
 export const publisher: Buffer = request(Key.declarePublisher, u8(1), text('p'), text('s'))
 const entry = sized(join(Buffer.of(0, 0x53, 0x75, 0xa0, 1, 0x61)))
 const publish = (id: number, bytes: Buffer): Buffer =>
@@ -82,7 +86,7 @@ export const stream: Dialect = {
     offsets: [
       subscribe({ 'single-active-consumer': 'true', name: 'n' }),
       request(Key.consumerUpdate | responseBit, u16(1), u16(OffsetType.first)),
-      command(Key.storeOffset, text('n'), text('s'), u64(1)),
+      storeOffset('n'),
       request(Key.queryOffset, text('n'), text('s')),
       request(Key.streamStats, text('s')),
       request(Key.delete, text('s')),
@@ -97,7 +101,7 @@ export const stream: Dialect = {
           'stream-max-segment-size-bytes': '99',
         }),
       ),
-      request(Key.metadata, texts('a', 'q')),
+      metadata(['a', 'q']),
       request(Key.createSuperStream, text('u'), texts('u-0', 'u-1'), texts('0', '1'), pairs({})),
       request(Key.route, text('0'), text('u')),
       request(Key.partitions, text('u')),
