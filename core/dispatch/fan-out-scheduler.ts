@@ -5,6 +5,7 @@
 // backlog of their connection, and so is all that the connection publishes or asks for after them, which
 // keeps its order. Backlogs take turns. The gateway stops reading from a connection whose backlog is long.
 // Large transactions, mass requeues and routes that are costly to find use the same backlogs and the same budget.
+// Questions with large answers wait there too, while consumers need the ring.
 
 import type { ControlOp } from '../../shared/bus/control.ts'
 import type { GatewayEnd, ShardConnection } from '../state/connections.ts'
@@ -228,18 +229,18 @@ function mustWait({ backlog, end }: ShardConnection, op: ControlOp): boolean {
   return backlog !== undefined || isCostly(op) || yieldsToConsumers(end, op)
 }
 
-/**
- * Answers go into the ring before deliveries, so clients that never stop asking could starve all consumers.
- * A request that ends consumers does not wait, since what they got meanwhile could be lost.
- */
+/** These change nothing, so a delay does no harm, and their answers can be much larger than they are. */
+const questions: ReadonlySet<ControlOp['op']> = new Set([
+  'describeQueue',
+  'describeStreams',
+  'listBindings',
+  'streamTracking',
+  'superStream',
+])
+
+/** Answers go into the ring before deliveries, so clients that never stop asking could starve all consumers. */
 function yieldsToConsumers(end: GatewayEnd, { op }: ControlOp): boolean {
-  return (
-    end.stalled.length > 0 &&
-    end.answerBytes > passingAnswerBytesMax &&
-    op !== 'cancel' &&
-    op !== 'closeChannel' &&
-    op !== 'closeConnection'
-  )
+  return end.stalled.length > 0 && end.answerBytes > passingAnswerBytesMax && questions.has(op)
 }
 
 /** These go over any number of bindings, so each takes the rest of a turn's budget. */

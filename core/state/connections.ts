@@ -38,7 +38,7 @@ export class GatewayEnd implements Outlet {
    */
   readonly holdsConfirms: boolean
   readonly stalled: Consumer[]
-  /** The bytes of the answers that were sent since the ring last had room for those. */
+  /** The bytes of the answers that were sent since the ring last had room for stalled consumers. */
   answerBytes = 0
   readonly deliveryBudget: DeliveryBudget<Consumer>
   readonly connections: (ShardConnection | undefined)[]
