@@ -453,11 +453,11 @@ export class BusConnection implements ConnectionListener, Describable {
       if (!this.backlog.flush()) return false
       this.backlog = undefined
     }
+    this.window?.giveBack(this.slot)
     for (let who = this.unsent[0]; who !== undefined; who = this.unsent[0]) {
       if (!who.retry()) return false
       this.forget(who)
     }
-    this.window?.giveBack(this.slot)
     return true
   }
 

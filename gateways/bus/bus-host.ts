@@ -16,7 +16,7 @@ export interface BusHost {
   wakeAt(at: number): void
   /** See `SessionHost`. */
   setSuspended?(isSuspended: boolean): void
-  /** See `SessionHost`. */
+  /** See `SessionHost`. Without it, requests that find a ring full do not stop the connection. */
   onBlocked?(): void
   /** Undefined if there is no socket, and so nothing for operators to see. */
   readonly peer?: Pick<Peer, 'name'>
