@@ -368,7 +368,7 @@ export class StreamClients {
     const connection = end.connections[op.connection]
     if (connection === undefined) return
     const stream = this.find(connection, op.stream, 'read')
-    if (!('code' in stream)) stream.storeOffset(op.name, op.offset)
+    if (!('code' in stream)) stream.storeClientOffset(op.name, op.offset)
   }
 
   private describe(

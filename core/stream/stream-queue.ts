@@ -279,15 +279,18 @@ export class StreamQueue implements Queue, StreamOwner {
     return group
   }
 
+  /** `storeOffset` within the limit of names. Consumers of other protocols are checked when they begin. */
+  storeClientOffset(name: string, offset: number): void {
+    if (this.offsets.makeRoom(name, this.first)) return this.storeOffset(name, offset)
+    const { now } = this.context.clock
+    if (now < this.warnsFrom) return
+    this.warnsFrom = now + warningPauseMs
+    this.context.onOffsetRefused(this, name)
+  }
+
   storeOffset(name: string, offset: number): void {
     // A gateway of an earlier build passes on any name.
     if (!fitsShortstr(name)) return
-    if (!this.offsets.makeRoom(name, this.first)) {
-      const { now } = this.context.clock
-      if (now < this.warnsFrom) return
-      this.warnsFrom = now + warningPauseMs
-      return this.context.onOffsetRefused(this, name)
-    }
     this.offsets.byName.set(name, offset)
     if (!this.deleted) this.log.storeOffset(name, offset)
   }

@@ -84,6 +84,6 @@ export const streamSettings = {
     default: 100_000,
     min: 2000,
     max: 5_000_000,
-    doc: 'For so many consumer names a stream stores offsets, and for so many publishers it drops duplicates.',
+    doc: 'Largest number of stored offsets in a stream. Until a restart, it also remembers so many publishers.',
   },
 } as const

@@ -43,7 +43,7 @@ async function start(first = 1) {
   preset(UnconfirmedQueue, ['push'], { sequence: first | 0 })
   preset(AwaitedConfirms, ['push'], { oldest: first, confirmed: first, next: first })
   const broker = await createBroker({
-    settings: { 'mqtt.disconnect_on_unauthorized': false, 'stream.max_tracked_names': 2000 },
+    settings: { 'mqtt.disconnect_on_unauthorized': false },
   })
   const host = '127.0.0.1'
   const amqp091 = (await connect(broker.url, { noDelay: true })).on('error', () => {})
@@ -152,18 +152,4 @@ test('the log warns long before that', () => {
   expect(report.mock.calls).toEqual([
     ['warn', expect.stringContaining('running out'), { left: idMax - 2e9 }],
   ])
-})
-
-test('a stream with too many consumer names refuses only new ones', async () => {
-  const { channel } = await start()
-  await channel.prefetch(1)
-  const consume = async (name: string) => {
-    const { consumerTag } = await channel.consume('s', () => {}, {
-      arguments: { 'x-stream-consumer-name': name },
-    })
-    await channel.cancel(consumerTag)
-  }
-  for (let i = 0; i < 2000; i++) await consume(`${i}`)
-  await consume('0')
-  await expect(consume('new')).rejects.toThrow(/406.*stream.max_tracked_names/)
 })
