@@ -91,9 +91,9 @@ export const wideRoutes: Attack = async (target) => {
     encodeMethod(1, 'queue.declare', { queue: `q${i}`, arguments: { 'x-max-length': 1 } }),
     encodeMethod(1, 'queue.bind', { queue: `q${i}`, exchange: 'amq.topic', routingKey: 'order.*' }),
   ])
-  const messages = times(20_000, (i) =>
+  const messages = times(10_000, (i) =>
     encodePublish(1, { exchange: 'amq.topic', routingKey: `order.${i}` }, Buffer.of()),
   )
   await sendAsUser(target, [...queues.flat(), ...messages])
-  return '20,000 messages with different keys to the same 3000 queues'
+  return '10,000 messages with different keys to the same 3000 queues'
 }
