@@ -1,0 +1,49 @@
+// `npm run soak`: looks for memory leaks (see README.md).
+
+import { mkdirSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { parseArgs } from 'node:util'
+import { amqp10 } from './amqp10.ts'
+import { amqp091 } from './amqp091.ts'
+import { management } from './management.ts'
+import { mqtt } from './mqtt.ts'
+import { soak } from './soak.ts'
+import { stomp } from './stomp.ts'
+import { stream } from './stream.ts'
+
+const scenarios = { ...amqp091, ...amqp10, ...mqtt, ...stomp, ...stream, ...management }
+
+const { positionals, values } = parseArgs({
+  allowPositionals: true,
+  options: {
+    cycles: { type: 'string', default: '1000' },
+    rounds: { type: 'string', default: '200' },
+    snapshots: { type: 'string' },
+    set: { type: 'string', multiple: true, default: [] },
+  },
+})
+if (positionals.some((name) => !(name in scenarios)))
+  throw new Error(`the scenarios are: ${Object.keys(scenarios).join(', ')}`)
+if (values.snapshots !== undefined) mkdirSync(values.snapshots, { recursive: true })
+
+for (const [name, scenario] of Object.entries(scenarios)) {
+  if (positionals.length > 0 && !positionals.includes(name)) continue
+  const since = performance.now()
+  try {
+    const { cycles, growing } = await soak(scenario, {
+      cyclesPerRound: Number(values.cycles),
+      roundsMax: Number(values.rounds),
+      settings: values.set,
+      snapshots: values.snapshots && resolve(values.snapshots, name),
+    })
+    const seconds = Math.round((performance.now() - since) / 1000)
+    console.log(
+      `${name}: ${growing.size > 0 ? 'GROWS' : 'steady'} after ${cycles} cycles in ${seconds} s`,
+    )
+    for (const [thread, bytes] of growing) console.log(`  ${thread}: ${bytes} bytes for each cycle`)
+    if (growing.size > 0) process.exitCode = 1
+  } catch (error) {
+    console.log(`${name}: FAILED: ${(error as Error).message}`)
+    process.exitCode = 1
+  }
+}
