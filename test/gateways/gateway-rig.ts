@@ -136,6 +136,7 @@ export class ShardsRig {
       sentAt: 0,
       receivedAt: 0,
       deferReplay: (step) => step(false),
+      onBlocked: () => {},
       wakeAt: (at) => {
         this.wakeAt = at
       },

@@ -16,7 +16,7 @@ export class BusRig extends ShardsRig {
       onForced: ({ text }) => this.told.push(text),
       onClientIdWanted: () => this.told.push('client id wanted'),
     }
-    const bus = new BusConnection(Object.assign(this.host, { onBlocked: () => {} }), events)
+    const bus = new BusConnection(this.host, events)
     this.bus = bus
     this.participant = {
       get blocked() {
