@@ -9,7 +9,7 @@ async function sendToSelf(client: StompClient, name: string): Promise<void> {
   client.send('SUBSCRIBE', { id: name, destination, ack: 'client' })
   client.send('BEGIN', { transaction: name })
   client.send('SEND', { destination, transaction: name, [name]: name, 'reply-to': '/temp-queue/r' })
-  await client.done('COMMIT', { transaction: name })
+  client.send('COMMIT', { transaction: name })
   client.send('ACK', { id: (await client.expect('MESSAGE')).headers['ack'] as string })
 }
 
@@ -25,7 +25,7 @@ export const stomp: Scenarios = {
     const client = await StompClient.login(broker.portOf('stomp'))
     return async (name) => {
       await sendToSelf(client, name)
-      await client.done('UNSUBSCRIBE', { id: name })
+      client.send('UNSUBSCRIBE', { id: name })
     }
   }),
   'stomp-queues': alone(async ({ broker, channel }) => {
