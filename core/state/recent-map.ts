@@ -3,7 +3,7 @@
 
 import { LRUCache } from 'lru-cache'
 
-export class RecentMap<V extends object | boolean> extends LRUCache<string, V> {
+export class RecentMap<V extends object | boolean | number> extends LRUCache<string, V> {
   constructor(sizeMax: number) {
     // With `max`, the memory for all entries would be taken at once.
     super({ maxSize: sizeMax, sizeCalculation: () => 1 })

@@ -13,7 +13,6 @@ import { SlotTable } from '../../shared/bus/slot-table.ts'
 import { Record } from '../../shared/bus/wire.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { Refusal } from '../../shared/errors.ts'
-import { keepNewest } from '../../shared/keep-newest.ts'
 import type { WriteLog } from '../../shared/log.ts'
 import type { ClientProtocol } from '../../shared/statistics/client-protocols.ts'
 import type { Grant } from '../../shared/topology/rights.ts'
@@ -41,6 +40,7 @@ import { OpenCounts } from './open-counts.ts'
 import type { PeerLink } from './peer-link.ts'
 import { createRateMemory, PublishRates } from './publish-rates.ts'
 import { QueueTable } from './queue-table.ts'
+import { RecentMap } from './recent-map.ts'
 import { RequestAudit } from './request-audit.ts'
 import { ShardCounters } from './shard-counters.ts'
 import type { ShardMemory } from './shard-memory.ts'
@@ -135,7 +135,7 @@ export class ShardState implements ShardMemory {
   readonly clients: ClientWatch
   readonly latencies: Latencies
   private lastScope = 0
-  private readonly scopes: Map<string, number>
+  private readonly scopes: RecentMap<number>
 
   constructor({ shards, memory, log, ...options }: ShardStateOptions) {
     this.nodeName = options.nodeName ?? 'warren'
@@ -180,7 +180,7 @@ export class ShardState implements ShardMemory {
     this.counters = new ShardCounters(options.counters)
     this.clients = new ClientWatch(this.event)
     this.latencies = new Latencies(this.clock, options.counters)
-    this.scopes = new Map()
+    this.scopes = new RecentMap(scopesKept)
   }
 
   /** A number for a user, a vhost and a protocol, whose connections share their routes. No others ever get it. */
@@ -189,7 +189,6 @@ export class ShardState implements ShardMemory {
     let scope = this.scopes.get(key)
     if (scope === undefined) {
       scope = ++this.lastScope
-      keepNewest(this.scopes, scopesKept)
       this.scopes.set(key, scope)
     }
     return scope
