@@ -85,10 +85,7 @@ export class StreamTracking {
    */
   snapshot(firstOffset: number): Buffer {
     forgetOutdatedOffsets(this.offsets, firstOffset)
-    for (const name of this.sequences.keys()) {
-      if (this.sequences.size <= sequencesMax) break
-      this.sequences.delete(name)
-    }
+    keepNewest(this.sequences, sequencesMax, 0)
     return this.completeSnapshot()
   }
 
