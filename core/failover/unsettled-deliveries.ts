@@ -38,7 +38,9 @@ export class UnsettledDeliveries {
     const { table } = this
     const slot = table.slotOf(id)
     if (slot >= 0) table.clear(slot)
-    while (isUpTo && table.oldestUpTo(id) >= 0) table.clear(table.oldestUpTo(id))
+    if (!isUpTo) return
+    for (let oldest = table.oldestUpTo(id); oldest >= 0; oldest = table.oldestUpTo(id))
+      table.clear(oldest)
   }
 
   forgetAll(): void {
