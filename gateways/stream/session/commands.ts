@@ -86,75 +86,75 @@ export class Commands {
     if (args === undefined || stream === '' || stream.startsWith('amq.')) {
       return answer(Code.preconditionFailed)
     }
-    this.describe(
-      1,
-      () => stream,
-      ([found]) => {
-        const op = {
-          op: 'queueDeclare',
-          connection: client.bus.slot,
-          queue: stream,
-          passive: false,
-          durable: true,
-          exclusive: false,
-          autoDelete: false,
-          arguments: args,
-        } as const
-        client.bus.request(registryShard, op, ({ error }) => {
-          if (error === undefined && found === Code.ok) return answer(Code.streamExists)
-          return answer(codeOf(error))
-        })
-      },
-    )
+    this.describe([stream], ([found]) => {
+      const op = {
+        op: 'queueDeclare',
+        connection: client.bus.slot,
+        queue: stream,
+        passive: false,
+        durable: true,
+        exclusive: false,
+        autoDelete: false,
+        arguments: args,
+      } as const
+      client.bus.request(registryShard, op, ({ error }) => {
+        if (error === undefined && found === Code.ok) return answer(Code.streamExists)
+        return answer(codeOf(error))
+      })
+    })
   }
 
   private delete(correlation: number, stream: string): void {
     const { client } = this
     const answer = (code: number): void => client.respond(Key.delete, correlation, code).send()
-    this.describe(
-      1,
-      () => stream,
-      ([found]) => {
-        if (found === Code.noStream) return answer(Code.noStream)
-        const op = {
-          op: 'queueDelete',
-          connection: client.bus.slot,
-          queue: stream,
-          ifUnused: false,
-          ifEmpty: false,
-        } as const
-        client.bus.request(registryShard, op, ({ error }) => answer(codeOf(error)))
-      },
-    )
+    this.describe([stream], ([found]) => {
+      if (found === Code.noStream) return answer(Code.noStream)
+      const op = {
+        op: 'queueDelete',
+        connection: client.bus.slot,
+        queue: stream,
+        ifUnused: false,
+        ifEmpty: false,
+      } as const
+      client.bus.request(registryShard, op, ({ error }) => answer(codeOf(error)))
+    })
   }
 
   private metadata(correlation: number, fields: FieldReader): void {
-    const { client } = this
     // The names wait for the shard as bytes. As strings, they would take many times the memory.
     const bytes = Buffer.from(fields.bytes.subarray(fields.at + 4, fields.end))
     const count = fields.strings().length
     const names = new FieldReader()
     names.set(bytes, 0, bytes.length)
-    this.describe(
-      count,
-      () => names.string(),
-      (codes) => {
+    const codes = new Uint8Array(count)
+    const ask = (from: number): void => {
+      const length = Math.min(count - from, streamsPerRequest)
+      const part = Array.from({ length }, () => names.string())
+      this.describe(part, (found) => {
+        codes.set(found, from)
+        if (from + length < count) return ask(from + length)
         names.at = 0
-        const { host, port } = advertisedAddress(client)
-        const { writer } = client
-        writer.begin(Key.metadata | 0x8000).u32(correlation)
-        writer.u32(1).u16(0).string(host).u32(port)
-        writer.u32(count)
-        for (const code of codes) {
-          writer
-            .string(names.string())
-            .u16(code)
-            .u16(code === Code.ok ? 0 : noReference)
-            .u32(0)
-        }
-        writer.send()
-      },
-    )
+        this.sendMetadata(correlation, names, codes)
+      })
+    }
+    ask(0)
+  }
+
+  private sendMetadata(correlation: number, names: FieldReader, codes: Uint8Array): void {
+    const { client } = this
+    const { host, port } = advertisedAddress(client)
+    const { writer } = client
+    writer.begin(Key.metadata | 0x8000).u32(correlation)
+    writer.u32(1).u16(0).string(host).u32(port)
+    writer.u32(codes.length)
+    for (const code of codes) {
+      writer
+        .string(names.string())
+        .u16(code)
+        .u16(code === Code.ok ? 0 : noReference)
+        .u32(0)
+    }
+    writer.send()
   }
 
   private queryOffset(correlation: number, name: string, stream: string): void {
@@ -264,19 +264,12 @@ export class Commands {
   }
 
   /** Finds the response code of each stream, which says whether it can be used. */
-  private describe(count: number, nextName: () => string, next: (codes: Uint8Array) => void): void {
+  private describe(streams: readonly string[], next: (codes: readonly number[]) => void): void {
     const { bus } = this.client
-    const codes = new Uint8Array(count)
-    const ask = (from: number): void => {
-      const part = Array.from({ length: Math.min(count - from, streamsPerRequest) }, nextName)
-      const op = { op: 'describeStreams', connection: bus.slot, streams: part } as const
-      bus.request(registryShard, op, (answer) => {
-        const { error } = answer
-        codes.set((error === undefined ? answer.refused : part.map(() => error)).map(codeOf), from)
-        if (from + part.length < count) ask(from + part.length)
-        else next(codes)
-      })
-    }
-    ask(0)
+    const op = { op: 'describeStreams', connection: bus.slot, streams } as const
+    bus.request(registryShard, op, (answer) => {
+      const { error } = answer
+      next((error === undefined ? answer.refused : streams.map(() => error)).map(codeOf))
+    })
   }
 }
