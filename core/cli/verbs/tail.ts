@@ -67,17 +67,19 @@ async function tailQueue(call: Call, name: string, feed: MessageFeed): Promise<v
   const isWaiting = numberAt(queue, 'consumers') === 0
   if (!isWaiting && (await isAdministrator(call))) return followDeliveries(call, name, feed)
   const at = path`/queues/${call.vhost}/${name}/peek`
-  const peek = async (from: number, count: number): Promise<Item[]> =>
-    itemsOf((await call.api.item(`${at}?from=${from}&count=${count}`))['items'])
+  const peek = (from: number, count: number): Promise<Item> =>
+    call.api.item(`${at}?from=${from}&count=${count}`)
   // Positions count up from the first message that the queue ever had.
-  const [oldest] = await peek(0, 1)
+  const [oldest] = itemsOf((await peek(0, 1))['items'])
   const waiting = numberAt(queue, 'messages_ready')
   let from = Number(oldest?.['position'] ?? 0) + Math.max(0, waiting - lastShown)
   while (!feed.ended.aborted) {
-    const items = await peek(from, batch)
+    const page = await peek(from, batch)
+    const items = itemsOf(page['items'])
     feed.show(items)
     for (const { position } of items) from = Math.max(from, Number(position) + 1)
-    if (items.length === 0 && !feed.ended.aborted) await pause(idleMs, feed.ended)
+    const isAtEnd = items.length === 0 || page['next'] === undefined
+    if (isAtEnd && !feed.ended.aborted) await pause(idleMs, feed.ended)
   }
 }
 
