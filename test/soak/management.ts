@@ -1,9 +1,20 @@
 // Cycles of operators and their scripts.
 
 import assert from 'node:assert'
+import type { Channel } from 'amqplib'
 import { HttpApi } from '../support/http-api.ts'
 import { eventually } from '../support/wait.ts'
-import type { Scenarios } from './scenario.ts'
+import type { Application, Scenarios } from './scenario.ts'
+
+/** Returns a channel to the upstream. */
+async function federate(app: Application, pattern: string): Promise<Channel> {
+  await app.http('PUT', '/vhosts/upstream', {})
+  await app.http('PUT', '/parameters/federation-upstream/%2F/u', {
+    value: { uri: 'amqp:///upstream' },
+  })
+  await app.http('PUT', '/policies/%2F/p', { pattern, definition: { 'federation-upstream': 'u' } })
+  return (await app.connect({ vhost: 'upstream' })).createChannel()
+}
 
 export const management: Scenarios = {
   tenants: (app) => async (name) => {
@@ -84,15 +95,7 @@ export const management: Scenarios = {
     }
   },
   'federated-queues': async (app) => {
-    await app.http('PUT', '/vhosts/upstream', {})
-    await app.http('PUT', '/parameters/federation-upstream/%2F/u', {
-      value: { uri: 'amqp:///upstream' },
-    })
-    await app.http('PUT', '/policies/%2F/p', {
-      pattern: '^\\d',
-      definition: { 'federation-upstream': 'u' },
-    })
-    const upstream = await (await app.connect({ vhost: 'upstream' })).createChannel()
+    const upstream = await federate(app, '^\\d')
     return async (name) => {
       await upstream.assertQueue(name)
       upstream.sendToQueue(name, Buffer.of())
@@ -104,16 +107,8 @@ export const management: Scenarios = {
   },
   'federated-bindings': async (app) => {
     const { channel, id } = app
-    await app.http('PUT', '/vhosts/upstream', {})
-    await app.http('PUT', '/parameters/federation-upstream/%2F/u', {
-      value: { uri: 'amqp:///upstream' },
-    })
-    await app.http('PUT', '/policies/%2F/p', {
-      pattern: '^amq.topic',
-      definition: { 'federation-upstream': 'u' },
-    })
+    const upstream = await federate(app, '^amq.topic')
     await app.declare(id)
-    const upstream = await (await app.connect({ vhost: 'upstream' })).createChannel()
     return async (name) => {
       await channel.bindQueue(id, 'amq.topic', name)
       await eventually('the upstream has the binding', async () => {
