@@ -15,8 +15,11 @@ const importedByNode = /^(?!.*node_modules).*(?<!\.test)\.ts$/
 // certificates, which takes longer than the start of Node.js itself. Tests bring their own certificates.
 delete process.env['NODE_EXTRA_CA_CERTS']
 // Brokers warn of variables that are no settings, and some tests compare all that a broker prints.
-for (const name of Object.keys(process.env))
-  if (name.startsWith('WARREN_BENCH_')) delete process.env[name]
+// The long tests of links find their RabbitMQ by one of these.
+if (process.env['npm_lifecycle_event'] !== 'test:links') {
+  for (const name of Object.keys(process.env))
+    if (name.startsWith('WARREN_BENCH_')) delete process.env[name]
+}
 
 const v8Flags = [...lessBackgroundWork, '--min-semi-space-size=32', '--max-semi-space-size=32']
 
