@@ -24,6 +24,7 @@ import {
 } from './any-broker.ts'
 import type { Site } from './site.ts'
 import { numbered } from './site.ts'
+import { shovelsFromStreams } from './stream-sources.ts'
 
 let brokers: [Broker, Broker]
 let certificates: Certificates
@@ -86,6 +87,7 @@ async function cli({ vhost }: Site, ...args: string[]): Promise<string> {
 
 describe('shovels', () => {
   shovelsOfAnyBroker(pair)
+  shovelsFromStreams(pair)
 
   it.each(['here', 'amqp091', 'amqp10'] as const)(
     'lose nothing of a stream (%s) that a full queue refuses',

@@ -11,6 +11,7 @@ import { federationOfAnyBroker, ringsOfAnyBroker, shovelsOfAnyBroker } from './a
 import { restartableWarren, surviveFaults } from './faults.ts'
 import { followMigrationGuide } from './migration.ts'
 import { isLongForm, Site } from './site.ts'
+import { shovelsFromStreams } from './stream-sources.ts'
 
 function startPeer(hasPlugins: boolean): Promise<Peer> {
   const installation = findRabbitmq(process.env)
@@ -40,6 +41,7 @@ describe.runIf(isLongForm)('with RabbitMQ', { timeout: 300_000 }, () => {
   describe('links of Warren', () => {
     shovelsOfAnyBroker(() => [warren, rabbit])
     federationOfAnyBroker(() => [warren, rabbit])
+    shovelsFromStreams(() => [warren, rabbit])
     ringsOfAnyBroker(() => [warren, rabbit])
   })
 

@@ -20,14 +20,13 @@ import { openWebhook } from '../ends/http/destination.ts'
 import type { Attempt } from '../runtime/attempt.ts'
 import type { Destination, Source } from '../runtime/ends.ts'
 import { sectionEdits } from './section-edits.ts'
-import { maySkip, withPlace } from './stream-place.ts'
+import { maySkip, withPlace, withStart } from './stream-place.ts'
+import type { StreamProgress } from './stream-progress.ts'
 
 export interface OpenedSource {
   readonly source: Source
   /** How many messages wait there, if the protocol tells. */
   readonly messages: number
-  /** If it is a stream, the next attempt may skip messages. */
-  readonly maySkip: boolean
 }
 
 export async function openSource(
@@ -36,10 +35,13 @@ export async function openSource(
   uri: LinkUri,
   vhost: string | undefined,
   name: string,
+  progress: StreamProgress,
 ): Promise<OpenedSource> {
+  const offset = progress.startOf(attempt)
+  const follow = (source: Source): Source => progress.follow(attempt, source, ackMode !== 'no-ack')
   if (end.protocol === 'amqp10') {
-    const options = { address: end.address, ackMode, prefetch }
-    return { source: await openAmqp10Source(attempt, uri, options), messages: 0, maySkip: true }
+    const options = { address: end.address, ackMode, prefetch, offset }
+    return { source: follow(await openAmqp10Source(attempt, uri, options)), messages: 0 }
   }
   const client = await connectBroker(attempt, uri, shovelDefaultVhost)
   const { messages, queue } =
@@ -54,14 +56,16 @@ export async function openSource(
   const identity = [uri.host === '' ? '' : attempt.host.settings.cluster_name, vhost, name]
   const { isWarren } = client
   const args = isWarren ? withPlace(end.consumerArguments, identity) : end.consumerArguments
+  const isFollowed = maySkip(args, isWarren)
   const options = {
     queue,
     tag,
     prefetch,
     ackMode,
-    arguments: [...args, ...patience],
+    arguments: [...withStart(args, isFollowed ? offset : undefined), ...patience],
   }
-  return { source: await client.openSource(options), messages, maySkip: maySkip(args, isWarren) }
+  const source = await client.openSource(options)
+  return { source: isFollowed ? follow(source) : source, messages }
 }
 
 /** `origin` describes the shovel, for forward headers. */

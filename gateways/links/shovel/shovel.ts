@@ -11,7 +11,7 @@ import type { LinkTask } from '../runtime/link.ts'
 import { textTable } from '../runtime/transforms.ts'
 import { describeEnd, openDestination, openSource } from './shovel-ends.ts'
 import { shovelTransforms } from './shovel-transforms.ts'
-import { skipWarning } from './stream-place.ts'
+import { StreamProgress } from './stream-progress.ts'
 import { StreamRetries } from './stream-retries.ts'
 
 export class Shovel implements LinkTask {
@@ -23,6 +23,7 @@ export class Shovel implements LinkTask {
   private readonly definition: ShovelDefinition
   private readonly sourceUris: UriRotation
   private readonly destinationUris: UriRotation
+  private readonly progress: StreamProgress = new StreamProgress()
   /** How many messages are still to be moved. A reconnect does not begin the count anew. */
   private quota: { left: number } | undefined
 
@@ -51,8 +52,8 @@ export class Shovel implements LinkTask {
   async open(attempt: Attempt): Promise<void> {
     const { definition } = this
     const { ackMode, deleteAfter, maxRate } = definition
-    const { source, messages, maySkip } = await this.sourceUris.open((uri) =>
-      openSource(attempt, definition, uri, this.vhost, this.name),
+    const { source, messages } = await this.sourceUris.open((uri) =>
+      openSource(attempt, definition, uri, this.vhost, this.name, this.progress),
     )
     const destination = await this.destinationUris.open((uri) =>
       openDestination(attempt, definition, uri, this.origin()),
@@ -61,7 +62,6 @@ export class Shovel implements LinkTask {
     const { quota } = this
     if (quota?.left === 0) return attempt.finish()
     const transforms = shovelTransforms(definition, this.origin(), this.host)
-    if (maySkip) transforms.unshift(skipWarning(attempt))
     const options = { ackMode, maxRate, quota, transforms }
     // A webhook retries by itself.
     if (ackMode !== 'on-confirm' || definition.destination.protocol === 'http')

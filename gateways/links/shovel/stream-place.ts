@@ -1,12 +1,10 @@
 // A stream does not know what a shovel has forwarded, so one that began at `next` after each reconnect would
-// skip messages. Warren stores the place of a consumer with a name. Where that cannot be used, the log warns.
+// skip messages. Warren stores the place of a consumer with a name. For all others, see stream-progress.ts.
 
 import { createHash } from 'node:crypto'
 import { offsetName } from '../../../shared/amqp10/stored-annotations.ts'
 import type { FieldTable } from '../../../shared/message/value.ts'
-import { fieldOf, integerOf, textField, textOf } from '../../../shared/message/value.ts'
-import type { Attempt } from '../runtime/attempt.ts'
-import type { Transform } from '../runtime/ends.ts'
+import { fieldOf, integerOf, longField, textField, textOf } from '../../../shared/message/value.ts'
 import type { LinkMessage } from '../runtime/message.ts'
 
 const nameKey = 'x-stream-consumer-name'
@@ -30,19 +28,10 @@ export function maySkip(args: FieldTable, isWarren: boolean): boolean {
   return textOf(start) !== 'first' && (integerOf(start) ?? -1) < 0
 }
 
-/** Warns if the first message is from a stream. It has to come before transforms that change headers. */
-export function skipWarning({ host, title }: Attempt): Transform {
-  let isFirst = true
-  return (message) => {
-    if (isFirst && hasOffset(message)) {
-      host.log.warn(
-        `${title} seems to read a stream that does not store its place: after a reconnect or ` +
-          'restart, it skips what it has not forwarded until then',
-      )
-    }
-    isFirst = false
-    return true
-  }
+/** Replaces the start in the arguments of a consumer, unless `offset` is undefined. */
+export function withStart(args: FieldTable, offset: number | undefined): FieldTable {
+  if (offset === undefined) return args
+  return [...args.filter(([key]) => key !== offsetName), [offsetName, longField(offset)]]
 }
 
 /** No protocol tells the type of a queue, but each message of a stream has an offset. */

@@ -1,7 +1,8 @@
 // Receives from an address of another broker by AMQP 1.0.
 
 import { SectionsToEntry } from '../../../../shared/amqp10/sections-to-entry.ts'
-import { utf8 } from '../../../../shared/amqp10/value.ts'
+import type { AmqpMap } from '../../../../shared/amqp10/value.ts'
+import { symbol, ulong, utf8 } from '../../../../shared/amqp10/value.ts'
 import { viewOf } from '../../../../shared/bytes/view.ts'
 import type { AckMode } from '../../../../shared/links/keys.ts'
 import { prefetchMax } from '../../../../shared/links/keys.ts'
@@ -24,6 +25,8 @@ export interface ReceiveOptions {
   readonly address: string
   readonly ackMode: AckMode
   readonly prefetch: number
+  /** Where to begin in a stream, if not at its end. */
+  readonly offset?: number | undefined
 }
 
 export async function openAmqp10Source(
@@ -36,10 +39,20 @@ export async function openAmqp10Source(
   await connection.attach(source, {
     role: true,
     sndSettleMode: options.ackMode === 'no-ack' ? SndSettleMode.settled : SndSettleMode.unsettled,
-    source: composite('source', { address: utf8(options.address), durable: durableTerminus }),
+    source: composite('source', {
+      address: utf8(options.address),
+      durable: durableTerminus,
+      ...filterOf(options),
+    }),
     target: composite('target', {}),
   })
   return source
+}
+
+function filterOf({ offset }: ReceiveOptions): { filter?: AmqpMap } {
+  if (offset === undefined) return {}
+  const descriptor = symbol('rabbitmq:stream-offset-spec')
+  return { filter: [[descriptor, { type: 'described', descriptor, value: ulong(offset) }]] }
 }
 
 const outcomes: Readonly<Record<Settlement, number>> = {
