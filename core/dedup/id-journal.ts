@@ -87,12 +87,12 @@ export class IdJournal implements BacklogOwner {
     this.context = context
     this.owner = owner
     this.words = new Int32Array(entryWords)
-    this.next = 0
     this.unwritten = new Set()
     this.unread = 0
     this.readTo = 0
     this.reading = false
     this.log = context.log.openQueue(id, this, 0)
+    this.next = this.log.firstPosition ?? 0
   }
 
   /**

@@ -20,6 +20,8 @@ export function levelOf(position: number): number {
 /** The log's handle of a durable queue, or of one level of a queue with priorities. */
 export interface QueueLog {
   readonly queue: number
+  /** Where the positions of a journal begin, if not at 0. Only journals, which have negative ids, can be opened twice. */
+  readonly firstPosition?: number
 }
 
 /**

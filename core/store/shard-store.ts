@@ -149,6 +149,7 @@ export class ShardStore implements ShardStorage {
       log.segments.add(segment.generation, segment.number, segment.size)
       for (const { queue, from, to, count, offset } of segment.runs) {
         log.segments.addRun(queue, from, to, count, offset)
+        if (!log.queues.has(queue)) log.retirePositions(queue, to)
       }
     }
     // The next generation that is retired must not get the number of an existing segment.

@@ -45,6 +45,7 @@ export function queueOfKey(key: number): number {
 const keySpan = 2 ** 32
 
 export class WalQueue implements QueueLog {
+  firstPosition: number = 0
   readonly queue: number
   readonly owner: BacklogOwner
   /** The first position of this priority level. */

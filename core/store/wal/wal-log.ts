@@ -106,6 +106,8 @@ export class WalLog implements Log, StreamAppender {
   private readonly lastReference: Float64Array
   private readonly overflow: RingOverflow
   private isInFanOut = false
+  /** Segments may still hold records of deleted journals below this position. */
+  private deletedJournalsEnd = 0
   /** Records that wait for the end of the fan-out (see `Log.beginFanOut`). */
   private readonly deferred: (readonly number[])[] = []
   private generation: number
@@ -236,13 +238,24 @@ export class WalLog implements Log, StreamAppender {
     const log = new WalQueue(queue, owner, level)
     this.queues.set(levelKey(queue, log.base), log)
     if (level > 0) this.queues.get(queue)?.levels.push(log)
+    if (queue < 0 && this.deletedJournalsEnd > 0) {
+      log.firstPosition = this.deletedJournalsEnd
+      log.alive.skipTo(log.firstPosition)
+      this.openNewSettle(queue, 0, log.firstPosition)
+    }
     return log
+  }
+
+  /** Notes the positions that a queue which is gone has used, since a policy can bring back the id of a journal. */
+  retirePositions(queue: number, end: number): void {
+    if (queue < 0) this.deletedJournalsEnd = Math.max(this.deletedJournalsEnd, end)
   }
 
   deleteQueue(log: QueueLog): void {
     const { queue } = log
     if (!this.queues.delete(queue)) return
     ;(log as WalQueue).deleted = true
+    this.retirePositions(queue, (log as WalQueue).alive.next)
     for (const level of (log as WalQueue).levels) {
       level.deleted = true
       this.queues.delete(levelKey(queue, level.base))

@@ -34,7 +34,7 @@ function open(folder: string): { store: StoreBench; ids: Ids } {
   const prepare = (state: ShardState): void => {
     ids = new Ids(state)
   }
-  const store = new StoreBench(folder, [], { generationBytes: 16_384, prepare })
+  const store = new StoreBench(folder, [1], { generationBytes: 16_384, prepare })
   if (ids === undefined) throw new Error('prepared')
   return { store, ids }
 }
@@ -65,3 +65,29 @@ test('the last ids are known after a crash before the shard is ready, the oldest
   for (let i = 0; i < 20; i++) third.store.commit()
   expect(third.ids.window.all().map(({ id }) => id)).toEqual([...expected.slice(1), 'new'])
 })
+
+test.each([false, true])(
+  'ids of an earlier journal do not come back (restart in between: %s)',
+  (restarts) => {
+    const folder = newFolder()
+    let { store, ids } = open(folder)
+    const retireLog = (): void => {
+      // The messages of this queue keep the segments that the ids are in.
+      for (let i = 0; i < 8; i++) {
+        store.publish([1], 'x'.repeat(10_000))
+        store.commit()
+      }
+    }
+    for (const id of ['old 1', 'old 2']) ids.add(id)
+    retireLog()
+    ids.journal.delete()
+    store.commit()
+    if (restarts) store = new StoreBench(folder, [1], { generationBytes: 16_384 })
+    new Ids(store.state).add('new')
+    retireLog()
+    const after = open(folder)
+    after.store.state.unreadIds.read(() => {})
+    for (let i = 0; i < 20; i++) after.store.commit()
+    expect(after.ids.window.all().map(({ id }) => id)).toEqual(['new'])
+  },
+)
