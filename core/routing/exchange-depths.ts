@@ -5,7 +5,7 @@ import type { ExchangeRecord, VhostRecord } from '../../shared/topology/records.
 import type { Topology } from '../../shared/topology/topology.ts'
 
 /** The exchanges of one cycle share one object. */
-type Depths = Map<ExchangeRecord, { readonly depth: number }>
+type Depths = Map<ExchangeRecord, { readonly depth: number; readonly deduplicating: number }>
 type Ways = Map<ExchangeRecord, ExchangeRecord[]>
 
 export class ExchangeDepths {
@@ -26,8 +26,13 @@ export class ExchangeDepths {
     return depths.has(one) && depths.get(one) === depths.get(other)
   }
 
+  /** How many exchanges deduplicate in the cycle of this one, itself included. */
+  deduplicatingInCycleOf(exchange: ExchangeRecord): number {
+    return this.depthsAround(exchange).get(exchange)?.deduplicating ?? 0
+  }
+
   private depthsAround(exchange: ExchangeRecord): Depths {
-    const { version } = this.topology
+    const version = this.topology.exchangesVersion
     let known = this.known.get(exchange.vhost)
     if (known?.version !== version) {
       known = { version, depths: depthsIn(exchange.vhost) }
@@ -57,7 +62,8 @@ function depthsIn(vhost: VhostRecord): Depths {
         depth = Math.max(depth, (before ?? successors.size) + 1)
       }
     }
-    const shared = { depth }
+    const deduplicating = [...group].filter((each) => each.deduplication !== undefined).length
+    const shared = { depth, deduplicating }
     for (const exchange of group) depths.set(exchange, shared)
   }
   return depths

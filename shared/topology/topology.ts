@@ -72,6 +72,8 @@ export function bindingIdentity(
 export class Topology {
   /** Goes up with every change. Whatever was computed from an older version may be wrong. */
   version = 0
+  /** The same, but queues that come and go with their bindings do not count. */
+  exchangesVersion = 0
   readonly vhosts: Map<string, VhostRecord> = new Map()
   readonly vhostsById: Map<number, VhostRecord> = new Map()
   readonly queuesById: Map<number, QueueRecord> = new Map()
@@ -110,6 +112,7 @@ export class Topology {
   /** Applies a change, and returns what the shard has to do about it. */
   apply(change: TopologyChange): readonly TopologyEffect[] {
     this.version++
+    if (!isOfQueue(change)) this.exchangesVersion++
     switch (change.change) {
       case 'vhostAdded':
         return this.#addVhost(change)
@@ -534,3 +537,9 @@ function isForPacketIds({ destination, routingKey }: BindingRecord): boolean {
 
 /** The queue of an MQTT bridge's local session. It captures the bridge's name, which is shortened if it is long. */
 export const bridgeQueue: RegExp = /^mqtt-subscription-\$bridge\/(.*)qos1$/s
+
+function isOfQueue(change: TopologyChange): boolean {
+  if (change.change === 'bound' || change.change === 'unbound')
+    return change.destinationKind === 'queue'
+  return change.change === 'queueDeclared' || change.change === 'queueDeleted'
+}
