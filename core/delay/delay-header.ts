@@ -11,7 +11,7 @@ import { integerOf } from '../../shared/message/value.ts'
 const headerName = 'x-delay'
 const headerKey = new TextEncoder().encode(headerName)
 /** Nearly 9000 years: the time when it is due still has to be a valid date. */
-const delayMsMax = 2 ** 48
+export const delayMsMax: number = 2 ** 48
 const scan = new PropertyScan()
 
 /**

@@ -2,7 +2,8 @@
 //
 // Each is kept as it will be delivered, with `x-delay` negated. In front of it is the time at which
 // it is due (a little-endian Float64, milliseconds since 1970). That counts as part of the entry's
-// first region, exchange and routing key, so the log stores it without knowing of it.
+// first region, exchange and routing key, so the log stores it without knowing of it. A copy that
+// waits for room in one queue has the negated id of that queue instead, which reads as overdue.
 //
 // The times and sizes of all messages are in memory, 20 bytes each. So are the messages that are due first,
 // up to a budget. The other persistent ones are on disk only. Before they are due, a pass over the
@@ -17,8 +18,9 @@ import type { MessageTable } from '../message/message-table.ts'
 import type { MessageTarget } from '../queue/queue.ts'
 import type { ShardClock } from '../time/clock.ts'
 import type { TimerOwner, TimerWheel } from '../time/timer-wheel.ts'
-import { delayOf, withServedDelay } from './delay-header.ts'
+import { delayMsMax, delayOf, withServedDelay } from './delay-header.ts'
 import { DueHeap } from './due-heap.ts'
+import { RetryPace } from './retry-pace.ts'
 
 /** The part of an entry before its body (EntryHead of core/message/entry-copier.ts). */
 interface EntryHead {
@@ -34,6 +36,7 @@ interface EntryHead {
  */
 interface EntryCopies {
   readonly words: Int32Array
+  copy(source: Int32Array, e: number): boolean
   copyUnder(source: Int32Array, e: number, head: EntryHead): boolean
   close(): void
 }
@@ -98,6 +101,13 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
   private readonly rows: Map<number, number>
   /** Positions of cancelled messages. They stay in the heap until they come first. */
   private readonly gone: Set<number>
+  /** When the messages in memory that were refused are tried again, by position. */
+  private readonly retryTimes: Map<number, number> = new Map()
+  private readonly pace: RetryPace = new RetryPace()
+  /** So much earlier than their own times are the messages in the heap, except for those that were refused. */
+  private advancedMs = 0
+  /** Persistent messages below this position can be read back from disk. */
+  private readableTo = 0
   /** Bytes of the messages that are in memory. */
   private bytes: number
   private next: number
@@ -168,7 +178,7 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
     const due = context.clock.now + delayMs
     writer.at = 0
     const dueAt = writer.reserve(dueBytes)
-    viewOf(writer.bytes).setFloat64(dueAt, context.clock.toWall(due), true)
+    viewOf(writer.bytes).setFloat64(dueAt, Math.max(0, context.clock.toWall(due)), true)
     writer.raw(bytes.subarray(at, propsAt))
     const props = withServedDelay(bytes, propsAt, propsSize, delayMs)
     writer.raw(props)
@@ -193,8 +203,57 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
       this.logPosition = this.context.log.enqueue(this.log, position, row, 0)
     }
     this.keep(row, position)
-    this.heap.push(due, position, this.context.messages.entrySize(row))
+    this.heap.push(
+      this.hurried ? due - this.advancedMs : due,
+      position,
+      this.context.messages.entrySize(row),
+    )
     this.arm()
+  }
+
+  /** Takes back a message that was taken and refused. It is tried again later. */
+  postpone(row: number, position: number, routeSteps: number): void {
+    const { clock, memoryBudget, messages } = this.context
+    const size = messages.entrySize(row)
+    const due = this.pace.next(clock.now, size, routeSteps)
+    this.heap.push(due, position, size)
+    // The log calls `pageOut` only while new messages come.
+    if (position < this.readableTo && this.bytes > memoryBudget && due > clock.now + leadMs) {
+      messages.release(row)
+      this.nextPassAt = Math.min(this.nextPassAt, due - leadMs)
+    } else {
+      this.keep(row, position)
+      this.retryTimes.set(position, due)
+    }
+    this.arm()
+  }
+
+  /**
+   * Logs and postpones a copy of a message that was taken, for one queue alone. `words` are the entry words
+   * of `row`. False if there is no memory for it.
+   */
+  keepCopy(row: number, words: Int32Array, queue: number): boolean {
+    const { arena, copies, log, messages } = this.context
+    if (this.log === undefined || !copies.copy(words, 0)) return false
+    const copy = messages.add(copies.words, 0, messages.flags[row] as number)
+    copies.close()
+    const view = arena.slabView(messages.slab[copy] as number)
+    view.setFloat64(messages.at[copy] as number, -queue, true)
+    const position = this.next++
+    log.enqueue(this.log, position, copy, 0)
+    this.postpone(copy, position, 0)
+    return true
+  }
+
+  /** The id of the queue for which `keepCopy` has made this message, if it has. */
+  queueOf(row: number): number | undefined {
+    const time = this.storedTimeOf(row)
+    return time < 0 ? -time : undefined
+  }
+
+  isLogged(row: number): boolean {
+    const flags = this.context.messages.flags[row] as number
+    return this.durable && (flags & EntryFlag.persistent) !== 0
   }
 
   /** Makes all messages due now, also those that are still on disk. */
@@ -209,7 +268,10 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
    */
   due(): number {
     const { heap, gone } = this
-    const now = this.hurried ? Number.POSITIVE_INFINITY : this.context.clock.now
+    const { now } = this.context.clock
+    // Not in `hurry`, since the next change of policies in the same turn may take that back.
+    if (this.hurried && this.advancedMs === 0) heap.advance(delayMsMax)
+    this.advancedMs = this.hurried ? delayMsMax : 0
     while (heap.size > 0 && gone.delete(heap.first())) heap.pop()
     if (heap.size > 0 && heap.due() <= now) {
       if (this.rows.has(heap.first())) return heap.first()
@@ -244,9 +306,10 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
   /** A message that was taken has reached its targets. */
   end(row: number, position: number): void {
     const { context, log } = this
-    const isLogged = ((context.messages.flags[row] as number) & EntryFlag.persistent) !== 0
-    if (log !== undefined && !this.deleted && isLogged) context.log.settle(log, position, 1)
+    if (log !== undefined && !this.deleted && this.isLogged(row))
+      context.log.settle(log, position, 1)
     context.messages.release(row)
+    this.pace.onProgress()
   }
 
   /** Drops the message at `position`. False if there is none. */
@@ -314,6 +377,7 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
   restoreStored(count: number, _from: number, to: number): void {
     this.unindexed = count
     this.readTo = to
+    this.readableTo = to
   }
 
   /** BacklogOwner: the restart has restored all; some messages may be due already. */
@@ -341,15 +405,17 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
    */
   pageOut(to: number): void {
     const { messages, memoryBudget } = this.context
+    this.readableTo = Math.max(this.readableTo, to)
     if (this.bytes <= memoryBudget) return
+    const dueOf = (row: number, position: number): number =>
+      this.retryTimes.get(position) ?? this.dueOf(row)
     const sample: number[] = []
     const step = Math.max(1, Math.floor(this.rows.size / sampleSize))
     let i = 0
-    for (const row of this.rows.values()) if (i++ % step === 0) sample.push(this.dueOf(row))
+    for (const [position, row] of this.rows) if (i++ % step === 0) sample.push(dueOf(row, position))
     const limit = quantile(sample, memoryBudget / 2 / this.bytes)
     for (const [position, row] of this.rows) {
-      if (position >= to || this.dueOf(row) <= limit) continue
-      if (((messages.flags[row] as number) & EntryFlag.persistent) === 0) continue
+      if (position >= to || dueOf(row, position) <= limit || !this.isLogged(row)) continue
       this.forget(position, row)
       messages.release(row)
     }
@@ -473,14 +539,20 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
 
   private forget(position: number, row: number): void {
     this.rows.delete(position)
+    if (this.retryTimes.size > 0) this.retryTimes.delete(position)
     this.bytes -= this.context.messages.entrySize(row)
   }
 
   /** When the message in `row` is due, as the time in front of it says. */
   private dueOf(row: number): number {
-    const { messages, arena, clock } = this.context
-    const view = viewOf(arena.slab(messages.slab[row] as number))
-    return clock.fromWall(view.getFloat64(messages.at[row] as number, true))
+    const time = this.storedTimeOf(row)
+    // With exactly the same time, copies for one queue are read back in the order of the disk.
+    return time < 0 ? 0 : this.context.clock.fromWall(time)
+  }
+
+  private storedTimeOf(row: number): number {
+    const { messages, arena } = this.context
+    return arena.slabView(messages.slab[row] as number).getFloat64(messages.at[row] as number, true)
   }
 
   /**
@@ -495,7 +567,7 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
       (messages.exchangeAndKeySize[row] as number) +
       (messages.extraSize[row] as number)
     const served = -delayOf(bytes, propsAt, messages.propsSize[row] as number)
-    return Math.min(this.dueOf(row), clock.now + Math.max(0, served))
+    return Math.min(this.dueOf(row), clock.now + Math.max(0, served)) - this.advancedMs
   }
 
   private arm(): void {

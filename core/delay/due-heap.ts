@@ -69,6 +69,11 @@ export class DueHeap {
     this.rise(i, Number.NEGATIVE_INFINITY, this.positionAt(i), this.valueAt(i))
   }
 
+  /** Makes all entries due earlier by the same time. */
+  advance(ms: number): void {
+    for (let i = 0; i < this.size; i++) this.dues[i] = this.dueAt(i) - ms
+  }
+
   /** The indices of all entries, in the order in which they are due. The heap must not change meanwhile. */
   *inOrder(): Generator<number> {
     const candidates = new DueHeap()

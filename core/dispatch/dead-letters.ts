@@ -25,7 +25,12 @@ import { CountedAnswers } from './counted-answers.ts'
 import { DeathCycles } from './death-cycles.ts'
 import type { DeduplicatedMessages } from './deduplicated-messages.ts'
 import { needsParts, without } from './destinations.ts'
-import { headerBytesPerStep, stepsPerCopy, stepsPerTurn } from './fan-out-scheduler.ts'
+import {
+  bodyBytesPerStep,
+  headerBytesPerStep,
+  stepsPerCopy,
+  stepsPerTurn,
+} from './fan-out-scheduler.ts'
 import { DecodedFacts } from './message-facts.ts'
 import type { Death, OpenDeath, Redirect } from './open-death.ts'
 import type { SplittingDispatcher } from './splitting-dispatcher.ts'
@@ -34,8 +39,6 @@ import type { SplittingDispatcher } from './splitting-dispatcher.ts'
 const deathsPerTurn = 512
 /** Retries come again and again while a target is missing, so they get less of a turn. */
 export const retriesPerTurn = 64
-/** To copy so many bytes of a message costs as much as a step of routing. */
-const bodyBytesPerStep = 64
 /**
  * The wait before the first retry of an at-least-once dead letter. It doubles with each further
  * retry, up to `retryMsMax`.

@@ -8,6 +8,7 @@ import type { LateTarget } from '../queue/queue.ts'
 import type { AnswerListener } from '../queue/receipt.ts'
 import type { ExchangeDepths } from '../routing/exchange-depths.ts'
 import type { JudgedMessage } from '../routing/router.ts'
+import type { Destinations } from '../state/destinations.ts'
 import type { FirstMessage } from './deduplicating-exchange.ts'
 import type { Asker } from './deduplicating-exchanges.ts'
 
@@ -26,6 +27,8 @@ export interface Origin {
    * message until it has arrived, and try again, need this.
    */
   readonly reached?: Set<number> | undefined
+  /** Is told where the message goes when all exchanges have answered, and what it has cost to find that. */
+  onRouted?(to: Destinations, steps: number): void
 }
 
 /** Is told how far messages have come. */
@@ -38,6 +41,8 @@ export interface MessageEvents {
   onRetry(message: DeduplicatedMessage): void
   /** Its sender was told the outcome. */
   onEnded(message: DeduplicatedMessage): void
+  /** Whether the exchange is in a cycle with another one that deduplicates. */
+  sharesCycle(exchange: ExchangeRecord): boolean
 }
 
 /** Without a limit, many duplicates in front of a full queue would each be tried once for each other. */
@@ -103,6 +108,13 @@ export class DeduplicatedMessage implements Asker, JudgedMessage {
   logPosition: number
   /** The targets that have the message, if it is kept for a retry. */
   reached: Set<number> | undefined = undefined
+  /** Implements JudgedMessage. */
+  furtherStarts: readonly ExchangeRecord[] | undefined = undefined
+  /**
+   * The ids of exchanges in a cycle that have dropped the message for one that is not safe yet. That one cannot
+   * answer for the rest of the cycle (see `outcomeFor`), so this message asks the exchanges behind them by itself.
+   */
+  private askedBehind: Set<number> | undefined = undefined
   private retries = 0
   private isFirstRefused = false
   private readonly events: MessageEvents
@@ -155,9 +167,23 @@ export class DeduplicatedMessage implements Asker, JudgedMessage {
   /** Implements JudgedMessage: whether the exchange has let the message through. */
   judgementOf({ id }: ExchangeRecord): boolean | undefined {
     if ((this.flags & EntryFlag.moved) !== 0) return true
+    // The exchange that delays it could only send it to all queues again, also to those that have it.
+    if (this.retries === retriesMax && (this.origin.reached?.size ?? 0) > 0) return true
     const isThrough = this.judgements.get(id)
     if (isThrough !== undefined) this.visited.add(id)
+    if (this.furtherStarts === undefined && this.askedBehind?.has(id) === true) return true
     return isThrough
+  }
+
+  /**
+   * If the last search has gone behind exchanges that have dropped the message, this repeats it without
+   * their queues. Those of all exchanges for which the message is the first stay on the route.
+   */
+  narrowRoute(search: () => void): void {
+    if (this.askedBehind === undefined) return
+    this.furtherStarts = [...this.firsts.keys()]
+    search()
+    this.furtherStarts = undefined
   }
 
   /** Implements JudgedMessage. If exchanges drew again each time, they could lead to new questions for ever. */
@@ -189,6 +215,10 @@ export class DeduplicatedMessage implements Asker, JudgedMessage {
     if (isOpen) {
       this.openFirsts ??= new Map()
       this.openFirsts.set(exchange.id, exchange)
+      if (this.events.sharesCycle(exchange)) {
+        this.askedBehind ??= new Set()
+        this.askedBehind.add(exchange.id)
+      }
     }
     this.judged(exchange.id, false)
   }
@@ -202,7 +232,7 @@ export class DeduplicatedMessage implements Asker, JudgedMessage {
   /** Whether the message is a dead letter that must stay in its queue if it reaches no other. */
   mustArrive(): boolean {
     const isDuplicate = [...this.judgements.values()].includes(false)
-    return this.origin.reached?.size === 0 && !isDuplicate
+    return this.origin.reached?.size === 0 && this.origin.isReleased !== true && !isDuplicate
   }
 
   /**
@@ -273,6 +303,7 @@ export class DeduplicatedMessage implements Asker, JudgedMessage {
   /** Only the exchanges that have dropped the message are asked again. */
   private retry(): void {
     for (const [id, isThrough] of this.judgements) if (!isThrough) this.judgements.delete(id)
+    this.askedBehind = undefined
     this.retries++
     this.isSent = false
     this.hasEnded = false

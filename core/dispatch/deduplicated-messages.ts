@@ -126,6 +126,11 @@ export class DeduplicatedMessages implements MessageEvents {
     if (reached !== undefined) this.state.messages.release(row)
   }
 
+  /** Implements MessageEvents. */
+  sharesCycle(exchange: ExchangeRecord): boolean {
+    return this.depths.deduplicatingInCycleOf(exchange) > 1
+  }
+
   /**
    * Dispatches messages that all exchanges have answered about, and tells the senders of messages
    * that are safe. Returns whether there were any.
@@ -191,13 +196,14 @@ export class DeduplicatedMessages implements MessageEvents {
   private send(message: DeduplicatedMessage): boolean {
     if (!this.decide(message)) return false
     const { dispatcher, words } = this
-    if (message.mayBeRetried) message.reached ??= new Set()
+    if (message.mayBeRetried) message.reached ??= message.origin.reached ?? new Set()
     const { row, flags, origin, reached } = message
     const isOut = reached === undefined ? origin.isOut : (id: number) => reached.has(id)
     const all = destinationsOf(this.state, this.route)
     const to = isOut === undefined ? all : without(all, isOut)
     if (!dispatcher.hasRoom(to, words, flags, 0)) return false
     message.isSent = true
+    origin.onRouted?.(to, this.route.steps)
     const { isTooCostly } = this.route
     if (isTooCostly)
       this.state.report(
@@ -246,9 +252,13 @@ export class DeduplicatedMessages implements MessageEvents {
     const extraSize = words[3] as number
     facts.look(bytes, extraAt + extraSize, words[4] as number)
     message.visited.clear()
-    state.router.routeJudged(message, bytes, at, extraAt, extraSize, facts, route)
-    this.stepsLeft -= route.steps - message.earlierSteps
+    const search = (): void => {
+      state.router.routeJudged(message, bytes, at, extraAt, extraSize, facts, route)
+      this.stepsLeft -= route.steps - message.earlierSteps
+    }
+    search()
     message.leaveUnvisited()
+    if (route.deduplicatedBy.length === 0 && !route.isTooCostly) message.narrowRoute(search)
   }
 
   /** Returns false if there is no room to send the question. */

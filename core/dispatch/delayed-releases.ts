@@ -1,7 +1,6 @@
 // Publishes delayed messages when their delay is over. Each is routed as if it had just been
 // published to its exchange. The exchange keeps the message, in the log too, until all destinations
-// have it. So a crash may deliver a message twice, but loses none. A destination that refuses the
-// message is not tried again; that is counted and logged.
+// have it. So a crash may deliver a message twice, but loses none.
 
 import { EntryFlag, entryWords, extentsMax } from '../../shared/bus/wire.ts'
 import type { ExchangeRecord } from '../../shared/topology/records.ts'
@@ -12,17 +11,19 @@ import { EntryCopier } from '../message/entry-copier.ts'
 import { publishFlagsOf } from '../message/publish-flags.ts'
 import type { Route } from '../routing/router.ts'
 import { newRoute } from '../routing/router.ts'
+import type { Destinations } from '../state/destinations.ts'
+import { newDestinations } from '../state/destinations.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import { CountedAnswers } from './counted-answers.ts'
 import type { DeduplicatedMessages } from './deduplicated-messages.ts'
-import { stepsPerCopy, stepsPerTurn } from './fan-out-scheduler.ts'
+import { DelayedRefusals, Release } from './delayed-refusals.ts'
+import { addQueue } from './destinations.ts'
+import { stepsPerTurn } from './fan-out-scheduler.ts'
 import { DecodedFacts } from './message-facts.ts'
 import type { SplittingDispatcher } from './splitting-dispatcher.ts'
 
 /** The most delayed messages that are published in one turn of the shard. */
 const releasesPerTurn = 512
-/** Refusals are logged at most so often for each exchange. */
-const reportMs = 60_000
 
 export class DelayedReleases {
   private readonly state: ShardState
@@ -35,7 +36,7 @@ export class DelayedReleases {
   private woken: DelayedMessages[]
   /** What releases may still cost in this turn. */
   private stepsLeft = 0
-  private readonly reportedAt: WeakMap<DelayedMessages, number> = new WeakMap()
+  private readonly refusals: DelayedRefusals
   private readonly route: Route
   private readonly facts: DecodedFacts
   private readonly words: Int32Array
@@ -51,6 +52,7 @@ export class DelayedReleases {
     this.copier = new EntryCopier(state.arena, state.slabs)
     this.exchanges = new Map()
     this.woken = []
+    this.refusals = new DelayedRefusals(state, dispatcher)
     this.route = newRoute()
     this.facts = new DecodedFacts()
     this.words = new Int32Array(entryWords + extentsMax * 3)
@@ -96,26 +98,38 @@ export class DelayedReleases {
     return this.state.delayed.get(exchange.id)
   }
 
-  /** Publishes the messages whose delay is over. Returns whether there were any. */
-  turn(): boolean {
-    if (this.woken.length === 0) return false
+  /** Whether a restart would send no message again to a queue that has it. */
+  get isIdle(): boolean {
+    return !this.refusals.isCopying
+  }
+
+  /** Publishes the messages whose delay is over, unless the shard `isFinishing`. Returns whether it did anything. */
+  turn(isFinishing: boolean): boolean {
+    const copySteps = this.refusals.copy(stepsPerTurn)
+    // Messages that wait to be copied cannot leave memory, so no further ones may join them.
+    if (this.woken.length === 0 || isFinishing || !this.isIdle) return copySteps > 0
     const { woken } = this
     this.woken = []
     let left = releasesPerTurn
-    this.stepsLeft = stepsPerTurn
+    this.stepsLeft = stepsPerTurn - copySteps
     for (const messages of woken) {
       messages.woken = false
       const exchange = this.exchanges.get(messages.id)
       if (exchange === undefined || messages.deleted) continue
-      while (messages.due() >= 0) {
-        if (left > 0 && this.stepsLeft > 0 && this.release(exchange, messages)) left--
+      for (let position = messages.due(); position >= 0; position = messages.due()) {
+        if (
+          left > 0 &&
+          this.stepsLeft > 0 &&
+          this.release(new Release(exchange, messages, position))
+        )
+          left--
         else {
           this.wake(messages)
           break
         }
       }
     }
-    return left < releasesPerTurn
+    return left < releasesPerTurn || copySteps > 0
   }
 
   private readonly wake = (messages: DelayedMessages): void => {
@@ -150,53 +164,59 @@ export class DelayedReleases {
    * Publishes the message that is due first. Returns false, without any effect, if there is no room
    * for it yet.
    */
-  private release(exchange: ExchangeRecord, messages: DelayedMessages): boolean {
+  private release(release: Release): boolean {
     const { state, words } = this
-    const row = messages.dueRow()
+    const { messages, position, row } = release
     // Earlier builds could store the id of a deduplicated message in place of this one.
     if ((state.messages.exchangeAndKeySize[row] as number) < dueBytes) {
       messages.dropDamaged()
       return true
     }
-    const { bytes, at } = this.read(row)
+    this.read(row)
     const moved = (state.messages.flags[row] as number) & EntryFlag.moved
     const flags = publishFlagsOf(state.messages, row) | moved
-    const extraSize = words[3] as number
-    const extraAt = at + (words[2] as number)
-    this.facts.look(bytes, extraAt + extraSize, words[4] as number)
-    state.router.routeReleased(exchange, bytes, at, extraAt, extraSize, this.facts, this.route)
-    const to = this.deduplicated.destinationsOf(this.route, { exchange, isReleased: true })
+    const queue = messages.queueOf(row)
+    const to = queue === undefined ? this.byRoute(release) : this.onlyTo(release, queue)
     if (!this.dispatcher.hasRoom(to, words, flags, 0)) return false
-    this.stepsLeft -= this.route.steps + to.local.length * stepsPerCopy
-    const position = messages.due()
+    this.stepsLeft -= release.steps
     messages.take()
-    const receipt = new CountedAnswers(({ refused }) => {
-      if (refused && !messages.deleted) this.onRefused(exchange, messages)
-      messages.end(row, position)
-    })
-    this.dispatcher.send(to, words, flags, -1, receipt)
+    const onAll = ({ refused }: CountedAnswers): void => {
+      if (refused && !messages.deleted) this.refusals.add(release)
+      else messages.end(row, position)
+    }
+    this.dispatcher.send(to, words, flags, -1, new CountedAnswers(onAll, to, release.reached))
     return true
   }
 
-  private onRefused({ id, name, vhost }: ExchangeRecord, messages: DelayedMessages): void {
-    const { clock, counters, report } = this.state
-    counters.onRefusedWhenDue(id)
-    if (clock.now < (this.reportedAt.get(messages) ?? Number.NEGATIVE_INFINITY) + reportMs) return
-    this.reportedAt.set(messages, clock.now)
-    const text = 'a queue has refused delayed messages when they were due, and will not get them'
-    report('warn', `exchange '${name}': ${text}`, { vhost: vhost.name })
+  private byRoute(release: Release): Destinations {
+    const { facts, route, state, words } = this
+    const bytes = state.arena.slab(words[0] as number)
+    const at = words[1] as number
+    const extraSize = words[3] as number
+    const extraAt = at + (words[2] as number)
+    facts.look(bytes, extraAt + extraSize, words[4] as number)
+    state.router.routeReleased(release.exchange, bytes, at, extraAt, extraSize, facts, route)
+    const to = this.deduplicated.destinationsOf(route, release)
+    release.onRouted(to, route.steps)
+    return to
+  }
+
+  /** There is no destination if the queue has been deleted. */
+  private onlyTo(release: Release, id: number): Destinations {
+    const to = newDestinations()
+    const queue = this.state.topology.queuesById.get(id)
+    if (queue?.vhost === release.exchange.vhost) addQueue(this.state, to, queue)
+    release.onRouted(to, 0)
+    return to
   }
 
   /**
    * Writes the entry words of a delayed message to `words`, without the due time in front of it.
    */
-  private read(row: number): { bytes: Buffer; at: number } {
-    const { messages, arena } = this.state
+  private read(row: number): void {
     const { words } = this
-    messages.writeEntry(row, words, 0)
-    const at = (words[1] as number) + dueBytes
-    words[1] = at
+    this.state.messages.writeEntry(row, words, 0)
+    words[1] = (words[1] as number) + dueBytes
     words[2] = (words[2] as number) - dueBytes
-    return { bytes: arena.slab(words[0] as number), at }
   }
 }

@@ -44,7 +44,7 @@ function persistsTransient({ replicatesTransient }: ShardState, queue: RoutedQue
 }
 
 /** A delaying exchange keeps each message on the shard that the message is on. */
-function addDelaying(state: ShardState, to: Destinations, exchange: ExchangeRecord): void {
+export function addDelaying(state: ShardState, to: Destinations, exchange: ExchangeRecord): void {
   const delayed = state.delayed.get(exchange.id)
   if (delayed === undefined) return
   if (state.replicatesTransient === 'all') to.persists = true

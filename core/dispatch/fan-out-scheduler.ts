@@ -17,6 +17,8 @@ import type { Pace } from './split-publish.ts'
 export const wideRouteMin = 32
 /** So many steps of a search for a route cost as much as one copy. */
 export const stepsPerCopy = 8
+/** To copy so many bytes of a message costs as much as a step of routing. */
+export const bodyBytesPerStep = 64
 /** To read so many bytes of headers costs as much as one such step. */
 export const headerBytesPerStep = 4
 /** The budget of a turn, in messages times queues: about a millisecond of work. */

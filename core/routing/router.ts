@@ -58,6 +58,8 @@ export interface JudgedMessage {
     /** The exchange has delayed the message until now, and must not delay it again. */
     readonly isReleased?: boolean
   }
+  /** Exchanges at which the route begins too. */
+  readonly furtherStarts: readonly ExchangeRecord[] | undefined
   /** What the searches have cost that led to its questions. They count towards `routeStepsMax`. */
   readonly earlierSteps: number
   /** Whether `exchange` lets the message pass; undefined: it has not answered yet. */
@@ -274,6 +276,8 @@ export class Router {
     this.#stamp++
     exchange.routeMark = this.#stamp
     this.#work.push(exchange)
+    const starts = this.#judged?.furtherStarts
+    if (starts !== undefined) for (const start of starts) this.#reach(start, into)
     for (;;) {
       const next = this.#work.pop()
       this.#current = next

@@ -293,9 +293,9 @@ export class Shard {
     if (this.requests.turn(this.publisher)) any = true
     if (!this.finishing) {
       if (deadLetters.turn()) any = true
-      if (this.parts.delayed.turn()) any = true
     } else if (now >= this.deadLettersUntil || !deadLetters.hasRejected) this.deadLettersUntil = 0
     else if (deadLetters.turn()) any = true
+    if (this.parts.delayed.turn(this.finishing)) any = true
     if (deduplicated.turn()) any = true
     if (this.splitting.turn()) any = true
     if (this.serve()) any = true
@@ -355,6 +355,7 @@ export class Shard {
       this.deadLettersUntil === 0 &&
       this.deduplicated.isIdle &&
       this.splitting.isIdle &&
+      this.parts.delayed.isIdle &&
       this.state.unwrittenIds.size === 0 &&
       !this.state.peers.some((peer) => peer?.awaitsAnswers)
     )

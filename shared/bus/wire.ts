@@ -121,8 +121,8 @@ export const FirstOutcome = {
   safe: 0,
   refused: 1,
   /**
-   * Its queues have it, but its sender may still be refused. Duplicates that wait are confirmed, and the id
-   * is forgotten. Earlier versions take this for `safe`.
+   * Its queues have it, but its sender may still be refused. Duplicates that wait find that out by
+   * themselves, and the id is forgotten. Earlier versions take this for `safe`.
    */
   unsure: 2,
 } as const

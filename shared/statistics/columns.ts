@@ -44,7 +44,7 @@ export const ExchangeColumn = {
   dropped: 4,
   /** Messages whose publishers were promised a confirm. */
   confirmed: 5,
-  /** Delayed messages that a queue has refused when they were due. */
+  /** Delayed messages that a queue has refused when they were due. Each attempt counts. */
   refusedWhenDue: 6,
 } as const
 

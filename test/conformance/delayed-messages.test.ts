@@ -93,6 +93,36 @@ describe.each([1, 3])('delayed messages with %i shards', (shards) => {
     expect(message?.content.equals(Buffer.alloc(300_000, 'body'))).toBe(true)
   })
 
+  test('wait for a full queue over kill -9, and do not reach the other queue again', async () => {
+    let channel = await clients.confirmChannel()
+    await channel.assertExchange('jobs', delayed, { arguments: { 'x-delayed-type': 'fanout' } })
+    await channel.assertQueue('short', {
+      maxLength: 10,
+      arguments: { 'x-overflow': 'reject-publish' },
+    })
+    await channel.assertQueue('long')
+    for (const queue of ['short', 'long']) await channel.bindQueue(queue, 'jobs', '')
+    const publish = (body: string, delay: number): unknown =>
+      channel.publish('jobs', 'k', Buffer.from(body), {
+        headers: { 'x-delay': delay },
+        persistent: true,
+      })
+    const inLong = async (): Promise<number> => (await channel.checkQueue('long')).messageCount
+    const bodies = Array.from({ length: 20 }, (_, i) => `${i}`).sort()
+    for (const body of bodies) publish(body, 1)
+    await eventually('ten wait', async () => (await inLong()) === 20 && (await held('jobs')) === 10)
+    publish('its confirm shows that the log has all before it', 86_400_000)
+    await channel.waitForConfirms()
+    await clients.tidy()
+    await kill()
+    await start()
+    channel = await clients.confirmChannel()
+    const inbox = await consume(channel, 'short', { noAck: true })
+    expect((await inbox.bodies(20)).sort()).toEqual(bodies)
+    expect(inbox.messages[19]?.fields).toMatchObject({ exchange: 'jobs', routingKey: 'k' })
+    expect(await inLong()).toBe(20)
+  })
+
   test('the argument must name another exchange type', async () => {
     const refused = async (args: object): Promise<string> => {
       const channel = await clients.channel()

@@ -135,7 +135,7 @@ export const exchangeFamilies: Families<CounterMetric> = {
     ),
     sum(
       'exchange_messages_delayed_refused_total',
-      'Delayed messages that a queue refused when they were due',
+      'Refused attempts to deliver delayed messages that were due',
       ofExchange.refusedWhenDue,
     ),
   ],

@@ -17,7 +17,7 @@ export class StreamProgress {
     if (this.isQueue || this.next === undefined) return undefined
     // Messages keep their offsets on the way from a stream to a queue, which refuses a consumer that names one.
     attempt.defer(() => {
-      this.isQueue = attempt.reason.includes(offsetName)
+      this.isQueue = /stream-offset|\bfilter/i.test(attempt.reason)
     })
     return this.next
   }
@@ -26,9 +26,9 @@ export class StreamProgress {
   follow({ host, title }: Attempt, source: Source, isSettling: boolean): Source {
     const unsettled: number[] = []
     const note = (message: LinkMessage): void => {
-      const offset = integerOf(fieldOf(message.headers(), offsetName))
-      this.isQueue = typeof offset !== 'number'
-      if (typeof offset !== 'number') return
+      const offset = Number(integerOf(fieldOf(message.headers(), offsetName)))
+      this.isQueue = !Number.isSafeInteger(offset) || offset < 0
+      if (this.isQueue) return
       if (this.next === undefined) host.log.warn(`${title} ${warning}`)
       if (!isSettling) this.next = offset + 1
       else if (unsettled.push(offset) === 1) this.next = offset

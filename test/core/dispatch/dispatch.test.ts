@@ -261,7 +261,7 @@ const delays: FieldTable = [['x-delayed-exchange', { type: 't', value: true }]]
 const delay: FieldTable = [['x-delay', { type: 'I', value: 5 }]]
 
 test.each([0, 1])(
-  'delayed messages that a queue on shard %i refuses are counted, and logged once a minute',
+  'transient delayed messages that a queue on shard %i refuses are counted, and logged once a minute',
   (shard) => {
     const client = new Client(2)
     const { channel, node } = client
@@ -554,8 +554,7 @@ test.each([
 ])('an exchange forgets an id that is refused behind it (shard +%i, %s)', (distance, way) => {
   const { client, front, queue, slowShard } = chainWithOpenFirst(distance, way)
   const { channel, node } = client
-  // In one cycle, the duplicate of a duplicate does not wait for the first message.
-  const duplicates = way === 'bound both ways' ? 1 : 2
+  const duplicates = 2
   for (let i = 0; i < duplicates; i++) client.publish(front, 'a', 'duplicate')
   node.settle()
   slowShard.mockRestore()

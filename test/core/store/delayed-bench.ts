@@ -3,7 +3,7 @@
 import { expect } from 'vitest'
 import { DelayedMessages } from '../../../core/delay/delayed-messages.ts'
 import { EntryCopier } from '../../../core/message/entry-copier.ts'
-import { EntryFlag, entryWords } from '../../../shared/bus/wire.ts'
+import { EntryFlag, entryWords, extentsMax, extentWords } from '../../../shared/bus/wire.ts'
 import { encodeProperties } from '../../../shared/message/properties.ts'
 import type { StoreOptions } from './store-bench.ts'
 import { StoreBench } from './store-bench.ts'
@@ -63,7 +63,20 @@ export class DelayedBench {
     return found
   }
 
-  /** The same for all that are due, also on disk. */
+  /** Refuses the messages that are due and in memory. With `isCopied`, copies for one queue take their place. */
+  refuseDue(isCopied: boolean): void {
+    const { delayed } = this
+    const words = new Int32Array(entryWords + extentsMax * extentWords)
+    for (let position = delayed.due(); position >= 0; position = delayed.due()) {
+      const row = delayed.dueRow()
+      delayed.take()
+      this.store.state.messages.writeEntry(row, words, 0)
+      if (isCopied && delayed.keepCopy(row, words, 1)) delayed.end(row, position)
+      else delayed.postpone(row, position, 0)
+    }
+  }
+
+  /** As `takeDue`, for all that are due, also on disk. */
   drainDue(): string[] {
     const found: string[] = []
     for (let idle = 0; idle < 20; idle++) {

@@ -43,6 +43,7 @@ test.each(storeSeeds(2))('each delayed message comes once: seed %i', (seed) => {
     },
     pass: () => pass(1000),
     take: () => arrive(bench.takeDue()),
+    refuse: () => bench.refuseDue(false),
     commit: () => bench.store.commit(),
     flush: () => bench.store.log.flush(),
     turn: () => bench.store.thread.turn(),
@@ -57,6 +58,7 @@ test.each(storeSeeds(2))('each delayed message comes once: seed %i', (seed) => {
     cancel: 10,
     pass: 20,
     take: 20,
+    refuse: 20,
     commit: 5,
     flush: 20,
     turn: 20,
@@ -88,6 +90,29 @@ test('overdue messages come back from disk in order, and no more at once than th
   }
   expect(found).toEqual(names.reverse())
 })
+
+test.each([false, true])(
+  'refused messages leave memory, and none is lost (copied: %s)',
+  (isCopied) => {
+    const folder = newFolder()
+    const options = { generationBytes: 2_000_000, queueMemoryBudget: 1_000_000 }
+    const bench = new DelayedBench(folder, options)
+    const names = Array.from({ length: 400 }, (_, i) => `${i}`)
+    for (const name of names) {
+      bench.hold(1000, name, 100_000)
+      bench.store.commit()
+    }
+    for (let turn = 0; turn < 300; turn++) {
+      bench.store.pass(50)
+      bench.refuseDue(isCopied)
+      bench.store.commit()
+    }
+    expect(bench.store.state.messages.count).toBeLessThan(250)
+    const after = new DelayedBench(folder, options)
+    after.store.pass(60_000)
+    expect(after.drainDue().sort()).toEqual(names.sort())
+  },
+)
 
 test('recovery tells messages that wait from those whose owner a start has left out', () => {
   const folder = newFolder()

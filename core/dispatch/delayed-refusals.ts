@@ -1,0 +1,130 @@
+// What becomes of a delayed message that a queue refuses when it is due. Its publisher has the confirm and will
+// not send it again, so the exchange keeps it, provided that it can wait on disk.
+//
+// A message that no queue has taken is routed again later. If some have taken it, it is replaced by a copy for
+// each of the others. So no queue gets it twice, however long the others stay full, and whatever restarts meanwhile.
+
+import { EntryFlag, entryWords, extentsMax, extentWords } from '../../shared/bus/wire.ts'
+import type { ExchangeRecord } from '../../shared/topology/records.ts'
+import { isStored } from '../../shared/topology/records.ts'
+import type { DelayedMessages } from '../delay/delayed-messages.ts'
+import type { Destinations } from '../state/destinations.ts'
+import { idsOf, newDestinations } from '../state/destinations.ts'
+import type { ShardState } from '../state/shard-state.ts'
+import type { Origin } from './deduplicated-message.ts'
+import { addDelaying } from './destinations.ts'
+import { bodyBytesPerStep, stepsPerCopy } from './fan-out-scheduler.ts'
+import type { SplittingDispatcher } from './splitting-dispatcher.ts'
+
+/** Refusals are logged at most so often for each exchange. */
+const reportMs = 60_000
+
+/** One attempt to hand a delayed message to its queues. */
+export class Release implements Origin {
+  readonly isReleased: boolean = true
+  readonly exchange: ExchangeRecord
+  readonly messages: DelayedMessages
+  readonly row: number
+  readonly position: number
+  /** Undefined if the message is not on disk. */
+  readonly reached: Set<number> | undefined
+  to: Destinations | undefined = undefined
+  steps: number = 0
+
+  /** It is about the message that `messages.due` has returned. */
+  constructor(exchange: ExchangeRecord, messages: DelayedMessages, position: number) {
+    this.exchange = exchange
+    this.messages = messages
+    this.row = messages.dueRow()
+    this.position = position
+    this.reached = messages.isLogged(this.row) ? new Set() : undefined
+  }
+
+  onRouted(to: Destinations, steps: number): void {
+    this.to = to
+    this.steps += steps + to.local.length * stepsPerCopy
+  }
+}
+
+export class DelayedRefusals {
+  private readonly state: ShardState
+  private readonly dispatcher: SplittingDispatcher
+  /** Messages with the queues for which a copy has still to be made. */
+  private readonly uncopied: Map<Release, number[]> = new Map()
+  private readonly reportedAt = {
+    kept: new WeakMap<DelayedMessages, number>(),
+    dropped: new WeakMap<DelayedMessages, number>(),
+  }
+  private readonly words: Int32Array = new Int32Array(entryWords + extentsMax * extentWords)
+
+  constructor(state: ShardState, dispatcher: SplittingDispatcher) {
+    this.state = state
+    this.dispatcher = dispatcher
+  }
+
+  get isCopying(): boolean {
+    return this.uncopied.size > 0
+  }
+
+  add(release: Release): void {
+    const { exchange, messages, position, reached, row, steps, to } = release
+    this.state.counters.onRefusedWhenDue(exchange.id)
+    if (reached === undefined || to === undefined) {
+      this.report(release, 'dropped')
+      return messages.end(row, position)
+    }
+    // There are none if the message duplicates one that was refused.
+    const refusers = idsOf(to).filter((id) => !reached.has(id))
+    const awaited = refusers.filter((id) => this.isAwaited(id))
+    if (awaited.length < refusers.length) this.report(release, 'dropped')
+    if (awaited.length > 0 || refusers.length === 0) this.report(release, 'kept')
+    if (refusers.length === 0 || (reached.size === 0 && awaited.length === refusers.length))
+      messages.postpone(row, position, steps)
+    else if (awaited.length === 0) messages.end(row, position)
+    else this.uncopied.set(release, awaited)
+  }
+
+  /** Makes copies as far as there is room, for about `stepsMax`. Returns what that has cost. */
+  copy(stepsMax: number): number {
+    if (!this.isCopying) return 0
+    const { dispatcher, state, words } = this
+    let steps = 0
+    for (const [release, queues] of this.uncopied) {
+      const { exchange, messages, position, row } = release
+      const to = newDestinations()
+      addDelaying(state, to, exchange)
+      state.messages.writeEntry(row, words, 0)
+      while (queues.length > 0 && !messages.deleted) {
+        if (steps >= stepsMax || !dispatcher.hasRoom(to, words, EntryFlag.persistent, 1))
+          return steps
+        if (!messages.keepCopy(row, words, queues.at(-1) as number)) return steps
+        queues.pop()
+        steps += stepsPerCopy + Math.floor(state.messages.entrySize(row) / bodyBytesPerStep)
+      }
+      this.uncopied.delete(release)
+      messages.end(row, position)
+    }
+    return steps
+  }
+
+  /** A queue with `reject-publish-dlx` has dead-lettered the message, and would do so at each attempt. */
+  private isAwaited(id: number): boolean {
+    const queue = this.state.topology.queuesById.get(id)
+    return isStored(queue) && queue?.settings.overflow !== 'reject-publish-dlx'
+  }
+
+  private report({ exchange, messages }: Release, outcome: keyof typeof reports): void {
+    const { clock, report } = this.state
+    const reportedAt = this.reportedAt[outcome]
+    if (clock.now < (reportedAt.get(messages) ?? Number.NEGATIVE_INFINITY) + reportMs) return
+    reportedAt.set(messages, clock.now)
+    report('warn', `exchange '${exchange.name}': ${reports[outcome]}`, {
+      vhost: exchange.vhost.name,
+    })
+  }
+}
+
+const reports = {
+  kept: 'delayed messages that are due were refused, so the exchange keeps them until their queues have room',
+  dropped: 'a queue has refused delayed messages when they were due, and will not get them',
+}
