@@ -90,6 +90,8 @@ function beginMessage(line: string): BegunMessage | undefined {
   const headerBytes = verb === 'HMSG' ? Number(fields.at(-2)) : 0
   const isValid = Number.isInteger(size) && headerBytes >= 0 && headerBytes <= size
   if (!isValid || size > payloadBytesMax) return undefined
-  const bytes = Buffer.allocUnsafe(size + lineEnd.length)
+  // The data has to begin at a multiple of four, or a block would be copied before it can be read as words.
+  const padding = -headerBytes & 3
+  const bytes = Buffer.allocUnsafe(padding + size + lineEnd.length).subarray(padding)
   return { subscription: Number(subscription), subject, headerBytes, bytes, filled: 0 }
 }

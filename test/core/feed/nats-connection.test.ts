@@ -152,3 +152,13 @@ test('what is no notice is ignored', async () => {
     subscribe.mock.lastCall?.[1]({ subject: '', header: '', data: Buffer.from(text) })
   expect(onNotice.mock.calls).toEqual([[notice]])
 })
+
+test.each([12, 13, 14, 15])('the data behind a header of %i bytes can be read as words', (size) => {
+  const offsets: number[] = []
+  const reader = new NatsReader({
+    onMessage: (_, { data }) => offsets.push(data.byteOffset % 4),
+    onLine: () => {},
+  })
+  reader.onRead(reader.room().write(`HMSG a 1 ${size} ${size + 4}\r\n${'h'.repeat(size)}data\r\n`))
+  expect(offsets).toEqual([0])
+})
