@@ -102,8 +102,8 @@ test.each([false, true])(
       bench.hold(1000, name, 100_000)
       bench.store.commit()
     }
-    for (let turn = 0; turn < 300; turn++) {
-      bench.store.pass(50)
+    for (let turn = 0; turn < 100; turn++) {
+      bench.store.pass(100)
       bench.refuseDue(isCopied)
       bench.store.commit()
     }

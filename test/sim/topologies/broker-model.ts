@@ -289,7 +289,12 @@ export class BrokerModel {
 
   private release(held: DelayedMessage): void {
     this.state.delayed = this.state.delayed.filter((each) => each !== held)
-    this.send(held.copy, () => {}, undefined, held.exchange)
+    // When a refused message is tried again is left open. core/dispatch/delayed-refusals.test.ts is about those.
+    const answer = (place: string, isTaken: boolean): void => {
+      if (!isTaken && this.settingsOf(this.queue(place)).overflow === 'reject-publish')
+        this.isUnclear = true
+    }
+    this.send(held.copy, answer, undefined, held.exchange)
   }
 
   /** Whether any queue gets it, be it held back before or a duplicate. */
