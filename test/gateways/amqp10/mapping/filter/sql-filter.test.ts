@@ -202,11 +202,11 @@ test('LIKE is what a regular expression says', () => {
 
 test('LIKE has no pattern that takes long', () => {
   const pattern = parseLike(`${'%a'.repeat(2000)}b`, undefined)
-  const from = performance.now()
+  const from = process.cpuUsage()
   expect(pattern && isLike('a'.repeat(20_000), pattern)).toBe(false)
   const late = parseLike(`%${'a'.repeat(2000)}b%`, undefined)
   expect(late && isLike('a'.repeat(10_000_000), late)).toBeUndefined()
   expect(late && isLike(`${'a'.repeat(2000)}b`, late)).toBe(true)
   expect(late && isLike(`${'a'.repeat(10_000)}b`, late)).toBe(true)
-  expect(performance.now() - from).toBeLessThan(5000)
+  expect(process.cpuUsage(from).user / 1000).toBeLessThan(5000)
 })
