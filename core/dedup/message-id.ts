@@ -3,10 +3,7 @@
 // for the same, except that long ones are compared by SHA-256.
 
 import { createHash } from 'node:crypto'
-import { Reader } from '../../shared/bytes/reader.ts'
-import { ReplyCode } from '../../shared/errors.ts'
-import { findField, readValue } from '../../shared/message/field-table.ts'
-import { deduplicationHeader, PropertyScan } from '../../shared/message/properties.ts'
+import { decodeHeader, deduplicationHeader, PropertyScan } from '../../shared/message/properties.ts'
 import type { FieldValue } from '../../shared/message/value.ts'
 import { integerOf } from '../../shared/message/value.ts'
 
@@ -33,20 +30,13 @@ export class MessageIdentity {
     this.ttlMs = undefined
     scan.scan(bytes, at, size)
     if (scan.headersAt < 0) return
-    const value = fieldAt(bytes, deduplicationHeader)
+    const value = decodeHeader(scan, bytes, deduplicationHeader)
     if (value === undefined) return
     this.id = textOf(value)
-    const ttl = fieldAt(bytes, ttlHeader)
+    const ttl = decodeHeader(scan, bytes, ttlHeader)
     const ms = ttl?.type === 'S' ? Number(ttl.value) : Number(integerOf(ttl) ?? 0)
     if (ms > 0 && Number.isFinite(ms)) this.ttlMs = ms
   }
-}
-
-function fieldAt(bytes: Uint8Array, key: Uint8Array): FieldValue | undefined {
-  const at = findField(bytes, scan.headersAt, key)
-  if (at < 0) return undefined
-  const end = scan.headersAt + scan.headersSize
-  return readValue(new Reader(bytes, at, end, ReplyCode.FRAME_ERROR))
 }
 
 /**

@@ -1,10 +1,7 @@
 // The header `x-delay`: for how many milliseconds an exchange delays a message. Every type of value
 // is understood that the delayed-message plugin of RabbitMQ takes.
 
-import { Reader } from '../../shared/bytes/reader.ts'
-import { ReplyCode } from '../../shared/errors.ts'
-import { findField, readValue } from '../../shared/message/field-table.ts'
-import { PropertyScan, withHeaders } from '../../shared/message/properties.ts'
+import { decodeHeader, PropertyScan, withHeaders } from '../../shared/message/properties.ts'
 import type { FieldValue } from '../../shared/message/value.ts'
 import { integerOf } from '../../shared/message/value.ts'
 
@@ -21,12 +18,8 @@ const scan = new PropertyScan()
  */
 export function delayOf(bytes: Uint8Array, at: number, size: number): number {
   scan.scan(bytes, at, size)
-  if (scan.headersAt < 0) return 0
-  const valueAt = findField(bytes, scan.headersAt, headerKey)
-  if (valueAt < 0) return 0
-  const end = scan.headersAt + scan.headersSize
-  const delayMs = numberIn(readValue(new Reader(bytes, valueAt, end, ReplyCode.FRAME_ERROR)))
-  return Math.min(delayMs, delayMsMax)
+  const field = decodeHeader(scan, bytes, headerKey)
+  return field === undefined ? 0 : Math.min(numberIn(field), delayMsMax)
 }
 
 /**

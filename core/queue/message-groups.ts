@@ -7,11 +7,8 @@
 // are set aside, the queue waits.
 
 import { createHash } from 'node:crypto'
-import { Reader } from '../../shared/bytes/reader.ts'
 import { encodeUtf8 } from '../../shared/bytes/utf8.ts'
-import { ReplyCode } from '../../shared/errors.ts'
-import { findField, readValue } from '../../shared/message/field-table.ts'
-import { PropertyScan } from '../../shared/message/properties.ts'
+import { decodeHeader, PropertyScan } from '../../shared/message/properties.ts'
 import type { MessageTable } from '../message/message-table.ts'
 import type { Consumer, ConsumerRing } from './consumer.ts'
 import type { DeliveryHolder } from './delivery-holder.ts'
@@ -121,11 +118,9 @@ export class MessageGroups {
       (messages.exchangeAndKeySize[row] as number) +
       (messages.extraSize[row] as number)
     scan.scan(bytes, at, size)
-    if (scan.headersAt < 0) return undefined
-    const valueAt = findField(bytes, scan.headersAt, this.header)
-    if (valueAt < 0) return undefined
-    const end = scan.headersAt + scan.headersSize
-    const { value } = readValue(new Reader(bytes, valueAt, end, ReplyCode.FRAME_ERROR))
+    const field = decodeHeader(scan, bytes, this.header)
+    if (field === undefined) return undefined
+    const { value } = field
     if (typeof value === 'object') return undefined
     const key = String(value)
     // Long keys are slow to compare. A digest has 64 characters, so it is never taken for a short key.

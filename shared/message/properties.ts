@@ -12,8 +12,15 @@ import { Reader, readU16 } from '../bytes/reader.ts'
 import { viewOf } from '../bytes/view.ts'
 import { Writer, writeU16, writeU32 } from '../bytes/writer.ts'
 import { ReplyCode } from '../errors.ts'
-import { readTable, skipValue, writeTable, writeValue } from './field-table.ts'
-import type { FieldTable } from './value.ts'
+import {
+  findField,
+  readTable,
+  readValue,
+  skipValue,
+  writeTable,
+  writeValue,
+} from './field-table.ts'
+import type { FieldTable, FieldValue } from './value.ts'
 
 /** Which properties there are: bits of the flags. */
 export const PropertyFlag = {
@@ -247,6 +254,18 @@ export function decodeHeaders(bytes: Uint8Array, at: number, size: number): Fiel
   if (scan.headersAt < 0) return []
   const end = scan.headersAt + scan.headersSize
   return readTable(new Reader(bytes, scan.headersAt, end, ReplyCode.FRAME_ERROR))
+}
+
+/** Decodes only the header `key` of the properties in `bytes` that `scan` has seen last. */
+export function decodeHeader(
+  scan: PropertyScan,
+  bytes: Uint8Array,
+  key: Uint8Array,
+): FieldValue | undefined {
+  const valueAt = scan.headersAt < 0 ? -1 : findField(bytes, scan.headersAt, key)
+  if (valueAt < 0) return undefined
+  const end = scan.headersAt + scan.headersSize
+  return readValue(new Reader(bytes, valueAt, end, ReplyCode.FRAME_ERROR))
 }
 
 /** The same properties without the header `key`. */

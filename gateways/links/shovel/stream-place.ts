@@ -3,11 +3,14 @@
 
 import { createHash } from 'node:crypto'
 import { offsetName } from '../../../shared/amqp10/stored-annotations.ts'
-import type { FieldTable } from '../../../shared/message/value.ts'
+import { decodeHeader, PropertyScan } from '../../../shared/message/properties.ts'
+import type { FieldTable, FieldValue } from '../../../shared/message/value.ts'
 import { fieldOf, integerOf, longField, textField, textOf } from '../../../shared/message/value.ts'
 import type { LinkMessage } from '../runtime/message.ts'
 
 const nameKey = 'x-stream-consumer-name'
+const offsetKey = Buffer.from(offsetName)
+const scan = new PropertyScan()
 
 /**
  * Names a consumer that begins at `next`; queues ignore that. Any other start is left as it was asked for, since
@@ -36,5 +39,10 @@ export function withStart(args: FieldTable, offset: number | undefined): FieldTa
 
 /** No protocol tells the type of a queue, but each message of a stream has an offset. */
 export function hasOffset(message: LinkMessage): boolean {
-  return fieldOf(message.headers(), offsetName) !== undefined
+  return offsetHeaderOf(message) !== undefined
+}
+
+export function offsetHeaderOf({ props }: LinkMessage): FieldValue | undefined {
+  scan.scan(props.view.bytes, props.at, props.size)
+  return decodeHeader(scan, props.view.bytes, offsetKey)
 }

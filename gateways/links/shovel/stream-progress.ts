@@ -1,11 +1,11 @@
 // Follows how far a shovel has come in a stream that does not store its place, so that it skips nothing when it
 // reconnects. This is in memory only.
 
-import { offsetName } from '../../../shared/amqp10/stored-annotations.ts'
-import { fieldOf, integerOf } from '../../../shared/message/value.ts'
+import { integerOf } from '../../../shared/message/value.ts'
 import type { Attempt } from '../runtime/attempt.ts'
 import type { Source } from '../runtime/ends.ts'
 import type { LinkMessage } from '../runtime/message.ts'
+import { offsetHeaderOf } from './stream-place.ts'
 
 export class StreamProgress {
   /** The offset at which the next attempt begins. Undefined until a message of a stream has come. */
@@ -26,7 +26,7 @@ export class StreamProgress {
   follow({ host, title }: Attempt, source: Source, isSettling: boolean): Source {
     const unsettled: number[] = []
     const note = (message: LinkMessage): void => {
-      const offset = Number(integerOf(fieldOf(message.headers(), offsetName)))
+      const offset = Number(integerOf(offsetHeaderOf(message)))
       this.isQueue = !Number.isSafeInteger(offset) || offset < 0
       if (this.isQueue) return
       if (this.next === undefined) host.log.warn(`${title} ${warning}`)
