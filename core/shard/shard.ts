@@ -291,9 +291,8 @@ export class Shard {
     if (state.unwrittenIds.size > 0)
       for (const journal of state.unwrittenIds) if (journal.writeRest()) any = true
     if (this.requests.turn(this.publisher)) any = true
-    if (!this.finishing) {
-      if (deadLetters.turn()) any = true
-    } else if (now >= this.deadLettersUntil || !deadLetters.hasRejected) this.deadLettersUntil = 0
+    if (this.finishing && (now >= this.deadLettersUntil || !deadLetters.hasRejected))
+      this.deadLettersUntil = 0
     else if (deadLetters.turn()) any = true
     if (this.parts.delayed.turn(this.finishing)) any = true
     if (deduplicated.turn()) any = true
