@@ -15,6 +15,14 @@ type Declaration = 'exchangeDeclare' | 'queueDeclare' | 'exchangeBind' | 'queueB
 
 export const deduplicating: FieldTable = [['x-message-deduplication', { type: 't', value: true }]]
 
+/** The arguments of a queue that has room for `length` messages. */
+export function limit(length: number, overflow = 'reject-publish'): FieldTable {
+  return [
+    ['x-max-length', { type: 'I', value: length }],
+    ['x-overflow', { type: 'S', value: overflow }],
+  ]
+}
+
 export class Client {
   readonly node: SimNode
   readonly channel: SimChannel

@@ -4,17 +4,13 @@ import { expect, test } from 'vitest'
 import { EntryFlag } from '../../../shared/bus/wire.ts'
 import { encodeProperties } from '../../../shared/message/properties.ts'
 import type { FieldTable } from '../../../shared/message/value.ts'
-import { longField, textField } from '../../../shared/message/value.ts'
+import { textField } from '../../../shared/message/value.ts'
 import { Random } from '../../sim/random.ts'
 import { SimChannel } from '../../support/sim-session.ts'
-import { Client } from './client.ts'
+import { Client, limit } from './client.ts'
 
 const shards = 3
 const messages = 5
-const full: FieldTable = [
-  ['x-max-length', longField(0)],
-  ['x-overflow', textField('reject-publish')],
-]
 
 test.each([true, false])('all are confirmed unless a queue is full (full: %s)', (isFull) => {
   for (let seed = 1; seed <= 20; seed++) {
@@ -24,7 +20,7 @@ test.each([true, false])('all are confirmed unless a queue is full (full: %s)', 
       client.exchange(random.below(shards)),
     )
     const queues = exchanges.map((exchange, i) => {
-      const queue = client.queue(random.below(shards), isFull && i === 0 ? full : [])
+      const queue = client.queue(random.below(shards), isFull && i === 0 ? limit(0) : [])
       client.bindQueue(exchange, queue)
       client.bindExchange(exchanges.at(i - 1) ?? '', exchange)
       return queue

@@ -3,14 +3,7 @@ import { retryMs } from '../../../core/delay/retry-pace.ts'
 import { EntryFlag } from '../../../shared/bus/wire.ts'
 import type { FieldTable } from '../../../shared/message/value.ts'
 import { longField, textField } from '../../../shared/message/value.ts'
-import { Client } from './client.ts'
-
-function limit(length: number, overflow = 'reject-publish'): FieldTable {
-  return [
-    ['x-max-length', longField(length)],
-    ['x-overflow', textField(overflow)],
-  ]
-}
+import { Client, limit } from './client.ts'
 
 describe.each([
   [0, false],

@@ -9,7 +9,7 @@ import { encodeProperties } from '../../../shared/message/properties.ts'
 import type { FieldTable } from '../../../shared/message/value.ts'
 import { textField } from '../../../shared/message/value.ts'
 import { SimChannel } from '../../support/sim-session.ts'
-import { Client, deduplicating } from './client.ts'
+import { Client, deduplicating, limit } from './client.ts'
 
 // An answer that waits for another must not hold up those that this one waits for.
 test('confirms come through exchanges that lie on two shards by turns', () => {
@@ -192,10 +192,7 @@ test('a duplicate is refused with its first message, whatever other queues answe
   const client = new Client(2)
   const ingress = client.channel.slot % 2
   const [first, plain] = [client.exchange(ingress), client.exchange(ingress, 'fanout', [])]
-  const full = client.queue(ingress, [
-    ['x-max-length', { type: 'I', value: 0 }],
-    ['x-overflow', textField('reject-publish')],
-  ])
+  const full = client.queue(ingress, limit(0))
   client.bindQueue(first, full)
   client.bindExchange(plain, first)
   client.bindQueue(plain, client.queue(ingress + 1))
@@ -266,10 +263,7 @@ test.each([0, 1])(
     const client = new Client(2)
     const { channel, node } = client
     const exchange = client.exchange(0, 'fanout', delays)
-    const full = client.queue(shard, [
-      ['x-max-length', { type: 'I', value: 1 }],
-      ['x-overflow', textField('reject-publish')],
-    ])
+    const full = client.queue(shard, limit(1))
     client.bindQueue(exchange, full)
     channel.ingress = 0
     const { state } = node.shard(0)
@@ -290,10 +284,7 @@ test.each([1, 2])(
     const [one = '', other = ''] = [0, 0].map(() => client.exchange(0, 'fanout', delays))
     const [before, exchange] = [client.exchange(0), client.exchange(1)]
     const [beside, behind] = [client.queue(1), client.queue(0)]
-    const full = client.queue(1, [
-      ['x-max-length', { type: 'I', value: 0 }],
-      ['x-overflow', textField('reject-publish')],
-    ])
+    const full = client.queue(1, limit(0))
     client.bindExchange(one, exchange)
     client.bindQueue(one, full)
     client.bindExchange(other, before)
@@ -450,11 +441,7 @@ test.each([
   ['deduplicating', deduplicating],
 ])('only the full queue of another shard gets a dead letter again (%s exchange)', (_, args) => {
   const client = new Client(2)
-  const limited = (value: number): string =>
-    client.queue(1, [
-      ['x-max-length', { type: 'I', value }],
-      ['x-overflow', textField('reject-publish')],
-    ])
+  const limited = (value: number): string => client.queue(1, limit(value))
   const [full, exchange] = [limited(1), client.exchange(0, 'fanout', args)]
   client.bindQueue(exchange, full)
   client.publish(exchange, undefined, 'filler')
@@ -531,10 +518,7 @@ function chainWithOpenFirst(distance: number, way = 'binding') {
     client.bindExchange(other, 'amq.fanout')
     for (const next of [other, front]) client.bindExchange('amq.fanout', next)
   }
-  const queue = client.queue(ingress + 2, [
-    ['x-max-length', { type: 'I', value: 1 }],
-    ['x-overflow', textField('reject-publish')],
-  ])
+  const queue = client.queue(ingress + 2, limit(1))
   client.bindQueue(back, queue)
   client.publish(back, 'filler', 'm')
   client.node.settle()
