@@ -2,7 +2,7 @@
 // not send it again, so the exchange keeps it, provided that it can wait on disk.
 //
 // A message that no queue has taken is routed again later. If some have taken it, it is replaced by a copy for
-// each of the others. So no queue gets it twice, however long the others stay full, and whatever restarts meanwhile.
+// each of the others. Once those copies are on disk, a restart sends it only to the queues that lack it.
 
 import { EntryFlag, entryWords, extentsMax, extentWords } from '../../shared/bus/wire.ts'
 import type { ExchangeRecord } from '../../shared/topology/records.ts'
