@@ -12,7 +12,7 @@ import type { QueueRecord } from '../../shared/topology/records.ts'
 import { offsetSpecOf } from '../stream/offset-argument.ts'
 import type { StreamQueue } from '../stream/stream-queue.ts'
 import type { ReadOptions } from '../stream/stream-reader.ts'
-import { startNameOf } from '../stream/stream-reader.ts'
+import { keptStart, startNameOf } from '../stream/stream-reader.ts'
 import { checkConsumerArguments } from '../topology/arguments.ts'
 import { notSupported, preconditionFailed } from '../topology/refusals.ts'
 
@@ -74,8 +74,7 @@ export function streamReadOptions(
  * with a name goes on behind what it has acknowledged, which the stream stores.
  */
 export function resumption(stream: StreamQueue, { from, name }: ReadOptions): Replies['consume'] {
-  const start =
-    name !== undefined && from.kind === 'next' ? stream.storedOffset(startNameOf(name)) : undefined
+  const start = name === undefined ? undefined : keptStart(stream, name, from)
   const spec = start === undefined ? from : ({ kind: 'offset', value: start } as const)
   return { streamFrom: fixedStart(spec, stream.end), hasOffsets: name === undefined }
 }

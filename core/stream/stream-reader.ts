@@ -15,6 +15,7 @@ import {
 import { highWord, lowWord } from '../../shared/bytes/words.ts'
 import type { StreamEnd } from '../../shared/stream/chunk.ts'
 import type { OffsetSpec } from '../../shared/stream/log-cursor.ts'
+import { fixedStart } from '../../shared/stream/log-cursor.ts'
 import type { CursorOwner, StreamCursor, StreamLog } from '../log/stream-log.ts'
 import type { MessageTable } from '../message/message-table.ts'
 import type { Consumer, ConsumerRing } from '../queue/consumer.ts'
@@ -82,6 +83,16 @@ const deliverRoom: number = deliverWords + extentsMax * extentWords
 /** The name under which a stream stores where the first consumer with `name` has begun. */
 export function startNameOf(name: string): string {
   return `${name} (start)`
+}
+
+/**
+ * Until a name has progress, a start that is counted from the end does not move on with the end. It is stored apart,
+ * since progress is the offset of a message that was processed. For any other start this returns undefined.
+ */
+export function keptStart(stream: ReadStream, name: string, from: OffsetSpec): number | undefined {
+  if (from.kind !== 'next' && from.kind !== 'last' && from.kind !== 'fromEnd') return undefined
+  const { value } = fixedStart(from, stream.end)
+  return Math.min(value, stream.storedOffset(startNameOf(name)) ?? value)
 }
 
 export class StreamReader implements CursorOwner, GroupMember, TimerOwner {
@@ -156,18 +167,15 @@ export class StreamReader implements CursorOwner, GroupMember, TimerOwner {
     this.stream.touch(this)
   }
 
-  /**
-   * Until a name has progress, `next` stays where it was for its first consumer. That is stored apart,
-   * since progress is the offset of a message that was processed.
-   */
   private placeOf(name: string, from: OffsetSpec): OffsetSpec {
     const { stream } = this
     const progress = stream.storedOffset(name)
     if (progress !== undefined) return { kind: 'offset', value: progress + 1 }
-    if (from.kind !== 'next') return from
-    const start = stream.storedOffset(startNameOf(name))
-    if (start === undefined) stream.storeOffset(startNameOf(name), stream.end.next)
-    return { kind: 'offset', value: start ?? stream.end.next }
+    const start = keptStart(stream, name, from)
+    if (start === undefined) return from
+    if (start !== stream.storedOffset(startNameOf(name)))
+      stream.storeOffset(startNameOf(name), start)
+    return { kind: 'offset', value: start }
   }
 
   /**

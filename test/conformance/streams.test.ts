@@ -261,6 +261,22 @@ describeBrokers(
       })
     }
 
+    for (const start of ['last', -1]) {
+      itOnWarren(`keeps the start ${start} of a named consumer until its first ack`, async () => {
+        const [queue] = await filled(use, 1)
+        const args = { 'x-stream-offset': start, 'x-stream-consumer-name': 'reader' }
+        for (let i = 0; i < 2; i++) {
+          const channel = await use().confirmChannel()
+          await channel.prefetch(1)
+          const inbox = await consume(channel, queue, { arguments: args })
+          expect(await inbox.bodies(1)).toEqual(['0'])
+          channel.sendToQueue(queue, Buffer.from('later'))
+          await channel.waitForConfirms()
+          await channel.close()
+        }
+      })
+    }
+
     itOnWarren('stores the progress of a named consumer, one of which is active', async () => {
       const [queue] = await filled(use, 10)
       const args = {
