@@ -8,4 +8,5 @@ export const vhostTables: readonly string[] = [
   'mqtt.released',
   'mqtt.sent',
   'mqtt.retained',
+  'shovel.place',
 ]

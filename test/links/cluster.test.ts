@@ -7,6 +7,7 @@ import { startWarren } from '../support/broker.ts'
 import { consume } from '../support/clients.ts'
 import { HttpApi } from '../support/http-api.ts'
 import { isLongForm, numbered, Site } from './site.ts'
+import { streamShovel } from './stream-sources.ts'
 
 it.runIf(isLongForm && hasNatsServer())(
   'links run on one node, and move when that node is killed',
@@ -39,14 +40,28 @@ it.runIf(isLongForm && hasNatsServer())(
       definition: { 'federation-upstream': 'in' },
     })
     await far.bindingKeys('amq.fanout', [''])
+    await api.put('/parameters/shovel/%2F/stream', {
+      value: await streamShovel(far, 'amqp091', 's'),
+    })
+    const fromStream = await consume(far.channel, 's.out', { noAck: true })
+    await far.publish('', 's', ['a'])
+    await fromStream.bodies(1)
 
     const inbox = await consume(far.channel, 'back', { noAck: true })
     await far.publish('amq.fanout', '', numbered(1000), { persistent: true })
     await inbox.bodies(50)
     await leader.killMachine()
     expect(inbox.messages.length).toBeLessThan(1000)
+    for (const body of 'bc') await far.publish('', 's', [body])
+    await cluster.until(
+      'nothing is skipped',
+      async () => new Set(await fromStream.bodies(0)).size === 3,
+    )
     await cluster.until('all have come', async () => new Set(await inbox.bodies(0)).size === 1000)
-    expect(await (await survivor.api('/shovels')).json()).toMatchObject([{ state: 'running' }])
-    expect((await far.api.get('/consumers')).body).toHaveLength(2)
+    expect(await (await survivor.api('/shovels')).json()).toMatchObject([
+      { state: 'running' },
+      { state: 'running' },
+    ])
+    expect((await far.api.get('/consumers')).body).toHaveLength(4)
   },
 )

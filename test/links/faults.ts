@@ -14,7 +14,7 @@ import { eventually } from '../support/wait.ts'
 /** A broker that keeps its data over restarts. Its ports may change. */
 export interface Restartable {
   broker: Broker
-  restart(signal: 'SIGKILL' | 'SIGTERM'): Promise<void>
+  restart(signal: 'SIGKILL' | 'SIGTERM', meanwhile?: () => Promise<void>): Promise<void>
 }
 
 export async function restartableWarren(name: string, listen: string[]): Promise<Restartable> {
@@ -22,9 +22,10 @@ export async function restartableWarren(name: string, listen: string[]): Promise
   const start = () => startWarren({ dataDir, listen, settings: [`cluster_name=${name}`] })
   const node: Restartable = {
     broker: await start(),
-    async restart(signal) {
+    async restart(signal, meanwhile) {
       node.broker.process?.kill(signal)
       await node.broker.process?.exited
+      await meanwhile?.()
       node.broker = await start()
     },
   }

@@ -7,6 +7,7 @@ import type { Settlement } from '../../gateways/links/runtime/ends.ts'
 import type { ForwardOptions } from '../../gateways/links/runtime/forwarder.ts'
 import { Forwarder } from '../../gateways/links/runtime/forwarder.ts'
 import { LinkMessage } from '../../gateways/links/runtime/message.ts'
+import { isOffsetRefusal } from '../../gateways/links/shovel/stream-place.ts'
 import { StreamRetries } from '../../gateways/links/shovel/stream-retries.ts'
 import { encodeProperties } from '../../shared/message/properties.ts'
 import { longField } from '../../shared/message/value.ts'
@@ -162,4 +163,13 @@ it('pauses its source while megabytes wait', () => {
   expect(rig.state.isPaused).toBe(true)
   rig.setRoom(true)
   expect(rig.state.isPaused).toBe(false)
+})
+
+it.each([
+  ["invalid arg 'x-stream-offset' for queue 'stream-offsets'", 'stream-offsets', true],
+  ['amqp:not-implemented: Unsupported filter', 'q', true],
+  ["stream queue 'filtered' does not have a running replica", 'filtered', false],
+  ["no queue 'stream-offsets' in vhost '/'", 'stream-offsets', false],
+])('knows whether "%s" refuses an offset', (text, queue, expected) => {
+  expect(isOffsetRefusal(text, [queue])).toBe(expected)
 })

@@ -106,7 +106,6 @@ describe('shovels', () => {
       await near.status('shovels', { blocked_status: 'blocked' })
       expect((await near.texts('to', 10)).sort()).toEqual(numbered(10))
       await near.status('shovels', { blocked_status: 'running', forwarded: 10 })
-      if (protocol === 'amqp10') await printed(brokers[0], `${near.vhost}' seems to read a stream`)
     },
   )
 

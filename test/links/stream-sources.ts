@@ -1,11 +1,14 @@
 // Shovels of Warren that read a stream which does not store their place.
 
 import { expect, it, onTestFinished } from 'vitest'
+import { consume } from '../support/clients.ts'
+import { HttpApi } from '../support/http-api.ts'
 import { startProxy } from '../support/proxy.ts'
 import { eventually } from '../support/wait.ts'
 import type { Pair } from './any-broker.ts'
 import { sitesOf } from './any-broker.ts'
-import { numbered } from './site.ts'
+import { restartableWarren } from './faults.ts'
+import { numbered, Site } from './site.ts'
 
 const protocols = ['amqp091', 'amqp10'] as const
 
@@ -32,6 +35,11 @@ async function shovelByProxy(pair: Pair, protocol: (typeof protocols)[number], t
 }
 
 export function shovelsFromStreams(pair: Pair): void {
+  reconnects(pair)
+  restarts(pair)
+}
+
+function reconnects(pair: Pair): void {
   it.each(protocols)('a shovel skips nothing of a stream when it reconnects (%s)', async (each) => {
     const { near, far, proxy } = await shovelByProxy(pair, each, 'stream')
     const bodies = numbered(8)
@@ -58,4 +66,77 @@ export function shovelsFromStreams(pair: Pair): void {
       })
     },
   )
+}
+
+/** A shovel from a stream of `far` to a queue there. Warren itself would store the place of one that begins at `next`. */
+export async function streamShovel(
+  far: Site,
+  protocol: (typeof protocols)[number],
+  name: string = protocol,
+): Promise<object> {
+  await far.channel.assertQueue(name, { arguments: { 'x-queue-type': 'stream' } })
+  await far.fill(`${name}.out`)
+  return {
+    ...far.end('src', protocol, name),
+    ...(protocol === 'amqp091' ? { 'src-consumer-args': { 'x-stream-offset': 'last' } } : {}),
+    ...far.end('dest', 'amqp091', `${name}.out`),
+  }
+}
+
+function restarts(pair: Pair): void {
+  it('a shovel skips nothing of a stream when its broker restarts', {
+    timeout: 60_000,
+  }, async () => {
+    const near = await restartableWarren('near', ['http'])
+    const far = await Site.on(pair()[1])
+    const api = () => new HttpApi(near.broker)
+    const both = (like: object) =>
+      expect
+        .poll(async () => (await api().get('/shovels')).body, { timeout: 20_000 })
+        .toMatchObject([like, like])
+    const publish = async (...bodies: string[]): Promise<void> => {
+      for (const body of bodies) for (const each of protocols) await far.publish('', each, [body])
+    }
+    for (const each of protocols)
+      await api().put(`/parameters/shovel/%2F/${each}`, { value: await streamShovel(far, each) })
+    await both({ state: 'running' })
+    await publish('a')
+    await both({ forwarded: 1 })
+    await near.restart('SIGTERM', () => publish('b', 'c'))
+    for (const each of protocols) expect(await far.texts(`${each}.out`, 3)).toEqual(['a', 'b', 'c'])
+    await near.restart('SIGKILL', () => publish('d', 'e'))
+    for (const each of protocols) {
+      const inbox = await consume(far.channel, `${each}.out`, { noAck: true })
+      await eventually('the last has come', async () => (await inbox.bodies(0)).includes('e'))
+      expect((await inbox.bodies(0)).join('')).toMatch(/^b?c?de$/)
+    }
+  })
+
+  it('a shovel keeps its place until it gets another stream or is deleted', async () => {
+    const [near, far] = await sitesOf(pair)
+    const first = await streamShovel(far, 'amqp091', 'first')
+    await far.publish('', 'first', ['a'])
+    await near.set('shovel', 's', first)
+    await near.status('shovels', { forwarded: 1 })
+    // This failure has a word by which the refusal of an offset is known.
+    await near.set('shovel', 's', {
+      ...first,
+      'dest-queue': 'filter',
+      'dest-predeclared': true,
+      'reconnect-delay': 0.05,
+    })
+    await near.status('shovels', { state: 'terminated' })
+    for (const body of 'bc') await far.publish('', 'first', [body])
+    await far.fill('filter')
+    expect(await far.texts('filter', 2)).toEqual(['b', 'c'])
+
+    const second = await streamShovel(far, 'amqp091', 'second')
+    await far.publish('', 'second', ['x'])
+    for (let i = 0; i < 2; i++) {
+      await near.set('shovel', 's', second)
+      expect(await far.texts('second.out', 1)).toEqual(['x'])
+      await near.api.delete(`/parameters/shovel/${near.vhost}/s`)
+      await near.status('shovels')
+    }
+  })
 }

@@ -32,6 +32,8 @@ export interface ConsumeOptions {
   readonly prefetch: number
   readonly ackMode: AckMode
   readonly arguments: FieldTable
+  /** Hears the reason if the broker refuses the consumer. The attempt fails then. */
+  readonly onRefused?: ((text: string) => void) | undefined
 }
 
 export interface PublishOptions {

@@ -2,16 +2,18 @@
 
 import { readShovel } from '../../../shared/links/shovel.ts'
 import { staticShovelValue } from '../../../shared/links/static-shovels.ts'
+import type { VhostRecord } from '../../../shared/topology/records.ts'
 import type { LinkHost } from '../../host/link-host.ts'
 import type { LinkPlan } from '../runtime/link.ts'
 import type { LinkPlanner } from '../runtime/links.ts'
 import { Shovel } from './shovel.ts'
 
 export function shovelPlanner(host: LinkHost): LinkPlanner {
-  const planOf = (vhost: string | undefined, name: string, definition: unknown): LinkPlan => ({
+  const planOf = (vhost: VhostRecord | undefined, name: string, definition: unknown): LinkPlan => ({
     kind: 'shovel',
-    vhost,
-    title: vhost === undefined ? `static shovel '${name}'` : `shovel '${name}' in vhost '${vhost}'`,
+    vhost: vhost?.name,
+    title:
+      vhost === undefined ? `static shovel '${name}'` : `shovel '${name}' in vhost '${vhost.name}'`,
     identity: { name },
     definition,
     createTask: () => new Shovel(host, vhost, name, readShovel(definition)),
@@ -22,8 +24,9 @@ export function shovelPlanner(host: LinkHost): LinkPlanner {
   return {
     *plans({ vhosts }) {
       yield* configured
-      for (const { name: vhost, parameters } of vhosts.values()) {
-        for (const [name, value] of parameters.get('shovel') ?? []) yield planOf(vhost, name, value)
+      for (const vhost of vhosts.values()) {
+        for (const [name, value] of vhost.parameters.get('shovel') ?? [])
+          yield planOf(vhost, name, value)
       }
     },
   }

@@ -37,11 +37,13 @@ export async function openSource(
   name: string,
   progress: StreamProgress,
 ): Promise<OpenedSource> {
-  const offset = progress.startOf(attempt)
-  const follow = (source: Source): Source => progress.follow(attempt, source, ackMode !== 'no-ack')
+  const names = [name, vhost, uri.shown, uri.user, uri.query.get('hostname')]
   if (end.protocol === 'amqp10') {
-    const options = { address: end.address, ackMode, prefetch, offset }
-    return { source: follow(await openAmqp10Source(attempt, uri, options)), messages: 0 }
+    const { address } = end
+    const source = await progress.open(attempt, [...names, address], (offset, onRefused) =>
+      openAmqp10Source(attempt, uri, { address, ackMode, prefetch, offset, onRefused }),
+    )
+    return { source, messages: 0 }
   }
   const client = await connectBroker(attempt, uri, shovelDefaultVhost)
   const { messages, queue } =
@@ -56,16 +58,13 @@ export async function openSource(
   const identity = [uri.host === '' ? '' : attempt.host.settings.cluster_name, vhost, name]
   const { isWarren } = client
   const args = isWarren ? withPlace(end.consumerArguments, identity) : end.consumerArguments
-  const isFollowed = maySkip(args, isWarren)
-  const options = {
-    queue,
-    tag,
-    prefetch,
-    ackMode,
-    arguments: [...withStart(args, isFollowed ? offset : undefined), ...patience],
+  const open = (offset?: number, onRefused?: (text: string) => void): Promise<Source> => {
+    const table = [...withStart(args, offset), ...patience]
+    return client.openSource({ queue, tag, prefetch, ackMode, arguments: table, onRefused })
   }
-  const source = await client.openSource(options)
-  return { source: isFollowed ? follow(source) : source, messages }
+  const isFollowed = end.queue !== undefined && maySkip(args, isWarren)
+  const source = await (isFollowed ? progress.open(attempt, [...names, queue], open) : open())
+  return { source, messages }
 }
 
 /** `origin` describes the shovel, for forward headers. */

@@ -4,6 +4,7 @@ import { prefetchMax } from '../../../shared/links/keys.ts'
 import type { ShovelDefinition } from '../../../shared/links/shovel.ts'
 import type { JsonObject } from '../../../shared/message/json-table.ts'
 import type { FieldTable } from '../../../shared/message/value.ts'
+import type { VhostRecord } from '../../../shared/topology/records.ts'
 import type { LinkHost } from '../../host/link-host.ts'
 import { UriRotation } from '../ends/connect.ts'
 import type { Attempt } from '../runtime/attempt.ts'
@@ -11,6 +12,7 @@ import type { LinkTask } from '../runtime/link.ts'
 import { textTable } from '../runtime/transforms.ts'
 import { describeEnd, openDestination, openSource } from './shovel-ends.ts'
 import { shovelTransforms } from './shovel-transforms.ts'
+import { StoredPlace } from './stored-place.ts'
 import { StreamProgress } from './stream-progress.ts'
 import { StreamRetries } from './stream-retries.ts'
 
@@ -23,14 +25,20 @@ export class Shovel implements LinkTask {
   private readonly definition: ShovelDefinition
   private readonly sourceUris: UriRotation
   private readonly destinationUris: UriRotation
-  private readonly progress: StreamProgress = new StreamProgress()
+  private readonly place: StoredPlace
+  private readonly progress: StreamProgress
   /** How many messages are still to be moved. A reconnect does not begin the count anew. */
   private quota: { left: number } | undefined
 
-  constructor(host: LinkHost, vhost: string | undefined, name: string, given: ShovelDefinition) {
+  constructor(
+    host: LinkHost,
+    vhost: VhostRecord | undefined,
+    name: string,
+    given: ShovelDefinition,
+  ) {
     const { deleteAfter, maxRate, prefetch } = given
     this.host = host
-    this.vhost = vhost
+    this.vhost = vhost?.name
     this.name = name
     this.reconnectDelayMs = given.reconnectDelayMs
     this.sourceUris = new UriRotation(given.source.uris)
@@ -47,6 +55,8 @@ export class Shovel implements LinkTask {
           prefetch: Math.min(most, maxRate ?? most, this.quota?.left || most),
         }
       : given
+    this.place = new StoredPlace(host, vhost?.id, name, given.source)
+    this.progress = new StreamProgress(this.place, this.definition.ackMode !== 'no-ack')
   }
 
   async open(attempt: Attempt): Promise<void> {
@@ -91,6 +101,10 @@ export class Shovel implements LinkTask {
       host.log.warn(`shovel '${name}' in vhost '${vhost}' could not delete itself: ${error.text}`)
     })
     host.flushSoon()
+  }
+
+  discard(): Promise<void> {
+    return this.place.remove()
   }
 
   private ends(): Readonly<Record<string, string | undefined>> {

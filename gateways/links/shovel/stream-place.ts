@@ -37,6 +37,15 @@ export function withStart(args: FieldTable, offset: number | undefined): FieldTa
   return [...args.filter(([key]) => key !== offsetName), [offsetName, longField(offset)]]
 }
 
+/**
+ * Whether a consumer was refused because it named an offset. The code of the error does not tell: RabbitMQ has the
+ * same one for a stream whose replica is down. Words that may come from `names` do not count.
+ */
+export function isOffsetRefusal(text: string, names: readonly unknown[]): boolean {
+  const marks = [/invalid arg 'x-stream-offset'/, /stream-offset/i, /filter/i]
+  return marks.some((mark) => mark.test(text) && !mark.test(names.join()))
+}
+
 /** No protocol tells the type of a queue, but each message of a stream has an offset. */
 export function hasOffset(message: LinkMessage): boolean {
   return offsetHeaderOf(message) !== undefined

@@ -6,6 +6,7 @@ import type { FrameDecoder } from '../../../amqp091/codec/frame.ts'
 import { FrameKind } from '../../../amqp091/codec/frame.ts'
 import { encodeAck, SETTLE_FRAME_SIZE } from '../../../amqp091/codec/frame-writer.ts'
 import type { Method } from '../../../amqp091/codec/method.ts'
+import { messageOf } from '../../runtime/attempt.ts'
 import type { MessageSink, Settlement, Source } from '../../runtime/ends.ts'
 import { LinkMessage } from '../../runtime/message.ts'
 import type { ConsumeOptions } from '../broker-client.ts'
@@ -134,8 +135,9 @@ export class Amqp091Source implements Source, ChannelUser {
 
   private call(method: Method): Promise<unknown> {
     const { connection } = this
-    return connection
-      .call(messageChannel, method)
-      .catch((error) => connection.socket.attempt.fail(error))
+    return connection.call(messageChannel, method).catch((error) => {
+      if (method.kind === 'basic.consume') this.options.onRefused?.(messageOf(error))
+      connection.socket.attempt.fail(error)
+    })
   }
 }

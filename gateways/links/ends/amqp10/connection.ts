@@ -22,6 +22,8 @@ export interface SessionUser {
   /** The other side has begun its session, and then attached its end. */
   onBegin(begin: Composite<'begin'>): void
   onAttach(attach: Composite<'attach'>): void
+  /** The other side has refused or ended the link, its session or the connection. */
+  onEnd?(reason: string): void
   /** A transfer, disposition or flow. */
   onFrame(kind: FrameKind, decoder: FrameDecoder): void
 }
@@ -116,8 +118,11 @@ export class Amqp10Connection implements ClientProtocol {
     kind,
   }: Composite<'detach'> | Composite<'end'> | Composite<'close'>): void {
     const reason = [error?.condition ?? `it has sent ${kind}`, error?.description]
+      .filter(Boolean)
+      .join(': ')
+    this.link?.user.onEnd?.(reason)
     this.send('close', {})
-    this.socket.end(this.isClosing ? undefined : reason.filter(Boolean).join(': '))
+    this.socket.end(this.isClosing ? undefined : reason)
   }
 
   private logIn(offered: readonly string[]): void {

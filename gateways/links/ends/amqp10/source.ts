@@ -4,7 +4,6 @@ import { SectionsToEntry } from '../../../../shared/amqp10/sections-to-entry.ts'
 import type { AmqpMap } from '../../../../shared/amqp10/value.ts'
 import { symbol, ulong, utf8 } from '../../../../shared/amqp10/value.ts'
 import { viewOf } from '../../../../shared/bytes/view.ts'
-import type { AckMode } from '../../../../shared/links/keys.ts'
 import { prefetchMax } from '../../../../shared/links/keys.ts'
 import type { LinkUri } from '../../../../shared/links/uri.ts'
 import { composite } from '../../../amqp10/codec/composite.ts'
@@ -17,14 +16,13 @@ import { CONTENT_SIZE_MAX } from '../../../amqp091/codec/constants.ts'
 import type { Attempt } from '../../runtime/attempt.ts'
 import type { MessageSink, Settlement, Source } from '../../runtime/ends.ts'
 import { LinkMessage } from '../../runtime/message.ts'
+import type { ConsumeOptions } from '../broker-client.ts'
 import { openSocket } from '../client-socket.ts'
 import type { SessionUser } from './connection.ts'
 import { Amqp10Connection, durableTerminus, SndSettleMode, sessionWindow } from './connection.ts'
 
-export interface ReceiveOptions {
+export interface ReceiveOptions extends Pick<ConsumeOptions, 'ackMode' | 'prefetch' | 'onRefused'> {
   readonly address: string
-  readonly ackMode: AckMode
-  readonly prefetch: number
   /** Where to begin in a stream, if not at its end. */
   readonly offset?: number | undefined
 }
@@ -66,6 +64,7 @@ const converter = new SectionsToEntry()
 const route = viewOf(new Uint8Array(257))
 
 class Amqp10Source implements Source, SessionUser {
+  private readonly onRefused: ReceiveOptions['onRefused']
   private readonly connection: Amqp10Connection
   private readonly isSettling: boolean
   private readonly message: LinkMessage = new LinkMessage()
@@ -80,7 +79,8 @@ class Amqp10Source implements Source, SessionUser {
   /** A message of which further frames will come. */
   private partial: { readonly id: number; readonly parts: Buffer[]; size: number } | undefined
 
-  constructor(connection: Amqp10Connection, { ackMode, prefetch }: ReceiveOptions) {
+  constructor(connection: Amqp10Connection, { ackMode, onRefused, prefetch }: ReceiveOptions) {
+    this.onRefused = onRefused
     this.connection = connection
     this.isSettling = ackMode !== 'no-ack'
     this.prefetch = prefetch || prefetchMax
@@ -116,6 +116,10 @@ class Amqp10Source implements Source, SessionUser {
 
   onAttach({ initialDeliveryCount = 0 }: Composite<'attach'>): void {
     this.deliveryCount = initialDeliveryCount
+  }
+
+  onEnd(reason: string): void {
+    if (this.sink === undefined) this.onRefused?.(reason)
   }
 
   // HOT: once per transfer

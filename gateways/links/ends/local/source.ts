@@ -43,7 +43,7 @@ export class LocalSource implements Source, DeliveryEvents {
 
   start(sink: MessageSink): void {
     const { channel, connection } = this
-    const { ackMode, ...options } = this.options
+    const { ackMode, onRefused, ...options } = this.options
     const consumer = channel.addConsumer(this)
     this.sink = sink
     this.consumer = consumer
@@ -51,7 +51,10 @@ export class LocalSource implements Source, DeliveryEvents {
     const op = { op: 'consume', channel: channel.slot, consumer, ...options, ...flags } as const
     channel.request(this.shard, op, ({ error }) => {
       if (error === undefined) return
-      if (!error.isElsewhere) return connection.fail(error.text)
+      if (!error.isElsewhere) {
+        onRefused?.(error.text)
+        return connection.fail(error.text)
+      }
       // If it was stopped meanwhile, `stop` removes the consumer.
       if (this.consumer !== consumer) return
       channel.removeConsumer(consumer)
