@@ -77,6 +77,33 @@ describe('by default', () => {
     },
   )
 
+  test('another user does not get the retained messages of a subscription that has ended', async () => {
+    const clientId = name('kept')
+    const { client } = await clients.connect({ clientId, clean: false, protocolVersion: 4 })
+    await client.publishAsync(clientId, 'secret', { qos: 1, retain: true })
+    // An error keeps the library from acknowledging.
+    const hasCome = new Promise<void>((resolve) => {
+      client.handleMessage = (_, done) => resolve(done(new Error('not now')))
+    })
+    await client.subscribeAsync(clientId, { qos: 1 })
+    await hasCome
+    await client.unsubscribeAsync(clientId)
+    await client.endAsync()
+    expect(await resume(clientId, login)).toMatchObject({ returnCode: 5 })
+  })
+
+  test('a line break in a client id or a group does not lead to the queue of another', async () => {
+    const id = name('id')
+    const all = []
+    for (const clientId of [id, `\n${id}`]) {
+      const each = await clients.connect({ clientId })
+      await each.client.subscribeAsync([`${id}/own`, `$share/${clientId}/${id}`], { qos: 1 })
+      all.push(each)
+    }
+    for (const topic of [id, `${id}/own`]) await all[0]?.client.publishAsync(topic, 'x', { qos: 1 })
+    for (const each of all) expect(await each.got(2)).toHaveLength(2)
+  })
+
   test('a user who may no longer read does not get its subscriptions of QoS 0 back', async () => {
     await addUser(broker, 'former', '.*', '.*')
     const clientId = name('former')

@@ -7,6 +7,8 @@ import { placeQueue } from '../../../shared/placement.ts'
 
 /** The longest name of a queue, in bytes. */
 const queueNameMax = 255
+/** The registry takes these out of the name of a queue, which could then be that of somebody else. */
+const lineBreak = /[\r\n]/
 
 /** The client ids of this node's own bridges begin with it, and no other may. */
 export const bridgeClientPrefix = '$bridge/'
@@ -32,16 +34,16 @@ export function sharedParts(filter: string): SharedFilter | 'malformed' | undefi
 }
 
 /**
- * The name of a client's session: its client id. If that is too long for the names of queues, it is
- * cut, and a digest tells it apart from others.
+ * The name of a client's session: its client id. If that is too long for the names of queues or has line
+ * breaks, it is cut, and a digest tells it apart from others.
  */
 export function sessionName(clientId: string): string {
-  if (utf8Size(clientId) <= sessionNameMax) return clientId
+  if (utf8Size(clientId) <= sessionNameMax && !lineBreak.test(clientId)) return clientId
   const bytes = Buffer.from(clientId)
   const digest = createHash('sha256').update(bytes).digest('hex')
   let end = sessionNameMax - 1 - digest.length
   while (isInsideCharacter(bytes[end])) end--
-  return `${bytes.toString('utf8', 0, end)}~${digest}`
+  return `${bytes.toString('utf8', 0, end).split(lineBreak, 1)[0]}~${digest}`
 }
 
 function isInsideCharacter(byte: number | undefined): boolean {
@@ -97,7 +99,7 @@ function namesByShard(vhost: string, first: string, shards: number): string[] {
 /** The queue that the members of a shared subscription consume from. */
 export function sharedQueue({ group, filter }: SharedFilter): string {
   const name = `mqtt-shared-${group}/${filter}`
-  if (utf8Size(name) <= queueNameMax) return name
+  if (utf8Size(name) <= queueNameMax && !lineBreak.test(name)) return name
   const hash = createHash('sha256').update(`${group}/${filter}`).digest('hex')
   return `mqtt-shared-${hash}`
 }

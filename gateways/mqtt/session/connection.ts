@@ -391,7 +391,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     if (resumed === undefined) return this.open(rows, undefined, [])
     const { client } = this
     rows.loadSubscriptions((subscriptions) =>
-      checkResume(client, subscriptions, isOfUser(client.bus, resumed), (refusal) => {
+      checkResume(client, rows, subscriptions, isOfUser(client.bus, resumed), (refusal) => {
         if (!this.wanted) return
         if (refusal === undefined) return this.open(rows, resumed, subscriptions)
         const text = `it may not resume its session, only start a clean one: ${refusal.text}`

@@ -6,7 +6,10 @@ import { topicToRoutingKey } from '../../../shared/message/native-part.ts'
 import { registryShard } from '../../../shared/placement.ts'
 import { directQueue, isOwnTopic, sessionQueue, sharedQueue } from '../mapping/topic.ts'
 import type { Client } from './client.ts'
+import { readRetained } from './retained-store.ts'
 import { inBatches } from './sequence.ts'
+import type { SentRetained } from './session-record.ts'
+import type { SessionRows } from './session-rows.ts'
 import type { Subscription } from './subscription.ts'
 
 /** Whether the gateway thread gets the messages from the bus, without a queue. */
@@ -15,20 +18,24 @@ export function isDirect({ filter, qos, shared }: Subscription): boolean {
 }
 
 export function questionsFor(client: Client, subscription: Subscription): AccessQuestion[] {
-  const { exchange } = client.settings
   const { filter, qos, shared } = subscription
-  const topic = { kind: 'topic', exchange, key: topicToRoutingKey(filter), access: 'read' } as const
-  const source = { kind: 'exchange', name: exchange, access: 'read' } as const
+  const reading = questionsToRead(client, filter)
   // The broker's own topics pass through no queue.
-  if (isOwnTopic(subscription.name)) return [source, topic]
+  if (isOwnTopic(subscription.name)) return reading
   const ofSession = qos > 0 ? sessionQueue(client.session) : directQueue(client.session)
   const name = shared === undefined ? ofSession : sharedQueue(shared)
   return [
     { kind: 'queue', name, access: 'configure' },
     { kind: 'queue', name, access: 'write' },
     { kind: 'queue', name, access: 'read' },
-    source,
-    topic,
+    ...reading,
+  ]
+}
+
+function questionsToRead({ settings: { exchange } }: Client, filter: string): AccessQuestion[] {
+  return [
+    { kind: 'exchange', name: exchange, access: 'read' },
+    { kind: 'topic', exchange, key: topicToRoutingKey(filter), access: 'read' },
   ]
 }
 
@@ -51,6 +58,7 @@ export function firstRefusal(
  */
 export function checkResume(
   client: Client,
+  rows: SessionRows,
   subscriptions: readonly Subscription[],
   isSameUser: boolean,
   done: (refusal?: Refusal) => void,
@@ -60,7 +68,27 @@ export function checkResume(
   const isNeeded = (each: AccessQuestion): boolean =>
     'access' in each &&
     (isSameUser ? each.access === 'read' && each.kind === 'queue' : each.access !== 'write')
-  checkAll(client, checked, isNeeded, done)
+  checkAll(client, checked, isNeeded, (refusal) => {
+    if (isSameUser || refusal !== undefined) done(refusal)
+    else rows.loadSent((sent) => checkSent(client, sent, done))
+  })
+}
+
+/** Retained messages that are not acknowledged are sent again, also if their subscription has ended. */
+function checkSent(
+  client: Client,
+  sent: readonly SentRetained[],
+  done: (refusal?: Refusal) => void,
+): void {
+  if (client.bus.closed) return
+  const topics = sent.flatMap(({ message }) => (message && readRetained(message)?.topic) ?? [])
+  if (topics.length === 0) done()
+  else
+    firstRefusal(
+      client,
+      topics.flatMap((topic) => questionsToRead(client, topic)),
+      done,
+    )
 }
 
 /** Finds out whether a client may end the subscriptions of another user, which is like deleting their queues. */
