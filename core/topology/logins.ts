@@ -11,6 +11,7 @@ import {
 } from '../../shared/topology/passwords.ts'
 import { checkVhostAccess, vhostAccessRefused } from '../../shared/topology/permissions.ts'
 import type { UserRecord } from '../../shared/topology/records.ts'
+import { isSameUser } from '../../shared/topology/records.ts'
 import { rightsOf } from '../../shared/topology/rights.ts'
 import type { Decision, RegistryContext } from './decision.ts'
 import { answered, refused, unchanged } from './decision.ts'
@@ -72,9 +73,7 @@ export function openUserChannel(context: RegistryContext, op: OpenChannel): Deci
 
 /** The deletion of a user closes open connections, but does not reach those that have only logged in. */
 function checkSameUser(user: UserRecord | undefined, op: OpenConnection): Refusal | undefined {
-  if (op.incarnation === undefined || op.incarnation === user?.incarnation) return undefined
-  // During the upgrade of a cluster, an older leader may have stored the same user without an incarnation.
-  if (user?.incarnation === '') return undefined
+  if (isSameUser(user, op.incarnation)) return undefined
   return vhostAccessRefused(op.vhost, op.user)
 }
 

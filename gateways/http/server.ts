@@ -6,6 +6,7 @@ import { Readable } from 'node:stream'
 import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import fastify from 'fastify'
 import type { Config } from '../../shared/config/schema.ts'
+import type { Access } from './access.ts'
 import { checkAccess } from './access.ts'
 import { limitAnonymousRequests } from './anonymous-requests.ts'
 import type { Api } from './api.ts'
@@ -35,6 +36,10 @@ const paramLengthMax = 1024
 
 const discardedBytesMax = 64 * 1024 * 1024
 
+/** If the body of a request takes longer than this, its user is checked again. */
+export const admissionMs = 1000
+const admittedAt = new WeakMap<FastifyRequest, number>()
+
 export async function createServer(api: Api, settings: ServerSettings): Promise<FastifyInstance> {
   const server = fastify({
     ...noSchemas,
@@ -52,14 +57,16 @@ export async function createServer(api: Api, settings: ServerSettings): Promise<
     const { access } = request.routeOptions.config
     if (access === undefined) return
     await api.catalog.loaded
-    request.user =
-      api.localToken.operatorOf(request.raw) ??
-      (await authenticate(api.host, tokensFor(api.settings), request.raw))
-    keepAliveLonger(reply)
-    checkAccess(request.user, access)
-    if (request.user.external !== undefined)
-      request.user = await api.withGrant(request, request.user)
+    await admit(api, reply, access)
     if (request.method === 'GET') await api.statistics.written.haveCaughtUp()
+    else admittedAt.set(request, performance.now())
+  })
+  // A client could hold back the end of a body until it has lost its rights.
+  server.addHook('preValidation', (request, reply, done) => {
+    const { access } = request.routeOptions.config
+    const at = admittedAt.get(request)
+    if (access === undefined || at === undefined || performance.now() - at < admissionMs) done()
+    else admit(api, reply, access).then(() => done(), done)
   })
   api.memory.addHooks(server)
   // JSON is always in UTF-8, and some clients compare the type as a whole.
@@ -93,6 +100,17 @@ export async function createServer(api: Api, settings: ServerSettings): Promise<
   )
   await server.ready()
   return server
+}
+
+/** Sets the user of a request. Throws unless one is proved who has the tags for `access`. */
+async function admit(api: Api, reply: FastifyReply, access: Access): Promise<void> {
+  const { request } = reply
+  request.user =
+    api.localToken.operatorOf(request.raw) ??
+    (await authenticate(api.host, tokensFor(api.settings), request.raw))
+  keepAliveLonger(reply)
+  checkAccess(request.user, access)
+  if (request.user.external !== undefined) request.user = await api.withGrant(request, request.user)
 }
 
 /** Scripts send JSON by `curl -d`, which says that it is a form. */

@@ -220,3 +220,9 @@ export interface TopicPermissionRecord {
       }
     | undefined
 }
+
+/** False if the user that has logged in with `incarnation` was deleted since, even if another one has its name now. */
+export function isSameUser(user: UserRecord | undefined, incarnation: string | undefined): boolean {
+  // During the upgrade of a cluster, an older leader may have stored the same user without an incarnation.
+  return incarnation === undefined || incarnation === user?.incarnation || user?.incarnation === ''
+}

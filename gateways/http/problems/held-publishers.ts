@@ -18,7 +18,7 @@ export async function findHeldPublishers(watch: Watch): Promise<Problem[]> {
       code,
       severity: 'info',
       text: `Connection ${name} of user '${user}' publishes faster than ${reason}, and has been held back for ${duration(now - since)}.`,
-      object: { type: 'connection', vhost, name },
+      object: { type: 'connection', user, vhost, name },
       since,
       remedy: { text: remedy },
     }

@@ -26,6 +26,8 @@ export interface ProblemObject {
   readonly type: 'node' | 'queue' | 'exchange' | 'connection' | 'link'
   /** Only of a link: `shovel`, `federation` or `mqtt-bridge`. */
   readonly kind?: string
+  /** Only of a connection, which that user and those with the tag `monitoring` may see. */
+  readonly user?: string
   readonly vhost?: string
   readonly name: string
 }

@@ -6,6 +6,7 @@ import type { ServerResponse } from 'node:http'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { Alarm, NodeWord } from '../../../shared/bus/link.ts'
 import { nodeUser } from '../../../shared/topology/permissions.ts'
+import { isSameUser } from '../../../shared/topology/records.ts'
 import type { ApiUser } from '../access.ts'
 import { hasAccess, readsVhost, seesVhost } from '../access.ts'
 import type { Api } from '../api.ts'
@@ -183,9 +184,11 @@ class EventReaders {
   /** A stream does not outlive the token, the user or the tags that it was opened with. */
   private endExpired(): void {
     const now = this.api.host.wall()
-    for (const [response, { external, internalTags, name }] of this.readers) {
+    for (const [response, { external, incarnation, internalTags, name }] of this.readers) {
+      const user = this.api.topology.users.get(name)
       const isRevoked =
-        internalTags !== undefined && !hasTags(this.api.topology.users.get(name), internalTags)
+        internalTags !== undefined &&
+        !(hasTags(user, internalTags) && isSameUser(user, incarnation))
       const hasExpired = external?.expiresAt !== undefined && external.expiresAt <= now
       if (hasExpired || isRevoked) response.destroy()
     }

@@ -1,9 +1,12 @@
 // What is wrong now, and what helps.
 
 import type { FastifyInstance } from 'fastify'
-import { seesVhost } from '../access.ts'
+import type { Topology } from '../../../shared/topology/topology.ts'
+import type { ApiUser } from '../access.ts'
+import { hasAccess, seesVhost } from '../access.ts'
 import type { Api } from '../api.ts'
 import { listFor } from '../api.ts'
+import type { ProblemObject } from '../problems/problem.ts'
 import { problemsOf } from '../problems/problems.ts'
 
 export function addProblemRoutes(server: FastifyInstance, api: Api): void {
@@ -16,11 +19,18 @@ export function addProblemRoutes(server: FastifyInstance, api: Api): void {
     const { topology } = api
     const found = await problems.find()
     return listFor(request, {
-      items: found.filter(
-        ({ object: { vhost } }) => vhost === undefined || seesVhost(topology, request.user, vhost),
-      ),
+      items: found.filter(({ object }) => seesProblem(topology, request.user, object)),
       nameOf: ({ object }) => object.name,
       render: (problem) => ({ ...problem }),
     })
   })
+}
+
+export function seesProblem(
+  topology: Topology,
+  reader: ApiUser,
+  { user, vhost }: ProblemObject,
+): boolean {
+  if (user !== undefined) return user === reader.name || hasAccess(reader, 'monitoring')
+  return vhost === undefined || seesVhost(topology, reader, vhost)
 }

@@ -2,7 +2,9 @@
 
 import type { Socket } from 'node:net'
 import { connect } from 'node:net'
+import { setTimeout } from 'node:timers/promises'
 import { expect, it, onTestFinished } from 'vitest'
+import { admissionMs } from '../../../gateways/http/server.ts'
 import { addAccount, addVhost, adminOf } from '../../support/api-accounts.ts'
 import type { Broker } from '../../support/broker.ts'
 import { throughCluster } from '../../support/broker.ts'
@@ -48,6 +50,32 @@ describeBrokers(
   (use) => {
     const raw = (): RawHttp => new RawHttp(use().broker)
     const admin = (): HttpApi => adminOf(use())
+
+    it('refuses a request whose user was deleted while its body was held back', async () => {
+      const body = '{"password":"x","tags":""}'
+      const accounts = [
+        await addAccount(use(), 'administrator'),
+        await addAccount(use(), 'administrator'),
+      ]
+      const requests = accounts.map(({ name }) =>
+        raw().send(
+          `PUT /api/users/${name} HTTP/1.1`,
+          'host: x',
+          'connection: close',
+          login(name),
+          `content-length: ${body.length}`,
+          '',
+          '',
+        ),
+      )
+      for (const { api } of accounts) await api.get('/whoami')
+      await admin().delete(`/users/${accounts[0]?.name}`)
+      await setTimeout(admissionMs)
+      expect(await Promise.all(requests.map((each) => each.send(body).lastStatus()))).toEqual([
+        '401',
+        '204',
+      ])
+    })
     const isWell = async (): Promise<void> =>
       expect(await admin().get('/whoami')).toMatchObject({ status: 200 })
 

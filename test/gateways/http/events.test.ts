@@ -42,7 +42,12 @@ async function openStream(authz: string, { directory, users }: Known): Promise<S
   const server = Fastify()
   onTestFinished(() => server.close())
   server.addHook('onRequest', async (request) => {
-    request.user = await api.withGrant(request, { name: 'ann', tags: tags(), external })
+    request.user = await api.withGrant(request, {
+      name: 'ann',
+      incarnation: 'first',
+      tags: tags(),
+      external,
+    })
   })
   addEventRoutes(server, api)
   const headers = { authorization: `Basic ${btoa('ann:secret')}` }
@@ -51,7 +56,18 @@ async function openStream(authz: string, { directory, users }: Known): Promise<S
 
 test.each<[string, string, number, (known: Known) => unknown]>([
   ['internal', 'is deleted', 500, ({ users }) => users.clear()],
-  ['internal', 'loses a tag', 500, ({ users }) => users.set('ann', { tags: [] })],
+  [
+    'internal',
+    'loses a tag',
+    500,
+    ({ users }) => users.set('ann', { ...users.get('ann'), tags: [] }),
+  ],
+  [
+    'internal',
+    'is created again',
+    500,
+    ({ users }) => users.set('ann', { ...users.get('ann'), incarnation: 'second' }),
+  ],
   ['ldap', 'is deleted', 60_000, ({ directory }) => Object.assign(directory, { isThere: false })],
   ['ldap', 'loses a tag', 60_000, ({ directory }) => directory.tags.pop()],
   ['ldap', 'loses a vhost', 60_000, ({ directory }) => directory.vhosts.pop()],
@@ -62,7 +78,8 @@ test.each<[string, string, number, (known: Known) => unknown]>([
     directory: { isThere: true, tags: ['management'], vhosts: ['/'] },
     users: new Map(),
   }
-  if (authz === 'internal') known.users.set('ann', { tags: ['monitoring'], permissions: new Map() })
+  if (authz === 'internal')
+    known.users.set('ann', { incarnation: 'first', tags: ['monitoring'], permissions: new Map() })
   const destroy = vi.spyOn(await openStream(authz, known), 'destroy').mockReturnThis()
   await vi.advanceTimersByTimeAsync(60_000)
   expect(destroy).not.toHaveBeenCalled()

@@ -55,7 +55,7 @@ export const node: Chapter = {
       code: told(text, 'the kind of problem'),
       severity: text,
       text: told(text, 'a sentence for people'),
-      object: fields({ type: text, vhost: text, name: text }, ['type', 'name']),
+      object: fields({ type: text, user: text, vhost: text, name: text }, ['type', 'name']),
       since: told(integer, 'milliseconds since 1970'),
       remedy: fields({ text, request: told(table, 'the request to this API that helps') }, [
         'text',

@@ -1,10 +1,12 @@
 // What counts as a problem, and what only looks like one.
 
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { seesProblem } from '../../../../gateways/http/routes/problems.ts'
 import { Alarm, NodeWord } from '../../../../shared/bus/link.ts'
 import type { FieldTable } from '../../../../shared/message/value.ts'
 import { longField, textField } from '../../../../shared/message/value.ts'
 import { ExchangeColumn, QueueColumn } from '../../../../shared/statistics/columns.ts'
+import type { Topology } from '../../../../shared/topology/topology.ts'
 import { WatchedNode } from './watched-node.ts'
 
 const q = QueueColumn
@@ -243,4 +245,16 @@ test('a publisher is held back if it is whenever somebody looks', async () => {
   expect(await node.look()).toEqual([])
   await node.pass(5)
   expect(await node.codes()).toEqual(['publisher_limited'])
+  const found = await node.look()
+  const sees = (name: string, tag: string): boolean =>
+    found.some(({ object }) =>
+      seesProblem(
+        {} as Topology,
+        { name, tags: [tag], grant: { kind: 'backend', vhosts: ['/'] } },
+        object,
+      ),
+    )
+  expect([sees('app', 'management'), sees('bob', 'monitoring'), sees('bob', 'management')]).toEqual(
+    [true, true, false],
+  )
 })
