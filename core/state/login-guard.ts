@@ -69,7 +69,7 @@ export class LoginGuard {
 
   private refusalOfThrottle(login: Login, now: number): LoginAnswer | undefined {
     if (!this.isGuessable(login)) return undefined
-    const [source, name] = [sourceOf(login.address), this.claimedName(login)]
+    const [source, name] = [sourceOfLogin(login), this.claimedName(login)]
     if (login.claimedUser !== undefined) this.throttle.endCheck(source, name, login.password ?? '')
     const retryAfterMs = this.throttle.check(source, name, now)
     if (retryAfterMs === 0) return undefined
@@ -82,7 +82,7 @@ export class LoginGuard {
   refusalOfCheck(login: Login, now: number): LoginAnswer | undefined {
     if (!this.isGuessable(login)) return undefined
     const isBegun = this.throttle.beginCheck(
-      sourceOf(login.address),
+      sourceOfLogin(login),
       this.claimedName(login),
       login.password ?? '',
       now,
@@ -117,7 +117,7 @@ export class LoginGuard {
       })
     }
     if (!this.isGuessable(login)) return answer
-    if (reason === undefined) this.throttle.onSuccess(sourceOf(address), this.claimedName(login))
+    if (reason === undefined) this.throttle.onSuccess(sourceOfLogin(login), this.claimedName(login))
     else if (answer.error?.reason === 'login') this.countFailure(login, now)
     return answer
   }
@@ -125,7 +125,7 @@ export class LoginGuard {
   private countFailure(login: Login, now: number): void {
     const { password = '', protocol } = login
     const reached = this.throttle.onFailure(
-      sourceOf(login.address),
+      sourceOfLogin(login),
       this.claimedName(login),
       password,
       now,
@@ -137,11 +137,11 @@ export class LoginGuard {
   }
 
   /** Certificates and signed tokens cannot be guessed, and clients with expired tokens are no attack. */
-  private isGuessable({ address, mechanism, password = '' }: Login): boolean {
+  private isGuessable({ address, mechanism, password = '', source }: Login): boolean {
     const isSigned =
       mechanism === 'EXTERNAL' ||
       (this.takesTokens && /^eyJ[\w-]+\.[\w-]+\.[\w-]{40}/.test(password))
-    return this.isThrottling && !isSigned && !this.isExempt(address)
+    return this.isThrottling && !isSigned && (source !== undefined || !this.isExempt(address))
   }
 
   private isExempt(address: string): boolean {
@@ -165,6 +165,10 @@ export class LoginGuard {
   private warn(text: string, fields: object, now: number): void {
     if (this.warnings.take(now)) this.report('warn', text, { code: 'login_refused', ...fields })
   }
+}
+
+function sourceOfLogin({ address, source }: Login): string {
+  return source === undefined ? sourceOf(address) : boundedName(source)
 }
 
 function throttled({ mechanism }: Login, retryAfterMs: number): LoginAnswer {

@@ -10,6 +10,8 @@ export interface Credentials {
   readonly loopback: boolean
   /** Where the client connects from, without the port. */
   readonly address: string
+  /** If the address is not that of whoever has chosen the password, guesses are counted under this instead. */
+  readonly source?: string
   /** The protocol as RabbitMQ names it in its counts of logins, such as `amqp091`. */
   readonly protocol: string
   /** These two are known at the login of MQTT clients only. */

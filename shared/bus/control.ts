@@ -40,6 +40,8 @@ export type ControlOp =
       /** These two tell operators who has tried. RabbitMQ's name, such as `amqp091`. */
       readonly protocol: string
       readonly address: string
+      /** Guesses are counted under this instead of the address, and it is never exempt. */
+      readonly source?: string
       /** Milliseconds since 1970, by which passwords expire. */
       readonly wall: number
       /** Set if the gateway has checked the password itself. */

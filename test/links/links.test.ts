@@ -134,6 +134,22 @@ describe('shovels', () => {
     },
   )
 
+  it('do not serve to guess the passwords of this node', async () => {
+    const [near] = await sitesOf(pair)
+    const { name } = await addAccount(near.clients, '', near.vhost)
+    const tryOut = (password: string) =>
+      near.set('shovel', password, {
+        ...near.end('dest', 'here', 'to'),
+        'src-uri': `amqp://${name}:${password}@/${near.vhost}`,
+        'src-queue': 'from',
+        'reconnect-delay': 0,
+      })
+    await Promise.all(numbered(12).map(tryOut))
+    await expect
+      .poll(async () => (await near.api.get('/auth/throttled')).body.items, { timeout: 20_000 })
+      .toMatchObject([{ address: `links to ${near.vhost}`, user: name }])
+  })
+
   it('can stand in the configuration', async () => {
     const [{ api, clients }] = await sitesOf(pair)
     onTestFinished(() => clients.tidy())

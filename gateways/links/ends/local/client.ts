@@ -22,7 +22,9 @@ export async function connectLocal(
     bus.user = user
     bus.impersonator = user === nodeUser
   } else {
-    const from = { loopback: true, address: '127.0.0.1', protocol: 'amqp091' }
+    // The definition of a link can come from anywhere, so it must not serve to guess passwords.
+    const source = `links to ${vhost}`
+    const from = { loopback: true, address: '127.0.0.1', source, protocol: 'amqp091' }
     await connection.ask((done) => bus.login({ mechanism: 'PLAIN', user, password, ...from }, done))
   }
   await connection.ask((done) => bus.open({ vhost, name: attempt.title }, done))
