@@ -103,11 +103,11 @@ export class DelayedReleases {
     return !this.refusals.isCopying
   }
 
-  /** Publishes the messages whose delay is over, unless the shard `isFinishing`. Returns whether it did anything. */
-  turn(isFinishing: boolean): boolean {
+  /** Publishes the messages whose delay is over, unless they have to wait. Returns whether it did anything. */
+  turn(mustWait: boolean): boolean {
     const copySteps = this.refusals.copy(stepsPerTurn)
     // Messages that wait to be copied cannot leave memory, so no further ones may join them.
-    if (this.woken.length === 0 || isFinishing || !this.isIdle) return copySteps > 0
+    if (this.woken.length === 0 || mustWait || !this.isIdle) return copySteps > 0
     const { woken } = this
     this.woken = []
     let left = releasesPerTurn

@@ -39,6 +39,11 @@ export class Recovery {
     })
   }
 
+  /** The messages are back, but not all ids, so a duplicate would pass. */
+  get isReadingIds(): boolean {
+    return this.hasBegun && this.waiting !== undefined
+  }
+
   whenDone(work: () => void): void {
     if (this.waiting === undefined) work()
     else this.waiting.push(work)

@@ -130,7 +130,9 @@ export class RequestHandler {
     this.syncs = []
     this.feed = new TopologyFeed(state)
     this.questions = new GatewayQuestions(state)
-    this.takeover = new Takeover(state, (queues, done) => this.deleteAllUnused(queues, done, true))
+    this.takeover = new Takeover(state, this.peers, (queues, done) =>
+      this.deleteAllUnused(queues, done, true),
+    )
     this.clientIds = new ClientIds(state.event, this.takeover.recentClientIds)
   }
 
@@ -149,7 +151,8 @@ export class RequestHandler {
     }
     for (const queue of this.state.unusedQueues.splice(0)) {
       any = true
-      if (!queue.deleted && queue.consumers.all.size === 0) this.deleteAllUnused([queue], () => {})
+      if (queue.deleted || this.takeover.areConsumersAway) continue
+      if (queue.consumers.all.size === 0) this.deleteAllUnused([queue], () => {})
     }
     for (const channel of this.committing) {
       const progress = publisher.commit(channel)
@@ -336,6 +339,8 @@ export class RequestHandler {
         return answer({})
       case 'recover':
         return this.recovery.run(() => answer({}))
+      case 'awaitTakeover':
+        return this.takeover.whenOver(() => answer({}))
       case 'describeTopology': {
         const changes = [...changesThatMake(topology)]
         const seals = this.declarations?.sealsOn(peer.shard) ?? []
@@ -385,7 +390,7 @@ export class RequestHandler {
   loseGateway(end: GatewayEnd, isMoving: boolean): void {
     this.takeover.onGatewayLost(end)
     if (isMoving) {
-      this.takeover.kept.onMoving(end)
+      this.takeover.onMoving(end)
       this.parts.streamClients.onMoving(end)
     }
     for (const connection of end.connections) {

@@ -10,6 +10,7 @@ import { registryShard } from '../../shared/placement.ts'
 import type { QueueRecord } from '../../shared/topology/records.ts'
 import { limitsLength } from '../queue/length-limit.ts'
 import type { GatewayEnd } from '../state/connections.ts'
+import type { ShardRequests } from '../state/shard-requests.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import type { TimerOwner } from '../time/timer-wheel.ts'
 import { KeptDeliveries } from './kept-deliveries.ts'
@@ -20,6 +21,8 @@ export interface TakeoverPlan {
   readonly gateways: number
   /** How long the first of them waits for the others, or longer while their connections keep coming. */
   readonly waitMs: number
+  /** The shards that this leader takes over together. */
+  readonly shards?: readonly number[]
 }
 
 /** Deletes the queues, and then calls `done`. */
@@ -28,7 +31,14 @@ type DeleteQueues = (queues: readonly QueueRecord[], done: () => void) => void
 export class Takeover implements TimerOwner {
   readonly kept: KeptDeliveries
   readonly recentClientIds: RecentClientIds = new RecentClientIds()
+  /**
+   * Consumers of this leader's shards may be on their way from the last leader or to the next one. Meanwhile no queue
+   * expires, and delayed messages wait, since a queue with a limit or a subscription without a queue would drop them.
+   */
+  areConsumersAway = false
+  private isHandingOver = false
   private readonly state: ShardState
+  private readonly peers: ShardRequests
   private plan: TakeoverPlan = { gateways: 0, waitMs: 0 }
   private readonly deleteQueues: DeleteQueues
   private phase: 'waiting' | 'deleting' | 'over' = 'over'
@@ -41,7 +51,8 @@ export class Takeover implements TimerOwner {
   /** A connection has come back since the timer was set. */
   private hasProgressed = false
 
-  constructor(state: ShardState, deleteQueues: DeleteQueues) {
+  constructor(state: ShardState, peers: ShardRequests, deleteQueues: DeleteQueues) {
+    this.peers = peers
     this.kept = new KeptDeliveries(state)
     this.state = state
     this.deleteQueues = deleteQueues
@@ -53,6 +64,7 @@ export class Takeover implements TimerOwner {
     this.plan = plan
     this.phase = 'waiting'
     this.state.isTakingOver = true
+    this.areConsumersAway = true
   }
 
   /** A connection can go on only if it still has all its exclusive queues, and will keep them. */
@@ -107,6 +119,13 @@ export class Takeover implements TimerOwner {
     else work()
   }
 
+  /** The gateway has left for the next leader. */
+  onMoving(end: GatewayEnd): void {
+    this.isHandingOver = true
+    this.areConsumersAway = true
+    this.kept.onMoving(end)
+  }
+
   onGatewayLost(end: GatewayEnd): void {
     this.recentClientIds.onGatewayLost(end.name)
     if (this.phase === 'waiting') this.lost.add(end.name)
@@ -139,7 +158,14 @@ export class Takeover implements TimerOwner {
       for (const queue of state.queues.loaded.values())
         if (limitsLength(queue.settings)) state.wake(queue)
       for (const work of this.waiting.splice(0)) work()
+      const others = this.plan.shards?.map((shard) => state.peers[shard]) ?? []
+      this.peers.askAll(others, { peer: 'awaitTakeover' }, () => this.onConsumersBack())
     })
+  }
+
+  private onConsumersBack(): void {
+    this.areConsumersAway = this.isHandingOver
+    for (const queue of this.state.queues.loaded.values()) queue.used()
   }
 
   /**

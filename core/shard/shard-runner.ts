@@ -13,6 +13,7 @@ import { monotonicNow } from '../../shared/clock.ts'
 import { isClustered } from '../../shared/config/cluster-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import { nodeNameOn } from '../../shared/node-name.ts'
+import { groupOfShard, shardsOfGroup } from '../../shared/placement.ts'
 import type { Declarations } from '../registry/declarations.ts'
 import type { LoadedMetadata } from '../registry/metadata-port.ts'
 import { MetadataPort } from '../registry/metadata-port.ts'
@@ -85,7 +86,9 @@ export class ShardRunner {
     if (handover === undefined) return
     this.storage.stoppedCleanly = handover.stoppedCleanly
     const waitMs = config['cluster.failure_timeout']
-    this.shard.requests.takeover.begin({ gateways: handover.gateways, waitMs })
+    const groups = config['cluster.leaders']
+    const shards = shardsOfGroup(groupOfShard(start.shard, groups), groups, start.shards)
+    this.shard.requests.takeover.begin({ gateways: handover.gateways, waitMs, shards })
   }
 
   /** Does one turn of the shard. True if the next one should follow at once, since it may find more. */

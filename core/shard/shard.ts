@@ -291,10 +291,12 @@ export class Shard {
     if (state.unwrittenIds.size > 0)
       for (const journal of state.unwrittenIds) if (journal.writeRest()) any = true
     if (this.requests.turn(this.publisher)) any = true
+    const { isReadingIds } = this.requests.recovery
     if (this.finishing && (now >= this.deadLettersUntil || !deadLetters.hasRejected))
       this.deadLettersUntil = 0
-    else if (deadLetters.turn()) any = true
-    if (this.parts.delayed.turn(this.finishing)) any = true
+    else if (!isReadingIds && deadLetters.turn()) any = true
+    const holdsDelayed = this.finishing || isReadingIds || this.requests.takeover.areConsumersAway
+    if (this.parts.delayed.turn(holdsDelayed)) any = true
     if (deduplicated.turn()) any = true
     if (this.splitting.turn()) any = true
     if (this.serve()) any = true
@@ -445,6 +447,10 @@ export class Shard {
     let count = 0
     for (let i = peer.in.next(); i >= 0; i = peer.in.next()) {
       const type = (words[i] as number) & 255
+      if (this.requests.recovery.isReadingIds) {
+        peer.in.unread(i)
+        break
+      }
       if (type === Record.forward) {
         if (!this.arrivals.take(peer, i)) {
           peer.in.unread(i)

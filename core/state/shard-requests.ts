@@ -30,6 +30,8 @@ export type PeerOp =
    * messages from disk. Reply: `{}`, when they are back in their queues.
    */
   | { readonly peer: 'recover' }
+  /** To a shard of the same leader. Reply: `{}`, when it serves its consumers again. */
+  | { readonly peer: 'awaitTakeover' }
   /** Asks for the counts of a queue. `seal` is set if they meet its conditions. Reply: QueueStats. */
   | { readonly peer: 'queueStats'; readonly queue: number; readonly seal?: QueueSeal }
   /**

@@ -95,9 +95,14 @@ export class SimLeader extends Process {
       2 * groups * arenaBytes,
     )
     const isOwn = ({ shard }: ShardStart): boolean => groupOfShard(shard, groups) === group
+    const ownShards = this.starts.filter(isOwn).map(({ shard }) => shard)
     for (const start of this.starts.filter(isOwn)) {
       const shard = this.startShard(start)
-      shard.requests.takeover.begin({ gateways: survivors, waitMs: failureTimeoutMs })
+      shard.requests.takeover.begin({
+        gateways: survivors,
+        waitMs: failureTimeoutMs,
+        shards: ownShards,
+      })
       if (start.shard === registryShard) this.restoreRegistry(shard, survivors === 0)
       for (const peer of this.starts)
         if (!isOwn(peer)) this.peers.push(new SimPeer(scheduler, this, start, peer.shard))
