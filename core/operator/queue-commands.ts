@@ -7,6 +7,7 @@ import type {
   RedriveProgress,
 } from '../../shared/bus/commands.ts'
 import { EntryFlag, entryWords, extentsMax, extentWords } from '../../shared/bus/wire.ts'
+import { fitsShortstr } from '../../shared/bytes/utf8.ts'
 import type { Refusal } from '../../shared/errors.ts'
 import type { QueueRecord } from '../../shared/topology/records.ts'
 import { acquiredOf, failedOf } from '../log/delivery-history.ts'
@@ -137,6 +138,8 @@ export function moveMessages(
     return { error: badRequest('messages of a stream stay where they are') }
   }
   if (!record.vhost.queues.has(to)) return { error: noQueue(to, record.vhost.name) }
+  if (!fitsShortstr(to))
+    return { error: badRequest('the name of the destination is longer than 255 bytes') }
   if (to === record.name) return { error: badRequest('the messages are in that queue') }
   const error = jobRefusal(redrives, record, command)
   if (error !== undefined) return { error }

@@ -30,7 +30,7 @@ export interface RedriveOptions {
   readonly positions?: readonly number[] | undefined
   /** Messages per second; undefined for no limit. */
   readonly rate: number | undefined
-  /** How many messages to look at; undefined for as many as there are now. */
+  /** How many messages to look at. It is never more than there are now, since permissions are checked only once. */
   readonly count: number | undefined
   /** Whether the messages keep their headers about earlier deaths, such as `x-death`. */
   readonly keepDeaths: boolean
@@ -119,7 +119,7 @@ export class Redrive implements TimerOwner {
     const { positions } = options
     this.selection = positions === undefined ? allMessages(queue) : messagesAt(queue, positions)
     this.cursor = options.from
-    this.left = options.count ?? queue.readyCount()
+    this.left = Math.min(options.count ?? Number.POSITIVE_INFINITY, queue.readyCount())
     this.moved = 0
     this.skipped = 0
     this.underWay = 0
@@ -310,7 +310,7 @@ export class Redrive implements TimerOwner {
     const { exchanges, queues } = this.record.vhost
     if (to === 'queue') {
       const queue = textOf(fieldOf(last.value, 'queue'))
-      if (queue === undefined || !queues.has(queue)) return undefined
+      if (queue === undefined || !queues.has(queue) || !fitsShortstr(queue)) return undefined
       return { exchange: '', routingKey: queue }
     }
     const exchange = textOf(fieldOf(last.value, 'exchange'))

@@ -1,7 +1,8 @@
 // What Warren's HTTP API can do to queues beyond RabbitMQ's: pause, look into them, move messages.
 
+import { connect } from 'node:net'
 import type { Channel } from 'amqplib'
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished } from 'vitest'
 import { addAccount } from '../../support/api-accounts.ts'
 import { consume, drain, getOne, send } from '../../support/clients.ts'
 import { HttpApi } from '../../support/http-api.ts'
@@ -27,6 +28,27 @@ describeBrokers(
         const { body } = await api.get(path)
         return body.running === false ? body : undefined
       })
+
+    it('do not move messages to a name that no routing key can have', async () => {
+      const { broker } = use()
+      const api = new HttpApi(broker)
+      const long = 'q'.repeat(300)
+      const socket = connect(broker.portOf('stomp'), broker.host).resume()
+      onTestFinished(() => void socket.destroy())
+      socket.write('CONNECT\nlogin:guest\npasscode:guest\n\n\0')
+      socket.write(`SUBSCRIBE\nid:1\nauto-delete:true\ndestination:/queue/${long}\n\n\0`)
+      await eventually('it is there', async () =>
+        JSON.stringify((await api.get('/queues')).body).includes(long),
+      )
+      const channel = await use().confirmChannel()
+      const queue = await queueWith(channel)
+      channel.sendToQueue(queue, Buffer.of(), { headers: { 'x-death': [{ queue: long }] } })
+      await channel.waitForConfirms()
+      const path = `/queues/%2F/${queue}`
+      expect((await api.post(`${path}/move`, { destination: long })).status).toBe(400)
+      expect((await api.post(`${path}/redrive`, { count: 1000 })).body.left).toBe(1)
+      expect(await over(api, `${path}/redrive`)).toMatchObject({ moved: 0, skipped: 1 })
+    })
 
     it('are no way around exclusive use or topic permissions', async () => {
       const { name } = await addAccount(use(), 'management', '/')
@@ -147,7 +169,7 @@ describeBrokers(
       expect((await api.delete(path)).body).toMatchObject({ running: false, moved: 2 })
     })
   },
-  { listen: ['http'], profiles: CORE_PROFILES, warrenOnly: true },
+  { listen: ['http', 'stomp'], profiles: CORE_PROFILES, warrenOnly: true },
 )
 
 describeBrokers(
