@@ -336,6 +336,26 @@ describe('federation', () => {
   federationOfAnyBroker(pair)
   ringsOfAnyBroker(pair)
 
+  it('passes over a subscription whose key is too long for AMQP', async () => {
+    const [near, far] = await sitesOf(pair)
+    const login = { username: `${near.vhost}:guest`, password: 'guest', reconnectPeriod: 0 }
+    const device = await connectAsync({
+      host: brokers[0].host,
+      port: brokers[0].portOf('mqtt'),
+      ...login,
+    })
+    onTestFinished(() => device.endAsync(true))
+    await device.subscribeAsync({
+      ['a'.repeat(300)]: { qos: 1 },
+      ['b'.repeat(300)]: { qos: 0 },
+      short: { qos: 1 },
+    })
+    await near.set('federation-upstream', 'hub', { uri: far.uri })
+    await near.setPolicy('^amq.topic', { 'federation-upstream': 'hub' })
+    await near.status('federation-links', { status: 'running' })
+    await far.bindingKeys('amq.topic', ['short'])
+  })
+
   it('lets a set change a local upstream only for those who may enter its vhost', async () => {
     const [near] = await sitesOf(pair)
     const { api } = await addAccount(near.clients, 'policymaker', near.vhost)

@@ -22,8 +22,7 @@ export function watchSubscriptions(
     host.port.request(registryShard, op, {
       onReply: (answer) => {
         if (answer.error !== undefined) return attempt.fail(answer.error.text)
-        if (answer.version !== version)
-          onKeys(answer.keys.filter((key) => Buffer.byteLength(key) <= 255))
+        if (answer.version !== version) onKeys(answer.keys)
         setTimeout(poll, intervalMs + answer.keys.length * msPerKey, answer.version).unref()
       },
     })

@@ -6,6 +6,7 @@
 // internal exchange, and then deletes the old one. The queue misses no message meanwhile.
 
 import { createHash } from 'node:crypto'
+import { fitsShortstr } from '../../../shared/bytes/utf8.ts'
 import { ReplyCode } from '../../../shared/errors.ts'
 import { fieldOfHop, hasVisited, hopsIn } from '../../../shared/links/hops.ts'
 import type { UpstreamDefinition } from '../../../shared/links/upstream.ts'
@@ -154,6 +155,8 @@ export class UpstreamResources {
 
   /** The binding with one more hop. Undefined if it has gone far enough, or has come from the upstream. */
   private copyOf({ arguments: table, routingKey }: Binding): Binding | undefined {
+    // MQTT and STOMP can bind with keys that AMQP cannot carry.
+    if (!fitsShortstr(routingKey)) return undefined
     const { maxHops } = this.link.upstream
     const { name, vhost } = this.link.exchange
     const hops = hopsIn(table, boundFrom)
