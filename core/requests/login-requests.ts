@@ -7,7 +7,7 @@ import type { Declarations } from '../registry/declarations.ts'
 import type { ShardState } from '../state/shard-state.ts'
 
 export function logIn(
-  { clock, counters, loginAttempts, loginGuard }: ShardState,
+  { clock, counters, loginAttempts, loginGuard, topology }: ShardState,
   declarations: Declarations | undefined,
   op: Extract<ControlOp, { op: 'authenticate' }>,
   done: (answer: Answer<'authenticate'>) => void,
@@ -24,7 +24,8 @@ export function logIn(
   declarations?.run(op, undefined, (answer) => {
     if (answer.error?.reason !== 'slowHash')
       return finish(loginGuard?.conclude(op, answer, clock.now) ?? answer)
-    const refusal = loginGuard?.refusalOfCheck(op, clock.now)
+    const hasPassword = Boolean(topology.users.get(op.user)?.passwordHash)
+    const refusal = loginGuard?.refusalOfCheck(op, clock.now, hasPassword)
     // The gateway has to check the password, and then asks again.
     if (refusal === undefined) done(answer)
     else finish(refusal)

@@ -79,14 +79,10 @@ export class LoginGuard {
   }
 
   /** A login goes on to a backend, unless this refuses it: guesses that come at once have not failed yet. */
-  refusalOfCheck(login: Login, now: number): LoginAnswer | undefined {
+  refusalOfCheck(login: Login, now: number, isInternal: boolean): LoginAnswer | undefined {
     if (!this.isGuessable(login)) return undefined
-    const isBegun = this.throttle.beginCheck(
-      sourceOfLogin(login),
-      this.claimedName(login),
-      login.password ?? '',
-      now,
-    )
+    const pair = { address: sourceOfLogin(login), user: this.claimedName(login) }
+    const isBegun = this.throttle.beginCheck(pair, login.password ?? '', now, isInternal)
     return isBegun ? undefined : throttled(login, busyRetryMs)
   }
 

@@ -35,7 +35,7 @@ export class LoginThrottle {
   private readonly counters = new RecentMap<Counter>(entriesMax)
   /** The pairs of address and user that have logged in. Failures cannot push them out. */
   private readonly familiar = new RecentMap<true>(entriesMax)
-  /** For each pair, the digests of the passwords that a backend is checking, and when the last has begun. */
+  /** For each pair and user, the digests of the passwords that a backend is checking, and when the last has begun. */
   private readonly checks = new RecentMap<{ readonly digests: Set<number>; readonly at: number }>(
     entriesMax,
   )
@@ -59,22 +59,33 @@ export class LoginThrottle {
     return waitMs
   }
 
-  /** A backend is to check a password. False if it has too many others of that address and user. */
-  beginCheck(address: string, user: string, password: string, now: number): boolean {
-    const key = keyOf({ address, user })
-    const open = this.checks.get(key)
-    // A gateway that has crashed never ends its checks.
-    const isCurrent = open !== undefined && now - open.at < this.config['login_throttle.period']
-    const digests = isCurrent ? open.digests : new Set<number>()
-    if (digests.size >= checksMax) return false
-    this.checks.set(key, { digests: digests.add(this.digestOf(password)), at: now })
+  /**
+   * A backend is to check a password. False if it has too many others of that address and user. The right password of
+   * an internal user overtakes wrong ones that a directory gets too, so its checks from all addresses are limited as
+   * well. Other users may be shared by many devices with a password each.
+   */
+  beginCheck(
+    pair: { address: string; user: string },
+    password: string,
+    now: number,
+    isInternal: boolean,
+  ): boolean {
+    const isLimited = isInternal && !this.familiar.has(keyOf(pair))
+    const keys = (isLimited ? [pair, { user: pair.user }] : [pair]).map(keyOf)
+    const open = keys.map((key) => ({ key, digests: this.checksOf(key, now) }))
+    if (open.some(({ digests }) => digests.size >= checksMax)) return false
+    const digest = this.digestOf(password)
+    for (const { key, digests } of open)
+      this.checks.set(key, { digests: digests.add(digest), at: now })
     return true
   }
 
   endCheck(address: string, user: string, password: string): void {
-    const key = keyOf({ address, user })
-    const digests = this.checks.get(key)?.digests
-    if (digests?.delete(this.digestOf(password)) && digests.size === 0) this.checks.delete(key)
+    const digest = this.digestOf(password)
+    for (const key of [keyOf({ address, user }), keyOf({ user })]) {
+      const digests = this.checks.get(key)?.digests
+      if (digests?.delete(digest) && digests.size === 0) this.checks.delete(key)
+    }
   }
 
   onSuccess(address: string, user: string): void {
@@ -121,6 +132,13 @@ export class LoginThrottle {
 
   clear(): void {
     this.counters.clear()
+  }
+
+  private checksOf(key: string, now: number): Set<number> {
+    const open = this.checks.get(key)
+    // A gateway that has crashed never ends its checks.
+    const isCurrent = open !== undefined && now - open.at < this.config['login_throttle.period']
+    return isCurrent ? open.digests : new Set()
   }
 
   private digestOf(password: string): number {

@@ -175,3 +175,16 @@ test.each([
   expect(node.login('10.0.0.1', spelling)).toBe('ok')
   for (const other of ['rene', 'adal']) expect(node.login('11.0.0.1', other)).toBe('ok')
 })
+
+test('an internal user has only so many passwords checked at once, from however many addresses', () => {
+  const { throttle } = new Node().guard
+  const begin = (user: string, i: number, password = `${i}`): boolean =>
+    throttle.beginCheck({ address: `10.0.0.${i}`, user }, password, 0, user !== 'external')
+  const begun = (user: string, password?: string): number =>
+    Array.from({ length: 100 }).filter((_, i) => begin(user, i, password)).length
+  expect([begun('ada'), begun('bob', 'same'), begun('external')]).toEqual([32, 100, 100])
+  throttle.onSuccess('10.0.0.200', 'ada')
+  expect([begin('ada', 200), begin('ada', 201)]).toEqual([true, false])
+  throttle.endCheck('10.0.0.0', 'ada', '0')
+  expect(begin('ada', 201)).toBe(true)
+})
