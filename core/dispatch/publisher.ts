@@ -546,11 +546,12 @@ export class Publisher {
       exchangeEnd + 1 + (bytes[exchangeEnd] as number),
     )
     const further = furtherKeysOf(bytes, extraAt, extraSize)
-    // An MQTT topic may be longer than a routing key can be. Permissions are checked for all of it.
+    // An MQTT topic may be longer than a routing key can be. Bindings match either, so both are checked.
     const topic = extraSize === 0 ? undefined : this.longTopic(bytes, extraAt, extraSize)
     const { exchange } = this.route
     const name = exchange?.name ?? bytes.toString('utf8', at + 1, exchangeEnd)
-    const refusal = this.refusalOf(channel, exchange, name, [topic ?? key, ...further])
+    const keys = topic === undefined ? [key, ...further] : [topic, key, ...further]
+    const refusal = this.refusalOf(channel, exchange, name, keys)
     if (refusal !== undefined || exchange === undefined) {
       const to = newDestinations()
       const counts = context.counters.countsFor(0, 0, protocol)

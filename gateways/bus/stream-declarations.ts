@@ -101,3 +101,11 @@ export function requestsToUndo(succeeded: readonly SuperStreamRequest[]): SuperS
       : []
   })
 }
+
+/** The registry strips line breaks, so such a name can look new and be that of a stream which an undo would delete. */
+export function hasLineBreak({
+  name,
+  partitions,
+}: Pick<SuperStream, 'name' | 'partitions'>): boolean {
+  return [name, ...partitions].some((each) => /[\r\n]/.test(each))
+}

@@ -92,6 +92,19 @@ describe('by default', () => {
     expect(await resume(clientId, login)).toMatchObject({ returnCode: 5 })
   })
 
+  test('a long topic is refused if the routing key that is cut from it is forbidden', async () => {
+    await addUser(broker, 'alice', '\\.alice$', '.*')
+    const { client } = await clients.connect({ username: 'alice', password: 'alice' })
+    await client.publishAsync('x/bob/alice', 'm', { qos: 1 })
+    const outcome = await new Promise((resolve) => {
+      client.once('close', () => resolve('refused'))
+      client.publish(`${'x'.repeat(251)}/bob/alice`, 'm', { qos: 1 }, (error) =>
+        resolve(error ? 'refused' : 'taken'),
+      )
+    })
+    expect(outcome).toBe('refused')
+  })
+
   test('a line break in a client id or a group does not lead to the queue of another', async () => {
     const id = name('id')
     const all = []

@@ -5,6 +5,7 @@ import { registryShard } from '../../../shared/placement.ts'
 import type { VhostRecord } from '../../../shared/topology/records.ts'
 import type { SuperStream, SuperStreamRequest } from '../../bus/stream-declarations.ts'
 import {
+  hasLineBreak,
   requestsToCreate,
   requestsToDelete,
   requestsToUndo,
@@ -98,6 +99,7 @@ function superStreamFrom(name: string, json: Query, partitionsMax: number): Supe
 
 function checkIsNew({ exchanges, queues }: VhostRecord, { name, partitions }: SuperStream): void {
   if (new Set(partitions).size < partitions.length) throw badRequest('binding-keys has a key twice')
+  if (hasLineBreak({ name, partitions })) throw badRequest('a name has a line break')
   if (exchanges.has(name)) throw badRequest(`there is an exchange '${name}' already`)
   const taken = partitions.find((partition) => queues.has(partition))
   if (taken !== undefined) throw badRequest(`there is a queue '${taken}' already`)

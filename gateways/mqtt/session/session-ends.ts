@@ -12,6 +12,7 @@ import { nodeUser } from '../../../shared/topology/permissions.ts'
 import type { BusConnection } from '../../bus/bus-connection.ts'
 import type { Clock } from '../../host/protocol.ts'
 import type { MqttSettings } from '../mapping/settings.ts'
+import { sessionName } from '../mapping/topic.ts'
 import type { AbsentName } from './absent-client.ts'
 import { AbsentClient, busHostOf } from './absent-client.ts'
 import type { KeyValueClient } from './key-value-client.ts'
@@ -305,13 +306,18 @@ export class SessionEnds {
 
   private endStale({ record, session, vhostId }: StoredSession, done: () => void): void {
     const act = (client: AbsentClient): void => this.endIfExpired(client, done)
+    const discardRows = (): void => {
+      const rows = new SessionRows(this.context.store, vhostId, session)
+      rows.loadSubscriptions((left) => rows.discard(left, () => true, done))
+    }
+    // Earlier builds have left line breaks in the name, whose queue may be that of another session.
+    if (sessionName(session) !== session) return discardRows()
     // The name of the session serves as client id: it leads to the same session even where the real
     // one was longer.
     this.actFor(asNode({ vhost: record.vhost, clientId: session }), act, ({ reason }) => {
       if (reason !== 'noVhost') return done()
       // The vhost is gone, and the queues with it.
-      const rows = new SessionRows(this.context.store, vhostId, session)
-      rows.loadSubscriptions((left) => rows.discard(left, () => true, done))
+      discardRows()
     })
   }
 }

@@ -4,6 +4,7 @@ import type { Refusal } from '../../../shared/errors.ts'
 import { registryShard } from '../../../shared/placement.ts'
 import type { SuperStreamRequest } from '../../bus/stream-declarations.ts'
 import {
+  hasLineBreak,
   requestsToCreate,
   requestsToDelete,
   requestsToUndo,
@@ -92,6 +93,7 @@ export class SuperStreams {
       args === undefined ||
       name === '' ||
       name.startsWith('amq.') ||
+      hasLineBreak({ name, partitions }) ||
       partitions.length === 0 ||
       partitions.length !== bindingKeys.length ||
       partitions.length > client.settings.partitionsMax ||

@@ -48,6 +48,7 @@ describeBrokers(
         { partitions: 'some' },
         { partitions: 2, 'binding-keys': 'a,b' },
         { 'binding-keys': 'a,a' },
+        { 'binding-keys': 'a\nb' },
         { partitions: 2, arguments: { 'max-length-bytes': -1 } },
         { partitions: 2, arguments: { 'queue-leader-locator': 'remote' } },
       ]) {
