@@ -162,7 +162,7 @@ async function serve(supervisor: Supervisor, taken: Promise<unknown>): Promise<v
 function onMail(mail: BrokerMail, supervisor: Supervisor): void {
   if (mail.mail === 'stop') void supervisor.stop(mail.reason)
   else if (mail.mail === 'tellShard') supervisor.tellShard(mail.shard, mail.told)
-  else if (mail.mail === 'handingOver') supervisor.tellHttp(mail)
+  else if (mail.mail === 'handingOver') supervisor.tellGateways(mail)
   else if (mail.mail === 'reload') supervisor.reload()
   else if (mail.mail === 'members') {
     const { alarms } = supervisor

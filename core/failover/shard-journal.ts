@@ -340,6 +340,8 @@ export class ShardJournal {
         ...op,
         resumed: { ...reply, ...(streamFrom && { streamFrom }) },
       })
+      // Messages may come as soon as the takeover ends. A drain has to wait for those that are repeated.
+      this.sendCredit(consumer, 0)
     }
     for (const channel of channels.values()) this.keepDeliveries(channel)
     for (const { op, bindings } of subscriptions.values()) {
@@ -414,9 +416,9 @@ export class ShardJournal {
     return this.parts.withLocalPlace(op, this.open.connectionOf(op)?.op.vhost ?? '')
   }
 
-  private sendCredit({ op, credit, countBase }: OpenConsumer): void {
+  private sendCredit({ op, credit, countBase }: OpenConsumer, flags?: number): void {
     if (credit === undefined) return
-    const fields = [op.consumer, credit.count - countBase, credit.credit, credit.flags]
+    const fields = [op.consumer, credit.count - countBase, credit.credit, flags ?? credit.flags]
     this.parts.toLeader.record(this.shard, recordOf(Record.linkCredit, fields))
   }
 

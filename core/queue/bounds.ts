@@ -17,7 +17,7 @@ import type { MessageTable } from '../message/message-table.ts'
 import type { ShardClock } from '../time/clock.ts'
 import type { TimerOwner, TimerWheel } from '../time/timer-wheel.ts'
 import type { ExpiryOwner } from './expiry-index.ts'
-import { ExpiryIndex } from './expiry-index.ts'
+import { ExpiryIndex, pauseMs } from './expiry-index.ts'
 import { ExpiryRuns } from './expiry-runs.ts'
 import { LengthLimit, limitsLength } from './length-limit.ts'
 import type { ReadyList } from './ready-list.ts'
@@ -56,7 +56,7 @@ export interface BoundsContext {
   readonly messages: MessageTable
   readonly clock: ShardClock
   readonly timers: TimerWheel
-  readonly isTakingOver?: () => boolean
+  readonly areConsumersAway?: () => boolean
 }
 
 /** Whether a queue with these settings has a TTL or a length limit. */
@@ -333,9 +333,9 @@ export class Bounds implements ExpiryOwner, TimerOwner {
     }
   }
 
-  /** See `QueueContext.isTakingOver`. */
+  /** See `QueueContext.areConsumersAway`. */
   isPaused(): boolean {
-    return this.context.isTakingOver?.() === true
+    return this.context.areConsumersAway?.() === true
   }
 
   /** Drops the oldest messages until the queue is within its limit (`drop-head`). */
@@ -398,7 +398,9 @@ export class Bounds implements ExpiryOwner, TimerOwner {
   onTimer(key: number): number {
     if (key === sweepKey) return this.sweepReturned()
     this.frontTimer = -1
-    return this.expireFront()
+    if (!this.isPaused()) return this.expireFront()
+    this.armFront(this.context.clock.now + pauseMs)
+    return 1
   }
 
   /** Lets expired messages die among those that consumers have returned. */

@@ -11,7 +11,7 @@ import type { TimerOwner, TimerWheel } from '../time/timer-wheel.ts'
 
 const pagePositions = 128
 const sparesMax = 256
-const pauseMs = 100
+export const pauseMs = 100
 const never: number = Number.POSITIVE_INFINITY
 
 interface Page {

@@ -40,7 +40,7 @@ export interface QueueContext {
   /** See BacklogContext. */
   readonly measuring: Set<Backlog>
   /** While this is true, waiting messages may be with consumers, so length limits and TTLs have to wait. */
-  readonly isTakingOver?: () => boolean
+  readonly areConsumersAway?: () => boolean
   /** Asks the gateway for tokens of a channel with global prefetch. */
   readonly want: (channel: ConsumerChannel) => void
   /**

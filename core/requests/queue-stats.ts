@@ -13,23 +13,24 @@ export function tellStats(
   seal: QueueSeal | undefined,
   answer: (stats: QueueStats) => void,
 ): void {
-  if (seal === undefined) return takeover.whenDecided(queue, () => answer(statsOf(state, queue)))
+  if (seal === undefined)
+    return takeover.whenDecided(queue, () => answer(statsOf(state, takeover, queue)))
   const { seals } = state.queues
   const { generation } = seals
   // During a takeover, a queue whose consumers are not back yet looks unused.
   takeover.whenOver(() => {
-    const stats = statsOf(state, queue)
+    const stats = statsOf(state, takeover, queue)
     // The answer for an earlier link reaches nobody, so nobody would lift its seal.
     if (seals.generation === generation && isGranted(seal, stats)) seals.set(seal)
     answer(stats)
   })
 }
 
-function statsOf({ queues }: ShardState, id: number): QueueStats {
+function statsOf({ queues }: ShardState, { movedConsumers }: Takeover, id: number): QueueStats {
   const queue = queues.loaded.get(id)
   if (queue === undefined) return { messages: 0, consumers: 0 }
   queue.used()
   // A stream counts only what is committed, but its first messages may be on their way to the disk.
   const messages = queue.readyCount() || (queue instanceof StreamQueue ? queue.counts.published : 0)
-  return { messages, consumers: queue.consumers.all.size }
+  return { messages, consumers: queue.consumers.all.size + (movedConsumers.get(id) ?? 0) }
 }

@@ -39,9 +39,14 @@ export class Recovery {
     })
   }
 
-  /** The messages are back, but not all ids, so a duplicate would pass. */
-  get isReadingIds(): boolean {
-    return this.hasBegun && this.waiting !== undefined
+  /**
+   * Until all ids are read, a duplicate would pass, so no message may come to a queue. But messages that wait must not
+   * take the memory which the reading needs.
+   */
+  get holdsMessages(): boolean {
+    if (!this.hasBegun || this.waiting === undefined) return false
+    const { arena } = this.parts.state
+    return arena.used() < 0.75 * arena.slabCount
   }
 
   whenDone(work: () => void): void {

@@ -151,7 +151,7 @@ export class RequestHandler {
     }
     for (const queue of this.state.unusedQueues.splice(0)) {
       any = true
-      if (queue.deleted || this.takeover.areConsumersAway) continue
+      if (queue.deleted || this.state.areConsumersAway) continue
       if (queue.consumers.all.size === 0) this.deleteAllUnused([queue], () => {})
     }
     for (const channel of this.committing) {

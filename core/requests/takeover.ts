@@ -9,6 +9,7 @@ import { connectionRefusal } from '../../shared/errors.ts'
 import { registryShard } from '../../shared/placement.ts'
 import type { QueueRecord } from '../../shared/topology/records.ts'
 import { limitsLength } from '../queue/length-limit.ts'
+import type { Queue } from '../queue/queue.ts'
 import type { GatewayEnd } from '../state/connections.ts'
 import type { ShardRequests } from '../state/shard-requests.ts'
 import type { ShardState } from '../state/shard-state.ts'
@@ -31,11 +32,8 @@ type DeleteQueues = (queues: readonly QueueRecord[], done: () => void) => void
 export class Takeover implements TimerOwner {
   readonly kept: KeptDeliveries
   readonly recentClientIds: RecentClientIds = new RecentClientIds()
-  /**
-   * Consumers of this leader's shards may be on their way from the last leader or to the next one. Meanwhile no queue
-   * expires, and delayed messages wait, since a queue with a limit or a subscription without a queue would drop them.
-   */
-  areConsumersAway = false
+  /** By the id of a queue: how many of its consumers have left for the next leader. They still use it. */
+  readonly movedConsumers: Map<number, number> = new Map()
   private isHandingOver = false
   private readonly state: ShardState
   private readonly peers: ShardRequests
@@ -63,8 +61,7 @@ export class Takeover implements TimerOwner {
     if (plan.gateways === 0) return
     this.plan = plan
     this.phase = 'waiting'
-    this.state.isTakingOver = true
-    this.areConsumersAway = true
+    this.state.areConsumersAway = true
   }
 
   /** A connection can go on only if it still has all its exclusive queues, and will keep them. */
@@ -122,7 +119,12 @@ export class Takeover implements TimerOwner {
   /** The gateway has left for the next leader. */
   onMoving(end: GatewayEnd): void {
     this.isHandingOver = true
-    this.areConsumersAway = true
+    this.state.areConsumersAway = true
+    for (const consumer of end.consumers) {
+      if (consumer === undefined || consumer.ended) continue
+      const { id } = consumer.queue as Queue
+      this.movedConsumers.set(id, (this.movedConsumers.get(id) ?? 0) + 1)
+    }
     this.kept.onMoving(end)
   }
 
@@ -154,9 +156,6 @@ export class Takeover implements TimerOwner {
     this.deleteQueues(this.abandonedQueues(), () => {
       const { state } = this
       this.phase = 'over'
-      state.isTakingOver = false
-      for (const queue of state.queues.loaded.values())
-        if (limitsLength(queue.settings)) state.wake(queue)
       for (const work of this.waiting.splice(0)) work()
       const others = this.plan.shards?.map((shard) => state.peers[shard]) ?? []
       this.peers.askAll(others, { peer: 'awaitTakeover' }, () => this.onConsumersBack())
@@ -164,8 +163,12 @@ export class Takeover implements TimerOwner {
   }
 
   private onConsumersBack(): void {
-    this.areConsumersAway = this.isHandingOver
-    for (const queue of this.state.queues.loaded.values()) queue.used()
+    const { state } = this
+    state.areConsumersAway = this.isHandingOver
+    for (const queue of state.queues.loaded.values()) {
+      queue.used()
+      if (limitsLength(queue.settings)) state.wake(queue)
+    }
   }
 
   /**

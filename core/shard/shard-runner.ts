@@ -107,7 +107,7 @@ export class ShardRunner {
       this.hasFinished = true
       this.report({ report: 'finished' })
     }
-    if (!this.hasAskedForLinks && this.shard.requests.declarations?.topology.hadLinks === true) {
+    if (!this.hasAskedForLinks && this.needsLinks()) {
       this.hasAskedForLinks = true
       this.report({ report: 'linksNeeded' })
     }
@@ -126,6 +126,13 @@ export class ShardRunner {
     return due === Number.POSITIVE_INFINITY
       ? most
       : Math.min(most, Math.max(0, due - monotonicNow()))
+  }
+
+  /** Links publish, so they wait for the end of a takeover as clients do. */
+  private needsLinks(): boolean {
+    const { declarations } = this.shard.requests
+    if (declarations === undefined || this.shard.state.areConsumersAway) return false
+    return declarations.topology.hadLinks || this.config['shovel.static'].length > 0
   }
 
   private build(start: ShardStart): Shard {

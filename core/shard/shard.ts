@@ -291,11 +291,11 @@ export class Shard {
     if (state.unwrittenIds.size > 0)
       for (const journal of state.unwrittenIds) if (journal.writeRest()) any = true
     if (this.requests.turn(this.publisher)) any = true
-    const { isReadingIds } = this.requests.recovery
+    const { holdsMessages } = this.requests.recovery
     if (this.finishing && (now >= this.deadLettersUntil || !deadLetters.hasRejected))
       this.deadLettersUntil = 0
-    else if (!isReadingIds && deadLetters.turn()) any = true
-    const holdsDelayed = this.finishing || isReadingIds || this.requests.takeover.areConsumersAway
+    else if (!holdsMessages && deadLetters.turn()) any = true
+    const holdsDelayed = this.finishing || holdsMessages || state.areConsumersAway
     if (this.parts.delayed.turn(holdsDelayed)) any = true
     if (deduplicated.turn()) any = true
     if (this.splitting.turn()) any = true
@@ -447,7 +447,7 @@ export class Shard {
     let count = 0
     for (let i = peer.in.next(); i >= 0; i = peer.in.next()) {
       const type = (words[i] as number) & 255
-      if (this.requests.recovery.isReadingIds) {
+      if (this.requests.recovery.holdsMessages) {
         peer.in.unread(i)
         break
       }

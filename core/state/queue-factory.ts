@@ -135,7 +135,7 @@ export class QueueFactory implements QueueContext, StreamContext, UnloadedQueues
   readonly measuring: QueueContext['measuring'] = new Set()
 
   /** See QueueContext. */
-  readonly isTakingOver = (): boolean => this.state.isTakingOver
+  readonly areConsumersAway = (): boolean => this.state.areConsumersAway
 
   /** See QueueContext. */
   readonly unused = (queue: Queue): void => {

@@ -105,8 +105,11 @@ export class ShardState implements ShardMemory {
   readonly peers: (PeerLink | undefined)[]
   /** Queues whose `pump` has to be called in this turn. */
   readonly woken: Queue[]
-  /** A new leader of a cluster waits for consumers to say which deliveries they have (requests/takeover.ts). */
-  isTakingOver: boolean
+  /**
+   * Consumers may be on their way from the last leader of a cluster, or to the next one (requests/takeover.ts).
+   * Meanwhile nothing expires and delayed messages wait, since only a consumer keeps some messages from being dropped.
+   */
+  areConsumersAway: boolean
   /** Channels whose confirms may have advanced in this turn. */
   dirtyChannels: ShardChannel[]
   /** Channels that have got tokens in this turn. Tokens that are left over are given back. */
@@ -164,7 +167,7 @@ export class ShardState implements ShardMemory {
     this.ends = []
     this.peers = new Array<PeerLink | undefined>(shards).fill(undefined)
     this.woken = []
-    this.isTakingOver = false
+    this.areConsumersAway = false
     this.dirtyChannels = []
     this.granted = []
     this.advancedStreams = new Set()

@@ -174,7 +174,7 @@ export class Supervisor {
     this.listening = new Map(options.listening?.map((each) => [listeningLine(each), each]))
     this.startedAt = Date.now()
     this.phase = 'starting'
-    this.needsLinks = options.config['shovel.static'].length > 0 && !this.isRemote(registryShard)
+    this.needsLinks = false
     this.answers = new Map()
     this.lastRequest = 0
     this.lastLink = 0
@@ -279,7 +279,7 @@ export class Supervisor {
   /** Makes all listeners read their certificate files again, and opens the audit log again. */
   reload(): void {
     this.options.auditLog?.reopen()
-    for (const slot of this.gateways) this.postGateway(slot, { mail: 'reloadTls' })
+    this.tellGateways({ mail: 'reloadTls' })
   }
 
   /** Ends every thread at once. */
@@ -574,6 +574,10 @@ export class Supervisor {
   tellShard(index: number, mail: ShardMail): void {
     const slot = this.shards.get(index)
     if (slot !== undefined) this.postShard(slot, mail)
+  }
+
+  tellGateways(mail: GatewayMail): void {
+    for (const slot of this.gateways) this.postGateway(slot, mail)
   }
 
   tellHttp(mail: GatewayMail): void {

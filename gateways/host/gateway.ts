@@ -148,8 +148,11 @@ export class Gateway implements ConnectionOwner {
     else if (mail.mail === 'loadApi') this.http?.prepare()
     else if (mail.mail === 'reloadTls') for (const listener of this.listeners) listener.reloadTls()
     else if (mail.mail === 'members') this.http?.onMembers(mail.members)
-    else if (mail.mail === 'handingOver') this.http?.endKeepAlive()
-    else if (this.links === undefined) this.shutdown(mail.reason)
+    else if (mail.mail === 'handingOver') {
+      this.http?.endKeepAlive()
+      // What links publish after the consumers have left would pass those by.
+      void this.links?.stop()
+    } else if (this.links === undefined) this.shutdown(mail.reason)
     else void this.links.stop().then(() => this.shutdown(mail.reason))
   }
 

@@ -190,7 +190,7 @@ export type GatewayMail =
   | { readonly mail: 'loadApi' }
   /** To the same gateway, on the leader of a cluster: how the nodes are. */
   | { readonly mail: 'members'; readonly members: readonly ClusterMember[] }
-  /** To the same gateway: another node is about to lead. */
+  /** To all gateways of a leader: another node is about to lead. */
   | { readonly mail: 'handingOver' }
 
 /** Any thread -> main thread. */

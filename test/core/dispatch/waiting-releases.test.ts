@@ -14,6 +14,12 @@ const readingIds: Pause = ({ node }, shard) => {
   return () => read.mock.lastCall?.[0]()
 }
 
+const untilMemoryIsShort: Pause = (client, shard) => {
+  readingIds(client, shard)
+  const { arena } = client.node.shard(shard).state
+  return () => vi.spyOn(arena, 'used').mockReturnValue(0.8 * arena.slabCount)
+}
+
 const takeover: Pause = ({ node }, shard) => {
   const shards = [0, 1]
   const on = (each: number) => node.shard(each).requests.takeover
@@ -28,8 +34,10 @@ const takeover: Pause = ({ node }, shard) => {
 describe.each([0, 1])('with a queue on shard %i', (shard) => {
   test.each([
     ['a delayed message waits for the takeover', 'delayed', takeover],
+    ['a dead letter waits for the takeover', 'dead', takeover],
     ['a delayed message waits for the ids of duplicates', 'delayed', readingIds],
     ['a dead letter waits for the ids of duplicates', 'dead', readingIds],
+    ['a dead letter waits no longer when memory is short', 'dead', untilMemoryIsShort],
   ])('%s', (_, kind, pause) => {
     const client = new Client(2)
     const { channel, node } = client
@@ -49,7 +57,8 @@ describe.each([0, 1])('with a queue on shard %i', (shard) => {
     node.pass(100)
     expect(client.count(target)).toBe(0)
     end()
-    node.pass(10)
+    node.settle()
+    node.pass(200)
     expect(client.count(target)).toBe(1)
   })
 

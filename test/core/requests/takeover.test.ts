@@ -191,3 +191,18 @@ test.each([true, false])(
     )
   },
 )
+
+test('an auto-delete queue is not unused while a consumer is on its way to the next leader', () => {
+  const { node, lose, queues, restore } = newLeader()
+  const [moving, staying] = [node.startGateway(), node.startGateway()]
+  for (const [i, { port }] of [moving, staying].entries()) {
+    const connection = new SimConnection(port, `consumer ${i}`)
+    node.settle()
+    new SimChannel(connection).consume('dead autoDelete')
+    node.settle()
+  }
+  for (const each of [moving, staying]) restore(each)
+  lose(moving, true)
+  lose(staying, false)
+  expect(queues()).toContain('dead autoDelete')
+})

@@ -376,9 +376,9 @@ describe('messages with one TTL are dead-lettered in their order', () => {
     const folder = newFolder()
     withBacklog(folder).store.commit()
     const { store, dying } = open(folder)
-    store.state.isTakingOver = true
+    store.state.areConsumersAway = true
     for (let ms = 0; ms < 2050; ms++) store.pass(1)
-    store.state.isTakingOver = false
+    store.state.areConsumersAway = false
     for (let ms = 0; ms < 100; ms++, store.commit()) store.pass(1)
     expect(deadLetter(store, dying).map(({ position }) => position)).toEqual(positions)
   })
