@@ -136,7 +136,9 @@ function writeEntry(writer: Writer, name: string, value: FieldValue): void {
 /** Like RabbitMQ, with 32 bits for integers that fit. */
 function fieldFor(value: string | number | bigint): FieldValue {
   if (typeof value === 'string') return textField(value)
-  return value <= 0x7fff_ffff ? { type: 'I', value: Number(value) } : { type: 'l', value }
+  return value <= 0x7fff_ffff
+    ? { type: 'I', value: Number(value) }
+    : { type: 'l', value: BigInt.asIntN(64, BigInt(value)) }
 }
 
 const keySizeMax = 255

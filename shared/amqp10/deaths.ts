@@ -1,7 +1,7 @@
 // How a message has died: the header x-death of AMQP 0-9-1 and the annotation x-opt-deaths of 1.0.
 
 import type { FieldEntry, FieldTable, FieldValue } from '../message/value.ts'
-import { fieldOf, integerOf, longField, textField, textOf } from '../message/value.ts'
+import { clampedCount, fieldOf, integerOf, longField, textField, textOf } from '../message/value.ts'
 import { toAmqp10 } from './fields.ts'
 import type { AmqpMap, AmqpValue } from './value.ts'
 import { entryOf, map, symbol, textOf as textOfAmqp, ulong, utf8 } from './value.ts'
@@ -33,7 +33,7 @@ function toAmqp10Death(table: FieldTable): AmqpValue {
   const entries: [AmqpValue, AmqpValue][] = [
     [symbol('queue'), text('queue')],
     [symbol('reason'), symbol(textOf(fieldOf(table, 'reason')) ?? '')],
-    [symbol('count'), ulong(integerOf(fieldOf(table, 'count')) ?? 1)],
+    [symbol('count'), ulong(clampedCount(integerOf(fieldOf(table, 'count')) ?? 1))],
     [symbol('first-time'), at],
     [symbol('last-time'), at],
     [symbol('exchange'), text('exchange')],
@@ -60,14 +60,14 @@ function fromAmqp10Death(death: AmqpMap): FieldTable {
   const time = entryOf(death, 'first-time')
   const keys = entryOf(death, 'routing-keys')
   const table: FieldEntry[] = [
-    ['count', longField(count?.type === 'ulong' ? Number(count.value) : 1)],
+    ['count', longField(count?.type === 'ulong' ? clampedCount(count.value) : 1)],
     ['reason', text('reason')],
     ['queue', text('queue')],
     [
       'time',
       {
         type: 'T',
-        value: time?.type === 'timestamp' ? Math.floor(Number(time.value) / 1000) : 0,
+        value: time?.type === 'timestamp' ? clampedCount(Math.floor(Number(time.value) / 1000)) : 0,
       },
     ],
     ['exchange', text('exchange')],

@@ -1,7 +1,7 @@
 // Values of 0-9-1 tables and of AMQP 1.0 as objects, both ways: for messages of other protocols, and
 // for the arguments of management. Types are paired as RabbitMQ pairs them.
 
-import { decodeUtf8 } from '../bytes/utf8.ts'
+import { decodeUtf8, fitsShortstr } from '../bytes/utf8.ts'
 import { viewOf } from '../bytes/view.ts'
 import type { FieldTable, FieldValue } from '../message/value.ts'
 import { urnOf } from './field-writer.ts'
@@ -103,12 +103,16 @@ export function fromAmqp10(value: AmqpValue): FieldValue | undefined {
   }
 }
 
-/** A map as a table: entries whose key is no text, or whose value has no 0-9-1 form, are left out. */
+/** A map as a table: entries whose key is no short text, or whose value has no 0-9-1 form, are left out. */
 export function toTable(entries: AmqpMap): FieldTable {
   const table: (readonly [string, FieldValue])[] = []
   for (const [key, value] of entries) {
     const field = fromAmqp10(value)
-    if ((key.type === 'utf8' || key.type === 'symbol') && field !== undefined) {
+    if (
+      (key.type === 'utf8' || key.type === 'symbol') &&
+      fitsShortstr(key.value) &&
+      field !== undefined
+    ) {
       table.push([key.value, field])
     }
   }

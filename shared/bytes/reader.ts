@@ -1,7 +1,7 @@
 // Reads big-endian values one after the other from a range of bytes, and never beyond its end.
 
 import { DecodeError } from './decode-error.ts'
-import { decodeUtf8, decodeUtf8Lossy } from './utf8.ts'
+import { decodeUtf8, decodeUtf8Lossy, fitsShortstr } from './utf8.ts'
 
 // All readers share this memory, since each float is read within one call.
 const floatBytes = new Uint8Array(8)
@@ -110,7 +110,9 @@ export class Reader {
   lossyShortstr(): string {
     const size = this.u8()
     const from = this.take(size)
-    return decodeUtf8Lossy(this.bytes, from, this.at)
+    const text = decodeUtf8Lossy(this.bytes, from, this.at)
+    // U+FFFD takes three bytes, and the text has to fit when it is written again.
+    return size <= 85 || fitsShortstr(text) ? text : text.replaceAll('\ufffd', '?')
   }
 
   /** A text with its length in four bytes in front. Throws if it is not UTF-8. */

@@ -107,3 +107,8 @@ const TYPE_NAMES: Readonly<Record<FieldType, string>> = {
   F: 'table',
   V: 'void',
 }
+
+/** The nearest number that both signed and unsigned 64-bit fields can hold, for one that a client may have made up. */
+export function clampedCount(value: number | bigint): number {
+  return Math.max(0, Math.min(Number(value), Number.MAX_SAFE_INTEGER))
+}

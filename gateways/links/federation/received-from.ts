@@ -5,6 +5,7 @@ import { fieldOfHop, hopsIn, mayHop, receivedFrom } from '../../../shared/links/
 import type { FieldEntry, FieldValue } from '../../../shared/message/value.ts'
 import {
   boolField,
+  clampedCount,
   fieldOf,
   integerOf,
   longField,
@@ -58,7 +59,7 @@ export function addQueueHop(uri: string, queue: string): Transform {
     if (!message.redelivered && first.append(message)) return true
     const headers = message.headers()
     const hops = hopsIn(headers, receivedFrom)
-    const visits = Number(integerOf(fieldOfHop(hops.find(isThisQueue), 'visit-count')) ?? 0)
+    const visits = clampedCount(integerOf(fieldOfHop(hops.find(isThisQueue), 'visit-count')) ?? 0)
     const others = hops.filter((each) => !isThisQueue(each))
     const added = [header([hop(message.redelivered, visits + 1), ...others])]
     if (hops.length === 0) {
