@@ -195,9 +195,12 @@ export class EntryToSections {
     let same = lastProps.length === size && lastOrigin.isMqtt === isMqtt && lastOrigin.died === died
     for (let i = 0; same && i < size; i++) same = lastProps[i] === bytes[at + i]
     if (same && last !== undefined) return last
-    this.lastProps = Uint8Array.prototype.slice.call(bytes, at, at + size)
+    const props = Uint8Array.prototype.slice.call(bytes, at, at + size)
+    // If the conversion throws, the sections of the message before must not count for these properties.
+    this.lastProps = noBytes
     this.lastOrigin = { isMqtt, died }
-    this.last = propertiesToSections(this.lastProps, 0, size, this.lastOrigin)
+    this.last = propertiesToSections(props, 0, size, this.lastOrigin)
+    this.lastProps = props
     return this.last
   }
 
@@ -395,7 +398,12 @@ function isUnchanged(value: AmqpValue, field: FieldValue | undefined): boolean {
   if (field === undefined) return true
   const encoded = encodeValue(value)
   ownField.at = 0
-  if (!writeField(ownField, encoded, viewOf(encoded), 0)) return true
+  try {
+    if (!writeField(ownField, encoded, viewOf(encoded), 0)) return true
+  } catch (error) {
+    if (error instanceof DecodeError) return true
+    throw error
+  }
   const writer = new Writer(64)
   writeValue(writer, field)
   return Buffer.compare(writer.finish(), ownField.bytes.subarray(0, ownField.at)) === 0

@@ -215,9 +215,9 @@ function writeElements(
   depth: number,
 ): void {
   const wide = view.getUint8(at) === Code.array32
-  const count = wide ? view.getUint32(at + 5) : view.getUint8(at + 2)
   const codeAt = at + (wide ? 9 : 3)
   if (codeAt >= end) return
+  const count = wide ? view.getUint32(at + 5) : view.getUint8(at + 2)
   const code = view.getUint8(codeAt)
   const copy = new Uint8Array(bytes.subarray(codeAt, end))
   const inner = new DataView(copy.buffer)
@@ -230,7 +230,7 @@ function writeElements(
     } catch {
       return
     }
-    writeField(out, copy, inner, from, depth + 1)
+    if (!writeField(out, copy, inner, from, depth + 1)) return
     from = next
   }
 }

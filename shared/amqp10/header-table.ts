@@ -83,7 +83,7 @@ export class HeaderTable {
       }
     }
     const size = out.at - begin - 4
-    if (size > smallTableBytes && !isStored) checkGrowth(size, scan)
+    if (size > smallTableBytes) checkGrowth(size, scan)
     if (size === 0) out.at = begin
     else out.view.setUint32(begin, size)
     return size > 0

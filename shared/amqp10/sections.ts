@@ -94,6 +94,7 @@ export class SectionScan {
 
   private note(view: DataView, code: number, from: number, valueAt: number, to: number): void {
     if (code >= Section.data && code <= Section.value) {
+      if (code === Section.data) checkIsBinary(view.getUint8(valueAt))
       if (this.bodyCount++ === 0) {
         this.bodyCode = code
         this.bodyAt = from
@@ -120,9 +121,6 @@ export class SectionScan {
 
   private noteData(view: DataView, valueAt: number, to: number): void {
     const code = view.getUint8(valueAt)
-    if (code !== Code.binary8 && code !== Code.binary32) {
-      throw new DecodeError(0, 'data section is not binary')
-    }
     this.dataAt = valueAt + (code === Code.binary8 ? 2 : 5)
     this.dataSize = to - this.dataAt
     // As this gateway writes it: with nothing in front but the short descriptor.
@@ -170,6 +168,7 @@ export class ElementCursor {
     const code = view.getUint8(at)
     this.view = view
     if (code === code8) {
+      if (at + 3 > end) truncated()
       this.left = view.getUint8(at + 2)
       this.at = at + 3
       this.end = at + 2 + view.getUint8(at + 1)
@@ -193,6 +192,12 @@ export class ElementCursor {
     this.left--
     this.at = skipValue(this.view, this.at, this.end)
   }
+}
+
+/** Readers of data sections trust their sizes, and would take any other value for a size. */
+function checkIsBinary(code: number): void {
+  if (code !== Code.binary8 && code !== Code.binary32)
+    throw new DecodeError(0, 'data section is not binary')
 }
 
 function sectionCode(bytes: Uint8Array, view: DataView, at: number, end: number): number {

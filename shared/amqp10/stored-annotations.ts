@@ -2,6 +2,7 @@
 // their own in an entry.
 
 import type { Scratch } from '../bytes/scratch.ts'
+import { isUtf8 } from '../bytes/utf8.ts'
 import { Code } from './constructors.ts'
 import type { SectionScan } from './sections.ts'
 import { ElementCursor } from './sections.ts'
@@ -56,6 +57,8 @@ export class StoredAnnotations {
         values += 2
       }
     }
+    emptyUnlessText(this.exchange, bytes)
+    emptyUnlessText(this.routingKey, bytes)
     if (values === 0) {
       out.view.setUint32(sizeAt, 0)
       out.at = sizeAt + 4
@@ -76,6 +79,10 @@ export class StoredAnnotations {
     else return name !== offsetName
     return false
   }
+}
+
+function emptyUnlessText(text: TextPlace, bytes: Uint8Array): void {
+  if (text.size > 0 && !isUtf8(bytes, text.at, text.at + text.size)) text.size = 0
 }
 
 function place(text: TextPlace, view: DataView, at: number): void {

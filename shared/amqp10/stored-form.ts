@@ -16,7 +16,8 @@ import { fitsShortstr } from '../bytes/utf8.ts'
 import type { ByteView } from '../bytes/view.ts'
 import { viewOf } from '../bytes/view.ts'
 import { FieldTag, findField } from '../message/field-table.ts'
-import { PropertyScan } from '../message/properties.ts'
+import { encodeProperties, PropertyScan } from '../message/properties.ts'
+import { textField } from '../message/value.ts'
 import { EntryToSections, writeDataHead } from './entry-to-sections.ts'
 import { checkHeadSize } from './field-writer.ts'
 import { BodyLayout } from './native-form.ts'
@@ -41,6 +42,7 @@ export class StoredFormWriter {
   /** Keys, native part and properties of the last entry, and the flags that count. */
   private readonly last: Buffer
   private lastSize: number
+  private lastExtraSize = 0
   private lastFlags: number
 
   constructor() {
@@ -68,7 +70,10 @@ export class StoredFormWriter {
   ): void {
     const size = exchangeAndKeySize + extraSize + propsSize
     const died = flags & EntryFlag.died
-    if (size !== this.lastSize || died !== this.lastFlags || !same(this.last, 0, bytes, at, size)) {
+    // The properties of one entry can have the very bytes of the native part and the properties of another.
+    const isAlike =
+      size === this.lastSize && extraSize === this.lastExtraSize && died === this.lastFlags
+    if (!isAlike || !same(this.last, 0, bytes, at, size)) {
       this.convert(bytes, at, exchangeAndKeySize, extraSize, propsSize, died)
     }
     const { sections } = this
@@ -93,10 +98,24 @@ export class StoredFormWriter {
       fromAt = 0
       copyBytes(bytes, at, from, 0, size)
       this.lastSize = size
+      this.lastExtraSize = extraSize
       this.lastFlags = died
     }
-    this.sections.convertHead(from, fromAt, exchangeAndKeySize, extraSize, propsSize, died)
-    this.findFilter(from, fromAt + exchangeAndKeySize + extraSize, propsSize)
+    try {
+      this.sections.convertHead(from, fromAt, exchangeAndKeySize, extraSize, propsSize, died)
+      this.findFilter(from, fromAt + exchangeAndKeySize + extraSize, propsSize)
+    } catch (error) {
+      this.lastSize = -1
+      this.convertWithoutProperties(bytes.subarray(at, at + exchangeAndKeySize), error)
+    }
+  }
+
+  /** No known message needs this. But the log would try such a one for ever, and commit nothing behind it. */
+  private convertWithoutProperties(exchangeAndKey: Buffer, error: unknown): void {
+    const props = encodeProperties({ headers: [['x-conversion-error', textField(String(error))]] })
+    const entry = Buffer.concat([exchangeAndKey, props])
+    this.sections.convertHead(entry, 0, exchangeAndKey.length, 0, props.length, 0)
+    this.filter = noBytes
   }
 
   /** Bytes of the whole message with a body of `bodySize`. */

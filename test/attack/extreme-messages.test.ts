@@ -13,7 +13,7 @@ import { HttpApi } from '../support/http-api.ts'
 import { RawClient } from '../support/raw-client.ts'
 import { Command, StreamPeer, text, u8, u16, u32 } from '../support/stream-peer.ts'
 import { eventually } from '../support/wait.ts'
-import { asAmqp10, asAmqp091, extremeAnnotations } from './extreme-messages.ts'
+import { asAmqp10, asAmqp091, crafted, extremeAnnotations } from './extreme-messages.ts'
 
 const last = 'the last message'
 const vhost = '/'
@@ -21,7 +21,7 @@ const hop = { uri: 'amqp://', queue: 'upstream' }
 const cases = extremeAnnotations(hop)
 
 /** amq.fanout and the stream `raw` lead to queues, from which dead letters and links lead to amq.topic. */
-async function declare(api: HttpApi): Promise<void> {
+async function declare(api: HttpApi, { host, port }: Broker): Promise<void> {
   const stream = { 'x-queue-type': 'stream' }
   const dying = { 'x-message-ttl': 0, 'x-dead-letter-exchange': 'amq.topic' }
   const bound = {
@@ -60,7 +60,15 @@ async function declare(api: HttpApi): Promise<void> {
   const parameters = [
     shovel('raw', 'amq.fanout', { 'src-consumer-args': { 'x-stream-offset': 'first' } }),
     shovel('shovelled', 'amq.topic', { 'dest-add-forward-headers': true }),
-    shovel('federated', 'amq.topic', {}),
+    shovel('federated', 'amq.topic', {
+      'dest-protocol': 'amqp10',
+      'dest-uri': `amqp://guest:guest@${host}:${port}`,
+      'dest-exchange': undefined,
+      'dest-address': '/exchanges/amq.topic/key',
+      'dest-add-forward-headers': true,
+      'dest-add-timestamp-header': true,
+      'dest-message-annotations': { 'x-a': 1 },
+    }),
     { vhost, component: 'federation-upstream', name: 'up', value: hop },
   ]
   const policies = [
@@ -134,6 +142,7 @@ async function startReaders(broker: Broker): Promise<Record<string, number>> {
     return (chunk: Buffer): void => {
       const bytes = tail + chunk.toString('latin1')
       counts[name] = (counts[name] ?? 0) + bytes.split(last).length - 1
+      if (bytes.includes('x-conversion-error')) counts['unconverted'] = 1
       tail = bytes.slice(1 - last.length)
     }
   }
@@ -163,9 +172,9 @@ test('extreme values hurt no queue, stream, link or consumer', { timeout: 120_00
   const broker = await startWarren({ listen: ['http', 'mqtt', 'stomp', 'stream'] })
   onTestFinished(() => broker.stop())
   const api = new HttpApi(broker)
-  await declare(api)
+  await declare(api, broker)
   const counts = await startReaders(broker)
-  const messages = cases.flatMap(asAmqp10)
+  const messages = [...cases.flatMap(asAmqp10), ...crafted]
   await Promise.all(messages.map((message) => publishByAmqp10(broker, message)))
   await publishByAmqp091(broker)
   await Promise.all(cases.map((entries) => modify(broker, entries.slice(0, 5))))

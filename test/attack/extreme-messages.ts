@@ -76,3 +76,12 @@ export function asAmqp091(entries: AmqpMap): Buffer {
     encodeProperties({ ...texts, timestamp: 2n ** 64n - 1n, headers: toTable(entries) }),
   )
 }
+
+/** A message with descriptors within each other, some whose sizes lie, and one that grows a thousand times as a table. */
+export const crafted: readonly Buffer[] = [
+  '005372c11202a30161c00c010040004000400040004040 005374c10502a1016140 005375a000',
+  '005375a000 005375707fffffff',
+  '005374c10902a10161e00301c000 005375a000',
+  '005374c10902a10161e00301e000 005375a000',
+  `005374d10000052400000002a10161d00000051800000082${'f0000000050000040044'.repeat(130)} 005375a000`,
+].map((hex) => Buffer.from(hex.replaceAll(' ', ''), 'hex'))

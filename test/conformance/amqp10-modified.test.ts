@@ -89,6 +89,7 @@ describeBrokers(
         [symbol('x-b'), utf8('yours')],
         [symbol('x-opt-list'), list([utf8('one'), uint(2)])],
         [symbol('x-death'), utf8('is not theirs to say')],
+        [symbol('x-stream-offset'), utf8('nor is this')],
       ]
       settle(peer, 0, modified(said, { deliveryFailed: true }))
       const second = (await peer.expect('transfer')).payload

@@ -42,7 +42,7 @@ export function modifiedHeaders(state: Composite<'modified'>): FieldTable {
 }
 
 const BROKER_HEADERS =
-  /^x-(?:death|(?:first|last)-death-.*|exchange|routing-key|(?:delivery|acquired)-count)$/
+  /^x-(?:death|(?:first|last)-death-.*|exchange|routing-key|stream-offset|(?:delivery|acquired)-count)$/
 
 /** The error for a message that a full queue has rejected. */
 export function overflowError(queue: string | undefined, vhost: string): AmqpError {

@@ -1,12 +1,13 @@
 // What a shovel adds to the messages for a destination of AMQP 1.0.
 
+import { Code } from '../../../shared/amqp10/constructors.ts'
 import { toAmqp10 } from '../../../shared/amqp10/fields.ts'
-import { writeSection } from '../../../shared/amqp10/properties-to-sections.ts'
-import { Section, SectionScan } from '../../../shared/amqp10/sections.ts'
+import { ElementCursor, Section, SectionScan } from '../../../shared/amqp10/sections.ts'
+import { textAt } from '../../../shared/amqp10/texts.ts'
 import type { AmqpMap, AmqpValue } from '../../../shared/amqp10/value.ts'
-import { binary, list, map, NULL, symbol, uint, utf8 } from '../../../shared/amqp10/value.ts'
-import { VALUES_MAX, ValueReader } from '../../../shared/amqp10/value-reader.ts'
-import { Writer } from '../../../shared/bytes/writer.ts'
+import { binary, NULL, symbol, uint, utf8 } from '../../../shared/amqp10/value.ts'
+import { encodeValue } from '../../../shared/amqp10/value-writer.ts'
+import { Writer, writeU32 } from '../../../shared/bytes/writer.ts'
 import type { AddressDestination, ShovelDefinition } from '../../../shared/links/shovel.ts'
 import { amqp10PropertyNames } from '../../../shared/links/shovel.ts'
 import type { FieldTable } from '../../../shared/message/value.ts'
@@ -15,6 +16,7 @@ import type { Clock } from '../../host/protocol.ts'
 import type { SectionEdit } from '../ends/amqp10/destination.ts'
 
 const scan = new SectionScan()
+const cursor = new ElementCursor()
 /** Only a whole message can be scanned, so this empty data section stands in for the body. */
 const emptyBody = Uint8Array.of(0, 0x53, Section.data, 0xa0, 0)
 
@@ -40,8 +42,16 @@ export function sectionEdits(
     const rewrite = (code: number, at: number, to: number, merge: Merge | undefined): void => {
       if (merge === undefined) writer.raw(bytes.subarray(at, to))
       else {
-        const section = at < 0 ? NULL : new ValueReader(bytes, at, to, VALUES_MAX).read()
-        writeSection(writer, code, merge(section.type === 'described' ? section.value : NULL))
+        const isMap = code !== Section.properties
+        if (at < 0) cursor.left = 0
+        else cursor.enterSection(bytes, at, to, isMap ? Code.map8 : Code.list8)
+        writer.raw(
+          Uint8Array.of(Code.described, Code.smallUlong, code, isMap ? Code.map32 : Code.list32),
+        )
+        const sizeAt = writer.reserve(8)
+        const count = merge(bytes, writer)
+        writeU32(writer.bytes, sizeAt, writer.at - sizeAt - 4)
+        writeU32(writer.bytes, sizeAt + 4, count)
       }
     }
     scan.scan(bytes, 0, bytes.length)
@@ -63,8 +73,11 @@ export function sectionEdits(
   }
 }
 
-/** Gets the value of a section, which is null if the message has none, and gives the new one. */
-type Merge = (old: AmqpValue) => AmqpValue
+/**
+ * Writes the new elements of a section, whose old ones are at `cursor`, and returns their number. It decodes none,
+ * since not all that publishers send can be decoded.
+ */
+type Merge = (bytes: Buffer, writer: Writer) => number
 
 function entriesOf(table: FieldTable, keyOf: (name: string) => AmqpValue): AmqpMap {
   return table.map(([name, field]) => [keyOf(name), toAmqp10(field)])
@@ -72,18 +85,38 @@ function entriesOf(table: FieldTable, keyOf: (name: string) => AmqpValue): AmqpM
 
 function mergeMap(added: AmqpMap): Merge | undefined {
   if (added.length === 0) return undefined
-  return (old) => {
-    const entries = old.type === 'map' ? old.value : []
-    const kept = entries.filter(([key]) => added.every(([name]) => name.value !== key.value))
-    return map([...kept, ...added])
+  const names = new Set(added.map(([name]) => name.value))
+  return (bytes, writer) => {
+    let pairs = added.length
+    while (cursor.left >= 2) {
+      const from = cursor.at
+      cursor.next()
+      const nameAt = textAt(cursor.view, from)
+      const isReplaced = nameAt >= 0 && names.has(bytes.toString('utf8', nameAt, cursor.at))
+      cursor.next()
+      if (isReplaced) continue
+      writer.raw(bytes.subarray(from, cursor.at))
+      pairs++
+    }
+    for (const value of added.flat()) writer.raw(encodeValue(value))
+    return 2 * pairs
   }
 }
 
 function mergeProperties(given: FieldTable): Merge | undefined {
   if (given.length === 0) return undefined
-  return (old) => {
-    const fields = old.type === 'list' ? old.value : []
-    return list(amqp10PropertyNames.map((name, i) => propertyIn(given, name) ?? fields[i] ?? NULL))
+  return (bytes, writer) => {
+    for (const name of amqp10PropertyNames) {
+      const { at, left } = cursor
+      if (left > 0) cursor.next()
+      const value = propertyIn(given, name)
+      writer.raw(
+        value === undefined && left > 0
+          ? bytes.subarray(at, cursor.at)
+          : encodeValue(value ?? NULL),
+      )
+    }
+    return amqp10PropertyNames.length
   }
 }
 

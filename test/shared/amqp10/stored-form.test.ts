@@ -2,7 +2,9 @@
 
 import { Buffer } from 'node:buffer'
 import fc from 'fast-check'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
+import { EntryToSections } from '../../../shared/amqp10/entry-to-sections.ts'
+import { SectionsToEntry } from '../../../shared/amqp10/sections-to-entry.ts'
 import { StoredFormReader, StoredFormWriter } from '../../../shared/amqp10/stored-form.ts'
 import type { BasicProperties } from '../../../shared/message/properties.ts'
 import { decodeProperties, encodeProperties } from '../../../shared/message/properties.ts'
@@ -171,6 +173,53 @@ describe('the stored form of a message', () => {
     // Behind a body is no place for them: then it is none of 1.0.
     const message = Buffer.concat([body, properties])
     expect(decode(message).bytes.equals(message)).toBe(true)
+  })
+
+  test('never gives the bytes that lie behind a message', () => {
+    const message = Buffer.from('005375a0000053757000000006', 'hex')
+    reader.prepare(Buffer.concat([message, Buffer.from('secret')]), 0, message.length)
+    expect(reader.body.subarray(reader.bodyAt, reader.bodyAt + reader.bodySize)).toEqual(message)
+  })
+
+  test('does not take properties for the native part of the message before, which had the same bytes', () => {
+    const first = Buffer.from(
+      '005372c11602a304782d6363c00d04a10400616161a100a100a100005375b000000000',
+      'hex',
+    )
+    const converter = new SectionsToEntry()
+    converter.convert(first, 0, first.length)
+    const { extra, props } = converter
+    const head = Buffer.concat([
+      Buffer.alloc(2),
+      extra.bytes.subarray(0, extra.at),
+      props.bytes.subarray(0, props.at),
+    ])
+    writer.prepare(head, 0, 2, extra.at, props.at, -1, 0)
+    writer.prepare(head, 0, 2, 0, extra.at + props.at, -1, 0)
+    const stored = Buffer.alloc(writer.size(100), 'secret')
+    writer.write(stored, 0, bodySource(Buffer.alloc(100)), 100)
+    expect(stored.toString('latin1')).not.toContain('secret')
+  })
+
+  test('has the body and the reason if the properties cannot be converted', () => {
+    const convertHead = vi
+      .spyOn(EntryToSections.prototype, 'convertHead')
+      .mockImplementationOnce(() => {
+        throw new RangeError('a bug')
+      })
+    const [failed, next] = [1, 2].map(() =>
+      decode(encode('x', 'k', { appId: 'a' }, Buffer.from('b'))),
+    )
+    convertHead.mockRestore()
+    const headers = [['x-conversion-error', { value: 'RangeError: a bug' }]]
+    expect(failed).toMatchObject({ key: 'k', body: 'b', properties: { headers } })
+    expect(next?.properties.appId).toBe('a')
+  })
+
+  test('gives no routing key that is not UTF-8', () => {
+    const message = encode('', '~', {}, Buffer.of())
+    message[message.indexOf('~')] = 0xff
+    expect(decode(message).key).toBe('')
   })
 
   test('takes any bytes for a body where there are no sections', () => {

@@ -3,6 +3,7 @@
 import { SectionsToEntry } from '../../../../shared/amqp10/sections-to-entry.ts'
 import type { AmqpMap } from '../../../../shared/amqp10/value.ts'
 import { symbol, ulong, utf8 } from '../../../../shared/amqp10/value.ts'
+import { isUtf8 } from '../../../../shared/bytes/utf8.ts'
 import { viewOf } from '../../../../shared/bytes/view.ts'
 import { prefetchMax } from '../../../../shared/links/keys.ts'
 import type { LinkUri } from '../../../../shared/links/uri.ts'
@@ -150,7 +151,9 @@ class Amqp10Source implements Source, SessionUser {
     converter.convert(bytes, at, end)
     converter.findBody(bytes)
     const { extra, props, subjectAt, subjectSize } = converter
-    const keySize = subjectAt < 0 || subjectSize > 255 ? 0 : subjectSize
+    const isKey =
+      subjectAt >= 0 && subjectSize <= 255 && isUtf8(bytes, subjectAt, subjectAt + subjectSize)
+    const keySize = isKey ? subjectSize : 0
     route.setUint8(1, keySize)
     if (keySize > 0) route.bytes.set(bytes.subarray(subjectAt, subjectAt + keySize), 2)
     message.route.point(route, 0, 2 + keySize)
