@@ -315,7 +315,9 @@ class DiskStream implements StreamLog {
   configure(settings: StreamSettings): void {
     const { bytesMax = -1, ageMaxMs = -1, segmentBytesMax, filterBytes } = settings
     const words: number[] = [StreamRecord.open, this.id]
-    for (const value of [bytesMax, ageMaxMs, segmentBytesMax]) {
+    for (const limit of [bytesMax, ageMaxMs, segmentBytesMax]) {
+      // A larger one could turn negative in two words.
+      const value = Math.min(limit, Number.MAX_SAFE_INTEGER)
       words.push(lowWord(value), highWord(value))
     }
     words.push(filterBytes)
