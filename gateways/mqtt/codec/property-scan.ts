@@ -56,6 +56,7 @@ export class PropertyScan {
       return
     }
     let out = at
+    this.userPropertyCount = 0
     this.bytes = from
     this.at = fromAt
     this.end = fromAt + size

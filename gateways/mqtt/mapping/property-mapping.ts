@@ -13,6 +13,7 @@ import { encodedBodyType } from '../../../shared/amqp10/native-form.ts'
 import { decodeUtf8, decodeUtf8Lossy, encodeUtf8 } from '../../../shared/bytes/utf8.ts'
 import { Writer } from '../../../shared/bytes/writer.ts'
 import { ConversionCache } from '../../../shared/message/conversion-cache.ts'
+import { expiryMsMax } from '../../../shared/message/expiration.ts'
 import { isTopic } from '../../../shared/message/mqtt-topic.ts'
 import { MqttHeader, topicToRoutingKey } from '../../../shared/message/native-part.ts'
 import type { BasicProperties } from '../../../shared/message/properties.ts'
@@ -45,7 +46,8 @@ export function basicProperties(
     headers.push([MqttHeader.responseTopic, { type: 'S', value: topicToRoutingKey(topic) }])
   }
   if (scan.userPropertyCount > 0) addUserProperties(bytes, at, size, headers)
-  const expiration = scan.expirySeconds < 0 ? undefined : String(scan.expirySeconds * 1000)
+  const expiration =
+    scan.expirySeconds < 0 ? undefined : String(Math.min(scan.expirySeconds * 1000, expiryMsMax))
   const properties: BasicProperties = {
     deliveryMode,
     ...(contentType === undefined ? {} : { contentType }),

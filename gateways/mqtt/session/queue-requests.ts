@@ -1,6 +1,7 @@
 // Requests to the shards about a client's queues and permissions.
 
 import type { Answer, RequestName } from '../../../shared/bus/replies.ts'
+import { expiryMsMax } from '../../../shared/message/expiration.ts'
 import { topicFilterArgument, topicToRoutingKey } from '../../../shared/message/native-part.ts'
 import type { FieldEntry } from '../../../shared/message/value.ts'
 import { longField, textField } from '../../../shared/message/value.ts'
@@ -9,7 +10,6 @@ import type { BusConnection } from '../../bus/bus-connection.ts'
 import { givenQueues, receivedQueues, sessionQueue } from '../mapping/topic.ts'
 import type { Client } from './client.ts'
 import type { SessionRecord } from './session-record.ts'
-import { forEver } from './session-record.ts'
 
 type Done<K extends RequestName> = (answer: Answer<K>) => void
 
@@ -29,7 +29,8 @@ export function declareQueue(
   const { bus } = client
   const { sessionExpirySecondsMax: max } = client.settings
   const args: FieldEntry[] = []
-  if (durable && max < forEver) args.push(['x-expires', longField(Math.max(1, max) * 1000)])
+  if (durable && max * 1000 <= expiryMsMax)
+    args.push(['x-expires', longField(Math.max(1, max) * 1000)])
   if (durable) args.push(['x-queue-type', textField(type)])
   const op = {
     op: 'queueDeclare',
