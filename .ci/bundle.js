@@ -43,7 +43,13 @@ async function bundle(name, input) {
     external: [...installed, ...optionalAddons, ...unusedByFastify],
     logLevel: 'warn',
     checks: { mixedExports: false, pluginTimings: false },
-    plugins: [builtInStreams, otherBundles(name), moduleUrls, !isSplit && protocolsAtOnce],
+    plugins: [
+      builtInStreams,
+      exactTexts,
+      otherBundles(name),
+      moduleUrls,
+      !isSplit && protocolsAtOnce,
+    ],
   })
   const { output } = await build.generate({
     format: 'cjs',
@@ -83,6 +89,16 @@ const builtInStreams = {
   resolveId: {
     filter: { id: /^readable-stream$/ },
     handler: () => ({ id: 'node:stream', external: true }),
+  },
+}
+
+/** msgpackr drops a U+FEFF from the front of long texts, so two names on one thread would be one on another. */
+const exactTexts = {
+  name: 'exact-texts',
+  transform: {
+    filter: { id: /msgpackr.unpack\.js$/ },
+    handler: (code) =>
+      code.replace('new TextDecoder()', "new TextDecoder('utf-8', { ignoreBOM: true })"),
   },
 }
 

@@ -1,5 +1,6 @@
 // Reads a body as JSON. Refusals have RabbitMQ's texts.
 
+import { hasLoneSurrogate } from '../../shared/bytes/utf8.ts'
 import { badRequest } from './api-error.ts'
 import type { Json } from './lists/list.ts'
 
@@ -25,14 +26,17 @@ export function readJsonBody(text: string): Json {
     )
   }
   if (typeof body !== 'object' || Array.isArray(body)) throw badRequest('not_json')
-  if (hidesToString(body)) throw badRequest('no field may have the name toString')
+  checkTexts(body)
   return body as Json
 }
 
-/** JavaScript cannot turn such an object into a text, so any error message that quotes it would throw. */
-function hidesToString(value: unknown): boolean {
-  if (typeof value !== 'object' || value === null) return false
-  return Object.hasOwn(value, 'toString') || Object.values(value).some(hidesToString)
+function checkTexts(value: unknown): void {
+  if (typeof value === 'string' && hasLoneSurrogate(value)) throw badRequest('not_json')
+  if (typeof value !== 'object' || value === null) return
+  // JavaScript cannot turn such an object into a text, so any error message that quotes it would throw.
+  if (Object.hasOwn(value, 'toString')) throw badRequest('no field may have the name toString')
+  if (!Array.isArray(value)) Object.keys(value).forEach(checkTexts)
+  Object.values(value).forEach(checkTexts)
 }
 
 /**

@@ -473,7 +473,7 @@ export type ShardEvent =
 /** Stands for the subscription in `awaitsWrites` if the shard asks about all deliveries. No slot has this number. */
 export const wholeGateway = 0
 
-const packr = new Packr({ useRecords: false, mapsAsObjects: true })
+const packr = new Packr({ useRecords: false, mapsAsObjects: true, useToJSON: false })
 
 /** msgpack of a control payload. */
 export function pack(value: unknown): Uint8Array {

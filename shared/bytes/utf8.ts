@@ -103,3 +103,8 @@ function secondMax(lead: number): number {
 export function fitsShortstr(text: string): boolean {
   return Buffer.byteLength(text) <= 255
 }
+
+/** JSON can spell half of a surrogate pair, which UTF-8 cannot. Such a text would change on its way to another thread. */
+export function hasLoneSurrogate(text: string): boolean {
+  return /\p{Surrogate}/u.test(text)
+}

@@ -2,6 +2,7 @@
 // versions had and nobody needs any more is left out with a warning.
 
 import type { ApplyTo, Limits } from '../bus/commands.ts'
+import { hasLoneSurrogate } from '../bytes/utf8.ts'
 import type { JsonObject } from '../message/json-table.ts'
 import { isJsonObject } from '../message/json-table.ts'
 import type { FieldTable } from '../message/value.ts'
@@ -37,16 +38,23 @@ export interface ReadDefinitions {
  */
 export function readDefinitions(file: unknown, vhost?: string): ReadDefinitions {
   if (!isJsonObject(file)) throw new DefinitionsError('a definitions file has to be a JSON object')
-  checkDepth(file, 0)
+  checkValues(file, 0)
   return new DefinitionsReader(file, vhost).read()
 }
 
 /** Values go on to other threads, none of which may run out of stack. In YAML, one can contain itself. */
-function checkDepth(value: unknown, depth: number): void {
+function checkValues(value: unknown, depth: number): void {
+  if (typeof value === 'string' && hasLoneSurrogate(value))
+    throw new DefinitionsError('a text has half of a surrogate pair')
   if (typeof value !== 'object' || value === null) return
+  if (Symbol.toStringTag in value)
+    throw new DefinitionsError(
+      'a value has a type that JSON does not have, such as !!omap or !!set',
+    )
   if (depth > depthMax)
     throw new DefinitionsError(`values are nested more than ${depthMax} levels deep`)
-  for (const inner of Object.values(value)) checkDepth(inner, depth + 1)
+  if (!Array.isArray(value)) for (const key of Object.keys(value)) checkValues(key, depth)
+  for (const inner of Object.values(value)) checkValues(inner, depth + 1)
 }
 
 const depthMax = 200

@@ -38,15 +38,20 @@ export function tableFromJson(json: unknown, what: string, depth = 0): FieldTabl
   })
 }
 
+function fieldFromNumber(value: number): FieldValue {
+  if (Number.isSafeInteger(value)) return { type: 'l', value }
+  if (!Number.isInteger(value) || Math.abs(value) > 2 ** 63) return { type: 'd', value }
+  // Applications write 2^63 - 1 for "no limit", which JavaScript reads as 2^63.
+  return { type: 'l', value: value === 2 ** 63 ? 2n ** 63n - 1n : BigInt(value) }
+}
+
 function fieldFromJson(value: unknown, depth: number): FieldValue {
   if (depth >= FIELD_DEPTH_MAX) {
     throw new JsonTableError(`values are nested deeper than ${FIELD_DEPTH_MAX} levels`)
   }
   if (typeof value === 'string') return { type: 'S', value }
   if (typeof value === 'boolean') return { type: 't', value }
-  if (typeof value === 'number') {
-    return Number.isSafeInteger(value) ? { type: 'l', value } : { type: 'd', value }
-  }
+  if (typeof value === 'number') return fieldFromNumber(value)
   if (Array.isArray(value)) {
     return { type: 'A', value: value.map((each) => fieldFromJson(each, depth + 1)) }
   }

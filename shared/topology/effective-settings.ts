@@ -74,9 +74,14 @@ export function deduplicationSettings(
 ): DeduplicationSettings | undefined {
   const asked = fieldOf(args, 'x-message-deduplication')?.value
   if ((asked ?? definition['message-deduplication']) !== true) return undefined
+  // Most types of exchanges take any arguments.
+  const limit = (key: 'cache-size' | 'cache-ttl'): number | undefined => {
+    const value = numberSetting(args, definition, key, 'argument')
+    return value !== undefined && value >= 0 ? value : undefined
+  }
   return {
-    sizeMax: numberSetting(args, definition, 'cache-size', 'argument'),
-    ttlMs: numberSetting(args, definition, 'cache-ttl', 'argument'),
+    sizeMax: limit('cache-size'),
+    ttlMs: limit('cache-ttl'),
     durable: textOf(fieldOf(args, 'x-cache-persistence')) !== 'memory',
   }
 }

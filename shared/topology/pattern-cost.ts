@@ -21,6 +21,8 @@ export function patternCost(pattern: string): number {
       total += token.startsWith('\\Q') ? token.length : 1
     }
   }
+  // A number of repetitions can be too large for a number.
+  if (Number.isNaN(total)) return Number.POSITIVE_INFINITY
   const count = (what: RegExp): number => pattern.match(what)?.length ?? 0
   const foldedRanges = /\(\?\w*i/.test(pattern) ? count(/-(?:\\x\{|[\u0800-\uffff])/g) : 0
   return total + foldedRanges * foldedRangeCost + count(/\\p/gi) * unicodeClassCost
