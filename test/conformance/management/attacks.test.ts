@@ -244,7 +244,7 @@ describeBrokers(
         await admin().post(`/bindings/${vhost}/e/amq.topic/q/q`, { routing_key: '\ud800' }),
         await admin().get(`/bindings/${vhost}`),
       ]
-      expect(answers.map(({ status }) => status)).toEqual([400, 400, 204, 400, 201, 200])
+      expect(answers.map(({ status }) => status)).toEqual([400, 400, 204, 400, 400, 200])
     })
 
     it('refuses bodies that are too large, and those that do not end', async () => {
