@@ -123,6 +123,10 @@ export function bodyTooLong(): PeerError {
   return connectionError('FRAME_ERROR', 'content body is longer than its header announced')
 }
 
+export function tooMuchUnfinished(): PeerError {
+  return connectionError('RESOURCE_ERROR', 'too much of unfinished messages on this connection')
+}
+
 export function loginRefused(mechanism: string): PeerError {
   return connectionError(
     'ACCESS_REFUSED',

@@ -36,6 +36,9 @@ export class AmqpClient {
   capabilities: ClientCapabilities
   /** How many bytes of a body one frame may have. */
   bodyFrameMax: number
+  /** What the unfinished messages of all channels claim of slabs, and what they take on the heap (content.ts). */
+  claimedBytes = 0
+  gatheredBytes = 0
   /** How the client has logged in. */
   mechanism: string
   /** What it has said about itself. */

@@ -5,10 +5,14 @@
 //
 // Exchange and routing key (the names) stay in the socket's chunk until the header comes or the
 // chunk ends. So for most publishes every byte is copied once.
+//
+// A header of a few bytes can claim a whole slab, on each of thousands of channels. So when the unfinished messages of
+// a connection have claimed much, further ones are gathered on the heap until enough of their bodies has come.
 
 import type { GatewayLink } from '../../../shared/bus/gateway-link.ts'
 import { EntryFlag } from '../../../shared/bus/wire.ts'
 import { copyBytes, copyViewed } from '../../../shared/bytes/copy.ts'
+import { Scratch } from '../../../shared/bytes/scratch.ts'
 import { decodeUtf8Lossy } from '../../../shared/bytes/utf8.ts'
 import { viewOf } from '../../../shared/bytes/view.ts'
 import type { PeerError } from '../../../shared/errors.ts'
@@ -17,7 +21,12 @@ import type { BusChannel } from '../../bus/bus-channel.ts'
 import { Wait } from '../../bus/bus-connection.ts'
 import { giveUpPlace } from '../../bus/message-place.ts'
 import type { FrameDecoder } from '../codec/frame.ts'
-import { bodyTooLong, messageTooLarge, propertiesTooLarge } from '../mapping/refusals.ts'
+import {
+  bodyTooLong,
+  messageTooLarge,
+  propertiesTooLarge,
+  tooMuchUnfinished,
+} from '../mapping/refusals.ts'
 import type { AmqpClient } from './client.ts'
 import type { PublishFacts } from './publish-properties.ts'
 import { checkProperties, needsCheck, StoredProperties } from './publish-properties.ts'
@@ -66,6 +75,10 @@ export class ContentAssembly {
   private bodyLeft: number
   // How much of the current frame was copied before the memory was full.
   private pieceTaken: number
+  /** The head and the beginning of the body, while the message has no room in a slab. */
+  private gathered: Scratch | undefined = undefined
+  /** The share of this message in `claimedBytes` of the client. */
+  private claimed = 0
 
   constructor(client: AmqpClient, channel: PublishingChannel) {
     this.client = client
@@ -183,12 +196,19 @@ export class ContentAssembly {
       this.chooseLink(this.names, this.namesAt, this.exchangeSize, this.keySize)
     const prefix = this.exchangeAndKeySize + extraSize + propsSize
     if (prefix > this.client.arena.headBytesMax) return propertiesTooLarge(propsSize)
-    if (!link.slabs.takeSome(prefix, bodySize)) return this.waitForMemory()
     this.link = link
-    this.open(link, prefix, bodySize)
+    this.bodySize = bodySize
+    this.bodyLeft = bodySize
+    this.pieceTaken = 0
+    if (bodySize > 0 && this.client.claimedBytes >= claimedBytesMax) {
+      if (!this.mayGather(prefix)) return tooMuchUnfinished()
+      this.gathered = new Scratch(prefix)
+      this.gathered.at = prefix
+      this.at = 0
+    } else if (!this.open(prefix)) return this.waitForMemory()
     this.extraSize = extraSize
     this.propsSize = propsSize
-    const to = this.client.arena.slab(this.slab)
+    const to = this.gathered?.bytes ?? this.client.arena.slab(this.slab)
     copyBytes(this.names, this.namesAt, to, this.at, this.exchangeAndKeySize)
     if (extraSize > 0) copyBytes(stored.extra, 0, to, this.at + this.exchangeAndKeySize, extraSize)
     copyBytes(props, propsAt, to, this.at + this.exchangeAndKeySize + extraSize, propsSize)
@@ -205,6 +225,14 @@ export class ContentAssembly {
   body(decoder: FrameDecoder): PeerError | undefined {
     const size = decoder.bodySize
     if (size > this.bodyLeft + this.pieceTaken) return bodyTooLong()
+    const { gathered } = this
+    if (gathered !== undefined) {
+      if (size < this.bodyLeft && gathered.at + size < this.client.arena.slabBytes / 8)
+        return this.gather(gathered, decoder)
+      if (!this.open(gathered.at)) return this.waitForMemory()
+      copyBytes(gathered.bytes, 0, this.client.arena.slab(this.slab), this.at, gathered.at)
+      this.dropGathered(gathered)
+    }
     let taken = this.pieceTaken
     while (taken < size) {
       if (this.room === 0 && !this.extend()) {
@@ -226,9 +254,37 @@ export class ContentAssembly {
 
   /** Drops a publish that is not complete. */
   abort(): void {
-    if (this.state === ContentState.body) this.closeRooms()
+    if (this.gathered !== undefined) this.dropGathered(this.gathered)
+    else if (this.state === ContentState.body) this.closeRooms()
+    this.becomeIdle()
+  }
+
+  private becomeIdle(): void {
     this.state = ContentState.idle
     this.names = noBytes
+    this.client.claimedBytes -= this.claimed
+    this.claimed = 0
+  }
+
+  private mayGather(size: number): boolean {
+    if (this.client.gatheredBytes + size > gatheredBytesMax) return false
+    this.client.gatheredBytes += size
+    return true
+  }
+
+  private gather(
+    gathered: Scratch,
+    { bodyAt, bodySize, bytes }: FrameDecoder,
+  ): PeerError | undefined {
+    if (!this.mayGather(bodySize)) return tooMuchUnfinished()
+    gathered.copy(bytes, bodyAt, bodySize)
+    this.bodyLeft -= bodySize
+    return undefined
+  }
+
+  private dropGathered(gathered: Scratch): void {
+    this.client.gatheredBytes -= gathered.at
+    this.gathered = undefined
   }
 
   // HOT: once per publish
@@ -261,17 +317,19 @@ export class ContentAssembly {
     return this.channel.bus.ingress(exchange, decodeUtf8Lossy(names, keyAt, keyAt + keySize))
   }
 
-  private open(link: GatewayLink, prefix: number, bodySize: number): void {
-    const first = link.slabs.size - prefix
-    this.slab = link.slabs.slab
-    this.at = link.slabs.at
+  /** Takes the first room, in which the rest of the body follows `prefix` bytes. False if there is no memory. */
+  private open(prefix: number): boolean {
+    const slabs = this.link?.slabs
+    if (slabs === undefined || !slabs.takeSome(prefix, this.bodyLeft)) return false
+    this.slab = slabs.slab
+    this.at = slabs.at
     this.roomSlab = this.slab
     this.roomAt = this.at + prefix
-    this.room = first
-    this.bodySize = bodySize
-    this.bodyLeft = bodySize
-    this.pieceTaken = 0
+    this.room = slabs.size - prefix
     if (this.extents.length > 0) this.extents = noExtents
+    this.claimed = Math.max(claimedBytesMin, prefix + this.bodyLeft)
+    this.client.claimedBytes += this.claimed
+    return true
   }
 
   // Takes room for more of the body, in a further slab.
@@ -303,8 +361,7 @@ export class ContentAssembly {
       )
     }
     if (channel.transaction !== undefined) channel.transaction.published = true
-    this.state = ContentState.idle
-    this.names = noBytes
+    this.becomeIdle()
   }
 
   private closeRooms(): void {
@@ -312,6 +369,11 @@ export class ContentAssembly {
     if (link !== undefined) giveUpPlace(link.slabs, { slab, at, extents })
   }
 }
+
+const claimedBytesMax = 8 * 1024 * 1024
+/** Even a small room keeps its slab from being used again, so it counts as so much. */
+const claimedBytesMin = 128 * 1024
+const gatheredBytesMax = 128 * 1024 * 1024
 
 /** The size of two shortstrs. */
 const namesSizeMax = 512

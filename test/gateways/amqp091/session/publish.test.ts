@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
 import { slabBytes } from '../../../../shared/bus/arena.ts'
 import { Alarm, NodeWord } from '../../../../shared/bus/link.ts'
@@ -360,5 +361,46 @@ describe('what the shard says of publishes', () => {
     expect(rig.told.map((each) => [each.name, each.fields])).toEqual([
       ['channel.close', { replyCode: 404, replyText: text, classId: 60, methodId: 40 }],
     ])
+  })
+})
+
+describe('unfinished messages on many channels', () => {
+  function begin(sizes: readonly number[]): SessionRig {
+    const rig = new SessionRig().login()
+    for (const [i, size] of sizes.entries()) {
+      rig.send(i + 2, 'channel.open')
+      rig.send(i + 2, 'basic.publish', { routingKey: `${i}` })
+      rig.write(encodeHeader(i + 2, size, {}))
+    }
+    rig.forget()
+    return rig
+  }
+
+  test('claim few slabs, and end their connection before they fill the heap', () => {
+    const rig = begin(Array(1100).fill(slabBytes))
+    expect(rig.port.arena.used()).toBeLessThanOrEqual(5)
+    const piece = Buffer.alloc(130_000)
+    for (let i = 0; i < 1100; i++) rig.write(encodeFrame(FrameType.body, i + 2, piece))
+    expect(closed(rig)).toEqual([['connection.close', 506, expect.stringContaining('unfinished')]])
+  })
+
+  test('come out whole, also if there was no memory when they got their room', () => {
+    const bodies = [1, 60_000, 2_500_000].map((size) => randomBytes(size))
+    const rig = begin([...Array(4).fill(slabBytes), ...bodies.map(({ length }) => length)])
+    const taken = rig.fillArena()
+    for (const [i, body] of [...bodies.entries()].reverse()) {
+      for (let at = 0; at < body.length; at += 50_000) {
+        rig.write(encodeFrame(FrameType.body, i + 6, body.subarray(at, at + 50_000)))
+        if (rig.session.blocked) for (const slab of taken.splice(0)) rig.port.arena.free(slab)
+        rig.drain()
+        rig.settle()
+      }
+      const entry = rig.published().at(-1)
+      expect([entry?.exchangeAndKey, entry?.body.equals(body)]).toEqual([
+        names('', `${i + 4}`),
+        true,
+      ])
+    }
+    expect(taken).toEqual([])
   })
 })
