@@ -224,7 +224,11 @@ export class StompConnection implements Session, LoginOwner {
   // HOT: once per SEND like the one before
   private repeatSend(input: FrameDecoder): void {
     const { body, bodyAt, bodySize } = input
-    if (!this.publisher.publish(body, bodyAt, bodySize, undefined)) input.rewind()
+    if (bodySize > this.client.settings.messageSizeMax) {
+      // It is read again as a new frame, and refused then.
+      input.forget()
+      input.rewind()
+    } else if (!this.publisher.publish(body, bodyAt, bodySize, undefined)) input.rewind()
   }
 
   private onSend(frame: Frame, decoder: FrameDecoder): void {

@@ -60,6 +60,7 @@ export class Publishers implements PublisherOwner {
     const filters = version === 2
     if (publisher === undefined || publisher.ended) {
       const code = publisher === undefined ? Code.noPublisher : Code.streamUnavailable
+      this.publishedBytes = 0
       this.refuseAll(bytes[at - 5] ?? 0, bytes, at, end, filters, code)
       return true
     }

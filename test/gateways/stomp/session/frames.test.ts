@@ -129,3 +129,9 @@ test('the last ACK after an UNSUBSCRIBE outlasts a full ring', () => {
   expect(rig.ofType(Record.settle)).toHaveLength(1)
   expect(rig.askedOf('closeChannel')).toHaveLength(1)
 })
+
+test('a SEND with the head of the one before may not be larger than the limit', () => {
+  const rig = new StompRig({ settings: { max_message_size: 100 } }).login()
+  rig.write(send('small') + send('x'.repeat(101)))
+  expect([rig.bodies(), rig.text()]).toEqual([['small'], expect.stringContaining('ERROR')])
+})

@@ -61,3 +61,17 @@ test.each([
     'closeConnection',
   ])
 })
+
+test('a stream that is deleted in the middle of a frame costs no messages of the next one', () => {
+  const rig = new StreamRig().login()
+  rig.send(Key.declarePublisher, u32(4), u8(2), text(''), text('other'))
+  const entries = Array(100).fill(Buffer.concat([u32(0), u32(1), u32(1000), Buffer.alloc(1000)]))
+  rig.fill()
+  rig.session.onBytes(frame(Key.publish, u8(1), u32(100), ...entries))
+  rig.shards[0]?.event({ event: 'publisherEnded', channel: 1 })
+  rig.drain()
+  rig.settle()
+  rig.records.length = 0
+  rig.send(Key.publish, u8(2), u32(100), ...entries)
+  expect(rig.bodies()).toHaveLength(100)
+})
