@@ -43,12 +43,12 @@ export function connectDurably(
 }
 
 /** The last packets show on which of its two ways a message was doubled or lost, and during which fault. */
-function recordPackets(client: MqttClient): () => string {
+function recordPackets(client: MqttClient, count = 24): () => string {
   const lines: string[] = []
   const record = (verb: string) => (packet: Packet) => {
     if (packet.cmd === 'connect') return
     const line = `${new Date().toISOString()} ${verb} ${describePacket(packet)}`
-    if (lines.push(line) > 24) lines.shift()
+    if (lines.push(line) > count) lines.shift()
   }
   client.on('packetsend', record('sent')).on('packetreceive', record('got'))
   return () => lines.join('\n')
@@ -131,10 +131,11 @@ export const subscribers: Readonly<Record<string, Subscriber>> = {
   // The same through a shared subscription, in bursts. Its messages may change their order within a few bursts.
   'shared QoS 2': async (node, life, report) => {
     const { client, clientId } = connectDurably(node, life)
+    const lastPackets = recordPackets(client, 200)
     const seen = new Set<number>()
     client.on('message', (_, body) => {
       const number = Number(body)
-      if (seen.has(number)) report(`${number} came twice`)
+      if (seen.has(number)) report(`${number} came twice, after\n${lastPackets()}`)
       if (number >= 100 && !seen.has(number - 100)) report(`${number - 100} was left out`)
       seen.add(number)
     })
