@@ -86,6 +86,7 @@ function entriesOf(table: FieldTable, keyOf: (name: string) => AmqpValue): AmqpM
 function mergeMap(added: AmqpMap): Merge | undefined {
   if (added.length === 0) return undefined
   const names = new Set(added.map(([name]) => name.value))
+  const encoded = Buffer.concat(added.flat().map((value) => encodeValue(value)))
   return (bytes, writer) => {
     let pairs = added.length
     while (cursor.left >= 2) {
@@ -98,7 +99,7 @@ function mergeMap(added: AmqpMap): Merge | undefined {
       writer.raw(bytes.subarray(from, cursor.at))
       pairs++
     }
-    for (const value of added.flat()) writer.raw(encodeValue(value))
+    writer.raw(encoded)
     return 2 * pairs
   }
 }
