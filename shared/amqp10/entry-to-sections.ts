@@ -196,10 +196,10 @@ export class EntryToSections {
     for (let i = 0; same && i < size; i++) same = lastProps[i] === bytes[at + i]
     if (same && last !== undefined) return last
     const props = Uint8Array.prototype.slice.call(bytes, at, at + size)
-    // If the conversion throws, the sections of the message before must not count for these properties.
-    this.lastProps = noBytes
-    this.lastOrigin = { isMqtt, died }
-    this.last = propertiesToSections(props, 0, size, this.lastOrigin)
+    const origin = { isMqtt, died }
+    // The conversion comes first, so that nothing is remembered if it throws.
+    this.last = propertiesToSections(props, 0, size, origin)
+    this.lastOrigin = origin
     this.lastProps = props
     return this.last
   }
