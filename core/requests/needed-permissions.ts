@@ -4,10 +4,10 @@
 import type { AccessQuestion, ControlOp } from '../../shared/bus/control.ts'
 import type { FieldTable } from '../../shared/message/value.ts'
 import { fieldOf, textOf } from '../../shared/message/value.ts'
+import { stripLineBreaks } from '../../shared/topology/line-breaks.ts'
 import { ACCESSES, permissionFor } from '../../shared/topology/permissions.ts'
 import type { VhostRecord } from '../../shared/topology/records.ts'
 import type { Access, Permission, ResourceKind } from '../../shared/topology/rights.ts'
-import { stripLineBreaks } from '../topology/names.ts'
 
 export function neededPermissions(op: ControlOp, vhost: VhostRecord): Permission[] {
   switch (op.op) {

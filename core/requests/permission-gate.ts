@@ -2,12 +2,13 @@
 // directory or web service that has to be asked first.
 
 import type { ControlOp } from '../../shared/bus/control.ts'
+import { stripLineBreaks } from '../../shared/topology/line-breaks.ts'
 import { permissionFor } from '../../shared/topology/permissions.ts'
 import type { Permission } from '../../shared/topology/rights.ts'
 import { senderOf } from '../dispatch/fan-out-scheduler.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { GatewayEnd, ShardConnection } from '../state/connections.ts'
-import { generatedName, stripLineBreaks } from '../topology/names.ts'
+import { generatedName } from '../topology/names.ts'
 import { closed } from '../topology/refusals.ts'
 import { neededPermissions } from './needed-permissions.ts'
 import type { RequestParts } from './request-parts.ts'

@@ -3,6 +3,7 @@
 import type { Refusal } from '../../shared/errors.ts'
 import { channelRefusal } from '../../shared/errors.ts'
 import type { FieldTable } from '../../shared/message/value.ts'
+import { stripLineBreaks } from '../../shared/topology/line-breaks.ts'
 import { checkAccess, checkTopicAccess } from '../../shared/topology/permissions.ts'
 import type { ExchangeRecord, RouteTarget, VhostRecord } from '../../shared/topology/records.ts'
 import { bindingIdentity } from '../../shared/topology/topology.ts'
@@ -11,7 +12,7 @@ import { exchangeTypeOf } from '../routing/exchange-types.ts'
 import { exchangesLeftUnused } from './cascade.ts'
 import type { Decision, RegistryContext } from './decision.ts'
 import { decided, refused, unchanged } from './decision.ts'
-import { DIRECT_REPLY_TO, stripLineBreaks } from './names.ts'
+import { DIRECT_REPLY_TO } from './names.ts'
 import {
   checkExclusive,
   defaultExchangeRefusal,

@@ -3,6 +3,7 @@
 import { fitsShortstr } from '../../shared/bytes/utf8.ts'
 import { channelRefusal, resourceText } from '../../shared/errors.ts'
 import { fieldOf, fieldTypeName, textOf } from '../../shared/message/value.ts'
+import { stripLineBreaks } from '../../shared/topology/line-breaks.ts'
 import { checkAccess, checkAnyAccess } from '../../shared/topology/permissions.ts'
 import type { ExchangeRecord, VhostRecord } from '../../shared/topology/records.ts'
 import { exchangeTypeOf } from '../routing/exchange-types.ts'
@@ -10,7 +11,7 @@ import { checkSameArgument, inequivalent } from './arguments.ts'
 import { exchangesLeftUnused } from './cascade.ts'
 import type { Decision, RegistryContext } from './decision.ts'
 import { decided, declarerFor, refused, unchanged } from './decision.ts'
-import { reservedName, stripLineBreaks } from './names.ts'
+import { reservedName } from './names.ts'
 import {
   defaultExchangeRefusal,
   limitReached,

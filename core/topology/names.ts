@@ -11,11 +11,6 @@ const RESERVED_PREFIX = 'amq.'
 // Nobody can guess a name with 128 random bits. As base64url, they are 22 characters.
 const GENERATED_NAME_BYTES = 16
 
-/** Removes CR and LF from a name, as RabbitMQ does. */
-export function stripLineBreaks(name: string): string {
-  return name.replace(/[\r\n]/g, '')
-}
-
 /** Refuses a new queue or exchange (403) if its name is reserved. */
 export function reservedName(kind: 'exchange' | 'queue', name: string): Refusal | undefined {
   if (!name.startsWith(RESERVED_PREFIX)) return undefined

@@ -6,6 +6,7 @@ import { channelRefusal, connectionRefusal, resourceText } from '../../shared/er
 import type { FieldTable } from '../../shared/message/value.ts'
 import { fieldOf, fieldTypeName, textOf } from '../../shared/message/value.ts'
 import type { QueueTypeName } from '../../shared/queue-settings.ts'
+import { stripLineBreaks } from '../../shared/topology/line-breaks.ts'
 import { checkAccess, checkAnyAccess } from '../../shared/topology/permissions.ts'
 import type { QueueRecord, VhostRecord } from '../../shared/topology/records.ts'
 import type { TopologyChange } from '../../shared/topology/topology-change.ts'
@@ -21,7 +22,7 @@ import { exchangesLeftUnused } from './cascade.ts'
 import type { Decision, QueueStats, RegistryContext } from './decision.ts'
 import { answered, decided, decidedWith, declarerFor, refused, unchanged } from './decision.ts'
 import { checkVhostQueues } from './limits.ts'
-import { DIRECT_REPLY_TO, generatedName, reservedName, stripLineBreaks } from './names.ts'
+import { DIRECT_REPLY_TO, generatedName, reservedName } from './names.ts'
 import { locateQueue } from './queue-locator.ts'
 import {
   checkExclusive,

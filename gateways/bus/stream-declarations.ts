@@ -4,6 +4,7 @@
 import type { OpOf } from '../../shared/bus/control.ts'
 import type { FieldEntry, FieldTable } from '../../shared/message/value.ts'
 import { boolField, longField, textField } from '../../shared/message/value.ts'
+import { lineBreak } from '../../shared/topology/line-breaks.ts'
 
 /** The requests that create or delete a super stream. All go to the registry's shard, one by one. */
 export type SuperStreamRequest = OpOf<
@@ -107,5 +108,5 @@ export function hasLineBreak({
   name,
   partitions,
 }: Pick<SuperStream, 'name' | 'partitions'>): boolean {
-  return [name, ...partitions].some((each) => /[\r\n]/.test(each))
+  return [name, ...partitions].some((each) => lineBreak.test(each))
 }

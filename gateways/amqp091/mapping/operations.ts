@@ -1,6 +1,7 @@
 // Translates methods that declare, bind and delete to requests on the bus.
 
 import type { OpOf } from '../../../shared/bus/control.ts'
+import { stripLineBreaks } from '../../../shared/topology/line-breaks.ts'
 import type { MethodOf } from '../codec/method.ts'
 import { wireArguments } from './arguments.ts'
 
@@ -11,7 +12,7 @@ export function exchangeDeclareOp(
   return {
     op: 'exchangeDeclare',
     connection,
-    exchange: withoutLineEnds(method.exchange),
+    exchange: stripLineBreaks(method.exchange),
     type: method.type,
     passive: method.passive,
     durable: method.durable,
@@ -28,7 +29,7 @@ export function exchangeDeleteOp(
   return {
     op: 'exchangeDelete',
     connection,
-    exchange: withoutLineEnds(method.exchange),
+    exchange: stripLineBreaks(method.exchange),
     ifUnused: method.ifUnused,
   }
 }
@@ -40,8 +41,8 @@ export function exchangeBindOp(
   return {
     op: method.kind === 'exchange.bind' ? 'exchangeBind' : 'exchangeUnbind',
     connection,
-    destination: withoutLineEnds(method.destination),
-    source: withoutLineEnds(method.source),
+    destination: stripLineBreaks(method.destination),
+    source: stripLineBreaks(method.source),
     routingKey: method.routingKey,
     arguments: wireArguments(method.arguments),
   }
@@ -54,7 +55,7 @@ export function queueDeclareOp(
   return {
     op: 'queueDeclare',
     connection,
-    queue: withoutLineEnds(method.queue),
+    queue: stripLineBreaks(method.queue),
     passive: method.passive,
     durable: method.durable,
     exclusive: method.exclusive,
@@ -77,13 +78,8 @@ export function queueBindOp(
     op: method.kind === 'queue.bind' ? 'queueBind' : 'queueUnbind',
     connection,
     queue,
-    exchange: withoutLineEnds(method.exchange),
+    exchange: stripLineBreaks(method.exchange),
     routingKey,
     arguments: wireArguments(method.arguments),
   }
-}
-
-/** Removes CR and LF from a name, as RabbitMQ does. Shell scripts often add them. */
-export function withoutLineEnds(name: string): string {
-  return name.includes('\r') || name.includes('\n') ? name.replaceAll(/[\r\n]/g, '') : name
 }

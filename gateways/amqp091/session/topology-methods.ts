@@ -3,6 +3,7 @@
 
 import type { PeerError } from '../../../shared/errors.ts'
 import { registryShard } from '../../../shared/placement.ts'
+import { stripLineBreaks } from '../../../shared/topology/line-breaks.ts'
 import type { Method, MethodOf } from '../codec/method.ts'
 import {
   exchangeBindOp,
@@ -10,7 +11,6 @@ import {
   exchangeDeleteOp,
   queueBindOp,
   queueDeclareOp,
-  withoutLineEnds,
 } from '../mapping/operations.ts'
 import { noLastQueue, unimplementedMethod } from '../mapping/refusals.ts'
 import { ask } from './ask.ts'
@@ -138,5 +138,5 @@ function changeExchange(
 // The queue that a method names. An empty name stands for the one that the channel has declared
 // last.
 function queueOf(channel: Channel, name: string): string | undefined {
-  return name === '' ? channel.lastQueue : withoutLineEnds(name)
+  return name === '' ? channel.lastQueue : stripLineBreaks(name)
 }

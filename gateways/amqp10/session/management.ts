@@ -8,6 +8,7 @@ import type { Reason } from '../../../shared/errors.ts'
 import { explanationOf } from '../../../shared/errors.ts'
 import type { FieldTable } from '../../../shared/message/value.ts'
 import { registryShard } from '../../../shared/placement.ts'
+import { lineBreak } from '../../../shared/topology/line-breaks.ts'
 import type { AmqpError } from '../mapping/conditions.ts'
 import { fromRefusal } from '../mapping/conditions.ts'
 import type { BindingEnds } from '../mapping/management-fields.ts'
@@ -143,7 +144,7 @@ function checkName(
     return failure(403, 'operation not permitted on the default exchange')
   }
   if (name === '') return failure(400, 'declare queue with empty name not allowed')
-  if (/[\r\n]/.test(name)) {
+  if (lineBreak.test(name)) {
     const why = 'line feed and carriage return characters not allowed'
     return failure(400, `Bad name '${name}': ${why}`)
   }

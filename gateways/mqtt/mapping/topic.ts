@@ -4,11 +4,10 @@ import { createHash } from 'node:crypto'
 import { utf8Size } from '../../../shared/bytes/utf8.ts'
 import { isFilter } from '../../../shared/message/mqtt-topic.ts'
 import { placeQueue } from '../../../shared/placement.ts'
+import { lineBreak } from '../../../shared/topology/line-breaks.ts'
 
 /** The longest name of a queue, in bytes. */
 const queueNameMax = 255
-/** The registry takes these out of the name of a queue, which could then be that of somebody else. */
-const lineBreak = /[\r\n]/
 
 /** The client ids of this node's own bridges begin with it, and no other may. */
 export const bridgeClientPrefix = '$bridge/'

@@ -8,6 +8,7 @@ import { BloomMatcher } from '../../../shared/stream/bloom.ts'
 import { ChunkType, chunkHeaderBytes } from '../../../shared/stream/chunk.ts'
 import type { OffsetSpec } from '../../../shared/stream/log-cursor.ts'
 import { LogCursor } from '../../../shared/stream/log-cursor.ts'
+import { stripLineBreaks } from '../../../shared/topology/line-breaks.ts'
 import { streamArguments } from '../../bus/stream-declarations.ts'
 import { Code, commandVersions, Key, OffsetType } from '../codec/commands.ts'
 import { FieldReader } from '../codec/frame-reader.ts'
@@ -80,7 +81,7 @@ export class Commands {
 
   private create(correlation: number, name: string, properties: ReadonlyMap<string, string>): void {
     const { client } = this
-    const stream = name.replaceAll(/[\r\n]/g, '')
+    const stream = stripLineBreaks(name)
     const args = streamArguments(properties)
     const answer = (code: number): void => client.respond(Key.create, correlation, code).send()
     if (args === undefined || stream === '' || stream.startsWith('amq.')) {
