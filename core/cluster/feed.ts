@@ -24,8 +24,8 @@ export interface FeedStream {
   append(bytes: Uint8Array, expected: number | undefined): Promise<AppendAnswer>
   /** The first record from `sequence` on; undefined if none is there yet, or nobody answers. */
   read(sequence: number): Promise<StoredRecord | undefined>
-  /** Removes all records below `sequence`. This may fail without a word. */
-  purge(sequence: number): void
+  /** Removes all records below `sequence`. Returns whether that is known to be done. */
+  purge(sequence: number): Promise<boolean>
 }
 
 /** What members tell each other beside the streams. Any of it may be lost. */

@@ -7,7 +7,7 @@
 // - A block is committed when it is in a stream, with no fence of a later epoch before it, and all
 //   blocks before it are committed. What was answered for later blocks does not count until then.
 // - When a stream ends elsewhere than expected, the leader reads all that it did not know. A fence
-//   of a later epoch ends the leader.
+//   of a later epoch ends the leader, and so does a gap.
 // - What is sent again is the same, byte for byte, since the first copy may be there.
 
 import { assert } from '../../shared/assert.ts'
@@ -191,6 +191,8 @@ export class Leader {
           this.end(epochOf(record))
           return
         }
+        // Only a later leader purges what this one has not seen, and its fence may have been among it.
+        if (sequence > (this.seen[this.current] as number) + 1) return this.end(this.lead.epoch + 1)
         this.seen[this.current] = sequence
         if (record.kind === 'block' && isSame(record.id, this.blocks[0]?.block.id))
           this.commitNext()

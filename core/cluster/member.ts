@@ -202,8 +202,9 @@ export class Member {
       const all = this.parts.members().map((each) => this.synced.get(each)?.[index] ?? 0)
       const least = choose(all)
       if (least <= (this.purged[index] as number)) continue
-      this.purged[index] = least
-      stream.purge(least)
+      void stream.purge(least).then((isDone) => {
+        if (isDone) this.purged[index] = least
+      })
     }
   }
 }

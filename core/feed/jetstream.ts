@@ -106,9 +106,10 @@ class JetStream implements FeedStream {
     return this.stored(message.seq, Buffer.from(message.data, 'base64'))
   }
 
-  purge(sequence: number): void {
+  async purge(sequence: number): Promise<boolean> {
     const request = JSON.stringify({ seq: sequence })
-    void this.requests.send(`$JS.API.STREAM.PURGE.${this.name}`, request)
+    const answer = await this.requests.send(`$JS.API.STREAM.PURGE.${this.name}`, request)
+    return answer !== undefined && jsonOf<{ success?: boolean }>(answer).success === true
   }
 
   private stored(sequence: number, bytes: Uint8Array): StoredRecord | undefined {

@@ -43,6 +43,7 @@ export const mistakes: Readonly<Record<string, readonly Edit[]>> = {
       'readSome(stream, this.seen[this.current] + 1, last)',
       'readSome(stream, last, last)',
     ],
+    ['leader', 'sequence > this.seen[this.current] + 1', 'false'],
   ],
   'a block is confirmed before those in front of it': [
     [

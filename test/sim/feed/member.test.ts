@@ -82,3 +82,32 @@ test('the fences of earlier starts do not hide that the streams were lost', asyn
     member.stop()
   }
 })
+
+test('a leader does not commit a block behind a fence that was purged', async () => {
+  const { time, feeds, feed, member, onLead, onCommitted, onDeposed } = startMember()
+  void member.lead()
+  await time.pass(100)
+  const [stream, stored] = [feed.streams[0], feeds.streams[0]]
+  if (stream === undefined || stored === undefined) throw new Error('there is no stream')
+  // The block is behind a record that its leader has never seen, and which is gone by the time it asks.
+  stream.append = async (bytes) => {
+    for (const record of [new Uint8Array(), bytes]) stored.append(record, undefined)
+    stored.purge(stored.last)
+    return { outcome: 'refused', last: stored.last }
+  }
+  onLead.mock.calls[0]?.[0].add(Int32Array.of(1 << 8))
+  await time.pass(1000)
+  expect(onCommitted).not.toHaveBeenCalled()
+  expect(onDeposed).toHaveBeenCalledOnce()
+})
+
+test('a purge is repeated until it is done', async () => {
+  const { time, feed, member } = startMember()
+  const purge = vi.fn().mockResolvedValueOnce(false).mockResolvedValue(true)
+  for (const stream of feed.streams.slice(0, 1)) stream.purge = purge
+  void member.lead()
+  await time.pass(100)
+  for (const other of [2, 3]) member.onNotice({ about: 'synced', member: other, seen: [1, 1] })
+  await time.pass(2000)
+  expect(purge).toHaveBeenCalledTimes(2)
+})

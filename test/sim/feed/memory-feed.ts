@@ -69,7 +69,14 @@ export class MemoryFeeds {
       (stream): FeedStream => ({
         append: (bytes, expected) => this.append(member, process, stream, bytes, expected),
         read: (sequence) => this.read(member, process, stream, sequence),
-        purge: (sequence) => this.send(member, () => stream.purge(sequence)),
+        purge: (sequence) =>
+          new Promise((resolve) => {
+            process.after(answerMs, () => resolve(false))
+            this.send(member, () => {
+              stream.purge(sequence)
+              resolve(true)
+            })
+          }),
       }),
     )
     return { streams, tell: (notice) => this.tell(member, (ear) => ear.onNotice(notice)) }
