@@ -1,9 +1,10 @@
 // Backs up a cluster through its leader or a stopped node, whose replica has the files of a single node. Only the metadata
 // differs: a cluster keeps it as logs of rows, from which the backup builds the tables that a single node reads.
 
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import type { RootDatabase } from 'lmdb'
+import { readPieces } from '../backup/files.ts'
 import type { SnapshotFile } from '../backup/snapshot.ts'
 import { RowFile } from '../replica/row-file.ts'
 import { nodeDisk } from '../store/files/disk.ts'
@@ -31,7 +32,7 @@ export async function forSingleNode(file: SnapshotFile, room: string): Promise<S
   if (!file.path.endsWith('.rows')) return file
   const path = mkdtempSync(join(room, 'tables-'))
   try {
-    writeFileSync(join(path, file.path), Buffer.concat([...file.pieces]))
+    for (const piece of file.pieces) appendFileSync(join(path, file.path), piece)
     const batches = new RowFile(nodeDisk, join(path, file.path)).read()
     const db = await openTable(path)
     db.transactionSync(() => {
@@ -39,10 +40,23 @@ export async function forSingleNode(file: SnapshotFile, room: string): Promise<S
         db.putSync(Buffer.from(key), Buffer.from(value))
     })
     await db.close()
-    const bytes = readFileSync(join(path, 'data.mdb'))
-    return { path: `${basename(file.path, '.rows')}/data.mdb`, size: bytes.length, pieces: [bytes] }
+    const fd = nodeDisk.open(join(path, 'data.mdb'), false)
+    const size = nodeDisk.size(fd)
+    return {
+      path: `${basename(file.path, '.rows')}/data.mdb`,
+      size,
+      pieces: readAndClose(fd, size),
+    }
   } finally {
     rmSync(path, { recursive: true })
+  }
+}
+
+function* readAndClose(fd: number, size: number): Generator<Buffer> {
+  try {
+    yield* readPieces(fd, size)
+  } finally {
+    nodeDisk.close(fd)
   }
 }
 

@@ -8,7 +8,7 @@ import type { Manifest } from '../backup/manifest.ts'
 import { restore } from '../backup/restore.ts'
 import type { ReplicaPosition } from '../replica/checkpoint.ts'
 import { replaceFile } from '../replica/replicated-disk.ts'
-import { recordOf } from '../replica/row-file.ts'
+import { recordsOf } from '../replica/row-file.ts'
 import { nodeDisk, placeMark } from '../store/files/disk.ts'
 import {
   journalFile,
@@ -22,7 +22,7 @@ import {
 import { cleanStop, hasCleanStop } from '../store/files/node-directory.ts'
 import { restoredEpoch } from '../store/format/feed-record.ts'
 import { MetadataJournal } from '../store/metadata/metadata-journal.ts'
-import { applyBatches, RowBatch } from '../store/metadata/row-batch.ts'
+import { applyBatches } from '../store/metadata/row-batch.ts'
 import { openTable } from './backup.ts'
 import { factsFile, readClusterFacts } from './cluster-directory.ts'
 
@@ -87,9 +87,7 @@ function moveShards(replicas: readonly string[]): void {
 async function toRowFile(folder: string, journal: readonly Uint8Array[]): Promise<void> {
   if (!existsSync(join(folder, 'data.mdb'))) return
   const table = await openTable(folder)
-  const rows = new RowBatch()
-  for (const { key, value } of applyBatches(table.getRange(), journal)) rows.put(key, value)
+  replaceFile(nodeDisk, `${folder}.rows`, recordsOf(applyBatches(table.getRange(), journal)))
   await table.close()
-  replaceFile(nodeDisk, `${folder}.rows`, recordOf(rows.take()))
   nodeDisk.removeFolder(folder)
 }

@@ -1,8 +1,9 @@
 // The file that says up to which op the files of a replica are synced.
 
-import { existsSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Disk } from '../store/files/disk.ts'
+import { exists } from '../store/files/disk.ts'
 import { replicaFiles } from '../store/files/layout.ts'
 import { DataDirectoryError } from '../store/files/node-directory.ts'
 import type { BlockId } from '../store/format/feed-record.ts'
@@ -63,8 +64,7 @@ export function isInexact(folder: string): boolean {
 
 export function readCheckpoint(folder: string): Checkpoint {
   const path = join(folder, 'checkpoint')
-  const text =
-    existsSync(path) && existsSync(replicaFiles(folder)) ? readFileSync(path, 'utf8') : ''
+  const text = exists(path) && exists(replicaFiles(folder)) ? readFileSync(path, 'utf8') : ''
   if (text === '') return { all: { id: feedStart, seen: [0, 0], ops: 0 } }
   try {
     const [all, exceptStreams] = text

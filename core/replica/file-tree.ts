@@ -1,11 +1,11 @@
 // Applies file ops to a folder. No op but `rename` depends on what the files contain, and a missing file or
 // folder is created. So a run of ops without a rename can be applied again after a crash, with the same result.
 
-import { closeSync, existsSync, fsync, mkdirSync, openSync } from 'node:fs'
+import { closeSync, fsync, mkdirSync, openSync } from 'node:fs'
 import { dirname, join, sep } from 'node:path'
 import { promisify } from 'node:util'
 import type { Disk } from '../store/files/disk.ts'
-import { isOutOfDescriptors } from '../store/files/disk.ts'
+import { exists, isOutOfDescriptors } from '../store/files/disk.ts'
 import type { FileOp } from './file-op.ts'
 import { FileOpKind } from './file-op.ts'
 
@@ -19,6 +19,13 @@ export class FileTree {
   private readonly evicted: Set<string> = new Set()
   /** The files and folders that are not synced, each with the number of the op that changed it last. */
   private readonly unsynced: Map<string, number> = new Map()
+  /**
+   * The paths that are being synced in the background, by a descriptor that was opened before. The system reports a
+   * lost write to each descriptor that was open at the time, but not to one that `sync` would open afterwards.
+   */
+  private readonly syncing: Map<number, string> = new Map()
+  /** All later syncs fail with it. */
+  private closeError: unknown
   private applied = 0
 
   constructor(disk: Disk, folder: string) {
@@ -42,16 +49,19 @@ export class FileTree {
     else if (kind === FileOpKind.rename) {
       const to = this.forget(this.resolve(Buffer.from(data).toString()))
       // If it is missing, it was renamed before a crash.
-      if (existsSync(this.forget(path))) disk.rename(path, to)
+      if (exists(this.forget(path))) disk.rename(path, to)
     } else throw new Error(`the replication log has an op of the unknown kind ${kind}`)
   }
 
   /** Makes all that was applied durable, except in the files for which `mayWait` holds. Returns whether that was all. */
   sync(mayWait?: (relative: string) => boolean): boolean {
+    if (this.closeError !== undefined) throw this.closeError
+    const waits = (path: string) => mayWait?.(path.slice(this.folder.length + sep.length))
+    for (const [fd, path] of this.syncing) if (!waits(path)) this.disk.sync(fd)
     for (const path of this.unsynced.keys()) {
-      if (mayWait?.(path.slice(this.folder.length + sep.length))) continue
+      if (waits(path)) continue
       // `syncFolder` syncs whatever is at a path.
-      if (existsSync(path)) this.disk.syncFolder(path)
+      if (exists(path)) this.disk.syncFolder(path)
       this.unsynced.delete(path)
     }
     return this.unsynced.size === 0
@@ -62,19 +72,40 @@ export class FileTree {
     const left = [...this.unsynced].values()
     const syncRest = async (): Promise<void> => {
       for (const [path, changed] of left) {
-        if (this.unsynced.has(path)) await syncPath(path)
+        if (this.unsynced.has(path) && exists(path)) await this.syncOne(path, syncPath)
         if (this.unsynced.get(path) === changed) this.unsynced.delete(path)
       }
     }
     const ends = await Promise.allSettled(Array.from({ length: atOnce }, syncRest))
+    if (this.closeError !== undefined) throw this.closeError
     const errors = ends.flatMap((end) => (end.status === 'rejected' ? [end.reason] : []))
     // The system reports a failed sync only once, so a harmless error must not hide it.
     if (errors.length > 0) throw errors.find((error) => !isOutOfDescriptors(error)) ?? errors[0]
   }
 
   close(): void {
-    for (const fd of this.openFiles.values()) this.disk.close(fd)
-    this.openFiles.clear()
+    for (const [path, fd] of this.openFiles) this.closeFile(path, fd)
+  }
+
+  private async syncOne(path: string, syncPath: SyncPath): Promise<void> {
+    const fd = openSync(path, 'r')
+    this.syncing.set(fd, path)
+    try {
+      await syncPath(path)
+    } finally {
+      this.syncing.delete(fd)
+      closeSync(fd)
+    }
+  }
+
+  /** A close that fails has freed the descriptor all the same, and may stand for a lost write. */
+  private closeFile(path: string, fd: number): void {
+    this.openFiles.delete(path)
+    try {
+      this.disk.close(fd)
+    } catch (error) {
+      this.closeError ??= error
+    }
   }
 
   private resolve(relative: string): string {
@@ -86,7 +117,7 @@ export class FileTree {
   /** `Disk.makeFolder` would sync at once, and one block may make thousands of folders. */
   private makeFolder(path: string): void {
     this.disk.makeFolder(dirname(path))
-    if (!existsSync(path)) mkdirSync(path, 0o700)
+    if (!exists(path)) mkdirSync(path, 0o700)
     this.unsynced.set(dirname(path), this.applied)
   }
 
@@ -122,11 +153,7 @@ export class FileTree {
   /** To be called for a file or folder that is about to lose its name. Returns `path`. */
   private forget(path: string): string {
     for (const file of this.evicted) if (isWithin(path, file)) this.evicted.delete(file)
-    for (const [file, fd] of this.openFiles) {
-      if (!isWithin(path, file)) continue
-      this.openFiles.delete(file)
-      this.disk.close(fd)
-    }
+    for (const [file, fd] of this.openFiles) if (isWithin(path, file)) this.closeFile(file, fd)
     this.unsynced.set(dirname(path), this.applied)
     return path
   }

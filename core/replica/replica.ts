@@ -26,6 +26,11 @@ export interface ReplicaEvents {
 
 /** That is the size of the thread pool of Node.js. More would only make its other users wait. */
 const closingSyncs = 4
+const removesName: ReadonlySet<number> = new Set([
+  FileOpKind.rename,
+  FileOpKind.remove,
+  FileOpKind.removeFolder,
+])
 
 export class Replica implements SyncedLog {
   position: ReplicaPosition
@@ -41,6 +46,7 @@ export class Replica implements SyncedLog {
   private synced: ReplicaPosition
   private isSyncing = false
   private isClosed = false
+  private nameHolds = 0
 
   constructor(disk: Disk, folder: string, events: ReplicaEvents) {
     this.disk = disk
@@ -69,6 +75,9 @@ export class Replica implements SyncedLog {
   write({ id, seen, ops: words }: FeedBlock): void {
     // The first op says which block this is.
     const ops = splitOps(words).slice(1)
+    // The follower brings the block again, as after an error of the disk.
+    if (this.nameHolds > 0 && ops.some((op) => removesName.has(decodeOp(op).kind)))
+      throw new Error('the files are being linked for a snapshot')
     try {
       for (const op of ops.slice(this.position.ops)) this.apply(op)
     } catch (error) {
@@ -80,6 +89,16 @@ export class Replica implements SyncedLog {
     this.position =
       exactAt && isBefore(id, exactAt) ? { id, seen, ops: 0, exactAt } : { id, seen, ops: 0 }
     this.events.onApplied(id, ops.length, words.byteLength)
+  }
+
+  /** No file or folder is renamed or removed until `work` is done. */
+  async keepingNames<T>(work: () => Promise<T>): Promise<T> {
+    this.nameHolds++
+    try {
+      return await work()
+    } finally {
+      this.nameHolds--
+    }
   }
 
   /** Begins a checkpoint, and returns what the last one covers. Commits and pings do not wait for the disk. */

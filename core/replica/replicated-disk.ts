@@ -104,10 +104,18 @@ export function replicatedDisk(folder: string, buffer: Pick<WriteBuffer, 'add' |
 }
 
 /** Writes a file that appears whole or not at all. */
-export function replaceFile(disk: Disk, path: string, bytes: Uint8Array): void {
+export function replaceFile(
+  disk: Disk,
+  path: string,
+  content: Uint8Array | Iterable<Uint8Array>,
+): void {
   const fd = disk.open(`${path}.new`, true)
   disk.truncate(fd, 0)
-  disk.write(fd, bytes, bytes.length, 0)
+  let at = 0
+  for (const piece of content instanceof Uint8Array ? [content] : content) {
+    disk.write(fd, piece, piece.length, at)
+    at += piece.length
+  }
   disk.sync(fd)
   disk.close(fd)
   disk.rename(`${path}.new`, path)

@@ -6,12 +6,15 @@
 import { crc32 } from 'node:zlib'
 import type { Disk } from '../store/files/disk.ts'
 import type { RowLog } from '../store/files/thread-storage.ts'
+import type { Row } from '../store/metadata/row-batch.ts'
 import { applyBatches, RowBatch } from '../store/metadata/row-batch.ts'
 import { replaceFile } from './replicated-disk.ts'
 
 const headBytes = 12
 /** A file that has grown by less is not worth compacting. */
 const growthMin = 1024 * 1024
+const fullRecordBytes = 8 * 1024 * 1024
+const readAheadBytes = 1024 * 1024
 
 export class RowFile implements RowLog {
   private readonly disk: Disk
@@ -32,23 +35,28 @@ export class RowFile implements RowLog {
   }
 
   read(): Uint8Array[] {
-    const bytes = Buffer.allocUnsafe(this.disk.size(this.fd))
-    this.disk.read(this.fd, bytes, 0, bytes.length, 0)
+    const size = this.disk.size(this.fd)
+    const bytesAt = forwardReader(this.disk, this.fd, size)
     const batches: Uint8Array[] = []
     let at = 0
-    while (at + headBytes <= bytes.length) {
-      this.verify(bytes.subarray(at, at + 4), bytes.readUInt32LE(at + 4))
-      const end = at + headBytes + bytes.readUInt32LE(at)
-      if (end > bytes.length) break
-      const rows = bytes.subarray(at + headBytes, end)
-      this.verify(rows, bytes.readUInt32LE(at + 8))
+    while (at + headBytes <= size) {
+      const head = bytesAt(at, headBytes)
+      this.verify(head.subarray(0, 4), head.readUInt32LE(4))
+      const length = head.readUInt32LE(0)
+      if (at + headBytes + length > size) break
+      const rows = bytesAt(at + headBytes, length)
+      this.verify(rows, head.readUInt32LE(8))
       batches.push(rows)
-      at = end
+      at += headBytes + length
     }
     // A leader has died in the middle of a large batch, which nobody was told is stored.
-    if (at < bytes.length) this.disk.truncate(this.fd, at)
+    if (at < size) this.disk.truncate(this.fd, at)
     this.end = at
-    this.compactedSize = batches[0]?.length ?? 0
+    this.compactedSize = 0
+    for (const { length } of batches) {
+      this.compactedSize += length
+      if (length < fullRecordBytes) break
+    }
     return batches
   }
 
@@ -63,14 +71,12 @@ export class RowFile implements RowLog {
   }
 
   private compact(): void {
-    const rows = new RowBatch()
-    for (const { key, value } of applyBatches([], this.read())) rows.put(key, value)
-    const record = recordOf(rows.take())
+    const rows = applyBatches([], this.read())
     this.disk.close(this.fd)
-    replaceFile(this.disk, this.path, record)
+    replaceFile(this.disk, this.path, recordsOf(rows))
     this.fd = this.disk.open(this.path, false)
-    this.end = record.length
-    this.compactedSize = record.length
+    this.end = this.disk.size(this.fd)
+    this.compactedSize = this.end
   }
 
   private verify(bytes: Uint8Array, checksum: number): void {
@@ -78,7 +84,34 @@ export class RowFile implements RowLog {
   }
 }
 
-export function recordOf(rows: Uint8Array): Buffer {
+/** Reads a file of `size` bytes in pieces, since it may be larger than a buffer can be. Positions must not go back. */
+function forwardReader(
+  disk: Disk,
+  fd: number,
+  size: number,
+): (at: number, length: number) => Buffer {
+  let [piece, pieceAt] = [Buffer.alloc(0), 0]
+  return (at, length) => {
+    if (at + length > pieceAt + piece.length) {
+      piece = Buffer.allocUnsafe(Math.min(size - at, length + readAheadBytes))
+      pieceAt = at
+      disk.read(fd, piece, 0, piece.length, at)
+    }
+    return piece.subarray(at - pieceAt, at - pieceAt + length)
+  }
+}
+
+/** The records of a compacted file. Only the last one is not full, so a reader knows where later batches begin. */
+export function* recordsOf(rows: Iterable<Row>): Generator<Buffer> {
+  const batch = new RowBatch()
+  for (const { key, value } of rows) {
+    batch.put(key, value)
+    if (batch.size >= fullRecordBytes) yield recordOf(batch.take())
+  }
+  yield recordOf(batch.take())
+}
+
+function recordOf(rows: Uint8Array): Buffer {
   const head = Buffer.alloc(headBytes)
   head.writeUInt32LE(rows.length, 0)
   head.writeUInt32LE(crc32(head.subarray(0, 4)), 4)

@@ -29,6 +29,8 @@ export type SnapshotPart = Uint8Array | ReplicaPosition
 type SendOp = (op: FileOp) => Promise<void>
 
 const readBytesMax = 16 * dataBytesMax
+/** These take some 25 ms. A leader that linked thousands of streams at once would miss its pings. */
+const linksPerTurn = 500
 const entriesPerBatch = 32
 /** The small files of a batch together need no more memory than one read of a large file. */
 const smallFileBytes = readBytesMax / entriesPerBatch
@@ -48,7 +50,7 @@ export async function sendSnapshot(
     return send(Buffer.from(words.buffer))
   }
   try {
-    const entries = linkTree(replicaFiles(folder), links, '')
+    const entries = await replica.keepingNames(() => linkTree(replicaFiles(folder), links))
     for (let at = 0; at < entries.length; at += entriesPerBatch)
       await sendBatch(links, entries.slice(at, at + entriesPerBatch), sendOp)
     const { id, failure } = replica
@@ -117,14 +119,19 @@ export async function receiveSnapshot(
 }
 
 /** Returns the ops that create the same folders and empty files. */
-function linkTree(from: string, to: string, below: string): FileOp[] {
-  return readdirSync(join(from, below), { withFileTypes: true }).flatMap((entry): FileOp[] => {
-    const path = join(below, entry.name)
-    if (entry.isDirectory()) {
-      mkdirSync(join(to, path))
-      return [{ kind: FileOpKind.makeFolder, path }, ...linkTree(from, to, path)]
+async function linkTree(from: string, to: string): Promise<FileOp[]> {
+  const ops: FileOp[] = []
+  const linkFolder = async (below: string): Promise<void> => {
+    for (const entry of readdirSync(join(from, below), { withFileTypes: true })) {
+      const path = join(below, entry.name)
+      const kind = entry.isDirectory() ? FileOpKind.makeFolder : FileOpKind.create
+      if (ops.push({ kind, path }) % linksPerTurn === 0) await nextTurn()
+      if (entry.isDirectory()) {
+        mkdirSync(join(to, path))
+        await linkFolder(path)
+      } else linkSync(join(from, path), join(to, path))
     }
-    linkSync(join(from, path), join(to, path))
-    return [{ kind: FileOpKind.create, path }]
-  })
+  }
+  await linkFolder('')
+  return ops
 }

@@ -62,6 +62,11 @@ export function isOutOfDescriptors(error: unknown): boolean {
   return error instanceof Error && 'code' in error && /^E[MN]FILE$/.test(String(error.code))
 }
 
+/** Unlike `existsSync`, this throws if the disk cannot tell. */
+export function exists(path: string): boolean {
+  return statSync(path, { throwIfNoEntry: false }) !== undefined
+}
+
 /** O_RDWR | O_CREAT, without truncation. */
 const createFlags: number = constants.O_RDWR | constants.O_CREAT
 

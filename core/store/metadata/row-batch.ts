@@ -8,8 +8,8 @@ const removed = 0xffffffff
 
 /** Gathers rows that are written in one transaction. */
 export class RowBatch {
+  size: number
   private bytes: Uint8Array<ArrayBuffer>
-  private size: number
 
   constructor() {
     this.bytes = new Uint8Array(1024)
@@ -71,7 +71,7 @@ export function eachRow(
   }
 }
 
-interface Row {
+export interface Row {
   readonly key: Uint8Array
   readonly value: Uint8Array
 }

@@ -1,6 +1,14 @@
 // A rename does not wait for the files of streams. The replica must still be exact after any crash.
 
-import { existsSync, fstatSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import {
+  existsSync,
+  fstatSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { join, relative } from 'node:path'
 import { afterAll, expect, test, vi } from 'vitest'
 import { readCheckpoint } from '../../../core/replica/checkpoint.ts'
@@ -30,6 +38,10 @@ const rotation = [
   opOf(FileOpKind.write, log, 'x'),
   opOf(FileOpKind.rename, log, spare),
 ]
+
+function failWithEio(): void {
+  throw new Error('EIO')
+}
 
 test('a rename syncs no stream, and keeps the feed that the streams need', () => {
   const [folder, syncFolder] = [newFolder(), vi.fn()]
@@ -101,6 +113,34 @@ test('a checkpoint that is under way does not cover a file whose sync has failed
   )
   await expect(closed).rejects.toThrow('EIO')
   expect(readCheckpoint(folder).all.id.number).toBe(0)
+})
+
+test('a rename learns of a lost write that a sync in the background has not reported yet', async () => {
+  const [folder, onBroken] = [newFolder(), vi.fn()]
+  // Only a descriptor from before the failure gets the error. `syncFolder` opens a new one.
+  const replica = new Replica({ ...fastDisk, sync: failWithEio }, folder, { ...events, onBroken })
+  replica.write(blockOf(1, [opOf(FileOpKind.write, log, 'x')]))
+  const underWay = replica.checkpointInBackground(() => Promise.reject(new Error('EIO')))
+  expect(() => replica.write(blockOf(2, rotation.slice(2)))).toThrow('EIO')
+  await expect(underWay).rejects.toThrow('EIO')
+  expect(readCheckpoint(folder).all.id.number).toBe(0)
+  expect(onBroken).toHaveBeenCalled()
+})
+
+test('a close that fails is not repeated, and no later sync succeeds', async () => {
+  const close = vi.fn(failWithEio)
+  const tree = new FileTree({ ...fastDisk, close }, newFolder())
+  tree.apply(opOf(FileOpKind.write, log, 'x'))
+  for (let tries = 0; tries < 2; tries++) tree.close()
+  expect(close).toHaveBeenCalledOnce()
+  expect(() => tree.sync()).toThrow('EIO')
+  await expect(tree.syncInBackground()).rejects.toThrow('EIO')
+})
+
+test('a checkpoint that cannot be looked up is not taken for that of a new replica', () => {
+  const folder = newFolder()
+  symlinkSync('checkpoint', join(folder, 'checkpoint'))
+  expect(() => new Replica(fastDisk, folder, events)).toThrow('ELOOP')
 })
 
 test('the folder of a file that was closed to make room is synced only if the file is made anew', () => {

@@ -9,8 +9,8 @@ import { backupSource } from '../../../core/cluster-node/commands.ts'
 import type { FileOp } from '../../../core/replica/file-op.ts'
 import { dataBytesMax, FileOpKind, writeOps } from '../../../core/replica/file-op.ts'
 import { Replica } from '../../../core/replica/replica.ts'
-import { replicatedDisk } from '../../../core/replica/replicated-disk.ts'
-import { RowFile } from '../../../core/replica/row-file.ts'
+import { replaceFile, replicatedDisk } from '../../../core/replica/replicated-disk.ts'
+import { RowFile, recordsOf } from '../../../core/replica/row-file.ts'
 import type { SnapshotPart } from '../../../core/replica/snapshot.ts'
 import { receiveSnapshot, sendSnapshot } from '../../../core/replica/snapshot.ts'
 import type { Disk } from '../../../core/store/files/disk.ts'
@@ -156,6 +156,25 @@ test('a snapshot sends small files side by side, but not all at once', async () 
   expect(contentOf(replicaFiles(to))).toEqual(contentOf(replicaFiles(from)))
 })
 
+test('while many files are linked for a snapshot, writes go on and renames wait', async () => {
+  const [from, to] = [newFolder(), newFolder()]
+  const source = new Replica(fastDisk, from, events)
+  const files = Array.from({ length: 600 }, (_, i) => ({ kind: FileOpKind.create, path: `${i}` }))
+  source.write(blockOf(1, files))
+  const write = blockOf(2, writeOps('99', 0, Buffer.from('x')))
+  const rename = blockOf(3, [{ kind: FileOpKind.rename, path: '99', data: Buffer.from('0') }])
+  const parts: SnapshotPart[] = []
+  const sent = sendSnapshot(from, source, root, async (part) => void parts.push(part))
+  source.write(write)
+  expect(() => source.write(rename)).toThrow('being linked')
+  await sent
+  source.write(rename)
+  await receiveSnapshot(fastDisk, to, root, async () => parts.shift() as SnapshotPart)
+  const copy = new Replica(fastDisk, to, events)
+  for (const block of [write, rename]) copy.write(block)
+  expect(contentOf(replicaFiles(to))).toEqual(contentOf(replicaFiles(from)))
+})
+
 test('a snapshot whose connection breaks fails, and leaves no links', async () => {
   const [from, scratch] = [newFolder(), newFolder()]
   const source = new Replica(fastDisk, from, events)
@@ -279,6 +298,18 @@ test('an op outside of the replica is refused', () => {
   expect(() => replica.write(blockOf(1, [{ kind: FileOpKind.create, path: '../x' }]))).toThrow(
     /outside/,
   )
+})
+
+test('a large file of rows is read in pieces, and is not compacted again after a start', () => {
+  const [path, value] = [join(newFolder(), 'rows'), Buffer.alloc(1_000_000)]
+  const [read, rename] = [vi.fn(nodeDisk.read), vi.fn()]
+  const rows = Array.from({ length: 30 }, (_, key) => ({ key: Buffer.of(key), value }))
+  replaceFile(fastDisk, path, recordsOf(rows))
+  const file = new RowFile({ ...fastDisk, read, rename }, path)
+  expect([...applyBatches([], file.read())].length).toBe(30)
+  expect(Math.max(...read.mock.calls.map(([, , , size]) => size))).toBeLessThan(12_000_000)
+  file.append([])
+  expect(rename).not.toHaveBeenCalled()
 })
 
 test('a file of rows is compacted, drops a torn batch, and notices damage', () => {
