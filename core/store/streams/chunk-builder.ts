@@ -21,8 +21,9 @@ const entriesMax = 4096
 const dataBytesMax: number = 512 * 1024
 const bloomBytesMax = 255
 const dataAt: number = chunkHeaderBytes + bloomBytesMax
-/** Room behind the data for the trailer: the ids of 255 publishers with the longest names. */
-const trailerBytesMax: number = 256 * 270
+const publishersMax = 255
+/** Room behind the data for the trailer: a checksum, and the ids of publishers with the longest names. */
+const trailerBytesMax: number = (1 + publishersMax) * 270
 const idleBytesMax: number = 4 * 1024 * 1024
 
 export class ChunkBuilder {
@@ -116,6 +117,7 @@ export class ChunkBuilder {
   addSequence(reference: string, id: PublishingId): void {
     this.sequences.delete(reference)
     this.sequences.set(reference, id)
+    if (this.sequences.size >= publishersMax) this.end()
   }
 
   /** Appends the gathered messages to the stream as a chunk. */
@@ -138,7 +140,6 @@ export class ChunkBuilder {
     let size = checksumRecordBytes
     for (const [reference, id] of this.sequences) {
       const record = trackingRecord(TrackingType.sequence, reference, id)
-      if (size + record.length > trailerBytesMax) break
       size += record.copy(this.bytes, this.at + size)
     }
     sealTrailer(this.bytes.subarray(this.at, this.at + size))

@@ -71,6 +71,8 @@ export interface StreamState {
   readonly tracking: StreamTracking
   /** Where the last snapshot of tracking is in the last segment, or else where its chunks begin. */
   readonly snapshotAt: number
+  /** How many chunks the last segment has. */
+  readonly chunks: number
   readonly damage: StreamDamage | undefined
 }
 
@@ -115,8 +117,8 @@ export function scanStream(
     const lastChunk = scan.lastChunk >= 0 ? scan.lastChunk : lastUserChunk(disk, folder, segments)
     const end = { base: last.base, position: scan.position, next: scan.next, lastChunk }
     const first = segments[0]?.base ?? 0
-    const { lastTimestamp, snapshotAt } = scan
-    return { end, first, segments, lastTimestamp, tracking, snapshotAt, damage }
+    const { lastTimestamp, snapshotAt, chunks } = scan
+    return { end, first, segments, lastTimestamp, tracking, snapshotAt, chunks, damage }
   }
   const end = { base: -1, position: 0, next: 0, lastChunk: -1 }
   return {
@@ -126,6 +128,7 @@ export function scanStream(
     lastTimestamp: 0,
     tracking,
     snapshotAt: fileHeaderBytes,
+    chunks: 0,
     damage,
   }
 }
@@ -190,6 +193,13 @@ export function inspectSegment(disk: Disk, folder: string, base: number): Segmen
   scan.run('start')
   const { next, size, damage } = scan
   return { next, size, wholeTo: scan.isZeroBehind() ? size : scan.position, damage }
+}
+
+/** Completes the index of the last segment. */
+export function completeIndex(disk: Disk, folder: string, base: number): void {
+  const scan = new SegmentScan(disk, folder, base, new StreamTracking(), true)
+  scan.run('last snapshot')
+  scan.writeIndex()
 }
 
 /** Reads one segment. */
@@ -275,7 +285,12 @@ class SegmentScan {
     } finally {
       disk.close(fd)
     }
-    this.writeIndex()
+    try {
+      this.writeIndex()
+    } catch (error) {
+      // A full disk must not prevent a start. Readers manage with a short index, and the writer completes it.
+      if (!isNoSpace(error)) throw error
+    }
   }
 
   /** An orderly stop does not sync the index, so a power loss after it may have shortened that. */
@@ -458,20 +473,20 @@ class SegmentScan {
     return this.windowSize >= size
   }
 
-  private writeIndex(): void {
+  writeIndex(): void {
     const { chunks, skippedChunks } = this
     const records = this.index.subarray(0, (chunks - skippedChunks) * indexRecordBytes)
     const from = skippedChunks === 0 ? 0 : indexPosition(skippedChunks)
     const bytes = from === 0 ? Buffer.concat([fileHeader(indexMagic), records]) : records
     const fd = this.disk.open(indexPath(this.folder, this.base), true)
     try {
-      if (this.disk.size(fd) === from + bytes.length) {
-        const have = Buffer.alloc(bytes.length)
-        this.disk.read(fd, have, 0, have.length, from)
-        if (have.equals(bytes)) return
-      }
-      this.disk.truncate(fd, from)
-      this.disk.write(fd, bytes, bytes.length, from)
+      const have = Buffer.alloc(bytes.length)
+      const got = this.disk.read(fd, have, 0, have.length, from)
+      let same = 0
+      while (same < got && have[same] === bytes[same]) same++
+      if (same === bytes.length && this.disk.size(fd) === from + same) return
+      this.disk.truncate(fd, from + same)
+      this.disk.write(fd, bytes.subarray(same), bytes.length - same, from + same)
       this.disk.sync(fd)
     } finally {
       this.disk.close(fd)

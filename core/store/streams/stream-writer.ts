@@ -28,7 +28,7 @@ import {
   writeIndexRecord,
 } from './stream-files.ts'
 import type { StreamSegment, StreamState } from './stream-scan.ts'
-import { scanStream } from './stream-scan.ts'
+import { completeIndex, scanStream } from './stream-scan.ts'
 import type { StreamTracking } from './stream-tracking.ts'
 
 /**
@@ -91,6 +91,8 @@ export class StreamWriter {
   private unsynced: boolean
   /** The files may hold something of a commit that has failed. */
   private hasLeftovers: boolean
+  /** The disk was too full for recovery to complete the index. */
+  private isIndexShort: boolean
   private isFolderSynced: boolean
   private lastSnapshot: { position: number; readonly size: number; readonly time: number }
 
@@ -113,6 +115,7 @@ export class StreamWriter {
     this.lastTimestamp = state.lastTimestamp
     this.advancedAt = -2
     this.chunks = end.base < 0 ? 0 : indexRecordsOf(disk, folder, end.base)
+    this.isIndexShort = this.chunks < state.chunks
     this.fd = -1
     this.allocated = 0
     this.indexFd = -1
@@ -137,6 +140,7 @@ export class StreamWriter {
   /** Opens or creates the files of the last segment. Appending does so too, if it is not done yet. */
   prepare(): void {
     if (this.hasLeftovers) this.removeLeftovers()
+    if (this.isIndexShort) this.mendIndex()
     if (this.base < 0) this.openSegment(this.next)
     else if (this.fd < 0) this.openFiles()
   }
@@ -422,6 +426,13 @@ export class StreamWriter {
       this.allocated = this.position
     }
     this.hasLeftovers = false
+  }
+
+  private mendIndex(): void {
+    completeIndex(this.disk, this.folder, this.base)
+    this.chunks = indexRecordsOf(this.disk, this.folder, this.base)
+    this.durable.chunks = this.chunks
+    this.isIndexShort = false
   }
 
   private openFiles(): void {

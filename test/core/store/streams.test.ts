@@ -8,12 +8,13 @@ import { afterEach, describe, expect, test, vi } from 'vitest'
 import type { StreamLog, StreamSettings } from '../../../core/log/stream-log.ts'
 import { nodeDisk } from '../../../core/store/files/disk.ts'
 import { streamFolder, streamMark, streamMarksFolder } from '../../../core/store/files/layout.ts'
+import { ChunkBuilder } from '../../../core/store/streams/chunk-builder.ts'
 import type { ShardStreams } from '../../../core/store/streams/shard-streams.ts'
 import { recoverStreams } from '../../../core/store/streams/stream-recovery.ts'
 import { inspectSegment, scanStream } from '../../../core/store/streams/stream-scan.ts'
 import { StreamTracking, trackingRecord } from '../../../core/store/streams/stream-tracking.ts'
 import { StreamWriter } from '../../../core/store/streams/stream-writer.ts'
-import { chunkHeaderBytes, TrackingType } from '../../../shared/stream/chunk.ts'
+import { chunkHeaderBytes, indexPosition, TrackingType } from '../../../shared/stream/chunk.ts'
 import type { LogFiles, OffsetSpec } from '../../../shared/stream/log-cursor.ts'
 import { LogCursor } from '../../../shared/stream/log-cursor.ts'
 import { ReadWindow } from '../../../shared/stream/read-window.ts'
@@ -433,4 +434,33 @@ test('readers begin at the chunk that holds an offset or time', () => {
     expect(first({ kind: 'timestamp', value: 501 + i * 1000 })).toBe(i * 10)
   }
   expect(first({ kind: 'timestamp', value: 12_001 })).toBeUndefined()
+})
+
+test.each([0, 2])(
+  'a full disk does not stop a start with %i chunks and a short index',
+  (chunks) => {
+    const folder = newFolder()
+    write(folder, chunks).prepare()
+    const index = lastSegment(folder).replace('.segment', '.index')
+    truncateSync(index, chunks === 0 ? 0 : indexPosition(1))
+    const full = { ...nodeDisk, write: () => fail('ENOSPC') }
+    expect(scanStream(full, folder, true).end.next).toBe(10 * chunks)
+    expect(readFrom(folder, { kind: 'first' })).toHaveLength(chunks)
+    write(folder, 1)
+    expect(readFileSync(index)).toHaveLength(indexPosition(chunks + 1))
+  },
+)
+
+test('the last of very many publishers in one commit is known after a crash', () => {
+  const folder = newFolder()
+  const writer = write(folder, 0, { settings: { ...unlimited, segmentBytesMax: 1_000_000 } })
+  const builder = new ChunkBuilder(new StoreBench(newFolder(), []).state.arena)
+  const names = Array.from({ length: 600 }, (_, i) => `${i}`.padEnd(255))
+  builder.begin(writer, 1000)
+  for (const name of names) {
+    builder.addBatch(Int32Array.of(0, 0, 0, 0, 0, 4, 0), 0, 0, 1, 1)
+    builder.addSequence(name, 1)
+  }
+  builder.end()
+  expect(scanStream(nodeDisk, folder, true).tracking.sequences.has(`${names.at(-1)}`)).toBe(true)
 })
