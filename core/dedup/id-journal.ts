@@ -101,30 +101,34 @@ export class IdJournal implements BacklogOwner {
    */
   add(seen: SeenId): void {
     const { context, unwritten } = this
-    if (unwritten.size === 0 && this.write(seen)) return
+    if (unwritten.size === 0 && context.log.hasRoom(0, 1) && this.write(seen)) return
     unwritten.add(seen)
     context.unwrittenIds?.add(this)
     this.writeRest()
   }
 
+  /** As `add`, but the log is not asked for room, since it has just taken the message of this id. */
+  addWithMessage(seen: SeenId): void {
+    if (!this.write(seen)) this.add(seen)
+  }
+
   /** Writes the ids that found no room before. Returns whether all are written now. */
   writeRest(): boolean {
     const { context, unwritten } = this
-    if (!context.log.hasRoom(0, 1)) return false
     for (const each of unwritten) {
-      if (!this.write(each)) return false
+      if (!context.log.hasRoom(0, 1) || !this.write(each)) return false
       unwritten.delete(each)
     }
     context.unwrittenIds?.delete(this)
     return true
   }
 
-  /** False if there is no room. */
+  /** False if there is no room in memory. */
   private write(seen: SeenId): boolean {
     const { log, slabs, arena, messages, clock } = this.context
     const text = Buffer.from(seen.id)
     const size = headBytes + fixedBytes + text.length
-    if (!log.hasRoom(0, 1) || !slabs.take(size)) return false
+    if (!slabs.take(size)) return false
     const { slab, at } = slabs
     const bytes = arena.slab(slab)
     bytes.fill(0, at, at + headBytes)

@@ -59,6 +59,11 @@ export class QueueIds implements JournalOwner {
     return id !== undefined && this.window.find(id, this.context.clock.now) !== undefined
   }
 
+  /** Whether the message that `isDuplicate` was asked about has an id that `kept` would write to the log. */
+  get storesLastId(): boolean {
+    return this.journal !== undefined && this.identity.id !== undefined
+  }
+
   /**
    * The log position that a duplicate's confirm waits for, so that the first message is safe before
    * the publisher hears that the second is.
@@ -78,7 +83,19 @@ export class QueueIds implements JournalOwner {
     const seen = this.put(this.window.add(id, expiresAt), position)
     if (logPosition === 0) return
     this.logPosition = logPosition
-    this.journal?.add(seen)
+    this.journal?.addWithMessage(seen)
+  }
+
+  /** A message has a new position in the queue. */
+  moved(from: number, to: number): void {
+    const seen = this.byPosition.get(from)
+    if (seen === undefined) return
+    this.byPosition.delete(from)
+    this.put(seen, to)
+    // An id that outlives its message needs no position on disk, and has to keep its place among the others.
+    if (seen.journal < 0 || !this.byMessage()) return
+    this.journal?.remove(seen)
+    this.journal?.addWithMessage(seen)
   }
 
   /**

@@ -74,14 +74,14 @@ export class Dispatcher {
     let kept = row < 0 ? row : this.sameRow(row, flags)
     let position = 0
     let refused = false
-    if (to.durable > 1) this.state.log.beginFanOut()
+    if (to.durable > 1) this.beginFanOut(flags)
     for (let i = 0; i < local.length; i++) {
       const target = local[i] as MessageTarget
       kept = target.accept(words, at, flags, kept)
       if (target.logPosition > position) position = target.logPosition
       if (target.refused) refused = true
     }
-    if (to.durable > 1) this.state.log.endFanOut()
+    if (to.durable > 1) this.endFanOut(flags)
     let sequence = 0
     if (receipt !== undefined) {
       const { late } = to
@@ -92,6 +92,17 @@ export class Dispatcher {
     if (remote.length === 0) return
     const arrival = stampOf(this.state.messages.arrival)
     forwardAll(remote, words, at, flags, arrival, receipt, sequence)
+  }
+
+  /** One target of a message of QoS 2 keeps its packet id, which must not outlive a crash without the others. */
+  private beginFanOut(flags: number): void {
+    if ((flags & EntryFlag.once) !== 0) this.state.log.beginAtomic()
+    this.state.log.beginFanOut()
+  }
+
+  private endFanOut(flags: number): void {
+    if ((flags & EntryFlag.once) !== 0) this.state.log.endAtomic()
+    this.state.log.endFanOut()
   }
 
   /**

@@ -131,6 +131,12 @@ export interface Log {
   beginFanOut(): void
   endFanOut(): void
   /**
+   * A crash leaves all or nothing of what queues log until `endAtomic`, if that fits into a block of 1 MiB. The bytes
+   * of a large first message do not count. What goes to streams is on disk before the rest. Calls may be nested.
+   */
+  beginAtomic(): void
+  endAtomic(): void
+  /**
    * Logs that the messages in [from, from + count) have left the queue. Some of these positions may
    * be empty.
    */
@@ -262,6 +268,10 @@ export class MemoryLog implements Log {
   beginFanOut(): void {}
 
   endFanOut(): void {}
+
+  beginAtomic(): void {}
+
+  endAtomic(): void {}
 
   enqueue(_log: QueueLog, _position: number, _row: number, _expiry: number): number {
     return ++this.appended

@@ -236,8 +236,7 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
         if (!this.sender.canServe(c)) continue
         const kept = messages.keep(words, e, flags, row)
         const position = ready.pass(level)
-        this.logPosition = messages.append(flags, position, kept, bounds)
-        ids?.kept(position, this.logPosition)
+        this.logPosition = messages.appendWithId(flags, position, kept)
         bounds.passed(position)
         this.sendRow(c, kept, position, false)
         this.consumers.served(c)
@@ -246,20 +245,32 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
     }
     const isLate = bounds.comesLate()
     // For at-least-once dead-lettering, a message has to be in the log before it dies.
-    if (isLate && !messages.atLeastOnce()) {
-      messages.dieAtOnce(words, e, flags, row, 'expired')
-      return row
-    }
+    if (isLate && !messages.atLeastOnce()) return this.expireAtOnce(words, e, flags, row)
     const kept = messages.keep(words, e, flags, row)
     const position = ready.push(kept, level)
-    this.logPosition = messages.append(flags, position, kept, bounds)
-    ids?.kept(position, this.logPosition)
+    this.logPosition = messages.appendWithId(flags, position, kept)
     bounds.queued(kept, position)
     if (isLate) {
       this.hasLate = true
       this.context.wake(this)
     }
     // The length limit may have dropped this very message.
+    return this.context.messages.isAlive(kept) ? kept : -1
+  }
+
+  /** A message with a TTL of 0 is logged until its dead letter is safe. It can get no position while others wait. */
+  private expireAtOnce(words: Int32Array, e: number, flags: number, row: number): number {
+    const { messages } = this
+    const { bounds, ready, settings } = messages
+    if (settings.deadLetterExchange === undefined || !messages.logs(flags) || !ready.isEmpty()) {
+      messages.dieAtOnce(words, e, flags, row, 'expired')
+      return row
+    }
+    const kept = messages.keep(words, e, flags, row)
+    const position = ready.pass(messages.levelFor(flags))
+    this.logPosition = messages.append(flags, position, kept, bounds)
+    bounds?.passed(position)
+    messages.die(kept, position, 'expired')
     return this.context.messages.isAlive(kept) ? kept : -1
   }
 

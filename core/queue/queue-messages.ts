@@ -163,10 +163,27 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
    * must be committed before the message is safe; 0: there is nothing to wait for.
    */
   append(flags: number, position: number, row: number, bounds: Bounds | undefined): number {
-    if (this.log === undefined || (flags & EntryFlag.persistent) === 0) return 0
+    if (!this.logs(flags)) return 0
     const log = this.levels.logOf(position) as QueueLog
     const expiry = bounds === undefined ? 0 : bounds.wallExpiry()
     return this.context.log.enqueue(log, position, row, expiry)
+  }
+
+  // HOT: once per publish to a bounded queue
+  /** As `append`. If the queue deduplicates, the id of the message is stored together with it. */
+  appendWithId(flags: number, position: number, row: number): number {
+    const { ids, bounds } = this
+    const isAtomic = ids?.storesLastId === true && this.logs(flags)
+    if (isAtomic) this.context.log.beginAtomic()
+    const logPosition = this.append(flags, position, row, bounds)
+    ids?.kept(position, logPosition)
+    if (isAtomic) this.context.log.endAtomic()
+    return logPosition
+  }
+
+  /** Whether a message with these flags goes to the log. */
+  logs(flags: number): boolean {
+    return this.log !== undefined && (flags & EntryFlag.persistent) !== 0
   }
 
   /** The priority level that a new message with these flags belongs to. */
@@ -235,9 +252,8 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
         return
       }
       // With no limit, a message that keeps coming back must not hold up others (RabbitMQ 4.0).
-      const next = limit === undefined || limit >= 0 ? position : this.moveToEnd(row, position)
-      counts.set(next, word)
-      if (next !== position) return
+      if (limit !== undefined && limit < 0 && this.moveToEnd(row, position, word)) return
+      counts.set(position, word)
       const delay = retryDelay(this.settings.delayedRetry, failed, failedOf(word))
       if (delay > 0) {
         this.bounds?.taken(row, position)
@@ -250,20 +266,24 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
     this.context.wake(this.queue)
   }
 
-  /** Moves a message to the queue's end. Returns its new position; the old if the log is full. */
-  private moveToEnd(row: number, position: number): number {
+  /** Moves a message with its id and the `history` of its deliveries to the queue's end. False if the log is full. */
+  private moveToEnd(row: number, position: number, history: number): boolean {
     const { table } = this
     const extents = table.extentsOf(row)
     const count = extents === undefined ? 0 : extents.length / extentWords
-    if (this.log !== undefined && !this.context.log.hasRoom(count, 1)) return position
+    if (this.log !== undefined && !this.context.log.hasRoom(count, 1)) return false
     table.hold(row)
     this.bytes += table.bodySize[row] as number
     const next = this.ready.push(row, levelOf(position))
     this.bounds?.moved(position, next)
+    this.context.log.beginAtomic()
     this.append(table.flags[row] as number, next, row, this.bounds)
+    this.ids?.moved(position, next)
     this.drop(row, position)
+    this.counts?.set(next, history)
+    this.context.log.endAtomic()
     this.context.wake(this.queue)
-    return next
+    return true
   }
 
   /** Forgets the delivery count, the expiry and the id of a message. */

@@ -94,7 +94,7 @@ function settleSlot(state: ShardState, channel: ShardChannel, slot: number, outc
 
 /**
  * Moves an unsettled delivery to another queue of this shard. If that queue refuses the message, it
- * is dead-lettered. Both changes are in one commit of the log. Returns false if the log has no room
+ * is dead-lettered. A crash leaves both changes or neither. Returns false if the log has no room
  * yet.
  */
 export function transfer(
@@ -109,10 +109,12 @@ export function transfer(
   const row = unacked.rows[slot] as number
   state.messages.writeEntry(row, transferWords, 0)
   if (!state.log.hasRoom(transferWords[6] as number, 2)) return false
+  state.log.beginAtomic()
   target.accept(transferWords, 0, publishFlagsOf(state.messages, row), row)
   // The target may have delivered the message on this channel, which can change the slots of its table.
   const outcome = target.refused ? Outcome.discard : Outcome.complete
   settleSlot(state, channel, unacked.slotOf(deliveryId), outcome)
+  state.log.endAtomic()
   return true
 }
 

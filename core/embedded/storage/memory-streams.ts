@@ -135,5 +135,6 @@ class MemoryStreams implements StreamAppender {
     this.writers.take(record, 0, (record[0] as number) & 255)
     this.writers.write(record)
     this.writers.sync()
+    this.writers.commit()
   }
 }

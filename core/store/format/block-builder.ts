@@ -49,6 +49,11 @@ export class BlockBuilder {
     return this.at === blockHeaderBytes >> 2
   }
 
+  /** Words that fit into an empty block. */
+  capacity(): number {
+    return this.words.length - (blockHeaderBytes >> 2)
+  }
+
   /** Words that still fit. */
   room(): number {
     return this.words.length - this.at

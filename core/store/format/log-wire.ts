@@ -29,6 +29,9 @@ export const LogRecord = {
    * The checkpoint after generation [1] is complete: this generation and older ones may be retired.
    */
   retire: 20,
+  /** The records between these two go into one block if they fit (see `Log.beginAtomic`). */
+  beginAtomic: 21,
+  endAtomic: 22,
   /** As `enqueue`, with two more words at the end: when the message expires (see wal-format.ts). */
   enqueueTimed: 24,
   /** As `target`. [4..5] when the message expires */

@@ -62,7 +62,7 @@ export class StreamWriters {
   private readonly parts: StreamWritersParts
   private readonly builder: ChunkBuilder
   private readonly streams: Map<number, OpenStream>
-  /** Streams with records in the current commit, until they are synced. */
+  /** Streams with records in the current commit, until it is complete. */
   private dirty: OpenStream[]
   private changed: OpenStream[]
   private retainAt: number
@@ -78,7 +78,7 @@ export class StreamWriters {
 
   // HOT: once per message, or batch, published to a stream
   /**
-   * Takes the record of type `type` at index `i`; it stays in the ring until `sync`. Returns the
+   * Takes the record of type `type` at index `i`; it stays in the ring until `commit`. Returns the
    * bytes that are to be written for it.
    */
   take(words: Int32Array, i: number, type: number): number {
@@ -125,10 +125,14 @@ export class StreamWriters {
     }
   }
 
-  /** Syncs what was written, and commits it in all streams or in none. Throws on disk errors: then call `fail`. */
+  /** Syncs what was written. Throws on disk errors: then call `fail`. */
   sync(): void {
-    if (this.dirty.length === 0) return
     for (const { writer } of this.dirty) writer?.sync()
+  }
+
+  /** Commits what is synced in all streams. */
+  commit(): void {
+    if (this.dirty.length === 0) return
     const now = this.parts.clock()
     for (const stream of this.dirty) {
       stream.writer?.commit(now)

@@ -92,6 +92,10 @@ export class LogThread {
    * more queue to that op.
    */
   private openOp: number
+  /** Where the ops since a record `beginAtomic` begin in the block, or -1 if there is none. */
+  private atomicFrom = -1
+  /** The entries of streams that were taken have to be on disk before the block is written. */
+  private streamsGoFirst = false
   /**
    * The generation to retire after the next sync, or -1. `toRetireSince` is the time at which it
    * began to wait for its last messages to be settled, or -1.
@@ -214,11 +218,13 @@ export class LogThread {
   private commit(): void {
     this.waitingSince = -1
     this.written = 0
+    this.atomicFrom = -1
     this.take()
     this.writeBlock()
-    this.parts.streams.write(this.ring.words)
+    // The log is synced last, since each failure after its sync would leave one more of its files.
+    this.storeStreams()
     this.wal?.sync()
-    this.parts.streams.sync()
+    this.parts.streams.commit()
     const announced = this.parts.streams.announce()
     this.startRetiring(false)
     this.deadBefore = this.dead
@@ -227,6 +233,12 @@ export class LogThread {
     const { durable, shardBell } = this.parts
     durable.advance(this.ring.releasedPosition())
     if (announced || durable.isShardAwaiting()) shardBell.ring()
+  }
+
+  private storeStreams(): void {
+    this.streamsGoFirst = false
+    this.parts.streams.write(this.ring.words)
+    this.parts.streams.sync()
   }
 
   /**
@@ -287,7 +299,7 @@ export class LogThread {
   // HOT: the loop over what the shard has appended
   private take(): void {
     const { words } = this.ring
-    for (;;) {
+    for (let isFirst = true; ; isFirst = false) {
       const i = this.ring.next()
       if (i < 0) return
       const type = (words[i] as number) & 255
@@ -295,7 +307,9 @@ export class LogThread {
       // This commit is large enough. The rest goes with the next one, so that confirms don't wait
       // for records that arrive meanwhile. Target records are still taken, because they extend the
       // enqueue op before them, in the same block.
-      if (this.written >= commitBytesMax && !isTarget) {
+      const isEnough = this.written >= commitBytesMax && !isTarget && this.atomicFrom < 0
+      // All blocks of a generation have to be synced before the next one begins.
+      if (isEnough || (type === LogRecord.roll && !isFirst)) {
         this.ring.unread(i)
         return
       }
@@ -305,12 +319,15 @@ export class LogThread {
       else if (type === LogRecord.enqueueTimed) this.enqueue(words, i)
       else if (type >= StreamRecord.entry) {
         this.written += this.parts.streams.take(words, i, type)
+        if (this.atomicFrom >= 0) this.streamsGoFirst = true
       } else this.control(words, i, type)
     }
   }
 
   private control(words: Int32Array, i: number, type: number): void {
-    if (type === LogRecord.open) {
+    if (type === LogRecord.beginAtomic) this.atomicFrom = this.block.at
+    else if (type === LogRecord.endAtomic) this.atomicFrom = -1
+    else if (type === LogRecord.open) {
       this.dead = new DeadPositions()
       this.turnToSpan(words[i + 4] as number)
       this.wal ??= this.parts.openWal({
@@ -320,8 +337,6 @@ export class LogThread {
         generation: words[i + 4] as number,
       })
     } else if (type === LogRecord.roll) {
-      this.writeBlock()
-      this.wal?.sync()
       // If an earlier generation still waits to be retired, that happens now: it needs `dead`,
       // which begins anew with the new generation.
       this.startRetiring(true)
@@ -336,7 +351,7 @@ export class LogThread {
   // HOT: once per record that is an op already
   private copyOp(words: Int32Array, i: number): void {
     const size = (words[i] as number) >>> 8
-    if (this.block.room() < size) this.writeBlock()
+    if (this.block.room() < size) this.makeRoom(size, this.block.at)
     const { block } = this
     for (let k = 0; k < size; k++) block.words[block.at + k] = words[i + k] as number
     block.at += size
@@ -359,7 +374,7 @@ export class LogThread {
     const isTimed = ((words[i] as number) & 255) === LogRecord.enqueueTimed
     const target = isTimed ? timedTargetWords : targetWordsOf(0)
     const opWords = enqueueHeadWords + ((bytes + 3) >> 2) + target
-    if (this.block.room() < opWords) this.writeBlock()
+    if (this.block.room() < opWords) this.makeRoom(opWords, this.block.at)
     const { block } = this
     const to = block.words
     const at = block.at
@@ -393,7 +408,7 @@ export class LogThread {
   private target(words: Int32Array, i: number): void {
     assert(this.openOp >= 0, 'a target follows its op')
     const isTimed = ((words[i] as number) & 255) === LogRecord.targetTimed
-    if (this.block.room() < timedTargetWords) this.moveOpenOp()
+    if (this.block.room() < timedTargetWords) this.makeRoom(timedTargetWords, this.openOp)
     if (isTimed && ((this.block.words[this.openOp + 1] as number) & timed) === 0)
       this.widenTargets()
     const { block } = this
@@ -424,7 +439,8 @@ export class LogThread {
     const narrow = targetWordsOf(0)
     const more = timedTargetWords - narrow
     const count = targetCountOf(this.block.words[this.openOp + 1] as number)
-    if (this.block.room() < count * more + timedTargetWords) this.moveOpenOp()
+    const needed = count * more + timedTargetWords
+    if (this.block.room() < needed) this.makeRoom(needed, this.openOp)
     const { block, openOp: op } = this
     const to = block.words
     const from = block.at - count * narrow
@@ -440,22 +456,25 @@ export class LogThread {
   }
 
   /**
-   * The block is full, but its last enqueue op is to get further targets: moves that op to the next
-   * block.
+   * Begins a new block, since this one has no room for `size` words. The ops from `keptFrom` on move to the new one.
+   * So do all since `beginAtomic`, if that leaves enough room.
    */
-  private moveOpenOp(): void {
-    const { block } = this
-    const op = block.words.slice(this.openOp, block.at)
-    block.at = this.openOp
+  private makeRoom(size: number, keptFrom: number): void {
+    const { block, atomicFrom, openOp } = this
+    const fitsAtomic = atomicFrom >= 0 && block.at - atomicFrom + size <= block.capacity()
+    const from = fitsAtomic ? atomicFrom : keptFrom
+    const moved = block.words.slice(from, block.at)
+    block.at = from
     this.writeBlock()
-    block.words.set(op, block.at)
-    this.openOp = block.at
-    block.at += op.length
+    block.words.set(moved, block.at)
+    if (openOp >= from) this.openOp = block.at + openOp - from
+    block.at += moved.length
   }
 
   /** Writes a large message of `size` bytes as several part ops, before its enqueue op. */
   private writeParts(size: number): void {
     const { block } = this
+    const isFirstOfAtomic = this.atomicFrom === block.at
     let left = size
     while (left > 0) {
       if (block.room() < partHeadWords + 1024) this.writeBlock()
@@ -468,13 +487,17 @@ export class LogThread {
       block.at += opWords
       left -= piece
     }
+    // Parts count for nothing without their enqueue op.
+    if (isFirstOfAtomic) this.atomicFrom = block.at
   }
 
   private writeBlock(): void {
     if (this.block.isEmpty()) return
     this.written += this.block.at * 4
+    if (this.streamsGoFirst) this.storeStreams()
     this.wal?.append(this.block)
     this.block.clear()
+    if (this.atomicFrom >= 0) this.atomicFrom = this.block.at
     this.openOp = -1
   }
 }

@@ -156,7 +156,9 @@ function readMail(): void {
 
 function pauseForBackup(words: SharedArrayBuffer): void {
   // Acknowledgements that wait for a message to be synced with belong into the backup.
-  while (log.turn() === 'waiting') Atomics.wait(pause, 0, 0, 1)
+  // They may be in a second commit, since one ends where a generation does.
+  for (let commits = 0; commits < 2; commits++)
+    while (log.turn() === 'waiting') Atomics.wait(pause, 0, 0, 1)
   backup = new WritePause(words)
   if (wal !== undefined) backup.setLogEnd(start.shard, wal.end())
   backup.wait()

@@ -106,6 +106,7 @@ export class WalLog implements Log, StreamAppender {
   private readonly lastReference: Float64Array
   private readonly overflow: RingOverflow
   private isInFanOut = false
+  private atomicDepth = 0
   /** Segments may still hold records of deleted journals below this position. */
   private deletedJournalsEnd = 0
   /** Records that wait for the end of the fan-out (see `Log.beginFanOut`). */
@@ -332,6 +333,14 @@ export class WalLog implements Log, StreamAppender {
     this.isInFanOut = false
     if (this.deferred.length === 0) return
     for (const record of this.deferred.splice(0)) this.putRecord(record)
+  }
+
+  beginAtomic(): void {
+    if (this.atomicDepth++ === 0) this.putRecord([LogRecord.beginAtomic])
+  }
+
+  endAtomic(): void {
+    if (--this.atomicDepth === 0) this.putRecord([LogRecord.endAtomic])
   }
 
   // HOT: once per settled delivery

@@ -358,7 +358,7 @@ describe('a backlog', () => {
       store.publish(30_000, body.padEnd(1000))
       store.log.flush()
     }
-    store.thread.turn()
+    while (!store.log.isSettled()) store.thread.turn()
     const after = new StoreBench(folder, ids, small)
     expect(after.drain(30_000).map((body) => body.trimEnd())).toEqual(bodies)
   })

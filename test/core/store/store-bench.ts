@@ -11,6 +11,7 @@ import type { DeathSink } from '../../../core/queue/death.ts'
 import { DeliveryBudget } from '../../../core/queue/delivery-budget.ts'
 import type { DeliveryHolder } from '../../../core/queue/delivery-holder.ts'
 import { MessageQueue } from '../../../core/queue/message-queue.ts'
+import type { Queue } from '../../../core/queue/queue.ts'
 import { Unacked } from '../../../core/queue/unacked.ts'
 import { newDestinations } from '../../../core/state/destinations.ts'
 import { QueueFactory } from '../../../core/state/queue-factory.ts'
@@ -123,8 +124,10 @@ export class StoreBench {
   redelivered = false
   /** The headers of that message. */
   headers: FieldTable = []
+  /** The encoded properties that `publish` gives to messages. */
+  properties: Uint8Array = Buffer.alloc(2)
   private readonly settings: QueueSettings
-  private readonly channel: ConsumerChannel
+  readonly channel: ConsumerChannel
   private readonly reader: RingReader
 
   /** `queues`: ids of the durable queues that metadata knows. */
@@ -262,6 +265,10 @@ export class StoreBench {
     return this.queue(id)
   }
 
+  declareStream(id: number): void {
+    this.queues.create({ id, name: 'stream', type: 'stream', settings: this.settings } as never)
+  }
+
   queue(id: number): MessageQueue {
     const queue = this.state.queues.get(id)
     if (!(queue instanceof MessageQueue)) throw new Error(`no queue ${id}`)
@@ -277,6 +284,7 @@ export class StoreBench {
     moreFlags = 0,
   ): void {
     const { slabs, arena } = this.state
+    const prefix = Buffer.concat([exchangeAndKey, this.properties])
     const bytes = Buffer.concat([prefix, Buffer.from(body as string)])
     const words = entry.fill(0)
     let at = 0
@@ -297,13 +305,13 @@ export class StoreBench {
       at += slabs.size
       extents++
     }
-    words[2] = keySize
+    words[2] = exchangeAndKey.length
     words[3] = 0
-    words[4] = propsSize
+    words[4] = this.properties.length
     words[5] = bytes.length - prefix.length
     words[6] = extents
     const flags = (persistent ? EntryFlag.persistent : 0) | (priority << priorityShift) | moreFlags
-    const local = [ids].flat().map((id) => this.queue(id))
+    const local = [ids].flat().map((id) => this.state.queues.get(id) as Queue)
     if (!this.log.hasRoom(extents, local.length)) this.commit()
     const to = withLocal(newDestinations(), local)
     new Dispatcher(this.state).send(to, words, 0, flags, -1, undefined)
@@ -439,9 +447,7 @@ export class StoreBench {
 }
 
 /** Default exchange, key "q"; no properties. */
-const keySize = 3
-const propsSize = 2
-const prefix: Buffer = Buffer.from([0, 1, 0x71, 0, 0])
+const exchangeAndKey: Buffer = Buffer.from([0, 1, 0x71])
 
 /** The files of the log, oldest first, to be read and damaged. */
 export function walFiles(folder: string): string[] {
