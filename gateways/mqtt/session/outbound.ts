@@ -580,8 +580,10 @@ export class Outbound {
       left--
       if (left > 0) return
       this.syncing = false
+      // A new leader ends the connection and then answers, although it may lack the settlements.
+      if (!client.live) return
       for (const { packetId } of batch) this.store.removeReleased(packetId)
-      if (client.live) this.sync()
+      this.sync()
     }
     client.bus.whenSent(() => {
       for (const shard of shards) client.sync(shard, onSynced)

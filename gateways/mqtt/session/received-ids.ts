@@ -1,7 +1,7 @@
 // Remembers the packet ids of QoS 2 messages that a client has published and not released, since a
 // second PUBLISH with the same id is the same message. For a session that outlives its connection,
 // each id is itself a message, in queues of the session: one on every shard. The publish puts the
-// id there and the message where it is routed, in one record of each shard's log, so that a crash
+// id there and the message where it is routed, atomically in each shard's log, so that a crash
 // leaves both on a shard or neither. When the client comes back, the shards that lack a message are
 // sent it again (see inbound.ts).
 
@@ -301,7 +301,7 @@ export class ReceivedIds {
   }
 
   private completeIfAll(): void {
-    if (this.opening || this.queues.some(({ missing }) => missing > 0)) return
+    if (this.opening || (!this.failed && this.queues.some(({ missing }) => missing > 0))) return
     this.complete()
   }
 

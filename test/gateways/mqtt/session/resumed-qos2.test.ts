@@ -54,6 +54,12 @@ test('a client is accepted when what its last connection has done is on the disk
   expect(takeTold(rig)).toEqual(['connack'])
 })
 
+test('a client is accepted even if it may no longer read its packet ids', () => {
+  const rig = resume(2, 'queueBind')
+  for (const _ of rig.askedOf('queueBind')) rig.answer('queueBind', { error: { text: 'refused' } })
+  expect(takeTold(rig)).toEqual(['connack'])
+})
+
 test('a client may hang up while its record is being saved', () => {
   const rig = resume(0, 'keyValueWrite')
   rig.session.onClosed(undefined)
