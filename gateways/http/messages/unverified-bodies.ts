@@ -7,6 +7,8 @@ import { plainAddress } from '../../host/peer-address.ts'
 import { ApiError, badRequest, unavailable } from '../api-error.ts'
 
 export const unverifiedBytesMax: number = 64 * 1024 * 1024
+/** Small chunks are joined, since each costs some 400 bytes besides its own. */
+const joinedBytesMax = 2048
 
 export class UnverifiedBodies {
   /** For each unfinished body, the oldest first: a function that refuses it, and where its client is. */
@@ -33,7 +35,9 @@ export class UnverifiedBodies {
           this.sources.set(refuse, sourceOf(plainAddress(request.socket.remoteAddress ?? '')))
         size += chunk.length
         this.bytes += chunk.length
-        chunks.push(chunk)
+        const last = chunks.at(-1)
+        if (last === undefined || last.length + chunk.length > joinedBytesMax) chunks.push(chunk)
+        else chunks[chunks.length - 1] = joined(last, chunk)
         if (size > bytesMax)
           refuse(
             new ApiError(413, 'payload_too_large', `this source takes at most ${bytesMax} bytes`),
@@ -57,4 +61,11 @@ export class UnverifiedBodies {
       for (const refuse of busiest.slice(0, Math.ceil(busiest.length / 2))) refuse(error)
     }
   }
+}
+
+/** The result of `Buffer.concat` would keep a whole pool of small buffers in memory. */
+function joined(first: Buffer, second: Buffer): Buffer {
+  const both = Buffer.allocUnsafeSlow(first.length + second.length)
+  second.copy(both, first.copy(both))
+  return both
 }

@@ -1,5 +1,5 @@
 import { EventEmitter } from 'node:events'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import {
   UnverifiedBodies,
   unverifiedBytesMax,
@@ -34,4 +34,21 @@ test('the oldest requests of the busiest address give way, and ended ones count 
       503, 503, 503, 503, 400, 400, 400, 400,
     ])
   }
+})
+
+test('a body that comes byte by byte is kept in few buffers', async () => {
+  const request = Object.assign(new EventEmitter(), { socket: {} })
+  const body = new UnverifiedBodies().read(request as never, chunk.length)
+  const sent = Buffer.alloc(10_000, 'abc')
+  for (const byte of sent) request.emit('data', Buffer.of(byte))
+  const { concat } = Buffer
+  let kept = Number.NaN
+  const spy = vi.spyOn(Buffer, 'concat').mockImplementation((chunks) => {
+    kept = chunks.length
+    return concat(chunks)
+  })
+  request.emit('end')
+  spy.mockRestore()
+  expect(kept).toBeLessThan(10)
+  expect(await body).toEqual(sent)
 })
