@@ -61,7 +61,8 @@ export function isInRanges(address: string, ranges: readonly AddressRange[]): bo
  * whoever has one address of such a network usually has them all.
  */
 export function sourceOf(address: string): string {
-  const bytes = address.includes(':') ? addressBytes(address) : undefined
+  const isIpv6 = address.includes(':') && !address.startsWith('::ffff:')
+  const bytes = isIpv6 ? addressBytes(address) : undefined
   if (bytes === undefined) return address
   return `${[0, 2, 4, 6].map((at) => bytes.readUInt16BE(at).toString(16)).join(':')}::/64`
 }

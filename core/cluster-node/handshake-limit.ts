@@ -2,7 +2,7 @@
 // pings, so thousands that go on at one moment would make the node look dead, and nobody needs the secret for that.
 
 import type { Socket } from 'node:net'
-import { ofBusiestAddresses } from '../../shared/addresses.ts'
+import { ofBusiestAddresses, sourceOf } from '../../shared/addresses.ts'
 
 export const unfinishedMax = 64
 
@@ -16,7 +16,7 @@ export class HandshakeLimit {
     const address = socket.remoteAddress
     if (address === undefined) return void socket.destroy()
     if (this.trusted.has(address)) return
-    this.unfinished.set(socket, address)
+    this.unfinished.set(socket, sourceOf(address))
     socket.once('close', () => this.unfinished.delete(socket))
     if (this.unfinished.size > unfinishedMax) this.closeOne()
   }
@@ -24,8 +24,8 @@ export class HandshakeLimit {
   onProved({ remoteAddress }: Socket): void {
     if (remoteAddress === undefined) return
     this.trusted.add(remoteAddress)
-    for (const [socket, address] of this.unfinished)
-      if (address === remoteAddress) this.unfinished.delete(socket)
+    for (const socket of this.unfinished.keys())
+      if (socket.remoteAddress === remoteAddress) this.unfinished.delete(socket)
   }
 
   /** Closes the oldest socket of the address with the most, so that a new node gets in during a flood. */

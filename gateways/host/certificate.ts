@@ -26,7 +26,9 @@ export function distinguishedName(subject: string | undefined): string | undefin
 
 /** The value of the most specific CN. */
 export function commonName(subject: string | undefined): string | undefined {
-  const found = relativeNames(subject).findLast((part) => part.startsWith('CN='))
+  const found = relativeNames(subject)
+    .flatMap((part) => part.split(' + '))
+    .findLast((part) => part.startsWith('CN='))
   return found === undefined ? undefined : unescapeValue(found.slice(3))
 }
 
@@ -51,6 +53,8 @@ export function alternativeName(
   const entries = (names ?? '').split(', ').filter((entry) => labels[type].test(entry))
   entries.sort((a, b) => Number(labels.dns.test(b)) - Number(labels.dns.test(a)))
   const written = entries[index]?.replace(labels[type], '') ?? ''
+  // All other names that Node cannot read would be the same user.
+  if (written === '<unsupported>') return undefined
   const value: string = written.startsWith('"') ? JSON.parse(written) : written
   return (type === 'other_name' ? value.replace(/^\w+:/, '') : value) || undefined
 }

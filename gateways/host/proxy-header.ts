@@ -4,7 +4,7 @@
 import type { Socket } from 'node:net'
 import { isIP } from 'node:net'
 import { ipv4Prefix } from '../../shared/addresses.ts'
-import { plainAddress } from './peer-address.ts'
+import { isLoopback, plainAddress } from './peer-address.ts'
 
 /**
  * Both ends of the client's connection to the proxy. They are undefined if the proxy connects for
@@ -133,7 +133,11 @@ export function readProxyHeader(
     socket.removeListener('error', onError)
     socket.removeListener('close', onClose)
     if (bytes.length > parsed.size) socket.unshift(bytes.subarray(parsed.size))
-    onHeader(parsed.facts)
+    const { facts } = parsed
+    const proxy = plainAddress(socket.remoteAddress ?? '')
+    // A client on the proxy's machine must not have the rights of one on the broker's.
+    const isAtProxy = facts !== undefined && isLoopback(facts.address) && !isLoopback(proxy)
+    onHeader(isAtProxy ? { ...facts, address: proxy } : facts)
   }
   socket.on('error', onError)
   socket.on('close', onClose)

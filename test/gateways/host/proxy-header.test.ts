@@ -1,5 +1,6 @@
+import { PassThrough } from 'node:stream'
 import { describe, expect, test } from 'vitest'
-import { parseProxyHeader } from '../../../gateways/host/proxy-header.ts'
+import { parseProxyHeader, readProxyHeader } from '../../../gateways/host/proxy-header.ts'
 
 const signature = Buffer.from('\r\n\r\n\0\r\nQUIT\n', 'latin1')
 
@@ -66,4 +67,15 @@ describe('a PROXY header', () => {
   ])('that is wrong is refused: %s', (_, bytes) => {
     expect(parseProxyHeader(bytes)).toEqual({ state: 'invalid' })
   })
+})
+
+test.each([
+  ['10.0.0.9', '127.0.0.1', '10.0.0.9'],
+  ['10.0.0.9', '10.0.0.1', '10.0.0.1'],
+  ['127.0.0.2', '127.0.0.1', '127.0.0.1'],
+])('if %s connects for %s, the client is at %s', async (remoteAddress, claimed, address) => {
+  const socket = Object.assign(new PassThrough(), { remoteAddress })
+  socket.write(`PROXY TCP4 ${claimed} 10.0.0.2 1 2\r\n`)
+  const facts = new Promise((...ends) => readProxyHeader(socket as never, 10_000, ...ends))
+  expect(await facts).toMatchObject({ address })
 })
