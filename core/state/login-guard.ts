@@ -6,7 +6,7 @@ import { isInRanges, parseRanges, sourceOf } from '../../shared/addresses.ts'
 import type { Audit } from '../../shared/audit.ts'
 import type { ControlOp } from '../../shared/bus/control.ts'
 import type { Answer } from '../../shared/bus/replies.ts'
-import { usesBackend } from '../../shared/config/auth-backends.ts'
+import { isLikeSignedToken, usesBackend } from '../../shared/config/auth-backends.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { WriteLog } from '../../shared/log.ts'
 import { TokenBucket } from '../../shared/token-bucket.ts'
@@ -36,6 +36,8 @@ export class LoginGuard {
   /** If several entries of `allowed_addresses` spell the same user, each of them holds. */
   private readonly rangesByUser = new Map<string, readonly (readonly AddressRange[])[]>()
   private readonly takesTokens: boolean
+  /** A web service may know another password for each client id and virtual host. */
+  private readonly judgesClients: boolean
   /** The folded names of `loopback_users`, if a backend may accept other spellings of them. */
   private readonly loopbackUsers: readonly string[]
   private readonly report: WriteLog
@@ -52,6 +54,7 @@ export class LoginGuard {
       this.rangesByUser.set(name, [...(this.rangesByUser.get(name) ?? []), parseRanges(text) ?? []])
     }
     this.takesTokens = usesBackend(config, 'oauth2')
+    this.judgesClients = usesBackend(config, 'http')
     const mayFold = usesBackend(config, 'ldap') || usesBackend(config, 'http')
     this.loopbackUsers = mayFold ? config.loopback_users.map((user) => this.nameOf(user)) : []
     this.report = report
@@ -125,6 +128,7 @@ export class LoginGuard {
       this.claimedName(login),
       password,
       now,
+      this.judgesClients ? JSON.stringify([login.vhost, login.clientId]) : undefined,
     )
     for (const { address, user } of reached) {
       this.warn('too many wrong passwords, so logins are throttled', { user, address }, now)
@@ -134,9 +138,7 @@ export class LoginGuard {
 
   /** Certificates and signed tokens cannot be guessed, and clients with expired tokens are no attack. */
   private isGuessable({ address, mechanism, password = '', source }: Login): boolean {
-    const isSigned =
-      mechanism === 'EXTERNAL' ||
-      (this.takesTokens && /^eyJ[\w-]+\.[\w-]+\.[\w-]{40}/.test(password))
+    const isSigned = mechanism === 'EXTERNAL' || (this.takesTokens && isLikeSignedToken(password))
     return this.isThrottling && !isSigned && (source !== undefined || !this.isExempt(address))
   }
 

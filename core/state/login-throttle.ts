@@ -12,6 +12,7 @@ import { RecentMap } from './recent-map.ts'
 /** Who tries many names from many addresses must not fill the memory. */
 const entriesMax = 30_000
 const passwordsRemembered = 3
+const attemptsRemembered = 100
 /** Backends get so many different passwords of one address and user at once. */
 const checksMax = 32
 /** Guesses that were under way when a limit was reached are paid for afterwards, for so many periods at most. */
@@ -23,7 +24,9 @@ interface Counter {
   readonly scope: ThrottleScope
   readonly bucket: TokenBucket
   /** Short keyed digests of the latest wrong passwords. */
-  passwords: readonly number[]
+  readonly passwords: number[]
+  /** The same for each of them together with its client. */
+  readonly attempts: number[]
   failures: number
   refused: number
   /** Its limit was reached at this time. That is reported once in a period. */
@@ -92,18 +95,29 @@ export class LoginThrottle {
     this.familiar.set(keyOf({ address, user }), true)
   }
 
-  /** Counts a wrong password, and returns what is newly throttled. */
-  onFailure(address: string, user: string, password: string, now: number): ThrottleScope[] {
+  /**
+   * Counts a wrong password, and returns what is newly throttled. One that is repeated for another `client` counts
+   * only for the address, which locks out nobody who has logged in there.
+   */
+  onFailure(
+    address: string,
+    user: string,
+    password: string,
+    now: number,
+    client?: string,
+  ): ThrottleScope[] {
     const { config } = this
     const pair = this.counterOf({ address, user }, config['login_throttle.per_address_and_user'])
     const digest = this.digestOf(password)
-    if (pair.passwords.includes(digest)) return []
-    pair.passwords = [digest, ...pair.passwords].slice(0, passwordsRemembered)
-    const counters = [
-      pair,
-      this.counterOf({ address }, config['login_throttle.per_address']),
-      this.counterOf({ user }, config['login_throttle.per_user']),
-    ]
+    const isNew = remember(pair.passwords, digest, passwordsRemembered)
+    const isNewForClient =
+      client !== undefined &&
+      remember(pair.attempts, this.digestOf(client + digest), attemptsRemembered)
+    if (!isNew && !isNewForClient) return []
+    const ofAddress = this.counterOf({ address }, config['login_throttle.per_address'])
+    const counters = isNew
+      ? [pair, ofAddress, this.counterOf({ user }, config['login_throttle.per_user'])]
+      : [ofAddress]
     const reached: ThrottleScope[] = []
     for (const counter of counters) {
       counter.failures++
@@ -155,6 +169,7 @@ export class LoginThrottle {
       scope,
       bucket: new TokenBucket(limit, this.config['login_throttle.period'] / limit),
       passwords: [],
+      attempts: [],
       failures: 0,
       refused: 0,
       reportedAt: Number.NEGATIVE_INFINITY,
@@ -162,6 +177,13 @@ export class LoginThrottle {
     this.counters.set(keyOf(scope), counter)
     return counter
   }
+}
+
+/** Returns whether `digest` is new. */
+function remember(latest: number[], digest: number, countMax: number): boolean {
+  if (latest.includes(digest)) return false
+  if (latest.push(digest) > countMax) latest.shift()
+  return true
 }
 
 function keyOf({ address = '', user }: ThrottleScope): string {

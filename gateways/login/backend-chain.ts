@@ -3,9 +3,15 @@
 
 import type { Verdict } from '../../shared/bus/control.ts'
 import type { BackendName, BackendPair } from '../../shared/config/auth-backends.ts'
-import { readBackendChain, readBackendName } from '../../shared/config/auth-backends.ts'
+import {
+  isLikeSignedToken,
+  readBackendChain,
+  readBackendName,
+  usesBackend,
+} from '../../shared/config/auth-backends.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { GatewayHost } from '../host/protocol.ts'
+import { UncheckedGuess } from './answer-cache.ts'
 import type { AccessRequest, Account, Backend, Denial, LoginRequest } from './backend.ts'
 import { cacheBackend } from './cache-backend.ts'
 import type { Credentials } from './credentials.ts'
@@ -18,12 +24,19 @@ export class BackendChain {
   private readonly host: GatewayHost
   private readonly config: Config
   private readonly pairs: readonly BackendPair[]
+  /** Tokens are not throttled, so they must not cost slow hashes or binds. A web service may check tokens of its own. */
+  private readonly tokenPairs: readonly BackendPair[]
   private readonly backends: Partial<Record<BackendName, Backend>> = {}
 
   constructor(host: GatewayHost) {
     this.host = host
     this.config = host.settings as Config
     this.pairs = readBackendChain(this.config.auth_backends)
+    const takesTokens = ({ authn }: BackendPair): boolean =>
+      ['oauth2', 'http'].includes(authn === 'cache' ? this.cachedName() : authn)
+    this.tokenPairs = usesBackend(this.config, 'oauth2')
+      ? this.pairs.filter(takesTokens)
+      : this.pairs
     this.threads = new LoginThreads(this.config)
     host.stopped.addEventListener('abort', () => this.threads.close())
   }
@@ -35,7 +48,7 @@ export class BackendChain {
     const reasons: string[] = []
     let hasFailed = false
     let isJudged = false
-    for (const pair of this.pairs) {
+    for (const pair of isLikeSignedToken(password ?? '') ? this.tokenPairs : this.pairs) {
       const names = pair.authn === pair.authz ? pair.authn : `${pair.authn} with ${pair.authz}`
       try {
         const account = await this.loginBy(pair, request)
@@ -44,6 +57,7 @@ export class BackendChain {
         reasons.push(`${names}: ${account.refused}`)
       } catch (error) {
         hasFailed = true
+        isJudged ||= error instanceof UncheckedGuess
         this.onFailure(names, error)
       }
     }
@@ -74,6 +88,8 @@ export class BackendChain {
   private async accountAt(name: BackendName, request: LoginRequest): Promise<Account | Denial> {
     const account = await this.backendOf(name).login(request)
     if (account.refused !== undefined) return account
+    if (account.warning !== undefined)
+      this.host.log.warn(account.warning, { code: 'login_backend_failed', backend: name })
     // The empty name is that of the node itself, which may do everything.
     if (account.user === '') return { refused: 'the user has no name' }
     const { expiresAt = Number.POSITIVE_INFINITY } = account
@@ -129,10 +145,14 @@ export class BackendChain {
     const { config, host, threads } = this
     if (name === 'internal') return new InternalBackend(host, threads)
     if (name !== 'cache') return threads.backend(name)
-    const cached = this.backendOf(readBackendName(config['auth_cache.cached_backend']))
+    const cached = this.backendOf(this.cachedName())
     // It answers from memory and remembers slow hashes, so a cache could only make it outdated.
     if (cached instanceof InternalBackend) return cached
     return cacheBackend(cached, config, () => host.now())
+  }
+
+  private cachedName(): BackendName {
+    return readBackendName(this.config['auth_cache.cached_backend'])
   }
 
   private onFailure(backend: string, error: unknown): void {

@@ -15,6 +15,8 @@ export interface LoginRequest {
 
 /** A user as a backend knows them. */
 export interface Account {
+  /** Something for the log, which a backend's own thread cannot write to. */
+  readonly warning?: string | undefined
   readonly refused?: undefined
   readonly user: string
   /** Set for an internal user, see `UserRecord`. */

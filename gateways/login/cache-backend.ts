@@ -14,7 +14,8 @@ export function cacheBackend(backend: Backend, config: Config, now: () => number
   )
   const permissions = new AnswerCache<boolean>(now, ttlMs, (allowed) => keepsRefusals || allowed)
   return {
-    login: (request) => logins.get(request, () => backend.login(request)),
+    login: (request) =>
+      logins.get(request, () => backend.login(request), { ...request, password: undefined }),
     allows: (account, request) =>
       permissions.get(
         [account, request],

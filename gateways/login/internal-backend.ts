@@ -51,8 +51,10 @@ export class InternalBackend implements Backend {
   private matches(password: string, stored: StoredPassword): boolean | Promise<boolean> {
     const { hashingAlgorithm, passwordHash } = stored
     if (!isSlowHash(stored)) return verifyPassword(password, passwordHash, hashingAlgorithm)
-    return this.verified.get([passwordHash, password], () =>
-      this.threads.verifyPassword(password, passwordHash),
+    return this.verified.get(
+      [passwordHash, password],
+      () => this.threads.verifyPassword(password, passwordHash),
+      passwordHash,
     )
   }
 }

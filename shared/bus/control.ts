@@ -40,6 +40,9 @@ export type ControlOp =
       /** These two tell operators who has tried. RabbitMQ's name, such as `amqp091`. */
       readonly protocol: string
       readonly address: string
+      /** These two are known if the protocol names them with the password, as MQTT does. */
+      readonly vhost?: string | undefined
+      readonly clientId?: string | undefined
       /** Guesses are counted under this instead of the address, and it is never exempt. */
       readonly source?: string
       /** Milliseconds since 1970, by which passwords expire. */

@@ -55,3 +55,8 @@ export function isSecureUrl(url: string): boolean {
   const isLoopback = /^(localhost|127(\.\d+){3}|\[::1\])$/.test(hostname)
   return protocol === 'https:' || (protocol === 'http:' && isLoopback)
 }
+
+/** With the backend `oauth2`, such a password is not throttled. */
+export function isLikeSignedToken(password: string): boolean {
+  return /^eyJ[\w-]+\.[\w-]+\.[\w-]{40}/.test(password)
+}

@@ -86,6 +86,7 @@ class Verifier {
       return { refused: `the token has none of the claims ${this.nameClaims.join(', ')}` }
     return {
       user,
+      warning: this.keys.takeWarning(),
       resourceServer: this.id,
       ...this.scopes.read(claims),
       expiresAt: (claims.exp ?? 0) * 1000,

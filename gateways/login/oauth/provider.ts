@@ -25,7 +25,7 @@ export class Provider {
     this.documents = new AnswerCache(
       () => performance.now(),
       discoveryTtlMs,
-      (found) => 'jwks_uri' in found,
+      (found) => isSecureUrl(config['auth_oauth2.jwks_uri'] || String(found['jwks_uri'])),
     )
   }
 

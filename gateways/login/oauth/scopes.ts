@@ -9,6 +9,9 @@ import type { JsonObject } from './provider.ts'
 
 /** Beside `scope`, this is where Keycloak's authorization services put scopes. */
 const standardClaims = ['scope', 'authorization.permissions.scopes']
+/** Such claims would widen a scope, so they count as missing. */
+const emptyClaim = /^$/
+const emptyOrTopicWildcard = /^$|(^|\.)[#*](\.|$)/
 
 export class ScopeReader {
   private readonly serverId: string
@@ -58,18 +61,20 @@ function parseScope(text: string, claims: JsonObject): Scope | undefined {
   if (parts === null) return undefined
   const [, access, vhost = '', name = '', key] = parts
   // Claims are put in last, so that a `*` in one of them is no wildcard.
-  const wildcardOf = (pattern: string): Wildcard =>
+  const wildcardOf = (pattern: string, widening = emptyClaim): Wildcard =>
     pattern.split('*').map((part) =>
       percentDecode(part).replaceAll(/\{(\w+)\}/g, (written, claim: string) => {
         const value = claims[claim]
-        return claim !== 'vhost' && typeof value === 'string' ? value : written
+        return claim !== 'vhost' && typeof value === 'string' && !widening.test(value)
+          ? value
+          : written
       }),
     )
   return {
     access: access as Access,
     vhost: wildcardOf(vhost),
     name: wildcardOf(name),
-    key: key === undefined ? [] : wildcardOf(key),
+    key: key === undefined ? [] : wildcardOf(key, emptyOrTopicWildcard),
   }
 }
 

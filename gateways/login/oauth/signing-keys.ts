@@ -26,6 +26,7 @@ export class SigningKeys {
   private readonly provider: Provider
   private readonly fromFiles: ReadonlyMap<string | undefined, KeyObject>
   private keySet: KeySet | undefined
+  private warning: string | undefined
   private downloading: Promise<KeySet> | undefined
   /** When the last download has ended, with or without success. */
   private triedAt: number = Number.NEGATIVE_INFINITY
@@ -49,7 +50,11 @@ export class SigningKeys {
     if (issuer === '' && this.config['auth_oauth2.jwks_uri'] === '')
       throw new errors.JWKSNoMatchingKey()
     if (this.keySet !== undefined) {
-      if (performance.now() - this.triedAt > refreshMs) await this.refresh().catch(() => undefined)
+      if (performance.now() - this.triedAt > refreshMs) {
+        await this.refresh().catch(({ message }: Error) => {
+          this.warning = `the known keys stay in use, since ${message}`
+        })
+      }
       try {
         return await this.keySet(header)
       } catch (error) {
@@ -57,6 +62,13 @@ export class SigningKeys {
       }
     }
     return (await this.refresh())(header)
+  }
+
+  /** Tells once why the keys are out of date. */
+  takeWarning(): string | undefined {
+    const { warning } = this
+    this.warning = undefined
+    return warning
   }
 
   private refresh(): Promise<KeySet> {

@@ -12,6 +12,7 @@ const withTokens = [
 
 class Node {
   now = 0
+  clientId = ''
   readonly guard: LoginGuard
   private guesses = 0
 
@@ -28,6 +29,7 @@ class Node {
       password,
       mechanism,
       protocol: 'mqtt',
+      clientId: this.clientId,
       loopback: false,
       wall: 0,
     } as const
@@ -86,6 +88,26 @@ test('an old password that is repeated, and a directory that is down, throttle n
   const node = new Node()
   for (let i = 0; i < 300; i++) node.login('10.0.0.1', 'ada', i % 2 === 0 ? 'old' : `down${i}`)
   expect(node.login('10.0.0.1', 'ada')).toBe('ok')
+})
+
+test('one password for many client ids is limited if a web service judges them', () => {
+  const node = new Node(
+    'auth_backends.1.authn=http',
+    'auth_backends.1.authz=internal',
+    'auth_http.user_path=http://a',
+  )
+  node.login('10.0.0.1', 'device')
+  for (let i = 0; i < 101; i++) {
+    node.clientId = `device-${i}`
+    for (const address of ['10.0.0.1', '10.0.0.2']) node.login(address, 'device', '1234')
+    node.clientId = `outdated-${i % 20}`
+    node.login('10.0.0.3', 'device', '1234')
+  }
+  expect([1, 2, 3].map((host) => node.login(`10.0.0.${host}`, 'device'))).toEqual([
+    'ok',
+    'throttled',
+    'ok',
+  ])
 })
 
 test('throttling can be off, or off for some addresses', () => {

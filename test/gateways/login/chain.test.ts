@@ -115,6 +115,50 @@ it('one backend authenticates and another authorizes, and both must know the use
   expect([await login('ann', 'wrong'), await login('bob', 'secret')]).toEqual(['login', 'login'])
 })
 
+/** Returns how to log in to a chain whose remote backends are all played by `login`. */
+function chainOf(login: (name: string) => ReturnType<Backend['login']>, ...settings: string[]) {
+  const all = [
+    'auth_backends.1=cache',
+    'auth_cache.cached_backend=ldap',
+    'auth_ldap.servers.1=a',
+    ...settings,
+  ]
+  const clock = { now: 0 }
+  const { gateway } = new ShardsRig({ settings: configOf(...all) }).host
+  const chain = new BackendChain({ ...gateway, now: () => clock.now })
+  vi.spyOn(chain.threads, 'backend').mockImplementation((name) => ({ login: () => login(name) }))
+  const logIn = (user: string, password: string) =>
+    chain.login({ user, password, mechanism: 'PLAIN', loopback: true, address: '', protocol: '' })
+  return { clock, logIn }
+}
+
+it('during an outage, a password counts as wrong while another one of its user is cached', async () => {
+  const account = { user: 'ann', tags: [], permissions: [] }
+  const { clock, logIn } = chainOf(
+    vi.fn().mockResolvedValueOnce(account).mockRejectedValue(new Error('down')),
+  )
+  await logIn('ann', 'secret')
+  expect([await logIn('ann', 'guess'), await logIn('bob', 'guess')]).toEqual([
+    'login',
+    'unavailable',
+  ])
+  expect(await logIn('ann', 'secret')).toMatchObject({ user: 'ann' })
+  clock.now = 15_000
+  expect(await logIn('ann', 'secret')).toBe('unavailable')
+})
+
+it('a token, which is not throttled, does not reach a directory', async () => {
+  const login = vi.fn().mockResolvedValue({ refused: 'wrong' })
+  const { logIn } = chainOf(
+    login,
+    'auth_backends.2=oauth2',
+    'auth_oauth2.resource_server_id=w',
+    'auth_oauth2.issuer=https://a',
+  )
+  await logIn('ann', `eyJhbGc.e30.${'s'.repeat(43)}`)
+  expect(login.mock.calls).toEqual([['oauth2']])
+})
+
 describe('settings', () => {
   it.each([
     [['auth_backends.1=lpad'], "'lpad' is none of internal, ldap"],

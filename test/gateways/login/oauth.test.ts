@@ -22,14 +22,14 @@ describe('the backend oauth2', () => {
     vi.restoreAllMocks()
   })
 
-  /** Gives the user of a token, or why it is refused. */
+  /** Gives the user of a token, or else why it is refused or what is logged. */
   function verifier(...settings: string[]): (token: string) => Promise<string> {
     const backend = new OauthBackend(
       configOf(...provider.settings, ...settings.map((each) => `auth_oauth2.${each}`)),
     )
     return async (token) => {
       const found = await backend.login(byPassword('', token))
-      return found.refused ?? found.user
+      return found.refused ?? found.warning ?? found.user
     }
   }
 
@@ -135,6 +135,7 @@ describe('the backend oauth2', () => {
     await verify(provider.token(app))
     provider.stop()
     skip(301_000)
+    expect(await verify(provider.token(app))).toContain('the known keys stay in use')
     expect(await verify(provider.token(app))).toBe('app')
     await expect(verifier()(provider.token(app))).rejects.toThrow('cannot be downloaded')
   })
@@ -182,6 +183,11 @@ describe('scopes', () => {
       rights.allows('v', { kind: 'topic', name: 'x', access: 'write', key })
     expect(['own.a', 'other', ''].filter(allows)).toEqual(['own.a'])
     expect(rights.allowsEveryTopic('v', 'x', 'write')).toBe(false)
+  })
+
+  it.each(['', '#', 'a.*'])('the claim "%s" is not put into a routing key', (sub) => {
+    const [scope] = reader.read({ sub, scope: 'w.read:*/*/{sub}*' }).permissions
+    expect(scope?.key).toEqual(['{sub}', ''])
   })
 
   it.each([
