@@ -27,7 +27,8 @@ export function createDevices(cluster: SimCluster): MqttDevice[] {
   }
   const shared = subscriptionTo(0, '$share/all/')
   for (const [index, { subscriptions }] of devices.entries()) {
-    subscriptions.push(subscriptionTo(index - 1))
+    const isAlone = index > 1 && random.chance(0.3)
+    subscriptions.push(isAlone ? subscriptionTo(index, '$share/alone/') : subscriptionTo(index - 1))
     if (index > 1 && random.chance(0.3)) subscriptions.push(shared)
   }
   return devices
