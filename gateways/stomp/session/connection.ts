@@ -46,9 +46,8 @@ export class StompConnection implements Session, LoginOwner {
   private readonly subscriptions: Subscriptions
   private readonly transactions: Transactions
   private phase: Phase
-  /** The frames of a transaction that is being committed, and the receipt that follows them. */
+  /** The frames of a transaction that is being committed. */
   private replay: FrameDecoder | undefined
-  private replayReceipt: string | undefined
   /** Whether bytes of the last chunk have not been read yet. */
   private unfinished: boolean
   private giveUpAt: number
@@ -67,7 +66,6 @@ export class StompConnection implements Session, LoginOwner {
     this.transactions = new Transactions()
     this.phase = 'login'
     this.replay = undefined
-    this.replayReceipt = undefined
     this.unfinished = false
     this.giveUpAt = host.now() + settings.loginTimeoutMs
     this.sawBytes = false
@@ -197,7 +195,7 @@ export class StompConnection implements Session, LoginOwner {
       return
     }
     this.replay = undefined
-    if (this.replayReceipt !== undefined) this.client.sendReceipt(this.replayReceipt)
+    this.publisher.endCommit()
   }
 
   private onFrame(frame: Frame, decoder: FrameDecoder): void {
@@ -343,7 +341,7 @@ export class StompConnection implements Session, LoginOwner {
     this.replay = new FrameDecoder(this.client.settings.frameMax)
     this.replay.trim = this.input.trim
     this.replay.push(frames)
-    this.replayReceipt = receipt
+    if (receipt !== undefined) this.publisher.beginCommit(receipt)
   }
 
   private disconnect(receipt: string | undefined): void {

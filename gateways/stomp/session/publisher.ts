@@ -16,8 +16,10 @@ import { writeProperties } from '../mapping/send-properties.ts'
 import type { StompClient } from './client.ts'
 
 export class Publisher implements ChannelEvents {
-  /** Receipts that wait for the confirm of their message, in order. */
-  private readonly receipts: string[]
+  /** Receipts that wait for the confirm of their message, in order. Undefined stands for that of a COMMIT. */
+  private readonly receipts: (string | undefined)[]
+  /** A COMMIT with a receipt is being carried out. So many of the first `receipts` are from before it. */
+  private commit: { readonly receipt: string; earlier: number; isRejected: boolean } | undefined
   private readonly client: StompClient
   /** Called when the last of these receipts was sent. */
   private onConfirmed: (() => void) | undefined
@@ -68,7 +70,8 @@ export class Publisher implements ChannelEvents {
     const { exchangeAndKeySize, head } = this
     const { publishing } = this.client
     if (publishing === undefined) return true
-    const flags = receipt === undefined ? this.flags : this.flags | EntryFlag.confirm
+    const wantsConfirm = receipt !== undefined || this.commit !== undefined
+    const flags = wantsConfirm ? this.flags | EntryFlag.confirm : this.flags
     if (
       !publishing.publish(
         flags,
@@ -83,8 +86,24 @@ export class Publisher implements ChannelEvents {
     ) {
       return false
     }
-    if (receipt !== undefined) this.receipts.push(receipt)
+    if (wantsConfirm) this.receipts.push(receipt)
     return true
+  }
+
+  beginCommit(receipt: string): void {
+    this.commit = { receipt, earlier: this.receipts.length, isRejected: false }
+  }
+
+  /** Answers the COMMIT when all messages since `beginCommit` are safe. No frame is read until then. */
+  endCommit(): void {
+    const { commit } = this
+    if (commit === undefined) return
+    const answer = (): void => {
+      this.commit = undefined
+      this.answer(commit.receipt, commit.isRejected)
+    }
+    if (this.receipts.length === commit.earlier) answer()
+    else this.whenConfirmed(this.client.bus.awaiting(answer))
   }
 
   /** Calls `next` when all receipts for SENDs are sent. */
@@ -94,11 +113,12 @@ export class Publisher implements ChannelEvents {
   }
 
   onConfirm(count: number, nack: boolean): void {
-    const { receipts, client } = this
+    const { receipts, commit } = this
     for (const id of receipts.splice(0, count)) {
-      if (client.bus.closed) continue
-      if (nack) client.sendError(messageRejected(), id)
-      else client.sendReceipt(id)
+      if (id !== undefined) this.answer(id, nack)
+      if (commit === undefined) continue
+      if (commit.earlier > 0) commit.earlier--
+      else commit.isRejected ||= nack
     }
     if (receipts.length > 0 || this.onConfirmed === undefined) return
     const next = this.onConfirmed
@@ -108,6 +128,13 @@ export class Publisher implements ChannelEvents {
 
   onError(event: Extract<ShardEvent, { event: 'channelError' }>): void {
     this.client.fail(refusal(event.error))
+  }
+
+  private answer(receipt: string, isRejected: boolean): void {
+    const { client } = this
+    if (client.bus.closed) return
+    if (isRejected) client.sendError(messageRejected(), receipt)
+    else client.sendReceipt(receipt)
   }
 
   private tooLarge(size: number): Failure {

@@ -100,6 +100,22 @@ describe('a SEND', () => {
   })
 })
 
+test.each([
+  [[1, 0, 0], /^RECEIPT\nreceipt-id:done\n/],
+  [[0, 1, 0], /^ERROR\n(.*\n)*receipt-id:done\n/],
+])('a COMMIT is answered by the confirms of its own messages (nacks: %j)', (nacks, answer) => {
+  const rig = new StompRig().login()
+  rig.write(`${send('earlier', 'receipt:one\n')}BEGIN\ntransaction:t\n\n\0`)
+  rig.write(`${send('a', 'transaction:t\n').repeat(2)}COMMIT\ntransaction:t\nreceipt:done\n\n\0`)
+  const [channel = 0] = rig.ofType(Record.publish)[0] ?? []
+  for (const nack of nacks) {
+    expect(rig.text()).not.toContain('done')
+    rig.shards[0]?.writeWords(Record.confirm, [channel, 1, nack])
+    rig.drain()
+  }
+  expect(rig.text()).toMatch(answer)
+})
+
 describe('a DISCONNECT', () => {
   test('is answered when the receipts before it are out, though the client has closed its side', () => {
     const rig = new StompRig().login()
