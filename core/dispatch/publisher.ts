@@ -39,7 +39,7 @@ import { SharedRoutes } from '../state/shared-routes.ts'
 import { internalExchange, noExchange, routeTooCostly } from '../topology/refusals.ts'
 import type { BackendQuestions } from './backend-questions.ts'
 import type { DeduplicatedMessages } from './deduplicated-messages.ts'
-import { addQueue, durableHere, partsOf, queuesPerPart } from './destinations.ts'
+import { addQueue, destinationsOf, durableHere, partsOf, queuesPerPart } from './destinations.ts'
 import type { Dispatcher } from './dispatch.ts'
 import type { FanOutScheduler } from './fan-out-scheduler.ts'
 import {
@@ -330,7 +330,10 @@ export class Publisher {
   ): boolean {
     const { to } = route
     if ((asked & EntryFlag.here) !== 0) {
-      return this.send(channel, route, durableHere(to), words, e, asked & ~EntryFlag.here, row)
+      // Deduplicating exchanges are passed by, since they would let the message through for one shard at most.
+      const passesBy = to.late.length > 0 && this.routesNow(channel, words, e)
+      const here = durableHere(passesBy ? destinationsOf(this.context, this.route) : to)
+      return this.send(channel, route, here, words, e, asked & ~EntryFlag.here, row)
     }
     if (!this.isRouted(channel, to, words, e)) {
       if (!this.giveUp(channel, words, e, asked)) return false

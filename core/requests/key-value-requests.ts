@@ -26,7 +26,7 @@ export class KeyValueRequests {
   }
 
   run(op: KeyValueOp, answer: (reply: Answer<KeyValueOp['op']>) => void): void {
-    if (op.op === 'keyValueWrite' && op.isRepeated !== true) {
+    if (op.op === 'keyValueWrite' && op.isRepeated !== true && op.ifHeads === undefined) {
       collectWrite(op, this.batch)
       this.writes.push({ position: this.store.writeKeyed(this.batch.take()), answer })
       this.turn()

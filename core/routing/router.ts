@@ -313,9 +313,11 @@ export class Router {
     input.keyStart = keyStart
     input.keyEnd = keyEnd
     table.match(input, targets)
+    const byRoutingKey = targets.count
     if (this.#extraKeys.length > 0) this.#matchExtraKeys(exchange)
     if (!table.cacheable) into.cacheable = false
-    if (targets.count === 0) this.#visitAlternate(exchange)
+    // A message is not routed just because queues keep its packet id.
+    if ((this.#isPacketIdKey ? byRoutingKey : targets.count) === 0) this.#visitAlternate(exchange)
     for (let i = 0; i < targets.count; i++) this.#reach(targets.items[i] as RouteTarget, into)
   }
 

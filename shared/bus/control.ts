@@ -345,6 +345,8 @@ export type KeyValueOp =
       readonly receipt?: Receipt
       /** An earlier leader may have stored the receipt. */
       readonly isRepeated?: boolean
+      /** For a write that only deletes: a row stays unless its value begins with these bytes, given for each row. */
+      readonly ifHeads?: readonly Uint8Array[]
       /** Unless this is permitted, nothing is written. The answer is the same. */
       readonly ifPermitted?: TopicPublish
     }

@@ -6,10 +6,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { connect as amqpConnect } from 'amqplib'
 import type { Packet } from 'mqtt-packet'
+import { generate } from 'mqtt-packet'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { sessionName, sessionQueue } from '../../gateways/mqtt/mapping/topic.ts'
 import type { Broker } from '../support/broker.ts'
 import { freePort, startWarren } from '../support/broker.ts'
+import { Clients } from '../support/clients.ts'
 import { connectPacket, idsByShard, MqttClients, RawMqtt } from '../support/mqtt-clients.ts'
 import { Qos2Session } from '../support/qos2-session.ts'
 import { eventually } from '../support/wait.ts'
@@ -250,6 +252,80 @@ test('what a member of a shared subscription was sent with QoS 2 is its own afte
   }
   await after.tidy()
 }, 60_000)
+
+const once = {
+  cmd: 'publish',
+  topic: 't',
+  payload: 'new',
+  qos: 2,
+  messageId: 1,
+  dup: false,
+  retain: false,
+} as const
+const durably = { clientId: 'device', clean: false }
+
+test('a message of QoS 2 from a durable session goes to the alternate exchange', async () => {
+  const [amqp, clients] = [new Clients(await start(2)), new MqttClients(await current())]
+  const definition = { 'alternate-exchange': 'amq.fanout' }
+  await broker?.must({
+    op: 'setPolicy',
+    vhost: '/',
+    name: 'ae',
+    pattern: 'amq.topic',
+    definition,
+    applyTo: 'exchanges',
+  })
+  const channel = await amqp.channel()
+  await channel.assertQueue('rest')
+  await channel.bindQueue('rest', 'amq.fanout', '')
+  await (await clients.connect(durably)).client.publishAsync('t', 'm', { qos: 2 })
+  expect(await channel.checkQueue('rest')).toMatchObject({ messageCount: 1 })
+  await Promise.all([amqp.tidy(), clients.tidy()])
+})
+
+test('a message that one shard has lost is repaired behind a deduplicating exchange', async () => {
+  const channel = await new Clients(await start(2)).channel()
+  const queues = [...'abcdef']
+  await channel.assertExchange('x', 'x-message-deduplication', { arguments: { 'x-cache-size': 9 } })
+  await channel.bindExchange('x', 'amq.topic', 't')
+  for (const queue of queues)
+    await channel.bindQueue((await channel.assertQueue(queue)).queue, 'x', '')
+  const publish = async (): Promise<void> => {
+    const device = await new MqttClients(await current()).login(4, durably)
+    device.send(once)
+    await device.packet('pubrec')
+  }
+  await publish()
+  await kill()
+  for (const name of ['shard-1', 'shard-1-begun'])
+    await rm(join(dataDir, name), { recursive: true })
+  const after = await new Clients(await start(2)).channel()
+  await publish()
+  for (const queue of queues)
+    expect(await after.checkQueue(queue)).toMatchObject({ messageCount: 1 })
+})
+
+test.each(['t', '#'])(
+  'a subscriber of %s who finds an expired message does not delete its successor',
+  async (topic) => {
+    await start(1)
+    const clients = new MqttClients(await current())
+    const device = await clients.login(5)
+    const retained = { ...once, qos: 1, retain: true } as const
+    device.send({ ...retained, payload: 'old', properties: { messageExpiryInterval: 0 } })
+    await device.packet('puback')
+    const packets: Packet[] = [
+      { cmd: 'subscribe', messageId: 2, subscriptions: [{ topic, qos: 0 }] },
+      retained,
+    ]
+    device.write(Buffer.concat(packets.map((packet) => generate(packet, { protocolVersion: 5 }))))
+    await device.packet('puback')
+    const later = await clients.connect()
+    await later.client.subscribeAsync('t')
+    expect(await later.got(1)).toEqual([expect.stringContaining('t new')])
+    await clients.tidy()
+  },
+)
 
 async function queueExists({ port }: Broker, queue: string): Promise<boolean> {
   const amqp = await amqpConnect(`amqp://guest:guest@127.0.0.1:${port}`)

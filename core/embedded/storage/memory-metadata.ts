@@ -4,6 +4,7 @@
 import type { OpOf } from '../../../shared/bus/control.ts'
 import { unpack } from '../../../shared/bus/control.ts'
 import type { Answer } from '../../../shared/bus/replies.ts'
+import { withoutChangedRows } from '../../store/metadata/key-value-changes.ts'
 import { tableKey } from '../../store/metadata/key-value-key.ts'
 import type { SortedRows } from '../../store/metadata/key-value-scan.ts'
 import { scanRows } from '../../store/metadata/key-value-scan.ts'
@@ -28,11 +29,14 @@ export class MemoryMetadata extends NoMetadata implements SortedRows {
   }
 
   override readKeyed(packed: Uint8Array, answer: (reply: Answer<KeyValueReadName>) => void): void {
-    // Only a cluster repeats writes.
-    const op = unpack<OpOf<Exclude<KeyValueReadName, 'keyValueWrite'>>>(packed)
+    const op = unpack<OpOf<KeyValueReadName>>(packed)
     if (op.op === 'keyValueScan') answer(scanRows(this, op))
     else if (op.op === 'keyValueGet') {
       answer({ values: op.keys.map((key) => this.get(tableKey(op.table, key))) })
+    } else if (op.op === 'keyValueWrite') {
+      const { rows } = withoutChangedRows(op, (key) => this.get(tableKey(op.table, key)))
+      for (const [key, value] of rows) this.set(tableKey(op.table, key), value ?? undefined)
+      answer({})
     } else {
       const key = tableKey(op.table, op.key)
       const value = this.get(key)

@@ -18,6 +18,18 @@ export function collectWrite(
   collectReceipt(receipt, new Uint8Array(0), batch)
 }
 
+/** Leaves out the rows that `ifHeads` protects. `find` reads a row of the op's table. */
+export function withoutChangedRows(
+  op: OpOf<'keyValueWrite'>,
+  find: (key: Uint8Array) => Buffer | null,
+): OpOf<'keyValueWrite'> {
+  const rows = op.rows.filter(([key], index) => {
+    const head = op.ifHeads?.[index]
+    return head === undefined || find(key)?.subarray(0, head.length).equals(head)
+  })
+  return { ...op, rows }
+}
+
 /** The receipt keeps the value that was taken. */
 export function collectTake(op: OpOf<'keyValueTake'>, value: Uint8Array, batch: RowBatch): void {
   batch.remove(tableKey(op.table, op.key))

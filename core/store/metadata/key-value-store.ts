@@ -8,7 +8,7 @@ import type { KeyValueOp, Receipt } from '../../../shared/bus/control.ts'
 import type { Answer } from '../../../shared/bus/replies.ts'
 import { keyValueFolder } from '../files/layout.ts'
 import type { RowLog } from '../files/thread-storage.ts'
-import { collectTake, collectWrite, receiptTable } from './key-value-changes.ts'
+import { collectTake, collectWrite, receiptTable, withoutChangedRows } from './key-value-changes.ts'
 import { tableKey } from './key-value-key.ts'
 import type { KeyValueRows } from './key-value-scan.ts'
 import { scanRows } from './key-value-scan.ts'
@@ -36,10 +36,12 @@ export class KeyValueStore {
     this.replicated?.append(batches)
   }
 
-  /** Answers the first of `ops`, or all repeated writes at their beginning, which then share one commit. */
+  /** Answers the first of `ops`, or the writes at their beginning, which then share one commit. */
   run(ops: Iterable<KeyValueOp>): Answer<KeyValueOp['op']>[] {
     const writes: Op<'keyValueWrite'>[] = []
     for (const op of ops) {
+      // A condition has to see the values that were written before it.
+      if ('ifHeads' in op && writes.length > 0 && writes.at(-1)?.ifHeads === undefined) break
       if (op.op === 'keyValueWrite') writes.push(op)
       else if (writes.length > 0) break
       else if (op.op === 'keyValueGet') return [{ values: this.get(op) }]
@@ -89,8 +91,12 @@ export class KeyValueStore {
   private writeOnce(writes: readonly Op<'keyValueWrite'>[]): void {
     const missing = writes.filter(({ receipt }) => this.findReceipt(receipt) === null)
     const batch = new RowBatch()
-    for (const op of missing) collectWrite(op, batch)
-    if (missing.length > 0) this.write([batch.take()])
+    for (const op of missing)
+      collectWrite(
+        withoutChangedRows(op, (key) => this.find(op.table, key)),
+        batch,
+      )
+    if (!batch.isEmpty()) this.write([batch.take()])
   }
 
   private findReceipt(receipt: Receipt | undefined): Buffer | null {

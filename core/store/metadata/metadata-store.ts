@@ -3,7 +3,7 @@
 
 import type { Answer } from '../../../shared/bus/replies.ts'
 
-/** Ops that read the key-value store. A write does so only if it `isRepeated`. */
+/** Ops that read the key-value store. A write does so only if it `isRepeated` or has `ifHeads`. */
 export type KeyValueReadName = 'keyValueGet' | 'keyValueScan' | 'keyValueTake' | 'keyValueWrite'
 
 /** Stores rows, and says which of them are on disk. */

@@ -108,6 +108,13 @@ export class KeyValueClient {
     this.port.request(registryShard, op, { onReply })
   }
 
+  /** Deletes rows, except those that have been written again, so that their value no longer begins with `head`. */
+  deleteUnchanged(table: string, found: readonly { key: Uint8Array; head: Uint8Array }[]): void {
+    const rows = found.map(({ key }): Row => [key, null])
+    const op = { op: 'keyValueWrite', table, rows, ifHeads: found.map(({ head }) => head) } as const
+    this.port.request(registryShard, op, { onReply: () => undefined })
+  }
+
   /** Reads the value of a row, undefined if there is none. */
   get(table: string, key: Uint8Array, done: (value: Uint8Array | undefined) => void): void {
     const waitingQuestions = this.waitingQuestions.get(table)

@@ -134,14 +134,17 @@ export class RetainedStore {
     values: readonly Uint8Array[],
   ): readonly RetainedMessage[] {
     const now = this.clock.wall()
-    return values.flatMap((value) => {
+    const expired: { key: Uint8Array; head: Uint8Array }[] = []
+    const messages = values.flatMap((value) => {
       const message = readRetained(value)
       // The store shortens very long topics, so it may find a row whose topic does not match.
       if (message === undefined || !matches(filter, message.topic)) return []
       if (message.expiresAt === 0 || message.expiresAt > now) return [message]
-      this.store.write(table, keyOf(vhostId, message.topic), null, () => undefined)
+      expired.push({ key: keyOf(vhostId, message.topic), head: value.subarray(0, headBytes) })
       return []
     })
+    if (expired.length > 0) this.store.deleteUnchanged(table, expired)
+    return messages
   }
 }
 

@@ -52,6 +52,16 @@ async function withStore() {
   return { run, ask, repeat, leader, store }
 }
 
+test.each([
+  [older, null],
+  [newer, newer],
+])('a row is deleted only if it is unchanged (%s)', async (value, left) => {
+  const { run, ask } = await withStore()
+  run(write(value))
+  run(ask({ op: 'keyValueWrite', table, rows: [[key, null]], ifHeads: [older.subarray(0, 3)] }))
+  expect(run(take)).toEqual({ value: left })
+})
+
 test.each([true, false])(
   'a repeated take gets the row unless another was first (%s)',
   async (isFirst) => {
