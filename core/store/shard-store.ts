@@ -274,9 +274,9 @@ export class ShardStore implements ShardStorage {
       for (const [position, table] of replayed.annotations) {
         queue.restoreAnnotation?.(position, table)
       }
-      for (const [position, at] of replayed.expiries) {
+      replayed.expiries.each((position, at) => {
         if (replayed.isAlive(position)) queue.restoreExpiry(position, at)
-      }
+      })
       replayed.each((position, row) => {
         alive.add(position)
         queue.restore(row, position)

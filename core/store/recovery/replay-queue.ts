@@ -7,6 +7,7 @@ import { DeliveryHistory } from '../../log/delivery-history.ts'
 import type { SizedSpan } from '../../log/log.ts'
 import type { MessageKeeper } from '../format/entry-keeper.ts'
 import type { Run } from '../segments/segment-writer.ts'
+import { ReplayExpiries } from './replay-expiries.ts'
 
 const firstCapacity = 16
 
@@ -15,8 +16,8 @@ export class ReplayQueue {
   count: number
   /** The first position of this priority level. */
   readonly base: number
-  /** When messages expire (wall clock, ms), by position; also of some that are settled. */
-  readonly expiries: Map<number, number>
+  /** It also has the times of messages that are settled. */
+  readonly expiries: ReplayExpiries
   /** One more than the highest position that the log has named. */
   next: number
   /** Positions of messages in segments that are not settled. */
@@ -50,7 +51,7 @@ export class ReplayQueue {
     this.count = 0
     this.base = base
     this.next = base
-    this.expiries = new Map()
+    this.expiries = new ReplayExpiries()
     this.stored = new AliveSet()
     this.storedTo = 0
     this.history = new DeliveryHistory()
@@ -145,9 +146,6 @@ export class ReplayQueue {
     this.stored.removeRange(from, to)
     if (this.history.count > 0) this.forget(from, to)
     if (this.annotations.size > 0) this.forgetAnnotations(from, to)
-    if (this.expiries.size > 0 && count < this.expiries.size) {
-      for (let position = from; position < to; position++) this.expiries.delete(position)
-    }
     for (let i = this.indexOf(from); i < this.end && (this.positions[i] as number) < to; i++) {
       const row = this.rows[i] as number
       if (row < 0) continue
