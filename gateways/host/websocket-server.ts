@@ -50,7 +50,8 @@ export function serveWebSockets(
     sockets.handleUpgrade(request, socket, head, (web) => {
       const { protocol: subprotocol } = web
       const kind = plan.binary ? 'binary' : messageKind(subprotocol)
-      const transport = new WebSocketTransport(web, socket, { kind, idleMs: plan.idleMs, pace })
+      const { idleMs, payloadBytesMax } = plan
+      const transport = new WebSocketTransport(web, socket, { kind, idleMs, payloadBytesMax, pace })
       const login = plan.httpAuth ? basicLogin(request.headers.authorization) : undefined
       onWebSocket(transport, socket, { subprotocol, login })
     })

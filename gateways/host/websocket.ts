@@ -10,6 +10,7 @@ import { onLoggedIn } from './strangers.ts'
 import { encryptInParts } from './tls-writes.ts'
 import type { Transport, TransportEvents, TransportFacts } from './transport.ts'
 import { transportFactsOf } from './transport.ts'
+import { limitBytesPerMessage, limitPartsUntilLogin } from './websocket-limits.ts'
 
 /** The kind of messages that we send. 'as received' is the kind of the first one that comes. */
 export type MessageKind = 'text' | 'binary' | 'as received'
@@ -22,6 +23,7 @@ export interface WebSocketOptions {
    * off. 0 for never.
    */
   readonly idleMs: number
+  readonly payloadBytesMax: number
   readonly pace: Pace
 }
 
@@ -40,6 +42,7 @@ export class WebSocketTransport implements Transport {
   private readonly web: WebSocket
   private readonly socket: Socket
   private readonly options: WebSocketOptions
+  private readonly liftPartLimits: () => void
   private kind: MessageKind
   private heard: boolean
   private quietSince: number
@@ -66,6 +69,7 @@ export class WebSocketTransport implements Transport {
     this.socket = socket
     encryptInParts(socket)
     this.options = options
+    this.liftPartLimits = limitPartsUntilLogin(web)
     this.reusesBuffer = true
     this.kind = options.kind
     this.heard = true
@@ -104,6 +108,7 @@ export class WebSocketTransport implements Transport {
       // After a Close frame, `ws` would wait for 30 s for a peer that keeps its socket open.
       if (this.destroyed() && !this.broken) events.onEnd()
     })
+    limitBytesPerMessage(web, socket, this.options.payloadBytesMax)
     web.on('ping', (payload) => {
       if (this.unsentPongs === unsentPongsMax) return
       this.unsentPongs++
@@ -154,6 +159,7 @@ export class WebSocketTransport implements Transport {
 
   onLoggedIn(user: string): void {
     onLoggedIn(this.socket, user)
+    this.liftPartLimits()
     this.reads?.onLoggedIn()
   }
 

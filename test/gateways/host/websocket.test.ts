@@ -358,3 +358,29 @@ describe('a WebSocket', () => {
     certificates.remove()
   }, 60_000)
 })
+
+describe('an unfinished message', () => {
+  async function openLarge(isLoggedIn: boolean): Promise<WebClient> {
+    const web = { ...plan.web, payloadBytesMax: 100_000 } as ListenerPlan['web']
+    const made = await client(`ws://127.0.0.1:${await open({ web })}/ws`)
+    if (isLoggedIn) (await session()).host.onLoggedIn?.('user')
+    return made
+  }
+
+  test.each([false, true])(
+    'may have thousands of fragments if its client has logged in: %s',
+    async (isLoggedIn) => {
+      const made = await openLarge(isLoggedIn)
+      for (let left = 2000; left > 0; left--) made.socket.send('a', { fin: left === 1 })
+      await eventually('an answer', () => made.closed !== undefined || made.messages.length > 0)
+      expect(made.closed).toBe(isLoggedIn ? undefined : 1008)
+    },
+  )
+
+  test('cannot be padded with pongs for ever', async () => {
+    const made = await openLarge(true)
+    made.socket.on('error', () => {}).send('a', { fin: false })
+    for (let count = 0; count < 70_000; count++) made.socket.pong(Buffer.alloc(125))
+    await eventually('it is closed', () => made.closed !== undefined)
+  })
+})
