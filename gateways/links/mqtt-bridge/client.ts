@@ -2,6 +2,7 @@
 
 import type { IConnectPacket, ISubscription, Packet } from 'mqtt-packet'
 import { generate } from 'mqtt-packet'
+import { Writer } from '../../../shared/bytes/writer.ts'
 import type { Version } from '../../mqtt/codec/constants.ts'
 import { PacketType, Reason } from '../../mqtt/codec/constants.ts'
 import { PacketDecoder } from '../../mqtt/codec/decoder.ts'
@@ -23,6 +24,8 @@ const packetBytesMax = 2 ** 28 + 4
 const packetIdMax = 65_535
 /** MQTT 3 does not tell how many messages may be in flight. This is mosquitto's limit. */
 const receiveMaximumOfVersion3 = 20
+/** A resumed session may send its backlog before it answers the subscriptions. */
+const earlyBytesMax = 512 * 1024 * 1024
 /** The return codes of a CONNACK of MQTT 3, as reasons of MQTT 5. */
 const returnCodes = [
   Reason.success,
@@ -51,7 +54,7 @@ export class MqttClient implements ClientProtocol {
   private readonly decoder: PacketDecoder = new PacketDecoder(packetBytesMax)
   private handler: PacketHandler | undefined
   /** Messages that have come before `start`. */
-  private readonly early: Buffer[] = []
+  private early: Writer = new Writer()
   private awaited: { readonly type: number; left: number; done(packet: Packet): void } | undefined
 
   constructor(socket: ClientSocket, version: Version) {
@@ -141,10 +144,9 @@ export class MqttClient implements ClientProtocol {
     this.socket.setPaused(false)
     const decoder = new PacketDecoder(packetBytesMax)
     decoder.version = this.version
-    for (const packet of this.early.splice(0)) {
-      decoder.push(packet)
-      handler(decoder.next(), decoder)
-    }
+    decoder.push(Buffer.from(this.early.bytes.buffer, 0, this.early.at))
+    this.early = new Writer()
+    for (let type = decoder.next(); type !== 0; type = decoder.next()) handler(type, decoder)
   }
 
   send(packet: Packet): void {
@@ -165,8 +167,9 @@ export class MqttClient implements ClientProtocol {
         if (--this.awaited.left === 0) this.awaited.done(this.parse())
       } else if (type >= PacketType.publish && type <= PacketType.pubcomp) {
         if (this.handler !== undefined) this.handler(type, decoder)
-        else
-          this.early.push(Buffer.from(decoder.bytes.subarray(decoder.packetAt, decoder.packetEnd)))
+        else if (this.early.at > earlyBytesMax)
+          throw new Error('more than 512 MiB of messages before the bridge was ready')
+        else this.early.raw(decoder.bytes.subarray(decoder.packetAt, decoder.packetEnd))
       } else if (type !== PacketType.pingresp) this.onUnexpected(this.parse())
       else if (--this.unansweredPings === 0) this.onCaughtUp?.()
     }

@@ -5,6 +5,7 @@ import type { AmqpMap } from '../../../../shared/amqp10/value.ts'
 import { symbol, ulong, utf8 } from '../../../../shared/amqp10/value.ts'
 import { isUtf8 } from '../../../../shared/bytes/utf8.ts'
 import { viewOf } from '../../../../shared/bytes/view.ts'
+import { Writer } from '../../../../shared/bytes/writer.ts'
 import { prefetchMax } from '../../../../shared/links/keys.ts'
 import type { LinkUri } from '../../../../shared/links/uri.ts'
 import { composite } from '../../../amqp10/codec/composite.ts'
@@ -78,7 +79,7 @@ class Amqp10Source implements Source, SessionUser {
   /** The delivery ids of unsettled messages, oldest first. */
   private readonly unsettled: number[] = []
   /** A message of which further frames will come. */
-  private partial: { readonly id: number; readonly parts: Buffer[]; size: number } | undefined
+  private partial: { readonly id: number; readonly content: Writer } | undefined
 
   constructor(connection: Amqp10Connection, { ackMode, onRefused, prefetch }: ReceiveOptions) {
     this.onRefused = onRefused
@@ -132,13 +133,13 @@ class Amqp10Source implements Source, SessionUser {
     if (aborted !== 1 && more !== 1 && this.partial === undefined) {
       this.deliver(deliveryId, bytes, payloadAt, payloadAt + payloadSize)
     } else if (aborted !== 1) {
-      const partial = this.partial ?? { id: deliveryId, parts: [], size: 0 }
-      this.partial = partial
-      partial.parts.push(Buffer.from(bytes.subarray(payloadAt, payloadAt + payloadSize)))
-      partial.size += payloadSize
-      if (partial.size > CONTENT_SIZE_MAX) throw new Error('a message is larger than 512 MiB')
+      this.partial ??= { id: deliveryId, content: new Writer() }
+      const { id, content } = this.partial
+      if (content.at + payloadSize > CONTENT_SIZE_MAX)
+        throw new Error('a message is larger than 512 MiB')
+      content.raw(bytes.subarray(payloadAt, payloadAt + payloadSize))
       if (more === 1) return
-      this.deliver(partial.id, Buffer.concat(partial.parts), 0, partial.size)
+      this.deliver(id, content.bytes, 0, content.at)
     }
     this.partial = undefined
     this.deliveryCount = (this.deliveryCount + 1) >>> 0
