@@ -28,7 +28,8 @@ export class TopologyMirror {
   onChanges(changes: readonly TopologyChange[]): readonly TopologyEffect[] {
     const effects: TopologyEffect[] = []
     for (const change of changes) {
-      if (this.isWhole || this.isNews(change)) effects.push(...this.topology.apply(change))
+      if (!this.isWhole && !this.isNews(change)) continue
+      for (const effect of this.topology.apply(change)) effects.push(effect)
     }
     return effects
   }
