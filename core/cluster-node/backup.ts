@@ -9,7 +9,6 @@ import type { SnapshotFile } from '../backup/snapshot.ts'
 import { RowFile } from '../replica/row-file.ts'
 import { nodeDisk } from '../store/files/disk.ts'
 import { scratchFolder } from '../store/files/layout.ts'
-import { applyBatches } from '../store/metadata/row-batch.ts'
 
 /** The folder that the broker of a leader has locked for backups. */
 export function leaderLock(dataDir: string, group: number, groups: number): string {
@@ -35,10 +34,8 @@ export async function forSingleNode(file: SnapshotFile, room: string): Promise<S
     for (const piece of file.pieces) appendFileSync(join(path, file.path), piece)
     const batches = new RowFile(nodeDisk, join(path, file.path)).read()
     const db = await openTable(path)
-    db.transactionSync(() => {
-      for (const { key, value } of applyBatches([], batches))
-        db.putSync(Buffer.from(key), Buffer.from(value))
-    })
+    const { writeTable } = await import('../store/metadata/lmdb-table.ts')
+    writeTable(db, batches)
     await db.close()
     const fd = nodeDisk.open(join(path, 'data.mdb'), false)
     const size = nodeDisk.size(fd)

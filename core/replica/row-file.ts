@@ -60,18 +60,18 @@ export class RowFile implements RowLog {
     return batches
   }
 
-  append(batches: readonly Uint8Array[]): void {
+  append(batches: readonly Uint8Array[], allRows?: () => Iterable<Row>): void {
     if (this.end === undefined) this.read()
     const { disk, fd, end = 0 } = this
     const record = recordOf(Buffer.concat(batches))
     disk.write(fd, record, record.length, end)
     disk.sync(fd)
     this.end = end + record.length
-    if (this.end > 2 * this.compactedSize + growthMin) this.compact()
+    if (this.end > 2 * this.compactedSize + growthMin)
+      this.compact(allRows?.() ?? applyBatches([], this.read()))
   }
 
-  private compact(): void {
-    const rows = applyBatches([], this.read())
+  private compact(rows: Iterable<Row>): void {
     this.disk.close(this.fd)
     replaceFile(this.disk, this.path, recordsOf(rows))
     this.fd = this.disk.open(this.path, false)

@@ -27,8 +27,11 @@ export interface RowLog {
   /** All batches so far (see RowBatch), oldest first. */
   read(): Uint8Array[]
   isEmpty(): boolean
-  /** Returns when a majority of the nodes has the batches. */
-  append(batches: readonly Uint8Array[]): void
+  /** Returns when a majority of the nodes has the batches. `allRows` spares a compaction from reading the log. */
+  append(
+    batches: readonly Uint8Array[],
+    allRows?: () => Iterable<{ readonly key: Uint8Array; readonly value: Uint8Array }>,
+  ): void
 }
 
 export interface ThreadStorage {

@@ -33,7 +33,7 @@ export class KeyValueStore {
   /** Writes batches (see RowBatch) in one transaction; returns when it is on disk. */
   write(batches: readonly Uint8Array[]): void {
     writeTable(this.opened(), batches)
-    this.replicated?.append(batches)
+    this.replicated?.append(batches, () => this.opened().getRange())
   }
 
   /** Answers the first of `ops`, or the writes at their beginning, which then share one commit. */

@@ -17,6 +17,7 @@ import type { Disk } from '../../../core/store/files/disk.ts'
 import { nodeDisk } from '../../../core/store/files/disk.ts'
 import { replicaFiles } from '../../../core/store/files/layout.ts'
 import type { FeedBlock } from '../../../core/store/format/feed-record.ts'
+import { KeyValueStore } from '../../../core/store/metadata/key-value-store.ts'
 import { applyBatches, RowBatch } from '../../../core/store/metadata/row-batch.ts'
 import { Random } from '../../sim/random.ts'
 import { newFolder, removeFolders } from '../store/store-bench.ts'
@@ -333,4 +334,22 @@ test('a file of rows is compacted, drops a torn batch, and notices damage', () =
   expect(rows()).toEqual(['first 1', 'later 2', 'often 29'])
   nodeDisk.write(fd, Buffer.of(0x7f), 1, 3)
   expect(rows).toThrow(/damaged/)
+})
+
+test('the rows of the key-value store are compacted from its table, with the latest write', async () => {
+  const path = join(newFolder(), 'rows')
+  const store = new KeyValueStore(newFolder(), new RowFile(fastDisk, path))
+  const expected = new Map<string, number>()
+  for (let fill = 1; fill <= 30; fill++) {
+    const [batch, key] = [new RowBatch(), fill === 1 ? 'first' : `key ${fill % 3}`]
+    batch.put(Buffer.from(key), Buffer.alloc(100_000, fill))
+    store.get({ op: 'keyValueGet', table: 't', keys: [Buffer.from(key)] })
+    store.write([batch.take()])
+    const rows = [...applyBatches([], new RowFile(fastDisk, path).read())]
+    expect(new Map(rows.map((row) => [`${row.key}`, row.value[0]]))).toEqual(
+      expected.set(key, fill),
+    )
+  }
+  expect(statSync(path).size).toBeLessThan(2_000_000)
+  await store.close()
 })
