@@ -1,6 +1,6 @@
 // Copies messages that are still alive (not settled) from old generations of the log to segments,
 // in small steps between two commits. A first pass counts the bytes of each queue, and a second one
-// copies: a queue with many bytes gets a segment of its own, the others share one. Messages that
+// copies them to the places that segment-layout.ts chooses. Messages that
 // are settled by then are never written a second time.
 
 import { join } from 'node:path'
@@ -22,18 +22,16 @@ import {
   targetWordsOf,
 } from '../format/wal-format.ts'
 import { levelKey } from '../format/wal-queue.ts'
+import { GatheredMessages } from './gathered-messages.ts'
+import type { QueueGroup } from './segment-layout.ts'
+import { SegmentLayout } from './segment-layout.ts'
 import type { Run } from './segment-writer.ts'
-import { SegmentWriter, targetsPerOpMax } from './segment-writer.ts'
+import { SegmentWriter } from './segment-writer.ts'
 
-/**
- * A queue with fewer bytes than this shares a segment with others. Otherwise each queue would get a
- * file of its own.
- */
-const ownSegmentBytes: number = 512 * 1024
 /** A file is read through a window of this size; a block is at most half of it. */
 const windowBytes: number = 2 * blockBytesMax
-/** About this many queues at most get a segment of their own, to limit the number of open files. */
-const ownSegmentsMax = 64
+/** An enqueue op takes about so many bytes besides its message. */
+const opBytes = 56
 const noParts: readonly Buffer[] = []
 
 export interface FinishedSegment {
@@ -41,16 +39,6 @@ export interface FinishedSegment {
   readonly number: number
   readonly size: number
   readonly runs: readonly Run[]
-}
-
-interface QueueShare {
-  bytes: number
-  /**
-   * Some of its messages are in other queues too. These are stored once, so all these queues use
-   * the shared segment.
-   */
-  shares: boolean
-  writer: SegmentWriter | undefined
 }
 
 export interface StoreFolders {
@@ -82,8 +70,9 @@ export class LogCompaction {
   private readonly salt: number
   private readonly sources: readonly Source[]
   private readonly dead: DeadPositions
-  /** By `levelKey`. */
-  private readonly shares: Map<number, QueueShare>
+  private readonly layout: SegmentLayout = new SegmentLayout()
+  private gathered: GatheredMessages = new GatheredMessages(0)
+  private readonly ownWriters: Map<QueueGroup, SegmentWriter> = new Map()
   private readonly writers: SegmentWriter[]
   private shared: SegmentWriter | undefined
   private phase: 'count' | 'copy' | 'done'
@@ -119,7 +108,6 @@ export class LogCompaction {
     this.sources = sources
     this.dead = dead
     this.finished = []
-    this.shares = new Map()
     this.writers = []
     this.shared = undefined
     this.phase = 'count'
@@ -145,6 +133,10 @@ export class LogCompaction {
     let left = bytes
     while (left > 0 && this.phase !== 'done') {
       if (this.fd < 0 && !this.open()) {
+        if (!this.gathered.isEmpty) {
+          this.gathered.writeSome(this.sharedWriter(), left)
+          return false
+        }
         this.endPass()
         continue
       }
@@ -220,7 +212,9 @@ export class LogCompaction {
 
   private endPass(): void {
     this.fileIndex = 0
-    if (this.phase === 'count' && this.shares.size > 0) {
+    if (this.phase === 'count' && !this.layout.isEmpty) {
+      this.layout.decide()
+      this.gathered = new GatheredMessages(this.layout.gatheredBytes)
       this.phase = 'copy'
       return
     }
@@ -275,18 +269,10 @@ export class LogCompaction {
   }
 
   private count(words: Int32Array, w: number, each: number): void {
-    const { targets } = this
-    const bytes = entryBytes(words, w)
-    for (let i = 0; i < targets.length; i += each) {
-      const queue = this.keyOf(i)
-      let share = this.shares.get(queue)
-      if (share === undefined) {
-        share = { bytes: 0, shares: false, writer: undefined }
-        this.shares.set(queue, share)
-      }
-      share.bytes += bytes + 40
-      if (targets.length > each) share.shares = true
-    }
+    const bytes = entryBytes(words, w) + opBytes
+    let group: QueueGroup | undefined
+    for (let i = 0; i < this.targets.length; i += each)
+      group = this.layout.count(this.keyOf(i), bytes, group)
   }
 
   /** The `levelKey` of a target: the messages of one priority level are kept together. */
@@ -296,32 +282,44 @@ export class LogCompaction {
   }
 
   private copy(words: Int32Array, w: number, end: number, each: number): void {
-    const { targets } = this
-    const writer = this.writerFor(this.keyOf(0))
+    const { layout, targets } = this
     const partWise = ((words[w + 1] as number) & inParts) !== 0
     const parts = partWise ? this.parts.last(entryBytes(words, w)) : noParts
     if (parts === undefined) return
-    for (let i = 0; i < targets.length; i += targetsPerOpMax * each) {
-      for (const part of parts) writer.addPart(part, 0, part.length)
-      writer.addEnqueue(words, w, end, targets.slice(i, i + targetsPerOpMax * each))
+    if (!layout.hasCopies || targets.length === each) {
+      this.copyFor(layout.groupOf(this.keyOf(0)), words, w, end, targets, parts)
+      return
     }
+    // Those that have no copy of their own are all in one group.
+    let group: QueueGroup | undefined
+    const sharing: number[] = []
+    for (let i = 0; i < targets.length; i += each) {
+      const [its, target] = [layout.groupOf(this.keyOf(i)), targets.slice(i, i + each)]
+      if (its.members.length === 1) this.copyFor(its, words, w, end, target, parts)
+      else {
+        group = its
+        sharing.push(...target)
+      }
+    }
+    if (group !== undefined) this.copyFor(group, words, w, end, sharing, parts)
   }
 
-  private writerFor(queue: number): SegmentWriter {
-    const share = this.shares.get(queue)
-    if (share?.writer !== undefined) return share.writer
-    const own =
-      share !== undefined &&
-      !share.shares &&
-      share.bytes >= ownSegmentBytes &&
-      this.writers.length <= ownSegmentsMax
-    if (own) {
-      share.writer = this.newWriter()
-      return share.writer
+  private copyFor(group: QueueGroup, ...message: Parameters<SegmentWriter['add']>): void {
+    if (group.place === 'gathered') this.gathered.add(group, ...message)
+    else (group.place === 'own' ? this.ownWriter(group) : this.sharedWriter()).add(...message)
+  }
+
+  private ownWriter(group: QueueGroup): SegmentWriter {
+    let writer = this.ownWriters.get(group)
+    if (writer === undefined) {
+      writer = this.newWriter()
+      this.ownWriters.set(group, writer)
     }
-    // A queue keeps the segment it began with, so that its messages are in order there.
+    return writer
+  }
+
+  private sharedWriter(): SegmentWriter {
     this.shared ??= this.newWriter()
-    if (share !== undefined) share.writer = this.shared
     return this.shared
   }
 

@@ -38,7 +38,9 @@ export interface Run {
 }
 
 /** An enqueue op with this many targets always has room for them in one block. */
-export const targetsPerOpMax = 4096
+const targetsPerOpMax = 4096
+/** A queue has to test the checksum of each block with one of its messages, so small groups get small blocks. */
+const groupBlockBytes = 16 * 1024
 
 /**
  * Bytes between two syncs. There are few, so that no sync delays the commits of the log for long.
@@ -91,9 +93,28 @@ export class SegmentWriter {
 
   /**
    * Copies an enqueue op from `words[w, end)`, where `end` is before its targets. In this segment
-   * it gets `targets` instead, of which there may be `targetsPerOpMax`.
+   * it gets `targets` instead. A large message has its bytes in `parts`.
    */
-  addEnqueue(words: Int32Array, w: number, end: number, targets: readonly number[]): void {
+  add(
+    words: Int32Array,
+    w: number,
+    end: number,
+    targets: readonly number[],
+    parts: readonly Buffer[],
+  ): void {
+    const most = targetsPerOpMax * targetWordsOf(words[w + 1] as number)
+    for (let i = 0; i < targets.length; i += most) {
+      for (const part of parts) this.addPart(part, 0, part.length)
+      this.addEnqueue(words, w, end, targets.length > most ? targets.slice(i, i + most) : targets)
+    }
+  }
+
+  /** The next messages are of other queues than those before. */
+  beginGroup(): void {
+    if (this.block.at * 4 >= groupBlockBytes) this.flush()
+  }
+
+  private addEnqueue(words: Int32Array, w: number, end: number, targets: readonly number[]): void {
     const body = end - w
     const size = body + targets.length
     if (this.block.room() < size) this.flush()
@@ -109,7 +130,7 @@ export class SegmentWriter {
   }
 
   /** Copies a part of a large message. The enqueue op of that message must follow. */
-  addPart(bytes: Buffer, from: number, size: number): void {
+  private addPart(bytes: Buffer, from: number, size: number): void {
     for (let done = 0; done < size; ) {
       if (this.block.room() <= partHeadWords) this.flush()
       const { block } = this

@@ -24,13 +24,14 @@ import { segmentBlockBytes } from '../format/wal-format.ts'
 import type { StoredRun } from '../format/wal-queue.ts'
 import { levelKey, WalQueue } from '../format/wal-queue.ts'
 import { ChunkReader } from './chunk-reader.ts'
+import { readFactorMax } from './segment-layout.ts'
 import { SingleReads } from './single-reads.ts'
 import type { Segment } from './sparse-segments.ts'
 import { isDead, SparseSegments } from './sparse-segments.ts'
 
 /**
  * Bytes of one read: some 10 000 small messages, or 16 of 64 KiB. `smallChunkBytes` is for when
- * memory is short.
+ * memory is short, or many queues share a segment.
  */
 const chunkBytes: number = 1024 * 1024
 const smallChunkBytes: number = 2 * segmentBlockBytes
@@ -274,7 +275,8 @@ export class Segments {
       return
     }
     // Int32 words are read from the slab, so the chunk begins at a multiple of 4.
-    const size = this.memoryLeft() > 0 ? chunkBytes : smallChunkBytes
+    const isSmall = this.memoryLeft() <= 0 || run.segment.runs.length > readFactorMax
+    const size = isSmall ? smallChunkBytes : chunkBytes
     if (!requests.hasRoom(readRequestWords) || !slabs.take(size + 4)) {
       this.postponed.push(queue)
       return
