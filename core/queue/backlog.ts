@@ -314,14 +314,16 @@ export class Backlog implements BacklogOwner {
    */
   private postponeDying(): void {
     if (this.list.stored.onDisk === 0) return
-    const dying = new Map<number, DeathReason>()
-    this.queue.history?.each((position, word) => {
-      const reason = reasonOf(word)
-      if (reason !== undefined && this.isStored(position)) dying.set(position, reason)
+    // There can be more of them than a Map can have entries.
+    const { history } = this.queue
+    const dying = new Float64Array(history?.count ?? 0)
+    let count = 0
+    history?.each((position, word) => {
+      if (reasonOf(word) !== undefined && this.isStored(position)) dying[count++] = position
     })
-    for (const [position, reason] of dying) {
+    for (const position of dying.subarray(0, count).sort()) {
       this.list.remove(position, true)
-      this.ensureWaitingDeaths().putStored(position, reason)
+      this.ensureWaitingDeaths().putStored(position, this.queue.dyingOf(position) as DeathReason)
     }
   }
 }

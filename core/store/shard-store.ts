@@ -19,7 +19,7 @@ import { WalRecovery } from './recovery/recovery.ts'
 import { Replay } from './recovery/replay.ts'
 import type { ReplayQueue } from './recovery/replay-queue.ts'
 import { isUnfinished, missingSegments } from './recovery/segment-state.ts'
-import type { SegmentListing, StoredSegment } from './segments/segment-reader.ts'
+import type { OnExpiries, SegmentListing, StoredSegment } from './segments/segment-reader.ts'
 import { listSegments, salvageSegment } from './segments/segment-reader.ts'
 import { ShardStreams } from './streams/shard-streams.ts'
 import { recoverStreams } from './streams/stream-recovery.ts'
@@ -127,13 +127,12 @@ export class ShardStore implements ShardStorage {
     disk.makeFolder(walFolder(folder))
     disk.makeFolder(segmentFolder(folder))
     const ids = [...log.queues.keys(), ...(unloaded?.durableIds() ?? [])]
-    const { segments, broken } = this.listSegments(ids)
     const keeper = new EntryKeeper(memory.arena, memory.slabs, memory.messages)
     const replay = new Replay(keeper, ids)
-    for (const { runs, expiries } of segments) {
-      for (const run of runs) replay.addStored(run)
-      for (const [queue, some] of expiries) replay.addExpiries(queue, some)
-    }
+    const { segments, broken } = this.listSegments(ids, (times, queue) =>
+      replay.addExpiries(queue, times),
+    )
+    for (const { runs } of segments) for (const run of runs) replay.addStored(run)
     const end = new WalRecovery(this.place(asideFolder(folder)), replay).run()
     for (const key of replay.queues.keys()) {
       const id = queueOfKey(key)
@@ -178,9 +177,9 @@ export class ShardStore implements ShardStorage {
    * Lists all segments. Unfinished ones are removed, and of damaged ones everything is used that
    * can be read.
    */
-  private listSegments(ids: readonly number[]): SegmentListing {
+  private listSegments(ids: readonly number[], onExpiries: OnExpiries): SegmentListing {
     const { disk, folder, salt, onReport } = this.parts
-    const { segments, broken } = listSegments(disk, segmentFolder(folder), salt)
+    const { segments, broken } = listSegments(disk, segmentFolder(folder), salt, onExpiries)
     if (broken.length === 0) return { segments, broken }
     // A segment without a valid footer is either unfinished or damaged. The log tells which, so
     // read it first.
@@ -196,7 +195,7 @@ export class ShardStore implements ShardStorage {
         onReport('info', 'a segment was not finished: its messages are in other files', { path })
         continue
       }
-      const salvaged = salvageSegment(disk, segment, salt)
+      const salvaged = salvageSegment(disk, segment, salt, onExpiries)
       if (salvaged.runs.length === 0) {
         const savedAs = this.moveAside(path)
         onReport('error', 'a segment is damaged: its messages are lost', {
@@ -274,7 +273,7 @@ export class ShardStore implements ShardStorage {
       for (const [position, table] of replayed.annotations) {
         queue.restoreAnnotation?.(position, table)
       }
-      replayed.expiries.each((position, at) => {
+      replayed.expiries.takeAll((position, at) => {
         if (replayed.isAlive(position)) queue.restoreExpiry(position, at)
       })
       replayed.each((position, row) => {

@@ -17,8 +17,10 @@ export class ReplayExpiries {
     page[slot] = at
   }
 
-  each(onExpiry: (position: number, at: number) => void): void {
+  /** Each page is freed when its times have been passed on. */
+  takeAll(onExpiry: (position: number, at: number) => void): void {
     for (const [start, page] of this.pages) {
+      this.pages.delete(start)
       page.forEach((at, slot) => {
         if (at !== 0) onExpiry(start + slot, at)
       })

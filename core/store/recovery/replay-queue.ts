@@ -169,6 +169,10 @@ export class ReplayQueue {
   }
 
   private forgetAnnotations(from: number, to: number): void {
+    if (to - from < this.annotations.size) {
+      for (let position = from; position < to; position++) this.annotations.delete(position)
+      return
+    }
     for (const position of this.annotations.keys()) {
       if (position >= from && position < to) this.annotations.delete(position)
     }

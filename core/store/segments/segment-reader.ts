@@ -35,11 +35,16 @@ export interface StoredSegment {
   readonly path: string
   readonly size: number
   readonly runs: readonly Run[]
+}
+
+interface SegmentIndex {
+  readonly runs: readonly Run[]
   /** By queue. */
   readonly expiries: ReadonlyMap<number, Expiries>
 }
 
-type SegmentIndex = Pick<StoredSegment, 'runs' | 'expiries'>
+/** Gets the times of one queue in one segment. Those of all segments together could fill the heap. */
+export type OnExpiries = (expiries: Expiries, queue: number) => void
 
 export interface SegmentListing {
   readonly segments: readonly StoredSegment[]
@@ -54,7 +59,12 @@ export interface BrokenSegment {
 }
 
 /** Reads the footers of all segments in the folder, oldest first. */
-export function listSegments(disk: Disk, folder: string, salt: number): SegmentListing {
+export function listSegments(
+  disk: Disk,
+  folder: string,
+  salt: number,
+  onExpiries?: OnExpiries,
+): SegmentListing {
   const segments: StoredSegment[] = []
   const broken: BrokenSegment[] = []
   for (const name of disk.list(folder).sort(byNumbers)) {
@@ -63,7 +73,8 @@ export function listSegments(disk: Disk, folder: string, salt: number): SegmentL
     const path = join(folder, name)
     const found = readSegment(disk, path, id.generation, salt)
     if (found === undefined) broken.push({ ...id, path })
-    else segments.push({ ...id, path, ...found })
+    else segments.push({ ...id, path, size: found.size, runs: found.runs })
+    if (onExpiries !== undefined) found?.expiries.forEach(onExpiries)
   }
   return { segments, broken }
 }
@@ -133,7 +144,12 @@ function readIndex(reader: BlockReader): SegmentIndex | undefined {
 /**
  * Finds out what a segment holds by reading all its blocks, as its footer or its index is damaged.
  */
-export function salvageSegment(disk: Disk, segment: BrokenSegment, salt: number): StoredSegment {
+export function salvageSegment(
+  disk: Disk,
+  segment: BrokenSegment,
+  salt: number,
+  onExpiries?: OnExpiries,
+): StoredSegment {
   const runs = new Map<number, Run>()
   const expiries = new Map<number, Expiries>()
   const onBlock = (reader: BlockReader): void => {
@@ -143,7 +159,8 @@ export function salvageSegment(disk: Disk, segment: BrokenSegment, salt: number)
     }
   }
   const size = eachBlock(disk, segment, salt, onBlock, () => {}, 0)
-  return { ...segment, size, runs: [...runs.values()], expiries }
+  if (onExpiries !== undefined) expiries.forEach(onExpiries)
+  return { ...segment, size, runs: [...runs.values()] }
 }
 
 function noteTargets(
