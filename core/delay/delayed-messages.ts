@@ -188,7 +188,7 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
       extraSize: words[e + 3] as number,
       propsSize: props.length,
     }
-    if (!context.copies.copyUnder(words, e, head)) {
+    if (this.rows.size >= inMemoryMax || !context.copies.copyUnder(words, e, head)) {
       this.refused = true
       return row
     }
@@ -588,3 +588,6 @@ function quantile(values: number[], share: number): number {
   const i = Math.min(values.length - 1, Math.floor(values.length * share))
   return values[i] as number
 }
+
+/** A Map in which entries come and go cannot have more than 2^23. The rest is for messages that are read back. */
+const inMemoryMax = 7_000_000
