@@ -226,6 +226,7 @@ class Session {
         ),
       deep: (options) => this.#runDeep(subject, options),
       restart: async () => (await subject.broker.restart()) / 1000,
+      url: () => `amqp://${subject.broker.target.host}:${subject.broker.target.port}`,
       megabytes: () => subject.broker.megabytes() ?? Number.NaN,
       ownMax: () => maxOf(subject, this.#options),
       peerMax: async () =>

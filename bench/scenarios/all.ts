@@ -12,6 +12,7 @@ import { idleConnectionScenarios } from './idle-connections.ts'
 import { latencyScenarios } from './latency.ts'
 import { libraryScenarios } from './library.ts'
 import { linkScenarios } from './links.ts'
+import { manyBacklogsScenarios } from './many-backlogs.ts'
 import { manyQueuesScenarios } from './many-queues.ts'
 import { mqttScenarios } from './mqtt.ts'
 import { persistentScenarios } from './persistent.ts'
@@ -42,6 +43,7 @@ export const allScenarios: readonly Scenario[] = [
   ...queueFeatureScenarios,
   ...deepQueueScenarios,
   ...recoveryScenarios,
+  ...manyBacklogsScenarios,
   ...stompScenarios,
   ...amqp10Scenarios,
   ...streamScenarios,

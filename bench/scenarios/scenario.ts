@@ -44,6 +44,8 @@ export type ScenarioContext = {
   deep(options: Partial<LoadOptions>): Promise<DeepRun>
   /** Kills the broker and starts it again; seconds until it takes a connection. */
   restart(): Promise<number>
+  /** Where a client library reaches the broker by AMQP. */
+  url(): string
   /** Resident megabytes of the broker. */
   megabytes(): number
   /** Rate of 16 B auto-ack messages this broker reached (measured once). */
