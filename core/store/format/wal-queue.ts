@@ -19,6 +19,8 @@ export interface StoredRun {
   readonly segment: RunSegment
   readonly from: number
   readonly to: number
+  /** Whether a piece of it has been read. */
+  isBegun?: boolean
   /** Offset of the block to read next. */
   offset: number
   /**

@@ -8,6 +8,8 @@ export class GatheredMessages {
   /** For each message: the sizes of its op and of its targets, then the op without targets, then these. */
   private words: Int32Array
   private end = 0
+  /** How many messages of the first group are written. */
+  private written = 0
   /** Where the messages of each group begin in `words`. */
   private readonly starts: Map<QueueGroup, number[]> = new Map()
   /** The parts of large messages, by where these begin. */
@@ -50,15 +52,16 @@ export class GatheredMessages {
     else starts.push(start)
   }
 
-  /** Writes whole groups, until that makes about so many bytes. */
+  /** Writes about so many bytes. */
   writeSome(writer: SegmentWriter, bytes: number): void {
     const { words } = this
     const until = writer.at + bytes
     const targets: number[] = []
     for (const [group, starts] of this.starts) {
-      if (writer.at >= until) return
-      writer.beginGroup()
-      for (const start of starts) {
+      if (this.written === 0) writer.beginGroup()
+      for (; this.written < starts.length; this.written++) {
+        if (writer.at >= until) return
+        const start = starts[this.written] as number
         const opEnd = start + 2 + (words[start] as number)
         const count = words[start + 1] as number
         for (let i = 0; i < count; i++) targets[i] = words[opEnd + i] as number
@@ -66,6 +69,7 @@ export class GatheredMessages {
         writer.add(words, start + 2, opEnd, targets, this.parts.get(start) ?? [])
       }
       this.starts.delete(group)
+      this.written = 0
     }
   }
 }

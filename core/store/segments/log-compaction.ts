@@ -30,8 +30,8 @@ import { SegmentWriter } from './segment-writer.ts'
 
 /** A file is read through a window of this size; a block is at most half of it. */
 const windowBytes: number = 2 * blockBytesMax
-/** An enqueue op takes about so many bytes besides its message. */
-const opBytes = 56
+/** An enqueue op takes about so many bytes besides its message and its targets. */
+const opBytes = 44
 const noParts: readonly Buffer[] = []
 
 export interface FinishedSegment {
@@ -70,6 +70,8 @@ export class LogCompaction {
   private readonly salt: number
   private readonly sources: readonly Source[]
   private readonly dead: DeadPositions
+  /** Whether a message may be stored more than once. */
+  private readonly mayCopy: boolean
   private readonly layout: SegmentLayout = new SegmentLayout()
   private gathered: GatheredMessages = new GatheredMessages(0)
   private readonly ownWriters: Map<QueueGroup, SegmentWriter> = new Map()
@@ -100,7 +102,9 @@ export class LogCompaction {
     generation: number,
     sources: readonly Source[],
     dead: DeadPositions,
+    mayCopy: boolean,
   ) {
+    this.mayCopy = mayCopy
     this.disk = disk
     this.folders = folders
     this.salt = salt
@@ -213,7 +217,7 @@ export class LogCompaction {
   private endPass(): void {
     this.fileIndex = 0
     if (this.phase === 'count' && !this.layout.isEmpty) {
-      this.layout.decide()
+      this.layout.decide(this.mayCopy)
       this.gathered = new GatheredMessages(this.layout.gatheredBytes)
       this.phase = 'copy'
       return
@@ -272,7 +276,7 @@ export class LogCompaction {
     const bytes = entryBytes(words, w) + opBytes
     let group: QueueGroup | undefined
     for (let i = 0; i < this.targets.length; i += each)
-      group = this.layout.count(this.keyOf(i), bytes, group)
+      group = this.layout.count(this.keyOf(i), bytes, this.targets.length / each, group)
   }
 
   /** The `levelKey` of a target: the messages of one priority level are kept together. */
@@ -290,18 +294,14 @@ export class LogCompaction {
       this.copyFor(layout.groupOf(this.keyOf(0)), words, w, end, targets, parts)
       return
     }
-    // Those that have no copy of their own are all in one group.
-    let group: QueueGroup | undefined
-    const sharing: number[] = []
+    const byGroup = new Map<QueueGroup, number[]>()
     for (let i = 0; i < targets.length; i += each) {
-      const [its, target] = [layout.groupOf(this.keyOf(i)), targets.slice(i, i + each)]
-      if (its.members.length === 1) this.copyFor(its, words, w, end, target, parts)
-      else {
-        group = its
-        sharing.push(...target)
-      }
+      const group = layout.groupOf(this.keyOf(i))
+      const some = byGroup.get(group)
+      if (some === undefined) byGroup.set(group, targets.slice(i, i + each))
+      else for (let k = 0; k < each; k++) some.push(targets[i + k] as number)
     }
-    if (group !== undefined) this.copyFor(group, words, w, end, sharing, parts)
+    for (const [group, some] of byGroup) this.copyFor(group, words, w, end, some, parts)
   }
 
   private copyFor(group: QueueGroup, ...message: Parameters<SegmentWriter['add']>): void {

@@ -6,7 +6,9 @@
 //   gathered  small groups follow there, one after the other
 //
 // Queues that share messages form a group, so that those are stored once. If a group has members with only a small
-// part of its messages, these get copies and become groups of their own.
+// part of its messages, these get copies and form small groups.
+
+import { segmentBlockBytes } from '../format/wal-format.ts'
 
 /** A queue with fewer bytes than this shares a segment with others. Otherwise each would get a file. */
 const ownSegmentBytes: number = 512 * 1024
@@ -14,20 +16,27 @@ const ownSegmentBytes: number = 512 * 1024
 const ownSegmentsMax = 64
 /** A queue should not have to read more than so many times its own bytes. */
 export const readFactorMax = 32
-/** The copies for the small members of a group may have so many times its bytes, or none are made. */
-const copyFactorMax = 2
+/** A message with more targets than this is a broadcast, which is not copied for each of them. */
+const narrowTargetsMax = 16
+/** The copies of a group's other messages may have so many times its bytes, or none are made. */
+const copyFactorMax = 3
+/** A segment takes about so many bytes for each queue of a message. */
+const targetBytes = 12
 /** Gathered messages are held in memory. Only a compaction of several generations can have so many bytes. */
 const gatheredBytesMax: number = 128 * 1024 * 1024
 
-export interface QueueGroup {
-  place: 'own' | 'mixed' | 'gathered'
-  /** Each message counts once. */
+/** How many bytes a queue or a group takes in a segment, and how many of these are the messages of broadcasts. */
+interface Sizes {
   bytes: number
+  broadcastBytes: number
+}
+
+export interface QueueGroup extends Sizes {
+  place: 'own' | 'mixed' | 'gathered'
   members: Member[]
 }
 
-interface Member {
-  bytes: number
+interface Member extends Sizes {
   group: QueueGroup
 }
 
@@ -43,34 +52,33 @@ export class SegmentLayout {
   }
 
   // HOT: once per message of an old generation and queue
-  /** Counts a message for a queue. For each further queue of the same message, `earlier` is the last result. */
-  count(queue: number, bytes: number, earlier: QueueGroup | undefined): QueueGroup {
+  /** Counts a message for one of its `targets` queues. For each further one, `earlier` is the last result. */
+  count(
+    queue: number,
+    bytes: number,
+    targets: number,
+    earlier: QueueGroup | undefined,
+  ): QueueGroup {
     const member = this.memberOf(queue)
-    member.bytes += bytes
-    if (earlier === undefined) member.group.bytes += bytes
+    const broadcastBytes = targets > narrowTargetsMax ? bytes : 0
+    grow(member, bytes + targetBytes, broadcastBytes)
+    if (earlier === undefined) grow(member.group, bytes + targets * targetBytes, broadcastBytes)
     else if (earlier !== member.group) merge(earlier, member.group)
     return member.group
   }
 
-  /** To be called when all messages are counted. */
-  decide(): void {
-    for (const group of this.groups()) this.separateSmallMembers(group)
+  /** To be called when all messages are counted. `mayCopy` says that the disk has room for copies. */
+  decide(mayCopy: boolean): void {
+    if (mayCopy) for (const group of this.groups()) this.separateSmallMembers(group)
     const groups = this.groups().sort((one, other) => one.bytes - other.bytes)
     const large = groups.filter(
-      ({ bytes, members }) => members.length === 1 && bytes >= ownSegmentBytes,
+      ({ bytes, members, place }) =>
+        place === 'mixed' && members.length === 1 && bytes >= ownSegmentBytes,
     )
     for (const group of large.slice(-ownSegmentsMax)) group.place = 'own'
-    const others = groups.filter(({ place }) => place !== 'own')
-    const total = bytesOf(others)
-    for (const group of others) {
-      if (
-        group.bytes * readFactorMax >= total ||
-        this.gatheredBytes + group.bytes > gatheredBytesMax
-      )
-        return
-      group.place = 'gathered'
-      this.gatheredBytes += group.bytes
-    }
+    const others = groups.filter(({ place }) => place === 'mixed')
+    const total = sumOf(others).bytes
+    for (const group of others) if (group.bytes * readFactorMax < total) this.gather([group])
   }
 
   groupOf(queue: number): QueueGroup {
@@ -80,12 +88,37 @@ export class SegmentLayout {
   private separateSmallMembers(group: QueueGroup): void {
     if (group.bytes < ownSegmentBytes) return
     const small = group.members.filter(({ bytes }) => bytes * readFactorMax < group.bytes)
-    if (small.length === 0 || bytesOf(small) > copyFactorMax * group.bytes) return
+    const { bytes, broadcastBytes } = sumOf(small)
+    if (small.length === 0 || bytes - broadcastBytes > copyFactorMax * group.bytes) return
+    // The copies of broadcasts get as many bytes as the group has, so several members may have to share one.
+    // Groups that are smaller than a block would gain little.
+    const count =
+      broadcastBytes <= group.bytes
+        ? small.length
+        : Math.floor(group.bytes / Math.max(group.broadcastBytes, segmentBlockBytes))
+    const size = Math.ceil(small.length / count)
+    const parts = Array.from({ length: Math.ceil(small.length / size) }, (_, i) =>
+      partOf(group, small.slice(i * size, (i + 1) * size)),
+    )
+    if (parts.length < 2 || !this.gather(parts)) return
     this.hasCopies = true
-    for (const member of small)
-      member.group = { place: 'mixed', bytes: member.bytes, members: [member] }
-    group.members = group.members.filter((member) => member.group === group)
-    group.bytes = Math.min(group.bytes, bytesOf(group.members))
+    for (const part of parts) for (const member of part.members) member.group = part
+    Object.assign(
+      group,
+      partOf(
+        group,
+        group.members.filter((member) => member.group === group),
+      ),
+    )
+  }
+
+  /** False if these groups would take too much memory. */
+  private gather(groups: readonly QueueGroup[]): boolean {
+    const bytes = this.gatheredBytes + sumOf(groups).bytes
+    if (bytes > gatheredBytesMax) return false
+    this.gatheredBytes = bytes
+    for (const group of groups) group.place = 'gathered'
+    return true
   }
 
   private groups(): QueueGroup[] {
@@ -95,7 +128,11 @@ export class SegmentLayout {
   private memberOf(queue: number): Member {
     let member = this.members.get(queue)
     if (member === undefined) {
-      member = { bytes: 0, group: { place: 'mixed', bytes: 0, members: [] } }
+      member = {
+        bytes: 0,
+        broadcastBytes: 0,
+        group: { place: 'mixed', bytes: 0, broadcastBytes: 0, members: [] },
+      }
       member.group.members.push(member)
       this.members.set(queue, member)
     }
@@ -105,13 +142,28 @@ export class SegmentLayout {
 
 function merge(one: QueueGroup, other: QueueGroup): void {
   const [larger, smaller] = one.members.length >= other.members.length ? [one, other] : [other, one]
-  larger.bytes += smaller.bytes
+  grow(larger, smaller.bytes, smaller.broadcastBytes)
   for (const member of smaller.members) {
     member.group = larger
     larger.members.push(member)
   }
 }
 
-function bytesOf(all: readonly { readonly bytes: number }[]): number {
-  return all.reduce((sum, { bytes }) => sum + bytes, 0)
+/** A group of some members of `whole`, with the sizes that it has at most. */
+function partOf(whole: QueueGroup, members: Member[]): QueueGroup {
+  const sum = sumOf(members)
+  const broadcastBytes = Math.min(whole.broadcastBytes, sum.broadcastBytes)
+  const bytes = Math.min(whole.bytes, sum.bytes - sum.broadcastBytes + broadcastBytes)
+  return { place: 'mixed', members, bytes, broadcastBytes }
+}
+
+function sumOf(all: readonly Sizes[]): Sizes {
+  const sum = { bytes: 0, broadcastBytes: 0 }
+  for (const { bytes, broadcastBytes } of all) grow(sum, bytes, broadcastBytes)
+  return sum
+}
+
+function grow(sizes: Sizes, bytes: number, broadcastBytes: number): void {
+  sizes.bytes += bytes
+  sizes.broadcastBytes += broadcastBytes
 }

@@ -31,7 +31,7 @@ import { isDead, SparseSegments } from './sparse-segments.ts'
 
 /**
  * Bytes of one read: some 10 000 small messages, or 16 of 64 KiB. `smallChunkBytes` is for when
- * memory is short, or many queues share a segment.
+ * memory is short, and for the first read from a segment that many queues share.
  */
 const chunkBytes: number = 1024 * 1024
 const smallChunkBytes: number = 2 * segmentBlockBytes
@@ -275,13 +275,15 @@ export class Segments {
       return
     }
     // Int32 words are read from the slab, so the chunk begins at a multiple of 4.
-    const isSmall = this.memoryLeft() <= 0 || run.segment.runs.length > readFactorMax
+    const isSmall =
+      this.memoryLeft() <= 0 || (!run.isBegun && run.segment.runs.length > readFactorMax)
     const size = isSmall ? smallChunkBytes : chunkBytes
     if (!requests.hasRoom(readRequestWords) || !slabs.take(size + 4)) {
       this.postponed.push(queue)
       return
     }
     const at = (slabs.at + 3) & ~3
+    run.isBegun = true
     const fetch = { queue, run, slab: slabs.slab, at, size }
     const index = requests.reserve(readRequestWords)
     const { words } = requests

@@ -62,6 +62,9 @@ interface Waiting {
   readonly empty: boolean
 }
 
+/** With less room, each message is stored only once (see segment-layout.ts). */
+const freeBytesForCopies = 1e9
+
 export class LogBackground {
   private readonly parts: BackgroundParts
   /**
@@ -207,7 +210,7 @@ export class LogBackground {
     const { generation, number } = segment
     const path = join(this.parts.folders.segments, segmentName(generation, number))
     const source = { path, file: generation }
-    return { number, retirement: new LogCompaction(this.parts, generation, [source], dead) }
+    return { number, retirement: new LogCompaction(this.parts, generation, [source], dead, false) }
   }
 
   /**
@@ -251,7 +254,10 @@ export class LogBackground {
       path: join(this.parts.folders.wal, walFileName(file)),
       file,
     }))
-    const retirement = new LogCompaction(this.parts, generation, sources, dead)
+    const { disk, folders } = this.parts
+    // A quota does not show in the free bytes, so there are no copies after a failure either.
+    const mayCopy = this.failure === undefined && disk.freeBytes(folders.wal) > freeBytesForCopies
+    const retirement = new LogCompaction(this.parts, generation, sources, dead, mayCopy)
     this.waiting = undefined
     this.dead = dead
     return retirement

@@ -16,6 +16,7 @@ const ids = Array.from({ length: 200 }, (_, i) => i + 1)
 class Backlogs {
   readonly folder = newFolder()
   readBytes = 0
+  freeBytes = 1e10
   store: StoreBench
   private readonly expected = new Map(ids.map((id) => [id, [] as string[]]))
   private readonly generationBytes: number
@@ -34,7 +35,7 @@ class Backlogs {
     }
     const { generationBytes } = this
     this.store = new StoreBench(this.folder, ids, {
-      disk: { ...fastDisk, read },
+      disk: { ...fastDisk, read, freeBytes: () => this.freeBytes },
       generationBytes,
       queueMemoryBudget: 0,
     })
@@ -46,6 +47,11 @@ class Backlogs {
     this.store.publish([...new Set(queues)], body)
     for (const id of new Set(queues)) this.expected.get(id)?.push(body)
     if (this.count % 100 === 0) this.store.commit()
+  }
+
+  storedBytes(): number {
+    const folder = segmentFolder(this.folder)
+    return readdirSync(folder).reduce((sum, name) => sum + statSync(join(folder, name)).size, 0)
   }
 
   /** Takes this share of the messages of a queue, and checks them. */
@@ -61,21 +67,25 @@ test.each<[string, number, (i: number) => number[]]>([
   ['to one queue each', 1, (i) => [1 + (i % 200)]],
   ['to groups of four queues', 1, (i) => [1, 51, 101, 151].map((first) => first + (i % 50))],
   ['to one queue each, and all to another', 2, (i) => [1 + (i % 199), 200]],
+  ['to one queue each, and some to all', 2, (i) => (i % 50 === 7 ? ids : [1 + (i % 200)])],
   ['to one queue each, and one to all', 1, (i) => (i === 7 ? ids : [1 + (i % 200)])],
 ])('messages %s are stored %i times, and read back cheaply', (_, copies, queuesOf) => {
   const backlogs = new Backlogs(1e9)
   for (let i = 0; i < 4000; i++) backlogs.publish(queuesOf(i), 2000)
   backlogs.restart()
   backlogs.restart()
-  const folder = segmentFolder(backlogs.folder)
-  const stored = readdirSync(folder).reduce(
-    (sum, name) => sum + statSync(join(folder, name)).size,
-    0,
-  )
-  expect(Math.round(stored / 8e6)).toBe(copies)
+  expect(Math.round(backlogs.storedBytes() / 8e6)).toBe(copies)
   backlogs.readBytes = 0
   for (const id of ids) backlogs.take(id)
-  expect(backlogs.readBytes / ids.length).toBeLessThan(600_000)
+  expect(backlogs.readBytes / ids.length).toBeLessThan(1_500_000)
+})
+
+test('no copies are made on a disk that is nearly full', () => {
+  const backlogs = new Backlogs(1e9)
+  backlogs.freeBytes = 50e6
+  for (let i = 0; i < 1000; i++) backlogs.publish([1 + (i % 199), 200], 2000)
+  backlogs.restart()
+  expect(Math.round(backlogs.storedBytes() / 2e6)).toBe(1)
 })
 
 test('a message that is large, but a small part of its segment, is read back whole', () => {
@@ -96,6 +106,7 @@ test.each(storeSeeds(2))(
       for (let i = 0; i < 4000; i++) {
         const queues = random.chance(audited) ? [any(), 1] : [any()]
         while (random.chance(further)) queues.push(any())
+        if (random.chance(0.005)) backlogs.publish(ids.slice(any() - 1), random.between(8, 2000))
         backlogs.publish(queues, random.between(8, random.chance(0.001) ? 700_000 : 2000))
       }
       for (const id of ids) if (random.chance(0.8)) backlogs.take(id, 0.95)
