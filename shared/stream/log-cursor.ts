@@ -69,6 +69,8 @@ export function fixedStart(
  */
 export type AtCursor = 'chunk' | 'end' | 'damaged'
 
+const followingMax = 256
+
 export class LogCursor {
   readonly header: ChunkHeader
   /**
@@ -83,6 +85,8 @@ export class LogCursor {
   private readonly files: LogFiles
   private readonly folder: string
   private base: number
+  /** Some of the committed segments behind this one. To list the folder at each would take quadratic time. */
+  private following: number[] = []
 
   constructor(files: LogFiles, folder: string) {
     this.files = files
@@ -101,6 +105,7 @@ export class LogCursor {
   attach(spec: OffsetSpec, end: StreamEnd): void {
     this.close()
     this.startOffset = 0
+    this.following = []
     const bases = end.base < 0 ? [] : this.bases().filter((base) => base <= end.base)
     const first = bases[0]
     if (first === undefined) return this.toEnd(end)
@@ -126,7 +131,7 @@ export class LogCursor {
       }
       // Files are made longer before they are written, so behind the last chunk there can be zeros.
       const isOver = at < 0 || window.bytes[at] === 0
-      if (last || !isOver || !this.nextSegment()) return 'damaged'
+      if (last || !isOver || !this.nextSegment(end)) return 'damaged'
     }
   }
 
@@ -153,7 +158,7 @@ export class LogCursor {
       this.position = found
       return true
     }
-    return this.base < end.base && this.nextSegment()
+    return this.base < end.base && this.nextSegment(end)
   }
 
   close(): void {
@@ -171,8 +176,17 @@ export class LogCursor {
     return true
   }
 
-  private nextSegment(): boolean {
-    for (const base of this.bases()) {
+  private nextSegment(end: StreamEnd): boolean {
+    if (this.enterNextOf(this.following)) return true
+    const bases = this.bases()
+    this.following = bases
+      .filter((base) => base > this.base && base <= end.base)
+      .slice(0, followingMax)
+    return this.enterNextOf(bases)
+  }
+
+  private enterNextOf(bases: readonly number[]): boolean {
+    for (const base of bases) {
       if (base <= this.base) continue
       try {
         this.enter(base, fileHeaderBytes)
@@ -205,17 +219,26 @@ export class LogCursor {
   private toTimestamp(bases: readonly number[], end: StreamEnd, time: number): void {
     // Looks for the last segment that begins before the time. The first message of that time or
     // later is in this segment, or it is the first one of the next.
-    for (let i = bases.length - 1; i >= 0; i--) {
-      const base = bases[i] as number
-      const isBefore = (view: DataView): boolean => readU64(view, 8) < time
-      const beginsBefore = (index: IndexFile): boolean =>
-        index.count > 0 && isBefore(index.record(0))
-      if (i > 0 && !this.withIndex(base, beginsBefore)) continue
-      const position = this.withIndex(base, (index) => index.positionOf(index.search(isBefore)))
-      if (position !== undefined) return this.enter(base, position)
-      const next = bases[i + 1]
-      return next === undefined ? this.toEnd(end) : this.enter(next, fileHeaderBytes)
+    const isBefore = (view: DataView): boolean => readU64(view, 8) < time
+    const beginsBefore = (index: IndexFile) =>
+      index.count > 0 ? isBefore(index.record(0)) : undefined
+    let [found, low, high] = [0, 1, bases.length]
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      // A segment without an index tells nothing, so the one before it is asked.
+      let at = middle + 1
+      let answer: boolean | undefined
+      while (answer === undefined && --at >= low)
+        answer = this.withIndex(bases[at] as number, beginsBefore)
+      if (answer === true) found = at
+      if (answer === false) high = at
+      else low = middle + 1
     }
+    const [base = 0, next] = bases.slice(found, found + 2)
+    const position = this.withIndex(base, (index) => index.positionOf(index.search(isBefore)))
+    if (position !== undefined) this.enter(base, position)
+    else if (next === undefined) this.toEnd(end)
+    else this.enter(next, fileHeaderBytes)
   }
 
   private enter(base: number, position: number): void {

@@ -464,3 +464,19 @@ test('the last of very many publishers in one commit is known after a crash', ()
   builder.end()
   expect(scanStream(nodeDisk, folder, true).tracking.sequences.has(`${names.at(-1)}`)).toBe(true)
 })
+
+test('a reader of many segments lists them seldom, and opens few to find a time', () => {
+  const folder = newFolder()
+  const end = write(folder, 60, { size: 3000, step: 10 }).end()
+  const [list, open] = [vi.spyOn(files, 'list'), vi.spyOn(files, 'open')]
+  new LogCursor(files, folder).attach({ kind: 'timestamp', value: 1015 }, end)
+  expect(open.mock.calls.length).toBeLessThan(10)
+  expect(readFrom(folder, { kind: 'first' })).toHaveLength(60)
+  expect(list.mock.calls.length).toBeLessThan(5)
+  for (const name of segments(folder).slice(28, 32))
+    nodeDisk.remove(join(folder, name.replace('.segment', '.index')))
+  for (let i = 0; i < 60; i++) {
+    const [first] = readFrom(folder, { kind: 'timestamp', value: 1000 + 10 * i })
+    expect(first).toBe(i > 28 && i <= 32 ? 280 : 10 * i)
+  }
+})
