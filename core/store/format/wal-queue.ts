@@ -4,6 +4,7 @@ import { AliveSet } from '../../log/alive-set.ts'
 import type { BacklogOwner, QueueLog } from '../../log/log.ts'
 import { levelOf, levelSpan } from '../../log/log.ts'
 import type { MessageParts } from './message-parts.ts'
+import type { RunIndex } from './run-index.ts'
 
 /** The segment of a run, as the shard keeps it. */
 export interface RunSegment {
@@ -19,7 +20,10 @@ export interface StoredRun {
   readonly segment: RunSegment
   readonly from: number
   readonly to: number
-  /** Whether a piece of it has been read. */
+  /** Only in a search for single messages, as is the position that was looked for last. */
+  readonly index?: RunIndex | undefined
+  sought?: number
+  /** Whether a piece of it has been read, since the last jump of a search. */
   isBegun?: boolean
   /** Offset of the block to read next. */
   offset: number

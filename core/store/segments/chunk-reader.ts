@@ -121,7 +121,9 @@ export class ChunkReader {
     for (let t = end - count * size; t < end; t += size) {
       if (words[t] !== queue.queue) continue
       const position = joinWords(words[t + 1] as number, words[t + 2] as number)
-      if (position < queue.loadedTo || position < run.from || position >= run.to) continue
+      if (position < run.from || position >= run.to) continue
+      run.index?.note(position, run.offset + reader.at)
+      if (position < queue.loadedTo) continue
       if (position < queue.owner.storedFrom() || position >= queue.owner.storedTo()) continue
       if (!queue.alive.has(position)) continue
       const row = this.keep(run, reader, w)

@@ -20,6 +20,7 @@ import {
   ReadFailure,
   readRequestWords,
 } from '../format/log-wire.ts'
+import { RunIndex } from '../format/run-index.ts'
 import { segmentBlockBytes } from '../format/wal-format.ts'
 import type { StoredRun } from '../format/wal-queue.ts'
 import { levelKey, WalQueue } from '../format/wal-queue.ts'
@@ -31,7 +32,7 @@ import { isDead, SparseSegments } from './sparse-segments.ts'
 
 /**
  * Bytes of one read: some 10 000 small messages, or 16 of 64 KiB. `smallChunkBytes` is for when
- * memory is short, and for the first read from a segment that many queues share.
+ * memory is short, and for the first read of a search, or from a segment that many queues share.
  */
 const chunkBytes: number = 1024 * 1024
 const smallChunkBytes: number = 2 * segmentBlockBytes
@@ -187,7 +188,7 @@ export class Segments {
   rewind(queue: WalQueue): void {
     queue.loadedTo = 0
     queue.runs.length = 0
-    this.collectRuns(queue, queue.runs)
+    this.collectRuns(queue, queue)
   }
 
   /** Reads single messages from disk (see `readSome` of Log). */
@@ -195,16 +196,26 @@ export class Segments {
     const owner = new SingleReads(queue.owner, wanted, sink)
     const pass = new WalQueue(queue.queue, owner, levelOf(queue.base))
     pass.alive = wanted
-    this.collectRuns(queue, pass.runs)
+    this.collectRuns(queue, pass)
     return () => {
       if (!queue.deleted) this.fetch(pass)
     }
   }
 
-  private collectRuns(queue: WalQueue, found: StoredRun[]): void {
+  /** `reader` is the queue itself, or a pass of `readSome`. */
+  private collectRuns(queue: WalQueue, reader: WalQueue): void {
     for (const segment of this.segments) {
-      for (const { queue: owner, from, to, offset } of segment.runs) {
-        if (owner === queue) found.push({ segment, from, to, offset })
+      for (const run of segment.runs) {
+        if (run.queue !== queue) continue
+        const { from, to, offset } = run
+        if (reader !== queue) run.index ??= new RunIndex(from, offset)
+        reader.runs.push({
+          segment,
+          from,
+          to,
+          offset,
+          index: reader === queue ? undefined : run.index,
+        })
       }
     }
   }
@@ -274,10 +285,10 @@ export class Segments {
       this.end(queue, true)
       return
     }
+    const isShort =
+      !run.isBegun && (run.index !== undefined || run.segment.runs.length > readFactorMax)
+    const size = isShort || this.memoryLeft() <= 0 ? smallChunkBytes : chunkBytes
     // Int32 words are read from the slab, so the chunk begins at a multiple of 4.
-    const isSmall =
-      this.memoryLeft() <= 0 || (!run.isBegun && run.segment.runs.length > readFactorMax)
-    const size = isSmall ? smallChunkBytes : chunkBytes
     if (!requests.hasRoom(readRequestWords) || !slabs.take(size + 4)) {
       this.postponed.push(queue)
       return
@@ -310,7 +321,7 @@ export class Segments {
     const to = owner.storedTo()
     for (let run = runs[0]; run !== undefined && from < to; run = runs[0]) {
       const next = alive.firstAlive(Math.max(run.from, from))
-      if (next < run.to) return next < to ? run : undefined
+      if (next < run.to) return next < to ? seek(run, next) : undefined
       if (run.to > to) return undefined
       runs.shift()
     }
@@ -349,7 +360,7 @@ export class Segments {
   private renewRuns(pass: WalQueue): void {
     const queue = this.parts.queues.get(levelKey(pass.queue, pass.base))
     pass.runs.length = 0
-    if (queue !== undefined) this.collectRuns(queue, pass.runs)
+    if (queue !== undefined) this.collectRuns(queue, pass)
   }
 
   private end(queue: WalQueue, exhausted: boolean): void {
@@ -363,4 +374,17 @@ export class Segments {
   private send(): void {
     if (this.parts.requests.publish()) this.parts.bell.ring()
   }
+}
+
+/** Moves a run to the message at `position`, as far as its index knows the way. */
+function seek(run: StoredRun, position: number): StoredRun {
+  if (run.index === undefined || run.sought === position) return run
+  const offset = run.index.offsetFor(position)
+  const isPassed = position < (run.sought ?? 0)
+  run.sought = position
+  if (offset <= run.offset && !isPassed) return run
+  run.offset = offset
+  run.parts?.truncate(0)
+  run.isBegun = false
+  return run
 }

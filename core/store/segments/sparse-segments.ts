@@ -4,6 +4,7 @@
 
 import type { RingWriter } from '../../../shared/bus/ring.ts'
 import { compactRequestWords, LogRequest } from '../format/log-wire.ts'
+import type { RunIndex } from '../format/run-index.ts'
 import type { RunSegment, StoredRun, WalQueue } from '../format/wal-queue.ts'
 
 /** A segment, as the shard knows it. */
@@ -14,6 +15,7 @@ export interface Segment extends RunSegment {
     readonly from: number
     readonly to: number
     readonly offset: number
+    index?: RunIndex
   }[]
   /** Number of messages when the segment was written. */
   count: number

@@ -3,6 +3,8 @@
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, expect, test } from 'vitest'
+import { AliveSet } from '../../../core/log/alive-set.ts'
+import type { QueueLog } from '../../../core/log/log.ts'
 import type { Disk } from '../../../core/store/files/disk.ts'
 import { segmentFolder } from '../../../core/store/files/layout.ts'
 import { Random } from '../../sim/random.ts'
@@ -114,5 +116,33 @@ test.each(storeSeeds(2))(
       if (random.chance(0.5)) backlogs.restart()
     }
     for (const id of ids) backlogs.take(id)
+  },
+)
+
+test.each(storeSeeds(1))(
+  'single messages are found without reading all before them (seed %i)',
+  (seed) => {
+    const [random, backlogs] = [new Random(seed), new Backlogs(1e9)]
+    const sizeAt = (position: number): number => (position % 50 === 7 ? 300_000 : 2000 + position)
+    for (let position = 0; position < 2000; position++) backlogs.publish([1], sizeAt(position))
+    backlogs.restart()
+    const store = backlogs.restart()
+    backlogs.readBytes = 0
+    for (let search = 0; search < 100; search++) {
+      const wanted = new AliveSet()
+      for (const position of [random.below(2000), 7 + 50 * random.below(40)]) wanted.add(position)
+      const readOn = store.log.readSome(store.log.queues.get(1) as QueueLog, wanted, {
+        loadSome: (row, position) => {
+          expect(store.state.messages.bodySize[row]).toBe(sizeAt(position))
+          store.state.messages.release(row)
+          wanted.remove(position)
+        },
+        someEnd: (exhausted) => exhausted || readOn(),
+      })
+      readOn()
+      store.commit()
+      expect(wanted.count).toBe(0)
+    }
+    expect(backlogs.readBytes / 100).toBeLessThan(3_000_000)
   },
 )
