@@ -5,6 +5,7 @@ import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'
 import fc from 'fast-check'
 import { afterEach, describe, expect, test, vi } from 'vitest'
+import { pauseMs } from '../../../core/queue/expiry-index.ts'
 import { Outcome } from '../../../shared/bus/wire.ts'
 import { plainSettings } from '../../../shared/topology/effective-settings.ts'
 import { BoundsModel } from '../../support/bounds-model.ts'
@@ -398,6 +399,26 @@ describe('random programs', () => {
   )
   type Step = typeof step extends fc.Arbitrary<infer T> ? T : never
 
+  /**
+   * Returns how much time has passed. That is more than `ms` if expired messages have to wait until earlier dead
+   * letters are read from disk, which the model knows nothing of.
+   */
+  function passInBoth(store: StoreBench, model: BoundsModel, ms: number): number {
+    let passed = 0
+    for (let end = ms, next = ms; ; next = 5) {
+      store.pass(next)
+      model.pass(next)
+      passed += next
+      if (store.queue(1).messages.bounds?.isFrontLate) end = passed + pauseMs
+      if (passed >= end) return passed
+      assert.ok(
+        passed < ms + 10_000,
+        'Expired messages go on waiting although the disk has answered.',
+      )
+      store.commit()
+    }
+  }
+
   /** What the model and the store do alike: paging out and restarts change nothing. */
   function run(
     priorityMax: number | undefined,
@@ -413,9 +434,7 @@ describe('random programs', () => {
     let store = new StoreBench(folder, [1], { ...options, wall: clock })
     let last = 0
     const pass = (ms: number): void => {
-      clock += ms
-      store.pass(ms)
-      model.pass(ms)
+      clock += passInBoth(store, model, ms)
     }
     for (const step of program) {
       if (step.op === 'publish') {
@@ -467,6 +486,15 @@ describe('random programs', () => {
     expect(store.drain(1).map(Number)).toEqual(model.ready.map(({ number }) => number))
     rmSync(folder, { recursive: true })
   }
+
+  test('end the same when an expired message waits for earlier dead letters on disk', () => {
+    const publish = { op: 'publish', ttl: 1, spread: 1, priority: 0 } as const
+    run(undefined, undefined, 'dlx', [
+      { ...publish, size: 176, count: 73 },
+      { ...publish, size: 1, count: 1 },
+      { op: 'pass', ms: 0 },
+    ])
+  })
 
   test('end the same in memory, on disk and over restarts', { timeout: 120_000 }, () => {
     fc.assert(
