@@ -183,6 +183,11 @@ export class RingReader {
     this.position = this.released
   }
 
+  /** What `releasedPosition` will be when all that the writer has published by now is released. */
+  publishedPosition(): number {
+    return Atomics.load(this.control, head)
+  }
+
   /** Words released so far (mod 2^32). They are the writer's `total` (mod 2^32) at that point. */
   releasedPosition(): number {
     return this.released

@@ -155,14 +155,14 @@ export class LogThread {
    * to be synced with, and 'failed' if the disk refused. Nothing is lost then: the records stay in
    * the ring, and the next turn tries again.
    */
-  turn(): 'busy' | 'idle' | 'waiting' | 'failed' {
+  turn(mayWait = true): 'busy' | 'idle' | 'waiting' | 'failed' {
     const { background, streams } = this.parts
     let any = false
     let committed = false
     let waits = false
     try {
       if (this.ring.look()) {
-        waits = this.canWait()
+        waits = mayWait && this.canWait()
         if (!waits) this.commit()
         committed = !waits
       }
@@ -194,6 +194,14 @@ export class LogThread {
     }
     this.parts.shardBell.ring()
     return 'busy'
+  }
+
+  /** Commits all that the shard has published by now, also settles that could wait, unless the disk refuses. */
+  commitPublished(): void {
+    const end = this.ring.publishedPosition()
+    while (((end - this.ring.releasedPosition()) | 0) > 0) {
+      if (this.turn(false) === 'failed') return
+    }
   }
 
   /**

@@ -156,9 +156,7 @@ function readMail(): void {
 
 function pauseForBackup(words: SharedArrayBuffer): void {
   // Acknowledgements that wait for a message to be synced with belong into the backup.
-  // They may be in a second commit, since one ends where a generation does.
-  for (let commits = 0; commits < 2; commits++)
-    while (log.turn() === 'waiting') Atomics.wait(pause, 0, 0, 1)
+  log.commitPublished()
   backup = new WritePause(words)
   if (wal !== undefined) backup.setLogEnd(start.shard, wal.end())
   backup.wait()

@@ -160,3 +160,16 @@ test.each([
     expect(open({}, store.folder).drain(1)).toHaveLength(1)
   },
 )
+
+test('a backup gets all that was published, also behind the end of a generation', () => {
+  const folder = newFolder()
+  const store = new StoreBench(folder, [1], { generationBytes: 16_384, settleWaitMs: 60_000 })
+  store.publish(1, 'acknowledged')
+  store.get(1)
+  for (let i = 0; i < 20; i++) store.publish(1, 'x'.repeat(1000))
+  store.log.flush()
+  store.settle()
+  store.log.flush()
+  store.thread.commitPublished()
+  expect(new StoreBench(folder, [1]).drain(1)).toEqual(Array(20).fill('x'.repeat(1000)))
+})
