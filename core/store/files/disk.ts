@@ -20,6 +20,9 @@ import {
 } from 'node:fs'
 import { dirname } from 'node:path'
 
+/** Node.js refuses a single read of 2 GiB. */
+const readBytesMax = 2 ** 30
+
 export interface Disk {
   /**
    * Opens a file for reading and writing, and with `create` creates it if it doesn't exist. Returns
@@ -81,7 +84,13 @@ export const nodeDisk: Disk = {
   read: (fd, bytes, at, size, position) => {
     let done = 0
     while (done < size) {
-      const got = readSync(fd, bytes, at + done, size - done, position + done)
+      const got = readSync(
+        fd,
+        bytes,
+        at + done,
+        Math.min(size - done, readBytesMax),
+        position + done,
+      )
       if (got === 0) break
       done += got
     }

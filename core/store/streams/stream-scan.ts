@@ -482,7 +482,7 @@ class SegmentScan {
     try {
       const have = Buffer.alloc(bytes.length)
       const got = this.disk.read(fd, have, 0, have.length, from)
-      let same = 0
+      let same = have.equals(bytes) ? got : 0
       while (same < got && have[same] === bytes[same]) same++
       if (same === bytes.length && this.disk.size(fd) === from + same) return
       this.disk.truncate(fd, from + same)
