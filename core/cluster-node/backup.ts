@@ -3,7 +3,6 @@
 
 import { appendFileSync, existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import type { RootDatabase } from 'lmdb'
 import { readPieces } from '../backup/files.ts'
 import type { SnapshotFile } from '../backup/snapshot.ts'
 import { RowFile } from '../replica/row-file.ts'
@@ -33,8 +32,8 @@ export async function forSingleNode(file: SnapshotFile, room: string): Promise<S
   try {
     for (const piece of file.pieces) appendFileSync(join(path, file.path), piece)
     const batches = new RowFile(nodeDisk, join(path, file.path)).read()
-    const db = await openTable(path)
-    const { writeTable } = await import('../store/metadata/lmdb-table.ts')
+    const { openTable, writeTable } = await import('../store/metadata/lmdb-table.ts')
+    const db = openTable(path)
     writeTable(db, batches)
     await db.close()
     const fd = nodeDisk.open(join(path, 'data.mdb'), false)
@@ -55,15 +54,4 @@ function* readAndClose(fd: number, size: number): Generator<Buffer> {
   } finally {
     nodeDisk.close(fd)
   }
-}
-
-export async function openTable(path: string): Promise<RootDatabase<Buffer, Buffer>> {
-  const { open } = await import('lmdb')
-  return open({
-    path,
-    noSubdir: false,
-    encoding: 'binary',
-    keyEncoding: 'binary',
-    overlappingSync: false,
-  })
 }

@@ -23,7 +23,6 @@ import { cleanStop, hasCleanStop } from '../store/files/node-directory.ts'
 import { restoredEpoch } from '../store/format/feed-record.ts'
 import { MetadataJournal } from '../store/metadata/metadata-journal.ts'
 import { applyBatches } from '../store/metadata/row-batch.ts'
-import { openTable } from './backup.ts'
 import { factsFile, readClusterFacts } from './cluster-directory.ts'
 
 export async function restoreIntoCluster(
@@ -86,7 +85,8 @@ function moveShards(replicas: readonly string[]): void {
 /** Replaces the folder of a table by a log of its rows. */
 async function toRowFile(folder: string, journal: readonly Uint8Array[]): Promise<void> {
   if (!existsSync(join(folder, 'data.mdb'))) return
-  const table = await openTable(folder)
+  const { openTable } = await import('../store/metadata/lmdb-table.ts')
+  const table = openTable(folder)
   replaceFile(nodeDisk, `${folder}.rows`, recordsOf(applyBatches(table.getRange(), journal)))
   await table.close()
   nodeDisk.removeFolder(folder)

@@ -276,12 +276,12 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
     this.bytes += table.bodySize[row] as number
     const next = this.ready.push(row, levelOf(position))
     this.bounds?.moved(position, next)
-    this.context.log.beginAtomic()
+    if (this.log !== undefined) this.context.log.beginAtomic()
     this.append(table.flags[row] as number, next, row, this.bounds)
     this.ids?.moved(position, next)
     this.drop(row, position)
     this.counts?.set(next, history)
-    this.context.log.endAtomic()
+    if (this.log !== undefined) this.context.log.endAtomic()
     this.context.wake(this.queue)
     return true
   }
@@ -296,8 +296,7 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
   drop(row: number, position: number): void {
     if (position !== nowhere) this.forget(position)
     this.bytes -= this.table.bodySize[row] as number
-    const persistent = ((this.table.flags[row] as number) & EntryFlag.persistent) !== 0
-    if (this.log !== undefined && position !== nowhere && persistent) {
+    if (position !== nowhere && this.logs(this.table.flags[row] as number)) {
       const log = this.levels.logOf(position) as QueueLog
       this.context.log.settle(log, position, 1)
     }
