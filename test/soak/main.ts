@@ -16,14 +16,18 @@ const scenarios = { ...amqp091, ...amqp10, ...mqtt, ...stomp, ...stream, ...mana
 const { positionals, values } = parseArgs({
   allowPositionals: true,
   options: {
+    help: { type: 'boolean' },
     cycles: { type: 'string', default: '1000' },
     rounds: { type: 'string', default: '200' },
     snapshots: { type: 'string' },
     set: { type: 'string', multiple: true, default: [] },
   },
 })
-if (positionals.some((name) => !(name in scenarios)))
-  throw new Error(`the scenarios are: ${Object.keys(scenarios).join(', ')}`)
+if (values.help || positionals.some((name) => !(name in scenarios))) {
+  console.log(`Usage: npm run soak -- [SCENARIO...] [--cycles N] [--rounds N] [--snapshots FOLDER] [--set KEY=VALUE]
+The scenarios are: ${Object.keys(scenarios).join(', ')}`)
+  process.exit(values.help ? 0 : 2)
+}
 if (values.snapshots !== undefined) mkdirSync(values.snapshots, { recursive: true })
 
 for (const [name, scenario] of Object.entries(scenarios)) {
