@@ -22,20 +22,23 @@ export function limitPartsUntilLogin(web: WebSocket): () => void {
   return () => Object.assign(limits, { _maxFragments, _maxBufferedChunks })
 }
 
-/** A fragment of one byte keeps its whole read in memory, which a client can fill with pongs. */
+/**
+ * A fragment of one byte keeps its whole read in memory, which a client can fill with pongs. Returns a function to
+ * call for each complete message.
+ */
 export function limitBytesPerMessage(
   web: WebSocket,
   socket: Socket,
   payloadBytesMax: number,
-): void {
+): () => void {
   let bytes = 0
-  web.on('message', () => {
-    bytes = 0
-  })
   socket.on('data', ({ length }) => {
     bytes += length
     if (bytes <= payloadBytesMax + overheadBytesMax || socket.destroyed) return
     web.emit('error', new Error(`${bytes} bytes have come without a complete WebSocket message`))
     web.terminate()
   })
+  return () => {
+    bytes = 0
+  }
 }

@@ -91,6 +91,7 @@ export class WebSocketTransport implements Transport {
     const { web, socket } = this
     this.events = events
     web.on('message', (message, binary) => {
+      resetByteCount()
       if (this.kind === 'as received') this.kind = binary ? 'binary' : 'text'
       // With this `binaryType`, a message is always one Buffer.
       this.onMessage(message as Buffer, events)
@@ -108,7 +109,7 @@ export class WebSocketTransport implements Transport {
       // After a Close frame, `ws` would wait for 30 s for a peer that keeps its socket open.
       if (this.destroyed() && !this.broken) events.onEnd()
     })
-    limitBytesPerMessage(web, socket, this.options.payloadBytesMax)
+    const resetByteCount = limitBytesPerMessage(web, socket, this.options.payloadBytesMax)
     web.on('ping', (payload) => {
       if (this.unsentPongs === unsentPongsMax) return
       this.unsentPongs++
