@@ -11,6 +11,11 @@ export interface AddressRange {
 /** What an IPv4 address begins with when it is written as one of IPv6. */
 export const ipv4Prefix: Buffer = Buffer.from('00000000000000000000ffff', 'hex')
 
+/** Removes the prefix that an IPv4 address has on an IPv6 socket. */
+export function plainAddress(address: string): string {
+  return address.startsWith('::ffff:') && address.includes('.') ? address.slice(7) : address
+}
+
 /** The 4 bytes of an IPv4 address or the 16 of an IPv6 address. Undefined for any other text. */
 export function addressBytes(address: string): Buffer | undefined {
   if (/^(?:(?:0|[1-9]\d*)\.){3}(?:0|[1-9]\d*)$/.test(address)) {
@@ -61,9 +66,9 @@ export function isInRanges(address: string, ranges: readonly AddressRange[]): bo
  * whoever has one address of such a network usually has them all.
  */
 export function sourceOf(address: string): string {
-  const isIpv6 = address.includes(':') && !address.startsWith('::ffff:')
-  const bytes = isIpv6 ? addressBytes(address) : undefined
-  if (bytes === undefined) return address
+  const plain = plainAddress(address)
+  const bytes = plain.includes(':') ? addressBytes(plain) : undefined
+  if (bytes?.length !== 16) return plain
   return `${[0, 2, 4, 6].map((at) => bytes.readUInt16BE(at).toString(16)).join(':')}::/64`
 }
 

@@ -1,9 +1,6 @@
 // Formats and checks the addresses of clients.
 
-/** Removes the prefix that an IPv4 address has on an IPv6 socket. */
-export function plainAddress(address: string): string {
-  return address.startsWith('::ffff:') && address.includes('.') ? address.slice(7) : address
-}
+import { plainAddress } from '../../shared/addresses.ts'
 
 /** True for 127.0.0.0/8 and ::1. */
 export function isLoopback(address: string): boolean {

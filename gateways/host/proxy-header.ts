@@ -3,8 +3,8 @@
 
 import type { Socket } from 'node:net'
 import { isIP } from 'node:net'
-import { ipv4Prefix } from '../../shared/addresses.ts'
-import { isLoopback, plainAddress } from './peer-address.ts'
+import { ipv4Prefix, plainAddress } from '../../shared/addresses.ts'
+import { isLoopback } from './peer-address.ts'
 
 /**
  * Both ends of the client's connection to the proxy. They are undefined if the proxy connects for

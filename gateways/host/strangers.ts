@@ -3,8 +3,8 @@
 // loop, which takes seconds, and all that they have sent would be in memory at once.
 
 import { Socket } from 'node:net'
+import { plainAddress } from '../../shared/addresses.ts'
 import type { Log } from '../../shared/log.ts'
-import { plainAddress } from './peer-address.ts'
 import type { SocketHolds } from './socket-holds.ts'
 
 /** After so many reads in one round, the strangers of a listener wait until the thread has time for them. */

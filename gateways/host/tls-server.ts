@@ -2,9 +2,9 @@
 // are not affected by that.
 
 import type { SecureContext, Server, TlsOptions } from 'node:tls'
+import { plainAddress } from '../../shared/addresses.ts'
 import type { Log } from '../../shared/log.ts'
 import type { TlsPlan } from './listener-plan.ts'
-import { plainAddress } from './peer-address.ts'
 import type { SocketHolds } from './socket-holds.ts'
 import type { TlsFiles } from './tls-files.ts'
 import { readTlsFiles, stampOf } from './tls-files.ts'

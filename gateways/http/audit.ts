@@ -1,8 +1,8 @@
 // Tells the audit log of requests that change something, that read secrets, or that are refused.
 
 import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { plainAddress } from '../../shared/addresses.ts'
 import { detailsOf } from '../../shared/audit.ts'
-import { plainAddress } from '../host/peer-address.ts'
 import type { Api } from './api.ts'
 import { paramsOf } from './api.ts'
 

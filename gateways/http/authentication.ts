@@ -1,9 +1,10 @@
 // Finds out who sends a request, by its header `Authorization` or its client certificate.
 
 import type { IncomingMessage } from 'node:http'
+import { plainAddress } from '../../shared/addresses.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { CertifiedSocket, HttpHost } from '../host/http-app.ts'
-import { isLoopback, plainAddress } from '../host/peer-address.ts'
+import { isLoopback } from '../host/peer-address.ts'
 import { flag } from '../host/setting-lookup.ts'
 import { isJwt } from '../login/credentials.ts'
 import type { LoginAnswer } from '../login/identity.ts'

@@ -3,7 +3,6 @@
 
 import type { IncomingMessage } from 'node:http'
 import { ofBusiestAddresses, sourceOf } from '../../../shared/addresses.ts'
-import { plainAddress } from '../../host/peer-address.ts'
 import { ApiError, badRequest, unavailable } from '../api-error.ts'
 
 export const unverifiedBytesMax: number = 64 * 1024 * 1024
@@ -31,8 +30,7 @@ export class UnverifiedBodies {
         reject(error)
       }
       const onData = (chunk: Buffer): void => {
-        if (size === 0)
-          this.sources.set(refuse, sourceOf(plainAddress(request.socket.remoteAddress ?? '')))
+        if (size === 0) this.sources.set(refuse, sourceOf(request.socket.remoteAddress ?? ''))
         size += chunk.length
         this.bytes += chunk.length
         const last = chunks.at(-1)

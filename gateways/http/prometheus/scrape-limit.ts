@@ -3,7 +3,6 @@
 import { finished } from 'node:stream/promises'
 import type { FastifyReply } from 'fastify'
 import { ofBusiestAddresses, sourceOf } from '../../../shared/addresses.ts'
-import { plainAddress } from '../../host/peer-address.ts'
 
 export const scrapesMax = 16
 
@@ -17,7 +16,7 @@ export class ScrapeLimit {
       const reason = `${scrapesMax} reports with the metrics of each object are under way already`
       return reply.code(503).header('retry-after', 1).send({ error: 'service_unavailable', reason })
     }
-    this.sources.set(reply, sourceOf(plainAddress(reply.request.socket.remoteAddress ?? '')))
+    this.sources.set(reply, sourceOf(reply.request.socket.remoteAddress ?? ''))
     const closed = finished(reply.raw).catch(() => {})
     try {
       return await answer()
