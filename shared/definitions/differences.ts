@@ -18,7 +18,10 @@ export function identityOf<K extends DefinitionKind>(kind: K, record: Definition
   return JSON.stringify(kinds[kind].identity(record))
 }
 
-/** What `wanted` says and `now` does not. What `wanted` leaves open is no difference. */
+/**
+ * What `wanted` says and `now` does not. What `wanted` leaves open is no difference, except in a parameter, which is
+ * replaced as a whole.
+ */
 export function differencesOf<K extends DefinitionKind>(
   kind: K,
   now: DefinitionOf<K>,
@@ -26,8 +29,11 @@ export function differencesOf<K extends DefinitionKind>(
 ): Difference[] {
   const { said } = kinds[kind]
   const before = said(now)
-  return Object.entries(said(wanted)).flatMap(([field, value]) => {
-    if (value === undefined || isSame(value, before[field])) return []
+  const after = said(wanted)
+  const isReplaced = kind === 'parameters'
+  return Object.keys(isReplaced ? { ...after, ...before } : after).flatMap((field) => {
+    const value = after[field]
+    if ((value === undefined && !isReplaced) || isSame(value, before[field])) return []
     return [{ field, now: before[field], wanted: value }]
   })
 }

@@ -31,6 +31,5 @@ export function planText(plan: Plan): string {
 }
 
 function differenceText({ field, now, wanted }: Difference): string {
-  const before = now === undefined ? 'none' : JSON.stringify(now)
-  return `    ${field}: ${before} -> ${JSON.stringify(wanted)}`
+  return `    ${field}: ${JSON.stringify(now) ?? 'none'} -> ${JSON.stringify(wanted) ?? 'none'}`
 }

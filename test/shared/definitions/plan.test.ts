@@ -97,6 +97,15 @@ describe('a plan', () => {
     expect(plan(file, file, true)).toMatchObject({ changes: [], deletions: [], unchanged: 16 })
   })
 
+  test('changes a parameter from which only a field was removed', () => {
+    const withValue = (value: object): object => ({
+      parameters: [{ vhost: '/', component: 'federation-upstream', name: 'u', value }],
+    })
+    const uri = 'amqp://other'
+    const planned = plan(withValue({ uri }), withValue({ uri, 'trust-user-id': true }))
+    expect(planText(planned)).toContain('trust-user-id: true -> none')
+  })
+
   test('tells what is new, what changes, and what stays although it differs', () => {
     const planned = plan({
       users: [{ name: 'app', password: 'secret', tags: ['a'] }],
