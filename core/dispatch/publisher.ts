@@ -333,7 +333,9 @@ export class Publisher {
       // Deduplicating exchanges are passed by, since they would let the message through for one shard at most.
       const passesBy = to.late.length > 0 && this.routesNow(channel, words, e)
       const here = durableHere(passesBy ? destinationsOf(this.context, this.route) : to)
-      return this.send(channel, route, here, words, e, asked & ~EntryFlag.here, row)
+      // As the first time, the message has to be stored together with its packet id.
+      const flags = (asked & ~EntryFlag.here) | EntryFlag.once
+      return this.send(channel, route, here, words, e, flags, row)
     }
     if (!this.isRouted(channel, to, words, e)) {
       if (!this.giveUp(channel, words, e, asked)) return false
