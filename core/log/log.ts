@@ -189,6 +189,8 @@ export interface Log {
    * reached even if nothing else is appended. -1: some of it has found no room yet, ask again.
    */
   barrier(): number
+  /** Whether the disk has refused the last attempt to commit. */
+  isFailing(): boolean
   /** Everything up to this position is as durable as this log makes it. */
   readonly committedUpTo: number
   /**
@@ -293,6 +295,10 @@ export class MemoryLog implements Log {
 
   annotate(_log: QueueLog, _position: number, _table: Uint8Array): void {
     this.appended++
+  }
+
+  isFailing(): boolean {
+    return false
   }
 
   barrier(): number {

@@ -249,7 +249,10 @@ function onExchange<K extends DelayCommandName>(
     shardsFor: (state) => Array.from({ length: state.shards }, (_, shard) => shard),
     run: ({ state }, command, done) => {
       const exchange = findExchange(state, command)
-      done('reason' in exchange ? { error: exchange } : act(state, exchange, command))
+      if ('reason' in exchange) return done({ error: exchange })
+      const answer = act(state, exchange, command)
+      if (command.op === 'cancelDelayed') state.commitWaits.addForRemoval(() => done(answer))
+      else done(answer)
     },
     join,
   }

@@ -151,6 +151,11 @@ export class Redrive implements TimerOwner {
     const { clock, timers } = this.state
     this.timer = -1
     const done = this.isOver() ? 0 : this.step()
+    if (done > 0 && this.options.to === 'nowhere') {
+      // The job counts as running as long as a crash could bring the messages back.
+      this.underWay++
+      this.state.commitWaits.addForRemoval(() => this.underWay--)
+    }
     if (this.isOver() || this.isAtEnd()) this.stopReading()
     else this.timer = timers.add(clock.now + tickMs, this, 0)
     return 1 + done

@@ -316,5 +316,10 @@ export function purge(
   if ('code' in found) state.refuse(end, request, found)
   else if (found.queue instanceof StreamQueue) {
     state.refuse(end, request, streamPurgeRefusal(found.record))
-  } else state.reply(end, request, { messages: found.queue.purge() })
+  } else {
+    const messages = found.queue.purge()
+    const answer = (): void => state.reply(end, request, { messages })
+    if (found.queue.durable) state.commitWaits.addForRemoval(answer)
+    else answer()
+  }
 }

@@ -80,16 +80,6 @@ interface PendingGet {
   readonly op: Op<'get'>
 }
 
-/**
- * A `sync` that waits for a commit of the log. Its position is -1 while the log has no room for all
- * that it covers.
- */
-interface PendingSync {
-  readonly end: GatewayEnd
-  readonly request: RequestId<'sync'>
-  position: number
-}
-
 /** Settings of the registry, and the stores for messages and metadata. */
 export interface RequestHandlerOptions {
   readonly registry: RegistrySettings
@@ -110,7 +100,6 @@ export class RequestHandler {
   private readonly clientIds: ClientIds
   private readonly keyValues: KeyValueRequests | undefined
   readonly vhostRows: VhostRows | undefined
-  private syncs: PendingSync[]
   private readonly feed: TopologyFeed
   private readonly questions: GatewayQuestions
   readonly takeover: Takeover
@@ -127,7 +116,6 @@ export class RequestHandler {
     this.gets = []
     this.keyValues = state.shard === 0 ? new KeyValueRequests(metadata) : undefined
     this.vhostRows = this.keyValues && new VhostRows(this.keyValues, state.topology)
-    this.syncs = []
     this.feed = new TopologyFeed(state)
     this.questions = new GatewayQuestions(state)
     this.takeover = new Takeover(state, this.peers, (queues, done) =>
@@ -142,7 +130,7 @@ export class RequestHandler {
     if (this.declarations?.turn() === true) any = true
     if (this.keyValues?.turn() === true) any = true
     if (this.vhostRows?.turn() === true) any = true
-    if (this.answerSyncs()) any = true
+    if (this.state.commitWaits.answer()) any = true
     if (this.takeover.kept.turn()) any = true
     if (this.gets.length > 0) {
       const waiting = this.gets
@@ -318,7 +306,7 @@ export class RequestHandler {
 
   private onSync(end: GatewayEnd, request: RequestId<'sync'>, op: Op<'sync'>): void {
     if (op.atOnce) this.state.reply(end, request, {})
-    else this.syncs.push({ end, request, position: this.state.log.barrier() })
+    else this.state.commitWaits.add(() => this.state.reply(end, request, {}))
   }
 
   onPeer(peer: PeerLink, type: number, request: number, payload: Uint8Array): void {
@@ -490,26 +478,6 @@ export class RequestHandler {
     // During a takeover, the id of a client that is still connected to another node looks free.
     if (op.resumed === true) take()
     else this.takeover.whenOver(take)
-  }
-
-  /** Whether a `sync` waits for a commit of the log. */
-  get awaitsLog(): boolean {
-    return this.syncs.length > 0
-  }
-
-  /** Answers each `sync` whose position is committed. Returns whether there was any. */
-  answerSyncs(): boolean {
-    if (this.syncs.length === 0) return false
-    const { log } = this.state
-    const waiting = this.syncs
-    this.syncs = []
-    for (const sync of waiting) {
-      if (sync.position < 0) sync.position = log.barrier()
-      const durable = sync.position >= 0 && sync.position <= log.committedUpTo
-      if (durable) this.state.reply(sync.end, sync.request, {})
-      else this.syncs.push(sync)
-    }
-    return this.syncs.length < waiting.length
   }
 
   /**

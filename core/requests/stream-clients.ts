@@ -360,8 +360,12 @@ export class StreamClients {
     const connection = end.connections[op.connection]
     if (connection === undefined) return this.state.refuse(end, request, closed('connection'))
     const stream = this.find(connection, op.stream, access)
-    if ('code' in stream) this.state.refuse(end, request, stream)
-    else this.state.reply(end, request, replyOf(stream))
+    if ('code' in stream) return this.state.refuse(end, request, stream)
+    const reply = replyOf(stream)
+    const send = (): void => this.state.reply(end, request, reply)
+    // A publisher will go on behind its last id, so that answer counts as a confirm.
+    if (op.op === 'publisherSequence') this.state.commitWaits.add(send)
+    else send()
   }
 
   private storeOffset(end: GatewayEnd, op: Op<'streamStoreOffset'>): void {

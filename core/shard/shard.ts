@@ -524,7 +524,7 @@ export class Shard {
   /** Whether anything on this shard waits for the log to be synced further. */
   private awaitsLog(): boolean {
     const { state } = this
-    if (this.waitingForLog.length > 0 || this.slabsWait || this.requests.awaitsLog) return true
+    if (this.waitingForLog.length > 0 || this.slabsWait || !state.commitWaits.isEmpty) return true
     if (this.deduplicated.awaitsLog || this.deliveryGate?.isClosed === true) return true
     if (this.splitting.awaitsLog) return true
     for (const peer of state.peers) {
@@ -549,7 +549,7 @@ export class Shard {
         state.confirmed(channel)
       }
       this.waitingForLog = []
-      this.requests.answerSyncs()
+      state.commitWaits.answer()
     }
     if (state.dirtyChannels.length > 0) this.confirmChannels()
     this.parts.streamClients.announce()

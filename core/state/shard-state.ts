@@ -33,6 +33,7 @@ import type { StreamQueue } from '../stream/stream-queue.ts'
 import { ShardClock } from '../time/clock.ts'
 import { TimerWheel } from '../time/timer-wheel.ts'
 import { ClientWatch } from './client-watch.ts'
+import { CommitWaits } from './commit-waits.ts'
 import type { GatewayEnd, ShardChannel, ShardConnection } from './connections.ts'
 import { LoginAttempts } from './login-attempts.ts'
 import { LoginGuard } from './login-guard.ts'
@@ -83,6 +84,7 @@ export class ShardState implements ShardMemory {
   readonly readSlabs: SlabWriter
   readonly messages: MessageTable
   readonly log: Log
+  readonly commitWaits: CommitWaits
   readonly queueMemoryBudget: number
   readonly replicatesTransient: Config['cluster.replicate_transient']
   readonly trackedNamesMax: number
@@ -150,6 +152,7 @@ export class ShardState implements ShardMemory {
     this.readSlabs = memory.readSlabs
     this.messages = memory.messages
     this.log = log
+    this.commitWaits = new CommitWaits(log)
     this.queueMemoryBudget = options.queueMemoryBudget
     this.replicatesTransient = options.replicatesTransient ?? 'none'
     this.trackedNamesMax = options.trackedNamesMax ?? Number.POSITIVE_INFINITY

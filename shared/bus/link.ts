@@ -27,10 +27,12 @@ export const DurableWord = {
   unwanted: 1,
   /** A client waits for the log up to this position, even if that has only settlements. */
   awaited: 2,
+  /** 1 if the disk has refused the last attempt to commit. */
+  failing: 3,
 } as const
 
 export function createDurableWords(): SharedArrayBuffer {
-  return new SharedArrayBuffer(12)
+  return new SharedArrayBuffer(16)
 }
 
 /** What one gateway thread and one shard share. */

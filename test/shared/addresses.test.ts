@@ -33,6 +33,7 @@ test.each(['', '10.0.0', '10.0.0.256', '010.0.0.1', '10.0.0.0/33', '10.0.0.0/', 
 )
 
 test('a source is an IPv4 address or an IPv6 network', () => {
+  expect(sourceOf('::ffff:10.1.2.3')).toBe('10.1.2.3')
   expect(['10.1.2.3', '2001:db8::5:1:2:3:4', 'fe80::1%eth0'].map(sourceOf)).toEqual([
     '10.1.2.3',
     '2001:db8:0:5::/64',

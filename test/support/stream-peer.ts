@@ -11,6 +11,7 @@ export const Command = {
   publish: 2,
   confirm: 3,
   publishError: 4,
+  queryPublisherSequence: 5,
   subscribe: 7,
   deliver: 8,
   credit: 9,

@@ -43,11 +43,17 @@ export class DurableMark {
     return (ahead | 0) > 0
   }
 
+  /** Announces that a commit has failed. That holds until the next `advance`. */
+  fail(): void {
+    Atomics.store(this.durable, DurableWord.failing, 1)
+  }
+
   /**
    * Announces that everything up to `position` is synced, and wakes the gateways that wait.
    * Positions count the words of the ring, mod 2^32.
    */
   advance(position: number): void {
+    Atomics.store(this.durable, DurableWord.failing, 0)
     Atomics.store(this.durable, DurableWord.position, position)
     // An old position must not fall so far behind that it seems to be ahead.
     const awaited = Atomics.load(this.durable, DurableWord.awaited)

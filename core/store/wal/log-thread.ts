@@ -295,6 +295,7 @@ export class LogThread {
     this.dead = this.deadBefore
     this.wal?.fail()
     this.parts.streams.fail()
+    this.parts.durable.fail()
     this.tell(error)
   }
 

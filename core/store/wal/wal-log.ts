@@ -470,6 +470,10 @@ export class WalLog implements Log, StreamAppender {
     if (++this.flushes >= flushesPerCollect || !busy) this.collect()
   }
 
+  isFailing(): boolean {
+    return Atomics.load(this.progress, DurableWord.failing) === 1
+  }
+
   barrier(): number {
     if (!this.drained()) return -1
     // The log thread may read the published records from now on, so they can't be extended any

@@ -171,17 +171,12 @@ export class Publishers implements PublisherOwner {
     const { client } = this
     const { bus } = client
     const op = { op: 'publisherSequence', connection: bus.slot, stream, reference } as const
-    const shard = bus.shardOfStream(stream)
-    bus.request(shard, op, (reply) => {
+    bus.request(bus.shardOfStream(stream), op, (reply) => {
       const sequence = reply.error === undefined ? reply.sequence : 0
-      const respond = (): void =>
-        client
-          .respond(Key.queryPublisherSequence, correlation, codeOf(reply.error))
-          .u64(sequence)
-          .send()
-      // The publisher will go on behind this id, so the answer counts as a confirm.
-      if (sequence === 0) respond()
-      else bus.request(shard, { op: 'sync', channel: -1 }, respond)
+      client
+        .respond(Key.queryPublisherSequence, correlation, codeOf(reply.error))
+        .u64(sequence)
+        .send()
     })
   }
 

@@ -66,7 +66,7 @@ export class Scheduler {
   }
 
   /** Runs all tasks until `main` has ended. It gets one step in each millisecond, and the others do on average. */
-  run(main: Task): void {
+  run(main: Generator<void, unknown>): void {
     for (; main.next().done !== true; this.time++)
       for (let left = this.running.length; left > 0; left--) this.step()
   }
