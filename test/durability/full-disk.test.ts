@@ -5,9 +5,12 @@ import { spawnSync } from 'node:child_process'
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { Reason } from '../../gateways/mqtt/codec/constants.ts'
+import { sessionQueue } from '../../gateways/mqtt/mapping/topic.ts'
 import type { Broker } from '../support/broker.ts'
 import { printed } from '../support/broker.ts'
 import { Clients, exists, getOne } from '../support/clients.ts'
+import { connectPacket, RawMqtt } from '../support/mqtt-clients.ts'
 import { keptData, killed } from '../support/restarts.ts'
 import { eventually } from '../support/wait.ts'
 
@@ -16,7 +19,7 @@ const hasLimits = spawnSync('prlimit', ['--version']).status === 0
 const data = keptData()
 
 function start(): Promise<Broker> {
-  return data.start({ settings: ['shards=1'] })
+  return data.start({ settings: ['shards=1', 'mqtt.listeners.tcp.local=127.0.0.1:0'] })
 }
 
 /** From now on no file of the broker may be larger; undefined: as large as it likes. */
@@ -80,5 +83,48 @@ test.skipIf(!hasLimits)(
     for (let i = taken.length; i < taken.length + 3; i++) {
       expect(await exists(again, (each) => each.checkQueue(`q${i}`.padEnd(200, 'x')))).toBe(false)
     }
+  },
+)
+
+test.skipIf(!hasLimits)('a purge is answered although the disk refuses the log', async () => {
+  const broker = await start()
+  const channel = await new Clients(broker).confirmChannel()
+  await channel.assertQueue('q')
+  channel.sendToQueue('q', Buffer.from('purged'), { persistent: true })
+  await channel.waitForConfirms()
+  limitFiles(broker, 0)
+  expect(await channel.purgeQueue('q')).toEqual({ messageCount: 1 })
+})
+
+test.skipIf(!hasLimits)(
+  'MQTT tells of what a nearly full disk keeps from being removed',
+  async () => {
+    const broker = await start()
+    const clients = new Clients(broker)
+    const connect = async (clean: boolean): Promise<[RawMqtt, unknown]> => {
+      const raw = await RawMqtt.connect(broker.portOf('mqtt'), 5)
+      raw.send(
+        connectPacket(5, { clientId: 'c', clean, properties: { sessionExpiryInterval: 600 } }),
+      )
+      return [raw, (await raw.packet('connack')).reasonCode]
+    }
+    const [raw] = await connect(false)
+    raw.send({ cmd: 'subscribe', messageId: 1, subscriptions: [{ topic: 't', qos: 1 }] })
+    await raw.packet('suback')
+    limitFiles(broker, 0)
+    expect(await declare(clients, 'refused')).toMatch(/disk is full/)
+    // That is enough for the rows of sessions, but too little for declarations to be tried again.
+    limitFiles(broker, 900_000)
+
+    raw.send({ cmd: 'unsubscribe', messageId: 2, unsubscriptions: ['t'] })
+    expect((await raw.packet('unsuback')).granted).toEqual([Reason.unspecified])
+    expect((await connect(true))[1]).toBe(Reason.quotaExceeded)
+
+    const hasQueue = (): Promise<boolean> =>
+      exists(clients, (each) => each.checkQueue(sessionQueue('c')))
+    expect(await hasQueue()).toBe(true)
+    limitFiles(broker, undefined)
+    await expect.poll(hasQueue).toBe(false)
+    expect((await connect(true))[1]).toBe(Reason.success)
   },
 )

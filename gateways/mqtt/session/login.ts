@@ -273,7 +273,10 @@ export class Login {
     }
     if (record.willAt > 0)
       sessionEnds.takeWill(of, record.willAt, publish, () => client.bus.guard(onStepDone))
-    sessionEnds.end(client.bus, of, record, onStepDone)
+    sessionEnds.end(client.bus, of, record, (refusal) => {
+      if (refusal === undefined) onStepDone()
+      else if (owner.wanted) this.refuse(refusal, refusal.text)
+    })
   }
 }
 

@@ -1,6 +1,7 @@
 // Requests to the shards about a client's queues and permissions.
 
 import type { Answer, RequestName } from '../../../shared/bus/replies.ts'
+import type { Refusal } from '../../../shared/errors.ts'
 import { expiryMsMax } from '../../../shared/message/expiration.ts'
 import { topicFilterArgument, topicToRoutingKey } from '../../../shared/message/native-part.ts'
 import type { FieldEntry } from '../../../shared/message/value.ts'
@@ -79,12 +80,12 @@ export function deleteQueue(
   bus.requestMeanwhile(registryShard, op, done)
 }
 
-/** Deletes the queues of a session that has ended. */
+/** Deletes the queues of a session that has ended. `done` gets a refusal if the disk was too full for that. */
 export function deleteSessionQueues(
   bus: BusConnection,
   session: string,
   record: SessionRecord,
-  done: () => void,
+  done: (refusal?: Refusal) => void,
 ): void {
   const { shardCount } = bus.port
   const queues: string[] = []
@@ -95,7 +96,10 @@ export function deleteSessionQueues(
   const goOn = (): void => {
     const queue = queues.pop()
     if (queue === undefined) done()
-    else deleteQueue(bus, queue, false, goOn)
+    else
+      deleteQueue(bus, queue, false, ({ error }) =>
+        error?.reason === 'diskFull' ? done(error) : goOn(),
+      )
   }
   goOn()
 }

@@ -113,9 +113,15 @@ export class SessionEnds {
   /**
    * Ends a session now, by a connection that has its client id. The broker may crash or the client
    * may hang up after any step. So the record is first marked as expired, and is deleted last:
-   * nobody resumes half a session, and whoever finds the record completes the work.
+   * nobody resumes half a session, and whoever finds the record completes the work. If `done` gets a
+   * refusal, the queues are still there, and the end is tried again later.
    */
-  end(bus: BusConnection, owner: SessionOwner, record: SessionRecord, done: () => void): void {
+  end(
+    bus: BusConnection,
+    owner: SessionOwner,
+    record: SessionRecord,
+    done: (refusal?: Refusal) => void,
+  ): void {
     if (bus.closed) return
     const endAt = this.checkSoon(owner)
     const expired = { ...record, leftAt: 1, expirySeconds: 0, endAt }
@@ -246,7 +252,12 @@ export class SessionEnds {
       rows.load((record) => {
         const now = clock.wall()
         if (record === undefined || record.expirySeconds >= forEver) return close()
-        if (taken && hasExpired(record, now)) return this.remove(bus, owner, record, close)
+        if (taken && hasExpired(record, now)) {
+          return this.remove(bus, owner, record, (refusal) => {
+            if (refusal === undefined) close()
+            else rows.save({ ...record, endAt: this.checkSoon(owner) }, close)
+          })
+        }
         if (taken && record.leftAt === 0) {
           const endAt = now + record.expirySeconds * 1000
           this.addEnd(owner, endAt)
@@ -264,20 +275,21 @@ export class SessionEnds {
     bus: BusConnection,
     owner: SessionOwner,
     record: SessionRecord,
-    done: () => void,
+    done: (refusal?: Refusal) => void,
   ): void {
     const rows = this.rowsOf(bus, owner)
     const onRemoved = (): void => {
       this.cancel(owner, 0, record.endAt)
       done()
     }
-    deleteSessionQueues(bus, owner.session, record, () =>
+    deleteSessionQueues(bus, owner.session, record, (refusal) => {
+      if (refusal !== undefined) return done(refusal)
       rows.loadSubscriptions((left) =>
         this.context.sharedQueues.deleteAbandoned(bus, left, () =>
           rows.discard(left, () => !bus.closed, onRemoved),
         ),
-      ),
-    )
+      )
+    })
   }
 
   private rowsOf(bus: BusConnection, { session, vhostId }: SessionOwner): SessionRows {

@@ -388,10 +388,25 @@ export class Subscribing {
   }
 
   private remove(name: string, done: Reply): void {
-    const { client, outbound } = this
-    const { subscriptions } = client
-    const old = subscriptions.remove(name)
+    const { client } = this
+    const old = client.subscriptions.byName.get(name)
     if (old === undefined) return done(Reason.noSubscriptionExisted)
+    if (old.shared !== undefined || old.qos === 0 || isOwnTopic(old.filter))
+      return this.forget(old, done)
+    this.unbind(old.filter, (refusal) => {
+      // A client that has lost its permission must still be able to stop the deliveries.
+      if (refusal?.reason !== 'diskFull') return this.forget(old, done)
+      // The UNSUBACK of MQTT 3 cannot tell of a failure.
+      if (!client.isV5) client.owner.disconnect(Reason.unspecified, refusal.text)
+      done(Reason.unspecified)
+    })
+  }
+
+  /** Removes a subscription for which the session's queue has no binding. */
+  private forget(old: Subscription, done: Reply): void {
+    const { client, outbound } = this
+    const { name } = old
+    client.subscriptions.remove(name)
     this.qos0.forget()
     outbound.forgetWishes()
     const answer = (): void => done(Reason.success)
@@ -401,15 +416,15 @@ export class Subscribing {
       else this.rows.removeSubscription(name, removed)
     }
     this.qos0.remove(client, name)
-    if (old.shared !== undefined) {
-      outbound.cancel(sharedQueue(old.shared), gone)
-    } else if (old.qos > 0 && !isOwnTopic(old.filter)) this.unbind(old.filter, gone)
+    if (old.shared !== undefined) outbound.cancel(sharedQueue(old.shared), gone)
     else gone()
   }
 
-  private unbind(filter: string, done: () => void): void {
+  private unbind(filter: string, done: (refusal?: Refusal) => void): void {
     const { client } = this
-    bindQueue(client, 'queueUnbind', sessionQueue(client.session), filter, () => done())
+    bindQueue(client, 'queueUnbind', sessionQueue(client.session), filter, ({ error }) =>
+      done(error),
+    )
   }
 }
 
