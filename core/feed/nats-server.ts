@@ -9,6 +9,7 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
+  statSync,
   writeFileSync,
 } from 'node:fs'
 import { availableParallelism } from 'node:os'
@@ -252,7 +253,9 @@ function findServer(folder: string): number | 'none' | 'unknown' {
     const pid = Number(readFileSync(pidFileIn(folder), 'utf8'))
     // After a reboot, the number may be that of any other process.
     const isServer = pid > 0 && commandLineOf(pid).includes(configFileIn(folder))
-    return isServer && signalProcess(pid, 0) ? pid : 'none'
+    // Anybody can choose a command line, and root may signal the processes of all users.
+    const ourUsers = [process.getuid?.(), statSync(pidFileIn(folder)).uid]
+    return isServer && ourUsers.includes(userOf(pid)) && signalProcess(pid, 0) ? pid : 'none'
   } catch (error) {
     return isOutOfDescriptors(error) ? 'unknown' : 'none'
   }
@@ -269,8 +272,19 @@ export function signalProcess(pid: number, signal: NodeJS.Signals | 0): boolean 
 
 function commandLineOf(pid: number): string {
   if (process.platform === 'linux') return readFileSync(`/proc/${pid}/cmdline`, 'utf8')
+  return askPs('args', pid)
+}
+
+/** The real user id of a process, which a setuid program leaves as it is. */
+function userOf(pid: number): number {
+  if (process.platform !== 'linux') return Number.parseInt(askPs('ruid', pid), 10)
+  return Number(/\nUid:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1])
+}
+
+function askPs(field: string, pid: number): string {
   return (
-    spawnSync('ps', ['-ww', '-o', 'args=', '-p', String(pid)], { encoding: 'utf8' }).stdout ?? ''
+    spawnSync('ps', ['-ww', '-o', `${field}=`, '-p', String(pid)], { encoding: 'utf8' }).stdout ??
+    ''
   )
 }
 

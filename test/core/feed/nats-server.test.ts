@@ -1,8 +1,11 @@
+import { spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
-import { checkNatsServer } from '../../../core/feed/nats-server.ts'
+import { expect, onTestFinished, test } from 'vitest'
+import { checkNatsServer, signalNatsServer } from '../../../core/feed/nats-server.ts'
+import { newFolder, removeFolders } from '../store/store-bench.ts'
 
 test('a nats-server that is missing or too old is refused, with a word on where to get one', () => {
   const folder = mkdtempSync(join(tmpdir(), 'warren-nats-'))
@@ -19,4 +22,24 @@ test('a nats-server that is missing or too old is refused, with a word on where 
   } finally {
     rmSync(folder, { recursive: true, force: true })
   }
+})
+
+// A user namespace may have no user but root.
+const canChangeUser =
+  spawnSync('true', { uid: 65_534, cwd: '/' }).status === 0 && process.getuid?.() === 0
+
+test.runIf(canChangeUser).each([
+  [0, true],
+  [65_534, false],
+])('a process of user %i that looks like our server is taken for it: %s', async (uid, isTaken) => {
+  const folder = newFolder()
+  onTestFinished(removeFolders)
+  const child = spawn('sh', ['-c', 'echo; read line', join(folder, 'nats-server.conf')], {
+    uid,
+    cwd: '/',
+  })
+  onTestFinished(() => void child.kill())
+  await once(child.stdout, 'data')
+  writeFileSync(join(folder, 'nats-server.pid'), String(child.pid))
+  expect(signalNatsServer(folder, 0)).toBe(isTaken)
 })
