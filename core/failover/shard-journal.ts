@@ -303,7 +303,7 @@ export class ShardJournal {
       connection.isPaused = false
       if (this.shard === registryShard) {
         // The registry knows the connection only once it has answered, which waits for declarations under way.
-        const open = { ...op, exclusiveQueues: [...exclusiveQueues.keys()] }
+        const open = { ...op, ignoresLimits: true, exclusiveQueues: [...exclusiveQueues.keys()] }
         this.awaited.add(this.ask(slot, open, () => this.takeBack(slot, clientId)))
       } else if (clientId !== undefined) {
         this.send(0, op)
