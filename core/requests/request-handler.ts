@@ -380,7 +380,7 @@ export class RequestHandler {
     if (isMoving) {
       this.takeover.onMoving(end)
       this.parts.streamClients.onMoving(end)
-    }
+    } else for (const other of this.state.ends) this.takeover.tellOfLostGateway(other)
     for (const connection of end.connections) {
       if (connection === undefined) continue
       if (isMoving) this.close(end, connection)

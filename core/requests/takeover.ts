@@ -89,6 +89,8 @@ export class Takeover implements TimerOwner {
       this.whenOver(() => {
         kept.release(end)
         state.reply(end, request, {})
+        // A node may have died with the last leader, or while this gateway was away.
+        if (!op.isNew) this.tellOfLostGateway(end)
       })
       if (this.phase !== 'waiting' || end.lost) return
       if (!this.hasTimer) this.setTimer()
@@ -131,6 +133,10 @@ export class Takeover implements TimerOwner {
   onGatewayLost(end: GatewayEnd): void {
     this.recentClientIds.onGatewayLost(end.name)
     if (this.phase === 'waiting') this.lost.add(end.name)
+  }
+
+  tellOfLostGateway(survivor: GatewayEnd): void {
+    if (this.state.shard === registryShard) this.state.event(survivor, { event: 'gatewayLost' })
   }
 
   onTimer(): number {

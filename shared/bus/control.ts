@@ -81,7 +81,7 @@ export type ControlOp =
       readonly exclusiveQueues?: readonly string[]
       /** In a cluster: a journal follows the connection, and wants the event `exclusiveQueueDeleted`. */
       readonly resumable?: boolean
-      /** The broker briefly acts for a client that is gone, which no limit of connections may prevent. */
+      /** It is no new client: it was open under the last leader, or the broker briefly acts for a client that is gone. */
       readonly ignoresLimits?: boolean
     })
   /**
@@ -444,6 +444,8 @@ export type ShardEvent =
     }
   /** For the journal of a `resumable` connection, which does not pass it on. */
   | { readonly event: 'exclusiveQueueDeleted'; readonly connection: number; readonly queue: string }
+  /** Another gateway may have gone without ending the sessions of its clients. */
+  | { readonly event: 'gatewayLost' }
   /** Another connection wants the client id that this one has. */
   | { readonly event: 'clientIdWanted'; readonly connection: number }
   /**

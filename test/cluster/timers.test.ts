@@ -3,16 +3,17 @@
 import { once } from 'node:events'
 import type { ConfirmChannel } from 'amqplib'
 import { expect, onTestFinished, test } from 'vitest'
+import { sessionQueue } from '../../gateways/mqtt/mapping/topic.ts'
 import { consume } from '../support/clients.ts'
 import type { TestNode } from './cluster.ts'
 import { CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
-import { connectAmqp, connectAmqp10 } from './publishers.ts'
+import { connectAmqp, connectAmqp10, connectMqtt } from './publishers.ts'
 
 const isLongForm = process.env['CLUSTER_LONG'] !== undefined
 
-/** Lets delayed messages, dead letters and a shovel feed the exchange for some seconds. Returns how many will come. */
-async function feed(node: TestNode, channel: ConfirmChannel): Promise<number> {
+/** Lets delayed messages, dead letters and a shovel feed the exchange for some seconds. Returns the bodies. */
+async function feed(node: TestNode, channel: ConfirmChannel): Promise<string[]> {
   const count = 80
   await channel.assertQueue('dying', { deadLetterExchange: 'later' })
   await channel.assertQueue('shovelled')
@@ -33,7 +34,9 @@ async function feed(node: TestNode, channel: ConfirmChannel): Promise<number> {
     'dest-exchange': 'later',
   }
   await node.api('/parameters/shovel/%2F/feed', 'PUT', { value: { ...ends, 'max-rate': 20 } })
-  return 3 * count
+  return ['delayed', 'dead', 'shovelled'].flatMap((kind) =>
+    Array.from({ length: count }, (_, i) => `${kind} ${i + 1}`),
+  )
 }
 
 test.runIf(isLongForm && hasNatsServer()).each(['SIGSTOP', 'SIGTERM'] as const)(
@@ -74,17 +77,65 @@ test.runIf(isLongForm && hasNatsServer()).each(['SIGSTOP', 'SIGTERM'] as const)(
     const receiver = connectAmqp10(node, lifeOfTest()).open_receiver('/queues/credited')
     receiver.on('message', ({ message }) => byAmqp10.add(String(message.body.content)))
     await once(receiver, 'receiver_open')
-    const count = await feed(node, channel)
+    const fed = await feed(node, channel)
     await inboxes[0]?.bodies(40)
     // A leader that hands over waits for this gateway, while the other ones have left.
     if (signal === 'SIGTERM') other.freezeGateway()
     leader.signal(signal)
 
-    const counts = () =>
-      Promise.all(inboxes.map(async (each) => new Set(await each.bodies(0)).size))
-    await expect.poll(counts, { timeout: CLUSTER_PATIENCE_MS }).toEqual(inboxes.map(() => count))
-    await expect.poll(() => byAmqp10.size).toBe(count)
+    const missing = async (): Promise<string[][]> => {
+      const received = await Promise.all(inboxes.map((each) => each.bodies(0)))
+      return received.map((bodies) => fed.filter((body) => !bodies.includes(body)))
+    }
+    await expect.poll(missing, { timeout: CLUSTER_PATIENCE_MS }).toEqual(inboxes.map(() => []))
+    await expect.poll(() => byAmqp10.size).toBe(fed.length)
     expect((await (await consume(channel, 'full')).bodies(3)).sort()).toEqual([...'xyz'])
     expect((await channel.checkQueue('expiring')).consumerCount).toBe(1)
+  },
+)
+
+test.runIf(isLongForm && hasNatsServer()).each(['leader', 'follower'])(
+  'the other nodes publish the delayed wills of a dead %s and end its sessions, but keep their own clients',
+  { timeout: 3 * CLUSTER_PATIENCE_MS },
+  async (role) => {
+    const cluster = new TestCluster()
+    onTestFinished(() => cluster.remove())
+    await cluster.plan({ settings: ['cluster.leaders=1'] })
+    await cluster.start()
+    const [leader, follower, survivor] = await cluster.healthy()
+    const dying = role === 'leader' ? leader : follower
+    const session = (clientId: string, sessionExpiryInterval: number) =>
+      ({
+        clientId,
+        protocolVersion: 5,
+        clean: false,
+        properties: { sessionExpiryInterval },
+      }) as const
+    const wills: string[] = []
+    const watcher = await connectMqtt(survivor, lifeOfTest(), session('watcher', 1), (_, body) =>
+      wills.push(`${body}`),
+    )
+    const stranded = await connectMqtt(dying, lifeOfTest(), session('stranded', 1))
+    for (const client of [watcher, stranded]) await client.subscribeAsync('status', { qos: 1 })
+    const will = {
+      topic: 'status',
+      payload: 'offline',
+      qos: 1,
+      properties: { willDelayInterval: 3 },
+    } as const
+    const dropped = await connectMqtt(dying, lifeOfTest(), { ...session('dropped', 600), will })
+    await dropped.endAsync({ reasonCode: 4 })
+    // The will is stored before this later row of the same gateway.
+    await stranded.subscribeAsync('other', { qos: 1 })
+    expect((await survivor.api('/vhost-limits/%2F/max-connections', 'PUT', { value: 0 })).ok).toBe(
+      true,
+    )
+    await dying.killMachine()
+
+    await expect.poll(() => wills, { timeout: 12_000 }).toEqual(['offline'])
+    const statusOf = async (clientId: string): Promise<number> =>
+      (await survivor.api(`/queues/%2F/${sessionQueue(clientId)}`)).status
+    await expect.poll(() => statusOf('stranded'), { timeout: 30_000 }).toBe(404)
+    expect([watcher.connected, await statusOf('watcher')]).toEqual([true, 200])
   },
 )

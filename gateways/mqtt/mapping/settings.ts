@@ -12,6 +12,7 @@ export interface MqttSettings {
   readonly exchange: string
   /** Into how many groups a cluster divides its shards. */
   readonly leaders: number
+  readonly failureTimeoutMs: number
   readonly loginTimeoutMs: number
   readonly packetSizeUnauthenticated: number
   readonly packetSizeAuthenticated: number
@@ -46,6 +47,7 @@ export function readSettings(values: Values): MqttSettings {
     anonymousPassword: text(values, 'anonymous_login_pass'),
     vhost: text(values, 'mqtt.vhost'),
     exchange: text(values, 'mqtt.exchange'),
+    failureTimeoutMs: integer(values, 'cluster.failure_timeout'),
     leaders: integer(values, 'cluster.leaders'),
     loginTimeoutMs: integer(values, 'mqtt.login_timeout'),
     packetSizeUnauthenticated: integer(values, 'mqtt.max_packet_size_unauthenticated'),

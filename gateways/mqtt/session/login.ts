@@ -205,9 +205,21 @@ export class Login {
       if (record === undefined) return this.accept(rows, undefined)
       if (hasExpired(record, client.host.wall())) return this.discard(rows, record)
       if (this.clean) return this.discardIfPermitted(rows, record)
-      if (!record.queue) return this.accept(rows, record)
-      this.checkQueue(rows, record)
+      this.afterOverdueWill(record, () => {
+        if (record.queue) this.checkQueue(rows, record)
+        else this.accept(rows, record)
+      })
     })
+  }
+
+  /** A client that comes back too late must not cancel a will only because no gateway has got to it yet. */
+  private afterOverdueWill({ willAt }: SessionRecord, goOn: () => void): void {
+    const { client, owner } = this
+    if (willAt === 0 || willAt > client.host.wall()) return goOn()
+    const done = (): void => {
+      if (owner.wanted) client.bus.guard(goOn)
+    }
+    this.context.sessionEnds.takeWill(ownerOf(client), willAt, () => false, done)
   }
 
   /**

@@ -36,6 +36,8 @@ const pageBytes = 16 * 1024
 const findDueMs = 30_000
 /** After this time, an end that was interrupted or could not begin is tried again. */
 const retryMs = 2000
+/** A node that comes back within so many times `cluster.failure_timeout` finds its sessions untouched. */
+const timeoutsUntilStale = 6
 
 interface Due extends AbsentName {
   readonly vhostId: number
@@ -68,25 +70,35 @@ export class SessionEnds {
   /** When the store is read next, on the clock of the host. */
   private nextAt: number
   private findingDue: boolean
-  /** Sessions that were connected during a crash are still to be looked for. */
-  private staleWanted: boolean
+  /** When to look for sessions that were connected during a crash. */
+  private staleAt = 0
+  /** The number of the latest such search. An earlier one gives way to it. */
+  private staleSearch = 0
 
   constructor(context: SessionEndsContext) {
     this.context = context
     this.nextAt = 0
     this.findingDue = false
-    this.staleWanted = true
+    context.port.onGatewayLost = () => this.onGatewayLost()
   }
 
   deadline(): number {
-    return this.nextAt
+    return Math.min(this.nextAt, this.staleAt)
   }
 
   onDeadline(now: number): void {
     this.nextAt = now + findDueMs
     if (!this.findingDue) this.findDue(now)
-    if (this.staleWanted) this.findStale(null)
-    this.staleWanted = false
+    if (now < this.staleAt) return
+    this.staleAt = Number.POSITIVE_INFINITY
+    this.findStale(++this.staleSearch, null)
+  }
+
+  /** Only the lost gateway had timers for the wills of its clients, and knew which of them were connected. */
+  private onGatewayLost(): void {
+    const { clock, settings } = this.context
+    this.nextAt = 0
+    this.staleAt = clock.now() + timeoutsUntilStale * settings.failureTimeoutMs
   }
 
   /** The will is published at `at` (ms since 1970), unless `cancel` comes first. */
@@ -143,7 +155,7 @@ export class SessionEnds {
   }
 
   /**
-   * The session ends before its will was due. Removes the will and offers it to `publish`. If that
+   * The session ends before its will was due, or the will is overdue. Removes the will and offers it to `publish`. If that
    * returns false, the will is published here, in the name of its own user.
    */
   takeWill(
@@ -297,10 +309,10 @@ export class SessionEnds {
   }
 
   /**
-   * At the start: finds sessions that were connected when the broker or their gateway crashed, and
+   * Finds sessions that were connected when the broker or their gateway crashed, and
    * those whose end is overdue.
    */
-  private findStale(after: Uint8Array | null): void {
+  private findStale(search: number, after: Uint8Array | null): void {
     scanSessions(this.context.store, after, (sessions, nextAt) => {
       const now = this.context.clock.wall()
       const stale = sessions.filter(
@@ -308,9 +320,10 @@ export class SessionEnds {
           hasExpired(record, now) || (record.leftAt === 0 && record.expirySeconds < forEver),
       )
       const goOn = (): void => {
+        if (search !== this.staleSearch) return
         const each = stale.pop()
         if (each !== undefined) this.endStale(each, goOn)
-        else if (nextAt !== null) this.findStale(nextAt)
+        else if (nextAt !== null) this.findStale(search, nextAt)
       }
       goOn()
     })

@@ -81,19 +81,36 @@ test('the rows of a session reach the store before its client id is free', () =>
   expect(asked).toEqual(['mqtt.due', 'mqtt.session', 'closeConnection'])
 })
 
+const json = (value: object): Buffer => Buffer.from(JSON.stringify(value))
+const who = { user: 'guest', vhost: '/', clientId: 'device' }
+const storedWill = json({
+  ...who,
+  kind: 'will',
+  will: { topic: 'status', payload: btoa('offline'), qos: 1, properties: '' },
+})
+
 test('a delayed will is published if its client starts clean and is gone before the CONNACK', () => {
   const rig = new MqttRig()
-  const json = (value: object): Buffer => Buffer.from(JSON.stringify(value))
-  const who = { user: 'guest', vhost: '/', clientId: 'device' }
   const record = { ...who, expirySeconds: 100, willAt: rig.host.wall() + 1000 }
   rig.answers.set('keyValueGet', () => ({ values: [json(record)] }))
   rig.answers.set('keyValueTake', () => undefined)
   rig.answers.set('keyValueWrite', () => undefined)
   rig.enter()
   rig.session.onClosed(undefined)
-  const will = { topic: 'status', payload: btoa('offline'), qos: 1, properties: '' }
-  rig.answer('keyValueTake', { value: json({ ...who, kind: 'will', will }) })
+  rig.answer('keyValueTake', { value: storedWill })
   expect(rig.bodies()).toEqual(['offline'])
+})
+
+test.each([
+  ['publishes a will that is overdue', -1, ['offline']],
+  ['cancels a will that is not due yet', 1000, []],
+])('a client that resumes its session %s', (_, dueIn, bodies) => {
+  const rig = new MqttRig()
+  const record = { ...who, expirySeconds: 100, willAt: rig.host.wall() + dueIn }
+  rig.answers.set('keyValueGet', () => ({ values: [json(record)] }))
+  rig.answers.set('keyValueTake', () => ({ value: storedWill }))
+  rig.enter(false)
+  expect(rig.bodies()).toEqual(bodies)
 })
 
 function leftDuringQos2(): MqttRig {
