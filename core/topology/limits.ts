@@ -7,18 +7,6 @@ import { connectionRefusal } from '../../shared/errors.ts'
 import type { VhostRecord } from '../../shared/topology/records.ts'
 import { limitReached } from './refusals.ts'
 
-/** The names of the limits that operators can set. RabbitMQ has all of them but `max-publish-rate`. */
-export const vhostLimitNames: readonly string[] = [
-  'max-connections',
-  'max-queues',
-  'max-publish-rate',
-]
-export const userLimitNames: readonly string[] = [
-  'max-connections',
-  'max-channels',
-  'max-publish-rate',
-]
-
 /** Returns the limit with this name; undefined: it was not set. */
 export function limitOf(limits: Limits, name: string): number | undefined {
   const value = limits[name]

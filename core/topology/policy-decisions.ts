@@ -5,6 +5,7 @@ import type { CommandOf, CommandReplies, Limits } from '../../shared/bus/command
 import type { Refusal } from '../../shared/errors.ts'
 import { checkLinkParameter } from '../../shared/links/parameters.ts'
 import { erlangPairs, erlangTerm } from '../../shared/topology/erlang-term.ts'
+import { userLimitNames, vhostLimitNames } from '../../shared/topology/limit-names.ts'
 import { compileSearchPattern } from '../../shared/topology/name-matcher.ts'
 import type { Policy } from '../../shared/topology/policies.ts'
 import { effectiveDefinition } from '../../shared/topology/policy-assignment.ts'
@@ -13,7 +14,6 @@ import { checkPolicyValues, unknownKeys } from '../../shared/topology/policy-key
 import type { VhostRecord } from '../../shared/topology/records.ts'
 import type { Decision, RegistryContext } from './decision.ts'
 import { answered, decided, refused } from './decision.ts'
-import { userLimitNames, vhostLimitNames } from './limits.ts'
 import { badRequest, noExchange, noQueue, noSuch } from './refusals.ts'
 
 type ListName = 'listPolicies' | 'listParameters' | 'listVhostLimits' | 'listUserLimits'
