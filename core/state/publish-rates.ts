@@ -42,7 +42,8 @@ export class PublishRates {
   /** The limit of `rate` messages a second for `name`, which has to be unique in the node. */
   limit(name: string, rate: number): RateLimit {
     const perMessageUs = BigInt(Math.max(1, Math.min(perMessageUsMax, Math.round(1e6 / rate))))
-    return { slot: this.slotOf(name), perMessageUs }
+    // A new rate begins anew, since a very low one leaves its time hours ahead.
+    return { slot: this.slotOf(`${rate} ${name}`), perMessageUs }
   }
 
   /**

@@ -1,5 +1,6 @@
 // Users: names, passwords, tags and limits.
 
+import { userLimitNames } from '../../../shared/topology/limit-names.ts'
 import type { Answer, Api, Item } from '../client/api.ts'
 import { isItem, path, RefusedError } from '../client/api.ts'
 import { CliError, exitCodes } from '../errors.ts'
@@ -194,13 +195,10 @@ export const userVerbs: readonly Verb[] = [
   {
     name: 'clear_user_limits',
     about: 'take limits away from a user',
-    arguments: [
-      userArgument,
-      { name: 'limit', choices: ['all', 'max-connections', 'max-channels'] },
-    ],
+    arguments: [userArgument, { name: 'limit', choices: ['all', ...userLimitNames] }],
     banner: (_, name, limit) => `Clearing "${limit}" limit for user "${name}" ...`,
     run: async ({ api }, name = '', limit = '') => {
-      const limits = limit === 'all' ? ['max-connections', 'max-channels'] : [limit]
+      const limits = limit === 'all' ? userLimitNames : [limit]
       for (const each of limits) await api.delete(path`/user-limits/${name}/${each}`)
       return undefined
     },

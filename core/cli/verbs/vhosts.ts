@@ -1,5 +1,6 @@
 // Virtual hosts, their limits, and tracing.
 
+import { vhostLimitNames } from '../../../shared/topology/limit-names.ts'
 import { path } from '../client/api.ts'
 import type { Argument, Options, Verb } from '../verb.ts'
 import { limitsVerb, parseLimits } from './limits.ts'
@@ -97,8 +98,7 @@ export const vhostVerbs: readonly Verb[] = [
     about: 'take the limits of a virtual host away',
     banner: ({ vhost }) => `Clearing vhost "${vhost}" limits ...`,
     run: async ({ api, vhost }) => {
-      for (const limit of ['max-connections', 'max-queues'])
-        await api.delete(path`/vhost-limits/${vhost}/${limit}`)
+      for (const limit of vhostLimitNames) await api.delete(path`/vhost-limits/${vhost}/${limit}`)
       return undefined
     },
   },

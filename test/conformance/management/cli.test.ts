@@ -64,6 +64,15 @@ describeBrokers(
       expect((await outcome(use(), 'change_password', user, 'x')).code).toBe(67)
     })
 
+    it('clears all limits of a user, also the rate', async () => {
+      const { name } = await addAccount(use(), 'management')
+      const limits = (): Promise<string> => warren(use(), 'list_user_limits', '--user', name)
+      await warren(use(), 'set_user_limits', name, '{"max-publish-rate": 5}')
+      expect(await limits()).toContain('max-publish-rate')
+      await warren(use(), 'clear_user_limits', name, 'all')
+      expect(await limits()).not.toContain('max-publish-rate')
+    })
+
     it('shows listeners only to users with the tag monitoring', async () => {
       const listenersFor = async (tags: string): Promise<Outcome> => {
         const { name } = await addAccount(use(), tags)

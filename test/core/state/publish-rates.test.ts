@@ -10,3 +10,9 @@ test('after more queues than there are slots, new limits still leave a busy one 
   expect(waits).toBe(0)
   expect(busy.map((_, i) => rates.limit(`busy ${i}`, 1))).toEqual(busy)
 })
+
+test('a rate that is raised holds at once', () => {
+  const rates = new PublishRates(createRateMemory())
+  rates.charge([rates.limit('app', 0)], 1, 5)
+  expect(rates.charge([rates.limit('app', 1000)], 2, 1)).toBe(0)
+})
