@@ -30,6 +30,7 @@ import { Strangers } from './strangers.ts'
 import { ListenerTls } from './tls-server.ts'
 import type { Transport } from './transport.ts'
 import { SocketTransport } from './transport.ts'
+import { closeOnTrustChange } from './trust-changes.ts'
 import { closeIfUnread } from './unread-answers.ts'
 
 /** A listening socket. */
@@ -100,10 +101,10 @@ export function openHttpListeners(
   }
   return openServers(plan, log, pace, (tls) => {
     const server = httpServer(plan, tls).on('request', oneByOne(serve))
+    if (tls?.plan.verifyPeer) closeOnTrustChange(server, tls)
     return server.on('secureConnection', (socket: TLSSocket & CertifiedSocket) => {
-      const certificate = socket.authorized ? socket.getPeerX509Certificate() : undefined
-      socket.certificateUser =
-        certificate && plan.tls && certificateUser(certificate, plan.tls.loginFrom)
+      const user = socket.authorized && plan.tls && verifiedUser(socket, plan.tls, log)
+      socket.certificateUser = user === false ? undefined : user
     })
   })
 }
@@ -280,11 +281,13 @@ function httpServer(plan: ListenerPlan, tls: ListenerTls | undefined): HttpServe
 function verifiedUser(socket: TLSSocket, tls: TlsPlan, log: Log): string | undefined | false {
   const certificate = tls.verifyPeer ? socket.getPeerX509Certificate() : undefined
   if (certificate === undefined) return undefined
-  if (socket.authorized) return certificateUser(certificate, tls.loginFrom)
+  // A resumed session keeps the verdict of its first handshake.
+  const hasExpired = socket.isSessionReused() && Date.parse(certificate.validTo) < Date.now()
+  if (socket.authorized && !hasExpired) return certificateUser(certificate, tls.loginFrom)
   log.warn('client certificate refused', {
     peer: plainAddress(socket.remoteAddress ?? ''),
     subject: distinguishedName(certificate.subject),
-    reason: reason(socket.authorizationError),
+    reason: hasExpired ? 'CERT_HAS_EXPIRED' : reason(socket.authorizationError),
   })
   socket.destroy()
   return false

@@ -16,6 +16,8 @@ const checkMs = 1000
 /** The TLS of one listener. */
 export class ListenerTls {
   readonly plan: TlsPlan
+  /** Called when a reload has brought other authorities or revocation lists. */
+  onTrustChange: (() => void) | undefined
   private readonly log: Log
   private readonly holds: SocketHolds
   private server: Server | undefined
@@ -74,12 +76,14 @@ export class ListenerTls {
 
   /** Reads the files again. If one of them is unusable, all stays as it was. */
   reload(): void {
+    const trust = trustOf(this.files)
     try {
       this.stamp = stampOf(this.plan)
       this.files = readTlsFiles(this.plan)
       // This also changes the keys of session tickets, so a revoked client cannot resume its session.
       this.server?.setSecureContext(this.files.main.options)
       this.log.info('TLS certificate files read again')
+      if (trustOf(this.files) !== trust) this.onTrustChange?.()
     } catch (error) {
       this.log.error('TLS certificate files are unusable; the old ones stay', {
         code: 'tls_files_invalid',
@@ -100,4 +104,8 @@ export class ListenerTls {
     if (!/^\w[\w.-]*$/.test(name)) return undefined
     return this.files.sniHosts.find(({ certificate }) => certificate.checkHost(name))?.context
   }
+}
+
+function trustOf({ main: { options } }: TlsFiles): string {
+  return `${options.ca} ${options.crl}`
 }

@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { setImmediate as nextRound } from 'node:timers/promises'
 import type { ConnectionOptions, TLSSocket } from 'node:tls'
 import { connect as connectTls } from 'node:tls'
-import { afterAll, afterEach, describe, expect, test } from 'vitest'
+import { afterAll, afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { writeSelfSigned } from '../../../core/cli/self-signed.ts'
 import { loadConfig } from '../../../core/config/load.ts'
 import type { Listener, OnTransport } from '../../../gateways/host/acceptor.ts'
@@ -226,6 +226,35 @@ describe('a TLS listener', () => {
       expect(await ask(first)).toBe('hi tls')
     },
   )
+
+  test('refuses to resume the session of a certificate that has expired', async () => {
+    await listen(...tls, 'ssl_options.verify=verify_peer')
+    const first = dialTls(kim)
+    const [[session]] = await Promise.all([once(first, 'session'), ask(first)])
+    const later = vi.spyOn(Date, 'now').mockReturnValue(Date.UTC(2500, 0))
+    onTestFinished(() => later.mockRestore())
+    expect(await ask(dialTls({ ...kim, session }))).toBe('closed')
+    expect(lines).toEqual([expect.stringContaining('CERT_HAS_EXPIRED')])
+  })
+
+  test('ends its HTTPS connections after a revocation, but not after any reload', async () => {
+    const crl = `ssl_options.crlfile=${certificates.writeRevocations(false)}`
+    const plan = planOf([...tls, 'ssl_options.verify=verify_peer', crl])
+    const opened = await openHttpListeners(plan, newLog(), ({ url }, response) =>
+      url === '/events' ? response.flushHeaders() : response.end(),
+    )
+    listener = opened[0] as Listener
+    const get = (socket: Socket, path = '/'): Promise<string> =>
+      ask(socket, `GET ${path} HTTP/1.1\r\nHost: x\r\n\r\n`)
+    const [busy, endless] = [dialTls(kim), dialTls(kim)]
+    await Promise.all([get(busy), get(endless, '/events')])
+    listener.reloadTls()
+    expect(await get(busy)).toContain('Connection: keep-alive')
+    certificates.writeRevocations(true)
+    listener.reloadTls()
+    expect(await get(busy)).toContain('Connection: close')
+    await expect.poll(() => endless.destroyed).toBe(true)
+  })
 
   test('staples the OCSP response to its own certificate alone', async () => {
     // The shortest well-formed response: its status is "try later".
