@@ -4,7 +4,7 @@ import { createHmac } from 'node:crypto'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import type { Server, ServerResponse } from 'node:http'
-import { createServer } from 'node:http'
+import { createServer, request as httpRequest } from 'node:http'
 import { createServer as createTlsServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { buffer } from 'node:stream/consumers'
@@ -270,6 +270,18 @@ describeBrokers(
         { content: Buffer.from('a'), properties: { messageId: 'msg_1', deliveryMode: 2 } },
         { content: Buffer.alloc(0) },
       ])
+    })
+
+    it('refuses a body that was held back until its secret was replaced', async () => {
+      const site = await Site.on(use().broker)
+      await site.fill('q')
+      await site.set('http-source', 'in', { secret, queue: 'q' })
+      const headers = { ...(signed('a').headers as object), expect: '100-continue' }
+      const held = httpRequest(sourceUrl(site), { method: 'POST', headers, agent: false })
+      await once(held, 'continue')
+      await site.set('http-source', 'in', { secret: otherSecret, queue: 'q' })
+      const [response] = await once(held.end('a'), 'response')
+      expect([401, 503]).toContain(response.resume().statusCode)
     })
 
     it("takes GitHub's signature, and copies the headers that it is told to", async () => {

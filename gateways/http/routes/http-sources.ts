@@ -1,6 +1,7 @@
 // HTTP sources: whoever knows the secret of one can publish by a signed POST, without being a user.
 
 import type { IncomingHttpHeaders } from 'node:http'
+import { isDeepStrictEqual } from 'node:util'
 import type { FastifyInstance } from 'fastify'
 import { NodeWord } from '../../../shared/bus/link.ts'
 import type { HttpSourceDefinition } from '../../../shared/links/http-source.ts'
@@ -28,7 +29,9 @@ export function addHttpSourceRoutes(server: FastifyInstance, api: Api): void {
     scope.post('/api/http-sources/:vhost/:name', { config }, async (request, reply) => {
       const { name = '', vhost = '' } = paramsOf(request)
       await api.catalog.loaded
-      const value = api.topology.vhosts.get(vhost)?.parameters.get('http-source')?.get(name)
+      const definition = (): unknown =>
+        api.topology.vhosts.get(vhost)?.parameters.get('http-source')?.get(name)
+      const value = definition()
       if (value === undefined) throw notFound()
       const source = readHttpSource(value)
       const bodyBytesMax = Math.min(source.bodyBytesMax, api.settings.max_message_size)
@@ -39,6 +42,12 @@ export function addHttpSourceRoutes(server: FastifyInstance, api: Api): void {
         now,
         bodies,
       )
+      if (!isDeepStrictEqual(definition(), value))
+        throw new ApiError(
+          503,
+          'service_unavailable',
+          'the source was changed or deleted during this request',
+        )
       const properties = propertiesOf(source, request.headers, id, now)
       await publish(api, vhost, {
         exchange: source.exchange,
