@@ -58,6 +58,8 @@ export interface DeclaredVhost {
   readonly description: string | undefined
   readonly tags: readonly string[] | undefined
   readonly defaultQueueType: QueueTypeName | undefined
+  /** Whether it is protected from deletion. */
+  readonly isProtected?: boolean | undefined
   readonly limits: Limits | undefined
 }
 

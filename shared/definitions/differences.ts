@@ -33,7 +33,8 @@ export function differencesOf<K extends DefinitionKind>(
   const isReplaced = kind === 'parameters'
   return Object.keys(isReplaced ? { ...after, ...before } : after).flatMap((field) => {
     const value = after[field]
-    if ((value === undefined && !isReplaced) || isSame(value, before[field])) return []
+    const asksNothing = value === undefined || (before[field] === undefined && isEmpty(value))
+    if ((asksNothing && !isReplaced) || isSame(value, before[field])) return []
     return [{ field, now: before[field], wanted: value }]
   })
 }
@@ -59,10 +60,11 @@ const kinds: { readonly [K in DefinitionKind]: Kind<DefinitionOf<K>> } = {
   },
   vhosts: {
     identity: ({ name }) => [name],
-    said: ({ description, tags, defaultQueueType, limits }) => ({
+    said: ({ description, tags, defaultQueueType, isProtected, limits }) => ({
       description,
       tags,
       default_queue_type: defaultQueueType,
+      protected_from_deletion: isProtected,
       limits,
     }),
   },
@@ -112,6 +114,10 @@ const kinds: { readonly [K in DefinitionKind]: Kind<DefinitionOf<K>> } = {
     ],
     said: () => ({}),
   },
+}
+
+function isEmpty(value: unknown): boolean {
+  return isSame(value, []) || isSame(value, {})
 }
 
 function isSame(one: unknown, other: unknown): boolean {

@@ -140,9 +140,9 @@ function* userSteps(user: DeclaredUser): Generator<ImportStep> {
 }
 
 function* vhostSteps(vhost: DeclaredVhost): Generator<ImportStep> {
-  const { name, description, tags, defaultQueueType } = vhost
+  const { name, description, tags, defaultQueueType, isProtected } = vhost
   const label = labelOf('vhosts', vhost)
-  const settings = { name, description, tags, defaultQueueType }
+  const settings = { name, description, tags, defaultQueueType, isProtected }
   yield step({ op: 'addVhost', ...settings }, label, 0)
   yield step({ op: 'changeVhost', ...settings }, label)
 }

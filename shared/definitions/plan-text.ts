@@ -31,5 +31,7 @@ export function planText(plan: Plan): string {
 }
 
 function differenceText({ field, now, wanted }: Difference): string {
-  return `    ${field}: ${JSON.stringify(now) ?? 'none'} -> ${JSON.stringify(wanted) ?? 'none'}`
+  const [before, after] = [now, wanted].map((value) => JSON.stringify(value) ?? 'none')
+  const hint = before === after ? ' (a secret changes or is removed)' : ''
+  return `    ${field}: ${before} -> ${after}${hint}`
 }

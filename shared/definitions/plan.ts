@@ -10,7 +10,7 @@ import type { Difference } from './differences.ts'
 import { differencesOf, identityOf } from './differences.ts'
 import type { ImportStep } from './import.ts'
 import { labelOf } from './labels.ts'
-import { deletionSteps, superfluousIn } from './prune.ts'
+import { deletionSteps, superfluousIn, withoutUnlistedParts } from './prune.ts'
 import type { ReadDefinitions } from './reader.ts'
 
 /** `conflict`: an exchange or queue stays as it is, since it would have to be deleted to change. */
@@ -47,7 +47,8 @@ export function* planImport(
   { prune, keepUser }: PlanOptions,
 ): Gradual<Plan> {
   const compared: Comparison<DefinitionKind>[] = []
-  for (const kind of definitionKinds) compared.push(yield* compare(kind, now, file.definitions))
+  const wanted = prune ? withoutUnlistedParts(file, keepUser) : file.definitions
+  for (const kind of definitionKinds) compared.push(yield* compare(kind, now, wanted))
   const superfluous = prune ? yield* superfluousIn(now, file, keepUser) : noDefinitions
   const lists = compared.map(({ changes }) => changes)
   for (const kind of definitionKinds) lists.push(yield* deletionsOf(kind, superfluous))
@@ -84,17 +85,25 @@ function* compare<K extends DefinitionKind>(
   }
   const changes: PlannedChange[] = []
   const missing: DefinitionOf<K>[] = []
+  const isUnchangeable = kind === 'exchanges' || kind === 'queues'
+  // Of two entries for one thing, that one counts which would hold after importing both.
+  const distinct = new Map<string, DefinitionOf<K>>()
   for (const record of records) {
     yield
-    const there = current.get(identityOf(kind, record))
+    const identity = identityOf(kind, record)
+    if (!isUnchangeable || !distinct.has(identity)) distinct.set(identity, record)
+  }
+  for (const [identity, record] of distinct) {
+    yield
+    const there = current.get(identity)
     const differences = there === undefined ? [] : differencesOf(kind, there, record)
     if (there !== undefined && differences.length === 0) continue
-    const stays = there !== undefined && (kind === 'exchanges' || kind === 'queues')
+    const stays = there !== undefined && isUnchangeable
     const action = there === undefined ? 'add' : stays ? 'conflict' : 'change'
     changes.push({ action, what: labelOf(kind, record), differences: differences.map(hidden) })
     if (!stays) missing.push(record)
   }
-  return { kind, changes, unchanged: records.length - changes.length, missing }
+  return { kind, changes, unchanged: distinct.size - changes.length, missing }
 }
 
 /** Nobody needs to see passwords or their hashes to know that they change. */

@@ -62,6 +62,22 @@ export function* superfluousIn(
   }
 }
 
+/** The file, made to say that its users have no additional passwords and its vhosts no limits, unless it lists some. */
+export function withoutUnlistedParts(
+  { definitions, lists }: ReadDefinitions,
+  keepUser: string,
+): Definitions {
+  const users = definitions.users.map((user) =>
+    user.name !== keepUser
+      ? { ...user, additionalPasswords: user.additionalPasswords ?? [] }
+      : user,
+  )
+  const vhosts = definitions.vhosts.map((vhost) =>
+    lists.has('parameters') ? { ...vhost, limits: vhost.limits ?? {} } : vhost,
+  )
+  return { ...definitions, users, vhosts }
+}
+
 /** What of a kind is there and not in the file, if that has such a list. */
 function* missing<K extends DefinitionKind>(
   kind: K,

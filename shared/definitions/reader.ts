@@ -186,11 +186,14 @@ class DefinitionsReader {
     const metadata = new JsonItem(item.label, item.object('metadata'))
     const description = item.get('description') ?? metadata.get('description')
     const type = item.get('default_queue_type') ?? metadata.get('default_queue_type')
+    const protection =
+      item.get('protected_from_deletion') ?? metadata.get('protected_from_deletion')
     return {
       name: item.name('name'),
       description: description === undefined ? undefined : asText(description),
       tags: item.words('tags') ?? metadata.words('tags'),
       defaultQueueType: queueType(item, 'default_queue_type', type),
+      isProtected: protection === undefined ? undefined : isTrue(protection),
       limits: limits ?? ownLimits,
     }
   }

@@ -89,8 +89,8 @@ function userDefinition(user: UserRecord): DeclaredUser {
 }
 
 function vhostDefinition(vhost: VhostRecord, defaultType: QueueTypeName): DeclaredVhost {
-  const { name, description, tags, defaultQueueType = defaultType, limits } = vhost
-  return { name, description, tags, defaultQueueType, limits }
+  const { name, description, tags, defaultQueueType = defaultType, isProtected, limits } = vhost
+  return { name, description, tags, defaultQueueType, isProtected, limits }
 }
 
 function parametersOf(vhost: VhostRecord): DeclaredParameter[] {

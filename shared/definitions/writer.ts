@@ -17,6 +17,8 @@ export interface FileOrigin {
   readonly clusterName: string
 }
 
+type FieldChoice = Pick<ReadonlySet<string>, 'has'>
+
 /**
  * Everything that is declared, piece by piece: a long file need not be in memory as a whole, and making it
  * need not be done at once. Pieces are undefined while more work has to be done for the next one. With
@@ -25,7 +27,7 @@ export interface FileOrigin {
 export function* writeNodeDefinitions(
   source: Definitions,
   origin: FileOrigin,
-  fields?: ReadonlySet<string>,
+  fields?: FieldChoice,
 ): Generator<string | undefined> {
   const { vhosts } = source
   const all = {
@@ -49,7 +51,7 @@ export function* writeVhostDefinitions(
   source: Definitions,
   origin: FileOrigin,
   vhost: DeclaredVhost,
-  fields?: ReadonlySet<string>,
+  fields?: FieldChoice,
 ): Generator<string | undefined> {
   const { name: _, tags: __, ...facts } = vhostJson(vhost)
   const all = {
@@ -137,7 +139,8 @@ function userJson(user: DeclaredUser): JsonObject {
 function vhostJson(vhost: DeclaredVhost): JsonObject {
   const { name, description = '', tags = [] } = vhost
   const metadata = { description, tags, default_queue_type: vhost.defaultQueueType }
-  return { name, ...metadata, metadata }
+  const protection = vhost.isProtected === true ? { protected_from_deletion: true } : {}
+  return { name, ...metadata, metadata: { ...metadata, ...protection } }
 }
 
 function policyJson(policy: Omit<DeclaredPolicy, 'vhost' | 'name'>): JsonObject {
@@ -179,7 +182,7 @@ function withoutVhost({ vhost: _, ...json }: JsonObject): JsonObject {
 
 function* objectText(
   fields: Readonly<Record<string, unknown>>,
-  wanted: ReadonlySet<string> = new Set(Object.keys(fields)),
+  wanted: FieldChoice = new Set(Object.keys(fields)),
 ): Generator<string | undefined> {
   let before = '{'
   for (const [name, value] of Object.entries(fields)) {

@@ -188,6 +188,7 @@ describe('shovels', () => {
     }
     expect(await cli(near, 'shovel_status')).toMatch(/terminated.*nothing listens/)
     const exported = await cli(near, 'export_definitions', '-', '--no-secrets')
+    expect(JSON.parse(exported)).not.toHaveProperty('users')
     expect(exported).toContain('amqp://app@127.0.0.1')
     expect(exported + brokers[0].process?.output()).not.toMatch(/s3cret|password_hash/)
     const plan = await near.api.post('/definitions?plan=true', exported)

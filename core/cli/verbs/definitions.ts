@@ -57,7 +57,10 @@ export const definitionVerbs: readonly Verb[] = [
     arguments: [{ name: 'file', about: 'a JSON file, or - for the standard input' }],
     options: {
       plan: { about: 'only show the changes' },
-      prune: { about: 'also delete everything that is not in the file' },
+      prune: {
+        about:
+          'also delete everything that is not in the file, including additional passwords and limits of vhosts',
+      },
     },
     timeoutSeconds: importSeconds,
     examples: ['apply shop.json --plan', 'apply shop.json'],

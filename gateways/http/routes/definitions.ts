@@ -58,7 +58,7 @@ export function addDefinitionRoutes(server: FastifyInstance, api: Api): void {
     const tag = `"${startId}-${api.topology.version}-${part}"`
     reply.header('etag', tag)
     if (request.headers['if-none-match'] === tag) return reply.code(304).send()
-    const fields = columns === undefined ? undefined : new Set(String(columns).split(','))
+    const fields = { has: (field: string) => isExported(field, columns, hasSecrets) }
     const declared = await inTurns(declaredOn(api, vhost))
     const definitions = hasSecrets ? declared : redacted(declared)
     const [only] = vhost === undefined ? [] : definitions.vhosts
@@ -144,13 +144,21 @@ function vhostOf(api: Api, request: FastifyRequest, missing: ApiError): VhostRec
   return vhost
 }
 
-/** Users are left out as a whole, since an import of users without passwords would lock them out. */
+/**
+ * Without secrets, the lists about users are left out. An import of users without passwords would lock them out, and
+ * pruning by an empty list would delete them.
+ */
+function isExported(field: string, columns: unknown, hasSecrets: boolean): boolean {
+  if (!hasSecrets && ['users', 'permissions', 'topic_permissions'].includes(field)) return false
+  return columns === undefined || String(columns).split(',').includes(field)
+}
+
 function redacted(definitions: Definitions): Definitions {
   const parameters = definitions.parameters.map((each) => ({
     ...each,
     value: withoutSecrets(each.value),
   }))
-  return { ...definitions, users: [], permissions: [], topicPermissions: [], parameters }
+  return { ...definitions, parameters }
 }
 
 function originOf({ host, topology }: Api): FileOrigin {

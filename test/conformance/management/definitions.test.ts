@@ -36,6 +36,22 @@ describeBrokers(
       for (const vhost of [from, to]) await api.delete(`/vhosts/${vhost}`)
     })
 
+    it('carry the protection of a vhost from deletion', async () => {
+      const api = new HttpApi(use().broker)
+      const name = use().name('protected')
+      const protect = (isOn: boolean) =>
+        api.post('/definitions', {
+          vhosts: [{ name, metadata: { protected_from_deletion: isOn } }],
+        })
+      await protect(true)
+      expect((await api.get(`/definitions/${name}`)).body.metadata.protected_from_deletion).toBe(
+        true,
+      )
+      expect((await api.delete(`/vhosts/${name}`)).status).toBe(412)
+      await protect(false)
+      expect((await api.delete(`/vhosts/${name}`)).status).toBe(204)
+    })
+
     it('of the node are planned, imported, and delete what they lack if asked to', async () => {
       const api = new HttpApi(use().broker)
       const vhost = use().name('v')

@@ -106,6 +106,30 @@ describe('a plan', () => {
     expect(planText(planned)).toContain('trust-user-id: true -> none')
   })
 
+  test('goes by the last of two entries for one thing', () => {
+    const [wide, narrow] = ['.*', '^own$'].map((read) => ({ ...permission, user: 'app', read }))
+    const wanted = { permissions: [wide, narrow] }
+    expect(plan(wanted, { permissions: [narrow] }).changes).toEqual([])
+    expect(plan(wanted, { permissions: [wide] }).missing.permissions).toEqual([narrow])
+  })
+
+  test('removes additional passwords and limits of vhosts only if it prunes', () => {
+    const users = ['app', 'guest'].map((name) => ({ name, password_hash: '', tags: [] }))
+    const now = {
+      users: users.map((user) => ({
+        ...user,
+        additional_passwords: [{ name: 'leaked', password_hash: 'aGFzaA==' }],
+      })),
+      vhosts: [{ name: '/', limits: { 'max-queues': 1 } }],
+    }
+    const wanted = { users, vhosts: [{ name: '/' }], parameters: [] }
+    expect(plan(wanted, now).changes).toEqual([])
+    expect(plan(wanted, now, true).missing).toMatchObject({
+      users: [{ name: 'app', additionalPasswords: [] }],
+      vhosts: [{ limits: {} }],
+    })
+  })
+
   test('tells what is new, what changes, and what stays although it differs', () => {
     const planned = plan({
       users: [{ name: 'app', password: 'secret', tags: ['a'] }],
@@ -119,7 +143,7 @@ describe('a plan', () => {
     })
     expect(planText(planned).split('\n')).toEqual([
       "~ user 'app'",
-      '    password: "********" -> "********"',
+      '    password: "********" -> "********" (a secret changes or is removed)',
       "~ policy 'p' in vhost '/'",
       '    definition: {"expires":9} -> {"expires":7}',
       "! queue 'q' in vhost '/' stays as it is, the file differs:",
