@@ -70,6 +70,8 @@ export interface StreamSubscription {
   readonly since: number
   /** Whether it is the single active consumer of a group. */
   isActive: boolean
+  /** A leader has told it to stop, and waits for its answer. */
+  isStopping?: boolean
 }
 
 /** A leader deletes the oldest exclusive queues of a connection first, so it is enough to check some. */
@@ -124,6 +126,9 @@ export class OpenSessions {
         return this.addPublisher(op)
       case 'streamSubscribe':
         return this.addStreamSubscription(op, reply as Replies['streamSubscribe'])
+      case 'streamStopped':
+        delete this.streamSubscriptions.get(op.subscription)?.isStopping
+        return
       case 'streamUnsubscribe':
         return this.removeConsumer(op.subscription)
       case 'watchClients':

@@ -61,7 +61,10 @@ export class StreamJournal {
     else if (event.event === 'consumerActive') {
       // It reads on where it is. Told again, it would begin anew from its stored offset.
       if (this.unconfirmed.delete(subscription) && event.active) return true
+      if (subscription.isStopping && !event.active) return true
       subscription.isActive = event.active
+      if (event.active) delete subscription.isStopping
+      else subscription.isStopping = true
     }
     this.tell(subscription, event)
     return true
@@ -71,15 +74,22 @@ export class StreamJournal {
   restore(): void {
     const all = [...this.parts.open.streamSubscriptions.values()]
     this.unconfirmed = new Set(all.filter(({ isActive }) => isActive))
-    for (const { op, stream, since, isActive } of new Set([...this.unconfirmed, ...all]))
-      this.parts.ask(op.connection, { ...op, resumed: { stream, since, isWaiting: !isActive } })
+    for (const { op, stream, since, isActive, isStopping } of new Set([
+      ...this.unconfirmed,
+      ...all,
+    ]))
+      this.parts.ask(op.connection, {
+        ...op,
+        resumed: { stream, since, isWaiting: !isActive, isStopping },
+      })
   }
 
   /** Stops those whose turn another member has got. To be called when all nodes have restored theirs. */
   stopDisplaced(): void {
     for (const [consumer, subscription] of this.parts.open.streamSubscriptions) {
-      if (this.unconfirmed.has(subscription))
-        this.takesEvent({ event: 'consumerActive', consumer, active: false })
+      if (!this.unconfirmed.has(subscription)) continue
+      subscription.isActive = false
+      this.tell(subscription, { event: 'consumerActive', consumer, active: false })
     }
     this.unconfirmed.clear()
   }

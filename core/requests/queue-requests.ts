@@ -113,12 +113,14 @@ export function consume(
   }
   if (state.queues.seals.refusesConsumers(found.queue.id))
     return state.refuse(end, request, noQueue(op.queue, found.record.vhost.name))
+  // A consumer that comes back from the last leader was there before the global prefetch.
+  const hasGlobalPrefetch = channel.tokenMode && op.resumed === undefined
   const quorum = found.record.type === 'quorum'
   const exclusive = op.exclusive && !quorum && !(found.queue instanceof StreamQueue)
   const priority = priorityOf(op.arguments, found.record)
   const refused =
     typeof priority === 'number'
-      ? ((quorum ? checkGlobalPrefetch(found.record, channel) : undefined) ??
+      ? ((quorum && hasGlobalPrefetch ? globalPrefetchRefusal(found.record) : undefined) ??
         checkExclusiveUse(found, exclusive))
       : priority
   if (refused !== undefined) {
@@ -128,7 +130,7 @@ export function consume(
   const { queue, record } = found
   const stream = queue instanceof StreamQueue ? queue : undefined
   const options =
-    stream && streamReadOptions(stream, record, op, channel.tokenMode, state.clock.wall)
+    stream && streamReadOptions(stream, record, op, hasGlobalPrefetch, state.clock.wall)
   if (options !== undefined && 'code' in options) return state.refuse(end, request, options)
   let reply: Replies['consume'] = {}
   if (op.resumable === true)
@@ -205,8 +207,7 @@ function timeoutOf(args: FieldTable): number | undefined {
 }
 
 /** Quorum queues do not support a prefetch for a whole channel. */
-function checkGlobalPrefetch(queue: QueueRecord, channel: ShardChannel): Refusal | undefined {
-  if (!channel.tokenMode) return undefined
+function globalPrefetchRefusal(queue: QueueRecord): Refusal {
   const resource = resourceText('queue', queue.name, queue.vhost.name)
   return notSupported(`${resource} does not support global qos`)
 }

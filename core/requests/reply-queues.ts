@@ -55,6 +55,8 @@ export class ReplyQueues {
   /** Opens a reply queue for a channel. `name` is the address that the client's requests carry. */
   open(channel: ShardChannel): ReplyQueue {
     const secret = `${this.random().toString(36)}${this.random().toString(36)}`
+    // Ids begin at random, since the clients of a late node may still bring those of the last leader.
+    if (this.last === 0) this.last = -(this.random() % -replyIdMin)
     do this.last = this.last > replyIdMin ? this.last - 1 : -1
     while (this.queues.has(this.last))
     return this.add(channel, this.last, secret)
@@ -69,7 +71,6 @@ export class ReplyQueues {
 
   private add(channel: ShardChannel, id: number, secret: string): ReplyQueue {
     const queue = new MessageQueue(id, false, replySettings, this.context)
-    this.last = Math.min(this.last, id)
     this.queues.set(id, queue)
     this.secrets.set(id, secret)
     const own = this.channels.get(channel)

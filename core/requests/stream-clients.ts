@@ -312,6 +312,7 @@ export class StreamClients {
     group.hold()
     group.add(subscription, op.resumed.since)
     if (op.resumed.isWaiting !== true) group.keepActive(subscription)
+    else if (op.resumed.isStopping === true) group.keepStopping(subscription)
     takeover.whenOver(() => group.release())
   }
 
@@ -446,7 +447,8 @@ export class StreamClients {
       return state.refuse(end, request, noExchange(op.name, vhost.name))
     }
     const streams = partitionsOf(exchange, op.routingKey).map(({ name }) => name)
-    state.reply(end, request, { streams })
+    const isMarked = exchange.arguments.some(([key]) => key === 'x-super-stream')
+    state.reply(end, request, { streams, isMarked })
   }
 
   /**

@@ -74,6 +74,13 @@ export class ActiveGroup {
     member.activate()
   }
 
+  /** The last leader has told the member to stop. The next one must not begin before it has. */
+  keepStopping(member: GroupMember): void {
+    if (this.active !== undefined) return
+    this.active = member
+    this.stop(member)
+  }
+
   private choose(): void {
     if (this.changing || this.isHeld) return
     const index = this.partition < 0 ? 0 : this.partition % Math.max(1, this.members.length)
@@ -85,7 +92,10 @@ export class ActiveGroup {
       next?.activate()
       return
     }
-    if (this.partition < 0) return
+    if (this.partition >= 0) this.stop(active)
+  }
+
+  private stop(active: GroupMember): void {
     this.changing = true
     active.deactivate(() => {
       // If it has left meanwhile, `remove` has chosen another one already.

@@ -54,6 +54,8 @@ export type StreamOp =
         readonly since: number
         /** It was not the active one of its group. */
         readonly isWaiting?: boolean
+        /** It was told to stop, and `streamStopped` is still to come. */
+        readonly isStopping?: boolean | undefined
       }
     }
   /** [owner] Answered when no more records about it will come. */

@@ -1,0 +1,112 @@
+// Takeovers at moments that random faults seldom hit.
+
+import assert from 'node:assert/strict'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { LogThread } from '../../../core/store/wal/log-thread.ts'
+import { Key } from '../../../gateways/stream/codec/commands.ts'
+import { Command, oneMessage, text, u8, u16, u32 } from '../../support/stream-peer.ts'
+import { AmqpCaller, Scenario, StreamCaller } from './scenario.ts'
+
+test.each([
+  ['commits its messages', false, 5n],
+  ['crashes', true, 1n],
+])('a publisher is told the last id that is stored if the leader %s', (_, crashes, lastId) => {
+  const scenario = new Scenario()
+  const first = new StreamCaller(scenario, 0)
+  first.call(Command.create, text('s'), u32(0))
+  first.call(Command.declarePublisher, u8(1), text('writer'), text('s'))
+  first.peer.send(Command.publish, oneMessage(1, 1, 'x'))
+  first.next()
+
+  const stall = vi.spyOn(LogThread.prototype, 'turn').mockReturnValue('idle')
+  onTestFinished(() => stall.mockRestore())
+  for (let id = 2; id <= 5; id++) first.peer.send(Command.publish, oneMessage(1, id, 'x'))
+  scenario.letTimePass()
+  first.peer.socket.destroy()
+  scenario.letTimePass()
+  const second = new StreamCaller(scenario, 1)
+  second.peer.send(Command.queryPublisherSequence, u32(1), text('writer'), text('s'))
+  scenario.letTimePass()
+  expect(second.peer.frames).toEqual([])
+  if (crashes) scenario.cluster.leaders[0]?.crash()
+  stall.mockRestore()
+  expect(second.next().readBigUInt64BE(6)).toBe(lastId)
+})
+
+test.each(['quorum', 'stream'])(
+  'a consumer of the type %s goes on under a later global prefetch',
+  (type) => {
+    const scenario = new Scenario()
+    const client = new AmqpCaller(scenario, 0)
+    client.call('queue.declare', { queue: 'q', durable: true, arguments: { 'x-queue-type': type } })
+    client.call('basic.qos', { prefetchCount: 5 })
+    client.call('basic.consume', { queue: 'q' })
+    client.call('basic.qos', { prefetchCount: 9, global: true })
+    scenario.handOver()
+    client.raw.publish(1, { exchange: '', routingKey: 'q', body: 'x' })
+    expect(client.next().name).toBe('basic.deliver')
+  },
+)
+
+test('a new address for direct replies does not take that of a client on a late node', () => {
+  const scenario = new Scenario()
+  const [late, early] = [new AmqpCaller(scenario, 0), new AmqpCaller(scenario, 1)]
+  const replies = { queue: 'amq.rabbitmq.reply-to', noAck: true }
+  late.call('basic.consume', replies)
+  const {
+    gateways: [gateway],
+    leaders: [leader],
+  } = scenario.cluster
+  assert.ok(gateway && leader)
+  gateway.frozenUntil = Number.POSITIVE_INFINITY
+  leader.crash()
+  early.call('basic.consume', replies)
+  gateway.frozenUntil = 0
+  late.call('queue.declare', { queue: 'still-connected', durable: true })
+})
+
+describe('a super stream', () => {
+  const definition = (partitions: number): Buffer[] => {
+    const names = [u32(partitions), ...Array.from({ length: partitions }, (_, i) => text(`p${i}`))]
+    return [text('super'), ...names, ...names, u32(0)]
+  }
+  const partitionsAfterCreate = (client: StreamCaller, partitions: number): number => {
+    client.call(Command.createSuperStream, ...definition(partitions))
+    return client.call(Key.partitions, text('super')).readUInt32BE(6)
+  }
+
+  test.each([3, 12])('is completed by a repeated request after a crash in step %i', (step) => {
+    const scenario = new Scenario()
+    const [first, second] = [new StreamCaller(scenario, 0), new StreamCaller(scenario, 1)]
+    const [leader] = scenario.cluster.leaders
+    assert.ok(leader)
+    const written = leader.files.rows.declarations
+    const crashAt = written.length + step
+    first.peer.send(Command.createSuperStream, u32(1), ...definition(8))
+    scenario.until(() => written.length >= crashAt)
+    leader.crash()
+    expect(partitionsAfterCreate(second, 8)).toBe(8)
+    // Further partitions would change where each key goes.
+    expect(partitionsAfterCreate(second, 9)).toBe(8)
+  })
+
+  test('activates the next consumer only when the last has stopped, also under a new leader', () => {
+    const scenario = new Scenario()
+    const [first, second] = [new StreamCaller(scenario, 0), new StreamCaller(scenario, 1)]
+    first.call(Command.createSuperStream, ...definition(2))
+    const group = ['name', 'g', 'single-active-consumer', 'true', 'super-stream', 'super'].map(text)
+    const subscription = [u8(1), text('p1'), u16(1), u16(10), u32(3), ...group]
+    const answer = (update: Buffer): void =>
+      first.peer.send(Command.consumerUpdate | 0x8000, update.subarray(0, 4), u16(1), u16(1))
+    first.call(Command.subscribe, ...subscription)
+    answer(first.next())
+    second.call(Command.subscribe, ...subscription)
+    const stop = first.next()
+    scenario.handOver()
+    expect([first.peer.frames, second.peer.frames]).toEqual([[], []])
+    answer(stop)
+    expect(second.next().at(-1)).toBe(1)
+    scenario.handOver()
+    expect([first.peer.frames, second.peer.frames]).toEqual([[], []])
+  })
+})
