@@ -365,7 +365,7 @@ export class StreamClients {
     const reply = replyOf(stream)
     const send = (): void => this.state.reply(end, request, reply)
     // A publisher will go on behind its last id, so that answer counts as a confirm.
-    if (op.op === 'publisherSequence') this.state.commitWaits.add(send)
+    if ('sequence' in reply && reply.sequence !== 0) this.state.commitWaits.add(send)
     else send()
   }
 
@@ -447,8 +447,7 @@ export class StreamClients {
       return state.refuse(end, request, noExchange(op.name, vhost.name))
     }
     const streams = partitionsOf(exchange, op.routingKey).map(({ name }) => name)
-    const isMarked = exchange.arguments.some(([key]) => key === 'x-super-stream')
-    state.reply(end, request, { streams, isMarked })
+    state.reply(end, request, { streams })
   }
 
   /**

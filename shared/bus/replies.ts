@@ -140,11 +140,7 @@ export interface Replies {
   /** For each stream why it cannot be used, or null where it can. */
   readonly describeStreams: { readonly refused: readonly (Refusal | null)[] }
   /** Names of partitions; all of them come in their order. */
-  readonly superStream: {
-    readonly streams: readonly string[]
-    /** The exchange has the argument `x-super-stream`. */
-    readonly isMarked?: boolean
-  }
+  readonly superStream: { readonly streams: readonly string[] }
 }
 
 /** The ops that are answered. */

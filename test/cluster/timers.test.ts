@@ -131,6 +131,12 @@ test.runIf(isLongForm && hasNatsServer()).each(['leader', 'follower'])(
       true,
     )
     await dying.killMachine()
+    await cluster.until('a leader', () =>
+      survivor.api('/overview').then(
+        ({ ok }) => ok,
+        () => false,
+      ),
+    )
 
     await expect.poll(() => wills, { timeout: 12_000 }).toEqual(['offline'])
     const statusOf = async (clientId: string): Promise<number> =>

@@ -59,7 +59,7 @@ export const definitionVerbs: readonly Verb[] = [
       plan: { about: 'only show the changes' },
       prune: {
         about:
-          'also delete everything that is not in the file, including additional passwords and limits of vhosts',
+          'also delete everything that is not in the file, including additional passwords of its users and limits of its vhosts',
       },
     },
     timeoutSeconds: importSeconds,

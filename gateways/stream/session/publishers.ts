@@ -171,12 +171,18 @@ export class Publishers implements PublisherOwner {
     const { client } = this
     const { bus } = client
     const op = { op: 'publisherSequence', connection: bus.slot, stream, reference } as const
-    bus.request(bus.shardOfStream(stream), op, (reply) => {
+    const shard = bus.shardOfStream(stream)
+    bus.request(shard, op, (reply) => {
       const sequence = reply.error === undefined ? reply.sequence : 0
-      client
-        .respond(Key.queryPublisherSequence, correlation, codeOf(reply.error))
-        .u64(sequence)
-        .send()
+      const respond = (): void =>
+        client
+          .respond(Key.queryPublisherSequence, correlation, codeOf(reply.error))
+          .u64(sequence)
+          .send()
+      // The publisher will go on behind this id, so the answer counts as a confirm. In a cluster, a leader of an
+      // earlier build has not waited for the disk by itself.
+      if (sequence === 0) respond()
+      else bus.request(shard, { op: 'sync', channel: -1 }, respond)
     })
   }
 

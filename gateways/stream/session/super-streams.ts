@@ -1,6 +1,5 @@
 // The commands for super streams.
 
-import type { Replies } from '../../../shared/bus/replies.ts'
 import type { Refusal } from '../../../shared/errors.ts'
 import { registryShard } from '../../../shared/placement.ts'
 import type { SuperStreamRequest } from '../../bus/stream-declarations.ts'
@@ -102,44 +101,33 @@ export class SuperStreams {
       partitions.some((partition) => partition === '' || partition.startsWith('amq.'))
     if (wrong) return answer(Code.preconditionFailed)
     this.checkNames(name, partitions, (code) => {
-      if (code !== Code.ok && code !== 'unfinished') return answer(code)
+      if (code !== Code.ok) return answer(code)
       const { slot } = client.bus
       const wanted = { name, partitions, bindingKeys, arguments: args }
       const requests = requestsToCreate(slot, wanted)
       this.run(requests, 0, (error, succeeded) => {
-        if (code === 'unfinished')
-          return answer(error === undefined ? Code.streamExists : codeOf(error))
         if (error === undefined) return answer(Code.ok)
         this.run(requestsToUndo(requests.slice(0, succeeded)), 0, () => answer(codeOf(error)))
       })
     })
   }
 
-  /**
-   * Calls `next` with ok if neither such an exchange nor such a stream exists, and with 'unfinished' if a crash has
-   * interrupted the creation of this super stream.
-   */
+  /** Calls `next` with ok if neither such an exchange nor such a stream exists. */
   private checkNames(
     name: string,
     partitions: readonly string[],
-    next: (code: number | 'unfinished') => void,
+    next: (code: number) => void,
   ): void {
     const { bus } = this.client
     const op = { op: 'superStream', connection: bus.slot, name, routingKey: undefined } as const
-    bus.request(registryShard, op, (found) => {
-      if (found.error !== undefined && codeOf(found.error) !== Code.noStream)
-        return next(codeOf(found.error))
+    bus.request(registryShard, op, ({ error }) => {
+      if (error === undefined) return next(Code.streamExists)
+      if (codeOf(error) !== Code.noStream) return next(codeOf(error))
       bus.request(
         registryShard,
         { op: 'describeStreams', connection: bus.slot, streams: partitions },
         (reply) => {
           if (reply.error !== undefined) return next(codeOf(reply.error))
-          if (found.error === undefined) {
-            const allExist = reply.refused.every((each) => each === null)
-            return next(
-              isUnfinished(found, partitions, allExist) ? 'unfinished' : Code.streamExists,
-            )
-          }
           // A stream that the user may not see could exist, and must not be deleted if a later step fails.
           const codes = reply.refused.map((each) =>
             each === null ? Code.streamExists : codeOf(each),
@@ -179,14 +167,4 @@ export class SuperStreams {
       },
     })
   }
-}
-
-/** All streams are declared before the first is bound, which tells an unfinished super stream from a smaller one. */
-function isUnfinished(
-  { isMarked, streams: bound }: Replies['superStream'],
-  wanted: readonly string[],
-  allExist: boolean,
-): boolean {
-  if (isMarked !== true || bound.length >= wanted.length) return false
-  return bound.length === 0 || (allExist && bound.every((name, i) => name === wanted[i]))
 }

@@ -56,7 +56,7 @@ export class SimLeader extends Process {
   readonly gateways: Map<string, RemoteGateway> = new Map()
   isHandingOver = false
   private readonly world: World
-  readonly files: GroupFiles
+  private readonly files: GroupFiles
   private readonly starts: readonly ShardStart[]
   private readonly metadata: SimMetadata
   private readyShards = 0

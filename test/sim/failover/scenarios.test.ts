@@ -1,9 +1,8 @@
 // Takeovers at moments that random faults seldom hit.
 
 import assert from 'node:assert/strict'
-import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { LogThread } from '../../../core/store/wal/log-thread.ts'
-import { Key } from '../../../gateways/stream/codec/commands.ts'
 import { Command, oneMessage, text, u8, u16, u32 } from '../../support/stream-peer.ts'
 import { AmqpCaller, Scenario, StreamCaller } from './scenario.ts'
 
@@ -22,6 +21,8 @@ test.each([
   onTestFinished(() => stall.mockRestore())
   for (let id = 2; id <= 5; id++) first.peer.send(Command.publish, oneMessage(1, id, 'x'))
   scenario.letTimePass()
+  // A name without messages has nothing to wait for.
+  first.call(Command.queryPublisherSequence, text('unknown'), text('s'))
   first.peer.socket.destroy()
   scenario.letTimePass()
   const second = new StreamCaller(scenario, 1)
@@ -65,48 +66,23 @@ test('a new address for direct replies does not take that of a client on a late 
   late.call('queue.declare', { queue: 'still-connected', durable: true })
 })
 
-describe('a super stream', () => {
-  const definition = (partitions: number): Buffer[] => {
-    const names = [u32(partitions), ...Array.from({ length: partitions }, (_, i) => text(`p${i}`))]
-    return [text('super'), ...names, ...names, u32(0)]
-  }
-  const partitionsAfterCreate = (client: StreamCaller, partitions: number): number => {
-    client.call(Command.createSuperStream, ...definition(partitions))
-    return client.call(Key.partitions, text('super')).readUInt32BE(6)
-  }
-
-  test.each([3, 12])('is completed by a repeated request after a crash in step %i', (step) => {
-    const scenario = new Scenario()
-    const [first, second] = [new StreamCaller(scenario, 0), new StreamCaller(scenario, 1)]
-    const [leader] = scenario.cluster.leaders
-    assert.ok(leader)
-    const written = leader.files.rows.declarations
-    const crashAt = written.length + step
-    first.peer.send(Command.createSuperStream, u32(1), ...definition(8))
-    scenario.until(() => written.length >= crashAt)
-    leader.crash()
-    expect(partitionsAfterCreate(second, 8)).toBe(8)
-    // Further partitions would change where each key goes.
-    expect(partitionsAfterCreate(second, 9)).toBe(8)
-  })
-
-  test('activates the next consumer only when the last has stopped, also under a new leader', () => {
-    const scenario = new Scenario()
-    const [first, second] = [new StreamCaller(scenario, 0), new StreamCaller(scenario, 1)]
-    first.call(Command.createSuperStream, ...definition(2))
-    const group = ['name', 'g', 'single-active-consumer', 'true', 'super-stream', 'super'].map(text)
-    const subscription = [u8(1), text('p1'), u16(1), u16(10), u32(3), ...group]
-    const answer = (update: Buffer): void =>
-      first.peer.send(Command.consumerUpdate | 0x8000, update.subarray(0, 4), u16(1), u16(1))
-    first.call(Command.subscribe, ...subscription)
-    answer(first.next())
-    second.call(Command.subscribe, ...subscription)
-    const stop = first.next()
-    scenario.handOver()
-    expect([first.peer.frames, second.peer.frames]).toEqual([[], []])
-    answer(stop)
-    expect(second.next().at(-1)).toBe(1)
-    scenario.handOver()
-    expect([first.peer.frames, second.peer.frames]).toEqual([[], []])
-  })
+test('a super stream activates its next consumer only when the last has stopped, also under a new leader', () => {
+  const partitions = [u32(2), text('p0'), text('p1')]
+  const scenario = new Scenario()
+  const [first, second] = [new StreamCaller(scenario, 0), new StreamCaller(scenario, 1)]
+  first.call(Command.createSuperStream, text('super'), ...partitions, ...partitions, u32(0))
+  const group = ['name', 'g', 'single-active-consumer', 'true', 'super-stream', 'super'].map(text)
+  const subscription = [u8(1), text('p1'), u16(1), u16(10), u32(3), ...group]
+  const answer = (update: Buffer): void =>
+    first.peer.send(Command.consumerUpdate | 0x8000, update.subarray(0, 4), u16(1), u16(1))
+  first.call(Command.subscribe, ...subscription)
+  answer(first.next())
+  second.call(Command.subscribe, ...subscription)
+  const stop = first.next()
+  scenario.handOver()
+  expect([first.peer.frames, second.peer.frames]).toEqual([[], []])
+  answer(stop)
+  expect(second.next().at(-1)).toBe(1)
+  scenario.handOver()
+  expect([first.peer.frames, second.peer.frames]).toEqual([[], []])
 })

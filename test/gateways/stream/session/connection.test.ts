@@ -75,3 +75,13 @@ test('a stream that is deleted in the middle of a frame costs no messages of the
   rig.send(Key.publish, u8(2), u32(100), ...entries)
   expect(rig.bodies()).toHaveLength(100)
 })
+
+test('the last id of a publisher is told only when its message is on disk', () => {
+  const rig = new StreamRig().login()
+  rig.answers.set('publisherSequence', () => ({ sequence: 7 }))
+  rig.answers.set('sync', () => undefined)
+  rig.send(Key.queryPublisherSequence, u32(4), text('name'), text('q'))
+  expect(rig.output().at(-1)).not.toBe(7)
+  rig.answer('sync', {})
+  expect(rig.output().at(-1)).toBe(7)
+})
