@@ -54,11 +54,11 @@ export class ReplyQueues {
 
   /** Opens a reply queue for a channel. `name` is the address that the client's requests carry. */
   open(channel: ShardChannel): ReplyQueue {
-    const secret = `${this.random().toString(36)}${this.random().toString(36)}`
     // Ids begin at random, since the clients of a late node may still bring those of the last leader.
     if (this.last === 0) this.last = -(this.random() % -replyIdMin)
     do this.last = this.last > replyIdMin ? this.last - 1 : -1
     while (this.queues.has(this.last))
+    const secret = `${this.random().toString(36)}${this.random().toString(36)}`
     return this.add(channel, this.last, secret)
   }
 

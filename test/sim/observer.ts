@@ -670,7 +670,7 @@ export class Observer {
       if (consumer === undefined) return
       check(consumer.queue.status !== 'present', () => 'a consumer was cancelled for no reason')
       this.endConsumer(link, consumer)
-    } else {
+    } else if (event.event !== 'gatewayLost') {
       throw new Violation('a connection was closed for no reason')
     }
   }

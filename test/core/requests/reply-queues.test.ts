@@ -23,7 +23,8 @@ interface Rig {
   readonly queues: Map<number, MessageQueue>
 }
 
-function rig(shard: number, dropRoutes = (): void => {}): Rig {
+/** The first random number says how many ids are skipped. */
+function rig(shard: number, dropRoutes = (): void => {}, firstRandom = 0): Rig {
   const arena = new Arena(createArena(0, 4096))
   const queues = new Map<number, MessageQueue>()
   const context = {
@@ -42,7 +43,13 @@ function rig(shard: number, dropRoutes = (): void => {}): Rig {
   }
   let last = 0
   return {
-    replies: new ReplyQueues(shard, queues, context, () => ++last * 0x1234567, dropRoutes),
+    replies: new ReplyQueues(
+      shard,
+      queues,
+      context,
+      () => firstRandom + last++ * 0x1234567,
+      dropRoutes,
+    ),
     queues,
   }
 }
@@ -176,9 +183,8 @@ test('no name reaches a declared queue, on whichever shard', () => {
 })
 
 test('ids begin again before they reach those of subscriptions, and leave out those in use', () => {
-  const { replies } = rig(0)
-  replies.open(channel())
-  replies.reopen(channel(), forged(`0:${-replyIdMin - 1}`))
+  const { replies } = rig(0, undefined, -replyIdMin - 1)
+  replies.reopen(channel(), forged('0:1'))
   expect([1, 2, 3].map(() => replies.open(channel()).queue.id)).toEqual([replyIdMin, -2, -3])
 })
 
