@@ -88,6 +88,7 @@ test.runIf(isLongForm && hasNatsServer()).each(['SIGSTOP', 'SIGTERM'] as const)(
       return received.map((bodies) => fed.filter((body) => !bodies.includes(body)))
     }
     await expect.poll(missing, { timeout: CLUSTER_PATIENCE_MS }).toEqual(inboxes.map(() => []))
+    for (const inbox of inboxes) expect(new Set(await inbox.bodies(0)).size).toBe(fed.length)
     await expect.poll(() => byAmqp10.size).toBe(fed.length)
     expect((await (await consume(channel, 'full')).bodies(3)).sort()).toEqual([...'xyz'])
     expect((await channel.checkQueue('expiring')).consumerCount).toBe(1)
