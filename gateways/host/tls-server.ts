@@ -1,5 +1,5 @@
 // Gives a TLS server its certificates, and new ones when their files change. Connections that are open
-// are not affected by that.
+// are not affected by that, except those of HTTPS (see trust-changes.ts).
 
 import type { SecureContext, Server, TlsOptions } from 'node:tls'
 import { plainAddress } from '../../shared/addresses.ts'
