@@ -3,7 +3,7 @@
 
 import type { Socket } from 'node:net'
 import { isIP } from 'node:net'
-import { ipv4Prefix, plainAddress } from '../../shared/addresses.ts'
+import { addressBytes, ipv4Prefix, plainAddress } from '../../shared/addresses.ts'
 import { isLoopback } from './peer-address.ts'
 
 /**
@@ -51,9 +51,12 @@ function parseText(text: string): ProxyParse {
   const [, family, address = '', localAddress = '', port, localPort] = text.slice(0, end).split(' ')
   if (family === 'UNKNOWN') return { state: 'whole', size, facts: undefined }
   if (family !== 'TCP4' && family !== 'TCP6') return invalid
-  if (!isPort(port) || !isPort(localPort) || !isIP(address) || !isIP(localAddress)) return invalid
+  const bytes = addressBytes(address)
+  if (!isPort(port) || !isPort(localPort) || bytes === undefined || !isIP(localAddress))
+    return invalid
   const facts = {
-    address: plainAddress(address),
+    // Rules about addresses must not depend on their spelling, such as 0::1 for ::1.
+    address: formatAddress(bytes, 0, bytes.length),
     localAddress,
     port: Number(port),
     localPort: Number(localPort),

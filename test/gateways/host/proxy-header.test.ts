@@ -31,6 +31,15 @@ describe('a PROXY header', () => {
     })
   })
 
+  test.each([
+    ['0::1', '::1'],
+    ['::ffff:7f00:1', '127.0.0.1'],
+  ])('with %s names %s', (written, address) => {
+    expect(parseProxyHeader(Buffer.from(`PROXY TCP6 ${written} ::2 1 2\r\n`))).toMatchObject({
+      facts: { address },
+    })
+  })
+
   test('of version 2 names both ends, and may carry more', () => {
     const facts = {
       address: '10.0.0.1',
