@@ -85,7 +85,12 @@ export class LoginGuard {
   refusalOfCheck(login: Login, now: number, isInternal: boolean): LoginAnswer | undefined {
     if (!this.isGuessable(login)) return undefined
     const pair = { address: sourceOfLogin(login), user: this.claimedName(login) }
-    const isBegun = this.throttle.beginCheck(pair, login.password ?? '', now, isInternal)
+    const isBegun = this.throttle.beginCheck(
+      pair,
+      login.password ?? '',
+      now,
+      isInternal && !this.isOutside(login),
+    )
     return isBegun ? undefined : throttled(login, busyRetryMs)
   }
 
@@ -94,7 +99,7 @@ export class LoginGuard {
     const { address, mechanism, protocol } = login
     const user = boundedName(login.user)
     const folded = this.nameOf(login.user)
-    const isOutside = this.rangesByUser.get(folded)?.some((ranges) => !isInRanges(address, ranges))
+    const isOutside = this.isOutside(login)
     let answer = checked
     // Who is outside does not learn whether the password was right.
     if (isOutside) answer = { error: loginRefused('login', mechanism) }
@@ -109,7 +114,7 @@ export class LoginGuard {
         event: 'login',
         outcome,
         user,
-        address,
+        address: login.source ?? address,
         protocol,
         details: { mechanism },
         reason,
@@ -121,6 +126,13 @@ export class LoginGuard {
     return answer
   }
 
+  private isOutside({ address, user }: Login): boolean {
+    return (
+      this.rangesByUser.get(this.nameOf(user))?.some((ranges) => !isInRanges(address, ranges)) ??
+      false
+    )
+  }
+
   private countFailure(login: Login, now: number): void {
     const { password = '', protocol } = login
     const reached = this.throttle.onFailure(
@@ -128,7 +140,10 @@ export class LoginGuard {
       this.claimedName(login),
       password,
       now,
-      this.judgesClients ? JSON.stringify([login.vhost, login.clientId]) : undefined,
+      {
+        client: this.judgesClients ? JSON.stringify([login.vhost, login.clientId]) : undefined,
+        isOutside: this.isOutside(login),
+      },
     )
     for (const { address, user } of reached) {
       this.warn('too many wrong passwords, so logins are throttled', { user, address }, now)

@@ -97,14 +97,15 @@ export class LoginThrottle {
 
   /**
    * Counts a wrong password, and returns what is newly throttled. One that is repeated for another `client` counts
-   * only for the address, which locks out nobody who has logged in there.
+   * only for the address, which locks out nobody who has logged in there. One from outside of the user's ranges
+   * could not have succeeded, so it does not count for the user either.
    */
   onFailure(
     address: string,
     user: string,
     password: string,
     now: number,
-    client?: string,
+    { client, isOutside }: { client: string | undefined; isOutside: boolean },
   ): ThrottleScope[] {
     const { config } = this
     const pair = this.counterOf({ address, user }, config['login_throttle.per_address_and_user'])
@@ -115,9 +116,9 @@ export class LoginThrottle {
       remember(pair.attempts, this.digestOf(client + digest), attemptsRemembered)
     if (!isNew && !isNewForClient) return []
     const ofAddress = this.counterOf({ address }, config['login_throttle.per_address'])
-    const counters = isNew
-      ? [pair, ofAddress, this.counterOf({ user }, config['login_throttle.per_user'])]
-      : [ofAddress]
+    const counters = isNew ? [pair, ofAddress] : [ofAddress]
+    if (isNew && !isOutside)
+      counters.push(this.counterOf({ user }, config['login_throttle.per_user']))
     const reached: ThrottleScope[] = []
     for (const counter of counters) {
       counter.failures++

@@ -210,3 +210,9 @@ test('an internal user has only so many passwords checked at once, from however 
   throttle.endCheck('10.0.0.0', 'ada', '0')
   expect(begin('ada', 201)).toBe(true)
 })
+
+test('guesses from outside of its ranges do not lock a user out', () => {
+  const node = new Node('allowed_addresses.ada=10.0.0.1')
+  expect(node.guess((i) => [`11.0.0.${i % 20}`, 'ada'])).toBe(200)
+  expect(node.login('10.0.0.1', 'ada')).toBe('ok')
+})
