@@ -14,6 +14,8 @@ export interface AuditEntry {
   /** The names of what it concerns, and what is safe to tell of the new values. */
   readonly details?: Readonly<Record<string, unknown>>
   readonly reason?: string | undefined
+  /** Long texts are written whole. Otherwise padding would hide what an administrator has changed. */
+  readonly isUncut?: boolean
 }
 
 export type Audit = (entry: AuditEntry) => void

@@ -39,9 +39,9 @@ export class AuditLog {
     this.reopen()
   }
 
-  write(entry: AuditEntry): void {
+  write({ isUncut, ...entry }: AuditEntry): void {
     const isWanted = entry.outcome === 'ok' || this.refusals[entry.event].take(performance.now())
-    if (isWanted) this.append(entry, 1)
+    if (isWanted) this.append(entry, 1, isUncut)
     else this.drop(1)
   }
 
@@ -86,8 +86,11 @@ export class AuditLog {
     return openSync(this.path, flags, 0o640)
   }
 
-  private append(entry: object, entries: number): void {
-    const text = JSON.stringify({ time: new Date().toISOString(), ...entry }, bounded)
+  private append(entry: object, entries: number, isUncut = false): void {
+    const text = JSON.stringify(
+      { time: new Date().toISOString(), ...entry },
+      isUncut ? undefined : bounded,
+    )
     if (!this.lines.write(`${text}\n`, entries)) this.fail(entries, 'its reader is too slow')
   }
 

@@ -96,6 +96,8 @@ export function openHttpListeners(
   pace: Pace = atOnce,
 ): Promise<Listener[]> {
   const serve: RequestListener = (request, response) => {
+    // A socket that was reset has no address for limits and the audit log. Once asked, it remembers it.
+    if (!request.socket.remoteAddress) return void request.socket.destroy()
     closeIfUnread(request.socket, response, plan.requestMs * 6)
     onRequest(request, response)
   }

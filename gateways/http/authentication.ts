@@ -13,6 +13,13 @@ import type { ApiUser } from './access.ts'
 import { ApiError, notAuthorised } from './api-error.ts'
 import type { Credentials, LoginTokens } from './login-tokens.ts'
 
+/** The requests whose credentials the registry has refused. */
+export const refusedLogins: WeakSet<IncomingMessage> = new WeakSet()
+
+export function addressOf({ socket }: IncomingMessage): string {
+  return plainAddress(socket.remoteAddress ?? '')
+}
+
 /** The user of a request. Throws a 401 if nobody is proved. */
 export async function authenticate(
   host: HttpHost,
@@ -86,7 +93,7 @@ async function check(
   user: string,
   password: string | undefined,
 ): Promise<ApiUser> {
-  const address = plainAddress(request.socket.remoteAddress ?? '')
+  const address = addressOf(request)
   const credentials = {
     mechanism,
     user,
@@ -103,6 +110,7 @@ async function check(
     const { external, incarnation, tags } = answer
     return { name: answer.user, incarnation, tags, external }
   }
+  refusedLogins.add(request)
   const { reason, retryAfterMs } = answer.error
   if (retryAfterMs !== undefined) {
     const headers = { 'retry-after': String(Math.ceil(retryAfterMs / 1000)) }

@@ -151,12 +151,45 @@ describe.skipIf(externalBroker() !== undefined)('a hardened broker', () => {
     await audited({
       user: 'guest',
       outcome: 'ok',
-      details: { user: 'bob', tags: 'administrator', status: 201 },
+      details: { user: 'bob', tags: 'administrator', sets_password: 'true', status: 201 },
     })
     await audited({ user: 'app', outcome: 'refused', protocol: 'http' })
     await printed(broker, 'FORGED')
     const all = auditText() + broker.process?.output() + (await admin.text('/config/effective'))
     expect(all).not.toMatch(/s3cret|^FORGED/m)
+  })
+
+  it('audits padded changes whole, the outcome of imports, and bad tokens', async () => {
+    const tags = `${' '.repeat(3000)},administrator`
+    await admin.put('/users/padded', { password: 'p', tags })
+    await audited({ details: expect.objectContaining({ tags }) })
+    await admin.post('/definitions?plan=true', {})
+    await audited({ details: { plan: 'true', status: 200 } })
+    await admin.put('/vhosts/full', {})
+    await admin.put('/vhost-limits/full/max-queues', { value: 0 })
+    await audited({ vhost: 'full', details: expect.objectContaining({ value: '0' }) })
+    await admin.post('/definitions/full?background=true', {
+      queues: [{ name: 'q', durable: true }],
+    })
+    await audited({ action: 'import', outcome: 'failed', details: { done: 0, left: 1 } })
+    await admin.delete('/vhosts/full')
+    const headers = { authorization: 'Bearer forged' }
+    await fetch(`http://${broker.host}:${broker.portOf('http')}/api/nodes`, { headers })
+    await audited({ event: 'login', outcome: 'refused', action: 'GET /api/nodes' })
+  })
+
+  it('does nothing for a client that hides its address by a reset', async () => {
+    broker.process?.kill('SIGSTOP')
+    const socket = connectSocket(broker.portOf('http'), broker.host)
+    const login = `Authorization: Basic ${btoa('guest:wrong')}`
+    await new Promise((done) =>
+      socket.write(`DELETE /api/users/bob HTTP/1.1\r\nHost: a\r\n${login}\r\n\r\n`, done),
+    )
+    await once(socket.resetAndDestroy(), 'close')
+    broker.process?.kill('SIGCONT')
+    await admin.put('/vhosts/later', {})
+    await audited({ vhost: 'later' })
+    expect(entries().filter(({ address }) => address === '')).toEqual([])
   })
 
   it('masks the secrets of links in lists, and audits who reads them by name', async () => {

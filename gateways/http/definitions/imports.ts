@@ -82,8 +82,20 @@ export class Import {
   log(): void {
     if (this.isLogged) return
     this.isLogged = true
-    const { log, wall } = this.api.host
-    const { user, vhost } = this.asked
+    const { audit, log, wall } = this.api.host
+    const { address, user, vhost } = this.asked
+    const outcome = this.error === undefined ? 'ok' : 'failed'
+    const details = { done: this.done, left: this.total - this.done }
+    audit({
+      event: 'request',
+      outcome,
+      user,
+      address,
+      protocol: 'http',
+      vhost,
+      action: 'import',
+      details,
+    })
     const fields = { user, ...(vhost === undefined ? {} : { vhost }) }
     logWarnings(log, 'imported definitions', this.warnings)
     const ms = (this.endedAt ?? wall()) - this.startedAt
@@ -145,6 +157,7 @@ export class Import {
 interface ImportRequest {
   readonly plan: UploadPlan
   readonly user: string
+  readonly address: string
   /** Undefined: it is for the node. */
   readonly vhost: string | undefined
 }

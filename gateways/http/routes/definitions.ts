@@ -13,6 +13,7 @@ import type { VhostRecord } from '../../../shared/topology/records.ts'
 import type { Api } from '../api.ts'
 import { answerDone, paramsOf, queryOf } from '../api.ts'
 import { ApiError, badRequest, notFound } from '../api-error.ts'
+import { addressOf } from '../authentication.ts'
 import { booleanOf } from '../body-fields.ts'
 import { declaredOn } from '../definitions/declared.ts'
 import { FileReader } from '../definitions/file-reader.ts'
@@ -84,7 +85,12 @@ export function addDefinitionRoutes(server: FastifyInstance, api: Api): void {
     const query = queryOf(request)
     if (query['plan'] === 'true') return answerPlan(request, reply)
     const { planned, redirect, vhost } = await plan(request)
-    const started = imports.start({ plan: planned, user: request.user.name, vhost })
+    const started = imports.start({
+      plan: planned,
+      user: request.user.name,
+      address: addressOf(request.raw),
+      vhost,
+    })
     if (query['background'] === 'true') {
       // Most imports take no longer than this, and then one request is enough.
       await Promise.race([started.end, setTimeout(backgroundMs, undefined, { ref: false })])

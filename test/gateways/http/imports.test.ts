@@ -15,7 +15,13 @@ test('pruned links are stopped before what they publish to is deleted', async ()
   }
   const request = (_: number, op: { op: string }, { onReply }: { onReply: () => void }): unknown =>
     setImmediate(command, op, onReply)
-  const host = { port: { command, request }, wall: () => 0, flushSoon() {}, log: { info() {} } }
+  const host = {
+    port: { command, request },
+    wall: () => 0,
+    flushSoon() {},
+    audit() {},
+    log: { info() {} },
+  }
   const { definitions } = readDefinitions({
     parameters: [{ vhost: '/', component: 'shovel', name: 's', value: {} }],
     queues: [{ vhost: '/', name: 'q', durable: true }],
@@ -25,6 +31,7 @@ test('pruned links are stopped before what they publish to is deleted', async ()
   await new Imports({ host } as unknown as Api).start({
     plan: { plan, warnings: [] },
     user: '',
+    address: '',
     vhost: undefined,
   }).end
   expect(answered).toEqual(['clearParameter', 'askGateways', 'deleteDeclared'])
