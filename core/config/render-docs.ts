@@ -2,7 +2,7 @@
 
 import { settingTable } from '../../shared/config/schema.ts'
 import type { MemberSetting, Setting } from '../../shared/config/setting.ts'
-import { hidden, hideUrlPasswords } from '../../shared/redaction.ts'
+import { hidden, hideUrlSecrets } from '../../shared/redaction.ts'
 import { fieldForms, isScalar } from './key.ts'
 import type { EffectiveLine } from './resolution.ts'
 import { formatWritten } from './syntax.ts'
@@ -91,7 +91,7 @@ export function renderEffective(lines: readonly EffectiveLine[]): string {
   const written = lines.map(({ key, text, secret, origin }) => {
     if (text === '') return { setting: `# ${key} is not set`, origin: '' }
     return {
-      setting: `${key} = ${secret ? hidden : formatWritten(hideUrlPasswords(text))}`,
+      setting: `${key} = ${secret ? hidden : formatWritten(hideUrlSecrets(text))}`,
       origin,
     }
   })

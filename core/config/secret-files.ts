@@ -2,7 +2,7 @@
 // secret setting KEY to the contents of that file.
 
 import { readFileSync } from 'node:fs'
-import { hideUrlPasswords } from '../../shared/redaction.ts'
+import { hideUrlSecrets } from '../../shared/redaction.ts'
 import { isSecretKey } from './resolution.ts'
 import type { Assignment } from './syntax.ts'
 
@@ -32,7 +32,7 @@ export function readSecretFile({
 export function filesWithSecrets(assignments: readonly Assignment[], configFile = ''): string[] {
   return assignments.flatMap(({ key, value, layer }) => {
     if (isSecretFileKey(key)) return [value]
-    const isSecret = (isSecretKey(key) && value !== 'none') || hideUrlPasswords(value) !== value
+    const isSecret = (isSecretKey(key) && value !== 'none') || hideUrlSecrets(value) !== value
     return isSecret && layer === 'file' ? [configFile] : []
   })
 }

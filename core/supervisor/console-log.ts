@@ -3,7 +3,7 @@
 import type { Config } from '../../shared/config/schema.ts'
 import type { Log, LogFields, LogLevel } from '../../shared/log.ts'
 import { createLog, mapTexts } from '../../shared/log.ts'
-import { hideUrlPasswords } from '../../shared/redaction.ts'
+import { hideUrlSecrets } from '../../shared/redaction.ts'
 import { LogOutput } from './log-output.ts'
 
 /** Makes a log that can be used at once. Its lines are kept in memory until pino is loaded. */
@@ -39,7 +39,7 @@ async function openPino(config: Config): Promise<Write> {
   const logger = pino(options, config['log.console.formatter'] === 'json' ? out : plain)
   return (lineLevel, msg, fields) => {
     if (!logger.isLevelEnabled(lineLevel)) return
-    logger[lineLevel](mapTexts(fields ?? {}, hideUrlPasswords), hideUrlPasswords(msg))
+    logger[lineLevel](mapTexts(fields ?? {}, hideUrlSecrets), hideUrlSecrets(msg))
   }
 }
 

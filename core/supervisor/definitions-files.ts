@@ -72,6 +72,8 @@ async function parse({ origin, text }: FileText): Promise<DefinitionsFile> {
 }
 
 async function download(url: string, config: Config): Promise<string> {
+  // In a malformed URL, the password cannot be found and hidden.
+  if (!URL.canParse(url)) throw new DefinitionsError('definitions.https.url is not a valid URL')
   try {
     const tls = tlsOptions(config)
     let at = new URL(url)

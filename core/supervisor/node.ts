@@ -11,7 +11,7 @@ import type { SendCommand } from '../../shared/definitions/import.ts'
 import type { ListeningAddress } from '../../shared/listening-address.ts'
 import type { Log } from '../../shared/log.ts'
 import { registryShard } from '../../shared/placement.ts'
-import { hideUrlPasswords } from '../../shared/redaction.ts'
+import { hideUrlSecrets } from '../../shared/redaction.ts'
 import type { BackupLeases } from '../backup/lease.ts'
 import type { LoadedConfig } from '../config/load.ts'
 import type { DataDirectory } from '../store/files/node-directory.ts'
@@ -254,5 +254,5 @@ function stopWithNpm(supervisor: Stoppable): void {
 const parentLookMs = 500
 
 export function printError(text: string): void {
-  writeError(`warren: ${hideUrlPasswords(text)}\n`)
+  writeError(`warren: ${hideUrlSecrets(text)}\n`)
 }

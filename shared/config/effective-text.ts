@@ -1,6 +1,6 @@
 // The configuration in effect, as a file that would bring it about.
 
-import { hidden, hideUrlPasswords } from '../redaction.ts'
+import { hidden, hideUrlSecrets } from '../redaction.ts'
 import type { Config } from './schema.ts'
 import { settingTable } from './schema.ts'
 import { isSecretMember } from './sections.ts'
@@ -17,7 +17,7 @@ export function effectiveText(config: Config): string {
   return lines
     .map(([key, value, secret]) => {
       if (value === '') return `# ${key} is not set\n`
-      return `${key} = ${secret === true ? hidden : formatLines(hideUrlPasswords(String(value)))}\n`
+      return `${key} = ${secret === true ? hidden : formatLines(hideUrlSecrets(String(value)))}\n`
     })
     .join('')
 }

@@ -36,7 +36,10 @@ export function splitSectionMember(
 }
 
 export function isSecretMember(setting: MapSetting, member: string): boolean {
-  return splitSectionMember(setting, member)?.kind === 'secret'
+  return (
+    splitSectionMember(setting, member)?.kind === 'secret' ||
+    /(^|\.)client_(secret|assertion)$/.test(member)
+  )
 }
 
 /** The sections by their names, in the order in which they are written. */

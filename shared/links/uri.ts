@@ -90,7 +90,11 @@ const passwordParameter = new RegExp(`(?<=[?&])(${passwordName}=)[^&]*(&?)`, 'gi
 
 /** The same URI without the password of its user and that of its key file. It may be malformed. */
 export function withoutPasswords(uri: string): string {
-  const rest = uri.replace(passwordParameter, '').replace(/[?&]$/, '')
+  // In a URL, a user without a password is a token.
+  const rest = uri
+    .replace(/^(https?:\/\/)[^:/?#]*@(?![^/?#]*@)/, '$1')
+    .replace(passwordParameter, '')
+    .replace(/[?&]$/, '')
   // A malformed URI may have any character in its password, so all up to the last @ is left out.
   const credentials = uriPattern.test(rest) ? userAndPassword : /^((?:\w+:\/\/)?[^:]*):(?!\/\/).*@/s
   return rest.replace(credentials, '$1@')

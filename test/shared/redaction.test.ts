@@ -1,0 +1,33 @@
+import { expect, test } from 'vitest'
+import { loadConfig } from '../../core/config/load.ts'
+import { effectiveText } from '../../shared/config/effective-text.ts'
+import { parseFileText } from '../../shared/definitions/file-text.ts'
+import { withoutPasswords } from '../../shared/links/uri.ts'
+
+test.each([
+  ['password: s3cret: x', 'YAML at line 1, column 11'],
+  ['password: *s3cret', 'YAML'],
+  [`{"password":'s3cret'}`, 'JSON'],
+  ['{"password":"s3cret",}', 'JSON at position 21'],
+])('the error for the definitions %s does not quote them', async (text, expected) => {
+  const error = await parseFileText(text).catch(String)
+  expect(error).toContain(expected)
+  expect(error).not.toContain('s3cret')
+})
+
+test('the effective configuration hides secret parameters', () => {
+  const set = [
+    'auth_http.user_path=https://a/?api_key=s3cret&v=2',
+    'management.oauth_token_endpoint_params.client_secret=s3cret',
+  ]
+  const text = effectiveText(loadConfig({ env: {}, set }).config)
+  expect(text).toContain('api_key=********&v=2')
+  expect(text).not.toContain('s3cret')
+})
+
+test('an export without secrets has no token in the place of a user', () => {
+  expect(['https://s3cret@h/p', 'https://u:s3cret@h/p'].map(withoutPasswords)).toEqual([
+    'https://h/p',
+    'https://u@h/p',
+  ])
+})
