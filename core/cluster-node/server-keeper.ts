@@ -39,7 +39,7 @@ export class ServerKeeper {
 
   /** As the leader, such a node would block all publishers, although the other nodes could go on. */
   problem(): string | undefined {
-    const isFull = this.parts.freeSpace.isLow && !this.isCurrent
+    const isFull = this.parts.freeSpace.isLow && this.server.isLeftBehind
     return isFull ? 'its disk is nearly full, and its nats-server is not in sync' : undefined
   }
 

@@ -23,10 +23,13 @@ const afterFullDiskMs = 1000
 export class ServerWatch {
   /** Whether the server has what is committed, and so counts for the majority. */
   isCurrent = false
+  /** It is not current, and an election, during which no server is, does not explain that. */
+  isLeftBehind = true
   private readonly allSilentMs: number
   private readonly behind: ConditionTimer = new ConditionTimer(gapMs)
   private readonly silent: ConditionTimer = new ConditionTimer(gapMs)
   private readonly alone: ConditionTimer = new ConditionTimer(gapMs)
+  private readonly overtaken: ConditionTimer = new ConditionTimer(gapMs)
   private wasDiskLow = false
   /** How often the disk had been full when the server was last started again. */
   private timesDiskFull = 0
@@ -43,6 +46,9 @@ export class ServerWatch {
     // A server that has failed on a full disk may go on answering as if it were in sync.
     const mayHaveFailed = sample.timesDiskFull > this.timesDiskFull
     if (mayHaveFailed && sample.isOtherCurrent) this.isCurrent = false
+    const overtakenMs = this.overtaken.observe(!this.isCurrent && sample.isOtherCurrent, now)
+    this.isLeftBehind =
+      !this.isCurrent && (this.isLeftBehind || mayHaveFailed || overtakenMs > 2 * gapMs)
     if (!isSilent && (!mayHaveFailed || sample.isDiskLow)) return false
     if (!sample.isDiskLow) this.timesDiskFull = sample.timesDiskFull
     for (const timer of [this.silent, this.alone]) timer.observe(false, now)

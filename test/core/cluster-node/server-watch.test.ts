@@ -39,3 +39,17 @@ test('one whose disk was full is not trusted, and is started again once, even if
   watch.look({ ...sampleAt(0), shouldBeHeard: true, isOtherCurrent: true }, 0)
   expect(watch.isCurrent).toBe(false)
 })
+
+test('a server is left behind by another one, but not by an election that the nodes notice one after the other', () => {
+  const isLeftBehind = (otherUntil: number): boolean => {
+    const watch = new ServerWatch(1)
+    const sample = { shouldBeHeard: true, isDiskLow: true, timesDiskFull: 0 }
+    for (let at = 0; at < 10; at++)
+      watch.look(
+        { ...sample, state: at === 0 ? 'current' : 'silent', isOtherCurrent: at < otherUntil },
+        at * 1000,
+      )
+    return watch.isLeftBehind
+  }
+  expect([4, 10].map(isLeftBehind)).toEqual([false, true])
+})
