@@ -5,7 +5,7 @@
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 
-type Collect = (options: { readonly type: 'minor' | 'major' }) => void
+type Collect = (options?: { readonly type: 'minor' }) => void
 
 /** A collection takes half a millisecond however little it finds. V8 itself would wait for about 8 MB. */
 const bytesMax: number = 4 * 1024 * 1024
@@ -37,7 +37,9 @@ function collectYoungObjects(): void {
 
 function collectGarbage(type: 'minor' | 'major'): void {
   collect ??= (globalThis.gc as Collect | undefined) ?? exposeCollector()
-  collect({ type })
+  // With any argument, Node.js 20 collects only the young objects.
+  if (type === 'minor') collect({ type })
+  else collect()
 }
 
 function exposeCollector(): Collect {

@@ -19,10 +19,26 @@ function peakMegabytes(isCounted: boolean): number {
       peak = Math.max(peak, process.memoryUsage().arrayBuffers - before)
     }
     console.log(peak / 2 ** 20)`
+  return run(script)
+}
+
+function run(script: string): number {
   const args = ['--import', register, '--input-type=module', '--eval', script]
   return Number(execFileSync(process.execPath, args, { encoding: 'utf8' }))
 }
 
 test('counted buffers take a fraction of the memory that V8 would let them have', () => {
   expect(peakMegabytes(true)).toBeLessThan(peakMegabytes(false) / 3)
+})
+
+test('the shared memory of a broker is freed although its objects are old', () => {
+  const script = `
+    const { countPassedBytes, freeSharedMemory } = await import('${module}')
+    globalThis.arena = new SharedArrayBuffer(8)
+    const reference = new WeakRef(globalThis.arena)
+    for (let i = 0; i < 3; i++) await new Promise((done) => setImmediate(done, countPassedBytes(2 ** 30)))
+    delete globalThis.arena
+    freeSharedMemory()
+    setTimeout(() => console.log(reference.deref() ? 1 : 0), 2001)`
+  expect(run(script)).toBe(0)
 })
