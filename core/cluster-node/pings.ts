@@ -1,5 +1,6 @@
 // Each node pings each other one. A ping and its answer both carry the status of their sender.
 
+import { randomUUID } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Log } from '../../shared/log.ts'
@@ -29,6 +30,8 @@ interface Ping {
   readonly otherGroups?: readonly GroupStatus[]
   /** The wall clock of the sender. */
   readonly time: number
+  /** The sender's process, and how many statuses it has sent before. Older versions do not send it. */
+  readonly order?: { readonly process: string; readonly number: number }
 }
 
 const intervalMs = 200
@@ -42,6 +45,9 @@ export class Pings {
   /** For each node, ends the pause before the next ping. */
   private readonly wakers: Map<string, () => void> = new Map()
   private readonly watched: Set<string> = new Set()
+  private readonly latest: Map<string, Ping> = new Map()
+  private readonly process: string = randomUUID()
+  private sent = 0
 
   constructor(parts: PingParts) {
     this.parts = parts
@@ -115,11 +121,12 @@ export class Pings {
 
   private send(socket: Socket): Promise<void> {
     const [status, otherGroups] = [this.parts.status(), this.parts.otherGroups()]
-    return writeFrame(socket, { status, otherGroups, time: Date.now() } satisfies Ping)
+    const order = { process: this.process, number: this.sent++ }
+    return writeFrame(socket, { order, status, otherGroups, time: Date.now() } satisfies Ping)
   }
 
   private async receive(socket: Socket, sentAt?: number): Promise<Ping> {
-    const ping = await readFrame<Ping>(socket)
+    const ping = this.newest(await readFrame<Ping>(socket))
     this.parts.onStatus(ping.status)
     for (const [group, membership] of this.parts.memberships.entries())
       membership.hear(
@@ -128,6 +135,16 @@ export class Pings {
         sentAt,
       )
     this.parts.onNews()
+    return ping
+  }
+
+  /** The pings of a node and its answers come by two connections, so one may overtake the other. */
+  private newest(ping: Ping): Ping {
+    const { order, status } = ping
+    const latest = this.latest.get(status.name)
+    if (order && latest?.order?.process === order.process && latest.order.number > order.number)
+      return latest
+    this.latest.set(status.name, ping)
     return ping
   }
 

@@ -1,0 +1,33 @@
+import { once } from 'node:events'
+import type { AddressInfo } from 'node:net'
+import { connect, createServer } from 'node:net'
+import { expect, onTestFinished, test } from 'vitest'
+import { Membership } from '../../../core/cluster/membership.ts'
+import { readFrame, writeFrame } from '../../../core/cluster-node/frames.ts'
+import type { PingParts } from '../../../core/cluster-node/pings.ts'
+import { Pings } from '../../../core/cluster-node/pings.ts'
+
+test('a status that was overtaken does not count, but that of a new process or an older version does', async () => {
+  const membership = new Membership('a', ['a', 'b'], 1500)
+  const parts = {
+    memberships: [membership],
+    status() {},
+    otherGroups() {},
+    onStatus() {},
+    onNews() {},
+  }
+  const pings = new Pings(parts as unknown as PingParts)
+  const server = createServer((socket) => pings.answer(socket).catch(() => socket.destroy()))
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const socket = connect((server.address() as AddressInfo).port, '127.0.0.1')
+  onTestFinished(() => void socket.end(() => server.close()))
+  const epochAfter = async (epoch: number, order?: object) => {
+    await writeFrame(socket, { status: { name: 'b', epoch }, order })
+    await readFrame(socket)
+    return membership.alive(0)[0]?.epoch
+  }
+  expect(await epochAfter(65, { process: 'first', number: 8 })).toBe(65)
+  expect(await epochAfter(0, { process: 'first', number: 7 })).toBe(65)
+  expect(await epochAfter(0, { process: 'second', number: 0 })).toBe(0)
+  expect(await epochAfter(129)).toBe(129)
+})
