@@ -12,7 +12,6 @@ import type { Handover, ReplicationStart } from '../store/files/thread-storage.t
 
 /** `workerData` of the thread. */
 export interface BrokerStart {
-  readonly name: string
   readonly group: number
   readonly loaded: LoadedConfig
   readonly listening: readonly ListeningAddress[]

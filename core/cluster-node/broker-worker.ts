@@ -46,7 +46,7 @@ const apiDelayMs = 1000
 assert(parentPort !== null, 'the broker of a leader runs in a worker thread')
 const main = parentPort
 const start = workerData as BrokerStart
-const { name, loaded, listening, group, replica, registryReplica, replication } = start
+const { loaded, listening, group, replica, registryReplica, replication } = start
 const groups = loaded.config['cluster.leaders']
 
 setEnvironmentData(replicationKey, replication)
@@ -169,9 +169,7 @@ function onMail(mail: BrokerMail, supervisor: Supervisor): void {
     alarms.lowNodes = lowFollowers(mail.members)
     // The gateway of each node hears the alarms of all leaders, but those beside the registry do not.
     if (group === registryGroup)
-      alarms.setMemoryHighElsewhere(
-        mail.members.some((member) => member.isMemoryHigh && member.name !== name),
-      )
+      alarms.setMemoryHighElsewhere(mail.members.some((member) => member.isMemoryHigh))
     supervisor.tellHttp(mail)
   } else if (mail.mail === 'commitMembers') commitMembers(mail.list)
   else if (mail.mail === 'admitRegistry')

@@ -105,7 +105,6 @@ export class LeaderBroker {
     this.worker = new Worker(new URL(`./broker-worker${ending}`, import.meta.url), {
       name: 'broker',
       workerData: {
-        name: parts.name,
         group: parts.group,
         loaded: parts.loaded,
         listening: parts.listening,
