@@ -347,6 +347,7 @@ export class ClusterNode {
       timeoutMs: plan.timeoutMs,
       isServerCurrent: this.server.isCurrent,
       isDiskLow: this.freeSpace.isLow,
+      isStopping: this.stopping,
       isMemoryHigh: this.memory.isHigh,
       process: {
         version: warrenVersion,

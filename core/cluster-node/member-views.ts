@@ -30,6 +30,7 @@ export function describeMember(
       ? Math.max(0, leader.position.number - position.number)
       : undefined
   let { problem } = status
+  if (status.isStopping) problem ??= 'it is stopping'
   if (leader === undefined) problem ??= 'some shards have no leader'
   if (lag === undefined || lag > lagMax) problem ??= 'it is catching up'
   if (status.members.version < (leader?.members.version ?? 0))

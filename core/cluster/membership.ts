@@ -20,9 +20,10 @@ export interface NodeFacts {
   readonly timeoutMs: number
   /** Its nats-server has what is committed. */
   readonly isServerCurrent: boolean
-  /** It has less free space than its `disk_free_limit`. Older versions do not tell this and the next two. */
+  /** It has less free space than its `disk_free_limit`. Older versions do not tell this and the next three. */
   readonly isDiskLow?: boolean
   readonly isMemoryHigh?: boolean
+  readonly isStopping?: boolean
   /** How many groups it leads, or is about to. */
   readonly leads?: number
   readonly process: ProcessFacts

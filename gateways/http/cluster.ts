@@ -107,6 +107,7 @@ export function memberJson(member: ClusterMember): Record<string, unknown> {
     running: role !== 'down',
     being_drained: drained,
     partitions: [],
+    cluster_in_service: member.inService,
     cluster_role: role,
     cluster_groups: member.groups,
     cluster_problem: problem,

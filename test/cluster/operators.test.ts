@@ -95,6 +95,33 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
     expect(await load.check()).toEqual([])
   })
 
+  test('cannot drain all nodes at once, and are told the truth about drained and stopping ones', async () => {
+    const { cluster } = await startCluster()
+    const [leader, ...followers] = await cluster.healthy()
+    const nodes = [...followers, leader]
+    const answers = await Promise.all(
+      nodes.map(({ name }) => leader.api(`/nodes/${name}/drain`, 'PUT')),
+    )
+    expect(answers.map(({ status }) => status).sort()).toEqual([204, 204, 400])
+    const fails = (node: TestNode, check: string) =>
+      cluster.until(
+        `${check} fails`,
+        async () => (await node.api(`/health/checks/${check}`)).status === 503,
+      )
+    for (const node of nodes.filter((_, index) => answers[index]?.ok)) {
+      await fails(node, 'protocol-listener/amqp')
+      await runWarren(['cluster', 'revive', node.name, '--port', String(node.ports.http)])
+      await (await connectAmqp(node.url, lifeOfTest())).close()
+    }
+    const [stopping, other] = await cluster.healthy()
+    // The node waits for its gateway before it hands over.
+    stopping.freezeGateway()
+    stopping.output = ''
+    stopping.signal('SIGTERM', 'alone')
+    await fails(other, 'node-is-quorum-critical')
+    expect(stopping.output).not.toContain('gives up the lead')
+  })
+
   test.skipIf(!oldMain)(
     'upgrade node by node, and mixed versions talk or say why not',
     async () => {

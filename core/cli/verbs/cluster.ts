@@ -146,7 +146,11 @@ export async function drain(call: Call, node = ''): Promise<string> {
 
 export async function revive(call: Call, node = ''): Promise<string> {
   await call.api.delete(path`/nodes/${node}/drain`)
-  await awaitNode(call, node, (found) => found?.['being_drained'] === false)
+  await awaitNode(
+    call,
+    node,
+    (found) => found?.['being_drained'] === false && found['cluster_in_service'] !== false,
+  )
   return `Node ${node} takes clients again`
 }
 

@@ -2,6 +2,7 @@
 
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { Alarm, NodeWord } from '../../../shared/bus/link.ts'
+import { serviceListeners } from '../../../shared/config/services.ts'
 import { compileSearchPattern } from '../../../shared/topology/name-matcher.ts'
 import type { Access } from '../access.ts'
 import { visibleVhost } from '../access.ts'
@@ -114,6 +115,15 @@ function askedListeners({ host }: Api, { raw }: FastifyRequest): Api['host']['li
   return listenersOf(host, askedNode(raw))
 }
 
+/** A drained node has closed its ports for messaging. */
+function activeListeners(api: Api, request: FastifyRequest): Api['host']['listening'] {
+  const all = askedListeners(api, request)
+  if (askedMember(api.host, request.raw)?.inService !== false) return all
+  return all.filter(({ protocol }) =>
+    serviceListeners.http.some((row) => row.protocol === protocol),
+  )
+}
+
 interface NodeAlarm {
   readonly node: string
   readonly resource: string
@@ -196,14 +206,14 @@ function checkPort(api: Api, request: FastifyRequest): Finding {
   const text = paramsOf(request)['port'] as string
   if (!/^\d+$/.test(text)) throw badRequest('Invalid port')
   const port = Number(text)
-  const ports = [...new Set(askedListeners(api, request).map((each) => each.port))]
+  const ports = [...new Set(activeListeners(api, request).map((each) => each.port))]
   if (ports.includes(port)) return { facts: { port } }
   return { wrong: 'No active listener', facts: { missing: port, ports } }
 }
 
 function checkProtocols(api: Api, request: FastifyRequest): Finding {
   const wanted = (paramsOf(request)['protocols'] as string).split(',').map(protocolOf)
-  const protocols = [...new Set(askedListeners(api, request).map(({ protocol }) => protocol))]
+  const protocols = [...new Set(activeListeners(api, request).map(({ protocol }) => protocol))]
   const missing = [...new Set(wanted)].filter((protocol) => !protocols.includes(protocol))
   if (missing.length === 0) return { facts: { protocols } }
   return { wrong: 'No active listener', facts: { missing, protocols } }

@@ -1,7 +1,7 @@
 // The node and its cluster: names, configuration, and what operators do with a node as a whole.
 
 import type { FastifyInstance } from 'fastify'
-import type { NodeAction } from '../../../shared/cluster.ts'
+import type { ClusterMember, NodeAction } from '../../../shared/cluster.ts'
 import { actionRefusal } from '../../../shared/cluster.ts'
 import { effectiveText } from '../../../shared/config/effective-text.ts'
 import type { Api } from '../api.ts'
@@ -66,11 +66,24 @@ export function addNodeRoutes(server: FastifyInstance, api: Api): void {
   })
 }
 
+/** When each node was asked to drain. It reports that only later, so drains at the same time could take all nodes. */
+const drainsAskedAt = new Map<string, number>()
+const drainReportMs = 5000
+
+function withAskedDrain(member: ClusterMember): ClusterMember {
+  const askedAt = drainsAskedAt.get(member.name) ?? Number.NEGATIVE_INFINITY
+  return performance.now() - askedAt < drainReportMs ? { ...member, drained: true } : member
+}
+
 function act({ host }: Api, action: NodeAction, node: string): void {
-  const { members } = host
+  const members = host.members.map(withAskedDrain)
   if (members.length === 0) throw badRequest('This node is in no cluster')
   const refusal = actionRefusal(members, action, node)
-  if (refusal === undefined) return host.act(action, node)
-  const isKnown = action === 'join' || memberNamed(host, node) !== undefined
-  throw isKnown ? badRequest(refusal) : notFound(refusal)
+  if (refusal !== undefined) {
+    const isKnown = action === 'join' || memberNamed(host, node) !== undefined
+    throw isKnown ? badRequest(refusal) : notFound(refusal)
+  }
+  if (action === 'drain') drainsAskedAt.set(node, performance.now())
+  else if (action === 'revive') drainsAskedAt.delete(node)
+  host.act(action, node)
 }
