@@ -16,6 +16,7 @@ import { planServices } from './services.ts'
 
 const bridgeDescriptor = 3
 const readBytes = 256 * 1024
+const fullArenaSecondsMax = 3
 
 // Ctrl-C in a terminal reaches every process of the group. This one waits until the core tells it
 // to stop or to reload.
@@ -25,6 +26,8 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGUSR1']) process.on(sign
 let onBytes: (chunk: Buffer) => void = () => {}
 const buffer = Buffer.allocUnsafeSlow(readBytes)
 const callback = (size: number): boolean => {
+  // A heartbeat may wait behind a large message.
+  heartbeatTimer?.refresh()
   onBytes(buffer.subarray(0, size))
   return true
 }
@@ -85,6 +88,23 @@ async function run(): Promise<void> {
   bridge.start()
   gateway = new Gateway(local, services, report)
   for (const mail of mailbox) gateway.onMail(mail)
+  watchArena(gateway)
+}
+
+/**
+ * Here each consumer has its own copy of a message. If those that nobody takes fill the arena, the socket
+ * is not read any more, and all clients of the process hang.
+ */
+function watchArena(gateway: Gateway): void {
+  const { arena } = gateway.loop.port
+  let [bytesRead, seconds] = [0, 0]
+  setInterval(() => {
+    const isStuck =
+      arena.used() >= arena.slabCount && socket.isPaused() && socket.bytesRead === bytesRead
+    bytesRead = socket.bytesRead
+    seconds = isStuck ? seconds + 1 : 0
+    if (seconds >= fullArenaSecondsMax) gateway.closeStalledConsumers()
+  }, 1000)
 }
 
 /** Reads the first message from the core, then pauses the socket. */

@@ -161,6 +161,10 @@ export class Gateway implements ConnectionOwner {
     if (this.stopping) this.checkStopped()
   }
 
+  closeStalledConsumers(): void {
+    for (const connection of this.connections) connection.closeIfHoldingMessages()
+  }
+
   private async listen(): Promise<void> {
     const pace: Pace = (kind, step) => this.loop.slices.pace(kind, step)
     // Operators and health checks come by HTTP, and do not wait for a storm to pass.

@@ -74,6 +74,10 @@ class UndecidedSession implements Session {
     this.chosen?.onFlushed()
   }
 
+  holdsDeliveries(): boolean {
+    return this.chosen?.holdsDeliveries?.() === true
+  }
+
   deadline(): number {
     return this.chosen === undefined ? this.giveUpAt : this.chosen.deadline()
   }

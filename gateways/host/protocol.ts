@@ -155,6 +155,8 @@ export interface Session {
   onFlushed(): void
   /** A large outbox waits until other sockets are served, which does not mean that the peer is slow. */
   onPostponed?(): void
+  /** Whether messages wait in the session until the peer's flow control lets them pass. */
+  holdsDeliveries?(): boolean
   /**
    * When `onDeadline` is to be called, on the clock of `now`, or Infinity for never. The host asks
    * about twice a second. A deadline that is known half a second before is met within a few

@@ -92,6 +92,10 @@ export class Amqp10Connection implements Session, HandshakeOwner, FrameOwner, Cl
     this.client.bus.onFlushed()
   }
 
+  holdsDeliveries(): boolean {
+    return this.sessions.some((session) => session?.transfers.isWaiting)
+  }
+
   deadline(): number {
     // No event tells that an alarm has ended, so we look again and again.
     if (this.hasClosedWindow()) return this.host.now()

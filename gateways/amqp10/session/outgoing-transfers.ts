@@ -108,6 +108,10 @@ export class OutgoingTransfers {
     this.pendingAt = 0
   }
 
+  get isWaiting(): boolean {
+    return this.pending.length > 0
+  }
+
   /**
    * The client has sent a flow. `nextIncomingId` is -1 if it has not seen our begin yet. False if
    * it claims to have more frames than we have sent.

@@ -151,6 +151,10 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     this.client.onFlushed()
   }
 
+  holdsDeliveries(): boolean {
+    return this.parts?.outbound.isWaiting === true
+  }
+
   deadline(): number {
     if (this.phase === 'open' && this.parts?.sharedQos2.isHeldUp) return 0
     const silence = this.keepAliveMs === 0 ? forEverMs : this.heardAt + this.keepAliveMs

@@ -344,6 +344,10 @@ export class Outbound {
     }
   }
 
+  get isWaiting(): boolean {
+    return this.waiting.count > 0
+  }
+
   /** The connection ends. `isSessionOver` says that the session ends with it. */
   close(isSessionOver: boolean): void {
     this.waiting.clear()

@@ -1,0 +1,40 @@
+// A gateway in a process of its own, as on each node of a cluster, has a copy of a message for each consumer.
+
+import { expect, onTestFinished, test } from 'vitest'
+import { Amqp10Peer } from '../support/amqp10-peer.ts'
+import { externalBroker, printed, startWarren } from '../support/broker.ts'
+import { Clients } from '../support/clients.ts'
+import { eventually } from '../support/wait.ts'
+
+test.skipIf(externalBroker())(
+  'consumers that fill its memory are closed, and other clients go on',
+  async () => {
+    const broker = await startWarren({
+      settings: ['gateways.amqp.isolation=process', 'vm_memory_high_watermark.absolute=256MiB'],
+    })
+    onTestFinished(() => broker.stop())
+    const channel = await new Clients(broker).confirmChannel()
+    const peers: Amqp10Peer[] = []
+    for (let i = 0; i < 52; i++) {
+      await channel.assertQueue(`q${i}`)
+      await channel.bindQueue(`q${i}`, 'amq.fanout', '')
+      const peer = await Amqp10Peer.open(broker)
+      peers.push(peer)
+      await peer.begin()
+      await peer.attachReceiver(0, `/queues/q${i}`, 1)
+      // One half does not read, and the other one keeps the window of its session closed.
+      if (i % 2 === 0) peer.socket.pause()
+      else peer.grant(0, 1, { incomingWindow: 0 })
+    }
+    channel.publish('amq.fanout', '', Buffer.alloc(16 * 2 ** 20))
+    await printed(broker, 'it does not take its messages')
+    for (const peer of peers) peer.socket.resume()
+    await eventually(
+      'both kinds are closed',
+      () => peers.filter(({ closed }) => closed).length > 40,
+    )
+    const queue = `q${peers.findIndex(({ closed }) => closed)}`
+    await expect.poll(() => channel.checkQueue(queue)).toMatchObject({ messageCount: 1 })
+    for (const peer of peers) peer.destroy()
+  },
+)
