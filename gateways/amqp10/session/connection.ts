@@ -93,7 +93,7 @@ export class Amqp10Connection implements Session, HandshakeOwner, FrameOwner, Cl
   }
 
   holdsDeliveries(): boolean {
-    return this.sessions.some((session) => session?.transfers.isWaiting)
+    return this.sessions.some((session) => session?.transfers.holdsDeliveries)
   }
 
   deadline(): number {

@@ -108,8 +108,8 @@ export class OutgoingTransfers {
     this.pendingAt = 0
   }
 
-  get isWaiting(): boolean {
-    return this.pending.length > 0
+  get holdsDeliveries(): boolean {
+    return this.pending.slice(this.pendingAt).some(({ kind }) => kind === 'delivery')
   }
 
   /**

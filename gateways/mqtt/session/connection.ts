@@ -152,7 +152,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
   }
 
   holdsDeliveries(): boolean {
-    return this.parts?.outbound.isWaiting === true
+    return this.parts?.outbound.holdsDeliveries === true
   }
 
   deadline(): number {

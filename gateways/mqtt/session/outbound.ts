@@ -344,7 +344,7 @@ export class Outbound {
     }
   }
 
-  get isWaiting(): boolean {
+  get holdsDeliveries(): boolean {
     return this.waiting.count > 0
   }
 
