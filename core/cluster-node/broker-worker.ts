@@ -169,7 +169,7 @@ function onMail(mail: BrokerMail, supervisor: Supervisor): void {
     alarms.lowNodes = lowFollowers(mail.members)
     // The gateway of each node hears the alarms of all leaders, but those beside the registry do not.
     if (group === registryGroup)
-      alarms.setMemoryHighElsewhere(mail.members.some((member) => member.isMemoryHigh))
+      alarms.setMemoryHighInCluster(mail.members.some((member) => member.isMemoryHigh))
     supervisor.tellHttp(mail)
   } else if (mail.mail === 'commitMembers') commitMembers(mail.list)
   else if (mail.mail === 'admitRegistry')

@@ -399,6 +399,7 @@ export class ClusterNode {
         own.problem,
         own.drained,
         own.inService,
+        own.isStopping,
       ])
       .join()
     if (news !== this.announced) this.pings.sendNow()

@@ -36,7 +36,7 @@ export class Alarms {
   /** See DiskSample. */
   lowNodes: readonly string[] = []
   private isMemoryHigh = false
-  private isMemoryHighElsewhere = false
+  private isMemoryHighInCluster = false
   private readonly options: AlarmOptions
   private readonly arena: Arena
   private readonly words: Int32Array
@@ -76,9 +76,9 @@ export class Alarms {
   }
 
   /** In a cluster, the memory alarm of any leader blocks the publishers of all. */
-  setMemoryHighElsewhere(isHigh: boolean): void {
-    if (isHigh === this.isMemoryHighElsewhere) return
-    this.isMemoryHighElsewhere = isHigh
+  setMemoryHighInCluster(isHigh: boolean): void {
+    if (isHigh === this.isMemoryHighInCluster) return
+    this.isMemoryHighInCluster = isHigh
     this.set(Alarm.memory, isHigh || this.isMemoryHigh)
   }
 
@@ -102,7 +102,7 @@ export class Alarms {
         : ` (or ${inMebibytes(watermarkBytes / groups)} by the messages of this group)`
     const amount = `${inMebibytes(watermarkBytes)} in use${share}`
     // The alarm is set before it is logged, so whoever reads the line finds publishers blocked.
-    this.set(Alarm.memory, change || this.isMemoryHighElsewhere)
+    this.set(Alarm.memory, change || this.isMemoryHighInCluster)
     if (change)
       log.warn(`memory alarm: more than ${amount}, publishers are blocked`, {
         code: 'memory_alarm',

@@ -98,17 +98,16 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
   test('cannot drain all nodes at once, and are told the truth about drained and stopping ones', async () => {
     const { cluster } = await startCluster()
     const [leader, ...followers] = await cluster.healthy()
-    const nodes = [...followers, leader]
-    const answers = await Promise.all(
-      nodes.map(({ name }) => leader.api(`/nodes/${name}/drain`, 'PUT')),
-    )
-    expect(answers.map(({ status }) => status).sort()).toEqual([204, 204, 400])
+    const statuses: number[] = []
+    for (const { name } of [...followers, leader])
+      statuses.push((await leader.api(`/nodes/${name}/drain`, 'PUT')).status)
+    expect(statuses).toEqual([204, 204, 400])
     const fails = (node: TestNode, check: string) =>
       cluster.until(
         `${check} fails`,
         async () => (await node.api(`/health/checks/${check}`)).status === 503,
       )
-    for (const node of nodes.filter((_, index) => answers[index]?.ok)) {
+    for (const node of followers) {
       await fails(node, 'protocol-listener/amqp')
       await runWarren(['cluster', 'revive', node.name, '--port', String(node.ports.http)])
       await (await connectAmqp(node.url, lifeOfTest())).close()
