@@ -4,9 +4,10 @@ export const hidden = '********'
 
 const secretParameter = /([?&][\w.-]{0,40}(?:password|secret|token|key|sig|signature)=)[^\s&"']+/gi
 
-/** Hides the password of every URL in a text, and parameters with names such as `api_key`. */
+/** Hides the password or token of every URL in a text, and parameters with names such as `api_key`. */
 export function hideUrlSecrets(text: string): string {
   return text
     .replaceAll(/(:\/\/[^\s/:]*:)[^\s/]*@/g, `$1${hidden}@`)
+    .replaceAll(/(https?:\/\/)[^\s/:@]+@/g, `$1${hidden}@`)
     .replaceAll(secretParameter, `$1${hidden}`)
 }

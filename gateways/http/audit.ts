@@ -67,7 +67,7 @@ function matters({ method, routeOptions: { url = '' } }: FastifyRequest): boolea
   )
 }
 
-/** As texts, whose length the audit log limits. */
+/** As texts, whose length the audit log can limit. */
 function valuesOf(request: FastifyRequest): Record<string, string> {
   const {
     body,

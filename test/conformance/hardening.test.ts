@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { connect } from 'amqplib'
 import { connectAsync } from 'mqtt'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { writeSelfSigned } from '../../core/cli/self-signed.ts'
 import { loadConfig } from '../../core/config/load.ts'
 import { hasGuestPassword } from '../../core/doctor/logins.ts'
@@ -180,6 +180,7 @@ describe.skipIf(externalBroker() !== undefined)('a hardened broker', () => {
 
   it('does nothing for a client that hides its address by a reset', async () => {
     broker.process?.kill('SIGSTOP')
+    onTestFinished(() => void broker.process?.kill('SIGCONT'))
     const socket = connectSocket(broker.portOf('http'), broker.host)
     const login = `Authorization: Basic ${btoa('guest:wrong')}`
     await new Promise((done) =>

@@ -17,7 +17,7 @@ test.each([
 
 test('the effective configuration hides secret parameters', () => {
   const set = [
-    'auth_http.user_path=https://a/?api_key=s3cret&v=2',
+    'auth_http.user_path=https://s3cret@a/?api_key=s3cret&v=2',
     'management.oauth_token_endpoint_params.client_secret=s3cret',
   ]
   const text = effectiveText(loadConfig({ env: {}, set }).config)

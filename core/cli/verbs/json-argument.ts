@@ -1,12 +1,15 @@
 // Parses arguments that are JSON.
 
-import { hideUrlSecrets } from '../../../shared/redaction.ts'
 import { CliError, exitCodes } from '../errors.ts'
 
 export function parseJson(text: string, what: string): unknown {
   try {
     return JSON.parse(text)
   } catch {
-    throw new CliError(`${what} is no valid JSON: ${hideUrlSecrets(text)}`, exitCodes.data)
+    // The text is not quoted, since it may have a password.
+    throw new CliError(
+      `${what} is no valid JSON: check that the shell has kept its double quotes`,
+      exitCodes.data,
+    )
   }
 }

@@ -173,7 +173,9 @@ describe('changes', () => {
   test('refuse what is no JSON before anything is changed', async () => {
     const { code, err } = await run(['warren', 'set_policy', 'limit', '^x', '{max-length: 5}'])
     expect(code).toBe(65)
-    expect(err).toBe('warren: the definition is no valid JSON: {max-length: 5}\n')
+    expect(err).toBe(
+      'warren: the definition is no valid JSON: check that the shell has kept its double quotes\n',
+    )
     expect(api.changes()).toEqual([])
   })
 
