@@ -1,7 +1,6 @@
 // What happens to a new socket before TLS, HTTP or a protocol gets it.
 
-import type { Server, Socket } from 'node:net'
-import { sourceOf } from '../../shared/addresses.ts'
+import type { Server } from 'node:net'
 import type { StepKind } from './slice-scheduler.ts'
 
 /** Runs a step of a new connection now, or when the thread has time for it (see SliceScheduler). */
@@ -34,30 +33,5 @@ export function paceAccepts(server: Server, pace: Pace): void {
       if (server.listening) setUp(status, client)
       else client.close()
     })
-  }
-}
-
-/** Counts the open sockets of each address on one listener. */
-export class AddressLimit {
-  private readonly socketsMax: number
-  private readonly open = new Map<string, number>()
-
-  constructor(socketsMax: number) {
-    this.socketsMax = socketsMax
-  }
-
-  /** Counts the socket until it closes. False if its address has too many. */
-  admit(socket: Socket, address: string): boolean {
-    const source = sourceOf(address)
-    if ((this.open.get(source) ?? 0) >= this.socketsMax) return false
-    this.add(source, 1)
-    socket.once('close', () => this.add(source, -1))
-    return true
-  }
-
-  private add(source: string, change: number): void {
-    const count = (this.open.get(source) ?? 0) + change
-    if (count === 0) this.open.delete(source)
-    else this.open.set(source, count)
   }
 }
