@@ -3,12 +3,14 @@
 import { once } from 'node:events'
 import type { AddressInfo, Server, Socket } from 'node:net'
 import { createServer } from 'node:net'
+import { AddressLimit } from '../../shared/address-limit.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { ListenerRow } from '../../shared/config/services.ts'
 import { listenerHost, serviceListeners } from '../../shared/config/services.ts'
 import type { ListenerAddress } from '../../shared/config/setting.ts'
 import type { ListeningAddress } from '../../shared/listening-address.ts'
 import type { Log } from '../../shared/log.ts'
+import { TokenBucket } from '../../shared/token-bucket.ts'
 import { listeningLine } from '../supervisor/supervisor.ts'
 import { ForwardQueue } from './forward-queue.ts'
 
@@ -32,6 +34,7 @@ export class ClientListeners {
   private readonly parts: ListenerParts
   private readonly listeners: readonly Listener[]
   private readonly queue: ForwardQueue = new ForwardQueue()
+  private readonly warnings: TokenBucket = new TokenBucket(10, 1000)
 
   constructor(parts: ListenerParts) {
     this.parts = parts
@@ -62,6 +65,13 @@ export class ClientListeners {
     return { ...config, ...chosen }
   }
 
+  private refuse(socket: Socket, peer: string): void {
+    const { config, log } = this.parts
+    const reason = `max_connections_per_address (${config.max_connections_per_address}) is reached`
+    if (this.warnings.take(performance.now())) log.warn('connection refused', { peer, reason })
+    socket.destroy()
+  }
+
   private create(row: ListenerRow, address: ListenerAddress): Listener {
     const { config, forward } = this.parts
     const options = {
@@ -70,12 +80,15 @@ export class ClientListeners {
       noDelay: config['tcp_listen_options.nodelay'],
       keepAlive: config['tcp_listen_options.keepalive'],
     }
+    const limit = new AddressLimit(config.max_connections_per_address)
     const server = createServer(options, (socket) => {
       socket.on('error', () => {})
       if (!isHttp(row)) return void socket.destroy()
+      const peer = socket.remoteAddress ?? ''
+      if (!limit.admit(socket, peer)) return this.refuse(socket, peer)
       const since = performance.now()
       this.queue
-        .run(socket.remoteAddress ?? '', () => forward(row.protocol, socket, since))
+        .run(peer, () => forward(row.protocol, socket, since))
         .catch(({ message }: Error) => {
           if (row.tls) socket.destroy()
           else answerUnavailable(socket, message)

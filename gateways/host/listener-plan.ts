@@ -117,7 +117,9 @@ export function planListeners(
       shared,
       ...(isClustered(config) && { forwarded: true }),
       proxyMs: proxy ? config.handshake_timeout : undefined,
-      socketsPerAddress: Number.isFinite(perAddress) ? perAddress : undefined,
+      // Forwarded sockets are counted by the node that has accepted them.
+      socketsPerAddress:
+        Number.isFinite(perAddress) && !isClustered(config) ? perAddress : undefined,
       tls: tls && { ...tls, allowsPlain: plainPorts.includes(String(address.port)) },
       web,
       requestMs: config['management.tcp.request_timeout'],

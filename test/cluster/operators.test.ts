@@ -2,6 +2,7 @@
 
 import { once } from 'node:events'
 import { rmSync, writeFileSync } from 'node:fs'
+import { connect } from 'node:net'
 import { describe, expect, onTestFailed, onTestFinished, test } from 'vitest'
 import { startWarren } from '../support/broker.ts'
 import { main as builtMain, runWarren } from '../support/run-warren.ts'
@@ -119,6 +120,20 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
     stopping.signal('SIGTERM', 'alone')
     await fails(other, 'node-is-quorum-critical')
     expect(stopping.output).not.toContain('gives up the lead')
+  })
+
+  test('limit the HTTP connections of an address on each node by itself', async () => {
+    const { cluster } = await startCluster(undefined, 'max_connections_per_address=20')
+    for (const { host, ports } of await cluster.healthy()) {
+      const sockets = Array.from({ length: 30 }, () =>
+        connect({ host, port: ports.http, localAddress: '127.0.0.9' }).on('error', () => {}),
+      )
+      const answers = sockets.map((socket) => {
+        socket.write('GET /api/whoami HTTP/1.1\r\nHost: a\r\n\r\n')
+        return new Promise((resolve) => socket.once('data', resolve).once('close', resolve))
+      })
+      expect((await Promise.all(answers)).filter(Buffer.isBuffer)).toHaveLength(20)
+    }
   })
 
   test.skipIf(!oldMain)(
