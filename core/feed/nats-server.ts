@@ -176,7 +176,7 @@ export class NatsServer {
       const child = spawn(binary, ['-c', this.configFile], {
         stdio: ['ignore', output, output],
         detached: true,
-        env: { ...runtimeDefaults(), ...process.env },
+        env: { ...runtimeDefaults(), ...withoutSettings(process.env) },
       })
       closeSync(output)
       child.on('error', reject).on('exit', (code, signal) => resolve(signal ?? `exit code ${code}`))
@@ -228,6 +228,13 @@ function storedPassword(folder: string): string | undefined {
   } catch {
     return undefined
   }
+}
+
+/** The broker's settings may be secrets, which the server does not need. */
+function withoutSettings(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  return Object.fromEntries(
+    Object.entries(env).filter(([name]) => !/^(WARREN|RABBITMQ)_/.test(name)),
+  )
 }
 
 /** Settings of Go's runtime. Those in the environment of the broker take precedence. */
