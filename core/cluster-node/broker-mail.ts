@@ -1,6 +1,7 @@
 // What the main thread of the leader and the thread that supervises its broker tell each other.
 
 import type { MessagePort } from 'node:worker_threads'
+import type { AuditEntry } from '../../shared/audit.ts'
 import type { CommandName, CommandOf } from '../../shared/bus/commands.ts'
 import type { ShardMail, ShardStart } from '../../shared/bus/mail.ts'
 import type { ClusterMember, ClusterReport } from '../../shared/cluster.ts'
@@ -25,6 +26,8 @@ export interface BrokerStart {
   readonly replication: ReplicationStart
   /** The last leader serves until this broker is prepared, so no client waits for what it does before. */
   readonly isStandby: boolean
+  /** See LeaderHost. */
+  readonly isTakeover: boolean
 }
 
 /** What the main thread needs of a shard in order to connect gateways with it. */
@@ -66,6 +69,7 @@ export type BrokerReport =
   /** Its shards are about to stop, and wait for a message on `port` (see OtherLeaders.leave). */
   | { readonly about: 'leaving'; readonly port: MessagePort }
   | { readonly about: 'ready' }
+  | { readonly about: 'audit'; readonly entry: AuditEntry }
   | {
       readonly about: 'log'
       readonly level: LogLevel

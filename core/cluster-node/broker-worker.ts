@@ -71,6 +71,8 @@ async function run(taken: Promise<ClusterFacts>): Promise<void> {
   const node = await runNode(loaded, {
     directory: directoryWith(facts),
     log,
+    audit: (entry) => report({ about: 'audit', entry }),
+    isTakeover: start.isTakeover,
     listening,
     remoteShards: groups > 1 ? standIns : undefined,
     memoryNeighbours: new BrokerMemory(start.memory).neighboursOf(group),

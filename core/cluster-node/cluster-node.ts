@@ -3,6 +3,7 @@
 import type { Socket } from 'node:net'
 import { availableParallelism } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
+import type { Audit } from '../../shared/audit.ts'
 import type { CommandAnswer, CommandName, CommandOf } from '../../shared/bus/commands.ts'
 import type { ClusterMember, NodeAction, ProcessFacts } from '../../shared/cluster.ts'
 import { actionRefusal, leaderMoves } from '../../shared/cluster.ts'
@@ -45,6 +46,7 @@ export interface ClusterNodeParts {
   readonly nats: NatsServerParts
   readonly isDiskStalled: () => boolean
   readonly log: Log
+  readonly audit: Audit
   readonly localToken: ProcessFacts['localToken']
   readonly listening: readonly ListeningAddress[]
   readonly links: NodeLinks
@@ -84,6 +86,7 @@ export class ClusterNode {
   private resident = { bytes: 0, at: Number.NEGATIVE_INFINITY }
   private knownId: string | undefined
   private paused = true
+  private hasServed = false
   private drained = false
   private stopping = false
   private takesClients = false
@@ -136,6 +139,7 @@ export class ClusterNode {
       clusterId: () => this.clusterId(),
       problem: (now) => this.problem(group, now),
       whyPaused: () => (this.paused ? this.whyPaused() : undefined),
+      hasServed: () => this.hasServed,
       nodesInService: () => this.nodesInService(),
       describeMembers: (now) =>
         group === registryGroup
@@ -409,6 +413,7 @@ export class ClusterNode {
       statuses.some(({ leader }) => leader === undefined) || !this.first.membership.hasMajority(now)
     if (this.leaderless.observe(isCutOff, now) > this.parts.plan.timeoutMs) this.paused = true
     else if (!isCutOff && groups.every((group) => group.claimant(now)?.serving)) this.paused = false
+    this.hasServed ||= !this.paused
     for (const group of groups) group.wake()
 
     const takesClients = !this.paused && !this.drained

@@ -10,6 +10,7 @@ import { extname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { MessagePort } from 'node:worker_threads'
 import { BroadcastChannel, MessageChannel, Worker } from 'node:worker_threads'
+import type { Audit } from '../../shared/audit.ts'
 import type { ClientOrigin, ForwardTarget, NodeAction } from '../../shared/cluster.ts'
 import { originBytes } from '../../shared/cluster.ts'
 import type { ListeningAddress } from '../../shared/listening-address.ts'
@@ -55,6 +56,9 @@ export interface BrokerParts extends Pick<BrokerStart, 'isStandby'> {
   readonly listening: readonly ListeningAddress[]
   readonly directory: ClusterDirectory
   readonly log: Log
+  readonly audit: Audit
+  /** Whether this process has ever seen all groups served. */
+  readonly hasServed: () => boolean
   readonly hasLease: () => boolean
   /** `state` or `isPrepared` has changed. */
   readonly onChange: () => void
@@ -114,6 +118,7 @@ export class LeaderBroker {
         replication,
         token: this.token,
         isStandby: parts.isStandby,
+        isTakeover: parts.hasServed(),
       } satisfies BrokerStart,
       env: { ...process.env, [nodeNameVariable]: parts.name },
     })
@@ -285,6 +290,7 @@ export class LeaderBroker {
   }
 
   private onReport(report: BrokerReport): void {
+    if (report.about === 'audit') return this.parts.audit(report.entry)
     if (this.state === 'ended') return
     if (report.about === 'log')
       this.parts.log[report.level](report.msg, report.fields as ErrorFields)

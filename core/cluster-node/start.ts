@@ -1,5 +1,6 @@
 // What `warren start` does on a node that has cluster settings.
 
+import type { Audit } from '../../shared/audit.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import { findNode, firstList, namesOf } from '../cluster/member-list.ts'
 import type { LoadedConfig } from '../config/load.ts'
@@ -9,7 +10,7 @@ import { checkNatsServer, NatsServer, signalNatsServer } from '../feed/nats-serv
 import { createConsoleLog } from '../supervisor/console-log.ts'
 import { hardenProcess } from '../supervisor/hardening.ts'
 import type { RunningNode } from '../supervisor/node.ts'
-import { printError, stopWithProcess } from '../supervisor/node.ts'
+import { openAuditLog, printError, stopWithProcess } from '../supervisor/node.ts'
 import { unmetRequirements } from '../supervisor/requirements.ts'
 import { ClientListeners } from './client-listeners.ts'
 import { ClientService } from './client-service.ts'
@@ -40,6 +41,10 @@ async function start(asked: LoadedConfig): Promise<RunningNode> {
   checkNatsServer(asked.config['cluster.nats_server'])
   const log = createConsoleLog(asked.config)
   for (const warning of asked.warnings) log.warn(warning)
+  // At a takeover, it would be too late to fail or to wait for the reader of a pipe.
+  const auditLog = openAuditLog(asked.config, log)
+  if (auditLog === 'unusable') process.exit(1)
+  const audit: Audit = (entry) => auditLog?.write(entry)
   const directory = await openClusterDirectory(asked.config.data_dir)
   const stored = readIdentity(directory.path, seeds)
   checkGroups(directory, asked.config['cluster.leaders'])
@@ -48,7 +53,10 @@ async function start(asked: LoadedConfig): Promise<RunningNode> {
   stopWithProcess({
     stop: (reason) => (running === undefined ? process.exit(0) : running.stop(reason)),
   })
-  hardenProcess(asked, log, () => running?.node.reload())
+  hardenProcess(asked, log, () => {
+    auditLog?.reopen()
+    running?.node.reload()
+  })
 
   const listeners = new ClientListeners({
     config: asked.config,
@@ -83,7 +91,7 @@ async function start(asked: LoadedConfig): Promise<RunningNode> {
     config: { ...config, cluster_name: clusterName(asked, plan) },
     warnings: [],
   }
-  running = createMember({ loaded, plan, directory, links, log }, listeners)
+  running = createMember({ loaded, plan, directory, links, log, audit }, listeners)
   await running.server.start()
   await running.node.start()
   return running.node
@@ -96,7 +104,7 @@ interface RunningMember {
 }
 
 function createMember(
-  parts: Pick<ClusterNodeParts, 'loaded' | 'plan' | 'directory' | 'links' | 'log'>,
+  parts: Pick<ClusterNodeParts, 'loaded' | 'plan' | 'directory' | 'links' | 'log' | 'audit'>,
   listeners: ClientListeners,
 ): RunningMember {
   const { plan, directory, log } = parts

@@ -31,12 +31,21 @@ export interface ConfiguredDefinitions {
 
 const redirectsMax = 5
 const answerMs = 120_000
+/** All clients of a cluster wait for this download. */
+const takeoverAnswerMs = 2000
 
 /** Reads all of them; throws a DefinitionsError that says which one cannot be used, and why. */
-export async function readConfiguredDefinitions(config: Config): Promise<ConfiguredDefinitions> {
+export async function readConfiguredDefinitions(
+  config: Config,
+  isTakeover = false,
+): Promise<ConfiguredDefinitions> {
   const { load_definitions: path, 'definitions.https.url': url } = config
   const texts = path === '' ? [] : readFiles(path)
-  if (url !== '') texts.push({ origin: url, text: await download(url, config) })
+  if (url !== '')
+    texts.push({
+      origin: url,
+      text: await download(url, config, isTakeover ? takeoverAnswerMs : answerMs),
+    })
   const hash = createHash('sha256')
   for (const { text } of texts) hash.update(`${text.length}:${text}`)
   return { files: await Promise.all(texts.map(parse)), hash: hash.digest('hex') }
@@ -71,14 +80,14 @@ async function parse({ origin, text }: FileText): Promise<DefinitionsFile> {
   }
 }
 
-async function download(url: string, config: Config): Promise<string> {
+async function download(url: string, config: Config, limitMs: number): Promise<string> {
   // In a malformed URL, the password cannot be found and hidden.
   if (!URL.canParse(url)) throw new DefinitionsError('definitions.https.url is not a valid URL')
   try {
-    const tls = tlsOptions(config)
+    const options = { ...tlsOptions(config), signal: AbortSignal.timeout(limitMs) }
     let at = new URL(url)
     for (let i = 0; i <= redirectsMax; i++) {
-      const response = await request(at, tls)
+      const response = await request(at, options)
       const { statusCode = 0, headers } = response
       if (statusCode >= 200 && statusCode < 300) return await textOf(response)
       response.resume()
@@ -91,13 +100,12 @@ async function download(url: string, config: Config): Promise<string> {
   }
 }
 
-function request(url: URL, tls: RequestOptions): Promise<IncomingMessage> {
+function request(url: URL, options: RequestOptions): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
-    const signal = AbortSignal.timeout(answerMs)
     const sent =
       url.protocol === 'http:'
-        ? getPlain(url, { signal }, resolve)
-        : getSecurely(url, { ...tls, signal }, resolve)
+        ? getPlain(url, options, resolve)
+        : getSecurely(url, options, resolve)
     sent.once('error', reject)
   })
 }

@@ -2,6 +2,7 @@
 
 import { totalmem } from 'node:os'
 import { extname } from 'node:path'
+import type { Audit } from '../../shared/audit.ts'
 import type { CommandAnswer, CommandName, CommandOf } from '../../shared/bus/commands.ts'
 import type { ClusterReport } from '../../shared/cluster.ts'
 import { shardGroups } from '../../shared/config/cluster-settings.ts'
@@ -46,6 +47,9 @@ export interface RunningNode {
 export interface LeaderHost {
   readonly directory: DataDirectory
   readonly log: Log
+  readonly audit: Audit
+  /** The node has served clients before, so definitions that cannot be imported must not end it. */
+  readonly isTakeover: boolean
   readonly listening: readonly ListeningAddress[]
   readonly remoteShards: RemoteShards | undefined
   readonly memoryNeighbours: MemoryNeighbours
@@ -72,10 +76,10 @@ export async function runNode(
   }
   const log = leader?.log ?? createConsoleLog(asked)
   for (const warning of warnings) log.warn(warning)
-  const auditLog = openAuditLog(asked, log)
+  const auditLog = leader === undefined ? openAuditLog(asked, log) : undefined
   if (auditLog === 'unusable') return undefined
   const hasRegistry = leader?.remoteShards?.has(registryShard) !== true
-  const read = hasRegistry ? await readDefinitions(asked) : undefined
+  const read = hasRegistry ? await readDefinitions(asked, leader) : undefined
   if (read === 'unusable') return undefined
   let definitions = read
   const directory = leader?.directory ?? (await openDirectory(loaded))
@@ -90,7 +94,7 @@ export async function runNode(
   const supervisor: Supervisor = new Supervisor({
     config,
     log,
-    auditLog,
+    audit: leader?.audit ?? ((entry) => auditLog?.write(entry)),
     watermarkBytes,
     disk: { salt: directory.facts.salt, stoppedCleanly: directory.stoppedCleanly },
     diskLimitBytes: diskLimitBytes(config, totalmem()),
@@ -106,13 +110,10 @@ export async function runNode(
     bridgeUrl: new URL(`./bridge-worker${ending}`, import.meta.url),
     prepare: async () => {
       const toImport = definitions
-      if (toImport === undefined) return undefined
-      const { importConfiguredDefinitions } = await import('./definitions-import.ts')
-      const skipIfUnchanged = config['definitions.skip_if_unchanged']
-      const send: SendCommand = (command) => supervisor.admin(command)
       // They can be large, and nobody needs them afterwards.
       definitions = undefined
-      return importConfiguredDefinitions(toImport, skipIfUnchanged, send, log)
+      const problem = toImport && (await importDefinitions(toImport, config, supervisor, log))
+      return problem !== undefined && leader?.isTakeover ? skipImport(log, problem) : problem
     },
     onReady: () => {
       if (leader !== undefined) return leader.onReady(supervisor)
@@ -135,7 +136,11 @@ export async function runNode(
   supervisor.start()
   leader?.onStart(supervisor)
   serveBackups(directory, supervisor, log)
-  if (leader === undefined) hardenProcess(loaded, log, () => supervisor.reload())
+  if (leader === undefined)
+    hardenProcess(loaded, log, () => {
+      auditLog?.reopen()
+      supervisor.reload()
+    })
   return { admin: (command) => supervisor.admin(command) }
 }
 
@@ -151,7 +156,7 @@ function serveBackups({ facts, serve }: DataDirectory, supervisor: Supervisor, l
 }
 
 /** The audit log, if there is to be one; 'unusable' after the reason was printed. */
-function openAuditLog(config: Config, log: Log): AuditLog | undefined | 'unusable' {
+export function openAuditLog(config: Config, log: Log): AuditLog | undefined | 'unusable' {
   if (config['log.audit.file'] === '') return undefined
   try {
     const auditLog = new AuditLog(config['log.audit.file'], log)
@@ -167,18 +172,43 @@ function openAuditLog(config: Config, log: Log): AuditLog | undefined | 'unusabl
 /** Those that are to be imported, if any; 'unusable' after the reason was printed. */
 async function readDefinitions(
   config: Config,
+  leader: LeaderHost | undefined,
 ): Promise<ConfiguredDefinitions | undefined | 'unusable'> {
   if (!loadsDefinitions(config)) return undefined
   const { readConfiguredDefinitions } = await import('./definitions-files.ts')
   const { DefinitionsError } = await import('../../shared/definitions/json-item.ts')
   try {
-    return await readConfiguredDefinitions(config)
+    return await readConfiguredDefinitions(config, leader?.isTakeover)
   } catch (error) {
     if (!(error instanceof DefinitionsError)) throw error
+    if (leader?.isTakeover) return skipImport(leader.log, error.message)
     printError(error.message)
     process.exitCode = 1
     return 'unusable'
   }
+}
+
+/** Returns why the import has failed, if it has. */
+async function importDefinitions(
+  definitions: ConfiguredDefinitions,
+  config: Config,
+  supervisor: Supervisor,
+  log: Log,
+): Promise<string | undefined> {
+  const { importConfiguredDefinitions } = await import('./definitions-import.ts')
+  const send: SendCommand = (command) => supervisor.admin(command)
+  return importConfiguredDefinitions(
+    definitions,
+    config['definitions.skip_if_unchanged'],
+    send,
+    log,
+  )
+}
+
+function skipImport(log: Log, reason: string): undefined {
+  log.warn('the takeover goes on, although the configured definitions cannot be imported', {
+    reason,
+  })
 }
 
 /** Opens and locks the data directory. If that fails, the reason is printed, and this returns undefined. */

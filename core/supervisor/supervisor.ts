@@ -3,6 +3,7 @@
 
 import type { MessagePort } from 'node:worker_threads'
 import { MessageChannel } from 'node:worker_threads'
+import type { Audit } from '../../shared/audit.ts'
 import type { ArenaMemory } from '../../shared/bus/arena.ts'
 import { Arena } from '../../shared/bus/arena.ts'
 import type { CommandAnswer, CommandName, CommandOf } from '../../shared/bus/commands.ts'
@@ -28,7 +29,6 @@ import { shardFolder } from '../store/files/layout.ts'
 import type { MetadataStart } from '../store/metadata/metadata-mail.ts'
 import type { AlarmOptions } from './alarms.ts'
 import { Alarms } from './alarms.ts'
-import type { AuditLog } from './audit-log.ts'
 import { Backoff } from './backoff.ts'
 import type { GatewayPlan } from './gateway-plan.ts'
 import { linksPlan, planGateways } from './gateway-plan.ts'
@@ -49,7 +49,7 @@ const shardStopMs = 500
 const metadataStopMs = 300
 
 export interface SupervisorOptions extends AlarmOptions {
-  readonly auditLog?: AuditLog | undefined
+  readonly audit?: Audit | undefined
   readonly arena: ArenaMemory
   readonly disk: DiskFacts
   readonly shardUrl: URL
@@ -276,9 +276,8 @@ export class Supervisor {
     return this.logs.size + (this.metadata === undefined ? 0 : 1)
   }
 
-  /** Makes all listeners read their certificate files again, and opens the audit log again. */
+  /** Makes all listeners read their certificate files again. */
   reload(): void {
-    this.options.auditLog?.reopen()
     this.tellGateways({ mail: 'reloadTls' })
   }
 
@@ -585,7 +584,7 @@ export class Supervisor {
   }
 
   private onCommonReport(report: ThreadReport): void {
-    if (report.report === 'audit') this.options.auditLog?.write(report.entry)
+    if (report.report === 'audit') this.options.audit?.(report.entry)
     if (report.report !== 'log') return
     this.options.log[report.level](report.msg, { ...report.fields } as ErrorFields)
   }

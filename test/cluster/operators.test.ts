@@ -1,8 +1,11 @@
 // What operators do to a cluster, by the command line and under load.
 
 import { once } from 'node:events'
-import { rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { connect } from 'node:net'
+import { tmpdir } from 'node:os'
 import { describe, expect, onTestFailed, onTestFinished, test } from 'vitest'
 import { startWarren } from '../support/broker.ts'
 import { main as builtMain, runWarren } from '../support/run-warren.ts'
@@ -134,6 +137,34 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
       })
       expect((await Promise.all(answers)).filter(Buffer.isBuffer)).toHaveLength(20)
     }
+  })
+
+  test('move the lead although the definitions and the folder of the audit log have become unusable', async () => {
+    const folder = mkdtempSync(`${tmpdir()}/warren-takeover-`)
+    onTestFinished(() => rmSync(folder, { recursive: true }))
+    mkdirSync(`${folder}/logs`)
+    let text: string | undefined = JSON.stringify({
+      vhosts: [{ name: '/' }],
+      users: [{ name: 'guest', password: 'guest', tags: 'administrator' }],
+    })
+    const server = createServer((_, response) => text && response.end(text)).unref()
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+    const { cluster } = await startCluster(
+      undefined,
+      `definitions.https.url=${url}`,
+      `log.audit.file=${folder}/logs/audit`,
+    )
+    renameSync(`${folder}/logs`, `${folder}/moved`)
+    const refused = JSON.stringify({ queues: [{ vhost: 'missing', name: 'q', durable: true }] })
+    for (text of ['{', refused, undefined]) {
+      const [leader, next] = await cluster.healthy()
+      next.output = ''
+      await leader.api(`/nodes/${next.name}/leadership`, 'PUT')
+      await eventually('it warns', () => next.output.includes('definitions cannot be imported'))
+      await cluster.until('it leads', async () => (await cluster.healthy())[0] === next)
+    }
+    expect(readFileSync(`${folder}/moved/audit`, 'utf8').match(/leadership/g)).toHaveLength(3)
   })
 
   test.skipIf(!oldMain)(
