@@ -25,7 +25,7 @@ import { warrenVersion } from '../../../shared/version.ts'
 import type { ServeClients } from './directory-lock.ts'
 import { lockDirectory } from './directory-lock.ts'
 import { makeFolder, syncFolder } from './disk.ts'
-import { clusterFile, metadataFolder } from './layout.ts'
+import { clusterFile, metadataFolder, replicaFolder } from './layout.ts'
 
 /** Increased whenever older versions of Warren could not read what this one writes. */
 const format = 1
@@ -113,7 +113,7 @@ export async function openDataDirectory(
  * DataDirectoryError.
  */
 export function readFacts(path: string): NodeFacts | undefined {
-  if (existsSync(clusterFile(path))) {
+  if (existsSync(clusterFile(path)) || existsSync(replicaFolder(path))) {
     throw new DataDirectoryError(
       `data directory ${path} is that of a cluster node: only \`warren start\` with the cluster's settings can use it`,
     )
