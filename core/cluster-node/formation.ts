@@ -65,11 +65,14 @@ export class Formation {
       [...others.values()].map((node) => this.askOne(links, node)),
     )
     const list = this.known ?? first
-    if (findNode(list, own.name) === undefined) {
+    const member = findNode(list, own.name)
+    if (member === undefined) {
       throw new Error(
         `the cluster of ${namesOf(list)} has to let it in: run \`warren cluster join ${own.name}\` there`,
       )
     }
+    if (member.port !== own.port)
+      throw new Error(`the member ${own.name} has the port ${member.port}, and not ${own.port}`)
     if (this.known !== undefined) return list
     const size =
       this.listed?.nodes.length ?? this.config['cluster_formation.target_cluster_size_hint']
