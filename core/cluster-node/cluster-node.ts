@@ -173,6 +173,25 @@ export class ClusterNode {
     void this.server.watch()
   }
 
+  /** Resolves when nats-server may start. With the data of another cluster, it could overwrite that of this one. */
+  async awaitOwnCluster(): Promise<void> {
+    const { membership } = this.first
+    const id = this.clusterId()
+    const { log, onFatal, plan } = this.parts
+    let logged = ''
+    while (id !== undefined && !membership.isMajorityOf(id, performance.now())) {
+      const others = membership
+        .alive(performance.now())
+        .filter(({ clusterId = id }) => clusterId !== id)
+      const text = `the data of this node is from another cluster than that of ${others.map(({ name }) => name).join(', ')}`
+      if (others.length > plan.members.nodes.length / 2)
+        onFatal(`${text}: check its data directory`)
+      if (others.length > 0 && text !== logged) log.warn(`${text}, so it waits for further nodes`)
+      logged = text
+      await delay(updateMs)
+    }
+  }
+
   async stop(reason: string): Promise<void> {
     const { groups } = this
     this.stopping = true

@@ -92,7 +92,7 @@ async function start(asked: LoadedConfig): Promise<RunningNode> {
     warnings: [],
   }
   running = createMember({ loaded, plan, directory, links, log, audit }, listeners)
-  await running.server.start()
+  await running.server.start(running.node.awaitOwnCluster())
   await running.node.start()
   return running.node
 }
@@ -111,6 +111,11 @@ function createMember(
   const { config } = parts.loaded
   const nats = natsParts(config, plan, directory.nats)
   const server = new NatsServer(nats, log)
+  // A server that stays behind would keep its ports, also when the data directory is moved aside.
+  const onFatal = (text: string): never => {
+    signalNatsServer(nats.folder, 'SIGINT')
+    return fail(text)
+  }
   const service = new ClientService({
     name: plan.own.name,
     config,
@@ -119,7 +124,7 @@ function createMember(
       connect: (group, name) => node.leaders.connect(group, name),
       position: (group) => node.leaders.position(group),
     },
-    onFatal: fail,
+    onFatal,
   })
   const node: ClusterNode = new ClusterNode({
     ...parts,
@@ -132,7 +137,7 @@ function createMember(
     localToken: writeLocalToken(config),
     listening: listeners.addresses,
     service,
-    onFatal: fail,
+    onFatal,
   })
   const stop = async (reason: string): Promise<void> => {
     log.info(`the node is stopping: ${reason}`)

@@ -106,6 +106,13 @@ export class Membership {
     return this.alive(now).length + 1 >= this.majority
   }
 
+  /** Whether a majority has the data of this cluster. Empty nodes count as long as no node has other data. */
+  isMajorityOf(clusterId: string, now: number): boolean {
+    const ids = this.alive(now).flatMap((status) => status.clusterId ?? [])
+    const same = ids.filter((id) => id === clusterId).length
+    return same === ids.length ? this.hasMajority(now) : same + 1 >= this.majority
+  }
+
   /** The other node that leads, or is about to, in a later epoch than `epoch`. */
   leaderAfter(epoch: number, now: number): NodeStatus | undefined {
     const later = this.alive(now).filter((status) => status.epoch > epoch)

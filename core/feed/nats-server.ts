@@ -99,8 +99,8 @@ export class NatsServer {
     this.configFile = configFileIn(parts.folder)
   }
 
-  /** Starts or adopts the server, and starts it again whenever it ends. */
-  async start(): Promise<void> {
+  /** Starts or adopts the server once `allowed` resolves, and starts it again whenever it ends. */
+  async start(allowed?: Promise<void>): Promise<void> {
     const { folder } = this.parts
     this.password = storedPassword(folder) ?? ''
     mkdirSync(folder, { recursive: true, mode: 0o700 })
@@ -109,7 +109,7 @@ export class NatsServer {
     if (readText(this.configFile) !== this.config()) await this.terminate()
     for (const name of pemNames)
       writeFileSync(pemFileIn(folder, name), this.parts.tls[name], { mode: 0o600 })
-    void this.watch()
+    void this.watch(allowed)
     this.watchDisk()
   }
 
@@ -144,7 +144,8 @@ export class NatsServer {
     await this.terminate()
   }
 
-  private async watch(): Promise<void> {
+  private async watch(allowed: Promise<void> | undefined): Promise<void> {
+    await allowed
     const { folder } = this.parts
     while (!this.stopping) {
       const startedAt = performance.now()

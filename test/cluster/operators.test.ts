@@ -7,6 +7,7 @@ import type { AddressInfo } from 'node:net'
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { describe, expect, onTestFailed, onTestFinished, test } from 'vitest'
+import { readFacts } from '../../core/store/files/node-directory.ts'
 import { startWarren } from '../support/broker.ts'
 import { main as builtMain, runWarren } from '../support/run-warren.ts'
 import { eventually } from '../support/wait.ts'
@@ -165,6 +166,30 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
       await cluster.until('it leads', async () => (await cluster.healthy())[0] === next)
     }
     expect(readFileSync(`${folder}/moved/audit`, 'utf8').match(/leadership/g)).toHaveLength(3)
+  })
+
+  test('forget one node when they restore a backup, which harms only that one', async () => {
+    const { cluster, load } = await startCluster()
+    const [forgotten, ...restored] = await cluster.healthy()
+    await load.start([forgotten])
+    await load.stop()
+    const backup = `${cluster.folder}/backup`
+    expect((await runWarren(['backup', backup, '-d', forgotten.dataDir])).err).toBe('')
+    await Promise.all(cluster.nodes.map((node) => node.killMachine()))
+    for (const { command, dataDir } of restored) {
+      rmSync(dataDir, { recursive: true })
+      await runWarren(['restore', backup, ...command.slice(command.indexOf('start') + 1)])
+      expect(() => readFacts(dataDir)).toThrow('that of a cluster node')
+    }
+    for (const node of cluster.nodes) node.start()
+    await cluster.until(
+      'it ends',
+      () => !forgotten.isRunning && forgotten.output.includes('another cluster'),
+    )
+    expect(forgotten.signalNats(0)).toBe(false)
+    rmSync(forgotten.dataDir, { recursive: true })
+    forgotten.start()
+    expect(await load.check()).toEqual([])
   })
 
   test.skipIf(!oldMain)(

@@ -90,3 +90,15 @@ test('at a start, a node leaves a second group to one that is not ready yet, but
   }
   expect([0, 2000, 3000].map(shouldLead)).toEqual([false, false, true])
 })
+
+test.each([
+  [[], false],
+  [['one'], true],
+  [[undefined], true],
+  [['other'], false],
+  [['other', undefined], false],
+  [['other', 'one'], true],
+])('beside nodes with the data of %j, the own cluster has a majority: %s', (ids, expected) => {
+  const others = ids.map((clusterId, index) => status(index === 0 ? 'a' : 'c', { clusterId }))
+  expect(hearing(...others).isMajorityOf('one', 0)).toBe(expected)
+})
