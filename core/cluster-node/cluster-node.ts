@@ -178,6 +178,8 @@ export class ClusterNode {
     const { membership } = this.first
     const id = this.clusterId()
     const { log, onFatal, plan } = this.parts
+    if (id !== undefined)
+      log.info('nats-server is started when this node hears a majority of its cluster')
     let logged = ''
     while (id !== undefined && !membership.isMajorityOf(id, performance.now())) {
       const others = membership
@@ -186,7 +188,8 @@ export class ClusterNode {
       const text = `the data of this node is from another cluster than that of ${others.map(({ name }) => name).join(', ')}`
       if (others.length > plan.members.nodes.length / 2)
         onFatal(`${text}: check its data directory`)
-      if (others.length > 0 && text !== logged) log.warn(`${text}, so it waits for further nodes`)
+      if (others.length > 0 && text !== logged)
+        log.warn(`${text}, so it waits: start the other nodes, or empty the wrong data directory`)
       logged = text
       await delay(updateMs)
     }

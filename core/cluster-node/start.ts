@@ -111,9 +111,13 @@ function createMember(
   const { config } = parts.loaded
   const nats = natsParts(config, plan, directory.nats)
   const server = new NatsServer(nats, log)
+  const interruptServer = (): void => {
+    // It may be paused for a stalled disk.
+    for (const signal of ['SIGINT', 'SIGCONT'] as const) signalNatsServer(nats.folder, signal)
+  }
   // A server that stays behind would keep its ports, also when the data directory is moved aside.
   const onFatal = (text: string): never => {
-    signalNatsServer(nats.folder, 'SIGINT')
+    interruptServer()
     return fail(text)
   }
   const service = new ClientService({
@@ -124,7 +128,7 @@ function createMember(
       connect: (group, name) => node.leaders.connect(group, name),
       position: (group) => node.leaders.position(group),
     },
-    onFatal,
+    onFatal: fail,
   })
   const node: ClusterNode = new ClusterNode({
     ...parts,
@@ -142,7 +146,7 @@ function createMember(
   const stop = async (reason: string): Promise<void> => {
     log.info(`the node is stopping: ${reason}`)
     // A second signal ends this process at once, and the server must not stay behind with its ports.
-    process.once('exit', () => signalNatsServer(nats.folder, 'SIGINT'))
+    process.once('exit', interruptServer)
     await node.stop(reason)
     await server.stop()
     log.info('the node has stopped')
