@@ -92,7 +92,7 @@ const passwordParameter = new RegExp(`(?<=[?&])(${passwordName}=)[^&]*(&?)`, 'gi
 export function withoutPasswords(uri: string): string {
   // In a URL, a user without a password is a token.
   const rest = uri
-    .replace(/^(https?:\/\/)[^:/?#]*@(?![^/?#]*@)/, '$1')
+    .replace(/^(https?:\/\/)(?![^:/?#]*:[^/?#]*@)[^:/?#]*@/, '$1')
     .replace(passwordParameter, '')
     .replace(/[?&]$/, '')
   // A malformed URI may have any character in its password, so all up to the last @ is left out.
