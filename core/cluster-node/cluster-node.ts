@@ -178,10 +178,10 @@ export class ClusterNode {
     const { membership } = this.first
     const id = this.clusterId()
     const { log, onFatal, plan } = this.parts
-    if (id !== undefined)
-      log.info('nats-server is started when this node hears a majority of its cluster')
+    if (id === undefined) return
+    log.info('nats-server is started when this node hears a majority of its cluster')
     let logged = ''
-    while (id !== undefined && !membership.isMajorityOf(id, performance.now())) {
+    while (!membership.isMajorityOf(id, performance.now())) {
       const others = membership
         .alive(performance.now())
         .filter(({ clusterId = id }) => clusterId !== id)
