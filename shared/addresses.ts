@@ -16,6 +16,11 @@ export function plainAddress(address: string): string {
   return address.startsWith('::ffff:') && address.includes('.') ? address.slice(7) : address
 }
 
+/** The plain address at the other end of a socket. It is empty if the socket was reset before anybody asked. */
+export function remoteAddressOf(socket: { readonly remoteAddress?: string | undefined }): string {
+  return plainAddress(socket.remoteAddress ?? '')
+}
+
 /** The 4 bytes of an IPv4 address or the 16 of an IPv6 address. Undefined for any other text. */
 export function addressBytes(address: string): Buffer | undefined {
   if (/^(?:(?:0|[1-9]\d*)\.){3}(?:0|[1-9]\d*)$/.test(address)) {

@@ -10,7 +10,7 @@ import { createServer, isIP } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import { createServer as createTlsServer } from 'node:tls'
 import { AddressLimit } from '../../shared/address-limit.ts'
-import { plainAddress } from '../../shared/addresses.ts'
+import { plainAddress, remoteAddressOf } from '../../shared/addresses.ts'
 import type { ForwardTarget } from '../../shared/cluster.ts'
 import type { Log } from '../../shared/log.ts'
 import type { Pace } from './admission.ts'
@@ -164,7 +164,7 @@ async function createPlanned(
 
   const refuse = (peer: string, why: string): void =>
     log.warn('connection refused', { peer, reason: why })
-  const admit = (socket: Socket, address = plainAddress(socket.remoteAddress ?? '')): void => {
+  const admit = (socket: Socket, address = remoteAddressOf(socket)): void => {
     if (limit?.admit(socket, address) === false) {
       refuse(address, `max_connections_per_address (${socketsPerAddress}) is reached`)
       socket.destroy()
@@ -288,7 +288,7 @@ function verifiedUser(socket: TLSSocket, tls: TlsPlan, log: Log): string | undef
   const hasExpired = socket.isSessionReused() && Date.parse(certificate.validTo) < Date.now()
   if (socket.authorized && !hasExpired) return certificateUser(certificate, tls.loginFrom)
   log.warn('client certificate refused', {
-    peer: plainAddress(socket.remoteAddress ?? ''),
+    peer: remoteAddressOf(socket),
     subject: distinguishedName(certificate.subject),
     reason: hasExpired ? 'CERT_HAS_EXPIRED' : reason(socket.authorizationError),
   })
@@ -350,7 +350,7 @@ function namesOf(socket: TLSSocket): Pick<Peer, 'certificateNames'> {
 }
 
 function proxyKey(socket: Socket): string {
-  return endpoint(plainAddress(socket.remoteAddress ?? ''), socket.remotePort ?? 0)
+  return endpoint(remoteAddressOf(socket), socket.remotePort ?? 0)
 }
 
 function listen(

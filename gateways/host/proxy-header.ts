@@ -3,7 +3,7 @@
 
 import type { Socket } from 'node:net'
 import { isIP } from 'node:net'
-import { addressBytes, ipv4Prefix, plainAddress } from '../../shared/addresses.ts'
+import { addressBytes, ipv4Prefix, remoteAddressOf } from '../../shared/addresses.ts'
 import { isLoopback } from './peer-address.ts'
 
 /**
@@ -137,7 +137,7 @@ export function readProxyHeader(
     socket.removeListener('close', onClose)
     if (bytes.length > parsed.size) socket.unshift(bytes.subarray(parsed.size))
     const { facts } = parsed
-    const proxy = plainAddress(socket.remoteAddress ?? '')
+    const proxy = remoteAddressOf(socket)
     // A client on the proxy's machine must not have the rights of one on the broker's.
     const isAtProxy = facts !== undefined && isLoopback(facts.address) && !isLoopback(proxy)
     onHeader(isAtProxy ? { ...facts, address: proxy } : facts)

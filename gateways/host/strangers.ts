@@ -3,7 +3,7 @@
 // loop, which takes seconds, and all that they have sent would be in memory at once.
 
 import { Socket } from 'node:net'
-import { plainAddress } from '../../shared/addresses.ts'
+import { remoteAddressOf } from '../../shared/addresses.ts'
 import type { Log } from '../../shared/log.ts'
 import type { SocketHolds } from './socket-holds.ts'
 
@@ -79,7 +79,7 @@ export class Strangers {
     if (heavy.size <= heavyStrangersMax || oldest === undefined) return
     heavy.delete(oldest)
     this.log.warn('closing connection', {
-      peer: plainAddress(oldest.remoteAddress ?? ''),
+      peer: remoteAddressOf(oldest),
       reason: `more than ${heavyStrangersMax} clients have sent over ${lightBytes / 1024} KiB without logging in`,
     })
     oldest.destroy()

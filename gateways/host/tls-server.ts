@@ -2,7 +2,7 @@
 // are not affected by that, except those of HTTPS (see trust-changes.ts).
 
 import type { SecureContext, Server, TlsOptions } from 'node:tls'
-import { plainAddress } from '../../shared/addresses.ts'
+import { plainAddress, remoteAddressOf } from '../../shared/addresses.ts'
 import type { Log } from '../../shared/log.ts'
 import type { TlsPlan } from './listener-plan.ts'
 import type { SocketHolds } from './socket-holds.ts'
@@ -52,7 +52,7 @@ export class ListenerTls {
     server.prependListener('connection', () => this.reloadIfChanged())
     server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
       const reason = String(socket.authorizationError ?? error.code ?? error.message)
-      this.logFailure(plainAddress(socket.remoteAddress ?? ''), reason)
+      this.logFailure(remoteAddressOf(socket), reason)
       socket.destroy()
     })
     limitTls(server, this.holds, ({ remoteAddress = '' }) =>

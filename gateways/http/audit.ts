@@ -1,11 +1,12 @@
 // Tells the audit log of requests that change something, that read secrets, or that are refused.
 
 import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { remoteAddressOf } from '../../shared/addresses.ts'
 import { detailsOf } from '../../shared/audit.ts'
 import { hasAccess } from './access.ts'
 import type { Api } from './api.ts'
 import { paramsOf, queryOf } from './api.ts'
-import { addressOf, refusedLogins } from './authentication.ts'
+import { refusedLogins } from './authentication.ts'
 
 /** The fields of bodies that are told. Others may be passwords, messages or URIs with credentials. */
 const toldFields = [
@@ -41,7 +42,7 @@ export function auditRequests(server: FastifyInstance, { host, settings }: Api):
       event: user ? 'request' : 'login',
       outcome: isRefused ? 'refused' : status < 400 ? 'ok' : 'failed',
       user: user?.name,
-      address: addressOf(request.raw),
+      address: remoteAddressOf(request.socket),
       protocol: 'http',
       vhost,
       action: `${request.method} ${request.routeOptions.url}`,

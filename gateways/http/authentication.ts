@@ -1,7 +1,7 @@
 // Finds out who sends a request, by its header `Authorization` or its client certificate.
 
 import type { IncomingMessage } from 'node:http'
-import { plainAddress } from '../../shared/addresses.ts'
+import { remoteAddressOf } from '../../shared/addresses.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { CertifiedSocket, HttpHost } from '../host/http-app.ts'
 import { isLoopback } from '../host/peer-address.ts'
@@ -15,10 +15,6 @@ import type { Credentials, LoginTokens } from './login-tokens.ts'
 
 /** The requests whose credentials the registry has refused. */
 export const refusedLogins: WeakSet<IncomingMessage> = new WeakSet()
-
-export function addressOf({ socket }: IncomingMessage): string {
-  return plainAddress(socket.remoteAddress ?? '')
-}
 
 /** The user of a request. Throws a 401 if nobody is proved. */
 export async function authenticate(
@@ -93,7 +89,7 @@ async function check(
   user: string,
   password: string | undefined,
 ): Promise<ApiUser> {
-  const address = addressOf(request)
+  const address = remoteAddressOf(request.socket)
   const credentials = {
     mechanism,
     user,

@@ -6,7 +6,7 @@ import { randomBytes, timingSafeEqual } from 'node:crypto'
 import { rename, rm, writeFile } from 'node:fs/promises'
 import type { IncomingMessage } from 'node:http'
 import { join } from 'node:path'
-import { plainAddress } from '../../shared/addresses.ts'
+import { remoteAddressOf } from '../../shared/addresses.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import { nodeUser } from '../../shared/topology/permissions.ts'
 import type { HttpHost } from '../host/http-app.ts'
@@ -70,7 +70,6 @@ export class LocalToken {
 /** Whether a request comes from this machine, and not through a proxy. */
 export function isFromHere({ headers, socket }: IncomingMessage): boolean {
   return (
-    isLoopback(plainAddress(socket.remoteAddress ?? '')) &&
-    proxyHeaders.every((name) => headers[name] === undefined)
+    isLoopback(remoteAddressOf(socket)) && proxyHeaders.every((name) => headers[name] === undefined)
   )
 }

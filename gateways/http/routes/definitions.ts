@@ -4,6 +4,7 @@ import { randomUUID } from 'node:crypto'
 import { Readable } from 'node:stream'
 import { setTimeout } from 'node:timers/promises'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
+import { remoteAddressOf } from '../../../shared/addresses.ts'
 import type { Config } from '../../../shared/config/schema.ts'
 import type { Definitions } from '../../../shared/definitions/definitions.ts'
 import type { FileOrigin } from '../../../shared/definitions/writer.ts'
@@ -13,7 +14,6 @@ import type { VhostRecord } from '../../../shared/topology/records.ts'
 import type { Api } from '../api.ts'
 import { answerDone, paramsOf, queryOf } from '../api.ts'
 import { ApiError, badRequest, notFound } from '../api-error.ts'
-import { addressOf } from '../authentication.ts'
 import { booleanOf } from '../body-fields.ts'
 import { declaredOn } from '../definitions/declared.ts'
 import { FileReader } from '../definitions/file-reader.ts'
@@ -88,7 +88,7 @@ export function addDefinitionRoutes(server: FastifyInstance, api: Api): void {
     const started = imports.start({
       plan: planned,
       user: request.user.name,
-      address: addressOf(request.raw),
+      address: remoteAddressOf(request.socket),
       vhost,
     })
     if (query['background'] === 'true') {
