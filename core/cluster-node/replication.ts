@@ -5,6 +5,7 @@ import type { Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Log } from '../../shared/log.ts'
 import { registryGroup } from '../../shared/placement.ts'
+import type { EpochEnds } from '../cluster/epoch-ends.ts'
 import type { Leader } from '../cluster/leader.ts'
 import { Member } from '../cluster/member.ts'
 import type { MemberList } from '../cluster/member-list.ts'
@@ -64,6 +65,10 @@ export class Replication {
 
   get position(): BlockId {
     return this.replica.id
+  }
+
+  get epochEnds(): EpochEnds {
+    return this.replica.position.ends ?? []
   }
 
   /** Why this node cannot replicate now. */

@@ -5,6 +5,7 @@ import type { Socket } from 'node:net'
 import { join, relative } from 'node:path'
 import type { ClusterMember } from '../../shared/cluster.ts'
 import { registryGroup } from '../../shared/placement.ts'
+import { lacksBlocks } from '../cluster/epoch-ends.ts'
 import type { NodeAddress } from '../cluster/member-list.ts'
 import { findNode } from '../cluster/member-list.ts'
 import type { GroupStatus, NodeFacts, NodeStatus } from '../cluster/membership.ts'
@@ -93,7 +94,7 @@ export class ShardGroup {
 
   ownStatus(now: number): GroupStatus {
     const { leadership, replication, parts } = this
-    const { position } = replication
+    const { position, epochEnds } = replication
     const isEmpty = parts.group !== registryGroup && position.epoch === 0
     return {
       epoch: leadership.epoch,
@@ -103,6 +104,7 @@ export class ShardGroup {
       isPrepared: leadership.standby?.isPrepared === true,
       problem: this.problem(now),
       position,
+      epochEnds,
       clusterId: isEmpty ? undefined : parts.clusterId(),
     }
   }
@@ -261,10 +263,16 @@ export class ShardGroup {
     now: number,
   ): void {
     const { group, log, onFatal } = this.parts
-    const { clusterId } = this.membership.alive(now).find((each) => each.name === name) ?? own
-    if (own.clusterId !== undefined && own.clusterId !== clusterId) {
+    const leader = this.membership.alive(now).find((each) => each.name === name) ?? own
+    if (own.clusterId !== undefined && own.clusterId !== leader.clusterId) {
       onFatal(
         `the data of this node is from another cluster than that of the leader ${name}: one of the data directories is wrong or was emptied`,
+      )
+    }
+    // A copy from the leader would replace the only data that has these blocks.
+    if (lacksBlocks(leader, own)) {
+      onFatal(
+        `the leader ${name} lacks confirmed changes that this node has, probably because a node was started from an old copy of its disk: save them with \`warren backup\` on this node, then empty its data directory and start it again`,
       )
     }
     for (const socket of this.route?.sockets ?? []) closeAsReplaced(socket)

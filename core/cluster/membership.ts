@@ -2,8 +2,8 @@
 // still has the lease to serve clients. A wrong conclusion loses no data, which the fences see to (fence.ts).
 
 import type { ProcessFacts } from '../../shared/cluster.ts'
-import type { BlockId } from '../store/format/feed-record.ts'
 import { isBefore, isSame } from '../store/format/feed-record.ts'
+import type { ReplicaHistory } from './epoch-ends.ts'
 import type { MemberList } from './member-list.ts'
 
 /** What a node says of itself in each ping, and in each answer to one. There is one for each group of shards. */
@@ -29,7 +29,7 @@ export interface NodeFacts {
   readonly process: ProcessFacts
 }
 
-export interface GroupStatus {
+export interface GroupStatus extends ReplicaHistory {
   /** The epoch in which it leads or is about to; 0 for a follower. */
   readonly epoch: number
   /** It leads, and its broker takes clients. */
@@ -42,7 +42,6 @@ export interface GroupStatus {
   readonly isPrepared?: boolean
   /** Why it cannot lead. */
   readonly problem: string | undefined
-  readonly position: BlockId
   /** Undefined as long as it has no data. */
   readonly clusterId: string | undefined
 }

@@ -2,6 +2,7 @@
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import type { EpochEnds } from '../cluster/epoch-ends.ts'
 import type { Disk } from '../store/files/disk.ts'
 import { exists } from '../store/files/disk.ts'
 import { replicaFiles } from '../store/files/layout.ts'
@@ -17,6 +18,8 @@ export interface ReplicaPosition {
   readonly ops: number
   /** The files are from a snapshot, and are not exact before this block is applied. Older leaders do not say. */
   readonly exactAt?: BlockId
+  /** Older versions drop them with the next block. */
+  readonly ends?: EpochEnds
 }
 
 export interface Checkpoint {

@@ -4,6 +4,7 @@
 //   files/       the data directory of the broker
 //   checkpoint   up to which op the files are synced; after a crash, all later ops are applied again
 
+import { endsAfter } from '../cluster/epoch-ends.ts'
 import type { SyncedLog } from '../cluster/member.ts'
 import type { Disk } from '../store/files/disk.ts'
 import { isOutOfDescriptors } from '../store/files/disk.ts'
@@ -85,9 +86,9 @@ export class Replica implements SyncedLog {
       throw error
     }
     this.failure = undefined
-    const { exactAt } = this.position
-    this.position =
-      exactAt && isBefore(id, exactAt) ? { id, seen, ops: 0, exactAt } : { id, seen, ops: 0 }
+    const { exactAt, ends = [] } = this.position
+    const next = { id, seen, ops: 0, ends: endsAfter(ends, this.id, id) }
+    this.position = exactAt && isBefore(id, exactAt) ? { ...next, exactAt } : next
     this.events.onApplied(id, ops.length, words.byteLength)
   }
 

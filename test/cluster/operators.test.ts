@@ -1,7 +1,16 @@
 // What operators do to a cluster, by the command line and under load.
 
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { connect } from 'node:net'
@@ -190,6 +199,48 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
     rmSync(forgotten.dataDir, { recursive: true })
     forgotten.start()
     expect(await load.check()).toEqual([])
+  })
+
+  test('start a node from an old disk, and get the lost messages from one that refuses to follow', async () => {
+    const { cluster } = await startCluster()
+    const [complete, rolledBack, absent] = await cluster.healthy()
+    const old = `${cluster.folder}/old`
+    await absent.killMachine()
+    await rolledBack.killMachine()
+    cpSync(rolledBack.dataDir, old, {
+      recursive: true,
+      filter: (path) => !statSync(path).isSocket(),
+    })
+    rolledBack.start()
+    await cluster.healthy([complete, rolledBack])
+    const channel = await (await connectAmqp(complete.url, lifeOfTest())).createConfirmChannel()
+    await channel.assertQueue('lost')
+    channel.sendToQueue('lost', Buffer.from('confirmed'), { persistent: true })
+    await channel.waitForConfirms()
+    await complete.end('SIGTERM')
+    await rolledBack.killMachine()
+    rmSync(rolledBack.dataDir, { recursive: true })
+    renameSync(old, rolledBack.dataDir)
+    for (const node of [rolledBack, absent]) node.start()
+    await cluster.healthy([rolledBack, absent])
+
+    complete.start()
+    await cluster.until(
+      'it ends',
+      () => !complete.isRunning && complete.output.includes('lacks confirmed changes'),
+    )
+    const [backup, dataDir] = [`${cluster.folder}/backup`, `${cluster.folder}/single`]
+    await runWarren(['backup', backup, '-d', complete.dataDir])
+    await runWarren(['restore', backup, '-d', dataDir])
+    const single = await startWarren({ dataDir })
+    onTestFinished(() => single.stop())
+    const reader = await (
+      await connectAmqp(`amqp://127.0.0.1:${single.port}`, lifeOfTest())
+    ).createChannel()
+    expect(await reader.get('lost')).toMatchObject({ content: Buffer.from('confirmed') })
+    rmSync(complete.dataDir, { recursive: true })
+    complete.start()
+    await cluster.healthy()
   })
 
   test.skipIf(!oldMain)(
