@@ -2,6 +2,7 @@
 // the other end, a bridge in the core connects it to the shards. The process ends when that socket
 // is closed.
 
+import { systemTime } from './host/time-source.ts'
 import { Socket } from 'node:net'
 import { Bridge } from '../shared/bus/bridge.ts'
 import { createBridgedStart } from '../shared/bus/bridge-memory.ts'
@@ -50,12 +51,16 @@ async function run(): Promise<void> {
   const services = planServices(local.protocols, local.settings as Config)
   const mailbox: GatewayMail[] = []
   let gateway: Gateway | undefined
+  let { wallOffset } = start
+  const wall = (): number =>
+    wallOffset === undefined ? systemTime.wall() : Math.round(systemTime.now() + wallOffset)
   const onMeta = (meta: BridgeMeta): void => {
     if (meta.meta === 'alarms') setAlarms(local, meta)
     else if (meta.meta === 'heartbeat') {
       // These are no answers to heartbeats, since the socket is not read while the rings are full.
       if (heartbeatTimer === undefined) setInterval(() => bridge.send({ meta: 'alive' }), meta.ms)
       expectHeartbeat(meta.ms)
+      wallOffset = meta.wallOffset
     } else if (meta.meta === 'mail') {
       if (gateway === undefined) mailbox.push(meta.mail)
       else gateway.onMail(meta.mail)
@@ -86,7 +91,7 @@ async function run(): Promise<void> {
   socket.resume()
   bridge.onBytes(rest)
   bridge.start()
-  gateway = new Gateway(local, services, report)
+  gateway = new Gateway(local, services, report, { time: { ...systemTime, wall } })
   for (const mail of mailbox) gateway.onMail(mail)
   watchArena(gateway)
 }

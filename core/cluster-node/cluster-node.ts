@@ -1,5 +1,6 @@
 // The main thread of a cluster node. It connects the parts, and takes clients to the leaders.
 
+import type { ClusterClock } from '../cluster/cluster-clock.ts'
 import type { Socket } from 'node:net'
 import { availableParallelism } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -50,6 +51,7 @@ export interface ClusterNodeParts {
   readonly localToken: ProcessFacts['localToken']
   readonly listening: readonly ListeningAddress[]
   readonly links: NodeLinks
+  readonly clock: ClusterClock
   /** `plan.members` has changed. */
   readonly onMembers: () => void
   readonly service: ClientService

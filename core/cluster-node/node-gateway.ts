@@ -22,6 +22,8 @@ export interface GatewayParts {
   readonly config: Config
   readonly log: Log
   readonly leaders: Leaders
+  /** See BridgeStart. */
+  readonly wallOffset: () => number
   readonly onServing: () => void
   readonly onFatal: (text: string) => void
 }
@@ -124,6 +126,7 @@ export class NodeGateway {
         shards,
         arenaBytes: bytes,
         settings,
+        wallOffset: this.parts.wallOffset(),
       }),
     )
     const plan = { shards, groups: config['cluster.leaders'] }
@@ -134,7 +137,7 @@ export class NodeGateway {
 
   /** A gateway that hangs would keep the messages of its consumers, and block all lists of clients in the cluster. */
   private beat(socket: Socket, ms: number): void {
-    this.uplinks.journal?.toGateway.meta({ meta: 'heartbeat', ms })
+    this.uplinks.journal?.toGateway.meta({ meta: 'heartbeat', ms, wallOffset: this.parts.wallOffset() })
     const isSilent = socket.bytesRead === this.bytesRead && !socket.isPaused()
     this.bytesRead = socket.bytesRead
     this.silentBeats = isSilent ? this.silentBeats + 1 : 0

@@ -1,5 +1,7 @@
 // Each node pings each other one. A ping and its answer both carry the status of their sender.
 
+import type { ClusterClock } from '../cluster/cluster-clock.ts'
+import { monotonicNow } from '../../shared/clock.ts'
 import { randomUUID } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -15,6 +17,7 @@ export interface PingParts {
   readonly links: NodeLinks
   /** By group. */
   readonly memberships: readonly Membership[]
+  readonly clock: ClusterClock
   readonly log: Log
   /** The status of this node in the first group, and what differs in the others. */
   readonly status: () => NodeStatus
@@ -35,8 +38,6 @@ interface Ping {
 }
 
 const intervalMs = 200
-/** Messages expire by the clock of the leader, so a larger difference is worth a warning. */
-const clockSkewMaxMs = 2000
 
 export class Pings {
   private readonly parts: PingParts
@@ -95,23 +96,26 @@ export class Pings {
       }
     }
     this.watched.delete(name)
+    this.parts.clock.forget(name)
   }
 
   /** Returns when the connection fails. The next attempt to connect tells why. */
   private async ping(name: string, socket: Socket): Promise<void> {
-    socket.setTimeout(this.parts.plan.timeoutMs + intervalMs, () => socket.destroy())
+    const { clock, plan } = this.parts
+    socket.setTimeout(plan.timeoutMs + intervalMs, () => socket.destroy())
     try {
       for (;;) {
-        const sentAt = performance.now()
+        const [sentAt, from] = [performance.now(), monotonicNow()]
         const pause = new Promise<void>((resolve) => {
           this.wakers.set(name, resolve)
           setTimeout(resolve, intervalMs)
         })
         await this.send(socket)
         const { time } = await this.receive(socket, sentAt)
-        const skew = Math.abs(Date.now() - time) - (performance.now() - sentAt)
-        if (skew < clockSkewMaxMs) this.note(name, 'info', `node ${name} is up`)
-        else this.note(name, 'warn', `node ${name} is up, but its clock differs by seconds`)
+        clock.hear(name, time, from, monotonicNow())
+        if (clock.differsFromOwn(name))
+          this.note(name, 'warn', `node ${name} is up, but its clock differs by seconds`)
+        else this.note(name, 'info', `node ${name} is up`)
         await pause
       }
     } catch {

@@ -1,5 +1,7 @@
 // What `warren start` does on a node that has cluster settings.
 
+import { ClusterClock } from '../cluster/cluster-clock.ts'
+import { monotonicNow } from '../../shared/clock.ts'
 import type { Audit } from '../../shared/audit.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import { findNode, firstList, namesOf } from '../cluster/member-list.ts'
@@ -120,10 +122,12 @@ function createMember(
     interruptServer()
     return fail(text)
   }
+  const clock = new ClusterClock(() => Date.now() - monotonicNow())
   const service = new ClientService({
     name: plan.own.name,
     config,
     log,
+    wallOffset: () => clock.offset(),
     leaders: {
       connect: (group, name) => node.leaders.connect(group, name),
       position: (group) => node.leaders.position(group),
@@ -133,6 +137,7 @@ function createMember(
   const node: ClusterNode = new ClusterNode({
     ...parts,
     nats,
+    clock,
     isDiskStalled: () => server.isDiskStalled,
     onMembers: () => {
       if (findNode(plan.members, plan.own.name) !== undefined) server.reload()

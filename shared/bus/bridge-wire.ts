@@ -35,6 +35,8 @@ export interface BridgeStart {
   readonly shards: number
   /** How large the arena of the process is. It is address space, as in the core, and not yet memory. */
   readonly arenaBytes: number
+  /** In a cluster: how far its time of day is ahead of `monotonicNow`. Each heartbeat corrects it. */
+  readonly wallOffset?: number
   readonly settings: unknown
 }
 
@@ -43,7 +45,7 @@ export type BridgeMeta =
   /** Core -> gateway: `NodeWord.alarms` has changed. */
   | { readonly meta: 'alarms'; readonly alarms: number }
   /** Core -> gateway, in a cluster: the process is to end unless this comes again within `ms`. */
-  | { readonly meta: 'heartbeat'; readonly ms: number }
+  | { readonly meta: 'heartbeat'; readonly ms: number; readonly wallOffset: number }
   /** Gateway -> core, once it has had a heartbeat: the process does not hang. */
   | { readonly meta: 'alive' }
   /** To the leader of a cluster: asks how much of the feed it has applied. */

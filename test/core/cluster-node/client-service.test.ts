@@ -33,6 +33,7 @@ test.each(['ENOMEM', 'EMFILE', 'EAGAIN'])(
       config: { 'cluster.leaders': 1, 'cluster.failure_timeout': 1500 } as Config,
       log: createLog(() => {}),
       leaders: { connect: () => new Promise(() => {}), position: () => feedStart },
+      wallOffset: () => 0,
       onFatal,
     })
     await service.open()

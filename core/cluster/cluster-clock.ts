@@ -1,0 +1,40 @@
+// The time of day on which most nodes agree. Every gateway ends MQTT sessions and drops retained messages for the
+// whole cluster, so one node with a wrong clock must not decide what has expired.
+//
+// A clock is kept as its offset from this machine's monotonic one. That stays true when this node's own clock jumps.
+
+/** Clocks that differ by less count as equal. */
+const skewMaxMs = 2000
+
+export class ClusterClock {
+  private readonly ownOffset: () => number
+  /** By the names of the other members, also of those that are down. */
+  private readonly offsets: Map<string, number> = new Map()
+
+  constructor(ownOffset: () => number) {
+    this.ownOffset = ownOffset
+  }
+
+  /** The clock of a node has shown `time` at some moment between `from` and `to`. So a slow answer changes nothing. */
+  hear(name: string, time: number, from: number, to: number): void {
+    const known = this.offsets.get(name) ?? this.ownOffset()
+    this.offsets.set(name, Math.min(Math.max(known, time - to), time - from))
+  }
+
+  forget(name: string): void {
+    this.offsets.delete(name)
+  }
+
+  differsFromOwn(name: string): boolean {
+    const own = this.ownOffset()
+    return Math.abs((this.offsets.get(name) ?? own) - own) >= skewMaxMs
+  }
+
+  /** The median. Of two in the middle it takes the earlier, by which less expires. */
+  offset(): number {
+    const own = this.ownOffset()
+    const all = [own, ...this.offsets.values()].sort((a, b) => a - b)
+    const median = all[(all.length - 1) >> 1] as number
+    return Math.abs(median - own) < skewMaxMs ? own : median
+  }
+}
