@@ -21,6 +21,12 @@ interface Request {
 /** The rows of the messages that were taken out of each queue, by position, until a consumer has them. */
 type Recalled = Map<MessageQueue | undefined, Map<number, number>>
 
+/**
+ * No acknowledgement frees memory before all requests are answered, so the reading ends when this share of the arena is
+ * used. The last leader may have had more memory, or one copy of a message for many queues.
+ */
+const arenaShareMax = 0.75
+
 export class KeptDeliveries {
   private readonly state: ShardState
   /** The gateways whose consumers may be served. */
@@ -63,10 +69,12 @@ export class KeptDeliveries {
   turn(): boolean {
     const { reading, waiting } = this
     if (reading.length === 0) return false
+    const { arena } = this.state
+    const lacksMemory = arena.used() >= arenaShareMax * arena.slabCount
     const ready: Request[] = []
     this.reading = []
     for (const request of reading.filter(({ end }) => !end.lost))
-      (isInMemory(request) ? ready : this.reading).push(request)
+      (isInMemory(request) || lacksMemory ? ready : this.reading).push(request)
     const recalled = takeOut(ready)
     for (const { end, request, op } of ready) {
       const channel = end.channels[op.channel]
@@ -123,7 +131,7 @@ function queueOf(end: GatewayEnd, claim: Claim): MessageQueue | undefined {
   return queue instanceof MessageQueue && queue.id === claim.queue ? queue : undefined
 }
 
-/** Returns the ids of the deliveries whose messages do not wait any more. */
+/** Returns the ids of the deliveries whose messages do not wait any more, or were not read. */
 function keep(
   channel: ShardChannel,
   { claims, lastId }: OpOf<'keepDeliveries'>,

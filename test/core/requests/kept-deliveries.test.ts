@@ -69,7 +69,7 @@ function newLeader(args: FieldTable = []) {
       },
     }
   }
-  return { resume, publish, queue }
+  return { resume, publish, queue, arena: node.shard(0).state.arena }
 }
 
 test('the consumer of a fast node does not get what one on a slow node still has', () => {
@@ -116,4 +116,14 @@ test('the single active consumer stays the active one, also while its node moves
   active.move()
   publish('e')
   expect(waiting.got()).toEqual([])
+})
+
+test('a takeover does not wait for messages that find no memory', () => {
+  const { resume, queue, arena } = newLeader()
+  vi.spyOn(queue.messages, 'recall').mockReturnValue(false)
+  const first = resume([0], { prefetch: 1 })
+  expect(first.lost).toEqual([])
+  vi.spyOn(arena, 'used').mockReturnValue(arena.slabCount - 1)
+  resume([], { prefetch: 1 })
+  expect([first.lost, first.got()]).toEqual([[1], ['2a']])
 })
