@@ -7,6 +7,9 @@ if (major < 20 || (major === 20 && minor < 19)) {
   process.stderr.write(`warren: needs Node.js 20.19 or newer, this is ${process.versions.node}\n`)
   process.exitCode = 1
 } else {
+  // Until the broker reloads on them, the first would end it, and the second would open Node's debugger.
+  if (process.argv[2] === 'start')
+    for (const signal of ['SIGHUP', 'SIGUSR1']) process.on(signal, () => {})
   const { runCli } = await import('./cli/cli.ts')
   await runCli(process.argv, () => import('./cli/node-commands.ts'))
 }

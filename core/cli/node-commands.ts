@@ -208,7 +208,13 @@ async function check(options: ConfigOptions): Promise<void> {
   const loaded = await load(options)
   if (loaded === undefined) return
   for (const warning of loaded.warnings) process.stderr.write(`warren: ${warning}\n`)
-  if (isClustered(loaded.config) && !(await loadCluster()).checkSettings(loaded.config)) {
+  const { checkDefaults } = await import('../registry/configured-defaults.ts')
+  const cluster = isClustered(loaded.config) ? await loadCluster() : undefined
+  try {
+    checkDefaults(loaded.config)
+    cluster?.readSeeds(loaded.config)
+  } catch (error) {
+    process.stderr.write(`warren: ${(error as Error).message}\n`)
     process.exitCode = usageExitCode
     return
   }

@@ -36,6 +36,7 @@ import {
   membersFile,
   readClusterFacts,
   readCommittedMembers,
+  shardsOfNewCluster,
 } from './cluster-directory.ts'
 import { readBytes, readFrame } from './frames.ts'
 import { ShardStandIns } from './remote-shards.ts'
@@ -113,9 +114,8 @@ async function takeFiles(handover: Handover): Promise<ClusterFacts> {
   return facts
 }
 
-/** All groups get equally many shards. */
 function createFacts(): ClusterFacts {
-  const shards = Math.ceil(loaded.config.shards / groups) * groups
+  const shards = shardsOfNewCluster(loaded.config)
   const facts = { ...newFacts(shards), clusterId: randomUUID(), groups }
   replaceFile(disk, factsFile(replica), Buffer.from(JSON.stringify(facts)))
   return facts

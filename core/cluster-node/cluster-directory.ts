@@ -140,3 +140,8 @@ export function readIdentity(path: string, seeds: Seeds | undefined): Identity |
 function readJson<T>(file: string): T | undefined {
   return existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : undefined
 }
+
+/** All groups get equally many shards. */
+export function shardsOfNewCluster({ shards, 'cluster.leaders': groups }: Config): number {
+  return Math.ceil(shards / groups) * groups
+}

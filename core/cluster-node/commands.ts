@@ -1,10 +1,8 @@
 // What the command line loads for a cluster.
 
-import type { Config } from '../../shared/config/schema.ts'
 import type { ClusterSource } from '../backup/backup.ts'
 import { isInexact } from '../replica/checkpoint.ts'
 import { replicaFiles, replicaFolder } from '../store/files/layout.ts'
-import { printError } from '../supervisor/node.ts'
 import { forSingleNode, leaderLock } from './backup.ts'
 import { readClusterFacts } from './cluster-directory.ts'
 import { readSeeds } from './cluster-plan.ts'
@@ -16,19 +14,8 @@ export const clusterCommands: {
   readonly runClusterNode: typeof runClusterNode
   readonly tryCluster: typeof tryCluster
   readonly restore: typeof restoreIntoCluster
-  readonly checkSettings: (config: Config) => boolean
-} = { runClusterNode, tryCluster, restore: restoreIntoCluster, checkSettings }
-
-/** Prints what is wrong with the cluster settings, and returns false then. */
-function checkSettings(config: Config): boolean {
-  try {
-    readSeeds(config)
-    return true
-  } catch (error) {
-    printError((error as Error).message)
-    return false
-  }
-}
+  readonly readSeeds: typeof readSeeds
+} = { runClusterNode, tryCluster, restore: restoreIntoCluster, readSeeds }
 
 /** For `warren backup`. */
 export function backupSource(dataDir: string): ClusterSource {

@@ -1,14 +1,17 @@
 // What `warren start` does on a node that has cluster settings.
 
-import { ClusterClock } from '../cluster/cluster-clock.ts'
-import { monotonicNow } from '../../shared/clock.ts'
 import type { Audit } from '../../shared/audit.ts'
+import { monotonicNow } from '../../shared/clock.ts'
 import type { Config } from '../../shared/config/schema.ts'
+import type { Log } from '../../shared/log.ts'
+import { ClusterClock } from '../cluster/cluster-clock.ts'
 import { findNode, firstList, namesOf } from '../cluster/member-list.ts'
 import type { LoadedConfig } from '../config/load.ts'
+import { isSet } from '../config/resolution.ts'
 import { Authority } from '../config/x509.ts'
 import type { NatsServerParts } from '../feed/nats-server.ts'
-import { checkNatsServer, NatsServer, signalNatsServer } from '../feed/nats-server.ts'
+import { checkNatsServer, NatsServer } from '../feed/nats-server.ts'
+import { checkDefaults } from '../registry/configured-defaults.ts'
 import { createConsoleLog } from '../supervisor/console-log.ts'
 import { hardenProcess } from '../supervisor/hardening.ts'
 import type { RunningNode } from '../supervisor/node.ts'
@@ -19,7 +22,9 @@ import { ClientService } from './client-service.ts'
 import {
   checkGroups,
   openClusterDirectory,
+  readClusterFacts,
   readIdentity,
+  shardsOfNewCluster,
   writeIdentity,
   writeLocalToken,
 } from './cluster-directory.ts'
@@ -40,6 +45,7 @@ async function start(asked: LoadedConfig): Promise<RunningNode> {
   const seeds = readSeeds(asked.config)
   const unmet = unmetRequirements(asked.config, process.versions.node)
   if (unmet.length > 0) throw new Error(unmet.join('\n'))
+  checkDefaults(asked.config)
   checkNatsServer(asked.config['cluster.nats_server'])
   const log = createConsoleLog(asked.config)
   for (const warning of asked.warnings) log.warn(warning)
@@ -50,6 +56,7 @@ async function start(asked: LoadedConfig): Promise<RunningNode> {
   const directory = await openClusterDirectory(asked.config.data_dir)
   const stored = readIdentity(directory.path, seeds)
   checkGroups(directory, asked.config['cluster.leaders'])
+  warnOfOtherShards(asked, directory.replica, log)
   const formation = new Formation(asked.config, log)
   let running: RunningMember | undefined
   stopWithProcess({
@@ -99,6 +106,13 @@ async function start(asked: LoadedConfig): Promise<RunningNode> {
   return running.node
 }
 
+function warnOfOtherShards({ config, lines }: LoadedConfig, replica: string, log: Log): void {
+  const stored = readClusterFacts(replica)?.shards
+  if (stored === undefined || !isSet(lines, 'shards') || stored === shardsOfNewCluster(config))
+    return
+  log.warn(`shards = ${config.shards} has no effect, since this cluster was formed with ${stored}`)
+}
+
 interface RunningMember {
   readonly node: ClusterNode
   readonly server: NatsServer
@@ -113,13 +127,9 @@ function createMember(
   const { config } = parts.loaded
   const nats = natsParts(config, plan, directory.nats)
   const server = new NatsServer(nats, log)
-  const interruptServer = (): void => {
-    // It may be paused for a stalled disk.
-    for (const signal of ['SIGINT', 'SIGCONT'] as const) signalNatsServer(nats.folder, signal)
-  }
   // A server that stays behind would keep its ports, also when the data directory is moved aside.
   const onFatal = (text: string): never => {
-    interruptServer()
+    server.interrupt()
     return fail(text)
   }
   const clock = new ClusterClock(() => Date.now() - monotonicNow())
@@ -151,7 +161,7 @@ function createMember(
   const stop = async (reason: string): Promise<void> => {
     log.info(`the node is stopping: ${reason}`)
     // A second signal ends this process at once, and the server must not stay behind with its ports.
-    process.once('exit', interruptServer)
+    process.once('exit', () => server.interrupt())
     await node.stop(reason)
     await server.stop()
     log.info('the node has stopped')
@@ -162,8 +172,7 @@ function createMember(
 
 /** The default is made of the host name, and would change with the leader. */
 function clusterName({ config, lines }: LoadedConfig, { members }: ClusterPlan): string {
-  const isSet = lines.some(({ key, origin }) => key === 'cluster_name' && origin !== 'default')
-  return isSet ? config.cluster_name : members.founder
+  return isSet(lines, 'cluster_name') ? config.cluster_name : members.founder
 }
 
 function natsParts(config: Config, plan: ClusterPlan, folder: string): NatsServerParts {

@@ -2,6 +2,7 @@
 // in the directory may do everything, so a query that was left behind there stops the start.
 
 import type { EffectiveLine } from './resolution.ts'
+import { isSet } from './resolution.ts'
 
 /** One problem for each access query that is in the text of that file, but not in the settings. */
 export function queriesLeftBehind(
@@ -11,8 +12,7 @@ export function queriesLeftBehind(
 ): string[] {
   return ['vhost_access', 'resource_access', 'topic_access'].flatMap((name) => {
     const key = `auth_ldap.queries.${name}`
-    const isSet = lines.some((line) => line.key === key && line.origin !== 'default')
-    if (isSet || !new RegExp(`^[^%\\n]*${name}_query`, 'm').test(text)) return []
+    if (isSet(lines, key) || !new RegExp(`^[^%\\n]*${name}_query`, 'm').test(text)) return []
     return `${path}: ${name}_query has no effect here, so all would be allowed: copy it to ${key}`
   })
 }

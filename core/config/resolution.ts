@@ -302,3 +302,8 @@ function isSecret(setting: ScalarSetting | MemberSetting, member: string): boole
   if (setting.type !== 'records') return false
   return setting.fields[splitRecordMember(member)[1]]?.secret === true
 }
+
+/** Whether the user has given a value for `key`. */
+export function isSet(lines: readonly EffectiveLine[], key: string): boolean {
+  return lines.some((line) => line.key === key && line.origin !== 'default')
+}

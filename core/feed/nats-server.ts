@@ -144,6 +144,11 @@ export class NatsServer {
     await this.terminate()
   }
 
+  /** Tells the server to end, also if it is paused for a stalled disk. */
+  interrupt(): void {
+    for (const signal of ['SIGINT', 'SIGCONT'] as const) signalNatsServer(this.parts.folder, signal)
+  }
+
   private async watch(allowed: Promise<void> | undefined): Promise<void> {
     await allowed
     const { folder } = this.parts
@@ -197,7 +202,7 @@ export class NatsServer {
 
   private async terminate(): Promise<void> {
     const { folder } = this.parts
-    signalNatsServer(folder, 'SIGINT')
+    this.interrupt()
     const timer = setInterval(() => signalNatsServer(folder, 'SIGKILL'), stopMs)
     await this.awaitEnd(20)
     clearInterval(timer)

@@ -1,8 +1,8 @@
-// Reads the limits and policies of new virtual hosts from the configuration. Throws an error if a
+// Reads the limits and policies of new virtual hosts, and the patterns of default users. Throws an error if a
 // value is not valid.
 
 import type { Config } from '../../shared/config/schema.ts'
-import { compilePattern } from '../../shared/topology/name-matcher.ts'
+import { compileAccessPattern, compilePattern } from '../../shared/topology/name-matcher.ts'
 import { checkPolicyValues } from '../../shared/topology/policy-keys.ts'
 import type { LimitDefault, PolicyDefault, VhostDefaults } from '../topology/vhost-defaults.ts'
 
@@ -10,6 +10,21 @@ type Fields = Readonly<Record<string, unknown>>
 
 const limitFields = ['max_connections', 'max_queues']
 const policyFields = ['expires', 'message_ttl', 'max_length', 'max_length_bytes', 'delivery_limit']
+const patternFields = ['vhost_pattern', 'configure', 'write', 'read'] as const
+
+/** For those that run no registry. In a cluster, a mistake would otherwise show only when the node has to take over. */
+export function checkDefaults(config: Config): void {
+  vhostDefaults(config)
+  for (const user of config.default_users)
+    for (const field of patternFields) userPattern(user, field)
+}
+
+export function userPattern(
+  user: Config['default_users'][number],
+  field: (typeof patternFields)[number],
+): (name: string) => boolean {
+  return matcher(`default_users.${user.id}.${field}`, user[field], compileAccessPattern)
+}
 
 export function vhostDefaults(config: Config): VhostDefaults {
   return {
@@ -44,8 +59,8 @@ function policyDefault(entry: Config['default_policies.operator'][number]): Poli
   }
 }
 
-function matcher(key: string, text: string): (name: string) => boolean {
-  const pattern = compilePattern(text)
+function matcher(key: string, text: string, compile = compilePattern): (name: string) => boolean {
+  const pattern = compile(text)
   if ('problem' in pattern) throw new Error(`${key}: ${pattern.problem}`)
   return (name) => pattern.test(name)
 }

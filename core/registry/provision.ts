@@ -3,12 +3,11 @@
 import { isClustered } from '../../shared/config/cluster-settings.ts'
 import { loadsDefinitions } from '../../shared/config/definitions-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
-import { compileAccessPattern } from '../../shared/topology/name-matcher.ts'
 import { scryptAlgorithm, sha256Algorithm } from '../../shared/topology/passwords.ts'
 import type { Topology } from '../../shared/topology/topology.ts'
 import type { RegistrySettings } from '../topology/decision.ts'
 import type { RegistryCommand } from '../topology/registry-op.ts'
-import { vhostDefaults } from './configured-defaults.ts'
+import { userPattern, vhostDefaults } from './configured-defaults.ts'
 import type { Declarations } from './declarations.ts'
 
 type DefaultUser = Config['default_users'][number]
@@ -44,13 +43,14 @@ export function registrySettings(
  * Creates the first vhosts and users of a new node, unless definitions are imported at the start. At
  * later starts, creates those of `default_vhosts` and `default_users` that are missing. A new node
  * calls `done` when they are on disk; later starts do not wait. Throws an error if the configuration
- * is not valid.
+ * is not valid. What is refused at a later start goes to `onRefused`, or a limit could stop every takeover.
  */
 export function provision(
   declarations: Declarations,
   config: Config,
   provisioned: boolean,
   done: () => void,
+  onRefused: (reason: string) => void = refuseStart,
 ): void {
   // If definitions are imported, they contain the first user and vhost, and the import is noted.
   const hasOwn = provisioned || loadsDefinitions(config)
@@ -58,11 +58,17 @@ export function provision(
   // None waits for the one before, so that they are written to disk together.
   for (const op of [...ops]) {
     declarations.insist(op, (reply) => {
-      if (reply.error !== undefined) throw new Error(`configuration: ${reply.error.text}`)
+      if (reply.error === undefined) return
+      if (provisioned) onRefused(reply.error.text)
+      else refuseStart(reply.error.text)
     })
   }
   if (hasOwn) done()
   else declarations.markProvisioned(done)
+}
+
+function refuseStart(reason: string): never {
+  throw new Error(`configuration: ${reason}`)
 }
 
 function* initialOps(config: Config): Generator<RegistryCommand> {
@@ -125,12 +131,9 @@ function* defaultPermissions(
   vhosts: readonly string[],
 ): Generator<RegistryCommand> {
   const { configure, write, read } = user
-  const pattern = compileAccessPattern(user.vhost_pattern)
-  if ('problem' in pattern) {
-    throw new Error(`default_users.${user.id}.vhost_pattern: ${pattern.problem}`)
-  }
+  const matches = userPattern(user, 'vhost_pattern')
   for (const vhost of vhosts) {
-    if (pattern.test(vhost)) {
+    if (matches(vhost)) {
       yield { op: 'setPermissions', user: nameOf(user), vhost, configure, write, read }
     }
   }

@@ -179,16 +179,20 @@ export class ShardRunner {
     const declarations = this.declarations()
     const { changes, lastId, provisioned } = loaded
     const ready = (): void => this.report({ report: 'ready' })
-    declarations.restore(changes, lastId, () => {
-      provision(declarations, this.config, provisioned, () => {
-        this.shard.requests.recover(() => {
-          // After a takeover, the store would first be built from its log, while clients wait.
-          if (this.survivingGateways === 0) this.shard.requests.vhostRows?.sweep()
-          if (this.survivingGateways > 0) ready()
-          else deleteNonDurable(declarations, ready)
-        })
+    const recover = (): void =>
+      this.shard.requests.recover(() => {
+        // After a takeover, the store would first be built from its log, while clients wait.
+        if (this.survivingGateways === 0) this.shard.requests.vhostRows?.sweep()
+        if (this.survivingGateways > 0) ready()
+        else deleteNonDurable(declarations, ready)
       })
-    })
+    const onRefused = (reason: string): void => {
+      const msg = 'a part of default_vhosts or default_users is left out'
+      this.report({ report: 'log', level: 'warn', msg, fields: { reason } })
+    }
+    declarations.restore(changes, lastId, () =>
+      provision(declarations, this.config, provisioned, recover, onRefused),
+    )
   }
 
   private declarations(): Declarations {

@@ -15,6 +15,7 @@ import { registryShard } from '../../shared/placement.ts'
 import { hideUrlSecrets } from '../../shared/redaction.ts'
 import type { BackupLeases } from '../backup/lease.ts'
 import type { LoadedConfig } from '../config/load.ts'
+import { isSet } from '../config/resolution.ts'
 import type { DataDirectory } from '../store/files/node-directory.ts'
 import { DataDirectoryError, openDataDirectory } from '../store/files/node-directory.ts'
 import { TransactionGate } from '../store/metadata/transaction-gate.ts'
@@ -214,11 +215,8 @@ function skipImport(log: Log, reason: string): undefined {
 /** Opens and locks the data directory. If that fails, the reason is printed, and this returns undefined. */
 async function openDirectory(loaded: LoadedConfig): Promise<DataDirectory | undefined> {
   const { data_dir: path, shards } = loaded.config
-  const shardsAsked = loaded.lines.some(
-    ({ key, origin }) => key === 'shards' && origin !== 'default',
-  )
   try {
-    return await openDataDirectory(path, shards, shardsAsked)
+    return await openDataDirectory(path, shards, isSet(loaded.lines, 'shards'))
   } catch (error) {
     if (!(error instanceof DataDirectoryError)) throw error
     printError(error.message)

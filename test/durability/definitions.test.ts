@@ -120,7 +120,11 @@ test('users and vhosts of the first start stay, later ones of the configuration 
     second.clients.connect({ user: 'late', password: 'secret', vhost: '/' }),
   ).rejects.toThrow(/ConnectionClose/)
   await kill(second)
-  const third = await start('default_users.late.password=changed')
+  const third = await start(
+    'default_users.late.password=changed',
+    'default_vhosts.1=four',
+    'vhost_max=3',
+  )
   await third.clients.connect({ user: 'late', password: 'secret', vhost: 'two' })
 })
 test('a paused queue stays paused, and a new vhost has what the configuration says, after kill -9', async () => {

@@ -1,10 +1,14 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { warrenVersion } from '../../../shared/version.ts'
 import type { Outcome } from '../../support/run-warren.ts'
-import { runWarren } from '../../support/run-warren.ts'
+import { main, runWarren } from '../../support/run-warren.ts'
 
 const warren = (...args: string[]): Promise<Outcome> => runWarren(args)
 
@@ -38,6 +42,26 @@ describe('warren', () => {
     const good = await warren('config', 'check', '--config', file)
     expect(good).toEqual({ code: 0, out: `${file}: configuration is valid\n`, err: '' })
     rmSync(folder, { recursive: true })
+  })
+
+  test.each(['default_limits.vhosts.a.pattern', 'default_users.a.read'])(
+    'config check finds a bad %s',
+    async (key) => {
+      const { code, err } = await warren('config', 'check', '--set', `${key}=*`)
+      expect([code, err]).toEqual([2, expect.stringContaining(key)])
+    },
+  )
+
+  test('a reload does not end a broker that is still starting', async () => {
+    const server = createServer((_, response) => {
+      child.kill('SIGHUP')
+      response.end('{')
+    }).unref()
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+    const child = spawn(process.execPath, [main, 'start', '--set', `definitions.https.url=${url}`])
+    // It goes on, and finds that the definitions are malformed.
+    expect(await once(child, 'exit')).toEqual([1, null])
   })
 
   test('start refuses a bad configuration with 2 as well', async () => {
