@@ -2,7 +2,6 @@
 // the other end, a bridge in the core connects it to the shards. The process ends when that socket
 // is closed.
 
-import { systemTime } from './host/time-source.ts'
 import { Socket } from 'node:net'
 import { Bridge } from '../shared/bus/bridge.ts'
 import { createBridgedStart } from '../shared/bus/bridge-memory.ts'
@@ -13,6 +12,7 @@ import { NodeWord } from '../shared/bus/link.ts'
 import type { GatewayMail, GatewayStart, ThreadReport } from '../shared/bus/mail.ts'
 import type { Config } from '../shared/config/schema.ts'
 import { Gateway } from './host/gateway.ts'
+import { systemTime } from './host/time-source.ts'
 import { planServices } from './services.ts'
 
 const bridgeDescriptor = 3

@@ -1,6 +1,5 @@
 // The main thread of a cluster node. It connects the parts, and takes clients to the leaders.
 
-import type { ClusterClock } from '../cluster/cluster-clock.ts'
 import type { Socket } from 'node:net'
 import { availableParallelism } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -14,6 +13,7 @@ import { createLog } from '../../shared/log.ts'
 import { groupOfShard, registryGroup } from '../../shared/placement.ts'
 import { residentBytes } from '../../shared/resident-bytes.ts'
 import { warrenVersion } from '../../shared/version.ts'
+import type { ClusterClock } from '../cluster/cluster-clock.ts'
 import type { MemberList, NodeAddress } from '../cluster/member-list.ts'
 import { findNode, namesOf } from '../cluster/member-list.ts'
 import type { NodeFacts, NodeStatus } from '../cluster/membership.ts'
@@ -21,6 +21,7 @@ import type { LoadedConfig } from '../config/load.ts'
 import type { NatsServerParts } from '../feed/nats-server.ts'
 import { replicaFolder } from '../store/files/layout.ts'
 import { availableBytes, highWatermarkBytes } from '../supervisor/memory-plan.ts'
+import { until } from '../supervisor/until.ts'
 import { BrokerMemory } from './broker-memory.ts'
 import { CertificateWatch } from './certificate-watch.ts'
 import type { ClientService } from './client-service.ts'
@@ -64,6 +65,11 @@ const residentMs = 1000
 const takeoverWaitMs = 1000
 /** When a new leader serves, the nodes take about so long to restore their sessions there. */
 const restoreMs = 150
+/** Nodes that get their signals within this time stop together. */
+const togetherMs = 200
+/** A node that stops waits so long for its own takeover, and for another leader that stops too. */
+const ownTakeoverMs = 2000
+const otherLeaderMs = 5000
 
 export class ClusterNode {
   readonly leaders: PeerLeaders = {
@@ -200,10 +206,19 @@ export class ClusterNode {
   async stop(reason: string): Promise<void> {
     const { groups } = this
     this.stopping = true
+    this.update()
+    const together = delay(togetherMs)
+    // A takeover that is broken off counts as a crash.
+    await until(() => !groups.some(({ leadership }) => leadership.isTakingOver), ownTakeoverMs)
     await this.parts.service.close('shutdown')
     for (const { leadership } of groups) leadership.handOver(reason)
     while (groups.some(({ leadership }) => leadership.broker !== undefined)) await delay(5)
     this.update()
+    await together
+    // A leader needs a majority in order to commit that it has stopped in order.
+    const isNeeded = ({ membership }: ShardGroup) =>
+      membership.leaderAfter(0, performance.now())?.isStopping
+    await until(() => !groups.some(isNeeded), otherLeaderMs)
     await Promise.all(groups.map((group) => this.leave(group)))
   }
 
@@ -435,7 +450,8 @@ export class ClusterNode {
 
     const isCutOff =
       statuses.some(({ leader }) => leader === undefined) || !this.first.membership.hasMajority(now)
-    if (this.leaderless.observe(isCutOff, now) > this.parts.plan.timeoutMs) this.paused = true
+    if (this.leaderless.observe(isCutOff, now) > this.first.membership.longestTimeoutMs(now))
+      this.paused = true
     else if (!isCutOff && groups.every((group) => group.claimant(now)?.serving)) this.paused = false
     this.hasServed ||= !this.paused
     for (const group of groups) group.wake()

@@ -66,6 +66,10 @@ export class Leadership {
     return this.broker === undefined ? 0 : (this.parts.replication.member?.ownEpoch ?? 0)
   }
 
+  get isTakingOver(): boolean {
+    return this.broker?.state === 'waiting' || this.broker?.state === 'starting'
+  }
+
   successor(now: number): string | undefined {
     const { chosen, parts } = this
     return chosen && now - chosen.at < backoffMs + parts.plan.timeoutMs ? chosen.name : undefined
@@ -113,10 +117,10 @@ export class Leadership {
     this.parts.onChange()
   }
 
-  stepDown(reason: string): void {
+  stepDown(reason: string, isInOrder = false): void {
     const { broker, parts } = this
     if (broker === undefined) return
-    const level = broker.state === 'serving' ? 'warn' : 'info'
+    const level = isInOrder || this.isTakingOver ? 'info' : 'warn'
     parts.log[level](`this node gives up the lead: ${reason}`)
     this.broker = undefined
     this.leaving = undefined
@@ -139,7 +143,7 @@ export class Leadership {
     const { leaving, parts } = this
     if (leaving === undefined) return
     const fit = this.fitNodes(now)
-    if (this.chosen?.name === undefined) {
+    if (this.chosen === undefined || !fit.some(({ name }) => name === this.chosen?.name)) {
       const leadsOf = (name: string): number =>
         (fit.find((each) => each.name === name)?.leads ?? 0) + parts.handOversTo(name, now)
       this.chosen = {
@@ -208,7 +212,7 @@ export class Leadership {
   private onExit(code: number): void {
     // A standby may never be needed, and a takeover starts another broker.
     if (this.standby !== undefined) this.dropStandby()
-    else if (code === 0) this.stepDown('its broker has stopped in order')
+    else if (code === 0) this.stepDown('its broker has stopped in order', true)
     // The same input may crash the next leader too, so ending the process could end all nodes in turn.
     else if (code === shardCrashExitCode) this.fail('a shard has crashed')
     else this.parts.onFatal('the broker cannot run on this node')

@@ -137,7 +137,11 @@ export class NodeGateway {
 
   /** A gateway that hangs would keep the messages of its consumers, and block all lists of clients in the cluster. */
   private beat(socket: Socket, ms: number): void {
-    this.uplinks.journal?.toGateway.meta({ meta: 'heartbeat', ms, wallOffset: this.parts.wallOffset() })
+    this.uplinks.journal?.toGateway.meta({
+      meta: 'heartbeat',
+      ms,
+      wallOffset: this.parts.wallOffset(),
+    })
     const isSilent = socket.bytesRead === this.bytesRead && !socket.isPaused()
     this.bytesRead = socket.bytesRead
     this.silentBeats = isSilent ? this.silentBeats + 1 : 0

@@ -1,11 +1,11 @@
 // Each node pings each other one. A ping and its answer both carry the status of their sender.
 
-import type { ClusterClock } from '../cluster/cluster-clock.ts'
-import { monotonicNow } from '../../shared/clock.ts'
 import { randomUUID } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
+import { monotonicNow } from '../../shared/clock.ts'
 import type { Log } from '../../shared/log.ts'
+import type { ClusterClock } from '../cluster/cluster-clock.ts'
 import { findNode } from '../cluster/member-list.ts'
 import type { GroupStatus, Membership, NodeStatus } from '../cluster/membership.ts'
 import type { ClusterPlan } from './cluster-plan.ts'

@@ -105,6 +105,11 @@ export class Membership {
     return this.alive(now).length + 1 >= this.majority
   }
 
+  /** A takeover may need the vote of the most patient node. */
+  longestTimeoutMs(now: number): number {
+    return Math.max(this.timeoutMs, ...this.alive(now).map(({ timeoutMs }) => timeoutMs))
+  }
+
   /** Whether a majority has the data of this cluster. Empty nodes count as long as no node has other data. */
   isMajorityOf(clusterId: string, now: number): boolean {
     const ids = this.alive(now).flatMap((status) => status.clusterId ?? [])

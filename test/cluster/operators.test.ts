@@ -24,7 +24,7 @@ import type { TestNode } from './cluster.ts'
 import { TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
 import { Load } from './load.ts'
-import { connectAmqp } from './publishers.ts'
+import { connectAmqp, connectMqtt } from './publishers.ts'
 
 const oldMain = process.env['CLUSTER_OLD_MAIN']
 
@@ -241,6 +241,40 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
     rmSync(complete.dataDir, { recursive: true })
     complete.start()
     await cluster.healthy()
+  })
+
+  test('stop all nodes at once, which does not count as a crash', async () => {
+    const { cluster } = await startCluster()
+    const [leader] = await cluster.healthy()
+    // The leader is the slowest, since it waits for its gateway.
+    leader.freezeGateway()
+    await Promise.all(cluster.nodes.map((node) => node.end('SIGTERM')))
+    await cluster.start()
+    expect(cluster.logs().join()).not.toContain('unclean_shutdown')
+  })
+
+  test('restart a follower with wrong settings and a wrong clock, which harms nobody', async () => {
+    const { cluster } = await startCluster()
+    const [leader, follower] = await cluster.healthy()
+    const properties = { sessionExpiryInterval: 600 }
+    const session = { protocolVersion: 5, clientId: 'away', clean: false, properties } as const
+    const subscriber = await connectMqtt(leader, lifeOfTest(), session)
+    await subscriber.subscribeAsync('t', { qos: 1 })
+    await subscriber.endAsync()
+    await (await connectMqtt(leader, lifeOfTest())).publishAsync('t', 'kept', { qos: 1 })
+    await follower.end('SIGTERM')
+    const args = follower.command.slice(follower.command.indexOf('start'))
+    const refused = await runWarren([...args, '--set', 'default_limits.vhosts.a.pattern=*'])
+    expect(refused.err).toContain('default_limits.vhosts.a.pattern')
+
+    follower.command = [...follower.command, '--set', 'shards=64']
+    follower.shiftClock(3_600_000)
+    follower.start()
+    await cluster.healthy()
+    expect(follower.output).toContain('shards = 64 has no effect')
+    const got: string[] = []
+    await connectMqtt(follower, lifeOfTest(), session, (_, body) => got.push(String(body)))
+    await eventually('the session has its message', () => got.includes('kept'))
   })
 
   test.skipIf(!oldMain)(

@@ -79,3 +79,11 @@ test.each([
   at(ms, 'bc', isPrepared)
   expect(stop).toHaveBeenCalledOnce()
 })
+
+test('a leader whose successor goes away waits for another one', () => {
+  const { at, leadership, stop } = nodeOf('a')
+  leadership.handOver('drained', 'b')
+  at(0, 'bc')
+  expect(at(2000, 'c')).not.toBe('b')
+  expect(stop).not.toHaveBeenCalled()
+})

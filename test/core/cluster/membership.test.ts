@@ -102,3 +102,8 @@ test.each([
   const others = ids.map((clusterId, index) => status(index === 0 ? 'a' : 'c', { clusterId }))
   expect(hearing(...others).isMajorityOf('one', 0)).toBe(expected)
 })
+
+test('a node waits for a takeover as long as the most patient one that it hears', () => {
+  const membership = hearing(status('c', { timeoutMs: 10_000 }))
+  expect([0, 1500].map((now) => membership.longestTimeoutMs(now))).toEqual([10_000, 1500])
+})
