@@ -15,8 +15,8 @@ export class FileTree {
   private readonly disk: Disk
   private readonly folder: string
   private readonly openFiles: Map<string, number> = new Map()
-  /** The files that were closed only for `openFilesMax`. Opening one again does not change its folder. */
-  private readonly evicted: Set<string> = new Set()
+  /** By folder, the files that were closed only for `openFilesMax`. Opening one again does not change its folder. */
+  private readonly evicted: Map<string, Set<string>> = new Map()
   /** The files and folders that are not synced, each with the number of the op that changed it last. */
   private readonly unsynced: Map<string, number> = new Map()
   /**
@@ -44,7 +44,7 @@ export class FileTree {
     else if (kind === FileOpKind.create) this.toChange(path)
     else if (kind === FileOpKind.truncate) disk.truncate(this.toChange(path), position)
     else if (kind === FileOpKind.makeFolder) this.makeFolder(path)
-    else if (kind === FileOpKind.remove) disk.remove(this.forget(path))
+    else if (kind === FileOpKind.remove) disk.remove(this.forgetFile(path))
     else if (kind === FileOpKind.removeFolder) disk.removeFolder(this.forget(path))
     else if (kind === FileOpKind.rename) {
       const to = this.forget(this.resolve(Buffer.from(data).toString()))
@@ -138,10 +138,13 @@ export class FileTree {
     const known = this.openFiles.get(path)
     if (known !== undefined) return known
     if (this.openFiles.size >= openFilesMax) {
-      for (const file of this.openFiles.keys()) this.evicted.add(file)
+      for (const file of this.openFiles.keys()) {
+        const folder = dirname(file)
+        this.evicted.set(folder, (this.evicted.get(folder) ?? new Set<string>()).add(file))
+      }
       this.close()
     }
-    if (!this.evicted.delete(path)) {
+    if (!this.evicted.get(dirname(path))?.delete(path)) {
       this.disk.makeFolder(dirname(path))
       this.unsynced.set(dirname(path), this.applied)
     }
@@ -152,8 +155,17 @@ export class FileTree {
 
   /** To be called for a file or folder that is about to lose its name. Returns `path`. */
   private forget(path: string): string {
-    for (const file of this.evicted) if (isWithin(path, file)) this.evicted.delete(file)
+    for (const folder of this.evicted.keys())
+      if (isWithin(path, folder)) this.evicted.delete(folder)
     for (const [file, fd] of this.openFiles) if (isWithin(path, file)) this.closeFile(file, fd)
+    return this.forgetFile(path)
+  }
+
+  /** The same without a search, since retention may remove thousands of files. */
+  private forgetFile(path: string): string {
+    this.evicted.get(dirname(path))?.delete(path)
+    const fd = this.openFiles.get(path)
+    if (fd !== undefined) this.closeFile(path, fd)
     this.unsynced.set(dirname(path), this.applied)
     return path
   }
@@ -174,5 +186,5 @@ export async function syncIfThere(path: string): Promise<void> {
 }
 
 function isWithin(folder: string, path: string): boolean {
-  return path === folder || path.startsWith(folder + sep)
+  return path === folder || (path[folder.length] === sep && path.startsWith(folder))
 }

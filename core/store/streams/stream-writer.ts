@@ -31,6 +31,9 @@ import type { StreamSegment, StreamState } from './stream-scan.ts'
 import { completeIndex, scanStream } from './stream-scan.ts'
 import type { StreamTracking } from './stream-tracking.ts'
 
+/** The shard commits nothing while segments are removed, and in a cluster each takes two round trips. */
+export const removalsPerStep = 2
+
 /**
  * Maximum number of chunks in a segment, as in RabbitMQ. A larger index would be slow to search.
  */
@@ -205,7 +208,7 @@ export class StreamWriter {
    */
   commit(now: number): void {
     const { durable } = this
-    const hasRolled = durable.base !== this.base
+    const lastBase = durable.base
     durable.base = this.base
     durable.position = this.position
     durable.next = this.next
@@ -214,7 +217,9 @@ export class StreamWriter {
     this.tracking.commit()
     // Not before the new segment is committed: until then, only the old one says where the log ends.
     // The size is taken as it was when that segment began, so the size of its first chunks does not matter.
-    if (hasRolled) this.retain(now, this.position - fileHeaderBytes)
+    if (lastBase === this.base) return
+    const begun = this.segments.filter(({ base }) => base > lastBase).length
+    this.retain(now, this.position - fileHeaderBytes, begun + removalsPerStep)
   }
 
   /**
@@ -238,25 +243,25 @@ export class StreamWriter {
   }
 
   /**
-   * Deletes the oldest segments while the stream is beyond its limits, but never the last one. True
+   * Deletes up to `countMax` of the oldest segments while the stream is beyond its limits, but never the last one. True
    * if any was deleted. The newest `uncountedBytes` do not count towards the limit of size.
    */
-  retain(now: number, uncountedBytes = 0): boolean {
+  retain(now: number, uncountedBytes = 0, countMax: number = this.segments.length): boolean {
     const before = this.segments.length
     try {
-      this.removeOldSegments(now, uncountedBytes)
+      this.removeOldSegments(now, uncountedBytes, Math.max(1, before - countMax))
     } catch {
       // Segments that the disk refuses to delete are tried again later.
     }
     return this.segments.length < before
   }
 
-  private removeOldSegments(now: number, uncountedBytes: number): void {
+  private removeOldSegments(now: number, uncountedBytes: number, keptMin: number): void {
     const { bytesMax, ageMaxMs } = this.settings
     if (ageMaxMs !== undefined) this.ageFromNow(now)
     let total = -uncountedBytes
     for (const { size } of this.segments) total += size
-    while (this.segments.length > 1) {
+    while (this.segments.length > keptMin) {
       const segment = this.segments[0] as StreamSegment
       const large = bytesMax !== undefined && total > bytesMax
       if (!large && (ageMaxMs === undefined || this.ageOf(segment, now) <= ageMaxMs)) break

@@ -22,7 +22,7 @@ import {
 import { ChunkBuilder } from './chunk-builder.ts'
 import { streamBytes } from './stream-files.ts'
 import { trackingRecord } from './stream-tracking.ts'
-import { StreamWriter } from './stream-writer.ts'
+import { removalsPerStep, StreamWriter } from './stream-writer.ts'
 
 /**
  * Milliseconds between two checks of limits. Size limits are also checked whenever a segment is
@@ -66,6 +66,8 @@ export class StreamWriters {
   private dirty: OpenStream[]
   private changed: OpenStream[]
   private retainAt: number
+  /** The streams whose limits have still to be checked. */
+  private readonly unchecked: Set<OpenStream> = new Set()
 
   constructor(parts: StreamWritersParts) {
     this.parts = parts
@@ -154,21 +156,29 @@ export class StreamWriters {
     this.dirty = []
   }
 
-  /** Deletes segments that are beyond the limits of their stream. */
+  /** Deletes all segments that are beyond the limits of their stream. */
   retain(): void {
+    while (this.retainSome());
+  }
+
+  /** Deletes a few of them, so that commits need not wait for all. False if there were none. */
+  retainSome(): boolean {
+    const { unchecked } = this
     const now = this.parts.clock()
     // The next check can be further away than `retainMs` only if the clock was set back: then check
     // now.
-    if (now < this.retainAt && this.retainAt - now <= retainMs) return
-    this.retainAt = now + retainMs
-    for (const stream of this.streams.values()) {
-      try {
-        if (stream.writer === undefined && !this.mayExceedLimits(stream)) continue
-        if (this.writerOf(stream).retain(now)) this.markChanged(stream)
-      } catch {
-        // A stream that can't be opened now is tried again later.
-      }
+    if (now >= this.retainAt || this.retainAt - now > retainMs) {
+      this.retainAt = now + retainMs
+      for (const stream of this.streams.values()) unchecked.add(stream)
     }
+    for (const stream of unchecked) {
+      unchecked.delete(stream)
+      if (!this.shorten(stream, now)) continue
+      this.markChanged(stream)
+      unchecked.add(stream)
+      return true
+    }
+    return false
   }
 
   /**
@@ -199,6 +209,16 @@ export class StreamWriters {
     const paths = streams.map(({ id }) => streamMark(folder, id))
     const arePlaced = placeMarks(disk, streamMarksFolder(folder), paths)
     for (const stream of streams) stream.hasMark = arePlaced
+  }
+
+  private shorten(stream: OpenStream, now: number): boolean {
+    try {
+      if (stream.writer === undefined && !this.mayExceedLimits(stream)) return false
+      return this.writerOf(stream).retain(now, 0, removalsPerStep)
+    } catch {
+      // A stream that can't be opened now is tried again later.
+      return false
+    }
   }
 
   /** Opening a stream reads the end of its last segment, so one that is small enough stays closed. */
@@ -286,6 +306,7 @@ export class StreamWriters {
   private delete(stream: OpenStream): void {
     stream.records.length = 0
     this.streams.delete(stream.id)
+    this.unchecked.delete(stream)
     this.dirty = this.dirty.filter((other) => other !== stream)
     this.changed = this.changed.filter((other) => other !== stream)
     const { disk, folder } = this.parts

@@ -177,7 +177,7 @@ export class LogThread {
     }
     if (this.toRetire >= 0) this.startRetiring(false)
     if (background.serve()) any = true
-    if (this.wal !== undefined) streams.retain()
+    if (this.wal !== undefined) streams.retainSome()
     if (streams.announce()) any = true
     if (this.wal !== undefined && background.step(this.wal, this.written)) any = true
     if (background.failure !== undefined) this.tell(background.failure)

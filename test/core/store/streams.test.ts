@@ -362,6 +362,29 @@ describe('a lowered limit of size', () => {
   })
 })
 
+test('a commit does not wait until retention has removed all old segments', () => {
+  const folder = newFolder()
+  const path = streamFolder(folder, 1)
+  write(path, 20, { size: 3000 }).close()
+  const owner = { restored: () => {}, advanced: () => {} }
+  let log: StreamLog | undefined
+  const store = new StoreBench(folder, [], {
+    prepare: (state) => {
+      log = state.log.openStream(1, 's', unlimited, owner)
+    },
+  })
+  const turn = store.thread.turn.bind(store.thread)
+  const left: number[] = []
+  vi.spyOn(store.thread, 'turn').mockImplementation((mayWait) => {
+    left.push(segments(path).length)
+    return turn(mayWait)
+  })
+  log?.configure({ ...unlimited, bytesMax: 1 })
+  store.commit()
+  expect(new Set(left).size).toBeGreaterThan(5)
+  expect(left.at(-1)).toBe(1)
+})
+
 function fail(code: string): never {
   throw Object.assign(new Error(code), { code, syscall: 'any' })
 }
