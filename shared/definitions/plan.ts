@@ -3,7 +3,7 @@
 
 import type { Gradual } from '../gradual.ts'
 import { mapGradually } from '../gradual.ts'
-import { withoutSecrets } from '../links/parameters.ts'
+import { maskSecrets } from '../links/parameters.ts'
 import type { DefinitionKind, DefinitionOf, Definitions } from './definitions.ts'
 import { definitionKinds, noDefinitions } from './definitions.ts'
 import type { Difference } from './differences.ts'
@@ -109,7 +109,7 @@ function* compare<K extends DefinitionKind>(
 /** Nobody needs to see passwords or their hashes to know that they change. */
 function hidden({ field, now, wanted }: Difference): Difference {
   if (/^password|secret$/.test(field)) return { field, now: '********', wanted: '********' }
-  return { field, now: withoutSecrets(now, field), wanted: withoutSecrets(wanted, field) }
+  return { field, now: maskSecrets(now, field), wanted: maskSecrets(wanted, field) }
 }
 
 function deletionsOf<K extends DefinitionKind>(

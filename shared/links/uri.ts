@@ -96,16 +96,21 @@ export function withoutPasswords(uri: string): string {
     .replace(passwordParameter, '')
     .replace(/[?&]$/, '')
   // A malformed URI may have any character in its password, so all up to the last @ is left out.
-  const credentials = uriPattern.test(rest) ? userAndPassword : /^((?:\w+:\/\/)?[^:]*):(?!\/\/).*@/s
+  const credentials =
+    isUrl(rest) || uriPattern.test(rest) ? userAndPassword : /^((?:\w+:\/\/)?[^:]*):(?!\/\/).*@/s
   return rest.replace(credentials, '$1@')
 }
 
 /** The URI with a mask for its passwords. Of a URL only the server is left, since any part may be a token. */
 export function maskedUri(uri: string): string {
-  if (/^https?:/.test(uri) && URL.canParse(uri)) {
+  if (isUrl(uri)) {
     const { href, origin } = new URL(uri)
     return href === `${origin}/` ? uri : `${origin}/${hidden}`
   }
   if (!uriPattern.test(uri)) return hidden
   return uri.replace(userAndPassword, `$1:${hidden}@`).replace(passwordParameter, `$1${hidden}$2`)
+}
+
+function isUrl(uri: string): boolean {
+  return /^https?:\/\//.test(uri) && URL.canParse(uri)
 }

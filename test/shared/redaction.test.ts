@@ -31,3 +31,8 @@ test('an export without secrets has no token in the place of a user', () => {
     'https://u@h/p',
   ])
 })
+
+test('an export without secrets keeps the host of a URL that has a port and an @', () => {
+  const url = 'https://hooks.internal:8443/v1/notify?to=ops@example.com'
+  expect(withoutPasswords(url)).toBe(url)
+})

@@ -130,6 +130,16 @@ describe('a plan', () => {
     })
   })
 
+  test('does not show the headers and the path of a webhook', () => {
+    const withToken = (token: string) => {
+      const value = { 'dest-uri': `https://h/${token}`, 'dest-headers': { Authorization: token } }
+      return { parameters: [{ vhost: '/', component: 'shovel', name: 'hook', value }] }
+    }
+    const text = planText(plan(withToken('s3cret-new'), withToken('s3cret-old')))
+    expect(text).toContain('dest-headers')
+    expect(text).not.toContain('s3cret')
+  })
+
   test('tells what is new, what changes, and what stays although it differs', () => {
     const planned = plan({
       users: [{ name: 'app', password: 'secret', tags: ['a'] }],
