@@ -17,6 +17,8 @@ type Kind =
   | 'messageReads'
   | 'largeMessageReads'
 
+type UserCheck = (reply: FastifyReply) => Promise<void> | undefined
+
 export class RequestMemory {
   private readonly budgets: Readonly<Record<Kind, UserBudget>> = {
     bodyBytes: new UserBudget(32 * 1024 * 1024),
@@ -30,15 +32,17 @@ export class RequestMemory {
   private readonly answered: WeakSet<FastifyReply> = new WeakSet()
   /** What is given back when the handler of a request ends whose client has gone before. */
   private readonly abandoned: WeakMap<FastifyReply, (() => void)[]> = new WeakMap()
+  private checkUser: UserCheck | undefined
 
-  addHooks(server: FastifyInstance): void {
+  addHooks(server: FastifyInstance, checkUser?: UserCheck): void {
+    this.checkUser = checkUser
     server.addHook('preParsing', (request, reply, _payload, done) => {
       if (request.user && !isRead(request)) this.limitBody(reply)
       done()
     })
     server.addHook('preHandler', (request, reply, done) => {
       if (!isRead(request) || request.routeOptions.config.listsClients !== true) done()
-      else this.claim('clientLists', reply).then(() => done(), done)
+      else this.claimBeforeReading('clientLists', reply).then(() => done(), done)
     })
     server.addHook('onSend', (request, reply, payload, done) => {
       if (!request.user) return done()
@@ -70,6 +74,12 @@ export class RequestMemory {
         else abandoned.set(reply, [...(abandoned.get(reply) ?? []), giveBack])
       })
     })
+  }
+
+  /** A client can make its requests wait until it has lost its rights, so they have to be checked after this. */
+  async claimBeforeReading(kind: Kind, reply: FastifyReply): Promise<void> {
+    await this.claim(kind, reply)
+    await this.checkUser?.(reply)
   }
 
   isSpent(kind: Kind, reply: FastifyReply): boolean {

@@ -36,7 +36,7 @@ const paramLengthMax = 1024
 
 const discardedBytesMax = 64 * 1024 * 1024
 
-/** If the body of a request takes longer than this, its user is checked again. */
+/** If a request waits longer than this for its body or for memory, its user is checked again. */
 export const admissionMs = 1000
 const admittedAt = new WeakMap<FastifyRequest, number>()
 
@@ -59,16 +59,15 @@ export async function createServer(api: Api, settings: ServerSettings): Promise<
     await api.catalog.loaded
     await admit(api, reply, access)
     if (request.method === 'GET') await api.statistics.written.haveCaughtUp()
-    else admittedAt.set(request, performance.now())
+    admittedAt.set(request, performance.now())
   })
   // A client could hold back the end of a body until it has lost its rights.
-  server.addHook('preValidation', (request, reply, done) => {
-    const { access } = request.routeOptions.config
-    const at = admittedAt.get(request)
-    if (access === undefined || at === undefined || performance.now() - at < admissionMs) done()
-    else admit(api, reply, access).then(() => done(), done)
+  server.addHook('preValidation', (_request, reply, done) => {
+    const admitted = admitAgain(api, reply)
+    if (admitted === undefined) done()
+    else admitted.then(() => done(), done)
   })
-  api.memory.addHooks(server)
+  api.memory.addHooks(server, (reply) => admitAgain(api, reply))
   // JSON is always in UTF-8, and some clients compare the type as a whole.
   server.addHook('onSend', async (_request, reply, payload) => {
     const type = reply.getHeader('content-type')
@@ -111,6 +110,14 @@ async function admit(api: Api, reply: FastifyReply, access: Access): Promise<voi
   keepAliveLonger(reply)
   checkAccess(request.user, access)
   if (request.user.external !== undefined) request.user = await api.withGrant(request, request.user)
+}
+
+/** Undefined if the last check is recent enough. */
+function admitAgain(api: Api, reply: FastifyReply): Promise<void> | undefined {
+  const { access } = reply.request.routeOptions.config
+  const at = admittedAt.get(reply.request)
+  const isDue = access !== undefined && at !== undefined && performance.now() - at >= admissionMs
+  return isDue ? admit(api, reply, access) : undefined
 }
 
 /** Scripts send JSON by `curl -d`, which says that it is a form. */

@@ -15,7 +15,7 @@ const lastShown = 10
 export const tail: Verb = {
   name: 'tail',
   about:
-    'print messages as they come to an exchange, or wait in a queue or leave it; Ctrl-C ends it',
+    'print messages as they come to an exchange, or wait in a queue or leave it (which turns on tracing for the virtual host); Ctrl-C ends it',
   arguments: [{ name: 'name', about: 'of an exchange or a queue', choices: 'exchanges' }],
   options: {
     queue: { about: 'it is a queue, though there is an exchange of that name' },

@@ -48,17 +48,17 @@ export function addEventRoutes(server: FastifyInstance, api: Api): void {
     })
     reply.raw.write(': events follow\n\n')
     readers.add(user, reply.raw)
-    if (user.external !== undefined) repeatLogin(api, request, reply.raw)
+    if (user.name !== nodeUser) repeatLogin(api, request, reply.raw)
     if (paths.length > 0) sendRates(reply.raw, rates)
   })
 }
 
-/** Backends do not tell of changes. So they are asked again, and the stream ends if its user has lost anything. */
+/** Nothing tells that a password or a backend's answer has changed. So the login is repeated, and the stream ends if its user has lost anything. */
 function repeatLogin(api: Api, request: FastifyRequest, response: ServerResponse): void {
   const { user } = request
   const check = async (): Promise<void> => {
     const found = await authenticate(api.host, tokensFor(api.settings), request.raw)
-    const current = await api.withGrant(request, found)
+    const current = found.external === undefined ? found : await api.withGrant(request, found)
     const { topology } = api
     const hasLostVhost = [...topology.vhosts.keys()].some(
       (vhost) => readsVhost(topology, user, vhost) && !readsVhost(topology, current, vhost),
@@ -176,7 +176,7 @@ class EventReaders {
       // Parameters, such as shovels and webhooks, are listed only for policymakers.
       if (name.startsWith('parameter.'))
         return hasAccess(user, 'policymaker') && readsVhost(topology, user, vhost)
-      return seesVhost(topology, user, vhost)
+      return (/^(vhost|queue)\./.test(name) ? seesVhost : readsVhost)(topology, user, vhost)
     }
     this.write(maySee, eventText(name, fields))
   }

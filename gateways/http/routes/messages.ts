@@ -44,7 +44,7 @@ export function addMessageRoutes(server: FastifyInstance, api: Api): void {
       const isBase64 = wantsBase64(json['encoding'])
       const isGone = (): boolean => reply.raw.destroyed
       const options = readOptionsOf(json)
-      await api.memory.claim('messageReads', reply)
+      await api.memory.claimBeforeReading('messageReads', reply)
       const mayGrow = async (): Promise<boolean> => {
         // These messages have left their queue already, and would be lost if the client gave up waiting.
         if (options.mode === 'ack_requeue_false' && api.memory.isSpent('largeMessageReads', reply))

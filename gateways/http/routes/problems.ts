@@ -29,8 +29,10 @@ export function addProblemRoutes(server: FastifyInstance, api: Api): void {
 export function seesProblem(
   topology: Topology,
   reader: ApiUser,
-  { user, vhost }: ProblemObject,
+  { type, user, vhost }: ProblemObject,
 ): boolean {
   if (user !== undefined) return user === reader.name || hasAccess(reader, 'monitoring')
+  // A static shovel belongs to no tenant, and its name may tell of one.
+  if (type === 'link' && vhost === undefined) return hasAccess(reader, 'monitoring')
   return vhost === undefined || seesVhost(topology, reader, vhost)
 }

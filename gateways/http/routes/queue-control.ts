@@ -46,10 +46,10 @@ export function addQueueControlRoutes(server: FastifyInstance, api: Api): void {
     reply: FastifyReply,
     options: Query,
   ): Promise<Json> => {
+    await api.memory.claimBeforeReading('largeMessageReads', reply)
     const name = queueNameOf(api, request)
     await api.checkAccess(request, 'queue', name.queue, 'read')
     const isBase64 = wantsBase64(options['encoding'] ?? 'auto')
-    await api.memory.claim('largeMessageReads', reply)
     const found = await api.command<'peekQueue'>({
       op: 'peekQueue',
       ...name,
@@ -69,10 +69,10 @@ export function addQueueControlRoutes(server: FastifyInstance, api: Api): void {
   server.post(path, management, (request, reply) => peek(request, reply, bodyOf(request)))
 
   server.get('/api/queues/:vhost/:queue/tail', management, async (request, reply) => {
+    await api.memory.claimBeforeReading('largeMessageReads', reply)
     const name = queueNameOf(api, request)
     await api.checkAccess(request, 'queue', name.queue, 'read')
     const from = countOf(queryOf(request)['from']) ?? 0
-    await api.memory.claim('largeMessageReads', reply)
     const { items, next } = await api.command({ op: 'tailQueue', ...name, from })
     return { items: items.map(renderTailed), next }
   })

@@ -76,6 +76,27 @@ describeBrokers(
         '204',
       ])
     })
+
+    it('refuses a peek whose user has lost its tag while it waited behind unread answers', async () => {
+      const vhost = await addVhost(use())
+      const { name, api } = await addAccount(use(), 'management', vhost)
+      const channel = await (await use().connect({ vhost })).createConfirmChannel()
+      await channel.assertQueue('q')
+      for (let i = 0; i < 16; i++) channel.sendToQueue('q', Buffer.alloc(1 << 20, 1))
+      await channel.waitForConfirms()
+      const line = `GET /api/queues/${vhost}/q/peek?count=16&truncate=2000000 HTTP/1.1`
+      const peek = () => raw().send(line, 'host: x', 'connection: close', login(name), '', '')
+      const unread = [peek(), peek()]
+      for (const { socket } of unread) socket.once('data', () => socket.pause())
+      await eventually('both are being answered', () => unread.every(({ text }) => text !== ''))
+      const waiting = peek()
+      await api.get('/whoami')
+      await admin().put(`/users/${name}`, { password: name, tags: '' })
+      await setTimeout(admissionMs)
+      for (const { socket } of unread) socket.destroy()
+      expect(await waiting.lastStatus()).toBe('401')
+    })
+
     const isWell = async (): Promise<void> =>
       expect(await admin().get('/whoami')).toMatchObject({ status: 200 })
 

@@ -96,6 +96,17 @@ describeBrokers(
       expect(monitor.text).not.toContain(name)
     })
 
+    it('tells monitoring of the queues in any vhost, but not of bindings that it may not list', async () => {
+      const { name } = await addAccount(use(), 'monitoring')
+      const monitor = await new EventReader().open(use().broker, name)
+      const channel = await use().channel()
+      const { queue } = await channel.assertQueue('', { exclusive: true })
+      await channel.bindQueue(queue, 'amq.topic', 'customer.42')
+      await channel.deleteQueue(queue)
+      await eventually('it is up to date', () => monitor.has('queue.deleted', queue))
+      expect(monitor.text).not.toContain('customer.42')
+    })
+
     it('tells of connections, channels and consumers to their users and to monitoring', async () => {
       const { broker } = use()
       const user = await addAccount(use(), 'management', '/')

@@ -1,4 +1,4 @@
-// Streams of external users are checked once a minute, so these tests have a clock of their own.
+// Streams are checked once a minute, so these tests have a clock of their own.
 
 import type { ServerResponse } from 'node:http'
 import Fastify from 'fastify'
@@ -29,7 +29,7 @@ async function openStream(authz: string, { directory, users }: Known): Promise<S
   } as unknown as Api
   const grantFor: ExternalLogin['grantFor'] = async () =>
     authz === 'internal' ? undefined : { kind: 'backend', vhosts: [...directory.vhosts] }
-  const external = { grantFor } as ExternalLogin
+  const external = authz === 'none' ? undefined : ({ grantFor } as ExternalLogin)
   const tags = (): string[] => [...directory.tags, ...(authz === 'internal' ? ['monitoring'] : [])]
   vi.spyOn(loginsOf(api.host), 'login').mockImplementation(({ user }, done) => {
     done(
@@ -68,6 +68,12 @@ test.each<[string, string, number, (known: Known) => unknown]>([
     500,
     ({ users }) => users.set('ann', { ...users.get('ann'), incarnation: 'second' }),
   ],
+  [
+    'none',
+    'is internal and has a new password',
+    60_000,
+    ({ directory }) => Object.assign(directory, { isThere: false }),
+  ],
   ['ldap', 'is deleted', 60_000, ({ directory }) => Object.assign(directory, { isThere: false })],
   ['ldap', 'loses a tag', 60_000, ({ directory }) => directory.tags.pop()],
   ['ldap', 'loses a vhost', 60_000, ({ directory }) => directory.vhosts.pop()],
@@ -78,8 +84,12 @@ test.each<[string, string, number, (known: Known) => unknown]>([
     directory: { isThere: true, tags: ['management'], vhosts: ['/'] },
     users: new Map(),
   }
-  if (authz === 'internal')
-    known.users.set('ann', { incarnation: 'first', tags: ['monitoring'], permissions: new Map() })
+  if (authz !== 'ldap')
+    known.users.set('ann', {
+      incarnation: 'first',
+      tags: [authz === 'none' ? 'management' : 'monitoring'],
+      permissions: new Map(),
+    })
   const destroy = vi.spyOn(await openStream(authz, known), 'destroy').mockReturnThis()
   await vi.advanceTimersByTimeAsync(60_000)
   expect(destroy).not.toHaveBeenCalled()

@@ -258,3 +258,9 @@ test('a publisher is held back if it is whenever somebody looks', async () => {
     [true, true, false],
   )
 })
+
+test('a tenant is not told of a static shovel', () => {
+  const sees = (tag: string) =>
+    seesProblem({} as Topology, { name: 'ann', tags: [tag] }, { type: 'link', name: 'payroll' })
+  expect(['policymaker', 'monitoring'].map(sees)).toEqual([false, true])
+})
