@@ -208,18 +208,26 @@ async function check(options: ConfigOptions): Promise<void> {
   const loaded = await load(options)
   if (loaded === undefined) return
   for (const warning of loaded.warnings) process.stderr.write(`warren: ${warning}\n`)
-  const { checkDefaults } = await import('../registry/configured-defaults.ts')
-  const cluster = isClustered(loaded.config) ? await loadCluster() : undefined
-  try {
-    checkDefaults(loaded.config)
-    cluster?.readSeeds(loaded.config)
-  } catch (error) {
-    process.stderr.write(`warren: ${(error as Error).message}\n`)
-    process.exitCode = usageExitCode
-    return
-  }
+  if (!(await isUsable(loaded))) return
   const subject = loaded.files.join(', ') || 'without a configuration file'
   process.stdout.write(`${subject}: configuration is valid\n`)
+}
+
+/** Prints the mistakes that a start finds only after it has loaded the configuration. */
+async function isUsable({ config }: LoadedConfig): Promise<boolean> {
+  const { checkDefaults } = await import('../registry/configured-defaults.ts')
+  const { staticShovelProblems } = await import('../../shared/links/static-shovels.ts')
+  const cluster = isClustered(config) ? await loadCluster() : undefined
+  const problems = staticShovelProblems(config)
+  try {
+    checkDefaults(config)
+    cluster?.readSeeds(config)
+  } catch (error) {
+    problems.push((error as Error).message)
+  }
+  for (const problem of problems) process.stderr.write(`warren: ${problem}\n`)
+  if (problems.length > 0) process.exitCode = usageExitCode
+  return problems.length === 0
 }
 
 async function show(options: ConfigOptions): Promise<void> {

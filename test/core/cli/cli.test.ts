@@ -44,13 +44,15 @@ describe('warren', () => {
     rmSync(folder, { recursive: true })
   })
 
-  test.each(['default_limits.vhosts.a.pattern', 'default_users.a.read'])(
-    'config check finds a bad %s',
-    async (key) => {
-      const { code, err } = await warren('config', 'check', '--set', `${key}=*`)
-      expect([code, err]).toEqual([2, expect.stringContaining(key)])
-    },
-  )
+  test.each([
+    'default_limits.vhosts.a.pattern',
+    'default_users.a.read',
+    'management.path_prefix',
+    'prometheus.path',
+  ])('config check finds a bad %s', async (key) => {
+    const { code, err } = await warren('config', 'check', '--set', `${key}=*`)
+    expect([code, err]).toEqual([2, expect.stringContaining(key)])
+  })
 
   test('a reload does not end a broker that is still starting', async () => {
     const server = createServer((_, response) => {

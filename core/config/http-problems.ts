@@ -1,0 +1,16 @@
+// Settings with which the HTTP API would fail. It is loaded after the start, and in a cluster only by the leader.
+
+import type { Config } from '../../shared/config/schema.ts'
+
+export function findHttpProblems(
+  config: Config,
+  complain: (key: string, text: string) => void,
+): void {
+  for (const key of ['management.path_prefix', 'prometheus.path'] as const) {
+    if (/[*:?#]/.test(config[key])) complain(key, `${key} must not contain *, :, ? or #`)
+  }
+  if (/^[^/]/.test(config['prometheus.path']))
+    complain('prometheus.path', 'prometheus.path must begin with /')
+  if (/[^\t -~]/.test(config['management.hsts.policy']))
+    complain('management.hsts.policy', 'management.hsts.policy must be printable ASCII')
+}
