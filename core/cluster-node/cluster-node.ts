@@ -69,7 +69,7 @@ const restoreMs = 150
 const togetherMs = 200
 /** A node that stops waits so long for its own takeover, and for another leader that stops too. */
 const ownTakeoverMs = 2000
-const otherLeaderMs = 5000
+const otherLeaderMs = 8000
 
 export class ClusterNode {
   readonly leaders: PeerLeaders = {
@@ -430,8 +430,10 @@ export class ClusterNode {
 
   private update(): void {
     const { groups } = this
+    const { clock } = this.parts
     const now = performance.now()
     const statuses = groups.map((group) => group.update(now))
+    clock.leader = statuses[registryGroup]?.leader ?? clock.leader
     const news = statuses
       .flatMap((own) => [
         own.epoch,

@@ -12,6 +12,7 @@ import type { GroupStatus, NodeFacts, NodeStatus } from '../cluster/membership.t
 import { Membership } from '../cluster/membership.ts'
 import { countPassedBytes } from './buffer-garbage.ts'
 import type { ClientService } from './client-service.ts'
+import { markDiverged } from './divergence.ts'
 import { readFrame } from './frames.ts'
 import type { Uplink } from './gateway-uplinks.ts'
 import type { LeadershipParts } from './leadership.ts'
@@ -270,11 +271,7 @@ export class ShardGroup {
       )
     }
     // A copy from the leader would replace the only data that has these blocks.
-    if (lacksBlocks(leader, own)) {
-      onFatal(
-        `the leader ${name} lacks confirmed changes that this node has, probably because a node was started from an old copy of its disk: save them with \`warren backup\` on this node, then empty its data directory and start it again`,
-      )
-    }
+    if (lacksBlocks(leader, own)) onFatal(markDiverged(this.parts.directory.path, name))
     for (const socket of this.route?.sockets ?? []) closeAsReplaced(socket)
     this.route = { epoch, sockets: new Set(), isEnding: false }
     const whose = group === registryGroup ? '' : ` of shard group ${group}`

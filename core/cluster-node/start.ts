@@ -32,6 +32,7 @@ import type { ClusterNodeParts } from './cluster-node.ts'
 import { ClusterNode } from './cluster-node.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
 import { bindHostOf, deriveKey, readSeeds } from './cluster-plan.ts'
+import { refuseIfDiverged } from './divergence.ts'
 import { Formation } from './formation.ts'
 import { writeFrame } from './frames.ts'
 import { NodeLinks } from './node-links.ts'
@@ -54,6 +55,7 @@ async function start(asked: LoadedConfig): Promise<RunningNode> {
   if (auditLog === 'unusable') process.exit(1)
   const audit: Audit = (entry) => auditLog?.write(entry)
   const directory = await openClusterDirectory(asked.config.data_dir)
+  refuseIfDiverged(directory.path)
   const stored = readIdentity(directory.path, seeds)
   checkGroups(directory, asked.config['cluster.leaders'])
   warnOfOtherShards(asked, directory.replica, log)

@@ -7,6 +7,8 @@
 const skewMaxMs = 2000
 
 export class ClusterClock {
+  /** The last known leader of the registry. */
+  leader = ''
   private readonly ownOffset: () => number
   /** By the names of the other members, also of those that are down. */
   private readonly offsets: Map<string, number> = new Map()
@@ -30,11 +32,12 @@ export class ClusterClock {
     return Math.abs((this.offsets.get(name) ?? own) - own) >= skewMaxMs
   }
 
-  /** The median. Of two in the middle it takes the earlier, by which less expires. */
+  /** The median. The leader's clock decides a tie, since the queues go by it anyway. */
   offset(): number {
     const own = this.ownOffset()
-    const all = [own, ...this.offsets.values()].sort((a, b) => a - b)
-    const median = all[(all.length - 1) >> 1] as number
+    const all = [own, ...this.offsets.values()]
+    if (all.length % 2 === 0) all.push(this.offsets.get(this.leader) ?? own)
+    const median = all.sort((a, b) => a - b)[all.length >> 1] as number
     return Math.abs(median - own) < skewMaxMs ? own : median
   }
 }

@@ -8,7 +8,6 @@ test.each([
   ['the own clock is behind', -hour, [0, 0], 0],
   ['another clock is ahead', 0, [hour, 0], 0],
   ['another clock is behind', 0, [-hour, 0], 0],
-  ['only two nodes are known', hour, [0], 0],
   ['all are close', 500, [0, 0], 500],
 ])('the time of the cluster if %s', (_, own, others, expected) => {
   const clock = new ClusterClock(() => own)
@@ -23,4 +22,12 @@ test('neither a jump of the own clock nor answers that are read after a freeze m
   own = hour
   for (const node of 'bc') clock.hear(node, 11, 10, 60_000)
   expect([clock.offset(), clock.differsFromOwn('b')]).toEqual([0, true])
+})
+
+test.each([hour, -hour])('of two nodes that differ by %i ms, the leader is right', (offset) => {
+  const clock = new ClusterClock(() => 0)
+  clock.hear('b', offset, 0, 0)
+  expect(clock.offset()).toBe(0)
+  clock.leader = 'b'
+  expect(clock.offset()).toBe(offset)
 })
