@@ -210,9 +210,11 @@ export class Leadership {
   }
 
   private onExit(code: number): void {
-    // A standby may never be needed, and a takeover starts another broker.
-    if (this.standby !== undefined) this.dropStandby()
-    else if (code === 0) this.stepDown('its broker has stopped in order', true)
+    if (this.standby !== undefined) {
+      // The leader then looks for another successor.
+      this.failedAt = performance.now()
+      this.dropStandby()
+    } else if (code === 0) this.stepDown('its broker has stopped in order', true)
     // The same input may crash the next leader too, so ending the process could end all nodes in turn.
     else if (code === shardCrashExitCode) this.fail('a shard has crashed')
     else this.parts.onFatal('the broker cannot run on this node')

@@ -24,6 +24,8 @@ export interface GatewayParts {
   readonly leaders: Leaders
   /** See BridgeStart. */
   readonly wallOffset: () => number
+  /** An earlier gateway of this node has served clients. */
+  readonly isRestart: boolean
   readonly onServing: () => void
   readonly onFatal: (text: string) => void
 }
@@ -131,7 +133,8 @@ export class NodeGateway {
     )
     const plan = { shards, groups: config['cluster.leaders'] }
     const journal = new SessionJournal(plan, (report) => this.onReport(report))
-    journal.toGateway.meta({ meta: 'mail', mail: { mail: 'listen' } })
+    const tlsFiles = this.parts.isRestart ? 'mayBeUnusable' : 'checkAll'
+    journal.toGateway.meta({ meta: 'mail', mail: { mail: 'listen', tlsFiles } })
     return journal
   }
 

@@ -69,7 +69,8 @@ export async function runNode(
   leader?: LeaderHost,
 ): Promise<RunningNode | undefined> {
   const { config: asked, warnings } = loaded
-  const unmet = unmetRequirements(asked, process.versions.node)
+  // A cluster node has checked them at its start.
+  const unmet = leader ? [] : unmetRequirements(asked, process.versions.node)
   if (unmet.length > 0) {
     for (const problem of unmet) printError(problem)
     process.exitCode = 1

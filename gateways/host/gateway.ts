@@ -7,6 +7,7 @@ import { GatewayPort } from '../../shared/bus/gateway-port.ts'
 import { NodeWord } from '../../shared/bus/link.ts'
 import type { LocalShard } from '../../shared/bus/local-shard.ts'
 import type { GatewayMail, GatewayStart, ThreadReport } from '../../shared/bus/mail.ts'
+import type { Config } from '../../shared/config/schema.ts'
 import type { Log } from '../../shared/log.ts'
 import type { LogFiles } from '../../shared/stream/log-cursor.ts'
 import type { Listener } from './acceptor.ts'
@@ -26,6 +27,7 @@ import { StormGate } from './storm-gate.ts'
 import { logFiles } from './stream-files.ts'
 import type { TimeSource } from './time-source.ts'
 import { systemTime } from './time-source.ts'
+import { checkTlsFiles } from './tls-files.ts'
 import type { Transport } from './transport.ts'
 import { TurnLoop } from './turn-loop.ts'
 
@@ -143,7 +145,7 @@ export class Gateway implements ConnectionOwner {
 
   /** Handles a message from the main thread. */
   onMail(mail: GatewayMail): void {
-    if (mail.mail === 'listen') void this.listen()
+    if (mail.mail === 'listen') void this.listen(mail)
     else if (mail.mail === 'listening') this.http?.onListening(mail)
     else if (mail.mail === 'loadApi') this.http?.prepare()
     else if (mail.mail === 'reloadTls') for (const listener of this.listeners) listener.reloadTls()
@@ -165,18 +167,22 @@ export class Gateway implements ConnectionOwner {
     for (const connection of this.connections) connection.closeIfHoldingMessages()
   }
 
-  private async listen(): Promise<void> {
+  private async listen({ tlsFiles }: Extract<GatewayMail, { mail: 'listen' }>): Promise<void> {
     const pace: Pace = (kind, step) => this.loop.slices.pace(kind, step)
     // Operators and health checks come by HTTP, and do not wait for a storm to pass.
     const paceClients: Pace = (kind, step) =>
       kind === 'accept' ? this.stormGate.admit(step) : pace(kind, step)
+    const mayLackTlsFiles = tlsFiles === 'mayBeUnusable'
     try {
+      if (tlsFiles === 'checkAll') checkTlsFiles(this.settings as Config)
       await this.http?.prepared
       for (const service of this.services) {
         for (const plan of service.listeners) {
           const accept = (transport: Transport, peer: Peer): void =>
             this.accept(transport, peer, service)
-          this.onListening(await openListeners(plan, this.log, accept, paceClients))
+          this.onListening(
+            await openListeners({ ...plan, mayLackTlsFiles }, this.log, accept, paceClients),
+          )
         }
       }
       for (const plan of this.http?.listeners ?? []) {

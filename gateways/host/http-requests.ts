@@ -6,15 +6,13 @@ import { assert } from '../../shared/assert.ts'
 import type { GatewayStart, ThreadReport } from '../../shared/bus/mail.ts'
 import type { ClusterMember } from '../../shared/cluster.ts'
 import type { Config } from '../../shared/config/schema.ts'
-import { usedTlsGroups } from '../../shared/config/services.ts'
 import type { ListeningAddress } from '../../shared/listening-address.ts'
 import type { Log } from '../../shared/log.ts'
 import { BusWaits } from './bus-waits.ts'
 import type { HttpApp, HttpHost } from './http-app.ts'
 import type { ListenerPlan } from './listener-plan.ts'
-import { planTls } from './listener-plan.ts'
 import type { GatewayHost } from './protocol.ts'
-import { readTlsFiles } from './tls-files.ts'
+import { checkTlsFiles } from './tls-files.ts'
 import type { TurnLoop } from './turn-loop.ts'
 
 /** What answers HTTP requests, and its listeners. */
@@ -120,8 +118,7 @@ export class HttpRequests {
       whenMoved: (proceed) => this.waits.whenMoved(proceed),
       audit: (entry) => this.owner.report({ report: 'audit', entry }),
       reloadTls: () => {
-        const config = host.settings as Config
-        for (const group of usedTlsGroups(config)) readTlsFiles(planTls(config, group))
+        checkTlsFiles(host.settings as Config)
         this.owner.report({ report: 'reloadAsked' })
       },
     }

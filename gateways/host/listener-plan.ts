@@ -85,6 +85,8 @@ export interface ListenerPlan {
   /** How many sockets one address may have open, if that is limited. */
   readonly socketsPerAddress?: number | undefined
   readonly tls: TlsPlan | undefined
+  /** The listener opens even if its TLS files are unusable, and refuses handshakes until they are mended. */
+  readonly mayLackTlsFiles?: boolean
   readonly web: WebPlan | undefined
   /** How long the headers of an HTTP request may take. */
   readonly requestMs: number
@@ -115,7 +117,7 @@ export function planListeners(
       noDelay: config['tcp_listen_options.nodelay'],
       keepAlive: config['tcp_listen_options.keepalive'],
       shared,
-      ...(isClustered(config) && { forwarded: true }),
+      ...(isClustered(config) && { forwarded: true, mayLackTlsFiles: true }),
       proxyMs: proxy ? config.handshake_timeout : undefined,
       // Forwarded sockets are counted by the node that has accepted them.
       socketsPerAddress:

@@ -6,7 +6,10 @@ import { Socket } from 'node:net'
 import type { SecureContext, SecureContextOptions } from 'node:tls'
 import { createSecureContext, TLSSocket } from 'node:tls'
 import { pemBlocks } from '../../shared/certificates.ts'
+import type { Config } from '../../shared/config/schema.ts'
+import { usedTlsGroups } from '../../shared/config/services.ts'
 import type { KeyPairPlan, TlsPlan } from './listener-plan.ts'
+import { planTls } from './listener-plan.ts'
 import { cheapGroups, isAvailable } from './tls-groups.ts'
 
 /** A certificate with its key. */
@@ -44,6 +47,11 @@ export function readTlsFiles(plan: TlsPlan): TlsFiles {
     sniHosts: sniHosts.map((host) => withKeyLog(readKeyPair(host, common))),
     ocspResponse: ocspFile ? readFileSync(ocspFile) : undefined,
   }
+}
+
+/** Throws if the files of any listener are unusable. */
+export function checkTlsFiles(config: Config): void {
+  for (const group of usedTlsGroups(config)) readTlsFiles(planTls(config, group))
 }
 
 /** A text that changes whenever one of the files does. */

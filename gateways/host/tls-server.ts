@@ -21,24 +21,29 @@ export class ListenerTls {
   private readonly log: Log
   private readonly holds: SocketHolds
   private server: Server | undefined
-  private files: TlsFiles
+  private files: TlsFiles | undefined
   private stamp: string
   private checkedAt = Number.NEGATIVE_INFINITY
 
-  /** Throws if the files are unusable. */
-  constructor(plan: TlsPlan, log: Log, holds: SocketHolds) {
+  /** Throws if the files are unusable, unless `mayLackFiles`. */
+  constructor(plan: TlsPlan, log: Log, holds: SocketHolds, mayLackFiles = false) {
     this.plan = plan
     this.log = log
     this.holds = holds
     this.stamp = stampOf(plan)
-    this.files = readTlsFiles(plan)
+    try {
+      this.files = readTlsFiles(plan)
+    } catch (error) {
+      if (!mayLackFiles) throw error
+      this.logUnusable(error as Error)
+    }
   }
 
   /** Returns the server that `create` makes, and keeps its certificates up to date. */
   serve<S extends Server>(create: (options: TlsOptions) => S): S {
     const { handshakeMs, ocspFile, requirePeer, verifyPeer } = this.plan
     const server = create({
-      ...this.files.main.options,
+      ...this.files?.main.options,
       requestCert: verifyPeer,
       // A client without a certificate may still log in with a password. So the acceptor checks
       // certificates, unless they are required.
@@ -63,8 +68,8 @@ export class ListenerTls {
     )
     if (ocspFile) {
       server.on('OCSPRequest', (certificate, _issuer, done) => {
-        const { main, ocspResponse } = this.files
-        done(null, (main.certificate.raw.equals(certificate) ? ocspResponse : undefined) as Buffer)
+        const { main, ocspResponse } = this.files ?? {}
+        done(null, (main?.certificate.raw.equals(certificate) ? ocspResponse : undefined) as Buffer)
       })
     }
     return server
@@ -85,11 +90,16 @@ export class ListenerTls {
       this.log.info('TLS certificate files read again')
       if (trustOf(this.files) !== trust) this.onTrustChange?.()
     } catch (error) {
-      this.log.error('TLS certificate files are unusable; the old ones stay', {
-        code: 'tls_files_invalid',
-        reason: (error as Error).message,
-      })
+      this.logUnusable(error as Error)
     }
+  }
+
+  private logUnusable({ message: reason }: Error): void {
+    const effect = this.files ? 'the old ones stay' : 'handshakes fail until they are mended'
+    this.log.error(`TLS certificate files are unusable; ${effect}`, {
+      code: 'tls_files_invalid',
+      reason,
+    })
   }
 
   private reloadIfChanged(): void {
@@ -102,10 +112,10 @@ export class ListenerTls {
   private contextFor(name: string): SecureContext | undefined {
     // `checkHost` throws for some malformed names.
     if (!/^\w[\w.-]*$/.test(name)) return undefined
-    return this.files.sniHosts.find(({ certificate }) => certificate.checkHost(name))?.context
+    return this.files?.sniHosts.find(({ certificate }) => certificate.checkHost(name))?.context
   }
 }
 
-function trustOf({ main: { options } }: TlsFiles): string {
-  return `${options.ca} ${options.crl}`
+function trustOf(files: TlsFiles | undefined): string {
+  return `${files?.main.options.ca} ${files?.main.options.crl}`
 }

@@ -181,7 +181,11 @@ export interface LocalShardStart {
 
 /** Main thread -> gateway. */
 export type GatewayMail =
-  | { readonly mail: 'listen' }
+  | {
+      readonly mail: 'listen'
+      /** A cluster node checks those of its HTTP listeners too when it starts. Later they must not end it. */
+      readonly tlsFiles?: 'checkAll' | 'mayBeUnusable'
+    }
   | { readonly mail: 'reloadTls' }
   | { readonly mail: 'shutdown'; readonly reason: string }
   /** To the gateway that shows it: some gateway listens there. */

@@ -15,9 +15,11 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
+import amqp from 'amqplib'
 import { describe, expect, onTestFailed, onTestFinished, test } from 'vitest'
 import { readFacts } from '../../core/store/files/node-directory.ts'
 import { startWarren } from '../support/broker.ts'
+import { amqpOnly, announcedPorts } from '../support/listeners.ts'
 import { main as builtMain, runWarren } from '../support/run-warren.ts'
 import { eventually } from '../support/wait.ts'
 import type { TestNode } from './cluster.ts'
@@ -229,6 +231,7 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
       'it ends',
       () => !complete.isRunning && complete.output.includes('lacks confirmed changes'),
     )
+    expect((await runWarren(complete.command.slice(2))).err).toContain('diverged: the leader')
     const [backup, dataDir] = [`${cluster.folder}/backup`, `${cluster.folder}/single`]
     await runWarren(['backup', backup, '-d', complete.dataDir])
     await runWarren(['restore', backup, '-d', dataDir])
@@ -263,7 +266,7 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
     await subscriber.endAsync()
     await (await connectMqtt(leader, lifeOfTest())).publishAsync('t', 'kept', { qos: 1 })
     await follower.end('SIGTERM')
-    const args = follower.command.slice(follower.command.indexOf('start'))
+    const args = follower.command.slice(2)
     const refused = await runWarren([...args, '--set', 'default_limits.vhosts.a.pattern=*'])
     expect(refused.err).toContain('default_limits.vhosts.a.pattern')
 
@@ -275,6 +278,40 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
     const got: string[] = []
     await connectMqtt(follower, lifeOfTest(), session, (_, body) => got.push(String(body)))
     await eventually('the session has its message', () => got.includes('kept'))
+  })
+
+  test('break a TLS key, which stops a start, but only the handshakes of nodes that run', async () => {
+    const cluster = new TestCluster()
+    onTestFinished(() => cluster.remove())
+    const dir = `${cluster.folder}/tls`
+    await runWarren(['tls', 'self-signed', '--dir', dir])
+    const [keyFile, ca] = [`${dir}/server.key`, readFileSync(`${dir}/ca.pem`)]
+    const files = [`ssl_options.certfile=${dir}/server.pem`, `ssl_options.keyfile=${keyFile}`]
+    const listeners = ['management.ssl.local=127.0.0.1:0', 'listeners.ssl.local=127.0.0.1:0']
+    await cluster.plan({ settings: ['cluster.failure_timeout=5s', ...files, ...listeners] })
+    await cluster.start()
+    const [leader, other] = await cluster.healthy()
+    const key = readFileSync(keyFile)
+    writeFileSync(keyFile, '')
+    for (const verb of ['drain', 'revive'])
+      await runWarren(['cluster', verb, leader.name, '--port', String(other.ports.http)])
+    expect((await cluster.healthy())[0]).not.toBe(leader)
+    const port = announcedPorts(leader.output).get('amqp/ssl')
+    const logIn = async () => (await amqp.connect(`amqps://localhost:${port}`, { ca })).close()
+    await expect(logIn()).rejects.toThrow()
+
+    await other.end('SIGTERM')
+    const onlyHttps = other.command.map((word) => (word === listeners[1] ? 'heartbeat=60' : word))
+    expect((await runWarren(onlyHttps.slice(2), { env: amqpOnly })).err).toContain(
+      'has no private key',
+    )
+    writeFileSync(keyFile, key)
+    await cluster.until('TLS works', () =>
+      logIn().then(
+        () => true,
+        () => false,
+      ),
+    )
   })
 
   test.skipIf(!oldMain)(
