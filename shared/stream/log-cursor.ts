@@ -103,6 +103,17 @@ export class LogCursor {
    * there.
    */
   attach(spec: OffsetSpec, end: StreamEnd): void {
+    for (let tries = 0; ; tries++) {
+      try {
+        return this.seek(spec, end)
+      } catch (error) {
+        // Retention may delete a file after the folder was listed and before the file is opened.
+        if (tries === 3 || !isMissing(error)) throw error
+      }
+    }
+  }
+
+  private seek(spec: OffsetSpec, end: StreamEnd): void {
     this.close()
     this.startOffset = 0
     this.following = []

@@ -6,7 +6,7 @@ import { viewOf } from '../../../shared/bytes/view.ts'
 import { BloomMatcher } from '../../../shared/stream/bloom.ts'
 import { ChunkType, chunkHeaderBytes, writeU64 } from '../../../shared/stream/chunk.ts'
 import type { OffsetSpec } from '../../../shared/stream/log-cursor.ts'
-import { fixedStart, isMissing, LogCursor } from '../../../shared/stream/log-cursor.ts'
+import { fixedStart, LogCursor } from '../../../shared/stream/log-cursor.ts'
 import type { BusConnection, ConnectionPart } from '../../bus/bus-connection.ts'
 import type { ClientFilter, Describable, SubscriptionFacts } from '../../host/client-facts.ts'
 import type { Outbox } from '../../host/protocol.ts'
@@ -184,7 +184,8 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
     if (scheduler.isWaiting(this)) return
     let hasToWait = false
     try {
-      this.attach(cursor, stream)
+      if (this.from !== undefined) cursor.attach(this.from, stream.end)
+      this.from = undefined
       while (this.credit > 0) {
         const found = cursor.look(stream.end, streams.window)
         if (found === 'end') break
@@ -225,18 +226,6 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
     if (this.damageAt === position) return
     this.damageAt = position
     this.owner.onDamage(this, `no chunk at ${position}`)
-  }
-
-  private attach(cursor: LogCursor, { end }: FollowedStream): void {
-    for (let tries = 0; this.from !== undefined; tries++) {
-      try {
-        cursor.attach(this.from, end)
-        this.from = undefined
-      } catch (error) {
-        // Retention may delete a file after the folder was listed and before the file is opened.
-        if (tries === 3 || !isMissing(error)) throw error
-      }
-    }
   }
 
   private isWanted({ header, fd, position, startOffset }: LogCursor, limit: number): boolean {

@@ -503,3 +503,14 @@ test('a reader of many segments lists them seldom, and opens few to find a time'
     expect(first).toBe(i > 28 && i <= 32 ? 280 : 10 * i)
   }
 })
+
+test('a reader finds its place if retention removes the segment that it has just listed', () => {
+  const folder = newFolder()
+  const end = write(folder, 3, { size: 3000 }).end()
+  const list = vi.fn(nodeDisk.list).mockReturnValueOnce(nodeDisk.list(folder))
+  nodeDisk.remove(join(folder, segments(folder)[0] as string))
+  const cursor = new LogCursor({ ...files, list }, folder)
+  cursor.attach({ kind: 'first' }, end)
+  cursor.close()
+  expect(cursor.startOffset).toBe(10)
+})
