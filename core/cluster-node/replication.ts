@@ -17,6 +17,7 @@ import { StreamFileSync, streamFolder } from '../feed/stream-file-sync.ts'
 import type { ReplicaEvents } from '../replica/replica.ts'
 import { Replica } from '../replica/replica.ts'
 import { receiveSnapshot, sendSnapshot } from '../replica/snapshot.ts'
+import { withTrash } from '../replica/trash.ts'
 import { isNoSpace, nodeDisk } from '../store/files/disk.ts'
 import type { BlockId } from '../store/format/feed-record.ts'
 import { restoredEpoch } from '../store/format/feed-record.ts'
@@ -60,7 +61,7 @@ export class Replication {
   constructor(parts: ReplicationParts) {
     this.parts = parts
     this.number = findNode(parts.plan.members, parts.plan.own.name)?.number as number
-    this.replica = new Replica(nodeDisk, parts.directory.replica, parts)
+    this.replica = this.openReplica()
   }
 
   get position(): BlockId {
@@ -124,6 +125,11 @@ export class Replication {
     this.member?.stop()
     this.member = undefined
     return this.replica.closeInBackground()
+  }
+
+  private openReplica(): Replica {
+    const { replica, scratch } = this.parts.directory
+    return new Replica(withTrash(nodeDisk, scratch, this.parts.log), replica, this.parts)
   }
 
   private follow(feed: JetStreamFeed): void {
@@ -193,7 +199,7 @@ export class Replication {
     await receiveSnapshot(nodeDisk, replica, scratch, () => readFrame(socket)).finally(() =>
       socket.destroy(),
     )
-    this.replica = new Replica(nodeDisk, replica, this.parts)
+    this.replica = this.openReplica()
   }
 }
 
