@@ -1,14 +1,13 @@
 /** For how long a publisher on another node gets no confirm when something happens to its queue's leader. */
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { ConfirmChannel } from 'amqplib'
 import { connect } from 'amqplib'
 import type { MqttClient } from 'mqtt'
 import mqtt from 'mqtt'
 import { signalProcess } from '../../core/feed/nats-server.ts'
 import type { Broker } from '../peers/broker.ts'
 import type { Cluster } from './clusters.ts'
-import { declareStreams } from './many-streams.ts'
+import { declareStreams, fill } from './many-streams.ts'
 
 export type Fault = {
   /** Without one, the node is drained. */
@@ -52,7 +51,8 @@ export async function measureFailover(
     for (let i = 0; i < count; i++) channel.sendToQueue(queue, body, { persistent: true })
     await channel.waitForConfirms()
   }
-  const streamNames = streams ? await fillStreams(channel, queue, streams) : []
+  const streamNames = await declareStreams(channel, queue, streams?.count ?? 0)
+  await fill(channel, streamNames, streams?.messages ?? 0)
   const megabytes = (): string =>
     [other, third].map((node) => node.megabytes()?.toFixed()).join(' and ')
   const before = megabytes()
@@ -92,20 +92,6 @@ export async function measureFailover(
   for (const name of [queue, ...streamNames]) await channel.deleteQueue(name)
   await connection.close()
   return longest
-}
-
-async function fillStreams(
-  channel: ConfirmChannel,
-  prefix: string,
-  { count, messages }: NonNullable<Fault['streams']>,
-): Promise<string[]> {
-  const names = await declareStreams(channel, prefix, count)
-  const content = Buffer.alloc(16 * 1024, 'x')
-  for (let sent = 1; sent <= count * messages; sent++) {
-    channel.sendToQueue(names[sent % count] as string, content)
-    if (sent % 200 === 0) await channel.waitForConfirms()
-  }
-  return names
 }
 
 /** Half of them subscribe with QoS 0, and half with QoS 1. */

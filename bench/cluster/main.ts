@@ -19,6 +19,7 @@ import { median, medianRatio } from '../runner/statistics.ts'
 import type { Cluster } from './clusters.ts'
 import { startRabbitmqCluster, startWarrenCluster } from './clusters.ts'
 import { measureFailover } from './failover.ts'
+import { deleteStream, measureBystander, purgeQueue, rollStreams } from './housekeeping.ts'
 import { measureManyStreams } from './many-streams.ts'
 
 const { values } = parseArgs({
@@ -134,6 +135,12 @@ const rows: Readonly<Record<string, (cluster: Cluster) => Promise<number>>> = {
   'stream clients on a follower, 1 KiB, 20 readers, msg/s': (cluster) =>
     streamOnFollower(cluster, 20),
   '500 streams beside a queue, longest confirm, ms': (cluster) => measureManyStreams(cluster, 500),
+  'housekeeping, 300 streams begin new segments, longest confirm, ms': (cluster) =>
+    measureBystander(cluster, rollStreams),
+  'housekeeping, a stream of 500 MB is deleted, longest confirm, ms': (cluster) =>
+    measureBystander(cluster, deleteStream),
+  'housekeeping, a queue of 500 MB is purged, longest confirm, ms': (cluster) =>
+    measureBystander(cluster, purgeQueue),
   'failover, process killed, ms': (cluster) => measureFailover(cluster, { signal: 'SIGKILL' }),
   'failover, machine frozen, ms': (cluster) =>
     measureFailover(cluster, { signal: 'SIGSTOP', machine: true }),
