@@ -11,6 +11,7 @@ import { levelOf } from '../log/log.ts'
 import type { ShardMemory } from '../state/shard-memory.ts'
 import type { ShardStorage, UnloadedQueues } from '../state/storage.ts'
 import type { Disk } from './files/disk.ts'
+import { batchRemovals } from './files/disk.ts'
 import { asideFolder, segmentFolder, walFolder } from './files/layout.ts'
 import { EntryKeeper, keepNothing } from './format/entry-keeper.ts'
 import { queueOfKey } from './format/wal-queue.ts'
@@ -162,10 +163,10 @@ export class ShardStore implements ShardStorage {
     this.report(memory.shard, end, replay, messages)
   }
 
-  private recoverStreams(log: WalLog): void {
+  private recoverStreams({ streams }: WalLog): void {
     const { disk, folder, onReport } = this.parts
-    if (log.streams === undefined) return
-    recoverStreams(disk, folder, log.streams, !this.stoppedCleanly, onReport)
+    if (streams === undefined) return
+    batchRemovals(disk, () => recoverStreams(disk, folder, streams, !this.stoppedCleanly, onReport))
   }
 
   private place(aside: string | undefined): RecoveryPlace {

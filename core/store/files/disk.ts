@@ -51,6 +51,18 @@ export interface Disk {
   list(path: string): string[]
   /** Bytes that the file system of `path` has free for us. */
   freeBytes(path: string): number
+  /**
+   * Changes become durable in the order in which they are made, in all files. So a sync that only has to come before
+   * later writes can be left out. That is so in a cluster, where each sync is a round trip.
+   */
+  readonly keepsOrder?: boolean
+  /** See `batchRemovals`. */
+  batchRemovals?<T>(work: () => T): T
+}
+
+/** In a cluster, the removals of `work` share round trips. Other threads may see those files until it has returned. */
+export function batchRemovals<T>(disk: Disk, work: () => T): T {
+  return disk.batchRemovals === undefined ? work() : disk.batchRemovals(work)
 }
 
 /** Whether an error means that the disk or our quota is full. Later the same write may succeed. */

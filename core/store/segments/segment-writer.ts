@@ -163,7 +163,7 @@ export class SegmentWriter {
     footer.writeInt32LE(this.at - index, 16)
     footer.writeUInt32LE(crc32(footer.subarray(0, footerCrcAt), this.salt), footerCrcAt)
     // Recovery trusts a segment that has a footer, and a disk may write sectors in any order.
-    this.disk.sync(this.fd)
+    if (!this.disk.keepsOrder) this.disk.sync(this.fd)
     this.disk.write(this.fd, footer, footerBytes, this.at)
     this.at += footerBytes
     this.disk.sync(this.fd)

@@ -31,7 +31,7 @@ import type { StreamSegment, StreamState } from './stream-scan.ts'
 import { completeIndex, scanStream } from './stream-scan.ts'
 import type { StreamTracking } from './stream-tracking.ts'
 
-/** The shard commits nothing while segments are removed, and in a cluster each takes two round trips. */
+/** The shard commits nothing while segments are removed. */
 export const removalsPerStep = 2
 
 /**
@@ -358,7 +358,7 @@ export class StreamWriter {
       this.position + size > this.settings.segmentBytesMax || this.chunks >= segmentChunksMax
     if (full && type === ChunkType.user && this.next !== this.base) this.roll(now)
     // Recovery goes on with any segment that has a chunk, so its name must be durable before that.
-    if (!this.isFolderSynced) this.disk.syncFolder(this.folder)
+    if (!this.isFolderSynced && !this.disk.keepsOrder) this.disk.syncFolder(this.folder)
     this.isFolderSynced = true
   }
 
@@ -384,8 +384,7 @@ export class StreamWriter {
   private roll(now: number): void {
     // Only the last segment may have zeros at its end.
     if (this.allocated > this.position) this.disk.truncate(this.fd, this.position)
-    this.disk.sync(this.fd)
-    this.disk.sync(this.indexFd)
+    if (!this.disk.keepsOrder) for (const fd of [this.fd, this.indexFd]) this.disk.sync(fd)
     this.closeFiles()
     this.openSegment(this.next)
     const snapshot = this.tracking.snapshot(this.first())

@@ -36,6 +36,9 @@ const retryMs = 500
 /** Number of segment files that stay open after a read. */
 const openMax = 16
 
+/** A purge may free thousands of segments, and commits should not wait for all of them. */
+const dropsPerTurn = 16
+
 export interface BackgroundParts {
   readonly requests: RingReader
   readonly replies: RingWriter
@@ -122,12 +125,14 @@ export class LogBackground {
     const { requests } = this.parts
     if (!requests.look()) return this.send()
     const { words } = requests
+    let drops = 0
     for (let i = requests.next(); i >= 0; i = requests.next()) {
       const type = (words[i] as number) & 255
       if (type === LogRequest.read) this.read(words, i)
       else if (type === LogRequest.compact) {
         this.sparse.push({ generation: words[i + 1] as number, number: words[i + 2] as number })
       } else this.drop(words[i + 1] as number, words[i + 2] as number, words[i + 3] === 1)
+      if (type === LogRequest.drop && ++drops === dropsPerTurn) break
     }
     requests.release()
     this.send()

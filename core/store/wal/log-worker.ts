@@ -8,6 +8,7 @@ import { Doorbell } from '../../../shared/bus/doorbell.ts'
 import { NodeWord } from '../../../shared/bus/link.ts'
 import type { LogMail, LogStart, ThreadReport } from '../../../shared/bus/mail.ts'
 import { RingReader, RingWriter } from '../../../shared/bus/ring.ts'
+import { batchRemovals } from '../files/disk.ts'
 import { asideFolder, segmentFolder, walFolder } from '../files/layout.ts'
 import { openThreadStorage } from '../files/thread-storage.ts'
 import { BackupPhase, WritePause } from '../files/write-pause.ts'
@@ -124,7 +125,7 @@ let lastBusy = 0
 for (;;) {
   const seen = bell.seen()
   if (bell.takeMail()) readMail()
-  const outcome = log.turn()
+  const outcome = batchRemovals(disk, () => log.turn())
   const now = performance.now()
   if (outcome === 'busy') lastBusy = now
   else if (outcome === 'failed') Atomics.wait(pause, 0, 0, retryMs)

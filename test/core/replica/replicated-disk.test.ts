@@ -8,7 +8,11 @@ import type { FileOp } from '../../../core/replica/file-op.ts'
 import { FileOpKind } from '../../../core/replica/file-op.ts'
 import { FileTree } from '../../../core/replica/file-tree.ts'
 import { replicatedDisk } from '../../../core/replica/replicated-disk.ts'
+import { batchRemovals } from '../../../core/store/files/disk.ts'
 import { shardFolder, streamFolder, streamMarksFolder } from '../../../core/store/files/layout.ts'
+import { scanStream } from '../../../core/store/streams/stream-scan.ts'
+import { StreamWriter } from '../../../core/store/streams/stream-writer.ts'
+import { chunkHeaderBytes } from '../../../shared/stream/chunk.ts'
 import { newFolder, removeFolders, StoreBench } from '../store/store-bench.ts'
 import { fastDisk } from './support.ts'
 
@@ -32,11 +36,11 @@ function leaderOf(folder: string) {
 
 const settings = { bytesMax: undefined, ageMaxMs: undefined, segmentBytesMax: 1e6, filterBytes: 16 }
 
-/** Counts them for a leader that writes to new streams, and for the one that takes over and writes too. */
+/** Counts them for a leader that writes to new streams, for the next that writes too, and for one that finds them deleted. */
 function roundTripsWith(streams: number): number[] {
   const folder = newFolder()
   const shard = shardFolder(folder, 0)
-  return [false, true].map((takesOver) => {
+  const counts = [false, true].map((takesOver) => {
     const { disk, ops, roundTrips } = leaderOf(folder)
     const owner = { restored: vi.fn(), advanced: () => {} }
     const logs: StreamLog[] = []
@@ -52,6 +56,10 @@ function roundTripsWith(streams: number): number[] {
     expect(readdirSync(streamMarksFolder(shard))).toHaveLength(streams)
     return roundTrips()
   })
+  const { disk, roundTrips } = leaderOf(folder)
+  new StoreBench(shard, [], { disk }).commit()
+  expect(readdirSync(streamMarksFolder(shard))).toEqual([])
+  return [...counts, roundTrips()]
 }
 
 test('twenty streams need no more round trips than one', () => {
@@ -85,4 +93,41 @@ test('a replica syncs a new folder with its next checkpoint, also if it was made
     tree.sync()
     expect(syncFolder.mock.calls).toEqual([[folder]])
   }
+})
+
+test('new segments share a round trip, and a leader may die after any of their ops', () => {
+  const [folder, copy] = [newFolder(), newFolder()]
+  const streamIn = (files: string): string => streamFolder(shardFolder(files, 0), 1)
+  const { disk, ops, roundTrips } = leaderOf(folder)
+  const writer = new StreamWriter(disk, streamIn(folder), { ...settings, segmentBytesMax: 2500 })
+  const before = roundTrips()
+  for (let i = 0; i < 6; i++)
+    writer.append(Buffer.alloc(chunkHeaderBytes + 1000, 1), chunkHeaderBytes, 1000, 1, 1, 0, 0, 1)
+  const all = [...ops]
+  writer.sync()
+  expect([writer.segments.length, roundTrips() - before, ops]).toEqual([3, 1, []])
+  const ends = all.map((_, last) => {
+    const tree = new FileTree(fastDisk, `${copy}/${last}`)
+    for (const op of all.slice(0, last + 1)) tree.apply(op)
+    tree.close()
+    return scanStream(fastDisk, streamIn(`${copy}/${last}`), true).end.next
+  })
+  expect([...new Set(ends)]).toEqual([0, 1, 2, 3, 4, 5, 6])
+  expect(ends).toEqual(ends.toSorted())
+})
+
+test.each(['remove', 'removeFolder'] as const)('a file is new after a batched %s', (method) => {
+  const folder = newFolder()
+  const { disk } = leaderOf(folder)
+  const stream = streamFolder(shardFolder(folder, 0), 1)
+  const path = join(stream, 'a')
+  const old = disk.open(path, true)
+  disk.write(old, Buffer.from('abc'), 3, 0)
+  disk.sync(old)
+  batchRemovals(disk, () => {
+    disk[method](method === 'remove' ? path : stream)
+    expect(disk.size(disk.open(path, true))).toBe(0)
+    disk.remove(path)
+  })
+  expect(existsSync(path)).toBe(false)
 })
