@@ -2,6 +2,7 @@
 // found those messages waiting in their queues, and takes them out again before any consumer is served.
 
 import type { OpOf, RequestId } from '../../shared/bus/control.ts'
+import { readableShare } from '../message/read-slabs.ts'
 import type { Consumer } from '../queue/consumer.ts'
 import { Block } from '../queue/consumer.ts'
 import { MessageQueue } from '../queue/message-queue.ts'
@@ -20,12 +21,6 @@ interface Request {
 
 /** The rows of the messages that were taken out of each queue, by position, until a consumer has them. */
 type Recalled = Map<MessageQueue | undefined, Map<number, number>>
-
-/**
- * No acknowledgement frees memory before all requests are answered, so the reading ends when this share of the arena is
- * used. The last leader may have had more memory, or one copy of a message for many queues.
- */
-const arenaShareMax = 0.75
 
 export class KeptDeliveries {
   private readonly state: ShardState
@@ -70,7 +65,9 @@ export class KeptDeliveries {
     const { reading, waiting } = this
     if (reading.length === 0) return false
     const { arena } = this.state
-    const lacksMemory = arena.used() >= arenaShareMax * arena.slabCount
+    // No acknowledgement frees memory before all requests are answered. The last leader may have had more memory, or
+    // one copy of a message for many queues.
+    const lacksMemory = arena.used() >= readableShare * arena.slabCount
     const ready: Request[] = []
     this.reading = []
     for (const request of reading.filter(({ end }) => !end.lost))

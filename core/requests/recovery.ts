@@ -1,5 +1,6 @@
 // A shard reads its messages from disk once, when it knows all that is declared. It would drop those of unknown queues.
 
+import { readableShare } from '../message/read-slabs.ts'
 import type { ShardStorage } from '../state/storage.ts'
 import type { RequestParts } from './request-parts.ts'
 
@@ -46,7 +47,7 @@ export class Recovery {
   get holdsMessages(): boolean {
     if (!this.hasBegun || this.waiting === undefined) return false
     const { arena } = this.parts.state
-    return arena.used() < 0.75 * arena.slabCount
+    return arena.used() < readableShare * arena.slabCount
   }
 
   whenDone(work: () => void): void {

@@ -6,16 +6,13 @@ import { Arena } from '../../shared/bus/arena.ts'
 import { SlabReclaimer } from '../../shared/bus/slab-reclaimer.ts'
 import { SlabWriter } from '../../shared/bus/slab-writer.ts'
 import { MessageTable } from '../message/message-table.ts'
+import { ReadSlabs } from '../message/read-slabs.ts'
 
 export interface ShardMemory {
   readonly shard: number
   readonly arena: Arena
   readonly slabs: SlabWriter
-  /**
-   * Takes what is read from disk. Those are large pieces of which often little is kept, so they lie in
-   * slabs of their own and never keep a slab of new messages from being used again.
-   */
-  readonly readSlabs: SlabWriter
+  readonly readSlabs: ReadSlabs
   readonly messages: MessageTable
   readonly reclaimer: SlabReclaimer
 }
@@ -26,13 +23,12 @@ const ownerBase = 1 << 30
 export function createShardMemory(shard: number, memory: ArenaMemory): ShardMemory {
   const arena = new Arena(memory)
   const reclaimer = new SlabReclaimer(arena)
-  const newWriter = (): SlabWriter =>
-    new SlabWriter(arena, ownerBase + shard, 0, (slab) => reclaimer.seal(slab))
+  const seal = (slab: number): void => reclaimer.seal(slab)
   return {
     shard,
     arena,
-    slabs: newWriter(),
-    readSlabs: newWriter(),
+    slabs: new SlabWriter(arena, ownerBase + shard, 0, seal),
+    readSlabs: new ReadSlabs(arena, seal),
     messages: new MessageTable(arena, reclaimer),
     reclaimer,
   }

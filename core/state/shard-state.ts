@@ -24,6 +24,7 @@ import type { DelayedMessages } from '../delay/delayed-messages.ts'
 import type { Log } from '../log/log.ts'
 import { EntryCopier } from '../message/entry-copier.ts'
 import type { MessageTable } from '../message/message-table.ts'
+import type { ReadSlabs } from '../message/read-slabs.ts'
 import type { DeliveryHolder } from '../queue/delivery-holder.ts'
 import { Latencies } from '../queue/latencies.ts'
 import type { Queue } from '../queue/queue.ts'
@@ -81,7 +82,7 @@ export class ShardState implements ShardMemory {
   readonly reclaimer: SlabReclaimer
   readonly slabs: SlabWriter
   /** See ShardMemory. */
-  readonly readSlabs: SlabWriter
+  readonly readSlabs: ReadSlabs
   readonly messages: MessageTable
   readonly log: Log
   readonly commitWaits: CommitWaits

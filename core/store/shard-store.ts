@@ -90,7 +90,6 @@ export class ShardStore implements ShardStorage {
       bell: new Doorbell(bell),
       durable: this.parts.durable,
       arena: memory.arena,
-      slabs: memory.slabs,
       readSlabs: memory.readSlabs,
       messages: memory.messages,
       reclaimer: memory.reclaimer,

@@ -3,6 +3,7 @@
 import { partHeadWords } from './wal-format.ts'
 
 export class MessageParts {
+  bytes = 0
   private parts: Buffer[] = []
 
   get count(): number {
@@ -13,6 +14,7 @@ export class MessageParts {
   add(words: Int32Array, bytes: Buffer, w: number): void {
     const from = (w + partHeadWords) * 4
     this.parts.push(Buffer.from(bytes.subarray(from, from + (words[w + 1] as number))))
+    this.bytes += words[w + 1] as number
   }
 
   /**
@@ -28,6 +30,6 @@ export class MessageParts {
 
   /** Forgets all parts but the first `count`. */
   truncate(count: number): void {
-    if (this.parts.length > count) this.parts.length = count
+    while (this.parts.length > count) this.bytes -= (this.parts.pop() as Buffer).length
   }
 }

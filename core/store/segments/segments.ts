@@ -6,13 +6,13 @@ import { assert } from '../../../shared/assert.ts'
 import type { Arena } from '../../../shared/bus/arena.ts'
 import type { Doorbell } from '../../../shared/bus/doorbell.ts'
 import type { RingReader, RingWriter } from '../../../shared/bus/ring.ts'
-import type { SlabWriter } from '../../../shared/bus/slab-writer.ts'
 import { SlotTable } from '../../../shared/bus/slot-table.ts'
 import { highWord, joinWords, lowWord } from '../../../shared/bytes/words.ts'
 import type { AliveSet } from '../../log/alive-set.ts'
 import type { SomeSink } from '../../log/log.ts'
 import { levelOf } from '../../log/log.ts'
 import type { MessageTable } from '../../message/message-table.ts'
+import type { ReadSlabs } from '../../message/read-slabs.ts'
 import {
   dropRequestWords,
   LogReply,
@@ -40,12 +40,19 @@ const smallChunkBytes: number = 2 * segmentBlockBytes
 /** Milliseconds until a read that the disk refused is tried again. */
 const retryMs = 1000
 
+/** The parts of a large message are collected outside of the arena, so only a few of them are read at a time. */
+const largeReadsMax = 4
+
 interface Fetch {
   readonly queue: WalQueue
   readonly run: StoredRun
   readonly slab: number
   readonly at: number
   readonly size: number
+  /** Of this piece, and of the parts that earlier ones have brought. */
+  readonly bytesToCopy: number
+  /** The piece before lay within a large message. */
+  readonly isLarge: boolean
 }
 
 export interface SegmentsParts {
@@ -53,12 +60,7 @@ export interface SegmentsParts {
   readonly replies: RingReader
   readonly bell: Doorbell
   readonly arena: Arena
-  /**
-   * Slabs for messages that are copied. `readSlabs` are those into which pieces of segments are
-   * read.
-   */
-  readonly slabs: SlabWriter
-  readonly readSlabs: SlabWriter
+  readonly readSlabs: ReadSlabs
   readonly messages: MessageTable
   readonly salt: number
   /** While the node uses more bytes of slabs than this, waiting messages are kept on disk only. */
@@ -88,6 +90,12 @@ export class Segments {
   private readonly fetches: SlotTable<Fetch>
   /** Queues whose next read found no free slab or no room in the ring. `poll` tries again. */
   private postponed: WalQueue[]
+  /** Queues that wait for their turn to read the rest of a large message. */
+  private readonly unfinished: WalQueue[] = []
+  private largeReads = 0
+  private bytesToCopy = 0
+  /** A read has found no memory since the last `poll`, so the others need not look. */
+  private lacksMemory = false
   /** Queues whose read the disk has refused. They try again at `retryAt`. */
   private readonly refused: WalQueue[]
   private retryAt: number
@@ -101,7 +109,7 @@ export class Segments {
   constructor(parts: SegmentsParts) {
     this.bytes = 0
     this.parts = parts
-    this.chunk = new ChunkReader(parts.arena, parts.slabs, parts.messages, parts.salt)
+    this.chunk = new ChunkReader(parts.arena, parts.readSlabs.copies, parts.messages, parts.salt)
     this.segments = []
     this.fetches = new SlotTable()
     this.postponed = []
@@ -153,6 +161,8 @@ export class Segments {
   /** Handles the answers of the log thread. True if there were any. */
   poll(): boolean {
     const { replies } = this.parts
+    this.lacksMemory = false
+    this.continueLargeReads()
     if (this.postponed.length > 0 || this.refused.length > 0) this.retry()
     if (!replies.look()) return false
     const { words } = replies
@@ -170,6 +180,7 @@ export class Segments {
         this.addRun(words[i + 1] as number, from, to, words[i + 6] as number, offset)
       } else this.onStep(type, words, i)
     }
+    this.continueLargeReads()
     if (replies.release()) this.parts.bell.ring()
     return true
   }
@@ -278,24 +289,41 @@ export class Segments {
     for (const queue of again) if (!queue.deleted) this.request(queue)
   }
 
+  private continueLargeReads(): void {
+    const { unfinished } = this
+    while (unfinished.length > 0 && this.largeReads < largeReadsMax) {
+      const queue = unfinished[0] as WalQueue
+      if (!queue.deleted && !this.tryRequest(queue, true)) return
+      unfinished.shift()
+    }
+  }
+
   private request(queue: WalQueue): void {
-    const { readSlabs: slabs, requests } = this.parts
+    if (!this.tryRequest(queue, false)) this.postponed.push(queue)
+  }
+
+  /** False if there is no room for the read yet. */
+  private tryRequest(queue: WalQueue, isLarge: boolean): boolean {
+    const { readSlabs, requests } = this.parts
+    const slabs = readSlabs.pieces
     const run = this.currentRun(queue)
     if (run === undefined) {
       this.end(queue, true)
-      return
+      return true
     }
+    this.lacksMemory ||= !readSlabs.hasRoom(this.bytesToCopy)
+    if (this.lacksMemory) return false
     const isShort =
       !run.isBegun && (run.index !== undefined || run.segment.runs.length > readFactorMax)
     const size = isShort || this.memoryLeft() <= 0 ? smallChunkBytes : chunkBytes
     // Int32 words are read from the slab, so the chunk begins at a multiple of 4.
-    if (!requests.hasRoom(readRequestWords) || !slabs.take(size + 4)) {
-      this.postponed.push(queue)
-      return
-    }
+    if (!requests.hasRoom(readRequestWords) || !slabs.take(size + 4)) return false
     const at = (slabs.at + 3) & ~3
     run.isBegun = true
-    const fetch = { queue, run, slab: slabs.slab, at, size }
+    const bytesToCopy = size + (run.parts?.bytes ?? 0)
+    const fetch = { queue, run, slab: slabs.slab, at, size, bytesToCopy, isLarge }
+    this.bytesToCopy += bytesToCopy
+    if (isLarge) this.largeReads++
     const index = requests.reserve(readRequestWords)
     const { words } = requests
     words[index] = (readRequestWords << 8) | LogRequest.read
@@ -309,6 +337,7 @@ export class Segments {
     words[index + 8] = size
     requests.commit(readRequestWords)
     this.send()
+    return true
   }
 
   /**
@@ -332,12 +361,15 @@ export class Segments {
     const fetch = this.fetches.remove(request)
     assert(fetch !== undefined, 'each read is answered once')
     const { queue, run, slab, at, size: asked } = fetch
+    this.bytesToCopy -= fetch.bytesToCopy
+    if (fetch.isLarge) this.largeReads--
+    const [loadedTo, partBytes] = [queue.loadedTo, run.parts?.bytes ?? 0]
     let outcome: 'more' | 'full' | 'end' = 'end'
     if (!queue.deleted && size >= 0) {
       outcome = this.chunk.read(queue, run, slab, at, size, asked)
       if (this.chunk.damaged) run.segment.damaged = true
     }
-    this.parts.readSlabs.close(slab)
+    this.parts.readSlabs.pieces.close(slab)
     if (queue.deleted) return
     if (size === ReadFailure.refused) {
       this.refused.push(queue)
@@ -346,6 +378,11 @@ export class Segments {
     }
     if (outcome === 'full') {
       this.postponed.push(queue)
+      return
+    }
+    if (outcome === 'more' && queue.loadedTo === loadedTo && (run.parts?.bytes ?? 0) > partBytes) {
+      if (fetch.isLarge) this.unfinished.unshift(queue)
+      else this.unfinished.push(queue)
       return
     }
     if (outcome === 'end' && queue.runs[0] === run) {

@@ -10,13 +10,13 @@ import type { Doorbell } from '../../../shared/bus/doorbell.ts'
 import { DurableWord } from '../../../shared/bus/link.ts'
 import type { RingReader, RingWriter } from '../../../shared/bus/ring.ts'
 import type { SlabReclaimer } from '../../../shared/bus/slab-reclaimer.ts'
-import type { SlabWriter } from '../../../shared/bus/slab-writer.ts'
 import { entryWords, extentWords } from '../../../shared/bus/wire.ts'
 import { highWord, lowWord, numberAt } from '../../../shared/bytes/words.ts'
 import type { AliveSet } from '../../log/alive-set.ts'
 import type { BacklogOwner, Log, QueueLog, SomeSink } from '../../log/log.ts'
 import type { StreamLog, StreamOwner, StreamSettings } from '../../log/stream-log.ts'
 import type { MessageTable } from '../../message/message-table.ts'
+import type { ReadSlabs } from '../../message/read-slabs.ts'
 import {
   enqueueEntryAt,
   expiryWords,
@@ -55,8 +55,7 @@ export interface WalLogParts {
   /** Tells gateways how far the log is synced (see CommitProgress). */
   readonly durable: SharedArrayBuffer
   readonly arena: Arena
-  readonly slabs: SlabWriter
-  readonly readSlabs: SlabWriter
+  readonly readSlabs: ReadSlabs
   readonly messages: MessageTable
   readonly reclaimer: SlabReclaimer
   readonly generationBytes: number
