@@ -47,6 +47,8 @@ const retryMs = 1000
 const retryMsMax = 60_000
 /** The most problems that are remembered as reported, so that each is logged only once. */
 const reportedMax = 1000
+/** The bytes of dead letters that may be on their way between all shards. Each shard may exceed its part by one message. */
+const forwardedBytesMax = 32 * 1024 * 1024
 
 export class DeadLetters implements DeathSink, TimerOwner {
   /**
@@ -266,15 +268,31 @@ export class DeadLetters implements DeathSink, TimerOwner {
     // The message may need one extent more than before, since its head may have grown into another
     // slab.
     if (!dispatcher.hasRoom(to, words, flags, 1)) return false
-    this.starved = !copier.copyUnder(words, 0, this.entry)
+    const bodySize = words[5] as number
+    this.starved =
+      (to.remote.length > 0 && !this.mayForward(bodySize)) ||
+      !copier.copyUnder(words, 0, this.entry)
     if (this.starved) return false
-    this.stepsLeft -=
-      Math.floor((words[5] as number) / bodyBytesPerStep) + to.local.length * stepsPerCopy
+    this.stepsLeft -= Math.floor(bodySize / bodyBytesPerStep) + to.local.length * stepsPerCopy
     const receipt = this.receiptFor(death, open, to)
     dispatcher.send(to, copier.words, flags, -1, receipt)
+    for (const { peer } of to.remote) peer.deadLetterBytes.add(bodySize, peer.lane.ring.total)
     if (receipt === undefined) this.end(death)
     copier.close()
     return true
+  }
+
+  /** Nothing is freed before the other shard has made a second copy, so first copies must not fill the arena. */
+  private mayForward(bodySize: number): boolean {
+    const { arena, peers, shards } = this.state
+    let bytes = 0
+    for (const peer of peers) {
+      if (peer === undefined || peer.deadLetterBytes.bytes === 0) continue
+      peer.deadLetterBytes.release(peer.lane.ring.releasedTotal())
+      bytes += peer.deadLetterBytes.bytes
+    }
+    const slabs = Math.floor((2 * bodySize) / arena.slabBytes)
+    return bytes < forwardedBytesMax / shards && slabs <= arena.slabCount - arena.used()
   }
 
   /** Undefined if no answer has to be awaited, since all targets take the message at once. */

@@ -2,6 +2,7 @@
 // publishes and the answers about those.
 
 import type { Arena } from '../../shared/bus/arena.ts'
+import { BytesAhead } from '../../shared/bus/bytes-ahead.ts'
 import { Doorbell } from '../../shared/bus/doorbell.ts'
 import { ControlAssembler, Lane } from '../../shared/bus/lane.ts'
 import { RingReader, RingWriter } from '../../shared/bus/ring.ts'
@@ -26,6 +27,8 @@ export class PeerLink {
   readonly arrivals: ConfirmTracker
   /** The receipt of each of those messages, which enters it into `arrivals`. */
   readonly arrivalReceipt: Receipt
+  /** The bodies of dead letters that the peer has not copied yet. */
+  readonly deadLetterBytes: BytesAhead = new BytesAhead()
   private readonly lastReference: Float64Array
   /** Senders of the messages that were forwarded to the peer, in the order in which it answers. */
   private readonly listeners: AnswerListener[]

@@ -1,0 +1,23 @@
+import { expect, test } from 'vitest'
+import { slabBytes } from '../../../shared/bus/arena.ts'
+import { Client, limit } from './client.ts'
+
+test('dead letters for a shard that is behind leave it the memory for their copies', () => {
+  const client = new Client(2, 4096, slabBytes)
+  const { node } = client
+  const [source, dead] = [client.exchange(0, 'fanout', []), client.exchange(0, 'fanout', [])]
+  const target = client.queue(1, limit(1, 'drop-head'))
+  client.bindQueue(dead, target)
+  const { arena, peers } = node.shard(1).state
+  const toDead = ['x-dead-letter-exchange', { type: 'S', value: dead }] as const
+  for (let i = 0; i < 60; i++)
+    client.bindQueue(source, client.queue(0, [...limit(0, 'drop-head'), toDead]))
+  const [sender] = peers.splice(0, 1, undefined)
+  client.channel.ingress = 0
+  client.publish(source, undefined, 'x'.repeat(slabBytes / 2))
+  node.settle()
+  expect(arena.used()).toBeLessThan(15)
+  peers[0] = sender
+  node.settle()
+  expect([client.count(target), node.messageCount()]).toEqual([1, 1])
+})
