@@ -13,6 +13,12 @@ export type ReadAt = (
   position: number,
 ) => number
 
+/**
+ * A buffer up to this size is used again. Readers may still refer to an old one, and an idle thread collects no
+ * garbage, so one for each reader of a large message could keep the memory alarm on.
+ */
+const keptBytesMax = 32 * 1024 * 1024
+
 export class ReadWindow {
   /** The bytes that were read. They are there until the next `find`. */
   bytes: Buffer
@@ -56,9 +62,9 @@ export class ReadWindow {
   private load(fd: number, position: number, size: number, limit: number): number {
     const wanted = Math.min(Math.max(size, this.bytesMin), limit - position)
     if (wanted < size) return -1
-    if (wanted > this.bytes.length || this.bytes.length > 4 * Math.max(wanted, this.bytesMin)) {
-      this.bytes = Buffer.allocUnsafeSlow(wanted)
-    }
+    const { length } = this.bytes
+    if (wanted > length || length > Math.max(4 * wanted, keptBytesMax))
+      this.bytes = Buffer.allocUnsafeSlow(Math.max(wanted, Math.min(2 * length, keptBytesMax)))
     this.fd = -1
     this.size = this.readAt(fd, this.bytes, 0, wanted, position)
     this.fd = fd

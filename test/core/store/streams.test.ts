@@ -514,3 +514,17 @@ test('a reader finds its place if retention removes the segment that it has just
   cursor.close()
   expect(cursor.startOffset).toBe(10)
 })
+
+test('the readers of large messages share a few buffers, and a huge one is given up', () => {
+  const window = new ReadWindow((_fd, _bytes, _at, size) => size, 64)
+  const buffers = new Set<Buffer>()
+  const read = (fd: number, size: number): void => {
+    for (const each of [4, size]) window.find(fd, 0, each, size)
+    buffers.add(window.bytes)
+  }
+  for (let fd = 0; fd < 50; fd++) read(fd, 1e6 + fd)
+  expect(buffers.size).toBe(2)
+  read(50, 1e8)
+  read(51, 100)
+  expect(window.bytes.length).toBeLessThan(4e7)
+})
