@@ -82,17 +82,21 @@ describeBrokers(
       const { name, api } = await addAccount(use(), 'management', vhost)
       const channel = await (await use().connect({ vhost })).createConfirmChannel()
       await channel.assertQueue('q')
-      for (let i = 0; i < 16; i++) channel.sendToQueue('q', Buffer.alloc(1 << 20, 1))
+      // An answer has six times these bytes, and must not fit into the buffers of the sockets on its way.
+      for (let i = 0; i < 80; i++) channel.sendToQueue('q', Buffer.alloc(1 << 16, 1))
       await channel.waitForConfirms()
-      const line = `GET /api/queues/${vhost}/q/peek?count=16&truncate=2000000 HTTP/1.1`
-      const peek = () => raw().send(line, 'host: x', 'connection: close', login(name), '', '')
+      const line = `GET /api/queues/${vhost}/q/peek?count=80&truncate=65536 HTTP/1.1`
+      const peek = (...more: string[]) =>
+        raw().send(line, 'host: x', 'connection: close', login(name), ...more, '', '')
       const unread = [peek(), peek()]
       for (const { socket } of unread) socket.once('data', () => socket.pause())
       await eventually('both are being answered', () => unread.every(({ text }) => text !== ''))
-      const waiting = peek()
+      const waiting = peek('expect: 100-continue')
+      await eventually('the third has arrived', () => waiting.text !== '')
       await api.get('/whoami')
       await admin().put(`/users/${name}`, { password: name, tags: '' })
       await setTimeout(admissionMs)
+      expect(waiting.text.slice(0, 400).trim()).toBe('HTTP/1.1 100 Continue')
       for (const { socket } of unread) socket.destroy()
       expect(await waiting.lastStatus()).toBe('401')
     })
