@@ -172,10 +172,11 @@ export interface Log {
    * the end.
    */
   fetch(log: QueueLog): void
-  /**
-   * Makes the next `fetch` begin again with the first message on disk. Not allowed while one is
-   * under way.
-   */
+  /** Whether a `fetch` waits for the disk. One that waits for memory does not count. */
+  isReading(log: QueueLog): boolean
+  /** Whether the node has more messages in memory than its backlogs should keep there. */
+  isMemoryShort(): boolean
+  /** Makes the next read begin again with the first message on disk. Not allowed while `isReading`. */
   rewind(log: QueueLog): void
   /**
    * Begins to read the messages in `wanted`, out of those of a queue that are on disk only. The set
@@ -240,6 +241,14 @@ export class MemoryLog implements Log {
   }
 
   fetch(_log: QueueLog): void {}
+
+  isReading(_log: QueueLog): boolean {
+    return false
+  }
+
+  isMemoryShort(): boolean {
+    return false
+  }
 
   rewind(_log: QueueLog): void {}
 

@@ -31,6 +31,13 @@ export class ArrivalMarks {
     return times[(after < 0 ? positions.length : after) - 1] ?? 0
   }
 
+  /** Takes over the marks that `later` has for the messages from `position` on. */
+  append(later: ArrivalMarks, position: number): void {
+    later.forgetBefore(position)
+    for (const [i, marked] of later.positions.entries())
+      this.note(Math.max(marked, position), later.times[i] as number)
+  }
+
   /** Forgets messages before `position`. */
   forgetBefore(position: number): void {
     const { positions, times } = this

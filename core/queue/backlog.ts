@@ -11,11 +11,13 @@ import type { ShardClock } from '../time/clock.ts'
 import type { TimerWheel } from '../time/timer-wheel.ts'
 import type { Annotations } from './annotations.ts'
 import type { ReadyList } from './ready-list.ts'
+import type { PagingQueue } from './returned-paging.ts'
+import { ReturnedPaging } from './returned-paging.ts'
 import type { WaitingDeathsQueue } from './waiting-deaths.ts'
 import { WaitingDeaths } from './waiting-deaths.ts'
 
 /** What this file needs of the queue. */
-export interface BacklogQueue extends WaitingDeathsQueue {
+export interface BacklogQueue extends WaitingDeathsQueue, PagingQueue {
   readonly history: DeliveryHistory | undefined
   /** Headers that consumers have added to messages when they gave them back. */
   readonly annotations: Annotations | undefined
@@ -45,6 +47,8 @@ export class Backlog implements BacklogOwner {
   private readonly context: BacklogContext
   /** Messages that are to be dead-lettered and have to wait. Undefined until it is needed. */
   waitingDeaths: WaitingDeaths | undefined
+  /** Undefined until there are messages that can be read back. */
+  returnedPaging: ReturnedPaging | undefined
   /**
    * Positions of messages that the log has but `list` does not count, because they are being moved
    * or dead-lettered, or wait for that. They may lie among those that wait on disk only.
@@ -62,6 +66,7 @@ export class Backlog implements BacklogOwner {
     this.context = context
     this.log = undefined
     this.waitingDeaths = undefined
+    this.returnedPaging = undefined
     this.inTransit = undefined
     this.restoredFrom = Number.POSITIVE_INFINITY
   }
@@ -200,6 +205,7 @@ export class Backlog implements BacklogOwner {
     this.list.stored.drop()
     this.endMeasuring()
     this.waitingDeaths?.destroy()
+    this.returnedPaging?.destroy()
     this.inTransit = undefined
   }
 
@@ -245,8 +251,7 @@ export class Backlog implements BacklogOwner {
   restoreEnd(next: number, deliveredTo: number): void {
     this.list.startAt(next, deliveredTo)
     const readableTo = Math.min(this.list.stored.to, this.restoredFrom)
-    if (readableTo > 0 || this.waitingDeaths !== undefined)
-      this.ensureWaitingDeaths().pageOut(readableTo)
+    if (readableTo > 0 || this.waitingDeaths !== undefined) this.noteReadable(readableTo)
     this.postponeDying()
     this.queue.readBack()
   }
@@ -270,7 +275,16 @@ export class Backlog implements BacklogOwner {
   pageOut(to: number, bytes: number): void {
     const { messages, queueMemoryBudget } = this.context
     this.list.pageOut(to, Math.min(queueMemoryBudget, bytes), messages)
+    this.noteReadable(to)
+  }
+
+  /** All persistent messages below `to` can be read back from disk. */
+  private noteReadable(to: number): void {
+    const { queue, list, log, context } = this
     this.ensureWaitingDeaths().pageOut(to)
+    this.returnedPaging ??= new ReturnedPaging(queue, list, log as QueueLog, context)
+    this.returnedPaging.readableTo = Math.max(this.returnedPaging.readableTo, to)
+    this.returnedPaging.schedule()
   }
 
   undeliveredFrom(): number {

@@ -250,9 +250,8 @@ export class Bounds implements ExpiryOwner, TimerOwner {
   returned(row: number, position: number): boolean {
     const at = this.timeOf(position)
     if (at <= this.context.clock.now) return true
-    // After a move that failed, it may be on disk again where the length limit has passed already.
-    if (position < this.droppedTo && this.queue.lowest.stored.spans(position))
-      this.droppedTo = position
+    // After a move that failed, it may be on disk again.
+    if (this.queue.lowest.stored.spans(position)) this.storedAgain(position)
     if (at < never) {
       this.expiry.show(position)
       if (at < this.frontDue) this.armFront(at)
@@ -261,6 +260,11 @@ export class Bounds implements ExpiryOwner, TimerOwner {
       this.limit.bytes += this.context.messages.bodySize[row] as number
     }
     return false
+  }
+
+  /** A message is on disk only again, where the length limit may have passed already. */
+  storedAgain(position: number): void {
+    this.droppedTo = Math.min(this.droppedTo, position)
   }
 
   /** A message was moved within the queue and keeps its time. It counts as the new message now. */

@@ -230,10 +230,13 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
       this.die(row, position, 'expired')
       return
     }
-    if (this.levels.at(position)?.takeBack(row, position) !== true) {
-      this.ready.giveBack(row, position)
-    }
+    if (this.levels.at(position)?.takeBack(row, position) !== true) this.giveBack(row, position)
     this.context.wake(this.queue)
+  }
+
+  private giveBack(row: number, position: number): void {
+    this.ready.giveBack(row, position)
+    this.levels.at(position)?.returnedPaging?.schedule()
   }
 
   /** A consumer has given a message back; `failed`: the attempt counts for the delivery limit. */
@@ -262,7 +265,7 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
         return
       }
     }
-    this.ready.giveBack(row, position)
+    this.giveBack(row, position)
     this.context.wake(this.queue)
   }
 
@@ -551,6 +554,10 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
 
   restoreAnnotation(position: number, table: Uint8Array): void {
     this.counts?.restoreAnnotation(position, table)
+  }
+
+  storedAgain(position: number): void {
+    this.bounds?.storedAgain(position)
   }
 
   readBack(): void {

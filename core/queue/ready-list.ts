@@ -152,6 +152,10 @@ export class ReadyList implements WaitingList {
     return this.returned.count
   }
 
+  eachReturned(onMessage: (row: number, position: number) => void): void {
+    this.returned.each(0, this.returned.count, onMessage)
+  }
+
   removeReturnedAt(position: number): number {
     return this.returned.remove(position)
   }
@@ -237,11 +241,27 @@ export class ReadyList implements WaitingList {
       if (!stored.take()) return false
       returned.push(stored.takenRow, stored.takenPosition)
     }
-    while (this.count > 0 && this.base <= position) {
-      returned.push(this.ring[this.head] as number, this.base)
+    this.returnNew(position + 1)
+    return true
+  }
+
+  /**
+   * Moves the messages in memory that are below `to`, and before the part on disk, to those that were
+   * given back. Returns the position at which that part begins or, without one, the new messages.
+   */
+  gatherFront(to: number): number {
+    const { returned, stored } = this
+    while (stored.take()) returned.push(stored.takenRow, stored.takenPosition)
+    if (stored.onDisk > 0) return stored.diskFrom
+    this.returnNew(to)
+    return this.base
+  }
+
+  private returnNew(to: number): void {
+    while (this.count > 0 && this.base < to) {
+      this.returned.push(this.ring[this.head] as number, this.base)
       this.remove(this.base, false)
     }
-    return true
   }
 
   levelToRead(): number {
@@ -271,7 +291,7 @@ export class ReadyList implements WaitingList {
     if (stored.size() === 0) {
       if (!this.keepHead(to, budget, messages)) return
     } else if (this.returned.count > 0) {
-      // After a restart, messages that were not yet moved to disk come after those that were.
+      // Restored and returned messages that could not be read back yet come after those on disk.
       dropped = this.dropReturned(to, messages)
     }
     const from = dropped > 0 ? stored.to : this.base

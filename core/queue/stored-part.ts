@@ -7,6 +7,7 @@ import type { SizedSpan } from '../log/log.ts'
 import type { MessageTable } from '../message/message-table.ts'
 import { ArrivalMarks } from './arrival-marks.ts'
 import type { ClearedMessages } from './cleared-messages.ts'
+import type { StoredFront } from './stored-front.ts'
 import { SureBytes } from './sure-bytes.ts'
 import { notThere, removedOnDisk } from './waiting-list.ts'
 
@@ -154,6 +155,21 @@ export class StoredPart {
     this.onDisk += count
     this.diskBytes += bytes
     this.to = to
+  }
+
+  /**
+   * The messages of `front` are on disk only, before all others. None may be in memory here. A part
+   * that was empty ends at `to`.
+   */
+  prepend(front: StoredFront, to: number): void {
+    if (this.onDisk === 0) this.extend(0, 0, front.from, to, [])
+    else if (this.arrivals !== undefined) front.arrivals.append(this.arrivals, this.diskFrom)
+    this.sure?.forgetBefore(this.diskFrom)
+    this.sure?.prepend(front.spans)
+    this.arrivals = front.arrivals
+    this.onDisk += front.count
+    this.diskBytes += front.bytes
+    this.diskFrom = front.from
   }
 
   /** The message at `position` leaves memory. It came at `time` (see ArrivalMarks). */

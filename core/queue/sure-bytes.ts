@@ -14,13 +14,19 @@ export class SureBytes {
   total = 0
   /** The bodies may have so many bytes more than `total`, apart from a span that is being measured. */
   unmeasured = 0
-  private readonly spans: Span[] = []
+  private spans: Span[] = []
 
   /** Adds a span behind all others. */
   extend(span: SizedSpan): void {
     this.spans.push(span)
     this.total += span.bytes
     this.unmeasured += span.unmeasured
+  }
+
+  /** Adds spans of known sizes before all others. */
+  prepend(spans: readonly SizedSpan[]): void {
+    this.spans = [...spans, ...this.spans]
+    for (const { bytes } of spans) this.total += bytes
   }
 
   /** The message at `position` is on disk only again, or has been measured. */

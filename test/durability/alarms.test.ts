@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { ChannelModel, ConfirmChannel } from 'amqplib'
-import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import type { Broker } from '../support/broker.ts'
 import { startWarren } from '../support/broker.ts'
 import { Clients, consume } from '../support/clients.ts'
@@ -73,6 +73,40 @@ describe.each([
     await eventually('all is delivered', () => consumer.messages.length === sent, alarmMs)
   }, 300_000)
 })
+
+test('the memory alarm ends when a consumer gives back the backlog that it had taken', async () => {
+  const settings = ['vm_memory_high_watermark.absolute=400MiB', 'shards=1']
+  const clients = new Clients(await startWarren({ settings }))
+  onTestFinished(async () => {
+    await clients.close()
+    await clients.broker.stop()
+  })
+  const { connection, channel } = await publisher(clients)
+  const { queue } = await channel.assertQueue('backlog')
+  const count = 400
+  for (let i = 0; i < count; i++) {
+    channel.sendToQueue(queue, Buffer.alloc(MIB, i), { persistent: true })
+    if (i % 8 === 7) await channel.waitForConfirms()
+  }
+  const takeAll = async (noAck: boolean) => {
+    const consumer = await clients.channel()
+    let taken = 0
+    await consumer.consume(
+      queue,
+      (message) => {
+        if (message?.content.at(-1) === taken % 256) taken++
+      },
+      { noAck },
+    )
+    await eventually('all is delivered in order', () => taken === count, alarmMs)
+    return consumer
+  }
+  const greedy = await takeAll(false)
+  const probe = setInterval(() => channel.sendToQueue('nowhere', Buffer.alloc(0)), 50)
+  await next(connection, 'blocked').finally(() => clearInterval(probe))
+  await Promise.all([next(connection, 'unblocked'), greedy.close()])
+  await takeAll(true)
+}, 300_000)
 
 describe('disk alarm', () => {
   const folder = mkdtempSync(join(tmpdir(), 'warren-alarms-'))

@@ -67,6 +67,8 @@ export class WalQueue implements QueueLog {
   readonly runs: StoredRun[]
   /** A read is under way. */
   fetching: boolean
+  /** The log thread has the request of that fetch. */
+  isReading: boolean
   /** All messages below this position have been read back, as far as they were on disk only. */
   loadedTo: number
   deleted: boolean
@@ -82,6 +84,7 @@ export class WalQueue implements QueueLog {
     this.alive.skipTo(this.base)
     this.runs = []
     this.fetching = false
+    this.isReading = false
     this.loadedTo = 0
     this.deleted = false
     this.trackedFrom = this.base

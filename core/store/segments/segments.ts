@@ -275,7 +275,7 @@ export class Segments {
     this.send()
   }
 
-  private memoryLeft(): number {
+  memoryLeft(): number {
     const { arena, memoryBudget } = this.parts
     return memoryBudget - arena.used() * arena.slabBytes
   }
@@ -320,6 +320,7 @@ export class Segments {
     if (!requests.hasRoom(readRequestWords) || !slabs.take(size + 4)) return false
     const at = (slabs.at + 3) & ~3
     run.isBegun = true
+    queue.isReading = true
     const bytesToCopy = size + (run.parts?.bytes ?? 0)
     const fetch = { queue, run, slab: slabs.slab, at, size, bytesToCopy, isLarge }
     this.bytesToCopy += bytesToCopy
@@ -361,6 +362,7 @@ export class Segments {
     const fetch = this.fetches.remove(request)
     assert(fetch !== undefined, 'each read is answered once')
     const { queue, run, slab, at, size: asked } = fetch
+    queue.isReading = false
     this.bytesToCopy -= fetch.bytesToCopy
     if (fetch.isLarge) this.largeReads--
     const [loadedTo, partBytes] = [queue.loadedTo, run.parts?.bytes ?? 0]

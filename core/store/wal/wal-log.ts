@@ -443,6 +443,14 @@ export class WalLog implements Log, StreamAppender {
     return this.segments.readSome(log as WalQueue, wanted, sink)
   }
 
+  isReading(log: QueueLog): boolean {
+    return (log as WalQueue).isReading
+  }
+
+  isMemoryShort(): boolean {
+    return this.segments.memoryLeft() <= 0
+  }
+
   rewind(log: QueueLog): void {
     this.segments.rewind(log as WalQueue)
   }

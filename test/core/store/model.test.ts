@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import type { Backlog } from '../../../core/queue/backlog.ts'
 import type { WaitingMessage } from '../../../core/queue/browse.ts'
 import { browse } from '../../../core/queue/browse.ts'
 import { DiskScan } from '../../../core/queue/disk-scan.ts'
@@ -132,6 +133,7 @@ class Model {
       publish: () => this.publish(random.chance(0.25) ? ids : [queue()]),
       get: () => this.get(queue()),
       settle: () => this.settle(),
+      giveBack: () => this.giveBack(),
       commit: () => this.store.commit(),
       // The answers of the log thread cross what the shard does meanwhile.
       flush: () => this.store.log.flush(),
@@ -151,6 +153,7 @@ class Model {
       publish: 400,
       get: 250,
       settle: 170,
+      giveBack: 6 * rare,
       commit: 60,
       flush: 30,
       turn: 40,
@@ -320,6 +323,20 @@ class Model {
     const requeues = random.chance(0.25)
     this.store.settleTag(delivery.tag, requeues ? Outcome.requeue : Outcome.complete)
     if (requeues) this.add(delivery.queue, delivery.message)
+  }
+
+  /** A consumer dies. What it had leaves memory, as it would after a second that the clock cannot pass. */
+  private giveBack(): void {
+    for (let left = this.random.below(3); this.unsettled.length > left; ) {
+      const { tag, queue, message } = this.takeAny(this.unsettled) as Delivery
+      this.store.settleTag(tag, Outcome.requeue)
+      this.add(queue, message)
+    }
+    for (const { owner } of this.store.log.queues.values()) {
+      const { returnedPaging } = owner as Backlog
+      returnedPaging?.destroy()
+      returnedPaging?.onTimer()
+    }
   }
 
   private tick(): void {

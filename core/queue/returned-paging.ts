@@ -1,0 +1,102 @@
+// Lets messages that consumers have given back leave memory again while the node is short of it.
+// Otherwise a consumer that took a whole backlog and then died would leave a memory alarm behind.
+//
+// The part of a queue that is on disk only is one range of positions, and reading it brings back each
+// unsettled message in there. So it can grow towards the front only as far as the last message that
+// does not wait, such as one that another consumer has.
+
+import type { Log, QueueLog } from '../log/log.ts'
+import type { MessageTable } from '../message/message-table.ts'
+import type { ShardClock } from '../time/clock.ts'
+import type { TimerOwner, TimerWheel } from '../time/timer-wheel.ts'
+import type { ReadyList } from './ready-list.ts'
+import { StoredFront } from './stored-front.ts'
+
+export interface PagingQueue {
+  /** The part on disk now begins further in front, at `position`. */
+  storedAgain(position: number): void
+}
+
+export interface PagingContext {
+  readonly messages: MessageTable
+  readonly log: Log
+  readonly clock: ShardClock
+  readonly timers: TimerWheel
+}
+
+/**
+ * Other consumers have `waitMs` to take the messages. An attempt passes over all that were given back,
+ * so it waits a millisecond longer for each `messagesPerMs` of them.
+ */
+const waitMs = 1000
+const messagesPerMs = 500
+
+export class ReturnedPaging implements TimerOwner {
+  /** All persistent messages below this position can be read back from disk. */
+  readableTo = 0
+  private readonly queue: PagingQueue
+  private readonly list: ReadyList
+  private readonly log: QueueLog
+  private readonly context: PagingContext
+  private timer = -1
+
+  constructor(queue: PagingQueue, list: ReadyList, log: QueueLog, context: PagingContext) {
+    this.queue = queue
+    this.list = list
+    this.log = log
+    this.context = context
+  }
+
+  /** Plans an attempt, if there are messages for it. */
+  schedule(): void {
+    const count = this.list.returnedCount()
+    if (this.timer >= 0 || count === 0) return
+    const { clock, timers } = this.context
+    this.timer = timers.add(clock.now + waitMs + count / messagesPerMs, this, 0)
+  }
+
+  onTimer(): number {
+    this.timer = -1
+    const { log } = this.context
+    const count = this.list.returnedCount()
+    if (count === 0 || !log.isMemoryShort() || this.readableTo < this.list.stored.to) return 1
+    if (log.isReading(this.log) || !this.pageOut()) this.schedule()
+    return count
+  }
+
+  destroy(): void {
+    if (this.timer >= 0) this.context.timers.cancel(this.timer)
+    this.timer = -1
+  }
+
+  /** False if a message that does not wait has kept others in memory. */
+  private pageOut(): boolean {
+    const { list, readableTo } = this
+    const { log, messages } = this.context
+    const end = list.gatherFront(readableTo)
+    let front = new StoredFront()
+    let isComplete = true
+    let next = log.nextAlive(this.log, 0)
+    list.eachReturned((row, position) => {
+      if (position >= end || !log.isAlive(this.log, position)) return
+      if (position > next && front.count > 0) {
+        front = new StoredFront()
+        isComplete = false
+      }
+      if (position < readableTo) front.add(position, row, messages)
+      next = log.nextAlive(this.log, position + 1)
+    })
+    if (front.count === 0) return isComplete
+    if (next < end) return false
+    list.removeReturned((row, position) => {
+      if (position < front.from || position >= front.to) return false
+      if (!log.isAlive(this.log, position)) return false
+      messages.release(row)
+      return true
+    })
+    list.stored.prepend(front, readableTo)
+    log.rewind(this.log)
+    this.queue.storedAgain(front.from)
+    return isComplete
+  }
+}
