@@ -13,7 +13,7 @@ import type {
   DeliveryEvents,
   SlotKind,
 } from '../../shared/bus/gateway-port.ts'
-import { NodeWord } from '../../shared/bus/link.ts'
+import { fewSlabsBit, NodeWord } from '../../shared/bus/link.ts'
 import type { Answer, RequestName } from '../../shared/bus/replies.ts'
 import { contiguousMax } from '../../shared/bus/slab-writer.ts'
 import { copyBytes } from '../../shared/bytes/copy.ts'
@@ -366,7 +366,10 @@ export class BusChannel implements ConnectionPart, Unsent {
   onPublished(): void {
     this.published++
     // A plain read is enough: it does not matter if an alarm stops the client one message later.
-    if (this.connection.port.nodeWords[NodeWord.alarms] === 0) return
+    if (this.connection.port.nodeWords[NodeWord.alarms] !== 0) this.waitForAlarm()
+  }
+
+  private waitForAlarm(): void {
     this.connection.waits |= Wait.alarm
     // The caller has yet to forget the message. If it were interrupted, it would free its room twice.
     try {
@@ -474,6 +477,8 @@ export class BusChannel implements ConnectionPart, Unsent {
   private keep(publish: UnsentPublish): void {
     this.unsent = [...this.unsent, publish]
     this.connection.retryLater(this)
+    const alarms = this.connection.port.nodeWords[NodeWord.alarms] as number
+    if ((alarms & fewSlabsBit) !== 0) this.waitForAlarm()
   }
 
   private send(publish: UnsentPublish): boolean {

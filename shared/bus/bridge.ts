@@ -21,7 +21,7 @@ import { Doorbell } from './doorbell.ts'
 import { GatewayLink } from './gateway-link.ts'
 import { Lane } from './lane.ts'
 import type { LinkMemory } from './link.ts'
-import { NodeWord } from './link.ts'
+import { Alarm, fewSlabsBit, NodeWord } from './link.ts'
 import type { GatewayStart } from './mail.ts'
 import { RingReader, RingWriter } from './ring.ts'
 import { SlabReclaimer } from './slab-reclaimer.ts'
@@ -165,9 +165,10 @@ export class Bridge {
   }
 
   private sendAlarms(): void {
-    const { nodeWords } = this.ends
+    const { arena, nodeWords } = this.ends
     if (nodeWords === undefined) return
-    const alarms = Atomics.load(nodeWords, NodeWord.alarms)
+    let alarms = Atomics.load(nodeWords, NodeWord.alarms)
+    if ((alarms & Alarm.memory) !== 0 && isNearlyFull(arena)) alarms |= fewSlabsBit
     if (alarms === this.alarms) return
     this.alarms = alarms
     this.sender.meta({ meta: 'alarms', alarms })
@@ -181,6 +182,16 @@ export class Bridge {
     if (this.ends.bell.sleepAsync(seen, this.pump)) setImmediate(this.pump)
   }
 }
+
+/**
+ * Each connection may publish once during an alarm. A message that found no slab here would hold up all behind it in the
+ * socket, also the consumers that could make room. So the gateway has to stop while there is room for what is under way.
+ */
+function isNearlyFull(arena: Arena): boolean {
+  return arena.slabCount - arena.used() < Math.min(slabsForUnderWay, arena.slabCount / 2)
+}
+
+const slabsForUnderWay = 96
 
 function coreEnds(start: CoreMemory): BridgeEnds {
   const arena = new Arena(start.arena)

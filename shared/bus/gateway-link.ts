@@ -127,7 +127,7 @@ export class GatewayLink {
     propsSize: number,
     bodySize: number,
   ): boolean {
-    if (this.mustWait()) return false
+    if (this.mustWait(extraSize + propsSize + bodySize)) return false
     if (this.times.turn !== this.turnSent && !this.sendArrival()) return false
     const index = this.out.reserve(publishWords)
     if (index < 0) return false
@@ -165,7 +165,7 @@ export class GatewayLink {
     bodySize: number,
     extents: readonly number[],
   ): boolean {
-    if (this.mustWait()) return false
+    if (this.mustWait(bodySize)) return false
     const count = extents.length / extentWords
     const size = streamPublishEntryAt + entryWords + extents.length
     const index = this.out.reserve(size)
@@ -205,7 +205,7 @@ export class GatewayLink {
     bodySize: number,
     extents: readonly number[],
   ): boolean {
-    if (this.mustWait()) return false
+    if (this.mustWait(extraSize + propsSize + bodySize)) return false
     if (this.times.turn !== this.turnSent && !this.sendArrival()) return false
     const count = extents.length / extentWords
     const size = publishWords + extents.length
@@ -313,11 +313,12 @@ export class GatewayLink {
   }
 
   // HOT: once per publish
-  /** Whether no message can be taken now, although the ring may have room. */
-  private mustWait(): boolean {
+  /** Whether no message of `size` bytes can be taken now, although the ring may have room. */
+  private mustWait(size: number): boolean {
     return (
       this.publishesPaused ||
-      (this.window !== undefined && this.window.bytes > bytesAheadMax) ||
+      (this.window !== undefined &&
+        (this.window.bytes > bytesAheadMax || this.window.lacksSlabs(size))) ||
       (this.ahead.bytes > bytesAheadMax && this.isFarAhead()) ||
       (this.out.ring.total >= this.crowdedAt && this.isCrowded())
     )

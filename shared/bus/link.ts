@@ -78,6 +78,8 @@ export const NodeWord = {
 } as const
 /** What can run short. */
 export const Alarm = { memory: 1, disk: 2 } as const
+/** A bridge adds this to a memory alarm when its gateway has to hold back even the first large message of a connection. */
+export const fewSlabsBit = 4
 
 export function createNodeWords(): SharedArrayBuffer {
   return new SharedArrayBuffer(64)

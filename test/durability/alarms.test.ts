@@ -30,6 +30,13 @@ async function publisher(
   return { connection, channel: await connection.createConfirmChannel() }
 }
 
+async function clientsOfOwnBroker(settings: string[]): Promise<Clients> {
+  const clients = new Clients(await startWarren({ settings }))
+  // A connection that is blocked cannot close by itself.
+  onTestFinished(() => clients.broker.stop().then(() => clients.close()))
+  return clients
+}
+
 describe.each([
   ['gateway thread', []],
   ['gateway process', ['gateways.amqp.isolation=process']],
@@ -74,13 +81,32 @@ describe.each([
   }, 300_000)
 })
 
+test('a gateway process serves consumers although new publishers keep coming during an alarm', async () => {
+  // The alarm is on from the start, and there is room for 512 MiB of messages.
+  const settings = ['vm_memory_high_watermark.absolute=1MiB', 'gateways.amqp.isolation=process']
+  const clients = await clientsOfOwnBroker(settings)
+  const consumer = await clients.channel()
+  const { queue } = await consumer.assertQueue('flooded', { durable: false })
+  const publishers = await Promise.all(Array.from({ length: 70 }, () => publisher(clients)))
+  const body = Buffer.alloc(8 * MIB)
+  for (const { connection, channel } of publishers) {
+    channel.sendToQueue(queue, body)
+    await next(connection, 'blocked')
+  }
+  const { channel: small } = await publisher(clients)
+  small.sendToQueue('nowhere', Buffer.alloc(100))
+  await within('a small message is confirmed', small.waitForConfirms())
+  let taken = 0
+  await within(
+    'the consumer is served',
+    consumer.consume(queue, () => taken++, { noAck: true }),
+  )
+  await eventually('all is delivered', () => taken === publishers.length, alarmMs)
+}, 300_000)
+
 test('the memory alarm ends when a consumer gives back the backlog that it had taken', async () => {
   const settings = ['vm_memory_high_watermark.absolute=400MiB', 'shards=1']
-  const clients = new Clients(await startWarren({ settings }))
-  onTestFinished(async () => {
-    await clients.close()
-    await clients.broker.stop()
-  })
+  const clients = await clientsOfOwnBroker(settings)
   const { connection, channel } = await publisher(clients)
   const { queue } = await channel.assertQueue('backlog')
   const count = 400
