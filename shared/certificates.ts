@@ -30,7 +30,9 @@ function authorityFiles(config: Config, groups: readonly TlsGroup[]): string[] {
   return [...new Set(groups.map((group) => config[`${group}.cacertfile`]))].filter(Boolean)
 }
 
-export function pemBlocks(text: string, label: 'CERTIFICATE' | 'X509 CRL'): string[] {
+export type PemLabel = 'CERTIFICATE' | 'X509 CRL'
+
+export function pemBlocks(text: string, label: PemLabel): string[] {
   return text.match(new RegExp(`-----BEGIN ${label}-----.+?-----END ${label}-----`, 'gs')) ?? []
 }
 

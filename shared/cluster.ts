@@ -40,8 +40,22 @@ export interface ProcessFacts {
   readonly dataDir?: string
   readonly listeners?: readonly ListeningAddress[]
   readonly certificates?: readonly CertificateFile[] | undefined
+  /** Why its TLS files are unusable. */
+  readonly tlsProblem?: string | undefined
+  readonly settings?: SettingDigests
   /** What lets the command line in on the machine of that node (see gateways/http/local-token.ts). */
   readonly localToken: { readonly file: string; readonly token: string }
+}
+
+/** A digest of each setting that should be the same on all nodes, unless it has its default. */
+export type SettingDigests = Readonly<Record<string, string>>
+
+/** The keys in which two nodes differ; none if one of them has not told its settings. */
+export function differingSettings(one?: SettingDigests, other?: SettingDigests): string[] {
+  if (one === undefined || other === undefined) return []
+  return Object.keys({ ...one, ...other })
+    .filter((key) => one[key] !== other[key])
+    .sort()
 }
 
 /** JetStream keeps five replicas at most, and fewer than three survive no failure. */

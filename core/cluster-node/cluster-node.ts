@@ -5,7 +5,12 @@ import { availableParallelism } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Audit } from '../../shared/audit.ts'
 import type { CommandAnswer, CommandName, CommandOf } from '../../shared/bus/commands.ts'
-import type { ClusterMember, NodeAction, ProcessFacts } from '../../shared/cluster.ts'
+import type {
+  ClusterMember,
+  NodeAction,
+  ProcessFacts,
+  SettingDigests,
+} from '../../shared/cluster.ts'
 import { actionRefusal, leaderMoves } from '../../shared/cluster.ts'
 import type { ListeningAddress } from '../../shared/listening-address.ts'
 import type { ErrorFields, Log } from '../../shared/log.ts'
@@ -39,6 +44,7 @@ import type { PeerLeaders } from './other-leaders.ts'
 import { Pings } from './pings.ts'
 import { relay } from './relay.ts'
 import { ServerKeeper } from './server-keeper.ts'
+import { digestSettings } from './setting-digests.ts'
 import { leaderWaitMs, ShardGroup } from './shard-group.ts'
 
 export interface ClusterNodeParts {
@@ -91,6 +97,7 @@ export class ClusterNode {
   private readonly memory: BrokerMemory = new BrokerMemory()
   private readonly processors: number = availableParallelism()
   private readonly memoryLimit: number
+  private readonly settings: SettingDigests
   private resident = { bytes: 0, at: Number.NEGATIVE_INFINITY }
   private knownId: string | undefined
   private paused = true
@@ -103,6 +110,7 @@ export class ClusterNode {
   constructor(parts: ClusterNodeParts) {
     const length = parts.loaded.config['cluster.leaders']
     this.parts = parts
+    this.settings = digestSettings(parts.loaded.config)
     this.memoryLimit = highWatermarkBytes(parts.loaded.config, availableBytes())
     this.groups = Array.from({ length }, (_, group) => this.createGroup(group))
     this.first = this.group(registryGroup)
@@ -116,6 +124,7 @@ export class ClusterNode {
       freeSpace: this.freeSpace,
     })
     this.pings = new Pings({
+      settings: this.settings,
       ...parts,
       memberships: this.groups.map((group) => group.membership),
       status: () => this.first.status(performance.now()),
@@ -404,6 +413,8 @@ export class ClusterNode {
         dataDir: this.parts.directory.path,
         listeners: listening,
         certificates: this.certificates.files,
+        tlsProblem: this.certificates.problem,
+        settings: this.settings,
         localToken,
       },
     }

@@ -4,6 +4,8 @@ import { randomUUID } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
 import { monotonicNow } from '../../shared/clock.ts'
+import type { SettingDigests } from '../../shared/cluster.ts'
+import { differingSettings } from '../../shared/cluster.ts'
 import type { Log } from '../../shared/log.ts'
 import type { ClusterClock } from '../cluster/cluster-clock.ts'
 import { findNode } from '../cluster/member-list.ts'
@@ -19,6 +21,7 @@ export interface PingParts {
   readonly memberships: readonly Membership[]
   readonly clock: ClusterClock
   readonly log: Log
+  readonly settings: SettingDigests
   /** The status of this node in the first group, and what differs in the others. */
   readonly status: () => NodeStatus
   readonly otherGroups: () => readonly GroupStatus[]
@@ -111,10 +114,13 @@ export class Pings {
           setTimeout(resolve, intervalMs)
         })
         await this.send(socket)
-        const { time } = await this.receive(socket, sentAt)
+        const { time, status } = await this.receive(socket, sentAt)
         clock.hear(name, time, from, monotonicNow())
+        const keys = differingSettings(this.parts.settings, status.process?.settings)
         if (clock.differsFromOwn(name))
           this.note(name, 'warn', `node ${name} is up, but its clock differs by seconds`)
+        else if (keys.length > 0)
+          this.note(name, 'warn', `node ${name} is up, but its settings differ: ${keys.join(', ')}`)
         else this.note(name, 'info', `node ${name} is up`)
         await pause
       }

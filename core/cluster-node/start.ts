@@ -1,9 +1,11 @@
 // What `warren start` does on a node that has cluster settings.
 
+import { readFile } from 'node:fs/promises'
 import type { Audit } from '../../shared/audit.ts'
 import { monotonicNow } from '../../shared/clock.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { Log } from '../../shared/log.ts'
+import { findTlsFileProblem } from '../../shared/tls-check.ts'
 import { ClusterClock } from '../cluster/cluster-clock.ts'
 import { findNode, firstList, namesOf } from '../cluster/member-list.ts'
 import type { LoadedConfig } from '../config/load.ts'
@@ -47,6 +49,9 @@ async function start(asked: LoadedConfig): Promise<RunningNode> {
   const unmet = unmetRequirements(asked.config, process.versions.node)
   if (unmet.length > 0) throw new Error(unmet.join('\n'))
   checkDefaults(asked.config)
+  // The listeners open only when the node has a majority, which can be long after its start.
+  const tlsProblem = await findTlsFileProblem(asked.config, readFile)
+  if (tlsProblem !== undefined) throw new Error(`the TLS files are unusable: ${tlsProblem}`)
   checkNatsServer(asked.config['cluster.nats_server'])
   const log = createConsoleLog(asked.config)
   for (const warning of asked.warnings) log.warn(warning)

@@ -7,21 +7,11 @@ import { listenerHost, serviceListeners, tlsGroupOf } from '../../shared/config/
 import type { ListenerAddress } from '../../shared/config/setting.ts'
 import type { TlsGroup, TlsVersion } from '../../shared/config/tls-settings.ts'
 import { versionRange } from '../../shared/config/tls-settings.ts'
-
-/** The files of a certificate and its key. */
-export interface KeyPairPlan {
-  readonly certFile: string
-  readonly keyFile: string
-  readonly passphrase: string
-}
+import type { TlsFilePlan } from '../../shared/tls-check.ts'
+import { planTlsFiles } from '../../shared/tls-check.ts'
 
 /** The TLS settings of one listener. A text that is empty is not set. */
-export interface TlsPlan extends KeyPairPlan {
-  readonly caFile: string
-  readonly crlFile?: string
-  readonly ocspFile?: string
-  /** Further certificates, chosen by the host name that a client asks for. */
-  readonly sniHosts?: readonly KeyPairPlan[]
+export interface TlsPlan extends TlsFilePlan {
   /** Separated by colons, as OpenSSL wants them. */
   readonly ciphers?: string
   readonly groups?: readonly string[]
@@ -156,21 +146,10 @@ function planWeb(
 }
 
 export function planTls(config: Config, group: TlsGroup): TlsPlan {
-  const isCommon = group === 'ssl_options'
   return {
-    certFile: config[`${group}.certfile`],
-    keyFile: config[`${group}.keyfile`],
-    caFile: config[`${group}.cacertfile`],
-    crlFile: config[`${group}.crlfile`],
-    ocspFile: isCommon ? config['ssl_options.ocsp_staple_file'] : '',
-    sniHosts: (isCommon ? config['ssl_options.sni_hosts'] : []).map((host) => ({
-      certFile: host.certfile,
-      keyFile: host.keyfile,
-      passphrase: host.password,
-    })),
+    ...planTlsFiles(config, group),
     groups: config['ssl_options.supported_groups'],
     ciphers: config[`${group}.ciphers`].join(':'),
-    passphrase: config[`${group}.password`],
     verifyPeer: config[`${group}.verify`] === 'verify_peer',
     requirePeer: config[`${group}.fail_if_no_peer_cert`],
     ...versionRange(config[`${group}.versions`]),

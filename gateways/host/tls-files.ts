@@ -1,14 +1,16 @@
 // Reads and checks the files of TLS: certificates, keys, revocation lists and the OCSP response.
 
-import { constants, createPrivateKey, X509Certificate } from 'node:crypto'
+import type { X509Certificate } from 'node:crypto'
+import { constants } from 'node:crypto'
 import { readFileSync, statSync } from 'node:fs'
 import { Socket } from 'node:net'
 import type { SecureContext, SecureContextOptions } from 'node:tls'
 import { createSecureContext, TLSSocket } from 'node:tls'
-import { pemBlocks } from '../../shared/certificates.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import { usedTlsGroups } from '../../shared/config/services.ts'
-import type { KeyPairPlan, TlsPlan } from './listener-plan.ts'
+import type { KeyPairPlan } from '../../shared/tls-check.ts'
+import { checkKeyPair, explained, requirePem } from '../../shared/tls-check.ts'
+import type { TlsPlan } from './listener-plan.ts'
 import { planTls } from './listener-plan.ts'
 import { cheapGroups, isAvailable } from './tls-groups.ts'
 
@@ -32,8 +34,8 @@ export function readTlsFiles(plan: TlsPlan): TlsFiles {
   }
   const { caFile, crlFile, ocspFile, ciphers, minVersion, maxVersion, sniHosts = [] } = plan
   const common: SecureContextOptions = {
-    ...(caFile ? { ca: readPem(caFile, 'CERTIFICATE') } : {}),
-    ...(crlFile ? { crl: readPem(crlFile, 'X509 CRL') } : {}),
+    ...(caFile ? { ca: requirePem(caFile, readFileSync(caFile), 'CERTIFICATE') } : {}),
+    ...(crlFile ? { crl: requirePem(crlFile, readFileSync(crlFile), 'X509 CRL') } : {}),
     ...(ciphers ? { ciphers } : {}),
     ecdhCurve: groupsOf(plan).join(':'),
     minVersion,
@@ -80,14 +82,7 @@ function groupsOf({ groups = [] }: TlsPlan): readonly string[] {
 function readKeyPair(plan: KeyPairPlan, common: SecureContextOptions): KeyPair {
   const { certFile, keyFile, passphrase } = plan
   const [cert, key] = [readFileSync(certFile), readFileSync(keyFile)]
-  const certificate = explained(`${certFile} has no certificate`, () => new X509Certificate(cert))
-  const privateKey = explained(`${keyFile} has no private key, or its password is wrong`, () =>
-    createPrivateKey({ key, passphrase }),
-  )
-  // OpenSSL itself accepts a key of another algorithm, and then fails in every handshake.
-  if (!certificate.checkPrivateKey(privateKey)) {
-    throw new Error(`${keyFile} is not the key of ${certFile}`)
-  }
+  const certificate = checkKeyPair(plan, cert, key)
   const options = { ...common, cert, key, passphrase }
   const context = explained(`${certFile} cannot be used with these ssl_options`, () =>
     createSecureContext(options),
@@ -102,19 +97,4 @@ function readKeyPair(plan: KeyPairPlan, common: SecureContextOptions): KeyPair {
 function withKeyLog(pair: KeyPair): KeyPair {
   new TLSSocket(new Socket(), { secureContext: pair.context }).on('keylog', () => {}).destroy()
   return pair
-}
-
-// Node.js reads only the first revocation list of a text, and takes an empty one as "check nothing".
-function readPem(file: string, label: 'CERTIFICATE' | 'X509 CRL'): string[] {
-  const blocks = pemBlocks(readFileSync(file, 'latin1'), label)
-  if (blocks.length === 0) throw new Error(`${file} has no ${label} in PEM format`)
-  return blocks
-}
-
-function explained<T>(problem: string, read: () => T): T {
-  try {
-    return read()
-  } catch (error) {
-    throw new Error(`${problem} (${(error as Error).message})`)
-  }
 }

@@ -106,6 +106,8 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
       copyFileSync(certificates.serverCertFile, `${node.dataDir}.pem`)
       node.command = [...node.command, '--set', `ssl_options.certfile=${node.dataDir}.pem`]
     }
+    const [odd] = cluster.nodes as [TestNode]
+    odd.command = [...odd.command, '--set', 'management.cors.max_age=7']
     await cluster.start()
   }, timeout)
   afterAll(async () => {
@@ -141,6 +143,14 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
       expect(metrics.includes('rabbitmq_connections ')).toBe(node === leader)
       expect(metrics).toMatch(/^rabbitmq_disk_space_available_bytes \d/m)
     }
+  })
+
+  test('names the settings in which its nodes differ, and not those of their machines', async () => {
+    const [leader] = await cluster.healthy()
+    expect(await (await leader.api('/problems')).text()).toContain(
+      `the leader ${leader.name} in management.cors.max_age. `,
+    )
+    expect(leader.output).toContain('its settings differ: management.cors.max_age')
   })
 
   test('answers about the node that is asked, also if that is a follower', async () => {

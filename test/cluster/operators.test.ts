@@ -293,6 +293,10 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
     const [leader, other] = await cluster.healthy()
     const key = readFileSync(keyFile)
     writeFileSync(keyFile, '')
+    await cluster.until('it is a problem of each node', async () => {
+      const problems = await (await other.api('/problems')).text()
+      return cluster.nodes.every(({ name }) => problems.includes(`files of ${name} are unusable`))
+    })
     for (const verb of ['drain', 'revive'])
       await runWarren(['cluster', verb, leader.name, '--port', String(other.ports.http)])
     expect((await cluster.healthy())[0]).not.toBe(leader)
@@ -303,7 +307,7 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
     await other.end('SIGTERM')
     const onlyHttps = other.command.map((word) => (word === listeners[1] ? 'heartbeat=60' : word))
     expect((await runWarren(onlyHttps.slice(2), { env: amqpOnly })).err).toContain(
-      'has no private key',
+      `the TLS files are unusable: ${keyFile} has no private key`,
     )
     writeFileSync(keyFile, key)
     await cluster.until('TLS works', () =>

@@ -233,6 +233,20 @@ describe.skipIf(externalBroker() !== undefined)('a hardened broker', () => {
     await eventually('the AMQP listener has reloaded', () => reloads() > before)
     writeFileSync(join(dir, 'server.key'), '')
     expect((await admin.post('/tls/reload')).body.reason).toContain('server.key has no private key')
+    await expect
+      .poll(async () => JSON.stringify((await admin.get('/problems')).body))
+      .toContain('server.key has no private key')
+    const settings = [
+      'listeners.ssl.a=5671',
+      `ssl_options.certfile=${dir}/server.pem`,
+      `ssl_options.keyfile=${dir}/server.key`,
+    ]
+    const check = await runWarren([
+      'config',
+      'check',
+      ...settings.flatMap((each) => ['--set', each]),
+    ])
+    expect(check.err).toContain('server.key has no private key')
   })
 
   it('neither collects nor waits for the body of a stranger', async () => {

@@ -1,8 +1,11 @@
-// The certificates of a node's listeners expire soon, or have expired.
+// The certificates of a node's listeners expire soon, have expired, or are unusable.
 
+import { readFile } from 'node:fs/promises'
 import { expiryNoticeMs } from '../../../shared/certificates.ts'
-import { runningNodes } from '../cluster.ts'
+import { findTlsFileProblem } from '../../../shared/tls-check.ts'
+import { otherProcess, runningNodes } from '../cluster.ts'
 import { certificatesOf } from '../health/certificates.ts'
+import { nodeName } from '../node-name.ts'
 import type { Problem } from './problem.ts'
 import type { Watch } from './watch.ts'
 import { duration } from './words.ts'
@@ -37,4 +40,21 @@ async function findOn(node: string, { api, now }: Watch): Promise<Problem[]> {
       remedy: { text: `Put a new certificate into ${file}${where}. It is used at once.` },
     },
   ]
+}
+
+export async function findUnusableTlsFiles({ api, now }: Watch): Promise<Problem[]> {
+  const own = await findTlsFileProblem(api.settings, readFile)
+  const effect = api.host.members.length > 0 ? 'a restart, a drain or a takeover' : 'a restart'
+  return runningNodes(api.host).flatMap((name) => {
+    const reason = name === nodeName ? own : otherProcess(api.host, name)?.tlsProblem
+    if (reason === undefined) return []
+    return {
+      code: 'tls_files_invalid',
+      severity: 'warning',
+      text: `The TLS files of ${name} are unusable: ${reason}. The old certificate is lost with ${effect}.`,
+      object: { type: 'node', name },
+      since: now,
+      remedy: { text: 'Mend the files. They are used at once.' },
+    }
+  })
 }

@@ -1,5 +1,8 @@
-// A node of the cluster is down, or could not take over.
+// A node of the cluster is down, could not take over, or has other settings.
 
+import { differingSettings } from '../../../shared/cluster.ts'
+import { memberNamed } from '../cluster.ts'
+import { nodeName } from '../node-name.ts'
 import type { Problem } from './problem.ts'
 import type { Watch } from './watch.ts'
 
@@ -13,4 +16,22 @@ export function findUnfitNodes({ api, now }: Watch): Problem[] {
     since: now,
     remedy: { text: 'Read the log of that node, and stop no other node until it is back.' },
   }))
+}
+
+export function findDifferingNodes({ api, now }: Watch): Problem[] {
+  const own = memberNamed(api.host, nodeName)?.process?.settings
+  return api.host.members.flatMap(({ name, process }) => {
+    const keys = differingSettings(own, process?.settings)
+    if (keys.length === 0) return []
+    return {
+      code: 'cluster_settings_differ',
+      severity: 'warning',
+      text: `Node ${name} differs from the leader ${nodeName} in ${keys.join(', ')}. So clients may be treated differently there, or after a takeover.`,
+      object: { type: 'node', name },
+      since: now,
+      remedy: {
+        text: 'Compare `warren config show` on both, and restart the node that is wrong with the right settings.',
+      },
+    }
+  })
 }

@@ -3,8 +3,8 @@
 import type { Api } from '../api.ts'
 import { nodeName } from '../node-name.ts'
 import { findAlarms } from './alarms.ts'
-import { findExpiringCertificates } from './certificates.ts'
-import { findUnfitNodes } from './cluster-nodes.ts'
+import { findExpiringCertificates, findUnusableTlsFiles } from './certificates.ts'
+import { findDifferingNodes, findUnfitNodes } from './cluster-nodes.ts'
 import { findDeadLetterCircles } from './dead-letter-circles.ts'
 import { findFillingDisk } from './disk-space.ts'
 import { findFailedLinks } from './failed-links.ts'
@@ -26,6 +26,8 @@ const kinds: readonly ProblemKind[] = [
   findUnfitNodes,
   findFillingDisk,
   findExpiringCertificates,
+  findUnusableTlsFiles,
+  findDifferingNodes,
   findOpenFiles,
   findFailedLinks,
   findThrottledLogins,

@@ -1,0 +1,91 @@
+// Finds what is wrong with the files of TLS. Each error names its file.
+
+import type { Buffer } from 'node:buffer'
+import { createPrivateKey, X509Certificate } from 'node:crypto'
+import type { PemLabel } from './certificates.ts'
+import { pemBlocks } from './certificates.ts'
+import type { Config } from './config/schema.ts'
+import { usedTlsGroups } from './config/services.ts'
+import type { TlsGroup } from './config/tls-settings.ts'
+
+/** The files of a certificate and its key. */
+export interface KeyPairPlan {
+  readonly certFile: string
+  readonly keyFile: string
+  readonly passphrase: string
+}
+
+/** The files of one listener. A text that is empty is not set. */
+export interface TlsFilePlan extends KeyPairPlan {
+  readonly caFile: string
+  readonly crlFile?: string
+  readonly ocspFile?: string
+  /** Further certificates, chosen by the host name that a client asks for. */
+  readonly sniHosts?: readonly KeyPairPlan[]
+}
+
+export function planTlsFiles(config: Config, group: TlsGroup): Required<TlsFilePlan> {
+  const isCommon = group === 'ssl_options'
+  return {
+    certFile: config[`${group}.certfile`],
+    keyFile: config[`${group}.keyfile`],
+    passphrase: config[`${group}.password`],
+    caFile: config[`${group}.cacertfile`],
+    crlFile: config[`${group}.crlfile`],
+    ocspFile: isCommon ? config['ssl_options.ocsp_staple_file'] : '',
+    sniHosts: (isCommon ? config['ssl_options.sni_hosts'] : []).map((host) => ({
+      certFile: host.certfile,
+      keyFile: host.keyfile,
+      passphrase: host.password,
+    })),
+  }
+}
+
+/** The first reason why a listener could not use its files. Only a listener finds those that depend on ciphers. */
+export async function findTlsFileProblem(
+  config: Config,
+  readFile: (file: string) => Promise<Buffer>,
+): Promise<string | undefined> {
+  try {
+    for (const plan of usedTlsGroups(config).map((group) => planTlsFiles(config, group))) {
+      const { caFile, crlFile, ocspFile, sniHosts } = plan
+      for (const pair of [plan, ...sniHosts])
+        checkKeyPair(pair, await readFile(pair.certFile), await readFile(pair.keyFile))
+      if (caFile) requirePem(caFile, await readFile(caFile), 'CERTIFICATE')
+      if (crlFile) requirePem(crlFile, await readFile(crlFile), 'X509 CRL')
+      if (ocspFile) await readFile(ocspFile)
+    }
+    return undefined
+  } catch (error) {
+    return (error as Error).message
+  }
+}
+
+/** Returns the certificate, or throws if the two do not belong together. */
+export function checkKeyPair(plan: KeyPairPlan, cert: Buffer, key: Buffer): X509Certificate {
+  const { certFile, keyFile, passphrase } = plan
+  const certificate = explained(`${certFile} has no certificate`, () => new X509Certificate(cert))
+  const privateKey = explained(`${keyFile} has no private key, or its password is wrong`, () =>
+    createPrivateKey({ key, passphrase }),
+  )
+  // OpenSSL itself accepts a key of another algorithm, and then fails in every handshake.
+  if (!certificate.checkPrivateKey(privateKey)) {
+    throw new Error(`${keyFile} is not the key of ${certFile}`)
+  }
+  return certificate
+}
+
+// Node.js reads only the first revocation list of a text, and takes an empty one as "check nothing".
+export function requirePem(file: string, content: Buffer, label: PemLabel): string[] {
+  const blocks = pemBlocks(content.toString('latin1'), label)
+  if (blocks.length === 0) throw new Error(`${file} has no ${label} in PEM format`)
+  return blocks
+}
+
+export function explained<T>(problem: string, read: () => T): T {
+  try {
+    return read()
+  } catch (error) {
+    throw new Error(`${problem} (${(error as Error).message})`)
+  }
+}
