@@ -9,11 +9,10 @@ import { throughCluster } from '../support/broker.ts'
 import { HttpApi } from '../support/http-api.ts'
 import { eventually } from '../support/wait.ts'
 import { basicAuth, forgedLine, httpRequest, paced } from './requests.ts'
-import type { Attack, ListenerName } from './target.ts'
+import type { Attack, ListenerName, Target } from './target.ts'
 
 /** What all guesses begin with. They have the length of the right password. */
 export const guessPrefix = 'Guess'
-const count = 50_000
 /** More than the 10,000 that the broker has to answer, since it cannot be faster than the attacker. */
 const offeredPerSecond = 11_000
 
@@ -28,7 +27,7 @@ function inTurn(socket: Socket): (request: string) => void {
 }
 
 /** Nine of ten come over HTTP sockets that stay open, and each of the others over a new connection. */
-export const wrongLogins: Attack = async (target) => {
+export async function wrongLogins(target: Target, count: number): Promise<string> {
   const operator = new HttpApi(target.broker)
   // In a cluster, the first node is the leader, which counts all attempts.
   const [{ name: node }] = (await operator.get('/nodes')).body
