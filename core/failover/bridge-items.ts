@@ -27,8 +27,8 @@ export function addToWord(record: Buffer, index: number, amount: number): number
 
 export class ItemReader {
   private readonly events: ItemEvents
-  /** The beginning of the next item, and how many more bytes have to come before it can be whole. */
-  private readonly begun: Buffer[] = []
+  /** Room for the next item, and how many bytes at its end have yet to come before it can be whole. */
+  private begun: Buffer | undefined
   private missing = 0
   private shard = 0
   private readonly controlParts: Map<number, Buffer[]> = new Map()
@@ -40,12 +40,14 @@ export class ItemReader {
   /** Only an item that is cut between two chunks is copied. */
   push(chunk: Buffer): void {
     let rest = chunk
-    while (this.missing > 0 && rest.length > 0) {
-      const part = rest.subarray(0, this.missing)
-      rest = rest.subarray(part.length)
-      this.begun.push(part)
-      this.missing -= part.length
-      if (this.missing === 0) this.read(Buffer.concat(this.begun.splice(0)))
+    while (this.begun !== undefined && rest.length > 0) {
+      const { begun } = this
+      const copied = rest.copy(begun, begun.length - this.missing)
+      rest = rest.subarray(copied)
+      this.missing -= copied
+      if (this.missing > 0) return
+      this.begun = undefined
+      this.read(begun)
     }
     this.read(rest)
   }
@@ -58,8 +60,8 @@ export class ItemReader {
       at += size
     }
     if (at === bytes.length) return
-    this.begun.push(bytes.subarray(at))
-    this.missing = at + size - bytes.length
+    this.begun = Buffer.allocUnsafe(size)
+    this.missing = size - bytes.copy(this.begun, 0, at)
   }
 
   private take(item: Buffer): void {

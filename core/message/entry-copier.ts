@@ -49,13 +49,14 @@ export class EntryCopier {
   }
 
   /** `copy` for an entry whose bytes are at `bytes[at..]`, and its four sizes at `sizes[s..]`. */
-  copyFrom(bytes: Buffer, at: number, sizes: Int32Array, s: number): boolean {
+  copyFrom(bytes: Buffer | Buffer[], at: number, sizes: Int32Array, s: number): boolean {
     const { words } = this
     for (let i = 0; i < 4; i++) words[2 + i] = sizes[s + i] as number
     const prefix = (words[2] as number) + (words[3] as number) + (words[4] as number)
     const body = words[5] as number
     if (!this.open(prefix, body)) return false
-    this.source.startAt(bytes, at, prefix + body)
+    if (Array.isArray(bytes)) this.source.startInParts(bytes)
+    else this.source.startAt(bytes, at, prefix + body)
     this.source.copyTo(this.arena.slabView(this.slabs.slab), this.slabs.at, this.slabs.size)
     return this.copyRest(prefix + body - this.slabs.size)
   }

@@ -14,6 +14,8 @@ export class EntrySource {
   private view: ByteView
   private at: number
   private left: number
+  /** The parts that have yet to be read, from the last to the first. */
+  private parts: Buffer[] | undefined = undefined
 
   constructor(arena: Arena) {
     this.arena = arena
@@ -28,6 +30,7 @@ export class EntrySource {
   /** Begins with the entry whose entry words are at `words[e..]`; it has `size` bytes in all. */
   start(words: Int32Array, e: number, size: number): void {
     this.words = words
+    this.parts = undefined
     this.nextExtent = e + entryWords
     this.view = this.arena.slabView(words[e] as number)
     this.at = words[e + 1] as number
@@ -41,6 +44,12 @@ export class EntrySource {
     this.view = viewOf(bytes)
     this.at = at
     this.left = size
+  }
+
+  /** Begins with an entry that consists of these parts. */
+  startInParts(parts: readonly Buffer[]): void {
+    this.parts = parts.toReversed()
+    this.left = 0
   }
 
   /** Skips the next `size` bytes, which have to be in the first extent. */
@@ -64,6 +73,8 @@ export class EntrySource {
   }
 
   private turn(): void {
+    const part = this.parts?.pop()
+    if (part !== undefined) return this.startAt(part, 0, part.length)
     this.view = this.arena.slabView(this.words[this.nextExtent] as number)
     this.at = this.words[this.nextExtent + 1] as number
     this.left = this.words[this.nextExtent + 2] as number

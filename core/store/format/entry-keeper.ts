@@ -14,10 +14,10 @@ import { messageFlagsOf } from './wal-format.ts'
  */
 export interface MessageKeeper {
   /**
-   * Keeps the entry of the enqueue op at `words[w..]`, whose bytes are at `source[from..]`, held
-   * once. Returns its row, or -1 when there is no slab to copy it to.
+   * Keeps the entry of the enqueue op at `words[w..]`, whose bytes are at `source[from..]` or in its
+   * parts, held once. Returns its row, or -1 when there is no slab to copy it to.
    */
-  keep(words: Int32Array, w: number, source: Buffer, from: number): number
+  keep(words: Int32Array, w: number, source: Buffer | Buffer[], from: number): number
   hold(row: number): void
   release(row: number): void
 }
@@ -36,7 +36,7 @@ export class EntryKeeper implements MessageKeeper {
     this.entry = new Int32Array(entryWords)
   }
 
-  keep(words: Int32Array, w: number, source: Buffer, from: number): number {
+  keep(words: Int32Array, w: number, source: Buffer | Buffer[], from: number): number {
     const { copier } = this
     const copied = copier.copyFrom(source, from, words, w + 2)
     const row = copied ? this.add(copier.words, messageFlagsOf(words[w + 1] as number)) : -1

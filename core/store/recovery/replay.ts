@@ -127,7 +127,7 @@ export class Replay {
       this.incomplete += count
       return
     }
-    const source = parts === undefined ? bytes : Buffer.concat(parts)
+    const source = parts ?? bytes
     const targets = w + ((words[w] as number) >>> 8) - count * size
     let row = -1
     for (let i = 0; i < count; i++) {

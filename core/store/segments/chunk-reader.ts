@@ -143,7 +143,7 @@ export class ChunkReader {
     if (((reader.words[w + 1] as number) & inParts) !== 0) {
       const parts = run.parts?.last(entryBytes(reader.words, w))
       if (parts === undefined) return notWhole
-      return this.keeper.keep(reader.words, w, Buffer.concat(parts), 0)
+      return this.keeper.keep(reader.words, w, parts, 0)
     }
     const at = (w + enqueueHeadWords) * 4
     // If the segment has messages of other queues too, copy the message. Otherwise it would keep a

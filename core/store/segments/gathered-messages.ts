@@ -12,7 +12,7 @@ export class GatheredMessages {
   private written = 0
   /** Where the messages of each group begin in `words`. */
   private readonly starts: Map<QueueGroup, number[]> = new Map()
-  /** The parts of large messages, by where these begin. */
+  /** Copies of the bytes of large messages, by where these begin. */
   private readonly parts: Map<number, readonly Buffer[]> = new Map()
 
   constructor(expectedBytes: number) {
@@ -46,7 +46,7 @@ export class GatheredMessages {
     words[at++] = targets.length
     for (let i = w; i < opEnd; i++) words[at++] = op[i] as number
     for (const word of targets) words[at++] = word
-    if (parts.length > 0) this.parts.set(start, parts)
+    if (parts.length > 0) this.parts.set(start, [Buffer.concat(parts)])
     const starts = this.starts.get(group)
     if (starts === undefined) this.starts.set(group, [start])
     else starts.push(start)

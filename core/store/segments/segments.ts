@@ -42,6 +42,8 @@ const retryMs = 1000
 
 /** The parts of a large message are collected outside of the arena, so only a few of them are read at a time. */
 const largeReadsMax = 4
+/** While the reads under way have more bytes than this, only one such message goes on. */
+const parallelBytesMax: number = 4 * 1024 * 1024
 
 interface Fetch {
   readonly queue: WalQueue
@@ -292,6 +294,7 @@ export class Segments {
   private continueLargeReads(): void {
     const { unfinished } = this
     while (unfinished.length > 0 && this.largeReads < largeReadsMax) {
+      if (this.largeReads > 0 && this.bytesToCopy > parallelBytesMax) return
       const queue = unfinished[0] as WalQueue
       if (!queue.deleted && !this.tryRequest(queue, true)) return
       unfinished.shift()

@@ -55,8 +55,11 @@ test('a backlog is read although publishers have taken all memory that they may'
   expect(store.get(1)?.length).toBe(3 * mebibyte)
 })
 
-test('large messages are read a few at a time', () => {
-  const { store, loaded, fetchAll } = fanOut(20, 2 * mebibyte)
+test.each([
+  [1, [0, 4, 8, 12, 16, 20]],
+  [8, [0, 1, 2, 3]],
+])('messages of %i MiB are read a few at a time', (size, steps) => {
+  const { store, loaded, fetchAll } = fanOut(Math.max(...steps), size * mebibyte)
   const counts = new Set<number>()
   for (let turn = 0; turn < 200; turn++) {
     fetchAll()
@@ -65,5 +68,5 @@ test('large messages are read a few at a time', () => {
     store.state.reclaimer.sweep()
     counts.add(loaded().length)
   }
-  expect([...counts]).toEqual([0, 4, 8, 12, 16, 20])
+  expect([...counts]).toEqual(steps)
 })
