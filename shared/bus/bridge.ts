@@ -191,7 +191,7 @@ function isNearlyFull(arena: Arena): boolean {
   return arena.slabCount - arena.used() < Math.min(slabsForUnderWay, arena.slabCount / 2)
 }
 
-const slabsForUnderWay = 96
+const slabsForUnderWay = 192
 
 function coreEnds(start: CoreMemory): BridgeEnds {
   const arena = new Arena(start.arena)

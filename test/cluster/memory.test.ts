@@ -1,0 +1,174 @@
+// Clients fill the memory of a cluster in random ways, while its leader may change. Then ordinary consumers
+// have to get all that was confirmed, and the alarm has to end.
+
+import { setMaxListeners } from 'node:events'
+import type { Channel, ChannelModel, ConsumeMessage } from 'amqplib'
+import { expect, onTestFailed, onTestFinished, test } from 'vitest'
+import { Random } from '../sim/random.ts'
+import { pause, within } from '../support/wait.ts'
+import type { TestNode } from './cluster.ts'
+import { CLUSTER_PATIENCE_MS, TestCluster } from './cluster.ts'
+import { connectAmqp } from './publishers.ts'
+
+const rounds = Number(process.env['CLUSTER_MEMORY_ROUNDS'] ?? 0)
+const seed = Number(process.env['SIM_SEED'] ?? 1)
+const mebibyte = 2 ** 20
+/** The arena has 512 MiB more than the watermark, and a round publishes more than both together. */
+const [watermarkBytes, roundBytes] = [600 * mebibyte, 1200 * mebibyte]
+const queues = ['q1', 'q2', 'q3', 'q4']
+
+test.runIf(rounds > 0)('a cluster recovers from full memory', { timeout: 0 }, async () => {
+  const cluster = new TestCluster()
+  onTestFailed(() => console.log(cluster.logs().slice(-40).join('\n')))
+  onTestFinished(() => cluster.remove())
+  const limit = `vm_memory_high_watermark.absolute=${watermarkBytes}`
+  await cluster.plan({ settings: ['cluster.failure_timeout=10s', 'shards=3', limit] })
+  await cluster.start()
+  for (let i = 0; i < rounds; i++) await new Round(cluster, seed + i).run()
+})
+
+function planRound(random: Random) {
+  const [publishers, bytes] = random.pick([
+    [4, 65_536],
+    [300, 4 * mebibyte],
+    [80, 15 * mebibyte],
+  ]) as [number, number]
+  return {
+    publishers,
+    bytes,
+    persistent: random.chance(0.6),
+    byExchange: random.chance(0.5),
+    /** Consumers without a prefetch that settle nothing until the end, and then do this. */
+    hoarders: random.pick(['none', 'close', 'reject', 'acknowledge']),
+    fault: random.pick(['none', 'none', 'kill', 'move']),
+  }
+}
+
+class Round {
+  private readonly cluster: TestCluster
+  private readonly plan: ReturnType<typeof planRound>
+  private readonly life = new AbortController()
+  private readonly confirmed: string[] = []
+  private readonly consumed = new Set<string>()
+  private nodes: TestNode[] = []
+  private opened = 0
+  /** Counts confirms and deliveries. */
+  private progress = 0
+
+  constructor(cluster: TestCluster, seed: number) {
+    this.cluster = cluster
+    this.plan = planRound(new Random(seed))
+    setMaxListeners(0, this.life.signal)
+    console.log(`seed ${seed}: ${JSON.stringify(this.plan)}`)
+  }
+
+  async run(): Promise<void> {
+    const { cluster, plan } = this
+    const [leader, ...followers] = await cluster.spreadLeaders()
+    this.nodes = plan.fault === 'kill' ? followers : cluster.nodes
+    await this.declare()
+    const hoarders = plan.hoarders === 'none' ? [] : await this.hoard()
+    const connections = Array.from({ length: plan.publishers }, () => this.connect())
+    let publishing = plan.publishers
+    for (const [index, connection] of (await Promise.all(connections)).entries())
+      void this.publish(connection, index).then(() => publishing--)
+    await cluster.until('a message is confirmed', () => this.confirmed.length > 0)
+    await this.untilQuiet()
+    if (plan.fault === 'kill') await leader.end('SIGKILL').then(() => leader.start())
+    if (plan.fault === 'move') await leader.api(`/nodes/${followers[0].name}/leadership`, 'PUT')
+    if (plan.fault !== 'none') await this.untilQuiet()
+    console.log(`  ${this.confirmed.length} confirmed; the consumers come`)
+    await within('the consumers begin', this.relieve(hoarders), CLUSTER_PATIENCE_MS)
+    await cluster.until('all is published', () => publishing === 0)
+    const missing = (): string[] => this.confirmed.filter((id) => !this.consumed.has(id))
+    if (plan.persistent || plan.fault === 'none')
+      await expect.poll(missing, { timeout: CLUSTER_PATIENCE_MS }).toEqual([])
+    await this.untilQuiet()
+    await cluster.healthy()
+    await cluster.until(
+      'no alarm is left',
+      async () => (await leader.api('/health/checks/alarms')).ok,
+    )
+    this.life.abort()
+  }
+
+  private connect(): Promise<ChannelModel> {
+    const { url } = this.nodes[this.opened++ % this.nodes.length] as TestNode
+    return connectAmqp(url, this.life)
+  }
+
+  private async declare(): Promise<void> {
+    const channel = await (await this.connect()).createChannel()
+    await channel.assertQueue('dead')
+    for (const queue of queues) {
+      await channel.assertQueue(queue, { deadLetterExchange: '', deadLetterRoutingKey: 'dead' })
+      await channel.bindQueue(queue, 'amq.direct', queue)
+    }
+  }
+
+  private async publish(connection: ChannelModel, index: number): Promise<void> {
+    const { bytes, byExchange, persistent, publishers } = this.plan
+    const channel = await connection.createConfirmChannel()
+    const queue = queues[index % queues.length] as string
+    for (let sent = 1; sent * bytes * publishers <= roundBytes; sent++) {
+      const messageId = `${index}.${sent}`
+      channel.publish(
+        byExchange ? 'amq.direct' : '',
+        queue,
+        body.subarray(0, bytes),
+        { persistent, messageId },
+        (error) => {
+          if (!error) this.confirmed.push(messageId)
+          this.progress++
+        },
+      )
+      if (sent % 50 === 0) await channel.waitForConfirms()
+    }
+    await channel.waitForConfirms()
+  }
+
+  private hoard(): Promise<Channel[]> {
+    return Promise.all(
+      queues.map((queue) =>
+        this.consume(queue, 0, ({ properties }) => {
+          if (this.plan.hoarders === 'acknowledge') this.consumed.add(properties.messageId)
+        }),
+      ),
+    )
+  }
+
+  private async relieve(hoarders: readonly Channel[]): Promise<void> {
+    for (const channel of hoarders) {
+      if (this.plan.hoarders === 'acknowledge') channel.ackAll()
+      if (this.plan.hoarders === 'reject') channel.nackAll(false)
+    }
+    const consumers = [...queues, 'dead'].map((queue) =>
+      this.consume(queue, this.plan.bytes > mebibyte ? 2 : 100, (message, channel) => {
+        this.consumed.add(message.properties.messageId)
+        channel.ack(message)
+      }),
+    )
+    await Promise.all([...consumers, ...hoarders.map((channel) => channel.close())])
+  }
+
+  private async consume(
+    queue: string,
+    prefetch: number,
+    onMessage: (message: ConsumeMessage, channel: Channel) => void,
+  ): Promise<Channel> {
+    const channel = await (await this.connect()).createChannel()
+    await channel.prefetch(prefetch)
+    await channel.consume(queue, (message) => {
+      this.progress++
+      if (message !== null) onMessage(message, channel)
+    })
+    return channel
+  }
+
+  /** Nothing tells that a cluster has taken all that it will. */
+  private async untilQuiet(): Promise<void> {
+    for (let before = -1; before !== this.progress; await pause(4000)) before = this.progress
+  }
+}
+
+const body = Buffer.alloc(rounds > 0 ? 15 * mebibyte : 0)
