@@ -86,9 +86,22 @@ export class PositionHeap {
     }
   }
 
+  /** Hands over all messages if they happen to lie in order, as they do after one consumer has given them back. */
+  takeIfSorted(): { rows: Int32Array; positions: Float64Array } | undefined {
+    const { rows, positions, count } = this
+    for (let i = 1; i < count; i++)
+      if ((positions[i] as number) < (positions[i - 1] as number)) return undefined
+    this.forgetAll()
+    return { rows: rows.subarray(0, count), positions: positions.subarray(0, count) }
+  }
+
   clear(cleared: ClearedMessages): void {
     for (let i = 0; i < this.count; i++) cleared.addPositions(this.positions[i] as number, 1)
     cleared.addRows(this.rows, 0, this.count)
+    this.forgetAll()
+  }
+
+  private forgetAll(): void {
     this.rows = noInts
     this.positions = noDoubles
     this.count = 0

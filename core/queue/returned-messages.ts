@@ -106,6 +106,12 @@ export class ReturnedMessages {
   /** Merges the heap into the sorted messages. */
   private sort(): void {
     if (this.heap.count === 0) return
+    const sorted = this.rows.length === 0 ? this.heap.takeIfSorted() : undefined
+    if (sorted !== undefined) {
+      this.rows = sorted.rows
+      this.positions = sorted.positions
+      return
+    }
     const rows = new Int32Array(this.count)
     const positions = new Float64Array(this.count)
     for (let i = 0; i < rows.length; i++) {
