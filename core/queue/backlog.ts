@@ -274,6 +274,7 @@ export class Backlog implements BacklogOwner {
 
   pageOut(to: number, bytes: number): void {
     const { messages, queueMemoryBudget } = this.context
+    this.queue.finishSweep()
     this.list.pageOut(to, Math.min(queueMemoryBudget, bytes), messages)
     this.noteReadable(to)
   }

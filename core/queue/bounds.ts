@@ -407,6 +407,13 @@ export class Bounds implements ExpiryOwner, TimerOwner {
     return 1
   }
 
+  /** Does a planned `sweepReturned` now. */
+  finishSweep(): void {
+    if (this.sweep < 0) return
+    this.context.timers.cancel(this.sweep)
+    this.sweepReturned()
+  }
+
   /** Lets expired messages die among those that consumers have returned. */
   private sweepReturned(): number {
     this.sweep = -1

@@ -556,6 +556,10 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
     this.counts?.restoreAnnotation(position, table)
   }
 
+  finishSweep(): void {
+    this.bounds?.finishSweep()
+  }
+
   storedAgain(position: number): void {
     this.bounds?.storedAgain(position)
   }

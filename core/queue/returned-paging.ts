@@ -13,6 +13,8 @@ import type { ReadyList } from './ready-list.ts'
 import { StoredFront } from './stored-front.ts'
 
 export interface PagingQueue {
+  /** Removes the returned messages that have expired. On disk, nothing would look for them again. */
+  finishSweep(): void
   /** The part on disk now begins further in front, at `position`. */
   storedAgain(position: number): void
 }
@@ -73,12 +75,13 @@ export class ReturnedPaging implements TimerOwner {
   private pageOut(): boolean {
     const { list, readableTo } = this
     const { log, messages } = this.context
+    this.queue.finishSweep()
     const end = list.gatherFront(readableTo)
     let front = new StoredFront()
     let isComplete = true
     let next = log.nextAlive(this.log, 0)
     list.eachReturned((row, position) => {
-      if (position >= end || !log.isAlive(this.log, position)) return
+      if (position >= end || (position !== next && !log.isAlive(this.log, position))) return
       if (position > next && front.count > 0) {
         front = new StoredFront()
         isComplete = false

@@ -54,6 +54,11 @@ describe.each(Object.entries(kinds))('%s', (_, settings) => {
   })
 })
 
+test('a returned message that expires as it leaves memory is removed', () => {
+  const settings = kinds['quorum queues that dead-letter what expires'] ?? {}
+  new Model(new Random(110), settings, 0).run(2500)
+})
+
 interface Message {
   readonly number: number
   readonly size: number

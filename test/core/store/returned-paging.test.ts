@@ -48,16 +48,19 @@ test('they stay in memory while there is enough', () => {
   expect(queue.messages.onDiskCount()).toBe(0)
 })
 
-test('those before a message that another consumer has leave when it is settled', () => {
-  const { store, tags, giveBack, queue } = deliver(400)
-  const [kept] = tags.splice(49, 1) as [number]
-  giveBack(tags)
-  expect(queue.messages.onDiskCount()).toBe(350)
-  store.settleTag(kept, Outcome.complete)
-  store.pass(1100)
-  expect(queue.messages.onDiskCount()).toBe(399)
-  expect(store.drain(1)).toEqual(bodies.toSpliced(49, 1))
-})
+test.each([49, 399])(
+  'those before message %i, which another consumer has, leave when it is settled',
+  (index) => {
+    const { store, tags, giveBack, queue } = deliver(400)
+    const [kept] = tags.splice(index, 1) as [number]
+    giveBack(tags)
+    expect(queue.messages.onDiskCount()).toBe(399 - index)
+    store.settleTag(kept, Outcome.complete)
+    store.pass(1100)
+    expect(queue.messages.onDiskCount()).toBe(399)
+    expect(store.drain(1)).toEqual(bodies.toSpliced(index, 1))
+  },
+)
 
 test('they leave although the next read waits for memory', () => {
   const { store, tags, giveBack, queue } = deliver(100)
