@@ -5,11 +5,9 @@
 import { AliveSet } from '../log/alive-set.ts'
 import type { DeathReason, DeliveryHistory } from '../log/delivery-history.ts'
 import { reasonOf } from '../log/delivery-history.ts'
-import type { BacklogOwner, Log, QueueLog, SizedSpan } from '../log/log.ts'
-import type { MessageTable } from '../message/message-table.ts'
-import type { ShardClock } from '../time/clock.ts'
-import type { TimerWheel } from '../time/timer-wheel.ts'
+import type { BacklogOwner, QueueLog, SizedSpan } from '../log/log.ts'
 import type { Annotations } from './annotations.ts'
+import type { PagingContext } from './paging-context.ts'
 import type { ReadyList } from './ready-list.ts'
 import type { PagingQueue } from './returned-paging.ts'
 import { ReturnedPaging } from './returned-paging.ts'
@@ -29,12 +27,8 @@ export interface BacklogQueue extends WaitingDeathsQueue, PagingQueue {
   readBack(): void
 }
 
-export interface BacklogContext {
-  readonly messages: MessageTable
-  readonly log: Log
+export interface BacklogContext extends PagingContext {
   readonly queueMemoryBudget: number
-  readonly clock: ShardClock
-  readonly timers: TimerWheel
   /** The backlog that measures its messages on disk, followed by those that wait for their turn. */
   readonly measuring: Set<Backlog>
 }
@@ -43,6 +37,8 @@ export class Backlog implements BacklogOwner {
   readonly list: ReadyList
   /** Undefined in a transient queue. */
   log: QueueLog | undefined
+  /** All persistent messages below this position can be read back from disk. */
+  readableTo: number
   private readonly queue: BacklogQueue
   private readonly context: BacklogContext
   /** Messages that are to be dead-lettered and have to wait. Undefined until it is needed. */
@@ -65,6 +61,7 @@ export class Backlog implements BacklogOwner {
     this.list = list
     this.context = context
     this.log = undefined
+    this.readableTo = 0
     this.waitingDeaths = undefined
     this.returnedPaging = undefined
     this.inTransit = undefined
@@ -281,10 +278,10 @@ export class Backlog implements BacklogOwner {
 
   /** All persistent messages below `to` can be read back from disk. */
   private noteReadable(to: number): void {
-    const { queue, list, log, context } = this
+    const { queue, log, context } = this
+    this.readableTo = Math.max(this.readableTo, to)
     this.ensureWaitingDeaths().pageOut(to)
-    this.returnedPaging ??= new ReturnedPaging(queue, list, log as QueueLog, context)
-    this.returnedPaging.readableTo = Math.max(this.returnedPaging.readableTo, to)
+    this.returnedPaging ??= new ReturnedPaging(queue, this, log as QueueLog, context)
     this.returnedPaging.schedule()
   }
 

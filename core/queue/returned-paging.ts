@@ -5,10 +5,9 @@
 // unsettled message in there. So it can grow towards the front only as far as the last message that
 // does not wait, such as one that another consumer has.
 
-import type { Log, QueueLog } from '../log/log.ts'
-import type { MessageTable } from '../message/message-table.ts'
-import type { ShardClock } from '../time/clock.ts'
-import type { TimerOwner, TimerWheel } from '../time/timer-wheel.ts'
+import type { QueueLog } from '../log/log.ts'
+import type { TimerOwner } from '../time/timer-wheel.ts'
+import type { PagingContext } from './paging-context.ts'
 import type { ReadyList } from './ready-list.ts'
 import { StoredFront } from './stored-front.ts'
 
@@ -19,11 +18,10 @@ export interface PagingQueue {
   storedAgain(position: number): void
 }
 
-export interface PagingContext {
-  readonly messages: MessageTable
-  readonly log: Log
-  readonly clock: ShardClock
-  readonly timers: TimerWheel
+/** The priority level that the messages belong to. */
+export interface PagingLevel {
+  readonly list: ReadyList
+  readonly readableTo: number
 }
 
 /**
@@ -34,24 +32,22 @@ const waitMs = 1000
 const messagesPerMs = 500
 
 export class ReturnedPaging implements TimerOwner {
-  /** All persistent messages below this position can be read back from disk. */
-  readableTo = 0
   private readonly queue: PagingQueue
-  private readonly list: ReadyList
+  private readonly level: PagingLevel
   private readonly log: QueueLog
   private readonly context: PagingContext
   private timer = -1
 
-  constructor(queue: PagingQueue, list: ReadyList, log: QueueLog, context: PagingContext) {
+  constructor(queue: PagingQueue, level: PagingLevel, log: QueueLog, context: PagingContext) {
     this.queue = queue
-    this.list = list
+    this.level = level
     this.log = log
     this.context = context
   }
 
   /** Plans an attempt, if there are messages for it. */
   schedule(): void {
-    const count = this.list.returnedCount()
+    const count = this.level.list.returnedCount()
     if (this.timer >= 0 || count === 0) return
     const { clock, timers } = this.context
     this.timer = timers.add(clock.now + waitMs + count / messagesPerMs, this, 0)
@@ -60,8 +56,9 @@ export class ReturnedPaging implements TimerOwner {
   onTimer(): number {
     this.timer = -1
     const { log } = this.context
-    const count = this.list.returnedCount()
-    if (count === 0 || !log.isMemoryShort() || this.readableTo < this.list.stored.to) return 1
+    const { list, readableTo } = this.level
+    const count = list.returnedCount()
+    if (count === 0 || !log.isMemoryShort() || readableTo < list.stored.to) return 1
     if (log.isReading(this.log) || !this.pageOut()) this.schedule()
     return count
   }
@@ -73,7 +70,7 @@ export class ReturnedPaging implements TimerOwner {
 
   /** False if a message that does not wait has kept others in memory. */
   private pageOut(): boolean {
-    const { list, readableTo } = this
+    const { list, readableTo } = this.level
     const { log, messages } = this.context
     this.queue.finishSweep()
     const end = list.gatherFront(readableTo)

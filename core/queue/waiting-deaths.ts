@@ -7,10 +7,9 @@
 
 import { AliveSet } from '../log/alive-set.ts'
 import type { DeathReason } from '../log/delivery-history.ts'
-import type { Log, QueueLog, SomeSink } from '../log/log.ts'
-import type { MessageTable } from '../message/message-table.ts'
-import type { ShardClock } from '../time/clock.ts'
-import type { TimerOwner, TimerWheel } from '../time/timer-wheel.ts'
+import type { QueueLog, SomeSink } from '../log/log.ts'
+import type { TimerOwner } from '../time/timer-wheel.ts'
+import type { PagingContext } from './paging-context.ts'
 import { PositionHeap } from './position-heap.ts'
 
 /** What this file needs of the queue. */
@@ -27,16 +26,10 @@ export interface WaitingDeathsQueue {
 export interface WaitingDeathsLevel {
   /** Undefined in a transient queue. */
   readonly log: QueueLog | undefined
+  readonly readableTo: number
   annotated(row: number, position: number): number
   beginTransit(position: number): void
   forget(position: number): void
-}
-
-export interface WaitingDeathsContext {
-  readonly messages: MessageTable
-  readonly log: Log
-  readonly clock: ShardClock
-  readonly timers: TimerWheel
 }
 
 /**
@@ -56,7 +49,7 @@ const emptyPassesMax = 3
 
 export class WaitingDeaths implements SomeSink, TimerOwner {
   private readonly queue: WaitingDeathsQueue
-  private readonly context: WaitingDeathsContext
+  private readonly context: PagingContext
   private readonly level: WaitingDeathsLevel
   private readonly inMemory: PositionHeap
   /** Positions of the messages that are on disk only. */
@@ -66,8 +59,6 @@ export class WaitingDeaths implements SomeSink, TimerOwner {
    * delivery history or, without one, because they expired.
    */
   private readonly overLength: AliveSet
-  /** All persistent messages below this position can be read back from disk. */
-  private readableTo: number
   /**
    * Set while a message that was just read from disk is handed to `die`. If the queue passes it to
    * `put` again, it stays in memory, so that it is not read over and over.
@@ -81,14 +72,13 @@ export class WaitingDeaths implements SomeSink, TimerOwner {
   /** Timer for the next pass; -1: none is set. */
   private timer: number
 
-  constructor(queue: WaitingDeathsQueue, context: WaitingDeathsContext, level: WaitingDeathsLevel) {
+  constructor(queue: WaitingDeathsQueue, context: PagingContext, level: WaitingDeathsLevel) {
     this.queue = queue
     this.context = context
     this.level = level
     this.inMemory = new PositionHeap()
     this.stored = new AliveSet()
     this.overLength = new AliveSet()
-    this.readableTo = 0
     this.taking = false
     this.readOn = undefined
     this.found = false
@@ -110,7 +100,7 @@ export class WaitingDeaths implements SomeSink, TimerOwner {
    * hold on its row.
    */
   put(row: number, position: number): void {
-    if (this.taking || position >= this.readableTo) {
+    if (this.taking || position >= this.level.readableTo) {
       this.inMemory.push(row, position)
       return
     }
@@ -128,7 +118,6 @@ export class WaitingDeaths implements SomeSink, TimerOwner {
 
   /** All persistent messages below `to` can be read back from disk, so those here leave memory. */
   pageOut(to: number): void {
-    this.readableTo = Math.max(this.readableTo, to)
     if (this.inMemory.count === 0) return
     this.inMemory.removeIf((row, position) => {
       if (position >= to) return false
