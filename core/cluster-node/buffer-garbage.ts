@@ -2,6 +2,7 @@
 // V8 would let tens of megabytes of them gather, and then collect its whole heap, several times a second.
 // Collecting only the young objects early takes a fraction of that time and memory.
 
+import { setTimeout as delay } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 
@@ -11,6 +12,8 @@ type Collect = (options?: { readonly type: 'minor' }) => void
 const bytesMax: number = 4 * 1024 * 1024
 /** A full collection takes some 20 ms, which should not add to the pause of a takeover. */
 const afterTakeoverMs = 2000
+/** V8 frees the memory of collected buffers on another thread, and does not tell when it is done. */
+const sweepMs = 500
 
 let bytes = 0
 let collect: Collect | undefined
@@ -26,8 +29,10 @@ export function countPassedBytes(count: number): void {
  * A broker has ended. V8 does not count shared memory, so it would see no reason to collect the objects of this
  * thread that still refer to that broker's messages.
  */
-export function freeSharedMemory(): void {
-  setTimeout(collectGarbage, afterTakeoverMs, 'major').unref()
+export async function freeSharedMemory(): Promise<void> {
+  await delay(afterTakeoverMs, undefined, { ref: false })
+  collectGarbage('major')
+  await delay(sweepMs, undefined, { ref: false })
 }
 
 function collectYoungObjects(): void {

@@ -128,10 +128,9 @@ export class LeaderBroker {
     )
     this.worker.on('exit', this.gate.closeAtExit())
     this.worker.on('exit', (code) => {
-      parts.memory.neighboursOf(parts.group).tell(0, false)
+      void parts.memory.retire(parts.group, freeSharedMemory())
       // What is left here is removed at the next start.
       rm(scratch, { recursive: true, force: true }).catch(() => {})
-      freeSharedMemory()
       if (this.state !== 'ended') parts.onExit(code)
     })
   }

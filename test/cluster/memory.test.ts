@@ -8,6 +8,7 @@ import { Random } from '../sim/random.ts'
 import { pause, within } from '../support/wait.ts'
 import type { TestNode } from './cluster.ts'
 import { CLUSTER_PATIENCE_MS, TestCluster } from './cluster.ts'
+import { lifeOfTest } from './life-of-test.ts'
 import { connectAmqp } from './publishers.ts'
 
 const rounds = Number(process.env['CLUSTER_MEMORY_ROUNDS'] ?? 0)
@@ -18,14 +19,48 @@ const [watermarkBytes, roundBytes] = [600 * mebibyte, 1200 * mebibyte]
 const queues = ['q1', 'q2', 'q3', 'q4']
 
 test.runIf(rounds > 0)('a cluster recovers from full memory', { timeout: 0 }, async () => {
+  const cluster = await startCluster()
+  for (let i = 0; i < rounds; i++) await new Round(cluster, seed + i).run()
+})
+
+test.runIf(rounds > 0)(
+  'handing over one of several groups raises no alarm',
+  { timeout: 0 },
+  async () => {
+    const cluster = await startCluster('cluster.leaders=3')
+    const [leader] = await cluster.healthy()
+    await cluster.until('one node leads all groups', async () => {
+      await leader.api(`/nodes/${leader.name}/leadership`, 'PUT')
+      return (await cluster.leaders()).get(leader)?.length === 3
+    })
+    // A backlog that is gone leaves free slabs behind in the arena of its group.
+    const channel = await (await connectAmqp(leader.url, lifeOfTest())).createConfirmChannel()
+    for (let i = 0; i < 12; i++) {
+      const { queue } = await channel.assertQueue(`backlog${i}`)
+      for (let sent = 0; sent < 170 * mebibyte; sent += mebibyte) {
+        for (let part = 0; part < 16; part++)
+          channel.sendToQueue(queue, body.subarray(0, mebibyte / 16))
+        await channel.waitForConfirms()
+      }
+      await channel.purgeQueue(queue)
+    }
+    leader.output = ''
+    await cluster.spreadLeaders()
+    // The memory of the brokers that have ended is freed within this time.
+    await pause(4000)
+    expect(leader.output).not.toContain('memory alarm:')
+  },
+)
+
+async function startCluster(...settings: string[]): Promise<TestCluster> {
   const cluster = new TestCluster()
   onTestFailed(() => console.log(cluster.logs().slice(-40).join('\n')))
   onTestFinished(() => cluster.remove())
   const limit = `vm_memory_high_watermark.absolute=${watermarkBytes}`
-  await cluster.plan({ settings: ['cluster.failure_timeout=10s', 'shards=3', limit] })
+  await cluster.plan({ settings: ['cluster.failure_timeout=10s', 'shards=3', limit, ...settings] })
   await cluster.start()
-  for (let i = 0; i < rounds; i++) await new Round(cluster, seed + i).run()
-})
+  return cluster
+}
 
 function planRound(random: Random) {
   const [publishers, bytes] = random.pick([

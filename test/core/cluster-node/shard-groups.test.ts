@@ -79,3 +79,15 @@ test('the free slabs of one broker do not keep another on the same node in a mem
   other.tell(150, false)
   expect([look(), memory.isHigh, other.idleSlabs()]).toEqual([false, false, 0])
 })
+
+test('the free slabs of a broker that has ended count until its memory is freed, but its alarm does not', async () => {
+  const memory = new BrokerMemory()
+  memory.neighboursOf(2).tell(150, true)
+  const retired = memory.retire(2, Promise.resolve())
+  expect(memory.isHigh).toBe(false)
+  memory.neighboursOf(2).tell(7, false)
+  const seen = () => [0, 2].map((group) => memory.neighboursOf(group).idleSlabs())
+  expect(seen()).toEqual([157, 150])
+  await retired
+  expect(seen()).toEqual([7, 0])
+})
