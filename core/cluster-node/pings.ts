@@ -116,12 +116,7 @@ export class Pings {
         await this.send(socket)
         const { time, status } = await this.receive(socket, sentAt)
         clock.hear(name, time, from, monotonicNow())
-        const keys = differingSettings(this.parts.settings, status.process?.settings)
-        if (clock.differsFromOwn(name))
-          this.note(name, 'warn', `node ${name} is up, but its clock differs by seconds`)
-        else if (keys.length > 0)
-          this.note(name, 'warn', `node ${name} is up, but its settings differ: ${keys.join(', ')}`)
-        else this.note(name, 'info', `node ${name} is up`)
+        this.noteUp(name, status)
         await pause
       }
     } catch {
@@ -156,6 +151,15 @@ export class Pings {
       return latest
     this.latest.set(status.name, ping)
     return ping
+  }
+
+  private noteUp(name: string, { process }: NodeStatus): void {
+    const keys = differingSettings(this.parts.settings, process?.settings)
+    const flaws: string[] = []
+    if (this.parts.clock.differsFromOwn(name)) flaws.push('its clock differs by seconds')
+    if (keys.length > 0) flaws.push(`its settings differ: ${keys.join(', ')}`)
+    if (flaws.length === 0) this.note(name, 'info', `node ${name} is up`)
+    else this.note(name, 'warn', `node ${name} is up, but ${flaws.join(', and ')}`)
   }
 
   private note(name: string, level: 'info' | 'warn', line: string): void {
