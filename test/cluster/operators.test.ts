@@ -44,6 +44,24 @@ async function startCluster(
 }
 
 describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () => {
+  test('of two joins at the same time, each one that is accepted is carried out', async () => {
+    const { cluster } = await startCluster()
+    const founders = await cluster.healthy()
+    const added = [await cluster.add('d'), await cluster.add('e')]
+    for (const node of added) node.start()
+    await cluster.until('both wait', () =>
+      added.every(({ output }) => output.includes('has to let it in')),
+    )
+    const accepted = await cluster.until('one is accepted', async () => {
+      const answers = await Promise.all(
+        added.map(({ name }) => founders[0].api(`/nodes/${name}/membership`, 'PUT')),
+      )
+      const nodes = added.filter((_, index) => answers[index]?.ok)
+      return nodes.length > 0 ? nodes : undefined
+    })
+    await cluster.healthy([...founders, ...accepted])
+  })
+
   test('grow a cluster to five nodes, shrink it, and replace all of its founders', async () => {
     const { cluster, load } = await startCluster()
     const [a, b, c] = cluster.nodes as [TestNode, TestNode, TestNode]

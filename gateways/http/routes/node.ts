@@ -1,12 +1,12 @@
 // The node and its cluster: names, configuration, and what operators do with a node as a whole.
 
 import type { FastifyInstance } from 'fastify'
-import type { ClusterMember, NodeAction } from '../../../shared/cluster.ts'
-import { actionRefusal } from '../../../shared/cluster.ts'
+import type { NodeAction } from '../../../shared/cluster.ts'
 import { effectiveText } from '../../../shared/config/effective-text.ts'
 import type { Api } from '../api.ts'
 import { answerDone, bodyOf, paramsOf } from '../api.ts'
 import { badRequest, notFound } from '../api-error.ts'
+import { AskedActions } from '../asked-actions.ts'
 import { requireTexts } from '../body-fields.ts'
 import { isNode, memberNamed } from '../cluster.ts'
 import { clusterNameOf, clusterNameParameter } from '../cluster-name.ts'
@@ -14,6 +14,7 @@ import { hashNewPassword } from '../new-password.ts'
 
 const management = { config: { access: 'management' } } as const
 const administrator = { config: { access: 'administrator' } } as const
+const asked = new AskedActions()
 
 export function addNodeRoutes(server: FastifyInstance, api: Api): void {
   server.get('/api/cluster-name', management, (_request, reply) =>
@@ -66,24 +67,12 @@ export function addNodeRoutes(server: FastifyInstance, api: Api): void {
   })
 }
 
-/** When each node was asked to drain. It reports that only later, so drains at the same time could take all nodes. */
-const drainsAskedAt = new Map<string, number>()
-const drainReportMs = 5000
-
-function withAskedDrain(member: ClusterMember): ClusterMember {
-  const askedAt = drainsAskedAt.get(member.name) ?? Number.NEGATIVE_INFINITY
-  return performance.now() - askedAt < drainReportMs ? { ...member, drained: true } : member
-}
-
 function act({ host }: Api, action: NodeAction, node: string): void {
-  const members = host.members.map(withAskedDrain)
-  if (members.length === 0) throw badRequest('This node is in no cluster')
-  const refusal = actionRefusal(members, action, node)
+  if (host.members.length === 0) throw badRequest('This node is in no cluster')
+  const refusal = asked.admit(host.members, { action, node, at: performance.now() })
   if (refusal !== undefined) {
     const isKnown = action === 'join' || memberNamed(host, node) !== undefined
     throw isKnown ? badRequest(refusal) : notFound(refusal)
   }
-  if (action === 'drain') drainsAskedAt.set(node, performance.now())
-  else if (action === 'revive') drainsAskedAt.delete(node)
   host.act(action, node)
 }
