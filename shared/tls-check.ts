@@ -1,7 +1,7 @@
 // Finds what is wrong with the files of TLS. Each error names its file.
 
 import type { Buffer } from 'node:buffer'
-import { createPrivateKey, X509Certificate } from 'node:crypto'
+import { createHash, createPrivateKey, X509Certificate } from 'node:crypto'
 import type { PemLabel } from './certificates.ts'
 import { pemBlocks } from './certificates.ts'
 import type { Config } from './config/schema.ts'
@@ -50,7 +50,7 @@ export async function findTlsFileProblem(
     for (const plan of usedTlsGroups(config).map((group) => planTlsFiles(config, group))) {
       const { caFile, crlFile, ocspFile, sniHosts } = plan
       for (const pair of [plan, ...sniHosts])
-        checkKeyPair(pair, await readFile(pair.certFile), await readFile(pair.keyFile))
+        checkIfChanged(pair, await readFile(pair.certFile), await readFile(pair.keyFile))
       if (caFile) requirePem(caFile, await readFile(caFile), 'CERTIFICATE')
       if (crlFile) requirePem(crlFile, await readFile(crlFile), 'X509 CRL')
       if (ocspFile) await readFile(ocspFile)
@@ -59,6 +59,18 @@ export async function findTlsFileProblem(
   } catch (error) {
     return (error as Error).message
   }
+}
+
+/** For each key file, a digest of what has last passed the check. */
+const passed = new Map<string, string>()
+
+/** The check takes milliseconds for each key, and a cluster node repeats it on the thread that passes on messages. */
+function checkIfChanged(plan: KeyPairPlan, cert: Buffer, key: Buffer): void {
+  const content = JSON.stringify([plan.passphrase, cert.toString('latin1'), key.toString('latin1')])
+  const digest = createHash('sha256').update(content).digest('base64')
+  if (passed.get(plan.keyFile) === digest) return
+  checkKeyPair(plan, cert, key)
+  passed.set(plan.keyFile, digest)
 }
 
 /** Returns the certificate, or throws if the two do not belong together. */
