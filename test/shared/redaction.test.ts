@@ -3,6 +3,7 @@ import { loadConfig } from '../../core/config/load.ts'
 import { effectiveText } from '../../shared/config/effective-text.ts'
 import { parseFileText } from '../../shared/definitions/file-text.ts'
 import { withoutPasswords } from '../../shared/links/uri.ts'
+import { hideUrlSecrets } from '../../shared/redaction.ts'
 
 test.each([
   ['password: s3cret: x', 'YAML at line 1, column 11'],
@@ -35,4 +36,13 @@ test('an export without secrets has no token in the place of a user', () => {
 test('an export without secrets keeps the host of a URL that has a port and an @', () => {
   const url = 'https://hooks.internal:8443/v1/notify?to=ops@example.com'
   expect(withoutPasswords(url)).toBe(url)
+})
+
+test.each([
+  ['amqp://u:53+c/ret=@h/v', 'amqp://u:********@h/v'],
+  ['https://u:3s/c@ret@h/?to=a@b', 'https://u:********@h/?to=a@b'],
+  ['https://h:8443/a@b', 'https://h:8443/a@b'],
+  ['https://[::1]/a@b', 'https://[::1]/a@b'],
+])('%s is printed as %s', (url, printed) => {
+  expect(hideUrlSecrets(url)).toBe(printed)
 })
