@@ -9,7 +9,7 @@ import { pause, within } from '../support/wait.ts'
 import type { TestNode } from './cluster.ts'
 import { CLUSTER_PATIENCE_MS, TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
-import { connectAmqp } from './publishers.ts'
+import { connectAmqp, connectMqtt, publishers, routingKey } from './publishers.ts'
 
 const rounds = Number(process.env['CLUSTER_MEMORY_ROUNDS'] ?? 0)
 const seed = Number(process.env['SIM_SEED'] ?? 1)
@@ -51,6 +51,61 @@ test.runIf(rounds > 0)(
     expect(leader.output).not.toContain('memory alarm:')
   },
 )
+
+test.runIf(rounds > 0)('publishes that were held back arrive', { timeout: 400_000 }, async () => {
+  const cluster = await startCluster('cluster.leaders=1')
+  const [, node] = await cluster.healthy()
+  const life = lifeOfTest()
+  setMaxListeners(0, life.signal)
+  const channel = await (await connectAmqp(node.url, life)).createChannel()
+  await channel.assertQueue('log', { arguments: { 'x-queue-type': 'stream' } })
+  await channel.bindQueue('log', 'amq.topic', routingKey)
+  await channel.prefetch(100)
+  const got: string[] = []
+  await channel.consume('log', (message) => got.push(String(message?.content)))
+  const device = await connectMqtt(node, life, {}, (topic) => got.push(topic))
+  await device.publishAsync('retained', body.subarray(0, 100_000), { qos: 1, retain: true })
+  // Messages stay in memory while a consumer has them.
+  const hoarder = await (await connectAmqp(node.url, life)).createChannel()
+  await hoarder.assertQueue('filler', { durable: false })
+  await hoarder.consume('filler', () => {})
+  // A sender of AMQP 1.0 would get no credit during the alarm.
+  const opens = Object.values(publishers).flatMap((open) => [open(node, life), open(node, life)])
+  const opened = await Promise.all(opens)
+  await fillArena(node, life)
+
+  const sent: string[] = []
+  let confirmed = 0
+  for (const [index, publish] of opened.entries()) {
+    for (let place = 0; place < 3; place++) {
+      const text = ''.padEnd(index % 2 === 0 ? 5000 : 300_000, `${index}.${place};`)
+      sent.push(text)
+      publish(Buffer.from(text), () => confirmed++)
+    }
+  }
+  await device.subscribeAsync('retained', { qos: 1 })
+  await cluster.until('a subscriber is served meanwhile', () => got.length > 0)
+  expect([got.splice(0).map((text) => text.slice(0, 20)), confirmed]).toEqual([['retained'], 0])
+  await hoarder.deleteQueue('filler')
+  await hoarder.close()
+  await cluster.until('all has arrived', () => Math.min(confirmed, got.length) >= sent.length)
+  // The messages of each publisher are three neighbours in `sent`, and sorting keeps their order.
+  const indexes = got.map((text) => sent.indexOf(text))
+  expect(indexes.sort((a, b) => Math.floor(a / 3) - Math.floor(b / 3))).toEqual([...sent.keys()])
+  expect(life.signal.aborted).toBe(false)
+})
+
+/** Each connection may publish once during an alarm, until the leader has so little room that its node holds back. */
+async function fillArena({ url }: TestNode, life: AbortController): Promise<void> {
+  for (let sent = 0; sent < watermarkBytes + 250 * mebibyte; sent += body.length) {
+    const connection = await connectAmqp(url, life)
+    const channel = await connection.createConfirmChannel()
+    await new Promise((resolve) => {
+      connection.once('blocked', resolve)
+      channel.sendToQueue('filler', body, {}, resolve)
+    })
+  }
+}
 
 async function startCluster(...settings: string[]): Promise<TestCluster> {
   const cluster = new TestCluster()
