@@ -16,6 +16,12 @@ import { subscribers } from './subscribers.ts'
 /** Each message goes to all of these. Only `work` is consumed while faults happen. */
 const queueTypes = { kept: 'quorum', work: 'quorum', classic: 'classic', log: 'stream' } as const
 const queues = Object.keys(queueTypes)
+/** The stream must not fill the disks in a long run, and a node that was away should find segments that it can keep. */
+const queueLimits = {
+  quorum: { 'x-delivery-limit': 1000 },
+  classic: {},
+  stream: { 'x-stream-max-segment-size-bytes': 4_000_000, 'x-max-length-bytes': 200_000_000 },
+}
 /** The search for an order takes long if a history is much longer. */
 const operationsPerExchange = 30
 const unconfirmedMax = 20
@@ -54,8 +60,9 @@ export class Load {
   async start(entrances: readonly TestNode[] = this.cluster.nodes): Promise<void> {
     await this.withChannel(async (channel) => {
       for (const [queue, type] of Object.entries(queueTypes)) {
-        const limit = type === 'quorum' ? { 'x-delivery-limit': 1000 } : {}
-        await channel.assertQueue(queue, { arguments: { 'x-queue-type': type, ...limit } })
+        await channel.assertQueue(queue, {
+          arguments: { 'x-queue-type': type, ...queueLimits[type] },
+        })
         await channel.bindQueue(queue, 'amq.topic', routingKey)
       }
       const retried = { arguments: { 'x-queue-type': 'quorum', 'x-delivery-limit': 100 } }
