@@ -18,8 +18,8 @@ export type LinkRequest =
   | { readonly purpose: 'client'; readonly protocol: string; readonly origin: ClientOrigin }
   /** The bridge of the gateway with the name `node` follows, for the leader. Older versions name no group. */
   | { readonly purpose: 'bridge'; readonly node: string; readonly group?: number }
-  /** The other side sends a snapshot of its replica. */
-  | { readonly purpose: 'snapshot'; readonly group?: number }
+  /** The other side sends a snapshot of its replica. Older versions neither ask nor answer questions. */
+  | { readonly purpose: 'snapshot'; readonly group?: number; readonly answersQuestions?: boolean }
   | PeerRequest
   /** The leader of the group is to hand it over. */
   | { readonly purpose: 'handOver'; readonly group: number; readonly to: string }

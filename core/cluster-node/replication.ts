@@ -16,13 +16,16 @@ import { loginTo } from '../feed/nats-server.ts'
 import { StreamFileSync, streamFolder } from '../feed/stream-file-sync.ts'
 import type { ReplicaEvents } from '../replica/replica.ts'
 import { Replica } from '../replica/replica.ts'
+import type { SnapshotPart } from '../replica/snapshot.ts'
 import { receiveSnapshot, sendSnapshot } from '../replica/snapshot.ts'
 import { withTrash } from '../replica/trash.ts'
 import { isNoSpace, nodeDisk } from '../store/files/disk.ts'
+import { freeBytes } from '../store/files/free-space.ts'
 import type { BlockId } from '../store/format/feed-record.ts'
 import { restoredEpoch } from '../store/format/feed-record.ts'
 import type { ClusterDirectory } from './cluster-directory.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
+import { CopyProgress } from './copy-progress.ts'
 import { readFrame, writeFrame } from './frames.ts'
 
 export interface ReplicationParts extends ReplicaEvents {
@@ -43,7 +46,7 @@ export interface ReplicationParts extends ReplicaEvents {
 /** Clients cannot write to the feed, so its checksums need no secret to start from. */
 const salt = 0
 const retryMs = 1000
-/** A copy that finds no room has filled the disk and burdened the leader, so the pauses double within these bounds. */
+/** A copy that finds no room may have filled the disk and burdened the leader, so the pauses double within these bounds. */
 const noRoomMs = 10_000
 const noRoomMaxMs = 300_000
 /** That is two seconds. Each purge makes nats-server read and write megabytes again, however little it removes. */
@@ -57,6 +60,8 @@ export class Replication {
   private readonly parts: ReplicationParts
   private readonly number: number
   private replica: Replica
+  /** How the copy of the data from the leader stands, while one is needed. */
+  private copying: { readonly status: string } | undefined
 
   constructor(parts: ReplicationParts) {
     this.parts = parts
@@ -75,7 +80,8 @@ export class Replication {
   /** Why this node cannot replicate now. */
   problem(): string | undefined {
     if (this.feed?.isConnected !== true) return 'it waits for its nats-server'
-    if (this.member === undefined) return 'it needs a copy of the data from the leader'
+    if (this.member === undefined)
+      return this.copying?.status ?? 'it needs a copy of the data from the leader'
     const { failure } = this.replica
     return failure instanceof Error ? `its disk refuses writes (${failure.message})` : undefined
   }
@@ -114,10 +120,12 @@ export class Replication {
       : this.feed.resize(nodes.map(({ name }) => name))
   }
 
-  async sendSnapshot(socket: Socket): Promise<void> {
+  async sendSnapshot(socket: Socket, mayAsk: boolean): Promise<void> {
     const { replica, scratch } = this.parts.directory
     closeIfStalled(socket)
-    await sendSnapshot(replica, this.replica, scratch, (part) => writeFrame(socket, part))
+    const send = (part: SnapshotPart) => writeFrame(socket, part)
+    const ask = (part: SnapshotPart) => send(part).then(() => readFrame(socket))
+    await sendSnapshot(replica, this.replica, scratch, send, mayAsk ? ask : undefined)
     socket.destroySoon()
   }
 
@@ -166,7 +174,6 @@ export class Replication {
     log.info('this node has missed too much, so it copies the data from the leader')
     await stopped
     await this.copyUntilDone()
-    log.info('the copy of the data is complete')
     this.follow(feed)
   }
 
@@ -178,6 +185,7 @@ export class Replication {
       } catch (error) {
         const reason = (error as Error).message
         if (isNoSpace(error)) {
+          this.copying = { status: `its disk has no room for a copy of the data (${reason})` }
           log.warn(
             `the disk has no room for a copy of the data beside the old one: make room, or if all other nodes are in sync, stop this one, remove ${directory.replica} and start it again`,
             { reason, pauseMs },
@@ -196,10 +204,20 @@ export class Replication {
     const { replica, scratch } = this.parts.directory
     const socket = await this.parts.openSnapshot()
     closeIfStalled(socket)
-    await receiveSnapshot(nodeDisk, replica, scratch, () => readFrame(socket)).finally(() =>
-      socket.destroy(),
-    )
+    const source = {
+      receive: () => readFrame<SnapshotPart>(socket),
+      answer: (value: unknown) => writeFrame(socket, value),
+    }
+    const progress = new CopyProgress(this.parts.log, () => freeBytes(scratch))
+    this.copying = progress
+    try {
+      await receiveSnapshot(nodeDisk, replica, scratch, source, progress)
+    } finally {
+      this.copying = undefined
+      socket.destroy()
+    }
     this.replica = this.openReplica()
+    this.parts.log.info('the copy of the data is complete', progress.amounts)
   }
 }
 

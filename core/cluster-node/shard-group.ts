@@ -83,7 +83,11 @@ export class ShardGroup {
         service.gateway?.closeStreamReaders(group, 'it copies the data from the leader'),
       onBroken: (error) => onFatal(`the replica cannot be synced to disk: ${String(error)}`),
       openSnapshot: async () =>
-        parts.links.open(parts.addressOf(await this.awaitLeader()), { purpose: 'snapshot', group }),
+        parts.links.open(parts.addressOf(await this.awaitLeader()), {
+          purpose: 'snapshot',
+          group,
+          answersQuestions: true,
+        }),
     })
     const { membership, replication } = this
     this.leadership = new Leadership({ ...parts, membership, replication })
@@ -239,7 +243,7 @@ export class ShardGroup {
     else if (request.purpose === 'handOver') {
       this.leadership.handOver(`the lead is moved to ${request.to}`, request.to)
       socket.destroySoon()
-    } else await this.replication.sendSnapshot(socket)
+    } else await this.replication.sendSnapshot(socket, 'answersQuestions' in request)
   }
 
   private expectLeader(name: string): void {

@@ -1,7 +1,7 @@
 // Applies file ops to a folder. No op but `rename` depends on what the files contain, and a missing file or
 // folder is created. So a run of ops without a rename can be applied again after a crash, with the same result.
 
-import { closeSync, fsync, mkdirSync, openSync } from 'node:fs'
+import { closeSync, fsync, linkSync, mkdirSync, openSync } from 'node:fs'
 import { dirname, join, sep } from 'node:path'
 import { promisify } from 'node:util'
 import type { Disk } from '../store/files/disk.ts'
@@ -51,6 +51,15 @@ export class FileTree {
       // If it is missing, it was renamed before a crash.
       if (exists(this.forget(path))) disk.rename(path, to)
     } else throw new Error(`the replication log has an op of the unknown kind ${kind}`)
+  }
+
+  /** Replaces a file by a hard link to the one with the same name in another folder, which may not be synced yet. */
+  linkFrom(folder: string, relative: string): void {
+    this.applied++
+    const path = this.resolve(relative)
+    this.disk.remove(this.forgetFile(path))
+    linkSync(join(folder, relative), path)
+    this.unsynced.set(path, this.applied)
   }
 
   /** Makes all that was applied durable, except in the files for which `mayWait` holds. Returns whether that was all. */

@@ -10,8 +10,9 @@ import {
   mkdirSync,
   mkdtempSync,
   readdirSync,
+  statSync,
 } from 'node:fs'
-import { rm, stat } from 'node:fs/promises'
+import { rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Disk } from '../store/files/disk.ts'
@@ -22,10 +23,26 @@ import type { FileOp } from './file-op.ts'
 import { dataBytesMax, decodeOp, encodeOp, FileOpKind, wordsOfOp, writeOps } from './file-op.ts'
 import { FileTree, syncIfThere } from './file-tree.ts'
 import type { Replica } from './replica.ts'
+import type { Ask, SnapshotFile, SnapshotQuestion, SnapshotSize } from './snapshot-questions.ts'
+import { announce, digestOf, keepIfEqual, sizesOf } from './snapshot-questions.ts'
 
-/** The words of a file op, or as the last part the position of the snapshot. */
-export type SnapshotPart = Uint8Array | ReplicaPosition
+/** The words of a file op, a question, or as the last part the position of the snapshot. */
+export type SnapshotPart = Uint8Array | SnapshotQuestion | ReplicaPosition
 
+export interface SnapshotWatcher {
+  /** It may throw in order to refuse the snapshot. */
+  onBegin(size: SnapshotSize): Promise<void>
+  onBytes(how: 'copied' | 'kept', bytes: number): void
+}
+
+/** The connection to the sender. */
+export interface SnapshotSource {
+  receive(): Promise<SnapshotPart>
+  answer(value: unknown): Promise<void>
+}
+
+/** A folder has the size 0. */
+type Entry = Pick<FileOp, 'kind'> & SnapshotFile
 type SendOp = (op: FileOp) => Promise<void>
 
 const readBytesMax = 16 * dataBytesMax
@@ -35,12 +52,13 @@ const entriesPerBatch = 32
 /** The small files of a batch together need no more memory than one read of a large file. */
 const smallFileBytes = readBytesMax / entriesPerBatch
 
-/** `folder` is that of `replica`. The links are made in `scratch`. */
+/** `folder` is that of `replica`. The links are made in `scratch`. A node of an older version cannot be asked. */
 export async function sendSnapshot(
   folder: string,
   replica: Replica,
   scratch: string,
   send: (part: SnapshotPart) => Promise<void>,
+  ask?: Ask,
 ): Promise<void> {
   const { position } = replica
   const links = mkdtempSync(join(scratch, 'snapshot-'))
@@ -51,8 +69,11 @@ export async function sendSnapshot(
   }
   try {
     const entries = await replica.keepingNames(() => linkTree(replicaFiles(folder), links))
+    const alike = ask && (await announce(entries, ask))
+    const tryToKeep = async (file: Entry): Promise<boolean> =>
+      ask !== undefined && alike?.has(file) === true && keepIfEqual(links, file, ask)
     for (let at = 0; at < entries.length; at += entriesPerBatch)
-      await sendBatch(links, entries.slice(at, at + entriesPerBatch), sendOp)
+      await sendBatch(links, entries.slice(at, at + entriesPerBatch), sendOp, tryToKeep)
     const { id, failure } = replica
     // A block that the disk has refused may be in the files in part.
     await send({
@@ -65,14 +86,14 @@ export async function sendSnapshot(
 }
 
 /** Each step waits for a turn of the event loop, which is long on a busy leader. So small files go side by side. */
-async function sendBatch(folder: string, entries: FileOp[], sendOp: SendOp): Promise<void> {
+async function sendBatch(
+  folder: string,
+  entries: Entry[],
+  sendOp: SendOp,
+  tryToKeep: (file: Entry) => Promise<boolean>,
+): Promise<void> {
   await Promise.all(entries.map(sendOp))
-  const files = await Promise.all(
-    entries
-      .filter(({ kind }) => kind === FileOpKind.create)
-      .map(async ({ path }) => ({ path, size: (await stat(join(folder, path))).size })),
-  )
-  const sendData = async ({ path, size }: { path: string; size: number }): Promise<void> => {
+  const sendData = async ({ path, size }: Entry): Promise<void> => {
     let at = 0
     // A busy file may grow between any two reads. The feed brings what is appended.
     const options = { end: size - 1, highWaterMark: readBytesMax }
@@ -81,8 +102,9 @@ async function sendBatch(folder: string, entries: FileOp[], sendOp: SendOp): Pro
       at += data.length
     }
   }
-  await Promise.all(files.filter(({ size }) => size > 0 && size <= smallFileBytes).map(sendData))
-  for (const file of files) if (file.size > smallFileBytes) await sendData(file)
+  await Promise.all(entries.filter(({ size }) => size > 0 && size <= smallFileBytes).map(sendData))
+  for (const file of entries)
+    if (file.size > smallFileBytes && !(await tryToKeep(file))) await sendData(file)
 }
 
 /** Replaces the replica in `folder`, but only when the whole snapshot is on disk. */
@@ -90,22 +112,16 @@ export async function receiveSnapshot(
   disk: Disk,
   folder: string,
   scratch: string,
-  receive: () => Promise<SnapshotPart>,
+  source: SnapshotSource,
+  watcher: SnapshotWatcher,
 ): Promise<void> {
   const work = mkdtempSync(join(scratch, 'snapshot-'))
   const [copy, old] = [join(work, 'new'), join(work, 'old')]
   const tree = new FileTree(disk, replicaFiles(copy))
   try {
-    let part = await receive()
-    while (part instanceof Uint8Array) {
-      const op = decodeOp(new Int32Array(new Uint8Array(part).buffer))
-      tree.apply(op)
-      // Creating the files of thousands of streams in one turn would hold up this node's pings.
-      if (op.kind === FileOpKind.makeFolder) await nextTurn()
-      part = await receive()
-    }
+    const position = await receiveFiles(tree, replicaFiles(folder), source, watcher)
     await tree.syncInBackground()
-    await syncIfThere(writeCheckpoint(disk, copy, { all: part }))
+    await syncIfThere(writeCheckpoint(disk, copy, { all: position }))
     disk.syncFolder(copy)
     if (existsSync(folder)) disk.rename(folder, old)
     disk.rename(copy, folder)
@@ -118,20 +134,55 @@ export async function receiveSnapshot(
   }
 }
 
-/** Returns the ops that create the same folders and empty files. */
-async function linkTree(from: string, to: string): Promise<FileOp[]> {
-  const ops: FileOp[] = []
+/** `known` is the folder with the files that the node has already. */
+async function receiveFiles(
+  tree: FileTree,
+  known: string,
+  source: SnapshotSource,
+  watcher: SnapshotWatcher,
+): Promise<ReplicaPosition> {
+  const answerTo = async (question: SnapshotQuestion): Promise<unknown> => {
+    if (question.ask === 'sizes') return sizesOf(known, question.paths)
+    // A file that cannot be read is copied again.
+    if (question.ask === 'digest') return digestOf(known, question).catch(() => null)
+    if (question.ask === 'begin') await watcher.onBegin(question)
+    else {
+      tree.linkFrom(known, question.path)
+      watcher.onBytes('kept', question.size)
+    }
+    return null
+  }
+  for (;;) {
+    const part = await source.receive()
+    if (part instanceof Uint8Array) {
+      const op = decodeOp(new Int32Array(new Uint8Array(part).buffer))
+      tree.apply(op)
+      watcher.onBytes('copied', op.data.length)
+      // Creating the files of thousands of streams in one turn would hold up this node's pings.
+      if (op.kind === FileOpKind.makeFolder) await nextTurn()
+    } else if ('ask' in part) await source.answer(await answerTo(part))
+    else return part
+  }
+}
+
+/** The entries are also the ops that create the same folders and empty files. */
+async function linkTree(from: string, to: string): Promise<Entry[]> {
+  const entries: Entry[] = []
   const linkFolder = async (below: string): Promise<void> => {
     for (const entry of readdirSync(join(from, below), { withFileTypes: true })) {
       const path = join(below, entry.name)
-      const kind = entry.isDirectory() ? FileOpKind.makeFolder : FileOpKind.create
-      if (ops.push({ kind, path }) % linksPerTurn === 0) await nextTurn()
+      if ((entries.length + 1) % linksPerTurn === 0) await nextTurn()
       if (entry.isDirectory()) {
+        entries.push({ kind: FileOpKind.makeFolder, path, size: 0, diskBytes: 0 })
         mkdirSync(join(to, path))
         await linkFolder(path)
-      } else linkSync(join(from, path), join(to, path))
+      } else {
+        linkSync(join(from, path), join(to, path))
+        const { size, blocks } = statSync(join(to, path))
+        entries.push({ kind: FileOpKind.create, path, size, diskBytes: 512 * blocks })
+      }
     }
   }
   await linkFolder('')
-  return ops
+  return entries
 }

@@ -358,6 +358,33 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
     },
   )
 
+  test.skipIf(!oldMain).each([
+    ['new', oldMain, builtMain],
+    ['old', builtMain, oldMain],
+  ])(
+    'an empty node of the %s version copies the data from the other one',
+    async (_, leaders, own) => {
+      const { cluster, load } = await startCluster(leaders)
+      const [leader, node] = await cluster.healthy()
+      await load.start([leader])
+      node.command = node.command.map((word) => (word === leaders ? (own as string) : word))
+      // The node needs no copy as long as the replication log has all from its beginning.
+      await cluster.until('it has copied the data', async () => {
+        await node.end('SIGTERM')
+        rmSync(node.dataDir, { recursive: true })
+        node.start()
+        await cluster.healthy()
+        await load.flows([leader])
+        return node.output.includes('the copy of the data is complete')
+      })
+      await cluster.until('it leads', async () => {
+        await leader.api(`/nodes/${node.name}/leadership`, 'PUT').catch(() => {})
+        return (await cluster.healthy())[0] === node
+      })
+      expect(await load.check()).toEqual([])
+    },
+  )
+
   test.skipIf(process.getuid?.() !== 0)('let nodes find each other by DNS', async () => {
     const cluster = new TestCluster()
     onTestFinished(() => cluster.remove())

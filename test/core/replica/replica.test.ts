@@ -28,6 +28,16 @@ const root = newFolder()
 
 const seeds = [1, 2, 3, 4, 5, 6]
 
+function receive(
+  parts: SnapshotPart[],
+  folder: string,
+  scratch = root,
+  disk = fastDisk,
+): Promise<void> {
+  const source = { receive: async () => parts.shift() as SnapshotPart, answer: vi.fn() }
+  return receiveSnapshot(disk, folder, scratch, source, { onBegin: vi.fn(), onBytes: vi.fn() })
+}
+
 function changeFiles(disk: Disk, folder: string, random: Random): void {
   const anyPath = (): string => join(folder, 'sub', String(random.between(1, 4)))
   for (let step = 0; step < 80; step++) {
@@ -109,7 +119,7 @@ test.each(seeds)(
       parts.push(part)
       goOn(1)
     })
-    await receiveSnapshot(fastDisk, to, root, async () => parts.shift() as SnapshotPart)
+    await receive(parts, to)
     const copy = new Replica(fastDisk, to, events)
     expect(copy.id.number).toBe(blocks.length - 6)
     for (const block of blocks.slice(-6)) copy.write(block)
@@ -128,7 +138,7 @@ test('a snapshot leaves to the feed what is appended to a file while it is sent'
   await sendSnapshot(from, source, root, async (part) => {
     if (parts.push(part) === 2) source.write(appended)
   })
-  await receiveSnapshot(fastDisk, to, root, async () => parts.shift() as SnapshotPart)
+  await receive(parts, to)
   const copied = () =>
     readFileSync(join(replicaFiles(to), 'log'))
       .subarray(size - 1)
@@ -153,7 +163,7 @@ test('a snapshot sends small files side by side, but not all at once', async () 
   })
   expect(most).toBeGreaterThan(10)
   expect(most).toBeLessThan(100)
-  await receiveSnapshot(fastDisk, to, root, async () => parts.shift() as SnapshotPart)
+  await receive(parts, to)
   expect(contentOf(replicaFiles(to))).toEqual(contentOf(replicaFiles(from)))
 })
 
@@ -170,7 +180,7 @@ test('while many files are linked for a snapshot, writes go on and renames wait'
   expect(() => source.write(rename)).toThrow('being linked')
   await sent
   source.write(rename)
-  await receiveSnapshot(fastDisk, to, root, async () => parts.shift() as SnapshotPart)
+  await receive(parts, to)
   const copy = new Replica(fastDisk, to, events)
   for (const block of [write, rename]) copy.write(block)
   expect(contentOf(replicaFiles(to))).toEqual(contentOf(replicaFiles(from)))
@@ -199,8 +209,7 @@ test.each([1, 2])(
       if (to === folder && failures++ < count) throw new Error('refused')
       nodeDisk.rename(from, to)
     }
-    const copy = () =>
-      receiveSnapshot({ ...fastDisk, rename }, folder, scratch, async () => replica.position)
+    const copy = () => receive([replica.position], folder, scratch, { ...fastDisk, rename })
     await expect(copy()).rejects.toThrow('refused')
     expect(contentOf(count === 1 ? folder : scratch).join()).toContain('kept')
     await copy()
@@ -223,7 +232,7 @@ test('a snapshot is not backed up before the feed has made it exact', async () =
   await sendSnapshot(from, source, root, async (part) => {
     if (parts.push(part) === 1) for (const number of [2, 3]) write(source, number)
   })
-  await receiveSnapshot(fastDisk, to, root, async () => parts.shift() as SnapshotPart)
+  await receive(parts, to)
   const options = { cluster: backupSource(dataDir), diskLimitBytes: 0, onSnapshot: () => {} }
   for (const number of [2, 3]) {
     await expect(backUp(dataDir, newFolder(), options)).rejects.toThrow(/had not caught up/)

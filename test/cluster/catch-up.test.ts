@@ -1,0 +1,77 @@
+// A node comes back after it has missed too much, and its disk has no room for a second copy of its data.
+
+import { execFileSync, spawnSync } from 'node:child_process'
+import { mkdirSync, rmSync, statfsSync } from 'node:fs'
+import { expect, onTestFailed, onTestFinished, test } from 'vitest'
+import type { TestNode } from './cluster.ts'
+import { CLUSTER_PATIENCE_MS, TestCluster } from './cluster.ts'
+import { lifeOfTest } from './life-of-test.ts'
+import { connectAmqp } from './publishers.ts'
+
+const bodyOf = (number: number): Buffer => Buffer.alloc(500_000, `${number} `)
+
+test.runIf(process.env['CLUSTER_MACHINES'])(
+  'a node whose disk is more than half full catches up, and says so if it lacks room',
+  { timeout: 3 * CLUSTER_PATIENCE_MS },
+  async () => {
+    const cluster = new TestCluster()
+    await cluster.plan({
+      settings: ['cluster.feed_max=1MiB', 'cluster.failure_timeout=5s', 'shards=1'],
+    })
+    const [other, , away] = cluster.nodes as [TestNode, TestNode, TestNode]
+    onTestFailed(() => console.log(cluster.logs().slice(-30).join('\n')))
+    onTestFinished(async () => {
+      await away.killMachine()
+      spawnSync('umount', ['--lazy', away.dataDir])
+      await cluster.remove()
+    })
+    mkdirSync(away.dataDir)
+    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=1100m,mode=700', 'none', away.dataDir])
+    await cluster.start()
+    const channel = await (await connectAmqp(other.url, lifeOfTest())).createConfirmChannel()
+    const stream = { 'x-queue-type': 'stream', 'x-stream-max-segment-size-bytes': 20e6 }
+    await channel.assertQueue('log', { arguments: stream })
+    let sent = 0
+    const publish = async (count: number): Promise<void> => {
+      for (const end = sent + count; sent < end; await channel.waitForConfirms())
+        for (let i = 0; i < 10; i++) channel.sendToQueue('log', bodyOf(sent++))
+    }
+    await publish(1100)
+    await cluster.healthy()
+    await away.end('SIGTERM')
+    await publish(400)
+
+    const { bavail, bsize } = statfsSync(away.dataDir)
+    const filler = `${away.dataDir}/filler`
+    execFileSync('fallocate', ['--length', String(bavail * bsize - 100e6), filler])
+    away.start()
+    await cluster.until('the status tells what is missing', async () =>
+      /no room for a copy of the data \(at least \d+ MB/.test(
+        await (await other.api('/nodes')).text(),
+      ),
+    )
+    rmSync(filler)
+    await cluster.healthy()
+    expect(away.output).toMatch(/is complete .*kept="?5\d\d MB/)
+    expect(away.output).not.toContain('full disk')
+
+    await cluster.until('it leads', async () => {
+      await other.api(`/nodes/${away.name}/leadership`, 'PUT').catch(() => {})
+      return (await cluster.healthy())[0] === away
+    })
+    const areWhole: boolean[] = []
+    await channel.prefetch(20)
+    const fromFirst = { arguments: { 'x-stream-offset': 'first' } }
+    await channel.consume(
+      'log',
+      (message) => {
+        if (message === null) return
+        areWhole.push(message.content.equals(bodyOf(areWhole.length)))
+        channel.ack(message)
+      },
+      fromFirst,
+    )
+    await cluster.until('all is read', () => areWhole.length >= sent)
+    expect(areWhole).not.toContain(false)
+  },
+)
