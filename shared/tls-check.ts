@@ -1,6 +1,6 @@
 // Finds what is wrong with the files of TLS. Each error names its file.
 
-import type { Buffer } from 'node:buffer'
+import { Buffer } from 'node:buffer'
 import { createHash, createPrivateKey, X509Certificate } from 'node:crypto'
 import type { PemLabel } from './certificates.ts'
 import { pemBlocks } from './certificates.ts'
@@ -17,6 +17,8 @@ export interface KeyPairPlan {
 
 /** The files of one listener. A text that is empty is not set. */
 export interface TlsFilePlan extends KeyPairPlan {
+  /** The settings that name them. */
+  readonly group?: TlsGroup
   readonly caFile: string
   readonly crlFile?: string
   readonly ocspFile?: string
@@ -24,9 +26,22 @@ export interface TlsFilePlan extends KeyPairPlan {
   readonly sniHosts?: readonly KeyPairPlan[]
 }
 
+/** The contents of files by their paths, in latin1. */
+export type FileTexts = Readonly<Record<string, string>>
+
+/** The files of each group of settings, as they were when all of them were last usable. */
+export type KeptTlsFiles = Readonly<Partial<Record<TlsGroup, FileTexts>>>
+
+type ReadFile = (file: string) => Promise<Buffer>
+
+export function keptBytes(texts: FileTexts, file: string): Buffer {
+  return Buffer.from(texts[file] ?? '', 'latin1')
+}
+
 export function planTlsFiles(config: Config, group: TlsGroup): Required<TlsFilePlan> {
   const isCommon = group === 'ssl_options'
   return {
+    group,
     certFile: config[`${group}.certfile`],
     keyFile: config[`${group}.keyfile`],
     passphrase: config[`${group}.password`],
@@ -44,21 +59,34 @@ export function planTlsFiles(config: Config, group: TlsGroup): Required<TlsFileP
 /** The first reason why a listener could not use its files. Only a listener finds those that depend on ciphers. */
 export async function findTlsFileProblem(
   config: Config,
-  readFile: (file: string) => Promise<Buffer>,
+  readFile: ReadFile,
 ): Promise<string | undefined> {
   try {
-    for (const plan of usedTlsGroups(config).map((group) => planTlsFiles(config, group))) {
-      const { caFile, crlFile, ocspFile, sniHosts } = plan
-      for (const pair of [plan, ...sniHosts])
-        checkIfChanged(pair, await readFile(pair.certFile), await readFile(pair.keyFile))
-      if (caFile) requirePem(caFile, await readFile(caFile), 'CERTIFICATE')
-      if (crlFile) requirePem(crlFile, await readFile(crlFile), 'X509 CRL')
-      if (ocspFile) await readFile(ocspFile)
-    }
+    for (const group of usedTlsGroups(config))
+      await readCheckedFiles(planTlsFiles(config, group), readFile)
     return undefined
   } catch (error) {
     return (error as Error).message
   }
+}
+
+/** Throws if one of the files is unusable. */
+export async function readCheckedFiles(
+  plan: Required<TlsFilePlan>,
+  readFile: ReadFile,
+): Promise<FileTexts> {
+  const { caFile, crlFile, ocspFile, sniHosts } = plan
+  const texts: Record<string, string> = {}
+  const read = async (file: string): Promise<Buffer> => {
+    texts[file] ??= (await readFile(file)).toString('latin1')
+    return keptBytes(texts, file)
+  }
+  for (const pair of [plan, ...sniHosts])
+    checkIfChanged(pair, await read(pair.certFile), await read(pair.keyFile))
+  if (caFile) requirePem(caFile, await read(caFile), 'CERTIFICATE')
+  if (crlFile) requirePem(crlFile, await read(crlFile), 'X509 CRL')
+  if (ocspFile) await read(ocspFile)
+  return texts
 }
 
 /** For each key file, a digest of what has last passed the check. */
@@ -94,7 +122,11 @@ export function requirePem(file: string, content: Buffer, label: PemLabel): stri
   return blocks
 }
 
-export function explained<T>(problem: string, read: () => T): T {
+export function explainedContext<T>(certFile: string, create: () => T): T {
+  return explained(`${certFile} cannot be used with these ssl_options`, create)
+}
+
+function explained<T>(problem: string, read: () => T): T {
   try {
     return read()
   } catch (error) {

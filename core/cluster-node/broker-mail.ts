@@ -7,6 +7,7 @@ import type { ShardMail, ShardStart } from '../../shared/bus/mail.ts'
 import type { ClusterMember, ClusterReport } from '../../shared/cluster.ts'
 import type { ListeningAddress } from '../../shared/listening-address.ts'
 import type { LogFields, LogLevel } from '../../shared/log.ts'
+import type { KeptTlsFiles } from '../../shared/tls-check.ts'
 import type { MemberList } from '../cluster/member-list.ts'
 import type { LoadedConfig } from '../config/load.ts'
 import type { Handover, ReplicationStart } from '../store/files/thread-storage.ts'
@@ -23,6 +24,7 @@ export interface BrokerStart {
   readonly memory: SharedArrayBuffer
   /** Each connection to the thread begins with this, and a BrokerPurpose follows. */
   readonly token: Uint8Array
+  readonly keptTlsFiles: KeptTlsFiles
   readonly replication: ReplicationStart
   /** The last leader serves until this broker is prepared, so no client waits for what it does before. */
   readonly isStandby: boolean
@@ -52,6 +54,7 @@ export type BrokerMail =
   /** A successor is getting ready, and `stop` follows. */
   | { readonly mail: 'handingOver' }
   | { readonly mail: 'reload' }
+  | { readonly mail: 'keptTlsFiles'; readonly files: KeptTlsFiles }
   | { readonly mail: 'stop'; readonly reason: string }
 
 export type BrokerReport =

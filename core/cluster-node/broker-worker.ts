@@ -92,6 +92,7 @@ async function run(taken: Promise<ClusterFacts>): Promise<void> {
 
 async function prepare(supervisor: Supervisor, facts: ClusterFacts): Promise<void> {
   if (start.isStandby) supervisor.tellHttp({ mail: 'loadApi' })
+  supervisor.keptTlsFiles = start.keptTlsFiles
   // The main thread forwards no client before the broker is ready.
   supervisor.listen()
   // Each shard has a log, and there is one thread for the metadata.
@@ -165,6 +166,7 @@ function onMail(mail: BrokerMail, supervisor: Supervisor): void {
   if (mail.mail === 'stop') void supervisor.stop(mail.reason)
   else if (mail.mail === 'tellShard') supervisor.tellShard(mail.shard, mail.told)
   else if (mail.mail === 'handingOver') supervisor.tellGateways(mail)
+  else if (mail.mail === 'keptTlsFiles') supervisor.keptTlsFiles = mail.files
   else if (mail.mail === 'reload') supervisor.reload()
   else if (mail.mail === 'members') {
     const { alarms } = supervisor

@@ -1,24 +1,68 @@
 // Reads when the certificates of this node expire, and whether they are usable. Its pings tell the leader, which
-// answers its health checks.
+// answers its health checks. The last usable files are kept, since takeovers, pauses and drains open new listeners.
 
 import { readFile } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
+import { createSecureContext } from 'node:tls'
+import { isDeepStrictEqual } from 'node:util'
 import type { CertificateFile } from '../../shared/certificates.ts'
-import { readCertificateFiles } from '../../shared/certificates.ts'
+import { pemBlocks, readCertificateFiles } from '../../shared/certificates.ts'
 import type { Config } from '../../shared/config/schema.ts'
-import { findTlsFileProblem } from '../../shared/tls-check.ts'
+import { usedTlsGroups } from '../../shared/config/services.ts'
+import type { TlsGroup } from '../../shared/config/tls-settings.ts'
+import type { KeptTlsFiles } from '../../shared/tls-check.ts'
+import {
+  explainedContext,
+  keptBytes,
+  planTlsFiles,
+  readCheckedFiles,
+} from '../../shared/tls-check.ts'
 
 const lookMs = 5000
 
 export class CertificateWatch {
   files: readonly CertificateFile[] | undefined
   problem: string | undefined
+  kept: KeptTlsFiles = {}
+  private readonly config: Config
+  /** One look follows the other, so that a slow one cannot bring back older files. */
+  private looks: Promise<void> = Promise.resolve()
 
-  async watch(config: Config): Promise<never> {
-    // If the files cannot be read, the listeners keep their old certificates too.
-    for (; ; await delay(lookMs)) {
-      this.files = await readCertificateFiles(config, readFile).catch(() => this.files)
-      this.problem = await findTlsFileProblem(config, readFile)
+  constructor(config: Config) {
+    this.config = config
+  }
+
+  async watch(): Promise<never> {
+    for (; ; await this.look()) await delay(lookMs)
+  }
+
+  look(): Promise<void> {
+    this.looks = this.looks.then(() => this.readAll())
+    return this.looks
+  }
+
+  private async readAll(): Promise<void> {
+    const { config } = this
+    const results = await Promise.allSettled(usedTlsGroups(config).map((group) => this.keep(group)))
+    this.problem = results.find((result) => result.status === 'rejected')?.reason.message
+    // What counts is the expiry of the certificates that are in use.
+    const inUse = Object.assign({}, ...Object.values(this.kept))
+    this.files = await readCertificateFiles(config, async (file) => inUse[file]).catch(
+      () => this.files,
+    )
+  }
+
+  private async keep(group: TlsGroup): Promise<void> {
+    const plan = planTlsFiles(this.config, group)
+    const texts = await readCheckedFiles(plan, readFile)
+    if (isDeepStrictEqual(texts, this.kept[group])) return
+    const ciphers = this.config[`${group}.ciphers`].join(':') || undefined
+    const crl = pemBlocks(texts[plan.crlFile] ?? '', 'X509 CRL')
+    // Only OpenSSL finds a chain that is cut off, a damaged revocation list, or a key that is too weak.
+    for (const { certFile, keyFile, passphrase } of [plan, ...plan.sniHosts]) {
+      const [cert, key] = [certFile, keyFile].map((file) => keptBytes(texts, file))
+      explainedContext(certFile, () => createSecureContext({ cert, key, passphrase, crl, ciphers }))
     }
+    this.kept = { ...this.kept, [group]: texts }
   }
 }

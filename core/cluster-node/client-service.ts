@@ -4,7 +4,7 @@ import { logReady } from '../supervisor/node.ts'
 import type { GatewayParts } from './node-gateway.ts'
 import { NodeGateway } from './node-gateway.ts'
 
-export type ServiceParts = Omit<GatewayParts, 'isRestart' | 'onServing'>
+export type ServiceParts = Omit<GatewayParts, 'onServing'>
 
 const restartMs = 500
 
@@ -61,7 +61,7 @@ export class ClientService {
       this.wasOpen = true
       this.isOpen = true
     }
-    const gateway = new NodeGateway({ ...this.parts, isRestart: this.wasOpen, onServing })
+    const gateway = new NodeGateway({ ...this.parts, onServing })
     this.gateway = gateway
     void gateway.ended.then((failure) => isCurrent() && this.restartLater(failure))
   }

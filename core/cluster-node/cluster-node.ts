@@ -28,7 +28,7 @@ import { replicaFolder } from '../store/files/layout.ts'
 import { availableBytes, highWatermarkBytes } from '../supervisor/memory-plan.ts'
 import { until } from '../supervisor/until.ts'
 import { BrokerMemory } from './broker-memory.ts'
-import { CertificateWatch } from './certificate-watch.ts'
+import type { CertificateWatch } from './certificate-watch.ts'
 import type { ClientService } from './client-service.ts'
 import type { ClusterDirectory } from './cluster-directory.ts'
 import { readClusterFacts, writeIdentity } from './cluster-directory.ts'
@@ -55,6 +55,7 @@ export interface ClusterNodeParts {
   readonly isDiskStalled: () => boolean
   readonly log: Log
   readonly audit: Audit
+  readonly certificates: CertificateWatch
   readonly localToken: ProcessFacts['localToken']
   readonly listening: readonly ListeningAddress[]
   readonly links: NodeLinks
@@ -93,7 +94,6 @@ export class ClusterNode {
   private readonly server: ServerKeeper
   private readonly leaderless: ConditionTimer = new ConditionTimer()
   private readonly freeSpace: FreeSpaceWatch = new FreeSpaceWatch()
-  private readonly certificates: CertificateWatch = new CertificateWatch()
   private readonly memory: BrokerMemory = new BrokerMemory()
   private readonly processors: number = availableParallelism()
   private readonly memoryLimit: number
@@ -184,7 +184,6 @@ export class ClusterNode {
   async start(): Promise<void> {
     this.pings.start()
     void this.freeSpace.watch(this.parts.directory.path, this.parts.loaded.config)
-    void this.certificates.watch(this.parts.loaded.config)
     setInterval(() => this.update(), updateMs)
     await Promise.all(this.groups.map(({ replication }) => replication.start()))
     void this.server.watch()
@@ -250,9 +249,14 @@ export class ClusterNode {
 
   /** Makes the listeners that run on this node read their certificates again. */
   reload(): void {
-    this.parts.service.gateway?.post({ mail: 'reloadTls' })
+    this.reloadGatewayTls()
     for (const { leadership } of this.groups)
       if (leadership.broker?.state === 'serving') leadership.broker.post({ mail: 'reload' })
+  }
+
+  private reloadGatewayTls(): void {
+    void this.parts.certificates.look()
+    this.parts.service.gateway?.post({ mail: 'reloadTls' })
   }
 
   /** See RunningNode. Only the leader of the registry takes commands this way. */
@@ -296,7 +300,7 @@ export class ClusterNode {
       this.drained = request.drained
       socket.destroySoon()
     } else if (request.purpose === 'reloadTls') {
-      this.parts.service.gateway?.post({ mail: 'reloadTls' })
+      this.reloadGatewayTls()
       socket.destroySoon()
     } else await this.group(this.groupFor(request)).serve(request, socket)
   }
@@ -388,7 +392,7 @@ export class ClusterNode {
   }
 
   private facts(now: number): NodeFacts {
-    const { plan, service, listening, localToken } = this.parts
+    const { plan, service, listening, localToken, certificates } = this.parts
     if (now - this.resident.at >= residentMs) this.resident = { bytes: residentBytes(), at: now }
     return {
       name: plan.own.name,
@@ -412,8 +416,8 @@ export class ClusterNode {
         diskLimit: this.freeSpace.limitBytes,
         dataDir: this.parts.directory.path,
         listeners: listening,
-        certificates: this.certificates.files,
-        tlsProblem: this.certificates.problem,
+        certificates: certificates.files,
+        tlsProblem: certificates.problem,
         settings: this.settings,
         localToken,
       },

@@ -38,6 +38,7 @@ import type {
 } from './broker-mail.ts'
 import type { BrokerMemory } from './broker-memory.ts'
 import { freeSharedMemory } from './buffer-garbage.ts'
+import type { CertificateWatch } from './certificate-watch.ts'
 import type { ClusterDirectory } from './cluster-directory.ts'
 import { writeFrame } from './frames.ts'
 import type { PeerRequest } from './node-links.ts'
@@ -57,6 +58,7 @@ export interface BrokerParts extends Pick<BrokerStart, 'isStandby'> {
   readonly directory: ClusterDirectory
   readonly log: Log
   readonly audit: Audit
+  readonly certificates: CertificateWatch
   /** Whether this process has ever seen all groups served. */
   readonly hasServed: () => boolean
   readonly hasLease: () => boolean
@@ -84,6 +86,7 @@ export class LeaderBroker {
   private readonly gate: TransactionGate = TransactionGate.create()
   private applied: BlockId = feedStart
   private gateways: RemoteGateways | undefined
+  private keptTlsFiles: CertificateWatch['kept']
   private port = 0
   private shards = 0
   private isReady = false
@@ -98,6 +101,7 @@ export class LeaderBroker {
   /** Starts the threads, which load their code and then wait for `start`. */
   constructor(parts: BrokerParts) {
     this.parts = parts
+    this.keptTlsFiles = parts.certificates.kept
     const { replica } = parts.directory
     const ending = extname(import.meta.url)
     const scratch = join(parts.directory.scratch, `${parts.group}-${randomUUID()}`)
@@ -117,6 +121,7 @@ export class LeaderBroker {
         memory: parts.memory.memory,
         replication,
         token: this.token,
+        keptTlsFiles: this.keptTlsFiles,
         isStandby: parts.isStandby,
         isTakeover: parts.hasServed(),
       } satisfies BrokerStart,
@@ -184,6 +189,13 @@ export class LeaderBroker {
 
   post(mail: BrokerMail): void {
     this.worker.postMessage(mail, 'port' in mail ? [mail.port] : [])
+  }
+
+  /** A gateway that is started again after a crash must not go back to an old revocation list. */
+  updateTlsFiles(): void {
+    const files = this.parts.certificates.kept
+    if (files !== this.keptTlsFiles) this.post({ mail: 'keptTlsFiles', files })
+    this.keptTlsFiles = files
   }
 
   /** Connects a client with a gateway. Throws if there is none for its protocol. */

@@ -241,6 +241,7 @@ export class Leadership {
     const isDue = now - this.maintainedAt >= maintenanceMs
     if (isDue || summary !== this.lastMembers) broker.post({ mail: 'members', members })
     this.lastMembers = summary
+    broker.updateTlsFiles()
     if (own.drained && successors.length > 0) this.handOver('the node is drained')
     // A leader that wakes from a freeze takes all others for dead, and would fetch the streams to its own machine.
     if (!isDue || !this.parts.membership.hasLease(now)) return

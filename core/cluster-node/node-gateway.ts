@@ -13,6 +13,7 @@ import { nodeNameVariable } from '../../shared/node-name.ts'
 import { SessionJournal } from '../failover/session-journal.ts'
 import { spawnGateway } from '../supervisor/gateway-process.ts'
 import { arenaBytes, availableBytes, highWatermarkBytes } from '../supervisor/memory-plan.ts'
+import type { CertificateWatch } from './certificate-watch.ts'
 import { ConditionTimer } from './condition-timer.ts'
 import type { Leaders } from './gateway-uplinks.ts'
 import { GatewayUplinks } from './gateway-uplinks.ts'
@@ -24,8 +25,7 @@ export interface GatewayParts {
   readonly leaders: Leaders
   /** See BridgeStart. */
   readonly wallOffset: () => number
-  /** An earlier gateway of this node has served clients. */
-  readonly isRestart: boolean
+  readonly certificates: CertificateWatch
   readonly onServing: () => void
   readonly onFatal: (text: string) => void
 }
@@ -111,7 +111,7 @@ export class NodeGateway {
   }
 
   private start(socket: Socket, shards: number): SessionJournal {
-    const { config, name } = this.parts
+    const { config, name, certificates } = this.parts
     // This gateway listens by itself, as that of a single node does.
     const settings = {
       ...config,
@@ -133,8 +133,12 @@ export class NodeGateway {
     )
     const plan = { shards, groups: config['cluster.leaders'] }
     const journal = new SessionJournal(plan, (report) => this.onReport(report))
-    const tlsFiles = this.parts.isRestart ? 'mayBeUnusable' : 'checkAll'
-    journal.toGateway.meta({ meta: 'mail', mail: { mail: 'listen', tlsFiles } })
+    const mail: GatewayMail = {
+      mail: 'listen',
+      keptTlsFiles: certificates.kept,
+      checksAllTls: true,
+    }
+    journal.toGateway.meta({ meta: 'mail', mail })
     return journal
   }
 

@@ -1,11 +1,9 @@
 // What `warren start` does on a node that has cluster settings.
 
-import { readFile } from 'node:fs/promises'
 import type { Audit } from '../../shared/audit.ts'
 import { monotonicNow } from '../../shared/clock.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { Log } from '../../shared/log.ts'
-import { findTlsFileProblem } from '../../shared/tls-check.ts'
 import { ClusterClock } from '../cluster/cluster-clock.ts'
 import { findNode, firstList, namesOf } from '../cluster/member-list.ts'
 import type { LoadedConfig } from '../config/load.ts'
@@ -19,6 +17,7 @@ import { hardenProcess } from '../supervisor/hardening.ts'
 import type { RunningNode } from '../supervisor/node.ts'
 import { openAuditLog, printError, stopWithProcess } from '../supervisor/node.ts'
 import { unmetRequirements } from '../supervisor/requirements.ts'
+import { CertificateWatch } from './certificate-watch.ts'
 import { ClientListeners } from './client-listeners.ts'
 import { ClientService } from './client-service.ts'
 import {
@@ -49,9 +48,7 @@ async function start(asked: LoadedConfig): Promise<RunningNode> {
   const unmet = unmetRequirements(asked.config, process.versions.node)
   if (unmet.length > 0) throw new Error(unmet.join('\n'))
   checkDefaults(asked.config)
-  // The listeners open only when the node has a majority, which can be long after its start.
-  const tlsProblem = await findTlsFileProblem(asked.config, readFile)
-  if (tlsProblem !== undefined) throw new Error(`the TLS files are unusable: ${tlsProblem}`)
+  const certificates = await watchCertificates(asked.config)
   checkNatsServer(asked.config['cluster.nats_server'])
   const log = createConsoleLog(asked.config)
   for (const warning of asked.warnings) log.warn(warning)
@@ -107,10 +104,20 @@ async function start(asked: LoadedConfig): Promise<RunningNode> {
     config: { ...config, cluster_name: clusterName(asked, plan) },
     warnings: [],
   }
-  running = createMember({ loaded, plan, directory, links, log, audit }, listeners)
+  running = createMember({ loaded, plan, directory, links, log, audit, certificates }, listeners)
   await running.server.start(running.node.awaitOwnCluster())
   await running.node.start()
   return running.node
+}
+
+/** The listeners open only when the node has a majority, which is too late to refuse the start. */
+async function watchCertificates(config: Config): Promise<CertificateWatch> {
+  const certificates = new CertificateWatch(config)
+  await certificates.look()
+  const { problem } = certificates
+  if (problem !== undefined) throw new Error(`the TLS files are unusable: ${problem}`)
+  void certificates.watch()
+  return certificates
 }
 
 function warnOfOtherShards({ config, lines }: LoadedConfig, replica: string, log: Log): void {
@@ -127,10 +134,13 @@ interface RunningMember {
 }
 
 function createMember(
-  parts: Pick<ClusterNodeParts, 'loaded' | 'plan' | 'directory' | 'links' | 'log' | 'audit'>,
+  parts: Pick<
+    ClusterNodeParts,
+    'loaded' | 'plan' | 'directory' | 'links' | 'log' | 'audit' | 'certificates'
+  >,
   listeners: ClientListeners,
 ): RunningMember {
-  const { plan, directory, log } = parts
+  const { plan, directory, log, certificates } = parts
   const { config } = parts.loaded
   const nats = natsParts(config, plan, directory.nats)
   const server = new NatsServer(nats, log)
@@ -144,6 +154,7 @@ function createMember(
     name: plan.own.name,
     config,
     log,
+    certificates,
     wallOffset: () => clock.offset(),
     leaders: {
       connect: (group, name) => node.leaders.connect(group, name),

@@ -25,6 +25,7 @@ import type { ClusterReport } from '../../shared/cluster.ts'
 import type { ListeningAddress } from '../../shared/listening-address.ts'
 import type { ErrorFields } from '../../shared/log.ts'
 import { registryShard } from '../../shared/placement.ts'
+import type { KeptTlsFiles } from '../../shared/tls-check.ts'
 import { shardFolder } from '../store/files/layout.ts'
 import type { MetadataStart } from '../store/metadata/metadata-mail.ts'
 import type { AlarmOptions } from './alarms.ts'
@@ -132,6 +133,8 @@ interface CommandSink {
 }
 
 export class Supervisor {
+  /** Only the leader of a cluster has them. */
+  keptTlsFiles: KeptTlsFiles | undefined
   private readonly options: SupervisorOptions
   private readonly nodeWords: SharedArrayBuffer
   private readonly arena: Arena
@@ -521,7 +524,11 @@ export class Supervisor {
   listen(): void {
     if (this.mayListen) return
     this.mayListen = true
-    for (const slot of this.gateways) this.postGateway(slot, { mail: 'listen' })
+    for (const slot of this.gateways) this.letListen(slot)
+  }
+
+  private letListen(slot: GatewaySlot): void {
+    this.postGateway(slot, { mail: 'listen', keptTlsFiles: this.keptTlsFiles })
   }
 
   get isListening(): boolean {
@@ -539,7 +546,7 @@ export class Supervisor {
     for (const slot of this.gateways) {
       if (slot.thread !== undefined) continue
       this.startGateway(slot)
-      this.postGateway(slot, { mail: 'listen' })
+      this.letListen(slot)
     }
   }
 
@@ -631,7 +638,7 @@ export class Supervisor {
     setTimeout(() => {
       if (this.phase !== 'running') return
       this.startGateway(slot)
-      this.postGateway(slot, { mail: 'listen' })
+      this.letListen(slot)
     }, delayMs)
   }
 

@@ -123,7 +123,7 @@ async function openServers(
   try {
     for (const host of await resolve(plan.host)) {
       const holds = new SocketHolds(pace)
-      const tls = plan.tls && new ListenerTls(plan.tls, log, holds, plan.mayLackTlsFiles)
+      const tls = plan.tls && new ListenerTls(plan.tls, log, holds, plan.keptTlsFiles)
       const server = await createPlanned(plan, tls, log, pace, create)
       onServer?.(server, holds)
       const listener = await (plan.forwarded ? listenForwarded : listen)(server, plan, host)

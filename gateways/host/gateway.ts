@@ -167,21 +167,23 @@ export class Gateway implements ConnectionOwner {
     for (const connection of this.connections) connection.closeIfHoldingMessages()
   }
 
-  private async listen({ tlsFiles }: Extract<GatewayMail, { mail: 'listen' }>): Promise<void> {
+  private async listen({
+    keptTlsFiles,
+    checksAllTls,
+  }: Extract<GatewayMail, { mail: 'listen' }>): Promise<void> {
     const pace: Pace = (kind, step) => this.loop.slices.pace(kind, step)
     // Operators and health checks come by HTTP, and do not wait for a storm to pass.
     const paceClients: Pace = (kind, step) =>
       kind === 'accept' ? this.stormGate.admit(step) : pace(kind, step)
-    const mayLackTlsFiles = tlsFiles === 'mayBeUnusable'
     try {
-      if (tlsFiles === 'checkAll') checkTlsFiles(this.settings as Config)
+      if (checksAllTls) checkTlsFiles(this.settings as Config, keptTlsFiles)
       await this.http?.prepared
       for (const service of this.services) {
         for (const plan of service.listeners) {
           const accept = (transport: Transport, peer: Peer): void =>
             this.accept(transport, peer, service)
           this.onListening(
-            await openListeners({ ...plan, mayLackTlsFiles }, this.log, accept, paceClients),
+            await openListeners({ ...plan, keptTlsFiles }, this.log, accept, paceClients),
           )
         }
       }
@@ -189,7 +191,9 @@ export class Gateway implements ConnectionOwner {
         const { protocol } = plan
         const onRequest: RequestListener = (request, response) =>
           this.http?.onRequest(protocol, request, response)
-        this.onListening(await openHttpListeners(plan, this.log, onRequest, pace))
+        this.onListening(
+          await openHttpListeners({ ...plan, keptTlsFiles }, this.log, onRequest, pace),
+        )
       }
       this.report({ report: 'serving' })
       // The code of the protocols is loaded now, since otherwise the first client would have to

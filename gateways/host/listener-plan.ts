@@ -7,7 +7,7 @@ import { listenerHost, serviceListeners, tlsGroupOf } from '../../shared/config/
 import type { ListenerAddress } from '../../shared/config/setting.ts'
 import type { TlsGroup, TlsVersion } from '../../shared/config/tls-settings.ts'
 import { versionRange } from '../../shared/config/tls-settings.ts'
-import type { TlsFilePlan } from '../../shared/tls-check.ts'
+import type { KeptTlsFiles, TlsFilePlan } from '../../shared/tls-check.ts'
 import { planTlsFiles } from '../../shared/tls-check.ts'
 
 /** The TLS settings of one listener. A text that is empty is not set. */
@@ -75,8 +75,8 @@ export interface ListenerPlan {
   /** How many sockets one address may have open, if that is limited. */
   readonly socketsPerAddress?: number | undefined
   readonly tls: TlsPlan | undefined
-  /** The listener opens even if its TLS files are unusable, and refuses handshakes until they are mended. */
-  readonly mayLackTlsFiles?: boolean
+  /** The listener begins with these if the files on disk are unusable. */
+  readonly keptTlsFiles?: KeptTlsFiles | undefined
   readonly web: WebPlan | undefined
   /** How long the headers of an HTTP request may take. */
   readonly requestMs: number
@@ -107,7 +107,7 @@ export function planListeners(
       noDelay: config['tcp_listen_options.nodelay'],
       keepAlive: config['tcp_listen_options.keepalive'],
       shared,
-      ...(isClustered(config) && { forwarded: true, mayLackTlsFiles: true }),
+      ...(isClustered(config) && { forwarded: true }),
       proxyMs: proxy ? config.handshake_timeout : undefined,
       // Forwarded sockets are counted by the node that has accepted them.
       socketsPerAddress:

@@ -8,8 +8,8 @@ import type { SecureContext, SecureContextOptions } from 'node:tls'
 import { createSecureContext, TLSSocket } from 'node:tls'
 import type { Config } from '../../shared/config/schema.ts'
 import { usedTlsGroups } from '../../shared/config/services.ts'
-import type { KeyPairPlan } from '../../shared/tls-check.ts'
-import { checkKeyPair, explained, requirePem } from '../../shared/tls-check.ts'
+import type { FileTexts, KeptTlsFiles, KeyPairPlan } from '../../shared/tls-check.ts'
+import { checkKeyPair, explainedContext, keptBytes, requirePem } from '../../shared/tls-check.ts'
 import type { TlsPlan } from './listener-plan.ts'
 import { planTls } from './listener-plan.ts'
 import { cheapGroups, isAvailable } from './tls-groups.ts'
@@ -27,15 +27,18 @@ export interface TlsFiles {
   readonly ocspResponse: Buffer | undefined
 }
 
-/** Throws an Error that names the file if one is missing or unusable. */
-export function readTlsFiles(plan: TlsPlan): TlsFiles {
+type ReadFile = (file: string) => Buffer
+
+/** Throws an Error that names the file if one is missing or unusable. `kept` is read instead of the disk. */
+export function readTlsFiles(plan: TlsPlan, kept?: FileTexts): TlsFiles {
+  const read: ReadFile = (file) => (kept ? keptBytes(kept, file) : readFileSync(file))
   if (plan.certFile === '' || plan.keyFile === '') {
     throw new Error('ssl_options.certfile and ssl_options.keyfile must be set')
   }
   const { caFile, crlFile, ocspFile, ciphers, minVersion, maxVersion, sniHosts = [] } = plan
   const common: SecureContextOptions = {
-    ...(caFile ? { ca: requirePem(caFile, readFileSync(caFile), 'CERTIFICATE') } : {}),
-    ...(crlFile ? { crl: requirePem(crlFile, readFileSync(crlFile), 'X509 CRL') } : {}),
+    ...(caFile ? { ca: requirePem(caFile, read(caFile), 'CERTIFICATE') } : {}),
+    ...(crlFile ? { crl: requirePem(crlFile, read(crlFile), 'X509 CRL') } : {}),
     ...(ciphers ? { ciphers } : {}),
     ecdhCurve: groupsOf(plan).join(':'),
     minVersion,
@@ -45,15 +48,15 @@ export function readTlsFiles(plan: TlsPlan): TlsFiles {
     secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
   }
   return {
-    main: readKeyPair(plan, common),
-    sniHosts: sniHosts.map((host) => withKeyLog(readKeyPair(host, common))),
-    ocspResponse: ocspFile ? readFileSync(ocspFile) : undefined,
+    main: readKeyPair(plan, common, read),
+    sniHosts: sniHosts.map((host) => withKeyLog(readKeyPair(host, common, read))),
+    ocspResponse: ocspFile ? read(ocspFile) : undefined,
   }
 }
 
 /** Throws if the files of any listener are unusable. */
-export function checkTlsFiles(config: Config): void {
-  for (const group of usedTlsGroups(config)) readTlsFiles(planTls(config, group))
+export function checkTlsFiles(config: Config, kept?: KeptTlsFiles): void {
+  for (const group of usedTlsGroups(config)) readTlsFiles(planTls(config, group), kept?.[group])
 }
 
 /** A text that changes whenever one of the files does. */
@@ -79,14 +82,12 @@ function groupsOf({ groups = [] }: TlsPlan): readonly string[] {
   return groups.length > 0 ? groups : cheapGroups()
 }
 
-function readKeyPair(plan: KeyPairPlan, common: SecureContextOptions): KeyPair {
+function readKeyPair(plan: KeyPairPlan, common: SecureContextOptions, read: ReadFile): KeyPair {
   const { certFile, keyFile, passphrase } = plan
-  const [cert, key] = [readFileSync(certFile), readFileSync(keyFile)]
+  const [cert, key] = [read(certFile), read(keyFile)]
   const certificate = checkKeyPair(plan, cert, key)
   const options = { ...common, cert, key, passphrase }
-  const context = explained(`${certFile} cannot be used with these ssl_options`, () =>
-    createSecureContext(options),
-  )
+  const context = explainedContext(certFile, () => createSecureContext(options))
   return { certificate, options, context }
 }
 

@@ -4,6 +4,7 @@
 import type { SecureContext, Server, TlsOptions } from 'node:tls'
 import { plainAddress, remoteAddressOf } from '../../shared/addresses.ts'
 import type { Log } from '../../shared/log.ts'
+import type { KeptTlsFiles } from '../../shared/tls-check.ts'
 import type { TlsPlan } from './listener-plan.ts'
 import type { SocketHolds } from './socket-holds.ts'
 import type { TlsFiles } from './tls-files.ts'
@@ -21,12 +22,12 @@ export class ListenerTls {
   private readonly log: Log
   private readonly holds: SocketHolds
   private server: Server | undefined
-  private files: TlsFiles | undefined
+  private files: TlsFiles
   private stamp: string
   private checkedAt = Number.NEGATIVE_INFINITY
 
-  /** Throws if the files are unusable, unless `mayLackFiles`. */
-  constructor(plan: TlsPlan, log: Log, holds: SocketHolds, mayLackFiles = false) {
+  /** Throws if the files are unusable, unless earlier ones were kept. */
+  constructor(plan: TlsPlan, log: Log, holds: SocketHolds, kept?: KeptTlsFiles) {
     this.plan = plan
     this.log = log
     this.holds = holds
@@ -34,7 +35,9 @@ export class ListenerTls {
     try {
       this.files = readTlsFiles(plan)
     } catch (error) {
-      if (!mayLackFiles) throw error
+      const texts = plan.group && kept?.[plan.group]
+      if (texts === undefined) throw error
+      this.files = readTlsFiles(plan, texts)
       this.logUnusable(error as Error)
     }
   }
@@ -43,7 +46,7 @@ export class ListenerTls {
   serve<S extends Server>(create: (options: TlsOptions) => S): S {
     const { handshakeMs, ocspFile, requirePeer, verifyPeer } = this.plan
     const server = create({
-      ...this.files?.main.options,
+      ...this.files.main.options,
       requestCert: verifyPeer,
       // A client without a certificate may still log in with a password. So the acceptor checks
       // certificates, unless they are required.
@@ -68,8 +71,8 @@ export class ListenerTls {
     )
     if (ocspFile) {
       server.on('OCSPRequest', (certificate, _issuer, done) => {
-        const { main, ocspResponse } = this.files ?? {}
-        done(null, (main?.certificate.raw.equals(certificate) ? ocspResponse : undefined) as Buffer)
+        const { main, ocspResponse } = this.files
+        done(null, (main.certificate.raw.equals(certificate) ? ocspResponse : undefined) as Buffer)
       })
     }
     return server
@@ -95,8 +98,7 @@ export class ListenerTls {
   }
 
   private logUnusable({ message: reason }: Error): void {
-    const effect = this.files ? 'the old ones stay' : 'handshakes fail until they are mended'
-    this.log.error(`TLS certificate files are unusable; ${effect}`, {
+    this.log.error('TLS certificate files are unusable; the old ones stay', {
       code: 'tls_files_invalid',
       reason,
     })
@@ -112,10 +114,10 @@ export class ListenerTls {
   private contextFor(name: string): SecureContext | undefined {
     // `checkHost` throws for some malformed names.
     if (!/^\w[\w.-]*$/.test(name)) return undefined
-    return this.files?.sniHosts.find(({ certificate }) => certificate.checkHost(name))?.context
+    return this.files.sniHosts.find(({ certificate }) => certificate.checkHost(name))?.context
   }
 }
 
-function trustOf(files: TlsFiles | undefined): string {
-  return `${files?.main.options.ca} ${files?.main.options.crl}`
+function trustOf(files: TlsFiles): string {
+  return `${files.main.options.ca} ${files.main.options.crl}`
 }

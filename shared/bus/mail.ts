@@ -7,6 +7,7 @@ import type { AuditEntry } from '../audit.ts'
 import type { ClusterMember, ClusterReport } from '../cluster.ts'
 import type { ListeningAddress } from '../listening-address.ts'
 import type { CounterMemory } from '../statistics/counter-table.ts'
+import type { KeptTlsFiles } from '../tls-check.ts'
 import type { ArenaMemory } from './arena.ts'
 import type { CommandAnswer, CommandName, OperatorCommand } from './commands.ts'
 import type { LinkMemory } from './link.ts'
@@ -183,8 +184,10 @@ export interface LocalShardStart {
 export type GatewayMail =
   | {
       readonly mail: 'listen'
-      /** A cluster node checks those of its HTTP listeners too when it starts. Later they must not end it. */
-      readonly tlsFiles?: 'checkAll' | 'mayBeUnusable'
+      /** A cluster node gives these, so that files which break after its start cannot stop its listeners. */
+      readonly keptTlsFiles?: KeptTlsFiles | undefined
+      /** The HTTP listeners of a cluster node open only when it leads, which is too late to refuse their settings. */
+      readonly checksAllTls?: boolean
     }
   | { readonly mail: 'reloadTls' }
   | { readonly mail: 'shutdown'; readonly reason: string }

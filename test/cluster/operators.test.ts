@@ -15,6 +15,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
+import { connect as connectTls } from 'node:tls'
 import amqp from 'amqplib'
 import { describe, expect, onTestFailed, onTestFinished, test } from 'vitest'
 import { readFacts } from '../../core/store/files/node-directory.ts'
@@ -298,7 +299,7 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
     await eventually('the session has its message', () => got.includes('kept'))
   })
 
-  test('break a TLS key, which stops a start, but only the handshakes of nodes that run', async () => {
+  test('break a TLS key, which stops a start, while nodes that run keep the old one', async () => {
     const cluster = new TestCluster()
     onTestFinished(() => cluster.remove())
     const dir = `${cluster.folder}/tls`
@@ -309,7 +310,6 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
     await cluster.plan({ settings: ['cluster.failure_timeout=5s', ...files, ...listeners] })
     await cluster.start()
     const [leader, other] = await cluster.healthy()
-    const key = readFileSync(keyFile)
     writeFileSync(keyFile, '')
     await cluster.until('it is a problem of each node', async () => {
       const problems = await (await other.api('/problems')).text()
@@ -318,22 +318,30 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
     for (const verb of ['drain', 'revive'])
       await runWarren(['cluster', verb, leader.name, '--port', String(other.ports.http)])
     expect((await cluster.healthy())[0]).not.toBe(leader)
-    const port = announcedPorts(leader.output).get('amqp/ssl')
-    const logIn = async () => (await amqp.connect(`amqps://localhost:${port}`, { ca })).close()
-    await expect(logIn()).rejects.toThrow()
+    const ports = announcedPorts(leader.output)
+    const connectTo = async (protocol: string, trusted: Buffer): Promise<boolean> => {
+      const socket = connectTls({
+        port: ports.get(protocol),
+        ca: trusted,
+        rejectUnauthorized: false,
+      })
+      await once(socket, 'secureConnect').finally(() => socket.destroy())
+      return socket.authorized
+    }
+    await (await amqp.connect(`amqps://localhost:${ports.get('amqp/ssl')}`, { ca })).close()
+    expect(await connectTo('https', ca)).toBe(true)
 
     await other.end('SIGTERM')
     const onlyHttps = other.command.map((word) => (word === listeners[1] ? 'heartbeat=60' : word))
     expect((await runWarren(onlyHttps.slice(2), { env: amqpOnly })).err).toContain(
       `the TLS files are unusable: ${keyFile} has no private key`,
     )
-    writeFileSync(keyFile, key)
-    await cluster.until('TLS works', () =>
-      logIn().then(
-        () => true,
-        () => false,
-      ),
-    )
+    rmSync(dir, { recursive: true })
+    await runWarren(['tls', 'self-signed', '--dir', dir])
+    for (const protocol of ['amqp/ssl', 'https'])
+      await cluster.until('new files are used', () =>
+        connectTo(protocol, readFileSync(`${dir}/ca.pem`)),
+      )
   })
 
   test.skipIf(!oldMain)(

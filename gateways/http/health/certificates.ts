@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises'
 import type { CertificateFile } from '../../../shared/certificates.ts'
 import { readCertificateFiles } from '../../../shared/certificates.ts'
 import type { Api } from '../api.ts'
-import { otherProcess } from '../cluster.ts'
+import { memberNamed } from '../cluster.ts'
 
 const dayMs = 86_400_000
 
@@ -27,7 +27,10 @@ export function periodMs(count: string, unit: string): number | string {
 
 /** A node that has not told its certificates is taken to have the same as this one. */
 export async function certificatesOf(api: Api, node: string): Promise<readonly CertificateFile[]> {
-  return otherProcess(api.host, node)?.certificates ?? readCertificateFiles(api.settings, readFile)
+  return (
+    memberNamed(api.host, node)?.process?.certificates ??
+    readCertificateFiles(api.settings, readFile)
+  )
 }
 
 /** The last moments of those certificates that do not hold until `time`. */

@@ -3,9 +3,8 @@
 import { readFile } from 'node:fs/promises'
 import { expiryNoticeMs } from '../../../shared/certificates.ts'
 import { findTlsFileProblem } from '../../../shared/tls-check.ts'
-import { otherProcess, runningNodes } from '../cluster.ts'
+import { memberNamed, runningNodes } from '../cluster.ts'
 import { certificatesOf } from '../health/certificates.ts'
-import { nodeName } from '../node-name.ts'
 import type { Problem } from './problem.ts'
 import type { Watch } from './watch.ts'
 import { duration } from './words.ts'
@@ -43,15 +42,15 @@ async function findOn(node: string, { api, now }: Watch): Promise<Problem[]> {
 }
 
 export async function findUnusableTlsFiles({ api, now }: Watch): Promise<Problem[]> {
-  const own = await findTlsFileProblem(api.settings, readFile)
-  const effect = api.host.members.length > 0 ? 'a restart, a drain or a takeover' : 'a restart'
+  const isSingle = api.host.members.length === 0
+  const own = isSingle ? await findTlsFileProblem(api.settings, readFile) : undefined
   return runningNodes(api.host).flatMap((name) => {
-    const reason = name === nodeName ? own : otherProcess(api.host, name)?.tlsProblem
+    const reason = own ?? memberNamed(api.host, name)?.process?.tlsProblem
     if (reason === undefined) return []
     return {
       code: 'tls_files_invalid',
       severity: 'warning',
-      text: `The TLS files of ${name} are unusable: ${reason}. The old certificate is lost with ${effect}.`,
+      text: `The TLS files of ${name} are unusable: ${reason}. The old certificate is lost with a restart.`,
       object: { type: 'node', name },
       since: now,
       remedy: { text: 'Mend the files. They are used at once.' },

@@ -2,6 +2,7 @@ import processes, { ChildProcess } from 'node:child_process'
 import { syncBuiltinESMExports } from 'node:module'
 import { Socket } from 'node:net'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { CertificateWatch } from '../../../core/cluster-node/certificate-watch.ts'
 import { ClientService } from '../../../core/cluster-node/client-service.ts'
 import { feedStart } from '../../../core/store/format/feed-record.ts'
 import type { Config } from '../../../shared/config/schema.ts'
@@ -33,6 +34,7 @@ test.each(['ENOMEM', 'EMFILE', 'EAGAIN'])(
       config: { 'cluster.leaders': 1, 'cluster.failure_timeout': 1500 } as Config,
       log: createLog(() => {}),
       leaders: { connect: () => new Promise(() => {}), position: () => feedStart },
+      certificates: new CertificateWatch({} as Config),
       wallOffset: () => 0,
       onFatal,
     })

@@ -11,7 +11,7 @@ import { createLog } from '../../../shared/log.ts'
 function nodeOf(own: string) {
   const membership = new Membership(own, ['a', 'b', 'c'], 1500)
   const [maintain, stop, terminate] = [vi.fn(), vi.fn(), vi.fn()]
-  const broker = { state: 'serving', post: () => {}, stop, terminate }
+  const broker = { state: 'serving', post: () => {}, updateTlsFiles: () => {}, stop, terminate }
   const createBroker = vi.fn(() => broker)
   const leadership = new Leadership({
     membership,
