@@ -24,8 +24,8 @@ export interface HttpHost extends GatewayHost {
   reloadTls(): void
   readonly audit: Audit
   /**
-   * Calls `proceed` whenever something has come from the shards, and about twice a second, until it
-   * returns false.
+   * Calls `proceed` whenever something has come from the shards or `members` has changed, and about
+   * twice a second, until it returns false.
    */
   whenMoved(proceed: () => boolean): void
 }

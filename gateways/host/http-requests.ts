@@ -60,6 +60,7 @@ export class HttpRequests {
 
   onMembers(members: readonly ClusterMember[]): void {
     this.members.splice(0, this.members.length, ...members)
+    this.owner.loop.retryWaiting()
   }
 
   /** Busy clients are to come back on new connections, so that the end of this gateway cuts off no request. */

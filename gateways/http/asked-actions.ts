@@ -1,51 +1,67 @@
-// What operators have asked of the cluster a moment ago. The list of members shows that only later, so two
-// requests at the same time would both be judged by the old state: two drains could take all nodes, and the
-// second of two joins would be accepted but not carried out.
+// What operators have asked of the cluster. The list of members shows that only later, so two requests at the
+// same time would both be judged by the old state: two drains could take all nodes, for example.
 
 import type { ClusterMember, NodeAction } from '../../shared/cluster.ts'
 import { actionRefusal } from '../../shared/cluster.ts'
+import type { HttpHost } from '../host/http-app.ts'
+import { badRequest, notFound, unavailable } from './api-error.ts'
+import { memberNamed } from './cluster.ts'
 
-/** An action that does not show within this time is taken as lost. */
-const reportMs = 5000
-
-interface AskedAction {
-  readonly action: NodeAction
-  readonly node: string
-  readonly at: number
-}
+/** A drain that does not show within this time is taken as lost. */
+const drainMs = 5000
+/** A commit may have to wait for an election in JetStream, which takes up to 9 s. */
+const commitMs = 15_000
 
 export class AskedActions {
+  private readonly host: HttpHost
   private readonly drainedAt: Map<string, number> = new Map()
-  private joinOrLeave: AskedAction | undefined
+  /** The join or leave that is being committed, in words. */
+  private pending: string | undefined
 
-  /** Remembers the action, or returns why it is refused. */
-  admit(members: readonly ClusterMember[], asked: AskedAction): string | undefined {
-    const { action, node, at } = asked
-    const changesMembers = action === 'join' || action === 'leave'
-    const expected = members.map((member) => this.withAskedDrain(member, at))
-    const refusal =
-      actionRefusal(expected, action, node) ??
-      (changesMembers ? this.overlapRefusal(members, asked) : undefined)
-    if (refusal !== undefined) return refusal
-    if (changesMembers) this.joinOrLeave = asked
-    else if (action === 'drain') this.drainedAt.set(node, at)
+  constructor(host: HttpHost) {
+    this.host = host
+  }
+
+  /** Resolves when a join or leave is committed, or when any other action has begun. */
+  async carryOut(action: NodeAction, node: string): Promise<void> {
+    const { host } = this
+    if (host.members.length === 0) throw badRequest('This node is in no cluster')
+    const expected = host.members.map((member) => this.withAskedDrain(member))
+    const refusal = actionRefusal(expected, action, node)
+    if (refusal !== undefined) {
+      const isKnown = action === 'join' || memberNamed(host, node) !== undefined
+      throw isKnown ? badRequest(refusal) : notFound(refusal)
+    }
+    if (action === 'join' || action === 'leave') return this.changeMembers(action, node)
+    if (action === 'drain') this.drainedAt.set(node, performance.now())
     else if (action === 'revive') this.drainedAt.delete(node)
-    return undefined
+    host.act(action, node)
   }
 
-  private withAskedDrain(member: ClusterMember, now: number): ClusterMember {
+  private withAskedDrain(member: ClusterMember): ClusterMember {
     const at = this.drainedAt.get(member.name) ?? Number.NEGATIVE_INFINITY
-    return now - at < reportMs ? { ...member, drained: true } : member
+    return performance.now() - at < drainMs ? { ...member, drained: true } : member
   }
 
-  private overlapRefusal(
-    members: readonly ClusterMember[],
-    { node, at }: AskedAction,
-  ): string | undefined {
-    const last = this.joinOrLeave
-    if (last === undefined || last.node === node || at - last.at >= reportMs) return undefined
-    const isMember = members.some(({ name }) => name === last.node)
-    if (isMember === (last.action === 'join')) return undefined
-    return `The ${last.action} of node ${last.node} is not complete yet`
+  private async changeMembers(action: 'join' | 'leave', node: string): Promise<void> {
+    const { host } = this
+    if (this.pending !== undefined) throw badRequest(`${this.pending} is not complete yet`)
+    const change = `The ${action} of node ${node}`
+    const deadline = performance.now() + commitMs
+    const isCommitted = () => (memberNamed(host, node) !== undefined) === (action === 'join')
+    this.pending = change
+    host.act(action, node)
+    await new Promise<void>((resolve) =>
+      host.whenMoved(() => {
+        const waits = !isCommitted() && performance.now() < deadline
+        if (!waits) resolve()
+        return waits
+      }),
+    )
+    this.pending = undefined
+    if (isCommitted()) return
+    throw unavailable(
+      `${change} was not committed within ${commitMs / 1000} s, but may still be. See \`warren cluster status\` and the log of the leader`,
+    )
   }
 }

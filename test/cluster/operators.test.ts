@@ -63,6 +63,30 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
     await cluster.healthy([...founders, ...accepted])
   })
 
+  test('a join or leave is answered only when it is committed', async () => {
+    const { cluster } = await startCluster()
+    const founders = await cluster.healthy()
+    const [leader, ...followers] = founders
+    const added = await cluster.add('d')
+    const change = (through: TestNode, method: string) =>
+      through.api(`/nodes/${added.name}/membership`, method)
+    const nodes = async () => (await leader.api('/nodes')).text()
+    added.start()
+    await cluster.until('it waits', async () => (await nodes()).includes(added.name))
+    for (const node of followers) node.signalNats('SIGSTOP')
+    const answer = await change(leader, 'PUT').catch(() => undefined)
+    expect(answer?.status ?? 503).toBe(503)
+    for (const node of followers) node.signalNats('SIGCONT')
+    await cluster.until('it is a member', async () =>
+      (await (await change(leader, 'PUT')).text()).includes('member already'),
+    )
+    await cluster.healthy()
+    // The answer passes through the node that stops because of it.
+    await cluster.until('it has left', async () => (await change(added, 'DELETE')).ok)
+    expect(await nodes()).not.toContain(added.name)
+    await cluster.healthy(founders)
+  })
+
   test('grow a cluster to five nodes, shrink it, and replace all of its founders', async () => {
     const { cluster, load } = await startCluster()
     const [a, b, c] = cluster.nodes as [TestNode, TestNode, TestNode]

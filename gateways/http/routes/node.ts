@@ -1,20 +1,18 @@
 // The node and its cluster: names, configuration, and what operators do with a node as a whole.
 
 import type { FastifyInstance } from 'fastify'
-import type { NodeAction } from '../../../shared/cluster.ts'
 import { effectiveText } from '../../../shared/config/effective-text.ts'
 import type { Api } from '../api.ts'
 import { answerDone, bodyOf, paramsOf } from '../api.ts'
-import { badRequest, notFound } from '../api-error.ts'
+import { notFound } from '../api-error.ts'
 import { AskedActions } from '../asked-actions.ts'
 import { requireTexts } from '../body-fields.ts'
-import { isNode, memberNamed } from '../cluster.ts'
+import { isNode } from '../cluster.ts'
 import { clusterNameOf, clusterNameParameter } from '../cluster-name.ts'
 import { hashNewPassword } from '../new-password.ts'
 
 const management = { config: { access: 'management' } } as const
 const administrator = { config: { access: 'administrator' } } as const
-const asked = new AskedActions()
 
 export function addNodeRoutes(server: FastifyInstance, api: Api): void {
   server.get('/api/cluster-name', management, (_request, reply) =>
@@ -48,6 +46,7 @@ export function addNodeRoutes(server: FastifyInstance, api: Api): void {
     })
   }
 
+  const asked = new AskedActions(api.host)
   for (const [method, path, action] of [
     ['put', 'drain', 'drain'],
     ['delete', 'drain', 'revive'],
@@ -55,24 +54,14 @@ export function addNodeRoutes(server: FastifyInstance, api: Api): void {
     ['put', 'membership', 'join'],
     ['delete', 'membership', 'leave'],
   ] as const) {
-    server[method](`/api/nodes/:node/${path}`, administrator, (request, reply) => {
-      act(api, action, paramsOf(request)['node'] as string)
+    server[method](`/api/nodes/:node/${path}`, administrator, async (request, reply) => {
+      await asked.carryOut(action, paramsOf(request)['node'] as string)
       return answerDone(reply)
     })
   }
 
-  server.post('/api/rebalance/queues', administrator, (_request, reply) => {
-    if (api.host.members.length > 0) act(api, 'spread', '')
+  server.post('/api/rebalance/queues', administrator, async (_request, reply) => {
+    if (api.host.members.length > 0) await asked.carryOut('spread', '')
     return answerDone(reply)
   })
-}
-
-function act({ host }: Api, action: NodeAction, node: string): void {
-  if (host.members.length === 0) throw badRequest('This node is in no cluster')
-  const refusal = asked.admit(host.members, { action, node, at: performance.now() })
-  if (refusal !== undefined) {
-    const isKnown = action === 'join' || memberNamed(host, node) !== undefined
-    throw isKnown ? badRequest(refusal) : notFound(refusal)
-  }
-  host.act(action, node)
 }

@@ -92,8 +92,12 @@ export const node: Chapter = {
     'PUT /nodes/:node/drain': does('Closes the clients of a cluster node, and moves the lead away'),
     'DELETE /nodes/:node/drain': does('Lets a drained node take clients again'),
     'PUT /nodes/:node/leadership': does('Moves the lead of all queues to a node'),
-    'PUT /nodes/:node/membership': does('Adds a node that waits to join to the cluster'),
-    'DELETE /nodes/:node/membership': does('Removes a node from the cluster'),
+    'PUT /nodes/:node/membership': does(
+      'Adds a node that waits to join, and answers when that is committed',
+    ),
+    'DELETE /nodes/:node/membership': does(
+      'Removes a node from the cluster, and answers when that is committed',
+    ),
     'GET /cluster-name': {
       summary: 'Shows the name of the cluster',
       answers: { 200: allFields({ name: text }) },
