@@ -12,6 +12,7 @@ import {
 } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { nodeDisk } from '../store/files/disk.ts'
+import { requireRoom } from '../store/files/free-space.ts'
 
 const pieceBytes = 1024 * 1024
 /** One large sync would hold up those of a broker on the same disk. */
@@ -54,11 +55,7 @@ export class TargetFolder {
   /** Throws unless the files fit on the disk, with `spareBytes` left. */
   needRoom(files: readonly { readonly size: number }[], spareBytes: number): void {
     const needed = files.reduce((sum, { size }) => sum + size, spareBytes)
-    const free = nodeDisk.freeBytes(this.root)
-    if (needed > free)
-      throw new Error(
-        `${this.root} has ${Math.floor(free / 1e6)} MB free, but ${Math.ceil(needed / 1e6)} MB are needed`,
-      )
+    requireRoom(this.root, nodeDisk.freeBytes(this.root), needed)
   }
 
   /** Writes a new file durably, and returns its checksum. */

@@ -3,6 +3,7 @@
 import type { Log } from '../../shared/log.ts'
 import type { SnapshotWatcher } from '../replica/snapshot.ts'
 import type { SnapshotSize } from '../replica/snapshot-questions.ts'
+import { requireRoom } from '../store/files/free-space.ts'
 
 const logMs = 10_000
 
@@ -35,11 +36,7 @@ export class CopyProgress implements SnapshotWatcher {
 
   /** A copy that filled the disk would also stop this node's nats-server, which is part of the majority. */
   async onBegin({ bytes, roomBytes }: SnapshotSize): Promise<void> {
-    const free = (await this.freeBytes()) ?? roomBytes
-    if (free < roomBytes) {
-      const text = `at least ${inMegabytes(roomBytes)} are needed, and ${inMegabytes(free)} are free`
-      throw Object.assign(new Error(text), { code: 'ENOSPC' })
-    }
+    requireRoom('the disk', (await this.freeBytes()) ?? roomBytes, roomBytes)
     this.bytes = bytes
   }
 

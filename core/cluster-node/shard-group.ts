@@ -243,7 +243,9 @@ export class ShardGroup {
     else if (request.purpose === 'handOver') {
       this.leadership.handOver(`the lead is moved to ${request.to}`, request.to)
       socket.destroySoon()
-    } else await this.replication.sendSnapshot(socket, 'answersQuestions' in request)
+    } else if (request.purpose === 'snapshot')
+      await this.replication.sendSnapshot(socket, request.answersQuestions === true)
+    else throw new Error(`this node knows no link for ${request.purpose}`)
   }
 
   private expectLeader(name: string): void {

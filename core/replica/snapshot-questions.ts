@@ -35,6 +35,9 @@ export interface SnapshotFile {
   readonly diskBytes: number
 }
 
+/** Resolves to whether the receiver keeps its own file, so that this one need not be sent. */
+export type TryToKeep = (file: SnapshotFile) => Promise<boolean>
+
 /** A smaller file is sent faster than it is compared. */
 const comparedBytesMin = 1024 * 1024
 /** Even a slow disk reads this much before the connection is taken for stalled. */
@@ -42,11 +45,12 @@ export const digestBytes: number = 32 * 1024 * 1024
 const readBytes = 1024 * 1024
 const pathsPerQuestion = 500
 
-/** Tells the receiver how large the snapshot is. Returns the files that it has with the same size. */
+/** Tells the receiver how large the snapshot is. Only files that it has with the same size will be compared. */
 export async function announce(
+  folder: string,
   files: readonly SnapshotFile[],
   ask: Ask,
-): Promise<Set<SnapshotFile>> {
+): Promise<TryToKeep> {
   const large = files.filter(({ size }) => size >= comparedBytesMin)
   const alike = new Set<SnapshotFile>()
   for (let at = 0; at < large.length; at += pathsPerQuestion) {
@@ -60,14 +64,14 @@ export async function announce(
     if (!alike.has(file)) roomBytes += Math.min(file.size, file.diskBytes)
   }
   await ask({ ask: 'begin', bytes, roomBytes })
-  return alike
+  return async (file) => alike.has(file) && keepIfEqual(folder, file, ask)
 }
 
 /**
  * Has the receiver keep its file if that has the bytes which the sender reads. The result is then the same as if they
  * were sent, also if the sender's file changes meanwhile.
  */
-export async function keepIfEqual(
+async function keepIfEqual(
   folder: string,
   { path, size }: SnapshotFile,
   ask: Ask,

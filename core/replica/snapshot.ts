@@ -23,8 +23,14 @@ import type { FileOp } from './file-op.ts'
 import { dataBytesMax, decodeOp, encodeOp, FileOpKind, wordsOfOp, writeOps } from './file-op.ts'
 import { FileTree, syncIfThere } from './file-tree.ts'
 import type { Replica } from './replica.ts'
-import type { Ask, SnapshotFile, SnapshotQuestion, SnapshotSize } from './snapshot-questions.ts'
-import { announce, digestOf, keepIfEqual, sizesOf } from './snapshot-questions.ts'
+import type {
+  Ask,
+  SnapshotFile,
+  SnapshotQuestion,
+  SnapshotSize,
+  TryToKeep,
+} from './snapshot-questions.ts'
+import { announce, digestOf, sizesOf } from './snapshot-questions.ts'
 
 /** The words of a file op, a question, or as the last part the position of the snapshot. */
 export type SnapshotPart = Uint8Array | SnapshotQuestion | ReplicaPosition
@@ -69,9 +75,7 @@ export async function sendSnapshot(
   }
   try {
     const entries = await replica.keepingNames(() => linkTree(replicaFiles(folder), links))
-    const alike = ask && (await announce(entries, ask))
-    const tryToKeep = async (file: Entry): Promise<boolean> =>
-      ask !== undefined && alike?.has(file) === true && keepIfEqual(links, file, ask)
+    const tryToKeep = ask ? await announce(links, entries, ask) : async () => false
     for (let at = 0; at < entries.length; at += entriesPerBatch)
       await sendBatch(links, entries.slice(at, at + entriesPerBatch), sendOp, tryToKeep)
     const { id, failure } = replica
@@ -90,7 +94,7 @@ async function sendBatch(
   folder: string,
   entries: Entry[],
   sendOp: SendOp,
-  tryToKeep: (file: Entry) => Promise<boolean>,
+  tryToKeep: TryToKeep,
 ): Promise<void> {
   await Promise.all(entries.map(sendOp))
   const sendData = async ({ path, size }: Entry): Promise<void> => {

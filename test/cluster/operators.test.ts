@@ -313,11 +313,20 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
     const refused = await runWarren([...args, '--set', 'default_limits.vhosts.a.pattern=*'])
     expect(refused.err).toContain('default_limits.vhosts.a.pattern')
 
-    follower.command = [...follower.command, '--set', 'shards=64']
+    follower.command = [
+      ...follower.command,
+      '--set',
+      'shards=64',
+      '--set',
+      'max_message_size=1000000',
+    ]
     follower.shiftClock(3_600_000)
     follower.start()
     await cluster.healthy()
     expect(follower.output).toContain('shards = 64 has no effect')
+    expect(leader.output).toMatch(
+      /clock differs by seconds, and its settings differ:.* max_message_size/,
+    )
     const got: string[] = []
     await connectMqtt(follower, lifeOfTest(), session, (_, body) => got.push(String(body)))
     await eventually('the session has its message', () => got.includes('kept'))

@@ -11,3 +11,10 @@ export async function freeBytes(path: string): Promise<number | undefined> {
     return undefined
   }
 }
+
+/** Throws as a full disk does, unless `needed` bytes fit. The rounding keeps the two numbers apart. */
+export function requireRoom(place: string, free: number, needed: number): void {
+  if (needed <= free) return
+  const text = `${place} has ${Math.floor(free / 1e6)} MB free, but at least ${Math.ceil(needed / 1e6)} MB are needed`
+  throw Object.assign(new Error(text), { code: 'ENOSPC' })
+}

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto'
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
-import { afterAll, expect, test } from 'vitest'
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
 import { CopyProgress } from '../../../core/cluster-node/copy-progress.ts'
 import { readFrame, writeFrame } from '../../../core/cluster-node/frames.ts'
 import { FileOpKind, writeOps } from '../../../core/replica/file-op.ts'
@@ -120,7 +120,7 @@ test('a copy that breaks off leaves the old files as they were', async () => {
 
 test.each([
   [2e6, 'done', '2 MB'],
-  [0, 'are needed, and 0 MB are free', '0 MB'],
+  [0, 'has 0 MB free, but at least', '0 MB'],
 ])('with %i free bytes, only the missing files need room', async (free, result, copied) => {
   const same = megabytes(5)
   const { progress, copy } = twoNodes({ same, added: megabytes(2) }, { same }, free)
@@ -138,4 +138,18 @@ test('a kept file is synced, and so is its new name', async () => {
   const synced: string[] = []
   await tree.syncInBackground(async (path) => void synced.push(path))
   expect(synced.sort()).toEqual([replicaFiles(fresh), fileIn(fresh, 'file')])
+})
+
+test('a long copy logs its progress every 10 s', async () => {
+  vi.useFakeTimers({ toFake: ['performance'] })
+  onTestFinished(() => void vi.useRealTimers())
+  const lines: string[] = []
+  const log = createLog((_, line) => lines.push(line))
+  const progress = new CopyProgress(log, async () => undefined)
+  await progress.onBegin({ bytes: 25e6, roomBytes: 25e6 })
+  for (let second = 0; second < 25; second++) {
+    vi.advanceTimersByTime(1000)
+    progress.onBytes(second % 2 === 0 ? 'kept' : 'copied', 1e6)
+  }
+  expect(lines.join().match(/\d+ % of \d+ MB/g)).toEqual(['40 % of 25 MB', '80 % of 25 MB'])
 })
