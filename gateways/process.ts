@@ -10,9 +10,9 @@ import { decodeBridgeStart } from '../shared/bus/bridge-wire.ts'
 import { Doorbell } from '../shared/bus/doorbell.ts'
 import { NodeWord } from '../shared/bus/link.ts'
 import type { GatewayMail, GatewayStart, ThreadReport } from '../shared/bus/mail.ts'
+import { setWallOffset } from '../shared/bus/wall-clock.ts'
 import type { Config } from '../shared/config/schema.ts'
 import { Gateway } from './host/gateway.ts'
-import { systemTime } from './host/time-source.ts'
 import { planServices } from './services.ts'
 
 const bridgeDescriptor = 3
@@ -51,16 +51,14 @@ async function run(): Promise<void> {
   const services = planServices(local.protocols, local.settings as Config)
   const mailbox: GatewayMail[] = []
   let gateway: Gateway | undefined
-  let { wallOffset } = start
-  const wall = (): number =>
-    wallOffset === undefined ? systemTime.wall() : Math.round(systemTime.now() + wallOffset)
+  if (start.wallOffset !== undefined) setWallOffset(start.wallOffset)
   const onMeta = (meta: BridgeMeta): void => {
     if (meta.meta === 'alarms') setAlarms(local, meta)
     else if (meta.meta === 'heartbeat') {
       // These are no answers to heartbeats, since the socket is not read while the rings are full.
       if (heartbeatTimer === undefined) setInterval(() => bridge.send({ meta: 'alive' }), meta.ms)
       expectHeartbeat(meta.ms)
-      wallOffset = meta.wallOffset
+      setWallOffset(meta.wallOffset)
     } else if (meta.meta === 'mail') {
       if (gateway === undefined) mailbox.push(meta.mail)
       else gateway.onMail(meta.mail)
@@ -91,7 +89,7 @@ async function run(): Promise<void> {
   socket.resume()
   bridge.onBytes(rest)
   bridge.start()
-  gateway = new Gateway(local, services, report, { time: { ...systemTime, wall } })
+  gateway = new Gateway(local, services, report)
   for (const mail of mailbox) gateway.onMail(mail)
   watchArena(gateway)
 }

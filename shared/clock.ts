@@ -1,5 +1,8 @@
 // A clock that all threads and processes of a node share. `performance.now()` begins anew in each of them.
 
+/** The times of day of two machines count as equal if they differ by less. */
+export const skewMaxMs = 2000
+
 const ahead = measureAhead()
 
 /** Milliseconds, with fractions, of a clock that never goes back. Only differences have a meaning. */

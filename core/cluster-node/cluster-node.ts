@@ -5,6 +5,7 @@ import { availableParallelism } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Audit } from '../../shared/audit.ts'
 import type { CommandAnswer, CommandName, CommandOf } from '../../shared/bus/commands.ts'
+import { setWallOffset } from '../../shared/bus/wall-clock.ts'
 import type {
   ClusterMember,
   NodeAction,
@@ -447,6 +448,7 @@ export class ClusterNode {
     const { groups } = this
     const { clock } = this.parts
     const now = performance.now()
+    setWallOffset(clock.offset())
     const statuses = groups.map((group) => group.update(now))
     clock.leader = statuses[registryGroup]?.leader ?? clock.leader
     const news = statuses

@@ -1,10 +1,9 @@
-// The time of day on which most nodes agree. Every gateway ends MQTT sessions and drops retained messages for the
+// The time of day on which most nodes agree. Gateways end MQTT sessions and leaders drop messages for the
 // whole cluster, so one node with a wrong clock must not decide what has expired.
 //
 // A clock is kept as its offset from this machine's monotonic one. That stays true when this node's own clock jumps.
 
-/** Clocks that differ by less count as equal. */
-const skewMaxMs = 2000
+import { skewMaxMs } from '../../shared/clock.ts'
 
 export class ClusterClock {
   /** The last known leader of the registry. */
@@ -32,7 +31,7 @@ export class ClusterClock {
     return Math.abs((this.offsets.get(name) ?? own) - own) >= skewMaxMs
   }
 
-  /** The median. The leader's clock decides a tie, since the queues go by it anyway. */
+  /** The median. The leader's clock decides a tie, so that all nodes come to the same time. */
   offset(): number {
     const own = this.ownOffset()
     const all = [own, ...this.offsets.values()]

@@ -3,6 +3,7 @@
 
 import type { ControlOp, OpOf } from '../../shared/bus/control.ts'
 import type { Replies } from '../../shared/bus/replies.ts'
+import { wallNow } from '../../shared/bus/wall-clock.ts'
 import { CountsByName } from '../state/open-counts.ts'
 import { nobody, UnsettledDeliveries } from './unsettled-deliveries.ts'
 
@@ -261,7 +262,7 @@ export class OpenSessions {
   ): void {
     const connection = this.connectionOf(op)
     if (connection === undefined) return
-    const subscription = { op, stream: id, since: Date.now(), isActive: false }
+    const subscription = { op, stream: id, since: wallNow(), isActive: false }
     connection.streamSubscriptions.add(subscription)
     this.streamSubscriptions.set(op.subscription, subscription)
   }

@@ -9,6 +9,7 @@ import { assert } from '../../shared/assert.ts'
 import type { CommandName, OperatorCommand } from '../../shared/bus/commands.ts'
 import { Doorbell } from '../../shared/bus/doorbell.ts'
 import type { ShardMail, ShardStart, ThreadReport } from '../../shared/bus/mail.ts'
+import { wallNow } from '../../shared/bus/wall-clock.ts'
 import { monotonicNow } from '../../shared/clock.ts'
 import { isClustered } from '../../shared/config/cluster-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
@@ -100,7 +101,8 @@ export class ShardRunner {
       this.report({ report: 'stopped' })
       return false
     }
-    const busy = this.shard.turn(monotonicNow(), Date.now())
+    const now = monotonicNow()
+    const busy = this.shard.turn(now, wallNow(now))
     this.metadata?.flush()
     this.slabsWait = this.shard.sweep()
     if (this.shard.isFinished && !this.hasFinished) {
@@ -204,7 +206,7 @@ export class ShardRunner {
   /** Does what the supervisor asks. Returns false when the shard has to stop. */
   private readMail(): boolean {
     const { port, shard } = this
-    shard.setTime(monotonicNow(), Date.now())
+    shard.setTime(monotonicNow(), wallNow())
     this.metadata?.receive()
     for (
       let got = receiveMessageOnPort(port);

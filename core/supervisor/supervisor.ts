@@ -21,6 +21,7 @@ import type {
   StreamReaderStart,
   ThreadReport,
 } from '../../shared/bus/mail.ts'
+import { wallNow } from '../../shared/bus/wall-clock.ts'
 import type { ClusterReport } from '../../shared/cluster.ts'
 import type { ListeningAddress } from '../../shared/listening-address.ts'
 import type { ErrorFields } from '../../shared/log.ts'
@@ -175,7 +176,7 @@ export class Supervisor {
     this.gateways = []
     this.localShard = undefined
     this.listening = new Map(options.listening?.map((each) => [listeningLine(each), each]))
-    this.startedAt = Date.now()
+    this.startedAt = wallNow()
     this.phase = 'starting'
     this.needsLinks = false
     this.answers = new Map()

@@ -1,5 +1,6 @@
 // The clock of a gateway: that of the system, or in tests one that is moved by hand.
 
+import { wallNow } from '../../shared/bus/wall-clock.ts'
 import { monotonicNow } from '../../shared/clock.ts'
 import type { Clock } from './protocol.ts'
 
@@ -12,7 +13,7 @@ export interface TimeSource extends Clock {
 
 export const systemTime: TimeSource = {
   now: monotonicNow,
-  wall: () => Date.now(),
+  wall: () => wallNow(),
   callAt(at, call) {
     // A timer can fire up to a millisecond early. Whoever is called then finds that it is not time, and
     // would never be called again.

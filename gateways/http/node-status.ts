@@ -2,6 +2,7 @@
 
 import { readdir, readFile, statfs } from 'node:fs/promises'
 import { Alarm, NodeWord } from '../../shared/bus/link.ts'
+import { wallNow } from '../../shared/bus/wall-clock.ts'
 import type { ClusterMember } from '../../shared/cluster.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import { residentBytes } from '../../shared/resident-bytes.ts'
@@ -30,7 +31,7 @@ export async function readNodeStatus(host: HttpHost): Promise<NodeStatus> {
     readOpenFilesMax(),
   ])
   return {
-    uptimeMs: Date.now() - startedAt,
+    uptimeMs: wallNow() - startedAt,
     memoryUsed: residentBytes(),
     memoryLimit,
     memoryAlarm: (alarms & Alarm.memory) !== 0,

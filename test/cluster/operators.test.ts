@@ -332,6 +332,51 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
     await eventually('the session has its message', () => got.includes('kept'))
   })
 
+  test.each([1, -1])(
+    'lose no message when the clock of a leader is wrong by %i day',
+    async (days) => {
+      const cluster = new TestCluster()
+      onTestFinished(() => cluster.remove())
+      await cluster.plan({ settings: ['cluster.failure_timeout=5s'] })
+      for (const node of cluster.nodes) node.shiftClock(0)
+      await cluster.start()
+      const [wrong, other] = await cluster.healthy()
+      const channel = await (await connectAmqp(other.url, lifeOfTest())).createConfirmChannel()
+      const retention = { 'x-max-age': '1h', 'x-stream-max-segment-size-bytes': 100_000 }
+      await channel.assertQueue('stream', { arguments: { 'x-queue-type': 'stream', ...retention } })
+      await channel.assertQueue('queue', { messageTtl: 3_600_000 })
+      const publishTen = async (): Promise<void> => {
+        for (let i = 0; i < 10; i++) {
+          channel.sendToQueue('queue', Buffer.alloc(60_000), { persistent: true, CC: 'stream' })
+          await channel.waitForConfirms()
+        }
+      }
+      await publishTen()
+      wrong.shiftClock(days * 86_400_000)
+      await cluster.until('it is noticed', () => other.output.includes('clock differs'))
+      await publishTen()
+      for (const node of [other, wrong]) {
+        await cluster.until('it leads', async () => {
+          await other.api(`/nodes/${node.name}/leadership`, 'PUT').catch(() => {})
+          return (await cluster.healthy())[0] === node
+        })
+        await publishTen()
+      }
+      expect.soft(await channel.checkQueue('queue')).toMatchObject({ messageCount: 40 })
+      const offsets: number[] = []
+      await channel.prefetch(100)
+      await channel.consume(
+        'stream',
+        (got) => offsets.push(got?.properties.headers?.['x-stream-offset']),
+        {
+          arguments: { 'x-stream-offset': '1h' },
+        },
+      )
+      await eventually('the stream is read', () => offsets.includes(39))
+      expect(offsets).toHaveLength(40)
+    },
+  )
+
   test('break a TLS key, which stops a start, while nodes that run keep the old one', async () => {
     const cluster = new TestCluster()
     onTestFinished(() => cluster.remove())

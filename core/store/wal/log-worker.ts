@@ -8,6 +8,7 @@ import { Doorbell } from '../../../shared/bus/doorbell.ts'
 import { NodeWord } from '../../../shared/bus/link.ts'
 import type { LogMail, LogStart, ThreadReport } from '../../../shared/bus/mail.ts'
 import { RingReader, RingWriter } from '../../../shared/bus/ring.ts'
+import { wallNow } from '../../../shared/bus/wall-clock.ts'
 import { batchRemovals } from '../files/disk.ts'
 import { asideFolder, segmentFolder, walFolder } from '../files/layout.ts'
 import { openThreadStorage } from '../files/thread-storage.ts'
@@ -91,7 +92,7 @@ const log = new LogThread({
     disk,
     folder: start.folder,
     replies: new RingWriter(memory.streams.replies),
-    clock: () => Date.now(),
+    clock: () => wallNow(),
   }),
   openWal: (place) => {
     const { files: oldFiles, spares } = listWal(disk, folder)
