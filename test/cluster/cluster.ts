@@ -3,7 +3,7 @@
 import type { ChildProcess } from 'node:child_process'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { natsFolder } from '../../core/cluster-node/cluster-directory.ts'
@@ -11,6 +11,7 @@ import { checkNatsServer, signalNatsServer } from '../../core/feed/nats-server.t
 import { accepts, freePort, leadersSetting } from '../support/broker.ts'
 import { amqpOnly } from '../support/listeners.ts'
 import { main as builtMain } from '../support/run-warren.ts'
+import { shiftClock } from '../support/shifted-clock.ts'
 import { eventually, pause } from '../support/wait.ts'
 
 /** An election in JetStream takes up to 9 s, there may be several in a row, and the machine may be busy. */
@@ -105,12 +106,7 @@ export class TestNode {
 
   /** Sets the wall clock of the broker off by `ms`. It has to be called once before the start. */
   shiftClock(ms: number): void {
-    const file = `${this.dataDir}.clock`
-    writeFileSync(file, String(ms))
-    this.env = {
-      CLOCK_SHIFT_FILE: file,
-      NODE_OPTIONS: `--require "${import.meta.dirname}/shifted-clock.cjs"`,
-    }
+    this.env = shiftClock(`${this.dataDir}.clock`, ms)
   }
 
   /** Signals the broker with its gateway, or `alone`, but not its nats-server. */
