@@ -39,7 +39,7 @@ export function chargePublish(
   messages: number,
 ): void {
   const { clock, rates } = state
-  const ms = rates.charge(limits, clock.wall, messages)
+  const ms = rates.charge(limits, clock.now, messages)
   // The gateway knows already of a pause that is nearly as long.
   if (ms === 0 || clock.now + ms < connection.heldUntil + holdStepMs) return
   connection.heldUntil = clock.now + ms

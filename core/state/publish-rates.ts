@@ -3,7 +3,7 @@
 // every message moves it on by 1 / rate. A publisher that is ahead of that time has to wait; no message
 // is refused. The times lie in memory that all shards share, so a rate holds for the whole node.
 //
-//   times      for each limit, when its next message is due, in microseconds since 1970 (Int64)
+//   times      for each limit, when its next message is due, in microseconds of the monotonic clock (Int64)
 //   keys       for each limit, the hash of its name (Int64); 0: the slot is free. Slots are found by
 //              linear probing. If none is free, a limit takes the one that has been idle for longest,
 //              which is most likely that of a deleted queue.
@@ -47,11 +47,11 @@ export class PublishRates {
   }
 
   /**
-   * Counts `messages` against all `limits` at the time `wall` (milliseconds since 1970). Returns how
+   * Counts `messages` against all `limits` at the time `nowMs` of the monotonic clock. Returns how
    * many milliseconds the publisher has to wait before its next message.
    */
-  charge(limits: readonly RateLimit[], wall: number, messages: number): number {
-    const now = BigInt(Math.round(wall * 1000))
+  charge(limits: readonly RateLimit[], nowMs: number, messages: number): number {
+    const now = BigInt(Math.round(nowMs * 1000))
     let waitUs = 0
     for (const { slot, perMessageUs } of limits) {
       const costUs = perMessageUs * BigInt(messages)

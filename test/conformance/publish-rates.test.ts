@@ -1,12 +1,16 @@
 // Publishers that are held to a rate: nothing is lost, nothing is refused, it takes its time.
 
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import mqtt from 'mqtt'
 import { Connection } from 'rhea-promise'
-import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import type { Broker } from '../support/broker.ts'
 import { startWarren } from '../support/broker.ts'
 import { Clients } from '../support/clients.ts'
+import { shiftClock } from '../support/shifted-clock.ts'
 import { streams } from '../support/stream-library.ts'
+import { within } from '../support/wait.ts'
 
 describe.each([1, 3])('publish rates with %i shards', (shards) => {
   let broker: Broker
@@ -171,4 +175,26 @@ describe.each([1, 3])('publish rates with %i shards', (shards) => {
     await connection.close()
     expect(await ready(queue)).toBe(200)
   })
+})
+
+test('a clock that is set back does not hold publishers', async () => {
+  const folder = mkdtempSync(`${tmpdir()}/warren-clock-`)
+  const broker = await startWarren({ env: shiftClock(`${folder}/shift`, 0) })
+  const clients = new Clients(broker)
+  onTestFinished(async () => {
+    await clients.close()
+    await broker.stop()
+    rmSync(folder, { recursive: true })
+  })
+  const channel = await clients.confirmChannel()
+  await channel.assertQueue('rated', { arguments: { 'x-max-publish-rate': 500 } })
+  const publish = async (count: number): Promise<void> => {
+    for (let i = 0; i < count; i++) {
+      channel.sendToQueue('rated', Buffer.alloc(0))
+      await channel.waitForConfirms()
+    }
+  }
+  await publish(1)
+  shiftClock(`${folder}/shift`, -3_600_000)
+  await within('all are confirmed', publish(300))
 })
