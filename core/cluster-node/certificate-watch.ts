@@ -43,10 +43,13 @@ export class CertificateWatch {
 
   private async readAll(): Promise<void> {
     const { config } = this
-    const results = await Promise.allSettled(usedTlsGroups(config).map((group) => this.keep(group)))
+    const groups = usedTlsGroups(config)
+    const results = await Promise.allSettled(groups.map((group) => this.keep(group)))
     this.problem = results.find((result) => result.status === 'rejected')?.reason.message
-    // What counts is the expiry of the certificates that are in use.
-    const inUse = Object.assign({}, ...Object.values(this.kept))
+    // What counts is the expiry of the certificates that are in use. Groups may share a file, and one that has
+    // failed still uses its older content.
+    const failed = groups.filter((_, index) => results[index]?.status === 'rejected')
+    const inUse = Object.assign({}, ...[...groups, ...failed].map((group) => this.kept[group]))
     this.files = await readCertificateFiles(config, async (file) => inUse[file]).catch(
       () => this.files,
     )
