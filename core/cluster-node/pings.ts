@@ -3,6 +3,7 @@
 import { randomUUID } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
+import { wallNow } from '../../shared/bus/wall-clock.ts'
 import { monotonicNow } from '../../shared/clock.ts'
 import type { SettingDigests } from '../../shared/cluster.ts'
 import { differingSettings } from '../../shared/cluster.ts'
@@ -36,6 +37,8 @@ interface Ping {
   readonly otherGroups?: readonly GroupStatus[]
   /** The wall clock of the sender. */
   readonly time: number
+  /** The time that the sender goes by. Older versions do not send it. */
+  readonly agreedTime?: number
   /** The sender's process, and how many statuses it has sent before. Older versions do not send it. */
   readonly order?: { readonly process: string; readonly number: number }
 }
@@ -114,8 +117,8 @@ export class Pings {
           setTimeout(resolve, intervalMs)
         })
         await this.send(socket)
-        const { time, status } = await this.receive(socket, sentAt)
-        clock.hear(name, time, from, monotonicNow())
+        const { time, agreedTime = time, status } = await this.receive(socket, sentAt)
+        clock.hear(name, time, from, monotonicNow(), agreedTime - time)
         this.noteUp(name, status)
         await pause
       }
@@ -127,7 +130,8 @@ export class Pings {
   private send(socket: Socket): Promise<void> {
     const [status, otherGroups] = [this.parts.status(), this.parts.otherGroups()]
     const order = { process: this.process, number: this.sent++ }
-    return writeFrame(socket, { order, status, otherGroups, time: Date.now() } satisfies Ping)
+    const times = { time: Date.now(), agreedTime: wallNow() }
+    return writeFrame(socket, { order, status, otherGroups, ...times } satisfies Ping)
   }
 
   private async receive(socket: Socket, sentAt?: number): Promise<Ping> {

@@ -2,6 +2,7 @@
 // browser keeps is no use without the broker, and they expire.
 
 import { createCipheriv, createDecipheriv, createHash, randomBytes } from 'node:crypto'
+import { wallNow } from '../../shared/bus/wall-clock.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import { ApiError } from './api-error.ts'
 
@@ -27,7 +28,7 @@ export class LoginTokens {
   issue({ password, user }: Credentials): string {
     const nonce = randomBytes(nonceBytes)
     const cipher = createCipheriv(algorithm, this.key, nonce)
-    const text = JSON.stringify([Date.now() + this.lifeMs, user, password])
+    const text = JSON.stringify([wallNow() + this.lifeMs, user, password])
     const encrypted = Buffer.concat([cipher.update(text, 'utf8'), cipher.final()])
     return Buffer.concat([nonce, cipher.getAuthTag(), encrypted]).toString('base64url')
   }
@@ -35,7 +36,7 @@ export class LoginTokens {
   /** Name and password behind a token. Throws a 401 for one that has expired, or is none of ours. */
   read(token: string): Credentials {
     const [expiresAt, user, password] = this.decrypt(Buffer.from(token, 'base64url'))
-    if (Date.now() >= expiresAt) throw refusedToken('Invalid token: expired')
+    if (wallNow() >= expiresAt) throw refusedToken('Invalid token: expired')
     return { user, password }
   }
 

@@ -5,6 +5,7 @@
 import type { ServerResponse } from 'node:http'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { Alarm, NodeWord } from '../../../shared/bus/link.ts'
+import { wallNow } from '../../../shared/bus/wall-clock.ts'
 import { nodeUser } from '../../../shared/topology/permissions.ts'
 import { isSameUser } from '../../../shared/topology/records.ts'
 import type { ApiUser } from '../access.ts'
@@ -78,7 +79,7 @@ function sendRates(response: ServerResponse, rates: LiveRates): void {
   const send = async (): Promise<void> => {
     const read = response.writableNeedDrain ? undefined : await rates.read()
     if (read === undefined || response.closed) return
-    response.write(eventText('rates', { timestamp: Date.now(), rates: read }))
+    response.write(eventText('rates', { timestamp: wallNow(), rates: read }))
   }
   const timer = setInterval(() => void send().catch(() => response.destroy()), ratesMs)
   response.on('close', () => clearInterval(timer))

@@ -181,7 +181,7 @@ async function checkCertificates(api: Api, request: FastifyRequest): Promise<Fin
   const files = await certificatesOf(api, node)
   const servers = files.filter(({ hasAuthorities }) => !hasAuthorities)
   const authorities = files.filter(({ hasAuthorities }) => hasAuthorities)
-  const time = Date.now() + period
+  const time = api.host.wall() + period
   const expiries = expiriesBefore(servers, time)
   const authorityExpiries = expiriesBefore(authorities, time)
   if (expiries.length + authorityExpiries.length === 0) return fine

@@ -31,3 +31,21 @@ test.each([hour, -hour])('of two nodes that differ by %i ms, the leader is right
   clock.leader = 'b'
   expect(clock.offset()).toBe(offset)
 })
+
+test('in a tie, a follower takes the time that the leader goes by, and not its clock', () => {
+  const clock = new ClusterClock(() => 0)
+  clock.leader = 'b'
+  clock.hear('b', hour, 0, 0, -hour)
+  expect(clock.offset()).toBe(0)
+})
+
+test('a leader that was outvoted keeps the time when a node leaves, or when its clock jumps in a tie', () => {
+  let own = hour
+  const clock = new ClusterClock(() => own)
+  for (const node of 'bc') clock.hear(node, 0, 0, 0)
+  expect(clock.offset()).toBe(0)
+  clock.forget('c')
+  for (own of [hour, 0, -hour]) expect(clock.offset()).toBe(0)
+  clock.hear('b', -hour, 0, 0)
+  expect(clock.offset()).toBe(-hour)
+})
