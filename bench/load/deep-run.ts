@@ -153,8 +153,11 @@ export class Filler {
       channel: 1,
     })
     const most = Math.max(1, Math.floor(CHUNK_BYTES / messageSize))
-    connection.events.onConfirm = (_channel, tag, multiple, nack) =>
+    let wake = (): void => {}
+    connection.events.onConfirm = (_channel, tag, multiple, nack) => {
       this.#window.settle(tag, multiple, nack)
+      wake()
+    }
     let sent = 0
     while (this.#window.confirmed < messages) {
       if (connection.failure !== undefined) throw connection.failure
@@ -164,7 +167,11 @@ export class Filler {
         count === 0 ||
         (count < most && count < messages - sent && this.#window.outstanding > most)
       ) {
-        await new Promise((resolve) => setImmediate(resolve))
+        // The timer is there to notice a failure, after which no confirm comes.
+        await new Promise<void>((resolve) => {
+          wake = resolve
+          setTimeout(resolve, PROGRESS_MS)
+        })
         continue
       }
       const copy = Buffer.from(bytes.subarray(0, count * messageSize))

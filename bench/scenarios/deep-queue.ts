@@ -31,7 +31,20 @@ export const deepQueueScenarios: readonly Scenario[] = [
     ack: '10',
     prefetch: 100,
   }),
+  ...['classic', 'quorum'].flatMap((queueType) => [
+    largeMessages('200kb', '5000 x 200 KB', { queueType, size: 200_000, messages: 5000 }),
+    largeMessages('15mb', '60 x 15 MB', { queueType, size: 15_000_000, messages: 60 }),
+  ]),
 ]
+
+function largeMessages(name: string, title: string, options: Partial<LoadOptions>): Scenario {
+  return {
+    name: `large-backlog-${name}-${options.queueType}`,
+    onDemand: true,
+    metrics: metricsOf(`${title}, ${options.queueType}`).filter(({ id }) => id !== 'steady'),
+    run: (context) => run(context, { ...options, confirm: 4, ack: '1', prefetch: 4 }),
+  }
+}
 
 function beyondMemory(name: string, title: string, options: Partial<LoadOptions>): Scenario {
   return {
