@@ -2,10 +2,10 @@ import { mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import files from 'node:fs/promises'
 import { syncBuiltinESMExports } from 'node:module'
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
-import { withTrash } from '../../../core/replica/trash.ts'
-import { nodeDisk } from '../../../core/store/files/disk.ts'
-import { eventually } from '../../support/wait.ts'
-import { newFolder, removeFolders } from '../store/store-bench.ts'
+import { nodeDisk } from '../../../../core/store/files/disk.ts'
+import { withTrash } from '../../../../core/store/files/trash.ts'
+import { eventually } from '../../../support/wait.ts'
+import { newFolder, removeFolders } from '../store-bench.ts'
 
 afterAll(removeFolders)
 

@@ -5,8 +5,8 @@ import { randomUUID } from 'node:crypto'
 import { existsSync, lstatSync } from 'node:fs'
 import { readdir, rmdir, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Log } from '../../shared/log.ts'
-import type { Disk } from '../store/files/disk.ts'
+import type { Log } from '../../../shared/log.ts'
+import type { Disk } from './disk.ts'
 
 const smallFileBytes = 1024 * 1024
 const firstRetryMs = 250
