@@ -5,9 +5,9 @@ import { connect } from 'amqplib'
 import type { MqttClient } from 'mqtt'
 import mqtt from 'mqtt'
 import { signalProcess } from '../../core/feed/nats-server.ts'
+import { declareStreams, fill } from '../load/housekeeping.ts'
 import type { Broker } from '../peers/broker.ts'
 import type { Cluster } from './clusters.ts'
-import { declareStreams, fill } from './many-streams.ts'
 
 export type Fault = {
   /** Without one, the node is drained. */

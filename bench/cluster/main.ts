@@ -8,6 +8,13 @@
  */
 
 import { parseArgs } from 'node:util'
+import type { Chore } from '../load/housekeeping.ts'
+import {
+  deleteStream,
+  longestConfirmBeside,
+  purgeQueue,
+  rollStreams,
+} from '../load/housekeeping.ts'
 import type { LoadOptions } from '../load/options.ts'
 import { cpuUsOf } from '../load/process-cpu.ts'
 import type { LoadResult } from '../load/result.ts'
@@ -19,7 +26,6 @@ import { median, medianRatio } from '../runner/statistics.ts'
 import type { Cluster } from './clusters.ts'
 import { startRabbitmqCluster, startWarrenCluster } from './clusters.ts'
 import { measureFailover } from './failover.ts'
-import { deleteStream, measureBystander, purgeQueue, rollStreams } from './housekeeping.ts'
 import { measureManyStreams } from './many-streams.ts'
 
 const { values } = parseArgs({
@@ -103,6 +109,8 @@ const rows: Readonly<Record<string, (cluster: Cluster) => Promise<number>>> = {
   // nats-server compresses what it replicates.
   'throughput, 1 KiB of random bytes, msg/s': async (cluster) =>
     (await load(cluster, { size: 1024, random: true })).deliveredPerS,
+  'a backlog of 100,000 x 1 KiB fills, msg/s': async (cluster) =>
+    (await load(cluster, { mode: 'deep', size: 1024, messages: 100_000 })).publishedPerS,
   'fan-out to 10 queues, 4 KiB of random bytes, deliveries/s': async (cluster) =>
     (
       await load(cluster, {
@@ -197,3 +205,9 @@ for (const [name, measure] of Object.entries(rows)) {
 await Promise.all(clusters.flatMap(({ nodes }) => nodes.map((node) => node.stop())))
 // The connection to JetStream would be opened again for ever.
 process.exit(0)
+
+async function measureBystander(cluster: Cluster, chore: Chore): Promise<number> {
+  const [leader] = (await cluster.leaderFirst()) as [Broker]
+  const url = `amqp://127.0.0.1:${leader.target.port}`
+  return longestConfirmBeside(chore, url, await cluster.runOn(leader))
+}

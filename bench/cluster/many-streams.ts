@@ -1,7 +1,8 @@
 /** The longest wait for confirms while many streams are written, and a queue makes the log rotate its files. */
 
-import type { Channel, ChannelModel, ConfirmChannel } from 'amqplib'
+import type { ChannelModel } from 'amqplib'
 import { connect } from 'amqplib'
+import { declareStreams } from '../load/housekeeping.ts'
 import type { Broker } from '../peers/broker.ts'
 import type { Cluster } from './clusters.ts'
 
@@ -52,30 +53,4 @@ export async function measureManyStreams(cluster: Cluster, count: number): Promi
   for (const name of [queue, ...streams]) await retried(() => channel.deleteQueue(name))
   await connection?.close()
   return longest
-}
-
-export async function declareStreams(
-  channel: Channel,
-  prefix: string,
-  count: number,
-  more: object = {},
-): Promise<string[]> {
-  const names = Array.from({ length: count }, (_, index) => `${prefix}.${index}`)
-  for (const name of names)
-    await channel.assertQueue(name, { arguments: { 'x-queue-type': 'stream', ...more } })
-  return names
-}
-
-/** Publishes so many messages of 16 KiB to each queue or stream, in turns. */
-export async function fill(
-  channel: ConfirmChannel,
-  names: readonly string[],
-  messages: number,
-): Promise<void> {
-  const content = Buffer.alloc(16 * 1024, 'x')
-  for (let sent = 1; sent <= names.length * messages; sent++) {
-    channel.sendToQueue(names[sent % names.length] as string, content)
-    if (sent % 200 === 0) await channel.waitForConfirms()
-  }
-  await channel.waitForConfirms()
 }

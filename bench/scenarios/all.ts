@@ -6,6 +6,7 @@ import { churnScenarios } from './churn.ts'
 import { deepQueueScenarios } from './deep-queue.ts'
 import { fairnessScenarios } from './fairness.ts'
 import { fanOutScenarios } from './fan-out.ts'
+import { housekeepingScenarios } from './housekeeping.ts'
 import { httpScenarios } from './http.ts'
 import { manyQueuesHttpScenarios } from './http-many-queues.ts'
 import { idleConnectionScenarios } from './idle-connections.ts'
@@ -44,6 +45,7 @@ export const allScenarios: readonly Scenario[] = [
   ...deepQueueScenarios,
   ...recoveryScenarios,
   ...manyBacklogsScenarios,
+  ...housekeepingScenarios,
   ...stompScenarios,
   ...amqp10Scenarios,
   ...streamScenarios,

@@ -1,14 +1,11 @@
 /** For how long the publishers of other queues wait while many files are created or removed. */
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { ConfirmChannel } from 'amqplib'
+import type { Channel, ConfirmChannel } from 'amqplib'
 import { connect } from 'amqplib'
-import type { Broker } from '../peers/broker.ts'
-import type { Cluster } from './clusters.ts'
-import { declareStreams, fill } from './many-streams.ts'
 
 /** Declares and fills queues, and returns their names with the step that is measured. */
-type Chore = (
+export type Chore = (
   channel: ConfirmChannel,
   prefix: string,
 ) => Promise<{ names: readonly string[]; run: () => Promise<unknown> }>
@@ -20,10 +17,12 @@ const bystanders = 8
 const settleMs = 4000
 
 /** Returns the longest wait for a confirm in milliseconds. */
-export async function measureBystander(cluster: Cluster, prepare: Chore): Promise<number> {
-  const [leader] = (await cluster.leaderFirst()) as [Broker]
-  const prefix = await cluster.runOn(leader)
-  const open = () => connect({ hostname: '127.0.0.1', port: leader.target.port }, { noDelay: true })
+export async function longestConfirmBeside(
+  prepare: Chore,
+  url: string,
+  prefix: string,
+): Promise<number> {
+  const open = () => connect(url, { noDelay: true })
   const [worker, publisher] = [await open(), await open()]
   const channel = await publisher.createConfirmChannel()
   const queues = Array.from({ length: bystanders }, (_, index) => `${prefix}.q${index}`)
@@ -62,4 +61,35 @@ export const purgeQueue: Chore = async (channel, name) => {
   await channel.assertQueue(name, quorum)
   await fill(channel, [name], 30_000)
   return { names: [name], run: () => channel.purgeQueue(name) }
+}
+
+export const growBacklog: Chore = async (channel, name) => {
+  await channel.assertQueue(name, quorum)
+  return { names: [name], run: () => fill(channel, [name], 30_000) }
+}
+
+export async function declareStreams(
+  channel: Channel,
+  prefix: string,
+  count: number,
+  more: object = {},
+): Promise<string[]> {
+  const names = Array.from({ length: count }, (_, index) => `${prefix}.${index}`)
+  for (const name of names)
+    await channel.assertQueue(name, { arguments: { 'x-queue-type': 'stream', ...more } })
+  return names
+}
+
+/** Publishes so many messages of 16 KiB to each queue or stream, in turns. */
+export async function fill(
+  channel: ConfirmChannel,
+  names: readonly string[],
+  messages: number,
+): Promise<void> {
+  const content = Buffer.alloc(16 * 1024, 'x')
+  for (let sent = 1; sent <= names.length * messages; sent++) {
+    channel.sendToQueue(names[sent % names.length] as string, content)
+    if (sent % 200 === 0) await channel.waitForConfirms()
+  }
+  await channel.waitForConfirms()
 }
