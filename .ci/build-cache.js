@@ -43,7 +43,7 @@ export function writeArchive(path, files) {
 }
 
 /** Higher qualities take ten times as long. */
-export function compress(content) {
+function compress(content) {
   return brotliCompressSync(content, { params: { [constants.BROTLI_PARAM_QUALITY]: 9 } })
 }
 

@@ -5,7 +5,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { dirname, resolve } from 'node:path'
-import { compress } from '../.ci/build-cache.js'
+import { brotliCompressSync } from 'node:zlib'
 import { loadExpression, loader } from '../.ci/code-cache.js'
 
 const [action, dist] = process.argv.slice(2)
@@ -18,7 +18,8 @@ for (const path of readdirSync(dist, { recursive: true })) {
   const code = readFileSync(file)
   if (action === 'precompile') precompile(path, true)
   else if (code.length > blockBytes) {
-    writeFileSync(`${file}.br`, compress(code))
+    // The highest quality takes half a minute in all, and saves 0.2 MB.
+    writeFileSync(`${file}.br`, brotliCompressSync(code))
     // `import` would take `module.exports = require(...)` for a re-export of the loader.
     writeFileSync(
       file,
