@@ -48,7 +48,7 @@ export function sourcesBelow(folder: string): SourceFile[] {
 
 const fromPattern = /^(import|export)\s+(type\s)?[^'"`;()]*?from\s+'([^']+)'/gm
 const sideEffectPattern = /^import\s+'([^']+)'/gm
-const dynamicPattern = /\bimport\('([^']+)'\)/g
+const dynamicPattern = /\b(?:import|createRequire\(import\.meta\.url\))\('([^']+)'\)/g
 const urlPattern = /new URL\(\s*[`']([^`']+)[`']\s*(?:\+\s*\w+\s*)?,\s*import\.meta\.url/g
 
 function importsOf(path: string, text: string): Import[] {

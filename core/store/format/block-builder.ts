@@ -1,9 +1,9 @@
 // Builds one block of the log in memory: ops behind a header, then the checksum.
 
-import { crc32 } from 'node:zlib'
 import type { ByteView } from '../../../shared/bytes/view.ts'
 import { viewOf } from '../../../shared/bytes/view.ts'
 import { highWord, lowWord } from '../../../shared/bytes/words.ts'
+import { checksum } from './checksum.ts'
 import {
   BlockWord,
   blockAlign,
@@ -81,7 +81,7 @@ export class BlockBuilder {
     words[BlockWord.synced + 1] = highWord(synced)
     words[BlockWord.first] = lowWord(first)
     words[BlockWord.first + 1] = highWord(first)
-    words[BlockWord.crc] = crc32(bytes.subarray(crcFrom, size), this.salt)
+    words[BlockWord.crc] = checksum(bytes.subarray(crcFrom, size), this.salt)
     const padded = paddedSize(size)
     bytes.fill(0, size, padded + blockAlign)
     return padded

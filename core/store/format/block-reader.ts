@@ -1,7 +1,7 @@
 // Finds the blocks of one file in its bytes, and says what lies between them.
 
-import { crc32 } from 'node:zlib'
 import { joinWords } from '../../../shared/bytes/words.ts'
+import { checksum } from './checksum.ts'
 import {
   BlockWord,
   blockAlign,
@@ -51,7 +51,7 @@ export class BlockReader {
     const size = this.words[w + BlockWord.size] as number
     const file = this.words[w + BlockWord.file] as number
     if (size < blockHeaderBytes || size > blockBytesMax || at + size > this.size) return 'broken'
-    const crc = crc32(this.bytes.subarray(at + crcFrom, at + size), this.salt) | 0
+    const crc = checksum(this.bytes.subarray(at + crcFrom, at + size), this.salt) | 0
     if (crc !== this.words[w + BlockWord.crc]) return file < this.file ? 'unused' : 'broken'
     if (file !== this.file) return 'unused'
     return this.isWhole() ? 'valid' : 'broken'

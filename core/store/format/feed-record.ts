@@ -10,9 +10,9 @@
 // to its own log as they are. The first op of a block says which block it is (see `feedOp`), there
 // too.
 
-import { crc32 } from 'node:zlib'
 import { copyBytes } from '../../../shared/bytes/copy.ts'
 import { highWord, joinWords, lowWord } from '../../../shared/bytes/words.ts'
+import { checksum } from './checksum.ts'
 import { blockBytesMax, blockHeaderBytes, crcFrom, Op } from './wal-format.ts'
 
 const feedMagic = 0x31465257
@@ -135,7 +135,7 @@ export function parseRecord(bytes: Uint8Array, salt: number): FeedRecord | undef
   const aligned = bytes.byteOffset % 4 === 0 ? bytes : new Uint8Array(bytes)
   const words = new Int32Array(aligned.buffer, aligned.byteOffset, aligned.length >> 2)
   if (words[Word.magic] !== feedMagic || words[Word.size] !== bytes.length) return undefined
-  if (words[Word.crc] !== (crc32(aligned.subarray(crcFrom), salt) | 0)) return undefined
+  if (words[Word.crc] !== (checksum(aligned.subarray(crcFrom), salt) | 0)) return undefined
   if (words[Word.version] !== version) return undefined
   if (words[Word.kind] === Kind.block) {
     return {
@@ -155,6 +155,6 @@ function finish(words: Int32Array, kind: number, salt: number): Uint8Array {
   words[Word.size] = bytes.length
   words[Word.version] = version
   words[Word.kind] = kind
-  words[Word.crc] = crc32(bytes.subarray(crcFrom), salt)
+  words[Word.crc] = checksum(bytes.subarray(crcFrom), salt)
   return bytes
 }

@@ -3,7 +3,6 @@
 // slabs and sent to the shard, as many as each cursor allows.
 
 import type { Buffer } from 'node:buffer'
-import { crc32 } from 'node:zlib'
 import { StoredFormReader } from '../../../shared/amqp10/stored-form.ts'
 import type { Arena } from '../../../shared/bus/arena.ts'
 import { unpack } from '../../../shared/bus/control.ts'
@@ -28,6 +27,7 @@ import { isMissing, LogCursor, readRetryMs } from '../../../shared/stream/log-cu
 import { ReadWindow } from '../../../shared/stream/read-window.ts'
 import { SharedFiles } from '../../../shared/stream/shared-files.ts'
 import type { Disk } from '../files/disk.ts'
+import { checksum } from '../format/checksum.ts'
 import { freeBatch, unpackBatch } from './batch-packing.ts'
 import type { OpenCursor } from './stream-reader-wire.ts'
 import {
@@ -365,7 +365,7 @@ export class StreamReaders {
       const size = Math.min(windowBytes, header.dataSize - done)
       const at = window.find(log.fd, dataFrom + done, size, limit)
       if (at < 0) return false
-      crc = crc32(window.bytes.subarray(at, at + size), crc)
+      crc = checksum(window.bytes.subarray(at, at + size), crc)
       done += size
     }
     return crc === header.crc

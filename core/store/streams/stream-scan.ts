@@ -13,7 +13,6 @@
 //   not one valid chunk                  a crash when it was begun     removed; it held no message
 
 import { basename, dirname, join } from 'node:path'
-import { crc32 } from 'node:zlib'
 import type { StreamEnd } from '../../../shared/stream/chunk.ts'
 import {
   ChunkHeader,
@@ -28,6 +27,7 @@ import {
 } from '../../../shared/stream/chunk.ts'
 import type { Disk } from '../files/disk.ts'
 import { isNoSpace } from '../files/disk.ts'
+import { checksum } from '../format/checksum.ts'
 import {
   eachIndexRecord,
   fileHeader,
@@ -424,7 +424,7 @@ class SegmentScan {
       if (!this.load(fd, position, header.size())) return false
       const at = dataAt - this.windowAt
       const dataTo = at + header.dataSize
-      if (crc32(this.window.subarray(at, dataTo)) !== header.crc) return false
+      if (checksum(this.window.subarray(at, dataTo)) !== header.crc) return false
       const trailer = this.window.subarray(dataTo, dataTo + header.trailerSize)
       if (trailer.length > 0 && !isTrailerWhole(trailer)) return false
     }

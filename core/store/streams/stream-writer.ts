@@ -3,7 +3,6 @@
 // was written counts only when it is committed. After an error the writer returns to the state of
 // the last commit, also if it has begun new segments since.
 
-import { crc32 } from 'node:zlib'
 import type { StreamEnd } from '../../../shared/stream/chunk.ts'
 import {
   ChunkHeader,
@@ -17,6 +16,7 @@ import {
 } from '../../../shared/stream/chunk.ts'
 import type { StreamSettings } from '../../log/stream-log.ts'
 import type { Disk } from '../files/disk.ts'
+import { checksum } from '../format/checksum.ts'
 import {
   fileHeader,
   indexPath,
@@ -320,7 +320,7 @@ export class StreamWriter {
     header.records = records
     header.timestamp = this.lastTimestamp
     header.firstOffset = this.next
-    header.crc = crc32(bytes.subarray(dataAt, dataAt + dataSize))
+    header.crc = checksum(bytes.subarray(dataAt, dataAt + dataSize))
     header.dataSize = dataSize
     header.trailerSize = trailerSize
     header.bloomSize = bloomSize
