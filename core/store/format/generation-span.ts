@@ -45,6 +45,18 @@ export class GenerationSpan {
     return alive
   }
 
+  /** How many of its messages are in queues where at least twice as many older ones wait. These won't be settled soon. */
+  countBehindBacklogs(dead: DeadPositions): number {
+    let count = 0
+    for (const [key, { from, to }] of this.queues) {
+      const older = 2 * (to - from)
+      const queue = queueOfKey(key)
+      if (older <= from % levelSpan && dead.countAlive(queue, from - older, from) === older)
+        count += dead.countAlive(queue, from, to)
+    }
+    return count
+  }
+
   private turnTo(key: number, position: number): void {
     let span = this.queues.get(key)
     if (span === undefined) {

@@ -46,6 +46,8 @@ const groupBlockBytes = 16 * 1024
  * Bytes between two syncs. There are few, so that no sync delays the commits of the log for long.
  */
 const syncBytes: number = 4 * 1024 * 1024
+/** From this size on, one call copies an op faster than a loop does. */
+const longOpWords = 48
 
 export class SegmentWriter {
   readonly number: number
@@ -125,7 +127,8 @@ export class SegmentWriter {
     const { block } = this
     const to = block.words
     const at = block.at
-    for (let i = 0; i < body; i++) to[at + i] = words[w + i] as number
+    if (body >= longOpWords) to.set(words.subarray(w, end), at)
+    else for (let i = 0; i < body; i++) to[at + i] = words[w + i] as number
     this.putTargets(at, at + body, targets)
   }
 

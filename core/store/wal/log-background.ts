@@ -30,7 +30,7 @@ const stepBytes: number = 256 * 1024
  * wait for it: messages can't leave memory before it is done.
  */
 const filesBehindMax = 1
-const catchUpBytes: number = 32 * 1024 * 1024
+const catchUpFactor = 4
 /** Milliseconds until retiring is tried again after a disk error. */
 const retryMs = 500
 /** Number of segment files that stay open after a read. */
@@ -163,10 +163,10 @@ export class LogBackground {
     this.retirement ??= this.begin(wal)
     const { retirement } = this
     if (retirement === undefined) return this.compact()
-    // Retiring reads each file twice, so four times the written bytes is twice as fast as the log
-    // grows. If it falls behind all the same, larger steps make the log wait for it.
-    const behind = wal.oldFiles() > filesBehindMax ? catchUpBytes : stepBytes
-    if (!retirement.step(Math.max(behind, 4 * written))) return true
+    // Retiring reads each file twice, so 2.5 times the written bytes is a little faster than the
+    // log grows. The next commit waits for this step. If retiring falls behind all the same, it takes larger ones.
+    const factor = wal.oldFiles() > filesBehindMax ? catchUpFactor : 1
+    if (!retirement.step(factor * Math.max(stepBytes, 2.5 * written))) return true
     const { damagedBytes } = retirement.gaps
     if (damagedBytes > 0) this.parts.onDamage(retirement.generation, damagedBytes)
     for (const segment of retirement.finished) this.announce(segment)

@@ -258,7 +258,7 @@ export class LogThread {
     if (this.toRetire < 0 || dead === undefined) return
     const alive = this.aliveMax(this.toRetire, dead)
     const { oldWaitMs = 0, retireWaitMs } = this.parts
-    if ((this.hasOld || (alive > 0 && alive <= aliveFew)) && !now) {
+    if (!now && (this.hasOld || this.maySoonBeSettled(alive, dead))) {
       const time = performance.now()
       if (this.toRetireSince < 0) this.toRetireSince = time
       if (time - this.toRetireSince < (this.hasOld ? oldWaitMs : retireWaitMs)) return
@@ -271,6 +271,12 @@ export class LogThread {
     this.toRetire = -1
     this.toRetireSince = -1
     this.dead = undefined
+  }
+
+  /** A backlog of large messages has few in each generation too. If it waited, its log would outrun the retiring. */
+  private maySoonBeSettled(alive: number, dead: DeadPositions): boolean {
+    if (alive === 0 || alive > aliveFew) return false
+    return (this.spans.get(this.toRetire)?.countBehindBacklogs(dead) ?? 0) < alive / 2
   }
 
   /** How many messages of the generations up to `generation` are alive, at most. */

@@ -196,6 +196,22 @@ describe('a backlog', () => {
     expect(new StoreBench(folder, [1], small).drain(1)).toEqual(numbers(50, 7950))
   })
 
+  test('of a few large messages leaves the log at once if many older ones wait before them', () => {
+    const folder = newFolder()
+    const store = new StoreBench(folder, [1], { ...small, retireWaitMs: 60_000 })
+    // Each of these ends a generation.
+    const publish = (): void => publishAll(store, 1, ['x'.repeat(70_000)])
+    publish()
+    expect(segments(folder)).toEqual([])
+    for (let i = 0; i < 3; i++) publish()
+    expect(walFiles(folder)).toHaveLength(1)
+    // Once the consumer has caught up, a message has time to be settled again.
+    for (let i = 0; i < 4; i++) store.get(1, true)
+    publish()
+    store.commit()
+    expect(segments(folder)).toEqual([])
+  })
+
   test('is left in the log of the last start for a while, but not beyond the next generation', () => {
     const folder = newFolder()
     const first = new StoreBench(folder, [1], small)
