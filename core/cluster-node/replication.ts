@@ -20,7 +20,7 @@ import type { SnapshotPart } from '../replica/snapshot.ts'
 import { receiveSnapshot, sendSnapshot } from '../replica/snapshot.ts'
 import { isNoSpace, nodeDisk } from '../store/files/disk.ts'
 import { freeBytes } from '../store/files/free-space.ts'
-import { withTrash } from '../store/files/trash.ts'
+import { Trash, withTrash } from '../store/files/trash.ts'
 import type { BlockId } from '../store/format/feed-record.ts'
 import { restoredEpoch } from '../store/format/feed-record.ts'
 import type { ClusterDirectory } from './cluster-directory.ts'
@@ -137,7 +137,9 @@ export class Replication {
 
   private openReplica(): Replica {
     const { replica, scratch } = this.parts.directory
-    return new Replica(withTrash(nodeDisk, scratch, this.parts.log), replica, this.parts)
+    const trash = new Trash(scratch, this.parts.log)
+    const disk = withTrash(nodeDisk, scratch, (path) => trash.remove(path))
+    return new Replica(disk, replica, this.parts)
   }
 
   private follow(feed: JetStreamFeed): void {

@@ -16,8 +16,10 @@ import { hideUrlSecrets } from '../../shared/redaction.ts'
 import type { BackupLeases } from '../backup/lease.ts'
 import type { LoadedConfig } from '../config/load.ts'
 import { isSet } from '../config/resolution.ts'
+import { scratchFolder } from '../store/files/layout.ts'
 import type { DataDirectory } from '../store/files/node-directory.ts'
 import { DataDirectoryError, openDataDirectory } from '../store/files/node-directory.ts'
+import { Trash } from '../store/files/trash.ts'
 import { TransactionGate } from '../store/metadata/transaction-gate.ts'
 import type { MemoryNeighbours } from './alarms.ts'
 import { AuditLog } from './audit-log.ts'
@@ -92,24 +94,18 @@ export async function runNode(
   const watermarkBytes = highWatermarkBytes(config, availableBytes())
   // The arenas of all groups must fit into the machine together, or the system would refuse to start a process.
   const groups = shardGroups(config)
-  const ending = extname(import.meta.url)
+  const trash = leader === undefined ? new Trash(scratchFolder(directory.path), log) : undefined
+  void trash?.open()
   const supervisor: Supervisor = new Supervisor({
     config,
     log,
     audit: leader?.audit ?? ((entry) => auditLog?.write(entry)),
+    trash,
     watermarkBytes,
     disk: { salt: directory.facts.salt, stoppedCleanly: directory.stoppedCleanly },
     diskLimitBytes: diskLimitBytes(config, totalmem()),
     arena: reserveArena(arenaBytes(watermarkBytes / groups, availableBytes() / groups)),
-    logUrl: new URL(`../store/wal/log-worker${ending}`, import.meta.url),
-    readerUrl: new URL(`../store/streams/stream-reader-worker${ending}`, import.meta.url),
-    metadataUrl: new URL(`../store/metadata/metadata-worker${ending}`, import.meta.url),
-    shardUrl: new URL(`../shard/worker${ending}`, import.meta.url),
-    localShardUrl: new URL(`../shard/local-shard${ending}`, import.meta.url),
-    gatewayUrl: new URL(`../../gateways/worker${ending}`, import.meta.url),
-    httpUrl: new URL(`../../gateways/http-worker${ending}`, import.meta.url),
-    linksUrl: new URL(`../../gateways/links-worker${ending}`, import.meta.url),
-    bridgeUrl: new URL(`./bridge-worker${ending}`, import.meta.url),
+    ...threadUrls(),
     prepare: async () => {
       const toImport = definitions
       // They can be large, and nobody needs them afterwards.
@@ -144,6 +140,21 @@ export async function runNode(
       supervisor.reload()
     })
   return { admin: (command) => supervisor.admin(command) }
+}
+
+function threadUrls() {
+  const ending = extname(import.meta.url)
+  return {
+    logUrl: new URL(`../store/wal/log-worker${ending}`, import.meta.url),
+    readerUrl: new URL(`../store/streams/stream-reader-worker${ending}`, import.meta.url),
+    metadataUrl: new URL(`../store/metadata/metadata-worker${ending}`, import.meta.url),
+    shardUrl: new URL(`../shard/worker${ending}`, import.meta.url),
+    localShardUrl: new URL(`../shard/local-shard${ending}`, import.meta.url),
+    gatewayUrl: new URL(`../../gateways/worker${ending}`, import.meta.url),
+    httpUrl: new URL(`../../gateways/http-worker${ending}`, import.meta.url),
+    linksUrl: new URL(`../../gateways/links-worker${ending}`, import.meta.url),
+    bridgeUrl: new URL(`./bridge-worker${ending}`, import.meta.url),
+  }
 }
 
 function serveBackups({ facts, serve }: DataDirectory, supervisor: Supervisor, log: Log): void {

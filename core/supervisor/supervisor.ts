@@ -28,6 +28,7 @@ import type { ErrorFields } from '../../shared/log.ts'
 import { registryShard } from '../../shared/placement.ts'
 import type { KeptTlsFiles } from '../../shared/tls-check.ts'
 import { shardFolder } from '../store/files/layout.ts'
+import type { Trash } from '../store/files/trash.ts'
 import type { MetadataStart } from '../store/metadata/metadata-mail.ts'
 import type { AlarmOptions } from './alarms.ts'
 import { Alarms } from './alarms.ts'
@@ -73,6 +74,8 @@ export interface SupervisorOptions extends AlarmOptions {
   readonly prepare: () => Promise<string | undefined>
   /** Called when all listeners accept clients. */
   readonly onReady: () => void
+  /** Only on a single node. */
+  readonly trash?: Trash | undefined
   /** Only on the leader of a cluster. */
   readonly onClusterReport?: ((report: ClusterReport) => void) | undefined
   /** Only on the leader of one of several groups of shards. */
@@ -332,13 +335,17 @@ export class Supervisor {
     const start: LogStart = {
       shard,
       folder: shardFolder(this.options.config.data_dir, shard),
+      trash: this.options.trash?.folder,
       arena,
       nodeWords,
       log,
       shardBell: bells[shard] ?? createDoorbell(),
     }
     const thread = startThread(this.options.logUrl, `log ${shard}`, start, {
-      onReport: (report) => this.onCommonReport(report),
+      onReport: (report) => {
+        if (report.report === 'movedToTrash') this.options.trash?.remove(report.path)
+        else this.onCommonReport(report)
+      },
       onEnd: (cause) => this.onShardEnd(shard, cause),
     })
     this.logs.set(shard, { thread, bell: new Doorbell(log.bell) })

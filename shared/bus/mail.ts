@@ -100,6 +100,8 @@ export interface LogStart {
   readonly shard: number
   /** The shard's folder in the data directory. */
   readonly folder: string
+  /** Where the thread moves what it removes. In a cluster, the replica of each node does that. */
+  readonly trash: string | undefined
   readonly arena: ArenaMemory
   readonly nodeWords: SharedArrayBuffer
   readonly log: LogMemory
@@ -221,6 +223,8 @@ export type ThreadReport =
   | { readonly report: 'stopped' }
   /** A shard has its first consumer of a stream, so it needs the thread that reads streams. */
   | { readonly report: 'readerNeeded' }
+  /** A log thread leaves it to the main thread to remove this file or folder. */
+  | { readonly report: 'movedToTrash'; readonly path: string }
   /** The first shovel or federation upstream is defined, so the node needs the gateway for links. */
   | { readonly report: 'linksNeeded' }
   | {

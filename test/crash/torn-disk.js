@@ -97,6 +97,8 @@ function closeSync(fd) {
 }
 
 function renameSync(from, to) {
+  // The trash is emptied in the background, so a power cut could not bring the file back from there.
+  if (/scratch[\\/]removed-/.test(String(to))) return rmSync(from, { recursive: true })
   if (isShardFile(from)) noteFolder('rename', from, String(to))
   return real.renameSync(from, to)
 }

@@ -1,10 +1,12 @@
 // What an operator was told is removed stays so, although the broker is killed at once.
 
+import { mkdirSync, readdirSync, watch, writeFileSync } from 'node:fs'
 import type { ConfirmChannel } from 'amqplib'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import type { Broker } from '../support/broker.ts'
 import { Clients } from '../support/clients.ts'
 import { keptData, killed } from '../support/restarts.ts'
+import { eventually } from '../support/wait.ts'
 
 const data = keptData()
 const start = (): Promise<Broker> => data.start({ settings: ['shards=1'], admin: true })
@@ -49,4 +51,27 @@ test('a delayed message that was cancelled does not come back', async () => {
   await killed(broker)
   const after = await start()
   expect(await after.must({ op: 'listDelayed', vhost, exchange })).toMatchObject({ count: 0 })
+})
+
+test('the space of a deleted stream is freed in the background, also after a crash', async () => {
+  await killed(await start())
+  const trash = `${data.path}/scratch`
+  const left = `${trash}/removed-${crypto.randomUUID()}`
+  mkdirSync(left, { recursive: true })
+  for (const path of [`${left}/0.segment`, `${trash}/not-ours`]) writeFileSync(path, 'x')
+  const channel = await new Clients(await start()).confirmChannel()
+  const isEmpty = (): boolean => readdirSync(trash).join() === 'not-ours'
+  await eventually('what the crash has left is gone', isEmpty)
+
+  await channel.assertQueue('s', { arguments: { 'x-queue-type': 'stream' } })
+  channel.sendToQueue('s', Buffer.from('deleted'))
+  await channel.waitForConfirms()
+  let wasUsed = false
+  const watcher = watch(trash, () => {
+    wasUsed = true
+  })
+  onTestFinished(() => watcher.close())
+  await channel.deleteQueue('s')
+  await eventually('the stream has passed through the trash', () => wasUsed && isEmpty())
+  expect(readdirSync(`${data.path}/shard-0/streams`)).toEqual([])
 })

@@ -18,7 +18,7 @@ export function replicaFiles(folder: string): string {
   return join(folder, 'files')
 }
 
-/** A cluster node's temporary files. */
+/** Temporary files, and removed ones whose space is not free yet. */
 export function scratchFolder(dataDir: string): string {
   return join(dataDir, 'scratch')
 }

@@ -5,6 +5,7 @@
 //   clean-stop   there only between an orderly stop and the next start
 //   metadata/    the registry's tables
 //   shard-<n>/   messages of shard n
+//   scratch/     removed files whose space is not free yet
 
 import { randomInt } from 'node:crypto'
 import {

@@ -12,6 +12,7 @@ import { wallNow } from '../../../shared/bus/wall-clock.ts'
 import { batchRemovals } from '../files/disk.ts'
 import { asideFolder, segmentFolder, walFolder } from '../files/layout.ts'
 import { openThreadStorage } from '../files/thread-storage.ts'
+import { withTrash } from '../files/trash.ts'
 import { BackupPhase, WritePause } from '../files/write-pause.ts'
 import { DurableMark } from '../format/durable-mark.ts'
 import { listWal } from '../recovery/recovery.ts'
@@ -49,7 +50,13 @@ const nodeWords = new Int32Array(start.nodeWords)
 const pause = new Int32Array(new SharedArrayBuffer(4))
 const { log: memory } = start
 const bell = new Doorbell(memory.bell)
-const { disk, tables, awaitLead } = openThreadStorage()
+const { disk: threadDisk, tables, awaitLead } = openThreadStorage()
+const disk =
+  start.trash === undefined
+    ? threadDisk
+    : withTrash(threadDisk, start.trash, (path) =>
+        port.postMessage({ report: 'movedToTrash', path } satisfies ThreadReport),
+      )
 const arena = new Arena(start.arena)
 const folder = walFolder(start.folder)
 

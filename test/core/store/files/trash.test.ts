@@ -3,7 +3,7 @@ import files from 'node:fs/promises'
 import { syncBuiltinESMExports } from 'node:module'
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
 import { nodeDisk } from '../../../../core/store/files/disk.ts'
-import { withTrash } from '../../../../core/store/files/trash.ts'
+import { Trash, withTrash } from '../../../../core/store/files/trash.ts'
 import { eventually } from '../../../support/wait.ts'
 import { newFolder, removeFolders } from '../store-bench.ts'
 
@@ -11,7 +11,8 @@ afterAll(removeFolders)
 
 /** Returns what is left of a folder and two files. */
 function removeAll(trash: string, warn = vi.fn()): string[] {
-  const [folder, disk] = [newFolder(), withTrash(nodeDisk, trash, { warn })]
+  const remover = new Trash(trash, { warn })
+  const [folder, disk] = [newFolder(), withTrash(nodeDisk, trash, (path) => remover.remove(path))]
   mkdirSync(`${folder}/streams/1`, { recursive: true })
   for (const name of ['streams/1/a', 'small']) writeFileSync(`${folder}/${name}`, 'x')
   writeFileSync(`${folder}/large`, Buffer.alloc(2 ** 21))
