@@ -1,7 +1,7 @@
 // Applies file ops to a folder. No op but `rename` depends on what the files contain, and a missing file or
 // folder is created. So a run of ops without a rename can be applied again after a crash, with the same result.
 
-import { closeSync, fsync, linkSync, mkdirSync, openSync } from 'node:fs'
+import { close, closeSync, fsync, linkSync, mkdirSync, openSync } from 'node:fs'
 import { dirname, join, sep } from 'node:path'
 import { promisify } from 'node:util'
 import type { Disk } from '../store/files/disk.ts'
@@ -103,7 +103,8 @@ export class FileTree {
       await syncPath(path)
     } finally {
       this.syncing.delete(fd)
-      closeSync(fd)
+      // If the file was removed meanwhile, this frees its space, which the main thread must not wait for.
+      close(fd, () => {})
     }
   }
 

@@ -1,12 +1,13 @@
 // Reads the files of streams, for sessions that send their contents as they are.
 
-import { closeSync, fstatSync, openSync, readdirSync, readSync } from 'node:fs'
+import { close, fstatSync, openSync, readdirSync, readSync } from 'node:fs'
 import type { LogFiles } from '../../shared/stream/log-cursor.ts'
 
 export const logFiles: LogFiles = {
   list: (folder) => readdirSync(folder),
   open: (path) => openSync(path, 'r'),
-  close: closeSync,
+  // If the segment was deleted meanwhile, closing it frees its space, which takes 0.4 s for one of the usual size.
+  close: (fd) => close(fd, () => {}),
   size: (fd) => fstatSync(fd).size,
   read: (fd, bytes, at, size, position) => {
     let done = 0

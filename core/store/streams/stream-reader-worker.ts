@@ -1,6 +1,7 @@
 // Thread entry of a reader: reads the streams of one shard for its consumers, until the process
 // ends.
 
+import { close } from 'node:fs'
 import { parentPort, workerData } from 'node:worker_threads'
 import { assert } from '../../../shared/assert.ts'
 import { Arena, spareSlabs } from '../../../shared/bus/arena.ts'
@@ -27,13 +28,14 @@ const port = parentPort
 assert(port !== null, 'a reader runs in a worker thread')
 const start = workerData as StreamReaderStart
 const bell = new Doorbell(start.streams.readerBell)
+let closingFiles = 0
 const readers = new StreamReaders({
   in: new RingReader(start.streams.toReader),
   out: new Lane(new RingWriter(start.streams.fromReader), new Doorbell(start.shardBell)),
   arena: new Arena(start.arena),
   slabOwner: ownerBase + start.shard,
   spareSlabs,
-  disk: nodeDisk,
+  disk: { ...nodeDisk, close: closeInBackground },
   messageBytesMax: start.messageBytesMax,
   onDamage: (folder, position) => {
     tell('error', 'a part of a stream cannot be read: left out', {
@@ -60,10 +62,22 @@ const readers = new StreamReaders({
 })
 
 port.postMessage({ report: 'ready' } satisfies ThreadReport)
-for (;;) {
-  const seen = bell.seen()
-  const outcome = readers.turn()
-  if (outcome !== 'busy') bell.sleep(seen, outcome === 'waiting' ? starvedMs : idleMs)
+work()
+
+/** Returns to the event loop only to learn that files are closed. */
+function work(): void {
+  do {
+    const seen = bell.seen()
+    const outcome = readers.turn()
+    if (outcome !== 'busy') bell.sleep(seen, outcome === 'waiting' ? starvedMs : idleMs)
+  } while (closingFiles === 0)
+  setImmediate(work)
+}
+
+/** If the segment was deleted meanwhile, closing it frees its space, and all other consumers would wait for that. */
+function closeInBackground(fd: number): void {
+  closingFiles++
+  close(fd, () => closingFiles--)
 }
 
 function tell(level: 'warn' | 'error', msg: string, fields: object): void {
