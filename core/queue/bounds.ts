@@ -71,11 +71,14 @@ export function needsBounds(settings: QueueSettings): boolean {
  */
 const sweepMs = 5
 const sweptPerMs = 20_000
-/** Keys that tell the two timers apart. */
+/** Keys that tell the timers apart. */
 const sweepKey = 0
 const frontKey = 1
+const dropKey = 2
 /** So many messages may expire at once. Then other work of the shard has its turn. */
 const sliceMax = 500
+/** A new length limit drops so many messages at once, which takes some milliseconds. A backlog may have millions. */
+export const dropsMax = 4000
 /** An expired message looks again after so long whether the dead letters before it have been read. */
 const diskWaitMs = 5
 const never: number = Number.POSITIVE_INFINITY
@@ -103,6 +106,8 @@ export class Bounds implements ExpiryOwner, TimerOwner {
   private frontDue: number
   /** The length limit has dropped all messages below this position that were on disk only. */
   private droppedTo: number
+  /** Timer for the next messages that are over the length limit; -1: none is set. */
+  private dropTimer = -1
 
   constructor(queue: BoundedQueue, context: BoundsContext, settings: QueueSettings) {
     this.queue = queue
@@ -342,14 +347,17 @@ export class Bounds implements ExpiryOwner, TimerOwner {
     return this.context.areConsumersAway?.() === true
   }
 
-  /** Drops the oldest messages until the queue is within its limit (`drop-head`). */
+  /** Drops the oldest messages until the queue is within its limit (`drop-head`). Beyond `dropsMax`, a timer goes on. */
   enforce(): void {
     const { limit, queue } = this
     if (limit === undefined || !limit.dropsHead || this.isPaused()) return
     const { ready } = queue
     // No message is dropped for bytes that may not be there.
     const doubtful = limit.countsBytes ? ready.doubtfulBytes() : 0
+    // While the timer is set, a publish drops only one message, or a burst would drop all in one turn.
+    let left = this.dropTimer < 0 ? dropsMax : 1
     while (limit.isOver(ready.size(), doubtful)) {
+      if (left-- === 0) return this.dropMoreSoon()
       if (!ready.take()) {
         if (this.dropStored(limit)) continue
         queue.fetch()
@@ -360,6 +368,19 @@ export class Bounds implements ExpiryOwner, TimerOwner {
       queue.die(ready.takenRow, ready.takenPosition, late ? 'expired' : 'maxlen')
     }
     if (limit.countsBytes) queue.measureBeyond(limit, doubtful)
+  }
+
+  private dropMoreSoon(): void {
+    const { clock, timers } = this.context
+    if (this.dropTimer < 0) this.dropTimer = timers.add(clock.now, this, dropKey)
+  }
+
+  private dropMore(): number {
+    const { ready } = this.queue
+    const before = ready.size()
+    this.dropTimer = -1
+    this.enforce()
+    return before - ready.size()
   }
 
   /**
@@ -401,6 +422,7 @@ export class Bounds implements ExpiryOwner, TimerOwner {
 
   onTimer(key: number): number {
     if (key === sweepKey) return this.sweepReturned()
+    if (key === dropKey) return this.dropMore()
     this.frontTimer = -1
     if (!this.isPaused()) return this.expireFront()
     this.armFront(this.context.clock.now + pauseMs)
@@ -501,6 +523,8 @@ export class Bounds implements ExpiryOwner, TimerOwner {
     this.expiry.destroy()
     if (this.sweep >= 0) this.context.timers.cancel(this.sweep)
     this.sweep = -1
+    if (this.dropTimer >= 0) this.context.timers.cancel(this.dropTimer)
+    this.dropTimer = -1
     this.armFront(never)
   }
 

@@ -5,6 +5,7 @@ import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'
 import fc from 'fast-check'
 import { afterEach, describe, expect, test, vi } from 'vitest'
+import { dropsMax } from '../../../core/queue/bounds.ts'
 import { pauseMs } from '../../../core/queue/expiry-index.ts'
 import { Outcome } from '../../../shared/bus/wire.ts'
 import { plainSettings } from '../../../shared/topology/effective-settings.ts'
@@ -314,6 +315,27 @@ test('a limit of messages drops what is on disk only, at once and unread', () =>
   store.commit()
   const after = new StoreBench(folder, [1], { ...small, settings })
   expect(after.drain(1)).toEqual(Array.from({ length: 2500 }, (_, i) => `${i + 501}`))
+})
+
+test.each([
+  ['in memory', { wall }],
+  ['on disk', small],
+])('a lower limit drops a long backlog %s in steps, beside its clients', (_where, options) => {
+  const store = new StoreBench(newFolder(), [1], options)
+  const count = 3 * dropsMax
+  publishAll(store, 1, new Array(count).fill(undefined))
+  const queue = store.queue(1)
+  queue.configure({ ...plainSettings, lengthMax: 3 })
+  const afterOneStep = queue.readyCount()
+  expect(afterOneStep).toBeGreaterThan(dropsMax)
+  expect(afterOneStep).toBeLessThanOrEqual(count - dropsMax)
+  store.publish(1, 'new')
+  expect(afterOneStep - queue.readyCount()).toBeOneOf([0, 1])
+  expect(Number(store.get(1, true))).toBeGreaterThanOrEqual(dropsMax)
+  store.pass(1)
+  store.pass(1)
+  expect(queue.readyCount()).toBe(3)
+  expect(store.drain(1)).toEqual([`${count - 2}`, `${count - 1}`, 'new'])
 })
 
 test('a limit of messages dead-letters what is on disk only, each once, and never lets in more', () => {
