@@ -32,7 +32,17 @@ export type FileTexts = Readonly<Record<string, string>>
 /** The files of each group of settings, as they were when all of them were last usable. */
 export type KeptTlsFiles = Readonly<Partial<Record<TlsGroup, FileTexts>>>
 
-type ReadFile = (file: string) => Promise<Buffer>
+/** The functions of `node:fs/promises` and `node:tls`, which this folder does not import. */
+export interface TlsTools {
+  readFile(file: string): Promise<Buffer>
+  createSecureContext(options: {
+    cert: Buffer
+    key: Buffer
+    passphrase: string
+    crl: string[]
+    ciphers: string | undefined
+  }): unknown
+}
 
 export function keptBytes(texts: FileTexts, file: string): Buffer {
   return Buffer.from(texts[file] ?? '', 'latin1')
@@ -56,49 +66,57 @@ export function planTlsFiles(config: Config, group: TlsGroup): Required<TlsFileP
   }
 }
 
-/** The first reason why a listener could not use its files. Only a listener finds those that depend on ciphers. */
+/** The first reason why a listener could not use its files. */
 export async function findTlsFileProblem(
   config: Config,
-  readFile: ReadFile,
+  tools: TlsTools,
 ): Promise<string | undefined> {
   try {
-    for (const group of usedTlsGroups(config))
-      await readCheckedFiles(planTlsFiles(config, group), readFile)
+    for (const group of usedTlsGroups(config)) await readCheckedFiles(config, group, tools)
     return undefined
   } catch (error) {
     return (error as Error).message
   }
 }
 
+/** For each group, a digest of what has last passed the check. */
+const passed = new Map<TlsGroup, string>()
+
 /** Throws if one of the files is unusable. */
 export async function readCheckedFiles(
-  plan: Required<TlsFilePlan>,
-  readFile: ReadFile,
+  config: Config,
+  group: TlsGroup,
+  { readFile, createSecureContext }: TlsTools,
 ): Promise<FileTexts> {
-  const { caFile, crlFile, ocspFile, sniHosts } = plan
+  const plan = planTlsFiles(config, group)
+  const ciphers = config[`${group}.ciphers`].join(':') || undefined
   const texts: Record<string, string> = {}
-  const read = async (file: string): Promise<Buffer> => {
-    texts[file] ??= (await readFile(file)).toString('latin1')
-    return keptBytes(texts, file)
+  const hash = createHash('sha256').update(JSON.stringify([plan, ciphers]))
+  for (const file of new Set(filesOf(plan))) {
+    const bytes = await readFile(file)
+    hash.update(`${bytes.length}:`).update(bytes)
+    texts[file] = bytes.toString('latin1')
   }
-  for (const pair of [plan, ...sniHosts])
-    checkIfChanged(pair, await read(pair.certFile), await read(pair.keyFile))
-  if (caFile) requirePem(caFile, await read(caFile), 'CERTIFICATE')
-  if (crlFile) requirePem(crlFile, await read(crlFile), 'X509 CRL')
-  if (ocspFile) await read(ocspFile)
+  // The check takes milliseconds for each key, and a cluster node repeats it on the thread that passes on messages.
+  const digest = hash.digest('base64')
+  if (passed.get(group) === digest) return texts
+  const { caFile, crlFile, sniHosts } = plan
+  if (caFile) requirePem(caFile, keptBytes(texts, caFile), 'CERTIFICATE')
+  const crl = crlFile ? requirePem(crlFile, keptBytes(texts, crlFile), 'X509 CRL') : []
+  for (const pair of [plan, ...sniHosts]) {
+    const { certFile, keyFile, passphrase } = pair
+    const [cert, key] = [keptBytes(texts, certFile), keptBytes(texts, keyFile)]
+    checkKeyPair(pair, cert, key)
+    // Only OpenSSL finds a chain that is cut off, a damaged revocation list, or a key that is too weak.
+    explainedContext(certFile, () => createSecureContext({ cert, key, passphrase, crl, ciphers }))
+  }
+  passed.set(group, digest)
   return texts
 }
 
-/** For each key file, a digest of what has last passed the check. */
-const passed = new Map<string, string>()
-
-/** The check takes milliseconds for each key, and a cluster node repeats it on the thread that passes on messages. */
-function checkIfChanged(plan: KeyPairPlan, cert: Buffer, key: Buffer): void {
-  const content = JSON.stringify([plan.passphrase, cert.toString('latin1'), key.toString('latin1')])
-  const digest = createHash('sha256').update(content).digest('base64')
-  if (passed.get(plan.keyFile) === digest) return
-  checkKeyPair(plan, cert, key)
-  passed.set(plan.keyFile, digest)
+export function filesOf(plan: TlsFilePlan): string[] {
+  const pairs = [plan, ...(plan.sniHosts ?? [])].flatMap((each) => [each.certFile, each.keyFile])
+  return [...pairs, ...[plan.caFile, plan.crlFile, plan.ocspFile].flatMap((file) => file || [])]
 }
 
 /** Returns the certificate, or throws if the two do not belong together. */

@@ -220,7 +220,9 @@ async function isUsable({ config }: LoadedConfig): Promise<boolean> {
   const cluster = isClustered(config) ? await loadCluster() : undefined
   const problems = staticShovelProblems(config)
   const { findTlsFileProblem } = await import('../../shared/tls-check.ts')
-  const tlsProblem = await findTlsFileProblem(config, (await import('node:fs/promises')).readFile)
+  const { readFile } = await import('node:fs/promises')
+  const { createSecureContext } = await import('node:tls')
+  const tlsProblem = await findTlsFileProblem(config, { readFile, createSecureContext })
   // A configuration is often checked on another machine, or by a user who may not read the keys.
   if (tlsProblem !== undefined)
     process.stderr.write(`warren: a broker would not start with these TLS files: ${tlsProblem}\n`)

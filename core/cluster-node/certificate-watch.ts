@@ -6,17 +6,12 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { createSecureContext } from 'node:tls'
 import { isDeepStrictEqual } from 'node:util'
 import type { CertificateFile } from '../../shared/certificates.ts'
-import { pemBlocks, readCertificateFiles } from '../../shared/certificates.ts'
+import { readCertificateFiles } from '../../shared/certificates.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import { usedTlsGroups } from '../../shared/config/services.ts'
 import type { TlsGroup } from '../../shared/config/tls-settings.ts'
 import type { KeptTlsFiles } from '../../shared/tls-check.ts'
-import {
-  explainedContext,
-  keptBytes,
-  planTlsFiles,
-  readCheckedFiles,
-} from '../../shared/tls-check.ts'
+import { readCheckedFiles } from '../../shared/tls-check.ts'
 
 const lookMs = 5000
 
@@ -56,16 +51,8 @@ export class CertificateWatch {
   }
 
   private async keep(group: TlsGroup): Promise<void> {
-    const plan = planTlsFiles(this.config, group)
-    const texts = await readCheckedFiles(plan, readFile)
-    if (isDeepStrictEqual(texts, this.kept[group])) return
-    const ciphers = this.config[`${group}.ciphers`].join(':') || undefined
-    const crl = pemBlocks(texts[plan.crlFile] ?? '', 'X509 CRL')
-    // Only OpenSSL finds a chain that is cut off, a damaged revocation list, or a key that is too weak.
-    for (const { certFile, keyFile, passphrase } of [plan, ...plan.sniHosts]) {
-      const [cert, key] = [certFile, keyFile].map((file) => keptBytes(texts, file))
-      explainedContext(certFile, () => createSecureContext({ cert, key, passphrase, crl, ciphers }))
-    }
-    this.kept = { ...this.kept, [group]: texts }
+    const texts = await readCheckedFiles(this.config, group, { readFile, createSecureContext })
+    // A leader sends the files to its broker whenever `kept` is another object.
+    if (!isDeepStrictEqual(texts, this.kept[group])) this.kept = { ...this.kept, [group]: texts }
   }
 }

@@ -9,7 +9,13 @@ import { createSecureContext, TLSSocket } from 'node:tls'
 import type { Config } from '../../shared/config/schema.ts'
 import { usedTlsGroups } from '../../shared/config/services.ts'
 import type { FileTexts, KeptTlsFiles, KeyPairPlan } from '../../shared/tls-check.ts'
-import { checkKeyPair, explainedContext, keptBytes, requirePem } from '../../shared/tls-check.ts'
+import {
+  checkKeyPair,
+  explainedContext,
+  filesOf,
+  keptBytes,
+  requirePem,
+} from '../../shared/tls-check.ts'
 import type { TlsPlan } from './listener-plan.ts'
 import { planTls } from './listener-plan.ts'
 import { cheapGroups, isAvailable } from './tls-groups.ts'
@@ -61,11 +67,10 @@ export function checkTlsFiles(config: Config, kept?: KeptTlsFiles): void {
 
 /** A text that changes whenever one of the files does. */
 export function stampOf(plan: TlsPlan): string {
-  const pairs = [plan, ...(plan.sniHosts ?? [])].flatMap((each) => [each.certFile, each.keyFile])
-  const stamps = [...pairs, plan.caFile, plan.crlFile, plan.ocspFile].map((file) => {
+  const stamps = filesOf(plan).map((file) => {
     try {
-      const stats = file ? statSync(file) : undefined
-      return [stats?.ctimeMs, stats?.size, stats?.ino]
+      const { ctimeMs, size, ino } = statSync(file)
+      return [ctimeMs, size, ino]
     } catch {
       return 'missing'
     }

@@ -1,6 +1,7 @@
 // The certificates of a node's listeners expire soon, have expired, or are unusable.
 
 import { readFile } from 'node:fs/promises'
+import { createSecureContext } from 'node:tls'
 import { expiryNoticeMs } from '../../../shared/certificates.ts'
 import { findTlsFileProblem } from '../../../shared/tls-check.ts'
 import { memberNamed, runningNodes } from '../cluster.ts'
@@ -43,7 +44,9 @@ async function findOn(node: string, { api, now }: Watch): Promise<Problem[]> {
 
 export async function findUnusableTlsFiles({ api, now }: Watch): Promise<Problem[]> {
   const isSingle = api.host.members.length === 0
-  const own = isSingle ? await findTlsFileProblem(api.settings, readFile) : undefined
+  const own = isSingle
+    ? await findTlsFileProblem(api.settings, { readFile, createSecureContext })
+    : undefined
   return runningNodes(api.host).flatMap((name) => {
     const reason = own ?? memberNamed(api.host, name)?.process?.tlsProblem
     if (reason === undefined) return []
