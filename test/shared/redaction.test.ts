@@ -41,6 +41,8 @@ test('an export without secrets keeps the host of a URL that has a port and an @
 test.each([
   ['amqp://u:53+c/ret=@h/v', 'amqp://u:********@h/v'],
   ['https://u:3s/c@ret@h/?to=a@b', 'https://u:********@h/?to=a@b'],
+  ['amqps://u:123/abc@h/v', 'amqps://u:********@h/v'],
+  ['"amqp://h:5672/v","warren@a"', '"amqp://h:5672/v","warren@a"'],
   ['https://h:8443/a@b', 'https://h:8443/a@b'],
   ['https://[::1]/a@b', 'https://[::1]/a@b'],
 ])('%s is printed as %s', (url, printed) => {
