@@ -5,6 +5,7 @@ import { once } from 'node:events'
 import type { Server, Socket } from 'node:net'
 import type { SecureContext } from 'node:tls'
 import { connect, createSecureContext, createServer } from 'node:tls'
+import { remoteAddressOf } from '../../shared/addresses.ts'
 import type { ClientOrigin } from '../../shared/cluster.ts'
 import type { NodeAddress } from '../cluster/member-list.ts'
 import { bindHostOf } from './cluster-plan.ts'
@@ -64,6 +65,11 @@ const spareMs = 8000
 
 export class NodeLinks {
   readonly own: NodeAddress
+  /**
+   * For each node that answers pings, its IP address. All connections go there without a question to DNS, since
+   * a takeover must not wait for a name server, which may have been on the machine that has died.
+   */
+  readonly addresses: Map<string, string> = new Map()
   private readonly key: Buffer
   private readonly terms: string
   /** Node.js would make one for each connection. */
@@ -120,6 +126,7 @@ export class NodeLinks {
     onSocket?: (socket: Socket) => void,
   ): Promise<Socket> {
     const to = node.name
+    const known = this.addresses.get(to)
     const spare = request.purpose === 'bridge' ? this.takeSpare(to) : undefined
     const socket = spare ?? this.dial(node)
     onSocket?.(socket)
@@ -141,9 +148,12 @@ export class NodeLinks {
       const refusal = await readFrame<string | null>(socket)
       if (refusal !== null) throw new Error(refusal)
       this.track(socket, to)
+      const address = remoteAddressOf(socket)
+      if (request.purpose === 'pings' && address !== '') this.addresses.set(to, address)
       return socket
     } catch (error) {
       socket.destroy()
+      if (request.purpose === 'pings' && this.addresses.get(to) === known) this.addresses.delete(to)
       const isKey = /BAD_RECORD_MAC|DECRYPT/.test((error as NodeJS.ErrnoException).code ?? '')
       throw isKey ? new Error('it has another cluster.secret') : error
     } finally {
@@ -166,11 +176,11 @@ export class NodeLinks {
     for (const [socket, other] of this.sockets) if (other === name) socket.destroy()
   }
 
-  private dial({ host, port }: NodeAddress): Socket {
+  private dial({ name, host, port }: NodeAddress): Socket {
     const socket = connect({
       ...options,
       secureContext: this.secureContext,
-      host,
+      host: this.addresses.get(name) ?? host,
       port,
       pskCallback: () => ({ psk: this.key, identity: 'warren' }),
       checkServerIdentity: () => undefined,

@@ -3,6 +3,7 @@
 import { randomUUID } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
+import { remoteAddressOf } from '../../shared/addresses.ts'
 import { wallNow } from '../../shared/bus/wall-clock.ts'
 import { monotonicNow } from '../../shared/clock.ts'
 import type { SettingDigests } from '../../shared/cluster.ts'
@@ -11,6 +12,7 @@ import type { Log } from '../../shared/log.ts'
 import type { ClusterClock } from '../cluster/cluster-clock.ts'
 import { findNode } from '../cluster/member-list.ts'
 import type { GroupStatus, Membership, NodeStatus } from '../cluster/membership.ts'
+import { AddressFinder } from './address-finder.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
 import { readFrame, writeFrame } from './frames.ts'
 import type { NodeLinks } from './node-links.ts'
@@ -41,14 +43,19 @@ interface Ping {
   readonly agreedTime?: number
   /** The sender's process, and how many statuses it has sent before. Older versions do not send it. */
   readonly order?: { readonly process: string; readonly number: number }
+  /** The IP addresses at which the sender reaches other nodes. Older versions do not send them. */
+  readonly addresses?: Readonly<Record<string, string>>
 }
 
 const intervalMs = 200
 
 export class Pings {
   private readonly parts: PingParts
+  private readonly finder: AddressFinder
   /** The last line that was logged about each node. */
   private readonly logged: Map<string, string> = new Map()
+  /** For each node that is down, the reasons that were logged. For a dead machine, two of them take turns. */
+  private readonly reasons: Map<string, Set<string>> = new Map()
   /** For each node, ends the pause before the next ping. */
   private readonly wakers: Map<string, () => void> = new Map()
   private readonly watched: Set<string> = new Set()
@@ -58,6 +65,7 @@ export class Pings {
 
   constructor(parts: PingParts) {
     this.parts = parts
+    this.finder = new AddressFinder(parts.links, parts.plan)
   }
 
   /** Begins to ping the members that are not pinged yet. */
@@ -75,7 +83,8 @@ export class Pings {
   /** Answers the pings of another node until the connection fails. */
   async answer(socket: Socket): Promise<void> {
     for (;;) {
-      await this.receive(socket)
+      const { status } = await this.receive(socket)
+      void this.finder.tryAddress(status.name, remoteAddressOf(socket))
       await this.send(socket)
     }
   }
@@ -86,7 +95,7 @@ export class Pings {
     for (let node = findNode(plan.members, name); node; node = findNode(plan.members, name)) {
       try {
         const since = performance.now()
-        await this.ping(name, await links.open(node, { purpose: 'pings' }, plan.timeoutMs))
+        await this.ping(name, await this.finder.openPings(node))
         // A node that does not know yet that it is a member closes the connection at once.
         if (performance.now() - since < intervalMs) await delay(intervalMs / 4)
       } catch (error) {
@@ -95,13 +104,14 @@ export class Pings {
         const isHeard = memberships[0]?.alive(performance.now()).some((each) => each.name === name)
         if (!isHeard) {
           links.drop(name)
-          this.note(name, 'warn', `node ${name} is down: ${message || code}`)
+          this.noteDown(name, message || `${code}`)
           onNews()
         }
         await delay(isHeard ? intervalMs / 10 : intervalMs)
       }
     }
     this.watched.delete(name)
+    links.addresses.delete(name)
     this.parts.clock.forget(name)
   }
 
@@ -131,7 +141,8 @@ export class Pings {
     const [status, otherGroups] = [this.parts.status(), this.parts.otherGroups()]
     const order = { process: this.process, number: this.sent++ }
     const times = { time: Date.now(), agreedTime: wallNow() }
-    return writeFrame(socket, { order, status, otherGroups, ...times } satisfies Ping)
+    const addresses = Object.fromEntries(this.parts.links.addresses)
+    return writeFrame(socket, { order, status, otherGroups, addresses, ...times } satisfies Ping)
   }
 
   private async receive(socket: Socket, sentAt?: number): Promise<Ping> {
@@ -144,6 +155,8 @@ export class Pings {
         sentAt,
       )
     this.parts.onNews()
+    for (const [name, address] of Object.entries(ping.addresses ?? {}))
+      void this.finder.tryAddress(name, address)
     return ping
   }
 
@@ -157,7 +170,14 @@ export class Pings {
     return ping
   }
 
+  private noteDown(name: string, reason: string): void {
+    const reasons = this.reasons.get(name) ?? new Set()
+    if (!reasons.has(reason)) this.note(name, 'warn', `node ${name} is down: ${reason}`)
+    this.reasons.set(name, reasons.add(reason))
+  }
+
   private noteUp(name: string, { process }: NodeStatus): void {
+    this.reasons.delete(name)
     const keys = differingSettings(this.parts.settings, process?.settings)
     const flaws: string[] = []
     if (this.parts.clock.differsFromOwn(name)) flaws.push('its clock differs by seconds')

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
 import { connect, createServer } from 'node:net'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { Membership } from '../../../core/cluster/membership.ts'
 import { readFrame, writeFrame } from '../../../core/cluster-node/frames.ts'
 import type { PingParts } from '../../../core/cluster-node/pings.ts'
@@ -11,6 +11,8 @@ test('a status that was overtaken does not count, but that of a new process or a
   const membership = new Membership('a', ['a', 'b'], 1500)
   const parts = {
     memberships: [membership],
+    links: { addresses: new Map() },
+    plan: { members: { nodes: [] } },
     status() {},
     otherGroups() {},
     onStatus() {},
@@ -30,4 +32,27 @@ test('a status that was overtaken does not count, but that of a new process or a
   expect(await epochAfter(0, { process: 'first', number: 7 })).toBe(65)
   expect(await epochAfter(0, { process: 'second', number: 0 })).toBe(0)
   expect(await epochAfter(129)).toBe(129)
+})
+
+test('each reason why a node is down is logged once, also if they take turns', async () => {
+  const reasons = ['it does not answer', 'EHOSTUNREACH', 'it does not answer', 'ECONNREFUSED']
+  const members = { nodes: [{ name: 'b' }] }
+  const [warn, forget] = [vi.fn(), vi.fn()]
+  const open = async () => {
+    if (reasons.length === 1) members.nodes = []
+    throw new Error(reasons.shift())
+  }
+  const parts = {
+    memberships: [],
+    links: { addresses: new Map(), open, drop() {} },
+    plan: { members, own: { name: 'a' } },
+    clock: { forget },
+    log: { warn },
+    onNews() {},
+  }
+  new Pings(parts as unknown as PingParts).start()
+  await expect.poll(() => forget).toHaveBeenCalled()
+  expect(warn.mock.calls.flat()).toEqual(
+    ['it does not answer', 'EHOSTUNREACH', 'ECONNREFUSED'].map((why) => `node b is down: ${why}`),
+  )
 })

@@ -1,0 +1,50 @@
+import dns from 'node:dns'
+import { once } from 'node:events'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import type { MemberList } from '../../../core/cluster/member-list.ts'
+import { AddressFinder } from '../../../core/cluster-node/address-finder.ts'
+import { NodeLinks } from '../../../core/cluster-node/node-links.ts'
+import { freePort } from '../../support/broker.ts'
+
+const key = Buffer.alloc(32, 'key')
+
+/** Node a looks for node b while no name server answers. `listener` is the node that really has b's port. */
+async function search(listener = 'b@pod-b') {
+  const b = { name: 'b@pod-b', host: 'pod-b', port: await freePort() }
+  const other = new NodeLinks({ ...b, name: listener, host: '127.0.0.1' }, key, 1)
+  const server = await other.listen(async (_, socket) => void socket.resume())
+  const lookup = vi.spyOn(dns, 'lookup').mockImplementation((() => {}) as never)
+  const links = new NodeLinks({ name: 'a@pod-a', host: 'pod-a', port: 1 }, key, 1)
+  const members = { nodes: [links.own, b] } as unknown as MemberList
+  const stop = async (): Promise<void> => {
+    other.drop(links.own.name)
+    await once(server.close(), 'close')
+  }
+  onTestFinished(async () => {
+    lookup.mockRestore()
+    if (server.listening) await stop()
+  })
+  const finder = new AddressFinder(links, { members, timeoutMs: 600_000 })
+  return { b, links, finder, lookup, stop }
+}
+
+test('a node is reached where it was heard, for all purposes, until it fails to answer pings there', async () => {
+  const { b, links, finder, lookup, stop } = await search()
+  const pings = finder.openPings(b)
+  void finder.tryAddress(b.name, '127.0.0.1')
+  expect((await pings).remoteAddress).toBe('127.0.0.1')
+  await links.open(b, { purpose: 'bridge', node: 'a' })
+  expect(lookup).toHaveBeenCalledOnce()
+
+  await stop()
+  await expect(links.open(b, { purpose: 'bridge', node: 'a' })).rejects.toThrow('ECONNREFUSED')
+  expect(links.addresses.has(b.name)).toBe(true)
+  await expect(finder.openPings(b)).rejects.toThrow('ECONNREFUSED')
+  expect(links.addresses.has(b.name)).toBe(false)
+})
+
+test('an address at which another node answers is not used', async () => {
+  const { b, links, finder } = await search('c@pod-c')
+  await finder.tryAddress(b.name, '127.0.0.1')
+  expect(links.addresses.size).toBe(0)
+})
