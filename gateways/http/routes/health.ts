@@ -105,6 +105,7 @@ const openChecks: Readonly<Record<string, Check>> = {
     )
     return serves ? checkConnections(api) : { wrong: 'no active listeners for AMQP/AMQPS' }
   },
+  'node-is-in-sync': checkSync,
   'reached-target-cluster-size': ({ host }) => {
     const down = host.members.filter(({ role }) => role === 'down').map(({ name }) => name)
     return down.length === 0 ? fine : { wrong: `nodes are down: ${down.join(', ')}` }
@@ -226,6 +227,14 @@ function checkQuorum({ host }: Api, { raw }: FastifyRequest): Finding {
   if (member === undefined) return { wrong: `the leader does not know node ${node} as a member` }
   if (!isQuorumCritical(host, member)) return fine
   return { wrong: `the cluster would lose its majority if node ${member.name} stopped` }
+}
+
+/** The problem itself may name files, so only `/api/nodes` tells it. */
+function checkSync({ host }: Api, { raw }: FastifyRequest): Finding {
+  if (clusterNodeOf(raw) === undefined) return fine
+  const member = askedMember(host, raw)
+  if (member !== undefined && member.problem === undefined) return fine
+  return { wrong: 'this node does not count for the majority, and warren cluster status says why' }
 }
 
 /** During a takeover, the queues of one group of shards have no leader. Only a few are named, since there may be many. */

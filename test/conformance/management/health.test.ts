@@ -87,6 +87,7 @@ describeBrokers(
         'is-in-service',
         'ready-to-serve-clients',
         'below-node-connection-limit',
+        'node-is-in-sync',
         'reached-target-cluster-size',
       ]) {
         const anonymous = { authorization: '' }

@@ -250,6 +250,7 @@ export const health: Chapter = {
       'is-in-service': 'whether the node serves clients, and is not about to stop',
       'below-node-connection-limit': 'whether the node takes further connections',
       'ready-to-serve-clients': 'whether clients of AMQP can connect',
+      'node-is-in-sync': 'whether the node has all data, and so counts for the majority',
       'reached-target-cluster-size': 'whether all nodes of the cluster are there',
     }),
     ...checks('', {
