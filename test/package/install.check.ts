@@ -187,5 +187,10 @@ test.runIf(canChroot).concurrent("the image's file system runs a broker by itsel
     'unshare --mount-proc=image/proc chroot --userspec 999:999 image /bin/env PATH=/usr/bin:/bin XDG_STATE_HOME=/var/lib'
   const { ports } = await folder.start(`${inside} entrypoint`)
   await folder.run(`${inside} rabbitmq-diagnostics ping --port ${ports.get('http')}`)
+  // A second command does not inherit what the entry point has set for the broker.
+  writeFileSync(join(folder.path, 'image/etc/rabbitmq/rabbitmq.conf'), 'channel_max = 77\n')
+  const settings = await folder.run(`${inside} warren config show`)
+  expect(settings).toMatch(/^channel_max += 77/m)
+  expect(settings).toContain('WARREN_LOOPBACK_USERS_GUEST')
   await useLateParts(folder, `${inside} warren`, ports, 'image')
 })
