@@ -21,7 +21,7 @@ import type { Disk } from '../store/files/disk.ts'
 import { makeFolder, nodeDisk } from '../store/files/disk.ts'
 import { clusterFile, replicaFiles, replicaFolder, scratchFolder } from '../store/files/layout.ts'
 import type { NodeFacts } from '../store/files/node-directory.ts'
-import { busyText } from '../store/files/node-directory.ts'
+import { busyText, DataDirectoryError, unusableDirectory } from '../store/files/node-directory.ts'
 import type { ClusterPlan, Seeds } from './cluster-plan.ts'
 
 export interface ClusterDirectory {
@@ -41,12 +41,20 @@ export interface ClusterFacts extends NodeFacts {
 /** Opens or creates the directory, and locks it until the process ends. Throws if it cannot be used. */
 export async function openClusterDirectory(dir: string): Promise<ClusterDirectory> {
   const path = resolve(dir)
+  try {
+    return await openDirectory(path)
+  } catch (error) {
+    throw unusableDirectory(path, error)
+  }
+}
+
+async function openDirectory(path: string): Promise<ClusterDirectory> {
   makeFolder(path, 0o750)
   const lock = await lockDirectory(path)
-  if (lock.kind === 'busy') throw new Error(busyText(path, lock.pid))
+  if (lock.kind === 'busy') throw new DataDirectoryError(busyText(path, lock.pid))
   if (lock.kind === 'locked') process.once('exit', lock.release)
   if (existsSync(join(path, 'node.json'))) {
-    throw new Error(
+    throw new DataDirectoryError(
       `data directory ${path} is that of a single node, which cannot join a cluster: make a backup of it, and restore that into an empty data_dir with the settings of the cluster`,
     )
   }

@@ -104,9 +104,13 @@ export async function openDataDirectory(
     }
   } catch (error) {
     release()
-    if (error instanceof DataDirectoryError) throw error
-    throw new DataDirectoryError(`data directory ${path} cannot be used: ${causeOf(path, error)}`)
+    throw unusableDirectory(path, error)
   }
+}
+
+export function unusableDirectory(path: string, error: unknown): DataDirectoryError {
+  if (error instanceof DataDirectoryError) return error
+  return new DataDirectoryError(`data directory ${path} cannot be used: ${causeOf(path, error)}`)
 }
 
 /**

@@ -84,6 +84,9 @@ test('a data directory serves only the node that has made it', async () => {
   const plan = planOf('cluster.nodes=a@x,b@y,c@z', 'cluster.node=a@x')
   const other = JSON.stringify({ node: 'a@x', nodes: 'a@x, b@y, d@w' })
   await expect(openClusterDirectory(folderWith('node.json', '{}'))).rejects.toThrow(/single node/)
+  await expect(openClusterDirectory(`${folderWith('file', '')}/file/data`)).rejects.toThrow(
+    /^data directory \S+ cannot be used: /,
+  )
   const folder = folderWith('cluster.json', other)
   expect(() => readIdentity(folder, plan)).toThrow(/has to name a@x, b@y, d@w/)
   const members = withoutNode(firstList(plan.nodes), 'c@z')
