@@ -18,8 +18,12 @@ export function checksumBy(load: () => Crc32): (bytes: Uint8Array, start?: numbe
       left -= bytes.length
       try {
         if (left <= 0) compute = load()
-      } catch {
+      } catch (error) {
         // The library has no binary for this platform, or npm was told to leave out optional packages.
+        const [reason] = String(error).split('\n')
+        process.emitWarning(
+          `backlogs are slower, since @node-rs/crc32 cannot be loaded (${reason})`,
+        )
       }
     }
     return compute(bytes, start)

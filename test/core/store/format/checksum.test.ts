@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib'
 import fc from 'fast-check'
-import { expect, test, vi } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import {
   bytesBeforeLibrary,
   checksumBy,
@@ -31,11 +31,13 @@ test('the library is loaded once, when enough bytes have come', () => {
   expect(load).toHaveBeenCalledOnce()
 })
 
-test('Node.js goes on computing them if the library cannot be loaded', () => {
+test('Node.js goes on computing them if the library cannot be loaded, with one warning', () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+  onTestFinished(() => warn.mockRestore())
   const load = vi.fn(() => {
     throw new Error('no binary')
   })
   const checksum = checksumBy(load)
   for (let i = 0; i < 3; i++) expect(checksum(almostEnough, 5)).toBe(crc32(almostEnough, 5))
-  expect(load).toHaveBeenCalledOnce()
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('no binary')]])
 })
