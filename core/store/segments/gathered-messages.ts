@@ -1,6 +1,7 @@
 // Holds the messages of small groups of queues during a compaction, and writes them one group after the other
 // (see segment-layout.ts).
 
+import { copyWordRange } from '../../../shared/bytes/words.ts'
 import type { QueueGroup } from './segment-layout.ts'
 import type { SegmentWriter } from './segment-writer.ts'
 
@@ -44,7 +45,8 @@ export class GatheredMessages {
     let at = start
     words[at++] = opEnd - w
     words[at++] = targets.length
-    for (let i = w; i < opEnd; i++) words[at++] = op[i] as number
+    copyWordRange(op, w, opEnd, words, at)
+    at += opEnd - w
     for (const word of targets) words[at++] = word
     if (parts.length > 0) this.parts.set(start, [Buffer.concat(parts)])
     const starts = this.starts.get(group)

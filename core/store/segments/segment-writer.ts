@@ -2,7 +2,7 @@
 // queues they are (the runs), then the footer.
 
 import { crc32 } from 'node:zlib'
-import { highWord, joinWords, lowWord } from '../../../shared/bytes/words.ts'
+import { copyWordRange, highWord, joinWords, lowWord } from '../../../shared/bytes/words.ts'
 import type { Disk } from '../files/disk.ts'
 import { BlockBuilder } from '../format/block-builder.ts'
 import type { Expiries } from '../format/expiries.ts'
@@ -46,8 +46,6 @@ const groupBlockBytes = 16 * 1024
  * Bytes between two syncs. There are few, so that no sync delays the commits of the log for long.
  */
 const syncBytes: number = 4 * 1024 * 1024
-/** From this size on, one call copies an op faster than a loop does. */
-const longOpWords = 48
 
 export class SegmentWriter {
   readonly number: number
@@ -124,11 +122,8 @@ export class SegmentWriter {
       this.addInParts(words, w, targets)
       return
     }
-    const { block } = this
-    const to = block.words
-    const at = block.at
-    if (body >= longOpWords) to.set(words.subarray(w, end), at)
-    else for (let i = 0; i < body; i++) to[at + i] = words[w + i] as number
+    const { at } = this.block
+    copyWordRange(words, w, end, this.block.words, at)
     this.putTargets(at, at + body, targets)
   }
 
