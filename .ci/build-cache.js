@@ -39,12 +39,9 @@ export function writeFile(path, content) {
 
 /** Writes a static site, as gateways/http/static-site.ts reads it. */
 export function writeArchive(path, files) {
-  writeFile(join(dist, path), compress(JSON.stringify(files)))
-}
-
-/** Higher qualities take ten times as long. */
-function compress(content) {
-  return brotliCompressSync(content, { params: { [constants.BROTLI_PARAM_QUALITY]: 9 } })
+  // Higher qualities take ten times as long.
+  const params = { [constants.BROTLI_PARAM_QUALITY]: 9 }
+  writeFile(join(dist, path), brotliCompressSync(JSON.stringify(files), { params }))
 }
 
 function fingerprintOf(output, inputs) {
