@@ -1,12 +1,14 @@
 // Connections between nodes. They use TLS with a pre-shared key that is derived from `cluster.secret`, so both
 // sides are authenticated without certificates. The first frame says what a connection is for.
 
+import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
-import type { Server, Socket } from 'node:net'
+import type { LookupFunction, Server, Socket } from 'node:net'
 import type { SecureContext } from 'node:tls'
 import { connect, createSecureContext, createServer } from 'node:tls'
 import { remoteAddressOf } from '../../shared/addresses.ts'
 import type { ClientOrigin } from '../../shared/cluster.ts'
+import { sharedLookups, socketLookup } from '../../shared/name-lookups.ts'
 import type { NodeAddress } from '../cluster/member-list.ts'
 import { bindHostOf } from './cluster-plan.ts'
 import { readFrame, writeFrame } from './frames.ts'
@@ -74,6 +76,8 @@ export class NodeLinks {
   private readonly terms: string
   /** Node.js would make one for each connection. */
   private readonly secureContext: SecureContext = createSecureContext(options)
+  /** A node that is down is asked for again and again, also while a name server is silent. */
+  private readonly lookup: LookupFunction = socketLookup(sharedLookups(lookup))
   /** Open connections of both directions, with the name of the other node. */
   private readonly sockets: Map<Socket, string> = new Map()
   /** Those of them that were made in advance, and have no purpose yet. */
@@ -182,6 +186,7 @@ export class NodeLinks {
       secureContext: this.secureContext,
       host: this.addresses.get(name) ?? host,
       port,
+      lookup: this.lookup,
       pskCallback: () => ({ psk: this.key, identity: 'warren' }),
       checkServerIdentity: () => undefined,
     })

@@ -6,6 +6,7 @@ import type { IncomingMessage } from 'node:http'
 import { Agent, request } from 'node:http'
 import type { ConnectionOptions } from 'node:tls'
 import { createTlsAgent } from '../host/outgoing-tls.ts'
+import { serverLookup } from './server-lookup.ts'
 
 export interface WebAnswer {
   readonly status: number
@@ -13,7 +14,7 @@ export interface WebAnswer {
 }
 
 const answerBytesMax = 1024 * 1024
-const pool = { keepAlive: true, maxSockets: 64, timeout: 60_000 }
+const pool = { keepAlive: true, maxSockets: 64, timeout: 60_000, lookup: serverLookup }
 
 export class WebClient {
   private readonly plain: Agent

@@ -1,10 +1,14 @@
 // Limits where links connect to. The address is checked when the socket gets it, so a name that resolves
 // differently each time does not get around that.
 
-import { lookup } from 'node:dns'
+import { lookup } from 'node:dns/promises'
 import type { LookupFunction } from 'node:net'
 import { isIP } from 'node:net'
 import { isInRanges, parseRanges } from '../../../shared/addresses.ts'
+import { serialLookups, sharedLookups, socketLookup } from '../../../shared/name-lookups.ts'
+
+/** Any policymaker chooses the hosts of links, so these leave the second lookup to logins and the cluster. */
+const findAddresses = sharedLookups(serialLookups(lookup))
 
 /** Where clouds hand out the credentials of a machine. */
 const metadataServices =
@@ -20,12 +24,9 @@ export function guardedLookup(host: string, allowed: readonly string[]): LookupF
     ranges.length > 0 ? isInRanges(address, ranges) : !isInRanges(address, metadataServices)
   const refusal = (): Error => new Error(`${host} is not in links.allowed_addresses`)
   if (isIP(host) !== 0 && !isAllowed(host)) throw refusal()
-  return (name, options, done) =>
-    lookup(name, { ...options, all: true }, (error, found) => {
-      const usable = error === null ? found.filter(({ address }) => isAllowed(address)) : []
-      const [first] = usable
-      if (first === undefined) done(error ?? refusal(), '')
-      else if (options.all) done(null, usable)
-      else done(null, first.address, first.family)
-    })
+  return socketLookup(async (name, options) => {
+    const usable = (await findAddresses(name, options)).filter(({ address }) => isAllowed(address))
+    if (usable.length === 0) throw refusal()
+    return usable
+  })
 }

@@ -7,6 +7,7 @@ import type { Entry, SearchOptions } from 'ldapts'
 import { BerReader, Client, EqualityFilter, ProtocolOperation, ResultCodeError } from 'ldapts'
 import { connectTls } from '../../host/outgoing-tls.ts'
 import type { LdapBind } from '../backend.ts'
+import { serverLookup as lookup } from '../server-lookup.ts'
 import { makeReaderStrict } from './strict-reader.ts'
 
 export interface DirectoryServer {
@@ -45,7 +46,9 @@ export class DirectoryConnection {
     this.server = server
     this.needsUpgrade = security === 'starttls'
     this.socket = this.limited(
-      security === 'tls' ? connectTls({ ...this.tlsOptions(), port }) : connect(port, host),
+      security === 'tls'
+        ? connectTls({ ...this.tlsOptions(), port, lookup })
+        : connect({ host, port, lookup }),
     )
     this.socket.setNoDelay()
     const ownSocket = (): Socket => this.socket

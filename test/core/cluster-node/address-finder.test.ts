@@ -1,5 +1,6 @@
-import dns from 'node:dns'
+import dns from 'node:dns/promises'
 import { once } from 'node:events'
+import { syncBuiltinESMExports } from 'node:module'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import type { MemberList } from '../../../core/cluster/member-list.ts'
 import { AddressFinder } from '../../../core/cluster-node/address-finder.ts'
@@ -13,7 +14,8 @@ async function search(listener = 'b@pod-b') {
   const b = { name: 'b@pod-b', host: 'pod-b', port: await freePort() }
   const other = new NodeLinks({ ...b, name: listener, host: '127.0.0.1' }, key, 1)
   const server = await other.listen(async (_, socket) => void socket.resume())
-  const lookup = vi.spyOn(dns, 'lookup').mockImplementation((() => {}) as never)
+  const lookup = vi.spyOn(dns, 'lookup').mockReturnValue(new Promise(() => {}))
+  syncBuiltinESMExports()
   const links = new NodeLinks({ name: 'a@pod-a', host: 'pod-a', port: 1 }, key, 1)
   const members = { nodes: [links.own, b] } as unknown as MemberList
   const stop = async (): Promise<void> => {
@@ -22,6 +24,7 @@ async function search(listener = 'b@pod-b') {
   }
   onTestFinished(async () => {
     lookup.mockRestore()
+    syncBuiltinESMExports()
     if (server.listening) await stop()
   })
   const finder = new AddressFinder(links, { members, timeoutMs: 600_000 })
