@@ -436,9 +436,12 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
       return listening.catch(() => undefined)
     })
     await cluster.until('nats-server fails', () => node.output.includes('exit code', printed))
+    const syncStatus = async () => (await node.api('/health/checks/node-is-in-sync')).status
+    await cluster.until('the node is out of sync', async () => (await syncStatus()) === 503)
     stranger.close()
     expect(heard).toBe('')
     await cluster.healthy()
+    await cluster.until('the node is in sync', async () => (await syncStatus()) === 200)
     expect(before).not.toContain(passwords()[0])
   })
 
