@@ -11,7 +11,8 @@ import type { NodeLinks } from './node-links.ts'
 
 type Plan = Pick<ClusterPlan, 'members' | 'timeoutMs'>
 
-const retryMs = 1000
+/** The name gets this head start, since an operator may have chosen a network by it. */
+const nameFirstMs = 1000
 const foundElsewhere = new Error('it has another address')
 
 export class AddressFinder {
@@ -19,7 +20,7 @@ export class AddressFinder {
   private readonly plan: Plan
   /** By node, the last connection that was begun for pings. */
   private readonly attempts: Map<string, Socket> = new Map()
-  /** Pairs of a node and an address that are being tried, or were a moment ago. */
+  /** Pairs of a node and an address that are being tried. */
   private readonly tried: Set<string> = new Set()
 
   constructor(links: NodeLinks, plan: Plan) {
@@ -46,19 +47,16 @@ export class AddressFinder {
     const pair = `${name} ${address}`
     if (isIP(node.host) !== 0 || isIP(address) === 0 || tried.has(pair)) return
     tried.add(pair)
-    try {
-      const found = await links.open(
-        { ...node, host: address },
-        { purpose: 'pings' },
-        plan.timeoutMs,
-      )
-      found.destroy()
-      const attempt = this.attempts.get(name)
-      if (attempt?.connecting) attempt.destroy(foundElsewhere)
-    } catch {
-      // The attempts by the node's name go on, and tell why it cannot be reached.
-    }
-    await delay(retryMs)
+    await delay(nameFirstMs)
+    // If this fails, the attempts by the node's name go on, and tell why it cannot be reached.
+    if (!links.addresses.has(name)) await this.probe({ ...node, host: address }).catch(() => {})
     tried.delete(pair)
+  }
+
+  private async probe(node: NodeAddress): Promise<void> {
+    const socket = await this.links.open(node, { purpose: 'pings' }, this.plan.timeoutMs)
+    socket.destroy()
+    const attempt = this.attempts.get(node.name)
+    if (attempt?.connecting) attempt.destroy(foundElsewhere)
   }
 }

@@ -51,3 +51,11 @@ test('an address at which another node answers is not used', async () => {
   await finder.tryAddress(b.name, '127.0.0.1')
   expect(links.addresses.size).toBe(0)
 })
+
+test('no other address is tried for a node that its name leads to', async () => {
+  const { b, links, finder, lookup } = await search()
+  lookup.mockResolvedValue([{ address: '127.0.0.1', family: 4 }] as never)
+  const open = vi.spyOn(links, 'open')
+  await Promise.all([finder.tryAddress(b.name, '127.0.0.2'), finder.openPings(b)])
+  expect(open).toHaveBeenCalledOnce()
+})
