@@ -6,6 +6,7 @@ import type { IncomingMessage } from 'node:http'
 import { Agent, request } from 'node:http'
 import type { ConnectionOptions } from 'node:tls'
 import { createTlsAgent } from '../host/outgoing-tls.ts'
+import type { CurrentTls } from './client-tls.ts'
 import { serverLookup } from './server-lookup.ts'
 
 export interface WebAnswer {
@@ -18,12 +19,13 @@ const pool = { keepAlive: true, maxSockets: 64, timeout: 60_000, lookup: serverL
 
 export class WebClient {
   private readonly plain: Agent
-  private readonly secure: Agent
+  private readonly tls: CurrentTls
+  private secure: { readonly tls: ConnectionOptions; readonly agent: Agent } | undefined
   private readonly timeoutMs: number
 
-  constructor(tls: ConnectionOptions, timeoutMs: number) {
+  constructor(tls: CurrentTls, timeoutMs: number) {
     this.plain = new Agent(pool)
-    this.secure = createTlsAgent({ ...tls, ...pool })
+    this.tls = tls
     this.timeoutMs = timeoutMs
   }
 
@@ -50,12 +52,19 @@ export class WebClient {
     }
   }
 
+  /** The connections of an earlier agent close when they have been idle for its timeout. */
+  private secureAgent(): Agent {
+    const tls = this.tls()
+    if (this.secure?.tls !== tls) this.secure = { tls, agent: createTlsAgent({ ...tls, ...pool }) }
+    return this.secure.agent
+  }
+
   private open(
     url: URL,
     form: URLSearchParams | undefined,
     signal: AbortSignal,
   ): Promise<IncomingMessage> {
-    const agent = url.protocol === 'https:' ? this.secure : this.plain
+    const agent = url.protocol === 'https:' ? this.secureAgent() : this.plain
     const post = {
       method: 'POST',
       headers: { 'content-type': 'application/x-www-form-urlencoded' },

@@ -7,6 +7,7 @@ import type { Entry, SearchOptions } from 'ldapts'
 import { BerReader, Client, EqualityFilter, ProtocolOperation, ResultCodeError } from 'ldapts'
 import { connectTls } from '../../host/outgoing-tls.ts'
 import type { LdapBind } from '../backend.ts'
+import type { CurrentTls } from '../client-tls.ts'
 import { serverLookup as lookup } from '../server-lookup.ts'
 import { makeReaderStrict } from './strict-reader.ts'
 
@@ -14,7 +15,7 @@ export interface DirectoryServer {
   readonly host: string
   readonly port: number
   readonly security: 'none' | 'tls' | 'starttls'
-  readonly tls: ConnectionOptions
+  readonly tls: CurrentTls
 }
 
 /** Result codes of RFC 4511: noSuchObject and invalidDNSyntax. */
@@ -135,7 +136,7 @@ export class DirectoryConnection {
 
   private tlsOptions(): ConnectionOptions {
     const { host, tls } = this.server
-    return { host, ...(isIP(host) === 0 && { servername: host }), ...tls }
+    return { host, ...(isIP(host) === 0 && { servername: host }), ...tls() }
   }
 
   private limited(socket: Socket): Socket {

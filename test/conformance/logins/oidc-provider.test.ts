@@ -58,7 +58,7 @@ describe.runIf(library)('oidc-provider', () => {
     })
     const { port, stop } = await listen(server)
     issuer = `https://127.0.0.1:${port}`
-    client = new WebClient({ ca }, PATIENCE_MS)
+    client = new WebClient(() => ({ ca }), PATIENCE_MS)
     const settings = [
       'auth_backends.1=oauth2',
       'auth_oauth2.resource_server_id=warren',

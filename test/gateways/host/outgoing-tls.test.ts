@@ -111,8 +111,8 @@ test.skipIf(process.platform === 'win32')(
   async () => {
     const { host, port } = await serve(costly)
     const url = new URL(`https://${host}:${port}`)
-    await expect(new WebClient({}, PATIENCE_MS).send(url)).rejects.toThrow('not allowed')
-    const directory = new DirectoryConnection({ host, port, security: 'tls', tls: {} })
+    await expect(new WebClient(() => ({}), PATIENCE_MS).send(url)).rejects.toThrow('not allowed')
+    const directory = new DirectoryConnection({ host, port, security: 'tls', tls: () => ({}) })
     await expect(directory.bind({ dn: 'cn=ann', password: 'p' })).rejects.toThrow('not allowed')
   },
 )

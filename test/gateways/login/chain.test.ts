@@ -206,7 +206,7 @@ describe('settings', () => {
       `${prefix}.versions.1=tlsv1.3`,
       `${prefix}.password=b`,
     )
-    expect(clientTls(config, prefix)).toMatchObject({
+    expect(clientTls(config, prefix)()).toMatchObject({
       servername: 'a',
       minVersion: 'TLSv1.3',
       passphrase: 'b',
