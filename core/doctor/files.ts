@@ -3,6 +3,7 @@
 import { readFileSync, realpathSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { certificateFiles, expiriesIn, expiryNoticeMs } from '../../shared/certificates.ts'
+import { usesBackend } from '../../shared/config/auth-backends.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { LoadedConfig } from '../config/load.ts'
 import { metadataFolder, shardFolder } from '../store/files/layout.ts'
@@ -50,7 +51,7 @@ export function* checkPermissions({
 }
 
 export function* checkCertificates(config: Config, now: number): Generator<Finding> {
-  for (const file of certificateFiles(config)) {
+  for (const file of new Set([...certificateFiles(config), ...backendCertificateFiles(config)])) {
     const expiry = firstExpiry(file)
     const remedy = 'Put a new certificate into that file. The broker needs no restart.'
     if (expiry === undefined) {
@@ -73,6 +74,18 @@ export function* checkCertificates(config: Config, now: number): Generator<Findi
       )
     }
   }
+}
+
+/** The files with the certificates that login backends show to their servers. */
+function backendCertificateFiles(config: Config): string[] {
+  const files = [
+    ['http', config['auth_http.ssl_options.certfile']],
+    ['ldap', config['auth_ldap.ssl_options.certfile']],
+    ['oauth2', config['auth_oauth2.https.certfile']],
+  ] as const
+  return files
+    .filter(([name]) => usesBackend(config, name) || usesBackend(config, name, 'authz'))
+    .flatMap(([, file]) => file || [])
 }
 
 function firstExpiry(file: string): number | undefined {

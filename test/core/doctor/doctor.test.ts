@@ -100,6 +100,17 @@ test('certificates are reported from 30 days before they expire', () => {
   expect([9, 11, 41].map(after)).toEqual([undefined, 'certificate_expiring', 'certificate_expired'])
 })
 
+test('so is the certificate that a login backend shows to its server', () => {
+  const certfile = loadConfig({ file, env: {}, set: [] }).config['ssl_options.certfile']
+  const codesWith = (...backends: string[]) => {
+    const set = [...backends, 'auth_ldap.servers.1=a', `auth_ldap.ssl_options.certfile=${certfile}`]
+    const { config } = loadConfig({ env: {}, set })
+    return [...checkCertificates(config, Date.now() + 11 * 86_400_000)].map(({ code }) => code)
+  }
+  expect(codesWith('auth_backends.1=ldap')).toEqual(['certificate_expiring'])
+  expect(codesWith()).toEqual([])
+})
+
 test('certificates for development pass the strict checks of OpenSSL, and are not overwritten', () => {
   const verify = (...args: string[]): string =>
     String(
