@@ -160,6 +160,7 @@ describe.runIf(isSetUp)('in Kubernetes', { timeout: 600_000 }, () => {
         await kubectl(`get events --field-selector involvedObject.uid=${id}`),
       ),
     )
+    expect((await emptied.api('/health/checks/ready-to-serve-clients')).status).toBe(200)
     const next = kubectl(`drain ${await machineOf(leader)} --dry-run=server --timeout 3s`)
     await expect(next).rejects.toThrow('disruption budget')
     await shell(`tc qdisc delete dev ${machine} root`)
