@@ -39,5 +39,6 @@ test('Node.js goes on computing them if the library cannot be loaded, with one w
   })
   const checksum = checksumBy(load)
   for (let i = 0; i < 3; i++) expect(checksum(almostEnough, 5)).toBe(crc32(almostEnough, 5))
+  expect(load).toHaveBeenCalledOnce()
   expect(warn.mock.calls).toEqual([[expect.stringContaining('no binary')]])
 })
