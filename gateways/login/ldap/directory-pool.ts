@@ -4,6 +4,7 @@
 import { isIPv6 } from 'node:net'
 import type { Config } from '../../../shared/config/schema.ts'
 import type { LdapBind } from '../backend.ts'
+import type { CurrentTls } from '../client-tls.ts'
 import { clientTls } from '../client-tls.ts'
 import type { DirectoryServer } from './directory-connection.ts'
 import { DirectoryConnection } from './directory-connection.ts'
@@ -27,7 +28,8 @@ export class DirectoryPool {
     this.timeoutMs = config['auth_ldap.timeout']
     this.idleMs = config['auth_ldap.idle_timeout']
     this.freeCount = config['auth_ldap.connection_pool_size']
-    this.servers = config['auth_ldap.servers'].map((written) => serverOf(written, config))
+    const tls = clientTls(config, 'auth_ldap.ssl_options')
+    this.servers = config['auth_ldap.servers'].map((written) => serverOf(written, config, tls))
   }
 
   /** Does `work` with the first server that answers. The error names each that has not. */
@@ -143,13 +145,13 @@ export class DirectoryPool {
   }
 }
 
-function serverOf(written: string, config: Config): DirectoryServer {
+function serverOf(written: string, config: Config, tls: CurrentTls): DirectoryServer {
   const { hostname, port } = new URL(`ldap://${isIPv6(written) ? `[${written}]` : written}`)
   const upgraded = config['auth_ldap.use_starttls'] ? 'starttls' : 'none'
   return {
     host: hostname.replace(/^\[|\]$/g, ''),
     port: port === '' ? config['auth_ldap.port'] : Number(port),
     security: config['auth_ldap.use_ssl'] ? 'tls' : upgraded,
-    tls: clientTls(config, 'auth_ldap.ssl_options'),
+    tls,
   }
 }
