@@ -1,4 +1,4 @@
-/** A stand-in for an LDAP server: simple binds, and searches by one attribute. */
+/** A stand-in for an LDAP server: simple binds, and searches for values of attributes. */
 
 import type { Socket } from 'node:net'
 import { createServer } from 'node:net'
@@ -10,6 +10,7 @@ import { listen } from './stand-in.ts'
 export type Entries = Record<string, Record<string, readonly string[]>>
 
 export interface Directory extends Listening {
+  requestCount: number
   /** While this is set, it gets each request's socket and id in place of the server. */
   fault?: ((socket: Socket, id: number) => void) | undefined
 }
@@ -22,9 +23,12 @@ const Tag = {
   entry: 0x64,
   done: 0x65,
   simple: 0x80,
+  or: 0xa1,
   equality: 0xa3,
 }
-const Code = { success: 0, noSuchObject: 32, invalidCredentials: 49 }
+const Code = { success: 0, sizeLimitExceeded: 4, noSuchObject: 32, invalidCredentials: 49 }
+/** OpenLDAP has this limit by default. */
+const entriesMax = 500
 
 export async function startDirectory(entries: Entries): Promise<Directory> {
   // The broker sends one short request at a time, so each chunk is one.
@@ -33,22 +37,24 @@ export async function startDirectory(entries: Entries): Promise<Directory> {
     reader.readSequence()
     const id = reader.readInt() ?? 0
     const operation = reader.readSequence()
+    directory.requestCount++
     if (directory.fault !== undefined) directory.fault(socket, id)
     else if (operation === Tag.bind) socket.write(ldapResult(id, Tag.bound, bind(entries, reader)))
     else if (operation === Tag.search) socket.write(search(entries, id, reader))
     else socket.end()
   }
-  const directory: Directory = await listen(
-    createServer({ noDelay: true }, (socket) => socket.on('data', (chunk) => serve(socket, chunk))),
+  const server = createServer({ noDelay: true }, (socket) =>
+    socket.on('data', (chunk) => serve(socket, chunk)),
   )
+  const directory: Directory = { ...(await listen(server)), requestCount: 0 }
   return directory
 }
 
-export function ldapResult(id: number, tag: number, code: number): Buffer {
+export function ldapResult(id: number, tag: number, code: number, text = ''): Buffer {
   return message(id, tag, (writer) => {
     writer.writeEnumeration(code)
     writer.writeString('')
-    writer.writeString('')
+    writer.writeString(text)
   })
 }
 
@@ -70,11 +76,16 @@ function search(entries: Entries, id: number, reader: BerReader): Buffer {
   reader.readInt()
   reader.readInt()
   reader.readBoolean()
-  const [attribute, value] =
-    reader.readSequence() === Tag.equality ? [reader.readString(), reader.readString()] : []
+  if (reader.peek() === Tag.or) reader.readSequence()
+  const conditions: [attribute: string, value: string][] = []
+  while (reader.readSequence() === Tag.equality)
+    conditions.push([reader.readString() ?? '', reader.readString() ?? ''])
+  const fits = (dn: string): boolean =>
+    conditions.some(([attribute, value]) => entries[dn]?.[attribute]?.includes(value))
   const found = (isBaseOnly ? [base] : Object.keys(entries).filter((dn) => dn.endsWith(base)))
-    .filter((dn) => !attribute || entries[dn]?.[attribute]?.includes(value ?? ''))
+    .filter((dn) => conditions.length === 0 || fits(dn))
     .map((dn) => message(id, Tag.entry, (writer) => writeEntry(writer, dn, entries[dn] ?? {})))
+  if (found.length > entriesMax) return ldapResult(id, Tag.done, Code.sizeLimitExceeded)
   return Buffer.concat([...found, ldapResult(id, Tag.done, Code.success)])
 }
 

@@ -4,11 +4,12 @@ import type { Socket } from 'node:net'
 import { connect, isIP } from 'node:net'
 import type { ConnectionOptions, TLSSocket } from 'node:tls'
 import type { Entry, SearchOptions } from 'ldapts'
-import { BerReader, Client, EqualityFilter, ProtocolOperation, ResultCodeError } from 'ldapts'
+import { BerReader, Client, EqualityFilter, OrFilter, ProtocolOperation } from 'ldapts'
 import { connectTls } from '../../host/outgoing-tls.ts'
-import type { LdapBind } from '../backend.ts'
+import type { Denial, LdapBind } from '../backend.ts'
 import type { CurrentTls } from '../client-tls.ts'
 import { serverLookup as lookup } from '../server-lookup.ts'
+import { hasCode, limitCodes, noEntryCodes, refusalOf } from './result-codes.ts'
 import { makeReaderStrict } from './strict-reader.ts'
 
 export interface DirectoryServer {
@@ -18,10 +19,8 @@ export interface DirectoryServer {
   readonly tls: CurrentTls
 }
 
-/** Result codes of RFC 4511: noSuchObject and invalidDNSyntax. */
-const noEntryCodes = [32, 34]
-/** Those, invalidCredentials, and what servers answer for locked and disabled accounts. */
-const refusedBindCodes = [...noEntryCodes, 19, 48, 49, 53]
+export type SearchScope = 'base' | 'one' | 'sub'
+
 /** Asks for no attributes. */
 const noAttributes = ['1.1']
 /** A server that sends more in answer to one request is cut off, so that memory is bounded. */
@@ -66,8 +65,8 @@ export class DirectoryConnection {
     this.socket.destroy()
   }
 
-  /** Whether the server accepts this name and password. */
-  async bind(bind: LdapBind): Promise<boolean> {
+  /** Gives the reason if the server refuses this name and password. */
+  async bind(bind: LdapBind): Promise<Denial | undefined> {
     if (this.needsUpgrade) await this.client.startTLS(this.tlsOptions())
     this.needsUpgrade = false
     this.bound = undefined
@@ -78,29 +77,40 @@ export class DirectoryConnection {
     try {
       await this.client.bind(name, bind.password)
     } catch (error) {
-      if (hasCode(error, refusedBindCodes)) return false
-      throw error
+      const refused = refusalOf(error)
+      if (refused === undefined) throw error
+      return { refused }
     }
     if (!acceptsBind(Buffer.concat(this.answerHead)))
       throw new Error('the answer to a bind is malformed')
     this.bound = bind
-    return true
+    return undefined
   }
 
   isBoundAs({ dn, password }: LdapBind): boolean {
     return this.bound?.dn === dn && this.bound.password === password
   }
 
-  /** The DNs of entries whose attribute has this value; undefined if `base` does not exist. */
+  /** The DNs of entries whose attribute has one of the values; undefined if `base` does not exist. */
   async find(
     base: string,
-    scope: 'base' | 'one' | 'sub',
+    scope: SearchScope,
     attribute: string,
-    value: string,
+    values: readonly string[],
   ): Promise<string[] | undefined> {
-    const filter = new EqualityFilter({ attribute, value })
-    const entries = await this.search(base, { scope, filter, attributes: noAttributes })
-    return entries?.map(({ dn }) => dn)
+    const filters = values.map((value) => new EqualityFilter({ attribute, value }))
+    const filter = (filters.length === 1 && filters[0]) || new OrFilter({ filters })
+    try {
+      const entries = await this.search(base, { scope, filter, attributes: noAttributes })
+      return entries?.map(({ dn }) => dn)
+    } catch (error) {
+      if (values.length === 1 || !hasCode(error, limitCodes)) throw error
+      // Servers give only some hundred entries for one search.
+      const half = values.length >> 1
+      const first = await this.find(base, scope, attribute, values.slice(0, half))
+      const second = await this.find(base, scope, attribute, values.slice(half))
+      return first && second && [...first, ...second]
+    }
   }
 
   /** The DN of an entry as the server spells it; undefined if it does not exist. */
@@ -112,6 +122,9 @@ export class DirectoryConnection {
   async read(dn: string, attribute: string): Promise<string[] | undefined> {
     const [entry] = (await this.search(dn, { scope: 'base', attributes: [attribute] })) ?? []
     if (entry === undefined) return undefined
+    // Active Directory gives at most 1500 values, and under another name. They must not count as none.
+    if (Object.keys(entry).some((name) => name.includes(';range=')))
+      throw new Error(`'${dn}' has too many values of ${attribute}, so ask with in_group instead`)
     return Object.entries(entry)
       .filter(([name]) => name.toLowerCase() === attribute.toLowerCase())
       .flatMap(([, values]) => [values].flat().map(String))
@@ -154,8 +167,4 @@ function acceptsBind(answer: Buffer): boolean {
   reader.readSequence()
   reader.readInt()
   return reader.readSequence() === ProtocolOperation.LDAP_RES_BIND && reader.readEnumeration() === 0
-}
-
-function hasCode(error: unknown, codes: readonly number[]): boolean {
-  return error instanceof ResultCodeError && codes.includes(error.code)
 }

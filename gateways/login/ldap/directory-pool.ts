@@ -8,6 +8,7 @@ import type { CurrentTls } from '../client-tls.ts'
 import { clientTls } from '../client-tls.ts'
 import type { DirectoryServer } from './directory-connection.ts'
 import { DirectoryConnection } from './directory-connection.ts'
+import { hasCode, needsTlsCodes } from './result-codes.ts'
 
 type Work<T> = (connection: DirectoryConnection) => Promise<T>
 
@@ -41,8 +42,7 @@ export class DirectoryPool {
         try {
           return await this.useServer(server, work)
         } catch (error) {
-          const { code, message } = error as NodeJS.ErrnoException
-          failures.push(`${server.host}:${server.port}: ${message || code}`)
+          failures.push(describeFailure(server, error))
         }
       }
       throw new Error(failures.join('; '))
@@ -55,10 +55,10 @@ export class DirectoryPool {
   async useAs<T>(bind: LdapBind, work: Work<T>): Promise<T> {
     // A refused bind is not tried again, here or on another server: that could lock the account.
     const done = await this.use(async (connection) => {
-      const isBound = connection.isBoundAs(bind) || (await connection.bind(bind))
-      return isBound ? { result: await work(connection) } : undefined
+      const denial = connection.isBoundAs(bind) ? undefined : await connection.bind(bind)
+      return denial ?? { result: await work(connection) }
     })
-    if (done === undefined) throw new Error(`the directory refuses the bind as '${bind.dn}'`)
+    if ('refused' in done) throw new Error(`the bind as '${bind.dn}' fails, since ${done.refused}`)
     return done.result
   }
 
@@ -143,6 +143,16 @@ export class DirectoryPool {
     if (next === undefined) this.freeCount++
     else next()
   }
+}
+
+function describeFailure({ host, port, security }: DirectoryServer, error: unknown): string {
+  const { code, message } = error as NodeJS.ErrnoException
+  const failure = `${host}:${port}: ${message || code}`
+  if (security === 'none' && hasCode(error, needsTlsCodes))
+    return `${failure} (the server demands TLS, so set auth_ldap.use_starttls or use_ssl)`
+  if (security === 'tls' && port === 389)
+    return `${failure} (auth_ldap.use_ssl usually needs auth_ldap.port = 636)`
+  return failure
 }
 
 function serverOf(written: string, config: Config, tls: CurrentTls): DirectoryServer {

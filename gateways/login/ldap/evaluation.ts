@@ -4,19 +4,18 @@
 import type { LdapQuery, LdapValue } from '../../../shared/config/ldap-query.ts'
 import { compileAccessPattern, quotePattern } from '../../../shared/topology/name-matcher.ts'
 import type { DirectoryConnection } from './directory-connection.ts'
+import type { NestedGroups } from './nested-groups.ts'
 import type { Variables } from './variables.ts'
 import { fill, fillDn } from './variables.ts'
 
 export interface QueryContext {
   readonly variables: Variables & { readonly user_dn: string }
-  /** Where nested groups are searched. */
-  readonly groupBase: string
+  readonly groups: NestedGroups
   /** Lends a bound connection. Queries that only compare names need none. */
   withDirectory<T>(work: (directory: DirectoryConnection) => Promise<T>): Promise<T>
 }
 
 type Result = boolean | undefined
-type GroupQuery = Extract<LdapQuery, { readonly scope: string }>
 
 export async function evaluate(query: LdapQuery, context: QueryContext): Promise<Result> {
   const { variables, withDirectory } = context
@@ -31,12 +30,16 @@ export async function evaluate(query: LdapQuery, context: QueryContext): Promise
     case 'in_group': {
       const group = fillDn(query.dn, variables)
       const found = await withDirectory((directory) =>
-        directory.find(group, 'base', query.attribute, variables.user_dn),
+        directory.find(group, 'base', query.attribute, [variables.user_dn]),
       )
       return found && found.length > 0
     }
     case 'in_group_nested':
-      return withDirectory((directory) => isInNestedGroup(directory, query, context))
+      return withDirectory(async (directory) => {
+        const group = await directory.lookUp(fillDn(query.dn, variables))
+        if (group === undefined) return undefined
+        return context.groups.has(directory, group, query.scope, query.attribute)
+      })
     case 'for': {
       const chosen = query.cases.find(({ value, variable }) => variables[variable] === value)
       return chosen && evaluate(chosen.query, context)
@@ -74,24 +77,6 @@ async function evaluateUntil(
     if (result === undefined) whole = undefined
   }
   return whole
-}
-
-async function isInNestedGroup(
-  directory: DirectoryConnection,
-  { attribute, dn, scope }: GroupQuery,
-  { groupBase, variables }: QueryContext,
-): Promise<Result> {
-  const wanted = await directory.lookUp(fillDn(dn, variables))
-  if (wanted === undefined) return undefined
-  // The loop visits what is added to the set, and each group once, also if groups contain each other.
-  const members = new Set([variables.user_dn])
-  for (const member of members) {
-    const groups = await directory.find(groupBase, scope, attribute, member)
-    if (groups === undefined) return undefined
-    if (groups.some((group) => group.toLowerCase() === wanted.toLowerCase())) return true
-    for (const group of groups) members.add(group)
-  }
-  return false
 }
 
 async function valuesOf(

@@ -5,11 +5,14 @@ import { parseLdapQuery, parseTagQueries } from '../../../shared/config/ldap-que
 import type { Config } from '../../../shared/config/schema.ts'
 import type { AccessRequest, Account, Backend, Denial, LdapBind, LoginRequest } from '../backend.ts'
 import { DirectoryPool } from './directory-pool.ts'
+import type { QueryContext } from './evaluation.ts'
 import { evaluate } from './evaluation.ts'
+import { NestedGroups } from './nested-groups.ts'
 import type { Variables } from './variables.ts'
 import { fillDn, userVariables } from './variables.ts'
 
-type Found = Required<Account>['ldap'] | Denial
+type LdapUser = Required<Account>['ldap']
+type Found = LdapUser | Denial
 
 const noEntry: Denial = {
   refused: 'the directory has no entry, or several, for the user',
@@ -52,15 +55,17 @@ export class LdapBackend implements Backend {
     const ldap = isAuthenticated ? await this.lookUp(user) : await this.authenticate(user, password)
     if ('refused' in ldap) return ldap
     const tags: string[] = []
-    const account: Account = { user, tags, permissions: 'backend', ldap }
+    const context = this.contextOf(user, ldap, { vhost })
     for (const [tag, query] of this.tagQueries) {
-      if (await this.holds(query, account, { vhost })) tags.push(tag)
+      if (await evaluate(query, context)) tags.push(tag)
     }
-    return account
+    return { user, tags, permissions: 'backend', ldap }
   }
 
-  allows(account: Account, { clientId, permission, vhost }: AccessRequest): Promise<boolean> {
-    return this.holds(this.queries[permission?.kind ?? 'vhost'], account, {
+  async allows({ ldap, user }: Account, request: AccessRequest): Promise<boolean> {
+    if (ldap === undefined) return false
+    const { clientId, permission, vhost } = request
+    const context = this.contextOf(user, ldap, {
       vhost,
       client_id: clientId,
       resource: permission?.kind,
@@ -68,6 +73,7 @@ export class LdapBackend implements Backend {
       permission: permission?.access,
       routing_key: permission?.key,
     })
+    return (await evaluate(this.queries[permission?.kind ?? 'vhost'], context)) === true
   }
 
   private async authenticate(user: string, password: string): Promise<Found> {
@@ -77,9 +83,8 @@ export class LdapBackend implements Backend {
     const dn = searchesFirst ? await this.searchDn(user, this.lookupBind) : this.bindNameOf(user)
     if (dn === undefined) return noEntry
     const bind = { dn, password }
-    if (!(await this.pool.use((directory) => directory.bind(bind)))) {
-      return { refused: 'the directory refuses the name or the password' }
-    }
+    const denial = await this.pool.use((directory) => directory.bind(bind))
+    if (denial !== undefined) return denial
     let userDn: string | undefined = dn
     if (!searchesFirst)
       userDn = this.searchesDn ? await this.searchDn(user, bind) : this.byDnPattern(user)
@@ -102,7 +107,7 @@ export class LdapBackend implements Backend {
       this.config
     const value = this.byDnPattern(user)
     const found = await this.pool.useAs(bind, (directory) =>
-      directory.find(base, 'sub', attribute, value),
+      directory.find(base, 'sub', attribute, [value]),
     )
     if (found === undefined)
       throw new Error(`auth_ldap.dn_lookup_base '${base}' is missing, or may not be read`)
@@ -120,19 +125,14 @@ export class LdapBackend implements Backend {
     return isSet(pattern) ? fillDn(pattern, userVariables(user)) : this.byDnPattern(user)
   }
 
-  private async holds(
-    query: LdapQuery,
-    { ldap, user }: Account,
-    variables: Variables,
-  ): Promise<boolean> {
-    if (ldap === undefined) return false
-    const groupBase = this.config['auth_ldap.group_lookup_base']
-    const result = await evaluate(query, {
-      variables: { ...variables, ...userVariables(user), user_dn: ldap.userDn },
-      groupBase: isSet(groupBase) ? groupBase : this.config['auth_ldap.dn_lookup_base'],
-      withDirectory: (work) => this.pool.useAs(ldap.bind, work),
-    })
-    return result === true
+  private contextOf(user: string, { bind, userDn }: LdapUser, variables: Variables): QueryContext {
+    const { 'auth_ldap.dn_lookup_base': userBase, 'auth_ldap.group_lookup_base': groupBase } =
+      this.config
+    return {
+      variables: { ...variables, ...userVariables(user), user_dn: userDn },
+      groups: new NestedGroups(isSet(groupBase) ? groupBase : userBase, userDn),
+      withDirectory: (work) => this.pool.useAs(bind, work),
+    }
   }
 }
 

@@ -123,6 +123,34 @@ describe('the backend ldap', () => {
   })
 })
 
+describe('nested groups', () => {
+  const named = (prefix: string, count: number): string[] =>
+    Array.from({ length: count }, (_, i) => `${prefix}${i}`)
+  const tags = ['none', 'top', 'team7'].map(
+    (group) => `{${group}, {in_group_nested, "cn=${group},o=test"}}`,
+  )
+  const settings = [byPattern, `queries.tags=[${tags}]`]
+  const teams = Object.fromEntries(named('team', 300).map((team) => [team, ['a.n']]))
+
+  it('take few searches for a user in 300 groups, and for all tags together', async () => {
+    const groups = { ...teams, division: ['team299'], top: ['division'], none: ['bob'] }
+    const directory = await startDirectory(entriesOf(['a.n', 'bob'], groups))
+    onTestFinished(directory.stop)
+    const account = await backendAt(directory.port, ...settings).login(ann)
+    expect(account).toMatchObject({ tags: ['top', 'team7'] })
+    expect(directory.requestCount).toBeLessThan(15)
+  })
+
+  it('are found when one search would exceed the size limit of the server', async () => {
+    const projects = named('project', 600).map((project, i) => [project, [`team${i % 2}`]])
+    const groups = { ...teams, ...Object.fromEntries(projects), top: ['project599'] }
+    const directory = await startTestDirectory(entriesOf(['a.n'], groups))
+    onTestFinished(directory.stop)
+    const account = await backendAt(directory.port, ...settings).login(ann)
+    expect(account).toMatchObject({ tags: ['top', 'team7'] })
+  })
+})
+
 describe('a directory that', () => {
   async function start(): Promise<Directory> {
     const directory = await startDirectory(entries)
@@ -156,6 +184,36 @@ describe('a directory that', () => {
     expect(
       await eventually('it answers', () => backend.login(ann).catch(() => undefined)),
     ).toMatchObject(accepted)
+  })
+
+  it.each([
+    ['775', 'the directory says that the account is locked'],
+    ['52e', 'the directory refuses the name or the password'],
+  ])(
+    'refuses a bind with data %s, as Active Directory does, is explained',
+    async (data, refused) => {
+      const directory = await start()
+      const text = `80090308: LdapErr: DSID-0C0903A9, comment: secret is wrong, data ${data}, v1db1`
+      directory.fault = (socket, id) => socket.write(ldapResult(id, 0x61, 49, text))
+      expect(await backendAt(directory.port, byPattern).login(ann)).toEqual({ refused })
+      const searching = backendAt(directory.port, 'dn_lookup_attribute=cn', ...byAccount)
+      await expect(searching.login(ann)).rejects.toThrow(`'cn=bob,o=test' fails, since ${refused}`)
+    },
+  )
+
+  it('gives only a range of the values allows nothing, also under not', async () => {
+    const group = { 'member;range=0-1499': ['cn=a.n,o=test'] }
+    const directory = await startDirectory({ ...entries, 'cn=banned,o=test': group })
+    onTestFinished(directory.stop)
+    const query = `{'not', {equals, "$user_dn", {attribute, "cn=banned,o=test", "member"}}}`
+    const backend = backendAt(directory.port, byPattern, `queries.tags=[{management, ${query}}]`)
+    await expect(backend.login(ann)).rejects.toThrow('too many values of member')
+  })
+
+  it('demands TLS gets the setting for that named', async () => {
+    const directory = await start()
+    directory.fault = (socket, id) => socket.write(ldapResult(id, 0x61, 8))
+    await expect(backendAt(directory.port, byPattern).login(ann)).rejects.toThrow('use_starttls')
   })
 
   it('sends an endless answer is cut off', async () => {
