@@ -44,6 +44,7 @@ export class WebClient {
       }
       return { status: response.statusCode ?? 0, body: Buffer.concat(chunks).toString() }
     } catch (error) {
+      if (signal.aborted) closeIdle(this.agentFor(url))
       const { code, message } = error as NodeJS.ErrnoException
       throw webError(
         url,
@@ -53,7 +54,8 @@ export class WebClient {
   }
 
   /** The connections of an earlier agent close when they have been idle for its timeout. */
-  private secureAgent(): Agent {
+  private agentFor({ protocol }: URL): Agent {
+    if (protocol !== 'https:') return this.plain
     const tls = this.tls()
     if (this.secure?.tls !== tls) this.secure = { tls, agent: createTlsAgent({ ...tls, ...pool }) }
     return this.secure.agent
@@ -64,7 +66,7 @@ export class WebClient {
     form: URLSearchParams | undefined,
     signal: AbortSignal,
   ): Promise<IncomingMessage> {
-    const agent = url.protocol === 'https:' ? this.secureAgent() : this.plain
+    const agent = this.agentFor(url)
     const post = {
       method: 'POST',
       headers: { 'content-type': 'application/x-www-form-urlencoded' },
@@ -84,6 +86,11 @@ export class WebClient {
       sent.end(form?.toString())
     })
   }
+}
+
+/** If a firewall or a failover has silently dropped one connection, each of the others would cost a login too. */
+function closeIdle({ freeSockets }: Agent): void {
+  for (const socket of Object.values(freeSockets).flat()) socket?.destroy()
 }
 
 export function webError({ origin, pathname }: URL, problem: string): Error {

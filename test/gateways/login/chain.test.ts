@@ -47,6 +47,19 @@ describe('the backend http', () => {
     expect(service.sockets.size).toBe(1)
   })
 
+  it('loses only one login when its idle connections were dropped silently', async () => {
+    const dropped = new Set<unknown>()
+    const [backend, service] = await start(
+      (_path, _fields, { socket }) => (dropped.has(socket) ? new Promise(() => {}) : 'allow'),
+      'auth_http.request_timeout=1s',
+    )
+    const logIn = (): Promise<unknown> => backend.login(byPassword('u'))
+    await Promise.all([logIn(), logIn(), logIn()])
+    for (const socket of service.sockets) dropped.add(socket)
+    await expect(logIn()).rejects.toThrow('no answer')
+    expect(await logIn()).toMatchObject({ user: 'u' })
+  })
+
   it.each<[string, Answerer, string[]]>([
     [
       'no answer within 50 ms',
