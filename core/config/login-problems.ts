@@ -1,6 +1,6 @@
 // Finds mistakes in the settings for logins, so that they stop the start and not the first client.
 
-import { accessSync, constants } from 'node:fs'
+import { accessSync, constants, readFileSync } from 'node:fs'
 import type { BackendName } from '../../shared/config/auth-backends.ts'
 import {
   isSecureUrl,
@@ -15,6 +15,8 @@ import {
   readSignOns,
 } from '../../shared/config/resource-servers.ts'
 import type { Config, ConfigKey } from '../../shared/config/schema.ts'
+import { parseSigningKey } from '../../shared/config/signing-key.ts'
+import { requirePem } from '../../shared/tls-check.ts'
 import { passwordProblem } from '../../shared/topology/passwords.ts'
 
 /** Runs `test` on the value of a setting. An error that it throws is a problem of that setting. */
@@ -164,7 +166,7 @@ function checkProvider(check: Check, config: Config): void {
   check('auth_oauth2.signing_keys', (keys) => {
     const hasKeys = keys.length > 0 || urls.some((key) => config[key] !== '')
     demand(hasKeys, `the backend oauth2 needs it, or ${urls.join(', or ')}`)
-    for (const [, file] of keys) checkReadable(file)
+    for (const [, file] of keys) parseSigningKey(file, readFileSync(file, 'utf8'))
   })
   checkTlsFiles(check, 'auth_oauth2.https')
 }
@@ -173,8 +175,11 @@ function checkTlsFiles(
   check: Check,
   prefix: 'auth_http.ssl_options' | 'auth_ldap.ssl_options' | 'auth_oauth2.https',
 ): void {
-  for (const name of ['cacertfile', 'certfile', 'keyfile'] as const)
-    check(`${prefix}.${name}`, checkReadable)
+  check(
+    `${prefix}.cacertfile`,
+    (file) => file && requirePem(file, readFileSync(file), 'CERTIFICATE'),
+  )
+  for (const name of ['certfile', 'keyfile'] as const) check(`${prefix}.${name}`, checkReadable)
 }
 
 function checkReadable(file: string): void {

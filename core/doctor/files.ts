@@ -4,7 +4,9 @@ import { readFileSync, realpathSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { certificateFiles, expiriesIn, expiryNoticeMs } from '../../shared/certificates.ts'
 import { usesBackend } from '../../shared/config/auth-backends.ts'
+import { readProviders } from '../../shared/config/resource-servers.ts'
 import type { Config } from '../../shared/config/schema.ts'
+import { parseSigningKey } from '../../shared/config/signing-key.ts'
 import type { LoadedConfig } from '../config/load.ts'
 import { metadataFolder, shardFolder } from '../store/files/layout.ts'
 import type { Finding } from './finding.ts'
@@ -40,7 +42,8 @@ export function* checkPermissions({
     )
   }
   const keyFiles = lines.filter(({ key, text }) => key.endsWith('.keyfile') && text !== '')
-  for (const path of new Set([...secretFiles, ...keyFiles.map(({ text }) => text)])) {
+  const paths = [...secretFiles, ...keyFiles.map(({ text }) => text), ...secretSigningKeys(config)]
+  for (const path of new Set(paths)) {
     if (!othersMay(Others.read, path)) continue
     yield unsafe(
       'secret_readable',
@@ -74,6 +77,14 @@ export function* checkCertificates(config: Config, now: number): Generator<Findi
       )
     }
   }
+}
+
+/** Whoever can read one of these files can make tokens. */
+function secretSigningKeys(config: Config): string[] {
+  if (!usesBackend(config, 'oauth2')) return []
+  return [config, ...readProviders(config).values()]
+    .flatMap((provider) => provider['auth_oauth2.signing_keys'].map(([, file]) => file))
+    .filter((file) => parseSigningKey(file, readFileSync(file, 'utf8')).type === 'secret')
 }
 
 /** The files with the certificates that login backends show to their servers. */

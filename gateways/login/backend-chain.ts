@@ -37,7 +37,7 @@ export class BackendChain {
     this.tokenPairs = usesBackend(this.config, 'oauth2')
       ? this.pairs.filter(takesTokens)
       : this.pairs
-    this.threads = new LoginThreads(this.config)
+    this.threads = new LoginThreads(this.config, host.log)
     host.stopped.addEventListener('abort', () => this.threads.close())
   }
 
@@ -88,8 +88,6 @@ export class BackendChain {
   private async accountAt(name: BackendName, request: LoginRequest): Promise<Account | Denial> {
     const account = await this.backendOf(name).login(request)
     if (account.refused !== undefined) return account
-    if (account.warning !== undefined)
-      this.host.log.warn(account.warning, { code: 'login_backend_failed', backend: name })
     // The empty name is that of the node itself, which may do everything.
     if (account.user === '') return { refused: 'the user has no name' }
     const { expiresAt = Number.POSITIVE_INFINITY } = account

@@ -15,8 +15,6 @@ export interface LoginRequest {
 
 /** A user as a backend knows them. */
 export interface Account {
-  /** Something for the log, which a backend's own thread cannot write to. */
-  readonly warning?: string | undefined
   readonly refused?: undefined
   readonly user: string
   /** Set for an internal user, see `UserRecord`. */
@@ -51,6 +49,9 @@ export interface AccessRequest {
   readonly address: string
   readonly clientId: string | undefined
 }
+
+/** Logs a trouble with which a backend can go on. */
+export type Warn = (text: string) => void
 
 /** A backend that cannot answer rejects its promise. That is never taken for a yes. */
 export interface Backend {

@@ -1,42 +1,27 @@
-// The TLS options with which a backend connects to its server. Their files are read again, so a renewed
-// certificate needs no restart.
+// The TLS options with which a backend connects to its server.
 
 import { readFileSync } from 'node:fs'
 import type { ConnectionOptions } from 'node:tls'
 import { createSecureContext } from 'node:tls'
-import { isDeepStrictEqual } from 'node:util'
 import type { Config } from '../../shared/config/schema.ts'
 import { versionRange } from '../../shared/config/tls-settings.ts'
 import { checkKeyPair, requirePem } from '../../shared/tls-check.ts'
+import type { Warn } from './backend.ts'
+import { renewedFiles } from './renewed-files.ts'
 
 type Prefix = 'auth_http.ssl_options' | 'auth_ldap.ssl_options' | 'auth_oauth2.https'
 
 /** Gives the same object until the files have changed. */
 export type CurrentTls = () => ConnectionOptions
 
-/** Files are read at most once a second, however many clients log in. */
-const checkMs = 1000
-
-/** Throws if a file cannot be read. If the files become unusable later, the last usable ones stay. */
-export function clientTls(config: Config, prefix: Prefix): CurrentTls {
-  let current = readOptions(config, prefix)
-  let checkedAt = performance.now()
-  let problem = ''
-  return () => {
-    if (performance.now() - checkedAt < checkMs) return current
-    checkedAt = performance.now()
-    try {
-      const options = readOptions(config, prefix)
-      if (!isDeepStrictEqual(options, current)) current = checked(options, config, prefix)
-      problem = ''
-    } catch (error) {
-      const { message } = error as Error
-      if (message !== problem)
-        process.emitWarning(`the files of ${prefix} are unusable, so the old ones stay: ${message}`)
-      problem = message
-    }
-    return current
-  }
+/** Throws if the files are unusable. */
+export function clientTls(config: Config, prefix: Prefix, warn: Warn): CurrentTls {
+  return renewedFiles(
+    prefix,
+    () => readOptions(config, prefix),
+    (options) => checked(options, config, prefix),
+    warn,
+  )
 }
 
 function checked(options: ConnectionOptions, config: Config, prefix: Prefix): ConnectionOptions {

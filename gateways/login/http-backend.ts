@@ -1,7 +1,7 @@
 // The backend `http`: asks a web service, with the requests of RabbitMQ's plugin.
 
 import type { Config } from '../../shared/config/schema.ts'
-import type { AccessRequest, Account, Backend, Denial, LoginRequest } from './backend.ts'
+import type { AccessRequest, Account, Backend, Denial, LoginRequest, Warn } from './backend.ts'
 import { clientTls } from './client-tls.ts'
 import { WebClient, webError } from './web-client.ts'
 
@@ -9,10 +9,10 @@ export class HttpBackend implements Backend {
   private readonly config: Config
   private readonly client: WebClient
 
-  constructor(config: Config) {
+  constructor(config: Config, warn: Warn) {
     this.config = config
     this.client = new WebClient(
-      clientTls(config, 'auth_http.ssl_options'),
+      clientTls(config, 'auth_http.ssl_options', warn),
       config['auth_http.request_timeout'],
     )
   }

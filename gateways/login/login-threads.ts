@@ -7,8 +7,9 @@ import { extname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { Piscina } from 'piscina'
 import type { Config } from '../../shared/config/schema.ts'
+import type { Log } from '../../shared/log.ts'
 import type { Backend } from './backend.ts'
-import type { RemoteName } from './login-worker.ts'
+import type { BackendWarning, RemoteName } from './login-worker.ts'
 
 /** If more checks than this wait, further ones fail at once, so that memory is bounded. */
 const waitingMax = 10_000
@@ -19,7 +20,7 @@ export class LoginThreads {
   private readonly hashes: Piscina
   private readonly waitMsMax: number
 
-  constructor(config: Config) {
+  constructor(config: Config, log: Log) {
     const worker = new URL(`./login-worker${extname(import.meta.url)}`, import.meta.url)
     const shared = {
       filename: fileURLToPath(worker),
@@ -43,6 +44,9 @@ export class LoginThreads {
       maxThreads: Math.min(4, Math.ceil(availableParallelism() / 2)),
       idleTimeout: hashIdleMs,
     })
+    this.requests.on('message', ({ backend, text }: BackendWarning) =>
+      log.warn(text, { code: 'login_backend_failed', backend }),
+    )
     // A thread that crashes fails its tasks, which is logged, and the next task starts another.
     for (const pool of [this.requests, this.hashes]) pool.on('error', () => undefined)
   }

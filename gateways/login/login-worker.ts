@@ -1,6 +1,7 @@
 // The entry of the threads that do the slow parts of logins. Each export is a task of their pools.
 
 import { getPriority, setPriority } from 'node:os'
+import { parentPort } from 'node:worker_threads'
 import { workerData } from 'piscina'
 import type { Config } from '../../shared/config/schema.ts'
 import type { AccessRequest, Account, Backend, Denial, LoginRequest } from './backend.ts'
@@ -11,6 +12,12 @@ import { hashByScrypt, verifyByScrypt } from './scrypt.ts'
 
 export type RemoteName = 'http' | 'ldap' | 'oauth2'
 
+/** These threads cannot write to the log, so they post this. */
+export interface BackendWarning {
+  readonly backend: RemoteName
+  readonly text: string
+}
+
 const { config, niceness } = workerData as { readonly config: Config; readonly niceness: number }
 
 // Only on Linux each thread has a priority of its own. Elsewhere this would slow the whole broker.
@@ -20,7 +27,9 @@ const classes = { http: HttpBackend, ldap: LdapBackend, oauth2: OauthBackend }
 const backends: Partial<Record<RemoteName, Backend>> = {}
 
 function backendOf(name: RemoteName): Backend {
-  backends[name] ??= new classes[name](config)
+  backends[name] ??= new classes[name](config, (text) =>
+    parentPort?.postMessage({ backend: name, text } satisfies BackendWarning),
+  )
   return backends[name]
 }
 

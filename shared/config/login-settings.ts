@@ -306,7 +306,7 @@ export const loginSettings = {
   'auth_oauth2.signing_keys': {
     type: 'map',
     default: [],
-    doc: 'PEM file with a public key or certificate; NAME is its key id (`kid`).',
+    doc: 'File with a public key or certificate as PEM, or with a JSON Web Key, which may be a secret. NAME is its key id (`kid`).',
   },
   'auth_oauth2.default_key': {
     type: 'string',
@@ -316,7 +316,7 @@ export const loginSettings = {
   'auth_oauth2.algorithms': {
     type: 'list',
     default: [],
-    doc: 'Signature algorithms that are accepted, such as `RS256`; unset: all asymmetric ones.',
+    doc: 'Signature algorithms that are accepted, such as `RS256`; unset: all that fit the key.',
   },
   'auth_oauth2.verify_aud': {
     type: 'boolean',

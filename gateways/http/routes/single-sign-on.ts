@@ -21,18 +21,10 @@ const ofForm = { bodyLimit: 16 * 1024, config: { takesForm: true } } as const
 
 export function addSingleSignOnRoutes(server: FastifyInstance, api: Api): void {
   const { settings } = api
-  const signOns = (settings['management.oauth_enabled'] ? readSignOns(settings) : []).map(
-    (each) => ({
-      ...each,
-      remote: new Provider(
-        each.config,
-        each.providerUrl,
-        each.config['management.oauth_metadata_url'],
-      ),
-    }),
-  )
+  const signOns = settings['management.oauth_enabled'] ? readSignOns(settings) : []
+  const remoteOf = providersOf(api)
   const [first] = signOns
-  const signOnOf = (request: FastifyRequest): (typeof signOns)[number] => {
+  const signOnOf = (request: FastifyRequest): SignOn => {
     const wanted = optionalFieldOf(request, 'resource_server')
     // With several, a guess could send a code or a refresh token to the wrong provider.
     const found =
@@ -57,7 +49,8 @@ export function addSingleSignOnRoutes(server: FastifyInstance, api: Api): void {
 
   // The challenge is computed here, because browsers have no SHA-256 for pages without HTTPS.
   server.post('/api/auth/oauth/authorize', ofForm, async (request) => {
-    const { config, remote } = signOnOf(request)
+    const signOn = signOnOf(request)
+    const [{ config }, remote] = [signOn, remoteOf(signOn)]
     const clientId = config['management.oauth_client_id']
     const url = await remote.endpoint('authorization_endpoint').catch(failAsGateway)
     const logout = await remote.endpoint('end_session_endpoint').catch(() => undefined)
@@ -84,7 +77,7 @@ export function addSingleSignOnRoutes(server: FastifyInstance, api: Api): void {
     if (fields === undefined) throw badRequest('unsupported_grant_type')
     const signOn = signOnOf(request)
     if (signOns.length > 1) checkIssuer(signOn, optionalFieldOf(request, 'iss'))
-    const { config, remote } = signOn
+    const [{ config }, remote] = [signOn, remoteOf(signOn)]
     const secret = config['management.oauth_client_secret']
     const form = new URLSearchParams({
       ...Object.fromEntries(config['management.oauth_token_endpoint_params']),
@@ -97,6 +90,20 @@ export function addSingleSignOnRoutes(server: FastifyInstance, api: Api): void {
     const tokens = await remote.request(url, form).catch(failAsGateway)
     return reply.header('cache-control', 'no-store').send(tokens)
   })
+}
+
+/** A provider is set up when it is first needed, so that unusable TLS files fail only its own logins. */
+function providersOf({ host }: Api): (signOn: SignOn) => Provider {
+  const providers = new Map<string, Provider>()
+  const warn = (text: string): void =>
+    host.log.warn(text, { code: 'login_backend_failed', backend: 'oauth2' })
+  return ({ config, id, providerUrl }) => {
+    const provider =
+      providers.get(id) ??
+      new Provider(config, warn, providerUrl, config['management.oauth_metadata_url'])
+    providers.set(id, provider)
+    return provider
+  }
 }
 
 /** A provider could send the browser on to another one, and so be given that one's code (RFC 9207). */

@@ -3,7 +3,7 @@
 
 import { isIPv6 } from 'node:net'
 import type { Config } from '../../../shared/config/schema.ts'
-import type { LdapBind } from '../backend.ts'
+import type { LdapBind, Warn } from '../backend.ts'
 import type { CurrentTls } from '../client-tls.ts'
 import { clientTls } from '../client-tls.ts'
 import type { DirectoryServer } from './directory-connection.ts'
@@ -25,11 +25,11 @@ export class DirectoryPool {
   private readonly waiting: Set<() => void> = new Set()
   private freeCount: number
 
-  constructor(config: Config) {
+  constructor(config: Config, warn: Warn) {
     this.timeoutMs = config['auth_ldap.timeout']
     this.idleMs = config['auth_ldap.idle_timeout']
     this.freeCount = config['auth_ldap.connection_pool_size']
-    const tls = clientTls(config, 'auth_ldap.ssl_options')
+    const tls = clientTls(config, 'auth_ldap.ssl_options', warn)
     this.servers = config['auth_ldap.servers'].map((written) => serverOf(written, config, tls))
   }
 

@@ -3,7 +3,15 @@
 import type { LdapQuery, TagQueries } from '../../../shared/config/ldap-query.ts'
 import { parseLdapQuery, parseTagQueries } from '../../../shared/config/ldap-query.ts'
 import type { Config } from '../../../shared/config/schema.ts'
-import type { AccessRequest, Account, Backend, Denial, LdapBind, LoginRequest } from '../backend.ts'
+import type {
+  AccessRequest,
+  Account,
+  Backend,
+  Denial,
+  LdapBind,
+  LoginRequest,
+  Warn,
+} from '../backend.ts'
 import { DirectoryPool } from './directory-pool.ts'
 import type { QueryContext } from './evaluation.ts'
 import { evaluate } from './evaluation.ts'
@@ -29,10 +37,10 @@ export class LdapBackend implements Backend {
   private readonly otherBind: LdapBind | undefined
   private readonly searchesDn: boolean
 
-  constructor(config: Config) {
+  constructor(config: Config, warn: Warn) {
     const resource = parseLdapQuery(config['auth_ldap.queries.resource_access'])
     this.config = config
-    this.pool = new DirectoryPool(config)
+    this.pool = new DirectoryPool(config, warn)
     this.queries = {
       vhost: parseLdapQuery(config['auth_ldap.queries.vhost_access']),
       queue: resource,

@@ -4,7 +4,7 @@ import type { JWTPayload, JWTVerifyOptions } from 'jose'
 import { decodeJwt, jwtVerify } from 'jose'
 import { readResourceServers } from '../../../shared/config/resource-servers.ts'
 import type { Config } from '../../../shared/config/schema.ts'
-import type { Account, Backend, Denial, LoginRequest } from '../backend.ts'
+import type { Account, Backend, Denial, LoginRequest, Warn } from '../backend.ts'
 import { isJwt } from '../credentials.ts'
 import { ScopeReader } from './scopes.ts'
 import { KeysUnavailable, SigningKeys } from './signing-keys.ts'
@@ -15,10 +15,10 @@ const clockSkewSeconds = 30
 export class OauthBackend implements Backend {
   private readonly verifiers: readonly Verifier[]
 
-  constructor(config: Config) {
+  constructor(config: Config, warn: Warn) {
     const keysByProvider = new Map<string, SigningKeys>()
     this.verifiers = readResourceServers(config).map((server) => {
-      const keys = keysByProvider.get(server.provider) ?? new SigningKeys(server.config)
+      const keys = keysByProvider.get(server.provider) ?? new SigningKeys(server.config, warn)
       keysByProvider.set(server.provider, keys)
       return new Verifier(server.config, keys)
     })
@@ -86,7 +86,6 @@ class Verifier {
       return { refused: `the token has none of the claims ${this.nameClaims.join(', ')}` }
     return {
       user,
-      warning: this.keys.takeWarning(),
       resourceServer: this.id,
       ...this.scopes.read(claims),
       expiresAt: (claims.exp ?? 0) * 1000,

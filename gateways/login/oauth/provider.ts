@@ -3,6 +3,7 @@
 import { isSecureUrl } from '../../../shared/config/auth-backends.ts'
 import type { Config } from '../../../shared/config/schema.ts'
 import { AnswerCache } from '../answer-cache.ts'
+import type { Warn } from '../backend.ts'
 import { clientTls } from '../client-tls.ts'
 import { WebClient, webError } from '../web-client.ts'
 
@@ -17,11 +18,16 @@ export class Provider {
   private readonly client: WebClient
   private readonly documents: AnswerCache<JsonObject>
 
-  constructor(config: Config, issuer: string = config['auth_oauth2.issuer'], discoveryUrl = '') {
+  constructor(
+    config: Config,
+    warn: Warn,
+    issuer: string = config['auth_oauth2.issuer'],
+    discoveryUrl = '',
+  ) {
     const path = config['auth_oauth2.discovery_endpoint_path'].replace(/^\//, '')
     this.config = config
     this.discoveryUrl = discoveryUrl || `${issuer.replace(/\/$/, '')}/${path}`
-    this.client = new WebClient(clientTls(config, 'auth_oauth2.https'), timeoutMs)
+    this.client = new WebClient(clientTls(config, 'auth_oauth2.https', warn), timeoutMs)
     this.documents = new AnswerCache(
       () => performance.now(),
       discoveryTtlMs,

@@ -3,12 +3,14 @@
 // a new key wait for the next download instead of refusing it.
 
 import type { KeyObject } from 'node:crypto'
-import { createPublicKey } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { CryptoKey, JSONWebKeySet, JWSHeaderParameters } from 'jose'
 import { createLocalJWKSet, errors } from 'jose'
 import type { Config } from '../../../shared/config/schema.ts'
+import { parseSigningKey } from '../../../shared/config/signing-key.ts'
+import type { Warn } from '../backend.ts'
+import { renewedFiles } from '../renewed-files.ts'
 import { Provider } from './provider.ts'
 
 type KeySet = (header: JWSHeaderParameters) => Promise<CryptoKey>
@@ -23,21 +25,28 @@ export class KeysUnavailable extends Error {}
 
 export class SigningKeys {
   private readonly config: Config
+  private readonly warn: Warn
   private readonly provider: Provider
-  private readonly fromFiles: ReadonlyMap<string | undefined, KeyObject>
+  private readonly fromFiles: ReadonlyMap<string | undefined, () => KeyObject>
   private keySet: KeySet | undefined
-  private warning: string | undefined
   private downloading: Promise<KeySet> | undefined
   /** When the last download has ended, with or without success. */
   private triedAt: number = Number.NEGATIVE_INFINITY
 
-  constructor(config: Config) {
+  constructor(config: Config, warn: Warn) {
+    const key = 'auth_oauth2.signing_keys'
     this.config = config
-    this.provider = new Provider(config)
+    this.warn = warn
+    this.provider = new Provider(config, warn)
     this.fromFiles = new Map(
-      config['auth_oauth2.signing_keys'].map(([id, file]) => [
+      config[key].map(([id, file]) => [
         id,
-        createPublicKey(readFileSync(file)),
+        renewedFiles(
+          key,
+          () => readFileSync(file, 'utf8'),
+          (text) => parseSigningKey(file, text),
+          warn,
+        ),
       ]),
     )
   }
@@ -46,14 +55,14 @@ export class SigningKeys {
     const { 'auth_oauth2.default_key': kid, 'auth_oauth2.issuer': issuer } = this.config
     const header = kid === '' ? given : { kid, ...given }
     const fromFile = this.fromFiles.get(header.kid)
-    if (fromFile !== undefined) return fromFile
+    if (fromFile !== undefined) return fromFile()
     if (issuer === '' && this.config['auth_oauth2.jwks_uri'] === '')
       throw new errors.JWKSNoMatchingKey()
     if (this.keySet !== undefined) {
       if (performance.now() - this.triedAt > refreshMs) {
-        await this.refresh().catch(({ message }: Error) => {
-          this.warning = `the known keys stay in use, since ${message}`
-        })
+        await this.refresh().catch(({ message }: Error) =>
+          this.warn(`the known keys stay in use, since ${message}`),
+        )
       }
       try {
         return await this.keySet(header)
@@ -62,13 +71,6 @@ export class SigningKeys {
       }
     }
     return (await this.refresh())(header)
-  }
-
-  /** Tells once why the keys are out of date. */
-  takeWarning(): string | undefined {
-    const { warning } = this
-    this.warning = undefined
-    return warning
   }
 
   private refresh(): Promise<KeySet> {

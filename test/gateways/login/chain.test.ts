@@ -20,6 +20,7 @@ async function start(answer: Answerer, ...settings: string[]): Promise<[HttpBack
   return [
     new HttpBackend(
       configOf(...httpBackendSettings(service), 'auth_http.request_timeout=30s', ...settings),
+      expect.unreachable,
     ),
     service,
   ]
@@ -187,6 +188,8 @@ describe('settings', () => {
     [['auth_backends.1=http'], 'auth_http.resource_path'],
     [['auth_backends.1=oauth2', 'auth_oauth2.issuer=http://example.com'], 'must be an https URL'],
     [['auth_backends.1=oauth2', 'auth_oauth2.signing_keys.a=/no/such'], 'no such file'],
+    [['auth_backends.1=oauth2', 'auth_oauth2.signing_keys.a=README.md'], 'README.md has neither'],
+    [['auth_backends.1=ldap', 'auth_ldap.ssl_options.cacertfile=README.md'], 'in PEM format'],
     [['credential_validator.min_length=9', 'default_pass=short'], 'default_pass: minimum required'],
     [['auth_backends.1=oauth2', 'auth_oauth2.token_endpoint=http://a'], 'must be an https URL'],
     [['management.oauth_enabled=true'], 'needs the backend oauth2'],
@@ -219,7 +222,7 @@ describe('settings', () => {
       `${prefix}.versions.1=tlsv1.3`,
       `${prefix}.password=b`,
     )
-    expect(clientTls(config, prefix)()).toMatchObject({
+    expect(clientTls(config, prefix, expect.unreachable)()).toMatchObject({
       servername: 'a',
       minVersion: 'TLSv1.3',
       passphrase: 'b',

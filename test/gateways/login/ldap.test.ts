@@ -23,7 +23,7 @@ const byAccount = ['dn_lookup_bind.user_dn=cn=bob,o=test', 'dn_lookup_bind.passw
 
 function backendAt(port: number | undefined, ...settings: string[]): LdapBackend {
   const all = [`servers.1=127.0.0.1:${port}`, 'timeout=30s', 'dn_lookup_base=o=test', ...settings]
-  return new LdapBackend(configOf(...all.map((each) => `auth_ldap.${each}`)))
+  return new LdapBackend(configOf(...all.map((each) => `auth_ldap.${each}`)), expect.unreachable)
 }
 
 describe('the backend ldap', () => {

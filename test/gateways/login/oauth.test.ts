@@ -1,10 +1,13 @@
-import { createHmac } from 'node:crypto'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { createHmac, randomBytes } from 'node:crypto'
+import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
+import { SignJWT } from 'jose'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
-import type { IdentityProvider } from '../../../bench/logins/identity-provider.ts'
+import type { IdentityProvider, SigningKey } from '../../../bench/logins/identity-provider.ts'
 import { newSigningKey, startIdentityProvider } from '../../../bench/logins/identity-provider.ts'
+import { loadConfig } from '../../../core/config/load.ts'
+import { checkPermissions } from '../../../core/doctor/files.ts'
 import { OauthBackend } from '../../../gateways/login/oauth/oauth-backend.ts'
 import { Provider } from '../../../gateways/login/oauth/provider.ts'
 import { ScopeReader } from '../../../gateways/login/oauth/scopes.ts'
@@ -24,20 +27,26 @@ describe('the backend oauth2', () => {
 
   /** Gives the user of a token, or else why it is refused or what is logged. */
   function verifier(...settings: string[]): (token: string) => Promise<string> {
+    const warnings: string[] = []
     const backend = new OauthBackend(
       configOf(...provider.settings, ...settings.map((each) => `auth_oauth2.${each}`)),
+      (text) => warnings.push(text),
     )
     return async (token) => {
       const found = await backend.login(byPassword('', token))
-      return found.refused ?? found.warning ?? found.user
+      return found.refused ?? warnings.pop() ?? found.user
     }
   }
 
-  function writeKey(): string {
+  function pemOf({ publicKey }: SigningKey): string {
+    return String(publicKey.export({ type: 'spki', format: 'pem' }))
+  }
+
+  function writeKey(text = pemOf(provider.key)): string {
     const folder = mkdtempSync(join(tmpdir(), 'warren-key-'))
     onTestFinished(() => rmSync(folder, { recursive: true }))
     const file = join(folder, 'key')
-    writeFileSync(file, provider.key.publicKey.export({ type: 'spki', format: 'pem' }))
+    writeFileSync(file, text)
     return file
   }
 
@@ -84,6 +93,39 @@ describe('the backend oauth2', () => {
     }
     expect(provider.keyDownloads).toBe(1)
     expect(await verifier('algorithms.1=RS256')(genuine)).toContain('invalid')
+  })
+
+  it('takes a new key in a file, also as JSON, and keeps it if the next is unusable', async () => {
+    const file = writeKey()
+    const verify = verifier(`signing_keys.${provider.key.kid}=${file}`)
+    const next = { ...newSigningKey(), kid: provider.key.kid }
+    writeFileSync(file, JSON.stringify(next.publicKey.export({ format: 'jwk' })))
+    skip(1000)
+    expect(await verify(provider.token(app))).toContain('signature')
+    writeFileSync(file, '')
+    skip(1000)
+    expect(await verify(provider.token(app, next))).toContain('so the old ones stay')
+    expect(await verify(provider.token(app, next))).toBe('app')
+  })
+
+  it('verifies with a secret that is long enough, and the doctor checks who can read it', async () => {
+    const settingOf = (secret: Buffer): string =>
+      `signing_keys.k=${writeKey(JSON.stringify({ kty: 'oct', k: secret.toString('base64url') }))}`
+    const signed = (secret: Buffer): Promise<string> =>
+      new SignJWT({ ...app, aud: 'warren', iss: provider.url, exp: 9e9 })
+        .setProtectedHeader({ alg: 'HS256', kid: 'k' })
+        .sign(secret)
+    const secret = randomBytes(32)
+    const setting = settingOf(secret)
+    expect(await verifier(setting)(await signed(secret))).toBe('app')
+    expect(await verifier(setting)(await signed(randomBytes(32)))).toContain('signature')
+    expect(() => verifier(settingOf(randomBytes(31)))).toThrow('at least 32 bytes')
+
+    const [, file = ''] = setting.split('=')
+    for (const path of [dirname(file), file]) chmodSync(path, 0o755)
+    const set = ['auth_backends.1=oauth2', ...provider.settings, `auth_oauth2.${setting}`]
+    const findings = [...checkPermissions(loadConfig({ env: {}, set }))]
+    expect(findings.map(({ code }) => code)).toContain('secret_readable')
   })
 
   it('follows a rotation of keys with one download, and drops withdrawn keys', async () => {
@@ -150,7 +192,7 @@ it('endpoints come from the settings, or from a discovery document at another pl
     'auth_oauth2.discovery_endpoint_params.appid=7',
     'auth_oauth2.end_session_endpoint=https://b/out',
   )
-  const provider = new Provider(config, url, `${url}/other`)
+  const provider = new Provider(config, expect.unreachable, url, `${url}/other`)
   expect(String(await provider.endpoint('token_endpoint'))).toBe('https://a/other/7')
   expect(String(await provider.endpoint('end_session_endpoint'))).toBe('https://b/out')
 })

@@ -71,7 +71,7 @@ test.each(['http', 'ldap'])(
     writeFileSync(keyfile, files.strangerKey)
     await eventually('the broker warns', async () => {
       expect(await logsIn()).toBe(true)
-      return broker.process?.output().includes(`${keyfile} is not the key of`)
+      return /is not the key of.*login_backend_failed/.test(broker.process?.output() ?? '')
     })
   },
 )
