@@ -267,6 +267,11 @@ export const loginSettings = {
     default: '',
     doc: 'The audience (`aud`) of tokens for this broker.',
   },
+  'auth_oauth2.resource_server_type': {
+    type: 'string',
+    default: '',
+    doc: 'The `type` of the [rich authorization requests](../../gateways/login/OAUTH.md#rich-authorization-requests) for this broker; unset: none count.',
+  },
   'auth_oauth2.issuer': {
     type: 'string',
     default: '',
@@ -376,6 +381,7 @@ export const loginSettings = {
     fields: {
       id: 'string',
       oauth_provider_id: 'string',
+      resource_server_type: 'string',
       verify_aud: 'boolean',
       scope_prefix: 'string',
       additional_scopes_key: 'string',

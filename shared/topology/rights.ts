@@ -50,7 +50,7 @@ export function rightsOf(grant: Grant): Rights {
 export function namePatternOf(grant: Grant, vhost: string, access: Access): string {
   if (grant.kind === 'backend') return '.*'
   return grant.scopes
-    .filter((scope) => scope.access === access && matches(scope.vhost, vhost))
+    .filter((scope) => scope.access === access && matchesWildcard(scope.vhost, vhost))
     .map(({ name }) => `^${inVhost(name, vhost).map(quotePattern).join('.*')}$`)
     .join('|')
 }
@@ -103,14 +103,14 @@ function rightsOfScopes(scopes: readonly Scope[]): Rights {
     scopes.filter(
       (scope) =>
         scope.access === access &&
-        matches(scope.vhost, vhost) &&
-        matches(inVhost(scope.name, vhost), name),
+        matchesWildcard(scope.vhost, vhost) &&
+        matchesWildcard(inVhost(scope.name, vhost), name),
     )
   return {
-    entersVhost: (vhost) => scopes.some((scope) => matches(scope.vhost, vhost)),
+    entersVhost: (vhost) => scopes.some((scope) => matchesWildcard(scope.vhost, vhost)),
     allows: (vhost, { access, key, name }) =>
       covering(vhost, access, name).some(
-        (scope) => key === undefined || matches(inVhost(scope.key, vhost), key),
+        (scope) => key === undefined || matchesWildcard(inVhost(scope.key, vhost), key),
       ),
     allowsEveryTopic: (vhost, exchange, access) =>
       covering(vhost, access, exchange).some(({ key }) => key.length > 1 && key.join('') === ''),
@@ -122,7 +122,7 @@ function inVhost(pattern: Wildcard, vhost: string): Wildcard {
 }
 
 // Each part is searched once, so no pattern can make this backtrack.
-function matches([first, ...others]: Wildcard, text: string): boolean {
+export function matchesWildcard([first, ...others]: Wildcard, text: string): boolean {
   if (first === undefined) return false
   const last = others.pop()
   if (last === undefined) return text === first

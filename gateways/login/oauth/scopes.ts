@@ -5,6 +5,7 @@
 import { unescape as percentDecode } from 'node:querystring'
 import type { Config } from '../../../shared/config/schema.ts'
 import type { Access, Scope, Wildcard } from '../../../shared/topology/rights.ts'
+import { scopesOfDetails } from './authorization-details.ts'
 import type { JsonObject } from './provider.ts'
 
 /** Beside `scope`, this is where Keycloak's authorization services put scopes. */
@@ -15,12 +16,14 @@ const emptyOrTopicWildcard = /^$|(^|\.)[#*](\.|$)/
 
 export class ScopeReader {
   private readonly serverId: string
+  private readonly serverType: string
   private readonly prefix: string
   private readonly claimPaths: readonly string[]
   private readonly aliases: Map<string, readonly string[]> = new Map()
 
   constructor(config: Config) {
     this.serverId = config['auth_oauth2.resource_server_id']
+    this.serverType = config['auth_oauth2.resource_server_type']
     this.prefix = config['auth_oauth2.scope_prefix'].replace(
       '{resource_server_id}',
       () => this.serverId,
@@ -49,6 +52,7 @@ export class ScopeReader {
     const own = [...new Set(all)]
       .filter((scope) => scope.startsWith(prefix))
       .map((scope) => scope.slice(prefix.length))
+      .concat(scopesOfDetails(claims['authorization_details'], this.serverType, serverId))
     return {
       tags: own.flatMap((scope) => /^tag:(.+)$/.exec(scope)?.[1] ?? []),
       permissions: own.flatMap((scope) => parseScope(scope, claims) ?? []),

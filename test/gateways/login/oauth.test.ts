@@ -197,6 +197,38 @@ it('endpoints come from the settings, or from a discovery document at another pl
   expect(String(await provider.endpoint('end_session_endpoint'))).toBe('https://b/out')
 })
 
+describe('rich authorization requests', () => {
+  const id = 'auth_oauth2.resource_server_id=finance'
+  const reader = new ScopeReader(configOf(id, 'auth_oauth2.resource_server_type=broker'))
+  const claimsOf = (locations: unknown, actions: unknown, type = 'broker') => ({
+    authorization_details: [null, { type, locations, actions }],
+  })
+
+  it.each([
+    ['cluster:finance', '*/*/*'],
+    ['vrn/cluster:fin*/queue:a*', '*/a*/*'],
+    ['cluster:*/vhost:%2F/exchange:x/routing-key:k.*', '%2F/x/k.*'],
+    ['cluster:finance/routing_key:k', '*/*/k'],
+    ['cluster:finance/queue:', '*//*'],
+    ['cluster:finance/queue:a:b', '*/a:b/*'],
+    ['cluster:fin', 'nothing'],
+    ['vhost:*', 'nothing'],
+    ['cluster:finance/queue:a/exchange:a', 'nothing'],
+  ])('the location %s stands for %s', (location, path) => {
+    const expected = reader.read({ scope: `finance.read:${path} finance.write:${path}` })
+    expect(expected.permissions).toHaveLength(path === 'nothing' ? 0 : 2)
+    expect(reader.read(claimsOf(location, ['read', 'write']))).toEqual(expected)
+  })
+
+  it('give the four tags of the page, and only for the configured type', () => {
+    const actions = ['monitoring', 'impersonator', 'tag:administrator', 7]
+    const locations = ['cluster:other', 'cluster:finance']
+    expect(reader.read(claimsOf(locations, actions)).tags).toEqual(['monitoring'])
+    expect(reader.read(claimsOf(locations, actions, 'other')).tags).toEqual([])
+    expect(new ScopeReader(configOf(id)).read(claimsOf(locations, actions, '')).tags).toEqual([])
+  })
+})
+
 describe('scopes', () => {
   const reader = new ScopeReader(
     configOf(
