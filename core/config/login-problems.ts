@@ -1,12 +1,8 @@
 // Finds mistakes in the settings for logins, so that they stop the start and not the first client.
 
 import { accessSync, constants, readFileSync } from 'node:fs'
-import type { BackendName } from '../../shared/config/auth-backends.ts'
-import {
-  isSecureUrl,
-  readBackendChain,
-  readBackendName,
-} from '../../shared/config/auth-backends.ts'
+import type { BackendName, Role } from '../../shared/config/auth-backends.ts'
+import { backendBehind, isSecureUrl, readBackendChain } from '../../shared/config/auth-backends.ts'
 import { parseLdapQuery, parseTagQueries } from '../../shared/config/ldap-query.ts'
 import type { SignOn } from '../../shared/config/resource-servers.ts'
 import {
@@ -27,18 +23,17 @@ type Complain = (key: string, text: string) => void
 export function findLoginProblems(config: Config, complain: Complain): void {
   const check = checkOf(config, complain)
   const chain = check('auth_backends', readBackendChain) ?? []
-  const used = new Set<BackendName>(chain.flatMap(({ authn, authz }) => [authn, authz]))
-  if (used.has('cache')) {
-    check('auth_cache.cached_backend', (written) => {
-      demand(readBackendName(written) !== 'cache', 'the cache cannot be its own backend')
-      used.add(readBackendName(written))
-    })
-  }
-  if (used.has('http'))
-    checkHttp(
-      check,
-      chain.some(({ authz }) => authz === 'http'),
-    )
+  const usedFor = (role: Role): BackendName[] =>
+    check('auth_cache.cached_backend', () => {
+      const names = chain.map((pair) => backendBehind(config, pair[role], role))
+      demand(!names.includes('cache'), 'the cache cannot be its own backend')
+      return names
+    }) ?? []
+  const authenticating = usedFor('authn')
+  // If the first role has a problem, the second usually has the same.
+  const authorizing = authenticating.length > 0 ? usedFor('authz') : []
+  const used = new Set([...authenticating, ...authorizing])
+  if (used.has('http')) checkHttp(check, authorizing.includes('http'))
   if (used.has('ldap')) checkLdap(check, config)
   if (used.has('oauth2')) checkOauth(config, complain)
   if (config['management.oauth_enabled']) {

@@ -2,11 +2,11 @@
 // password hashes, never loads this.
 
 import type { Verdict } from '../../shared/bus/control.ts'
-import type { BackendName, BackendPair } from '../../shared/config/auth-backends.ts'
+import type { BackendName, BackendPair, Role } from '../../shared/config/auth-backends.ts'
 import {
+  backendBehind,
   isLikeSignedToken,
   readBackendChain,
-  readBackendName,
   usesBackend,
 } from '../../shared/config/auth-backends.ts'
 import type { Config } from '../../shared/config/schema.ts'
@@ -18,6 +18,7 @@ import type { Credentials } from './credentials.ts'
 import type { ExternalLogin, Identity } from './identity.ts'
 import { InternalBackend } from './internal-backend.ts'
 import { LoginThreads } from './login-threads.ts'
+import type { RemoteName } from './login-worker.ts'
 
 export class BackendChain {
   readonly threads: LoginThreads
@@ -27,13 +28,15 @@ export class BackendChain {
   /** Tokens are not throttled, so they must not cost slow hashes or binds. A web service may check tokens of its own. */
   private readonly tokenPairs: readonly BackendPair[]
   private readonly backends: Partial<Record<BackendName, Backend>> = {}
+  /** By the backend whose answers each keeps. */
+  private readonly caches: Partial<Record<BackendName, Backend>> = {}
 
   constructor(host: GatewayHost) {
     this.host = host
     this.config = host.settings as Config
     this.pairs = readBackendChain(this.config.auth_backends)
     const takesTokens = ({ authn }: BackendPair): boolean =>
-      ['oauth2', 'http'].includes(authn === 'cache' ? this.cachedName() : authn)
+      ['oauth2', 'http'].includes(backendBehind(this.config, authn, 'authn'))
     this.tokenPairs = usesBackend(this.config, 'oauth2')
       ? this.pairs.filter(takesTokens)
       : this.pairs
@@ -73,10 +76,8 @@ export class BackendChain {
     return hasFailed && !isJudged ? 'unavailable' : 'login'
   }
 
-  private async loginBy(
-    { authn, authz }: BackendPair,
-    request: LoginRequest,
-  ): Promise<Account | Denial> {
+  private async loginBy(pair: BackendPair, request: LoginRequest): Promise<Account | Denial> {
+    const [authn, authz] = [this.backendFor(pair, 'authn'), this.backendFor(pair, 'authz')]
     const first = await this.accountAt(authn, request)
     if (first.refused !== undefined || authn === authz) return first
     const { user } = first
@@ -85,8 +86,8 @@ export class BackendChain {
     return { ...first, ...second, user, tags: [...new Set([...first.tags, ...second.tags])] }
   }
 
-  private async accountAt(name: BackendName, request: LoginRequest): Promise<Account | Denial> {
-    const account = await this.backendOf(name).login(request)
+  private async accountAt(backend: Backend, request: LoginRequest): Promise<Account | Denial> {
+    const account = await backend.login(request)
     if (account.refused !== undefined) return account
     // The empty name is that of the node itself, which may do everything.
     if (account.user === '') return { refused: 'the user has no name' }
@@ -95,16 +96,12 @@ export class BackendChain {
     return expiresAt > this.host.wall() ? account : { refused: 'the token has expired' }
   }
 
-  private identityOf(
-    { authn, authz }: BackendPair,
-    account: Account,
-    credentials: Credentials,
-  ): Identity {
+  private identityOf(pair: BackendPair, account: Account, credentials: Credentials): Identity {
     const { address, clientId } = credentials
     const { expiresAt, incarnation, permissions, tags, user } = account
-    if (authn === 'internal' && authz === 'internal') return { user, incarnation, tags }
+    if (pair.authn === 'internal' && pair.authz === 'internal') return { user, incarnation, tags }
     const ask = (about: Pick<AccessRequest, 'vhost' | 'permission'>): Promise<boolean> =>
-      this.allows(authz, account, { ...about, address, clientId })
+      this.allows(pair, account, { ...about, address, clientId })
     const external: ExternalLogin = {
       credentials: { ...credentials, password: undefined },
       expiresAt,
@@ -122,35 +119,27 @@ export class BackendChain {
   }
 
   private async allows(
-    name: BackendName,
+    pair: BackendPair,
     account: Account,
     request: AccessRequest,
   ): Promise<boolean> {
     try {
-      return (await this.backendOf(name).allows?.(account, request)) === true
+      return (await this.backendFor(pair, 'authz').allows?.(account, request)) === true
     } catch (error) {
-      this.onFailure(name, error)
+      this.onFailure(pair.authz, error)
       return false
     }
   }
 
-  private backendOf(name: BackendName): Backend {
-    this.backends[name] ??= this.createBackend(name)
-    return this.backends[name]
-  }
-
-  private createBackend(name: BackendName): Backend {
-    const { config, host, threads } = this
-    if (name === 'internal') return new InternalBackend(host, threads)
-    if (name !== 'cache') return threads.backend(name)
-    const cached = this.backendOf(this.cachedName())
-    // It answers from memory and remembers slow hashes, so a cache could only make it outdated.
-    if (cached instanceof InternalBackend) return cached
-    return cacheBackend(cached, config, () => host.now())
-  }
-
-  private cachedName(): BackendName {
-    return readBackendName(this.config['auth_cache.cached_backend'])
+  private backendFor(pair: BackendPair, role: Role): Backend {
+    const { backends, caches, config, host, threads } = this
+    const name = backendBehind(config, pair[role], role) as 'internal' | RemoteName
+    backends[name] ??=
+      name === 'internal' ? new InternalBackend(host, threads) : threads.backend(name)
+    // The internal backend answers from memory and remembers slow hashes, so a cache could only make it outdated.
+    if (pair[role] !== 'cache' || name === 'internal') return backends[name]
+    caches[name] ??= cacheBackend(backends[name], config, () => host.now())
+    return caches[name]
   }
 
   private onFailure(backend: string, error: unknown): void {

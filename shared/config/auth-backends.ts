@@ -11,6 +11,8 @@ export interface BackendPair {
   readonly authz: BackendName
 }
 
+export type Role = keyof BackendPair
+
 /** The pairs in their order. Throws an error that says what is wrong with the setting. */
 export function readBackendChain(setting: MapValue): BackendPair[] {
   const pairs = new Map<number, Partial<BackendPair>>()
@@ -28,20 +30,29 @@ export function readBackendChain(setting: MapValue): BackendPair[] {
     })
 }
 
+type CacheKey = `auth_cache.cached_backend${'' | '.authn' | '.authz'}`
+type ChainSettings = { readonly auth_backends: MapValue } & Readonly<Record<CacheKey, string>>
+
+/** The backend that answers for `name` in a role. That is another one only for the cache. */
+export function backendBehind(config: ChainSettings, name: BackendName, role: Role): BackendName {
+  if (name !== 'cache') return name
+  const key = 'auth_cache.cached_backend'
+  return readBackendName(config[`${key}.${role}`] || config[`${key}.authn`] || config[key])
+}
+
 /** Whether a backend checks passwords, or with `authz` permissions, by itself or behind the cache. */
 export function usesBackend(
-  config: { readonly auth_backends: MapValue; readonly 'auth_cache.cached_backend': string },
+  config: ChainSettings,
   name: BackendName,
-  role: keyof BackendPair = 'authn',
+  role: Role = 'authn',
 ): boolean {
   return readBackendChain(config.auth_backends).some(
-    ({ [role]: used }) =>
-      name === (used === 'cache' ? readBackendName(config['auth_cache.cached_backend']) : used),
+    (pair) => backendBehind(config, pair[role], role) === name,
   )
 }
 
 /** Accepts the names of RabbitMQ's modules too, such as `rabbit_auth_backend_ldap`. */
-export function readBackendName(written: string): BackendName {
+function readBackendName(written: string): BackendName {
   const short = written.replace(/^rabbit_auth_backend_/, '').replace(/^oauth$/, 'oauth2')
   const name = backendNames.find((each) => each === short)
   if (name === undefined) throw new Error(`'${written}' is none of ${backendNames.join(', ')}`)

@@ -12,6 +12,16 @@ export const loginSettings = {
     default: '',
     doc: 'The backend whose answers the backend `cache` keeps.',
   },
+  'auth_cache.cached_backend.authn': {
+    type: 'string',
+    default: '',
+    doc: 'In its place, the backend that authenticates behind the cache.',
+  },
+  'auth_cache.cached_backend.authz': {
+    type: 'string',
+    default: '',
+    doc: 'The backend that authorizes behind the cache; unset: the one that authenticates.',
+  },
   'auth_cache.cache_ttl': {
     type: 'duration',
     min: 1,

@@ -161,6 +161,19 @@ it('during an outage, a password counts as wrong while another one of its user i
   expect(await logIn('ann', 'secret')).toBe('unavailable')
 })
 
+it('the cache can have one backend that authenticates, and another that authorizes', async () => {
+  const login = vi.fn(async (name: string) => ({ user: 'ann', tags: [name], permissions: [] }))
+  const { logIn } = chainOf(
+    login,
+    'auth_cache.cached_backend.authn=http',
+    'auth_cache.cached_backend.authz=ldap',
+    'auth_http.user_path=http://a',
+  )
+  for (let i = 0; i < 2; i++)
+    expect(await logIn('ann', 'secret')).toMatchObject({ tags: ['http', 'ldap'] })
+  expect(login).toHaveBeenCalledTimes(2)
+})
+
 it('a token, which is not throttled, does not reach a directory', async () => {
   const login = vi.fn().mockResolvedValue({ refused: 'wrong' })
   const { logIn } = chainOf(
@@ -186,6 +199,8 @@ describe('settings', () => {
       'expected a comma or }, but found nothing',
     ],
     [['auth_backends.1=http'], 'auth_http.resource_path'],
+    [['auth_backends.1=cache', 'auth_cache.cached_backend=http'], 'auth_http.resource_path'],
+    [['auth_backends.1=cache', 'auth_cache.cached_backend.authn=cache'], 'its own backend'],
     [['auth_backends.1=oauth2', 'auth_oauth2.issuer=http://example.com'], 'must be an https URL'],
     [['auth_backends.1=oauth2', 'auth_oauth2.signing_keys.a=/no/such'], 'no such file'],
     [['auth_backends.1=oauth2', 'auth_oauth2.signing_keys.a=README.md'], 'README.md has neither'],
