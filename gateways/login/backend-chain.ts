@@ -100,6 +100,12 @@ export class BackendChain {
     const { address, clientId } = credentials
     const { expiresAt, incarnation, permissions, tags, user } = account
     if (pair.authn === 'internal' && pair.authz === 'internal') return { user, incarnation, tags }
+    if (Array.isArray(permissions) && permissions.length + tags.length === 0) {
+      this.host.log.warn(
+        'the token has no scope for this broker, so check auth_oauth2.scope_prefix, additional_scopes_key and scope_aliases',
+        { code: 'login_refused', user, peer: address },
+      )
+    }
     const ask = (about: Pick<AccessRequest, 'vhost' | 'permission'>): Promise<boolean> =>
       this.allows(pair, account, { ...about, address, clientId })
     const external: ExternalLogin = {

@@ -1,7 +1,7 @@
 // The backend `oauth2`: the password is a signed token (JWT), which names the user and the permissions.
 
 import type { JWTPayload, JWTVerifyOptions } from 'jose'
-import { decodeJwt, jwtVerify } from 'jose'
+import { decodeJwt, errors, jwtVerify } from 'jose'
 import { readResourceServers } from '../../../shared/config/resource-servers.ts'
 import type { Config } from '../../../shared/config/schema.ts'
 import type { Account, Backend, Denial, LoginRequest, Warn } from '../backend.ts'
@@ -30,7 +30,7 @@ export class OauthBackend implements Backend {
       return await this.verifierFor(password).verify(password)
     } catch (error) {
       if (error instanceof KeysUnavailable) throw error
-      return { refused: `the token is invalid: ${(error as Error).message.slice(0, 200)}` }
+      return { refused: `the token is invalid: ${problemOf(error as Error).slice(0, 200)}` }
     }
   }
 
@@ -40,10 +40,20 @@ export class OauthBackend implements Backend {
     const named = this.verifiers.filter(({ id }) => audiences.includes(id))
     const [verifier, other] =
       named.length > 0 ? named : this.verifiers.filter(({ needsAudience }) => !needsAudience)
-    if (verifier === undefined) throw new Error('its claim "aud" names no resource server')
+    if (verifier === undefined)
+      throw new Error(
+        `its claim "aud" names no resource server, but ${audiences.join(', ') || 'nothing'}`,
+      )
     if (other !== undefined) throw new Error('its claim "aud" fits several resource servers')
     return verifier
   }
+}
+
+/** A provider that is reached under several names often writes the one that its client has used. */
+function problemOf(error: Error): string {
+  return error instanceof errors.JWTClaimValidationFailed && error.claim === 'iss'
+    ? `its claim "iss" is not the configured issuer, but ${error.payload.iss ?? 'missing'}`
+    : error.message
 }
 
 /** Verifies and reads the tokens of one resource server. */

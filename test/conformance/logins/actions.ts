@@ -30,8 +30,16 @@ export interface Login {
   readonly password: string
 }
 
-/** Rejects if the broker refuses it. The queue `q`, the stream `s` and the exchange `x` exist. */
+/** Rejects if the broker refuses it. */
 type Action = (broker: Broker, login: Login) => Promise<unknown>
+
+/** The actions need these to exist. */
+export async function declareForActions(admin: HttpApi): Promise<void> {
+  await admin.put('/queues/%2F/q', { durable: true })
+  await admin.put('/queues/%2F/s', { durable: true, arguments: { 'x-queue-type': 'stream' } })
+  await admin.put('/exchanges/%2F/x', { type: 'direct' })
+  await admin.post('/bindings/%2F/e/amq.topic/q/q', { routing_key: 'k' })
+}
 
 export async function connectAmqp({ host, port }: Broker, login: Login): Promise<ChannelModel> {
   const connection = await connect({ hostname: host, port, ...login }, { noDelay: true })

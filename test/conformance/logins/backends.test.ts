@@ -25,7 +25,14 @@ import { StompClient } from '../../support/stomp-client.ts'
 import { Command, plain, StreamPeer } from '../../support/stream-peer.ts'
 import { eventually } from '../../support/wait.ts'
 import type { Login } from './actions.ts'
-import { actions, connectAmqp, connectMqtt, permissions, refusal } from './actions.ts'
+import {
+  actions,
+  connectAmqp,
+  connectMqtt,
+  declareForActions,
+  permissions,
+  refusal,
+} from './actions.ts'
 
 // Each backend has a user `BACKEND.PERMISSION` who lacks that permission, and one who lacks `nothing`.
 const lacks = [...permissions, 'nothing']
@@ -150,10 +157,7 @@ beforeAll(async () => {
   })
   admin = new HttpApi(broker)
   await Promise.all(lacks.map(addInternalUser))
-  await admin.put('/queues/%2F/q', { durable: true })
-  await admin.put('/queues/%2F/s', { durable: true, arguments: { 'x-queue-type': 'stream' } })
-  await admin.put('/exchanges/%2F/x', { type: 'direct' })
-  await admin.post('/bindings/%2F/e/amq.topic/q/q', { routing_key: 'k' })
+  await declareForActions(admin)
 })
 
 afterEach(async () => {
@@ -166,6 +170,12 @@ afterAll(async () => {
   for (const server of [directory, service, provider]) server.stop()
   certificates.remove()
   expect(await broker.process?.exited).toMatchObject({ code: 0 })
+})
+
+it('the log says why a valid token without scopes is of no use', async () => {
+  const password = provider.token({ sub: 'app', scope: 'other.read:*/*' })
+  await expect(connectAmqp(broker, { username: '', password })).rejects.toThrow(refusal)
+  await printed(broker, 'the token has no scope for this broker')
 })
 
 describe.each(['internal', 'oauth2', 'ldap', 'http'])(

@@ -66,6 +66,10 @@ describe('the backend oauth2', () => {
     expect(await verifier()(provider.token({ ...app, [claim]: value }))).toContain(claim)
   })
 
+  it.each(['aud', 'iss'])('tells which %s a token has in place of the right one', async (claim) => {
+    expect(await verifier()(provider.token({ ...app, [claim]: 'other' }))).toContain('but other')
+  })
+
   it('takes the name from the first preferred claim that is there', async () => {
     const verify = verifier(
       'preferred_username_claims.1=user_name',
