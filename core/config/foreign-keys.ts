@@ -37,7 +37,6 @@ const rows: readonly (readonly [keys: string, ignored: RegExp, reason: string])[
   ],
   ['auth_cache\\.cache_module', any, 'there is only one kind of cache'],
   [`${signOn}\\.oauth_response_type`, /^code$/, 'the page always uses the authorization code flow'],
-  [`${signOn}\\.oauth_initiated_logon_type`, /^sp_initiated$/, 'a login always begins at the page'],
   ['management\\.headers\\.content_type_options', /^nosniff$/, 'nosniff is always sent'],
   [
     'management\\.(csp\\.policy|headers\\.xss_protection)',

@@ -123,7 +123,7 @@ function checkSignOns(check: Check, signOns: readonly SignOn[]): void {
   check('management.oauth_enabled', () =>
     demand(
       signOns.length > 0,
-      'it needs a resource server with management.oauth_client_id, and with auth_oauth2.issuer or management.oauth_provider_url',
+      'it needs a resource server with management.oauth_client_id or an idp_initiated logon, and with auth_oauth2.issuer or management.oauth_provider_url',
     ),
   )
   for (const { config, id } of signOns) {

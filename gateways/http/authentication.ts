@@ -54,7 +54,12 @@ export function certificateUserOf(host: HttpHost, { socket }: IncomingMessage): 
     : undefined
 }
 
-function isCrossSite(
+/** Whether a request has a token of an identity provider, which is not verified here. */
+export function hasProviderToken({ headers }: IncomingMessage): boolean {
+  return readCredentials(undefined, headers.authorization ?? '')?.user === ''
+}
+
+export function isCrossSite(
   host: HttpHost,
   { headers }: IncomingMessage,
   byCertificate: boolean,

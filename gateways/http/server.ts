@@ -21,6 +21,7 @@ import { noSchemas } from './no-schemas.ts'
 import { ApiPaths } from './other-methods.ts'
 import { addPageRoutes } from './page-files.ts'
 import { addRoutes } from './routes/index.ts'
+import { addPortalRoute } from './routes/portal-sign-on.ts'
 
 export type ServerSettings = Pick<
   Config,
@@ -94,6 +95,7 @@ export async function createServer(api: Api, settings: ServerSettings): Promise<
       paths.collect(scope, () => addRoutes(scope, api))
       addDocsRoutes(scope)
       addPageRoutes(scope)
+      addPortalRoute(scope, api)
     },
     { prefix: settings['management.path_prefix'] },
   )

@@ -432,10 +432,16 @@ export const loginSettings = {
     default: false,
     doc: 'The management page offers a login by an OpenID provider.',
   },
+  'management.oauth_initiated_logon_type': {
+    type: 'enum',
+    values: ['sp_initiated', 'idp_initiated'],
+    default: 'sp_initiated',
+    doc: 'With `idp_initiated`, the page asks for no token itself, and gets it from [a portal or a proxy](../../gateways/login/OAUTH.md#a-portal-or-a-proxy-in-front-of-the-page).',
+  },
   'management.oauth_provider_url': {
     type: 'string',
     default: '',
-    doc: 'URL of that provider; unset: `auth_oauth2.issuer`.',
+    doc: 'URL of the provider, portal or proxy; unset: `auth_oauth2.issuer`.',
   },
   'management.oauth_metadata_url': {
     type: 'string',
@@ -475,6 +481,7 @@ export const loginSettings = {
       id: 'string',
       label: 'string',
       disabled: 'boolean',
+      oauth_initiated_logon_type: ['sp_initiated', 'idp_initiated'],
       oauth_provider_url: 'string',
       oauth_metadata_url: 'string',
       oauth_client_id: 'string',

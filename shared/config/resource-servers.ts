@@ -18,6 +18,8 @@ export interface ResourceServer {
 export interface SignOn extends ResourceServer {
   readonly label: string
   readonly providerUrl: string
+  /** Whether that is a portal or a proxy, which brings the token without being asked. */
+  readonly isPortal: boolean
 }
 
 /** The named providers. They inherit nothing, or keys of one provider would count for another. */
@@ -54,8 +56,9 @@ export function readResourceServers(config: Config): ResourceServer[] {
   })
 }
 
-/** The servers that have a client id and a provider with a URL, and are not disabled. Throws as above. */
+/** The servers that have a portal, or a client id and a provider with a URL, and are not disabled. Throws as above. */
 export function readSignOns(config: Config): SignOn[] {
+  if (!config['management.oauth_enabled']) return []
   const servers = readResourceServers(config)
   const sections = byId(sectionsOf(config, 'management.oauth_resource_servers'))
   for (const id of sections.keys()) {
@@ -69,9 +72,14 @@ export function readSignOns(config: Config): SignOn[] {
     const secret = client === commonClient ? {} : { oauth_client_secret: '' }
     const its = overlay(server.config, 'management', { ...secret, ...own })
     const providerUrl = its['management.oauth_provider_url'] || its['auth_oauth2.issuer']
-    if (disabled === true || client === '' || providerUrl === '') return []
-    return { ...server, config: its, label: String(label), providerUrl }
+    const isPortal = its['management.oauth_initiated_logon_type'] === 'idp_initiated'
+    if (disabled === true || (client === '' && !isPortal) || providerUrl === '') return []
+    return { ...server, config: its, label: String(label), providerUrl, isPortal }
   })
+}
+
+export function readPortals(config: Config): SignOn[] {
+  return readSignOns(config).filter(({ isPortal }) => isPortal)
 }
 
 function sectionsOf(

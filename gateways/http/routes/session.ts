@@ -1,6 +1,8 @@
 // Who asks, and logging in and out as the management page does.
 
 import type { FastifyInstance } from 'fastify'
+import type { SignOn } from '../../../shared/config/resource-servers.ts'
+import { readPortals } from '../../../shared/config/resource-servers.ts'
 import type { ApiUser } from '../access.ts'
 import { checkAccess } from '../access.ts'
 import type { Api } from '../api.ts'
@@ -13,11 +15,13 @@ import { isFromHere } from '../local-token.ts'
 import type { Credentials } from '../login-tokens.ts'
 import { tokensFor } from '../login-tokens.ts'
 
-const formBytesMax = 16 * 1024
+/** Everybody can send a form, so it has to be small. */
+export const ofForm = { bodyLimit: 16384, config: { takesForm: true } } as const
 
 export function addSessionRoutes(server: FastifyInstance, api: Api): void {
+  const portals = readPortals(api.settings)
   server.get('/api/whoami', { config: { access: 'management' } }, (request, reply) =>
-    reply.send(objectFor(request, renderSession(api, request.user))),
+    reply.send(objectFor(request, renderSession(api, request.user, portals))),
   )
 
   // Those who may read the file need no password. Others learn only where it is.
@@ -33,8 +37,6 @@ export function addSessionRoutes(server: FastifyInstance, api: Api): void {
   // There is no session to end: who logs out forgets the token.
   server.delete('/api/login', (_request, reply) => answerDone(reply))
 
-  // Everybody can send a form, and the password in it is hashed.
-  const ofForm = { bodyLimit: formBytesMax, config: { takesForm: true } } as const
   server.post('/api/login', ofForm, async (request, reply) => {
     const form = (request.body ?? new URLSearchParams()) as URLSearchParams
     const credentials = { user: form.get('username') ?? '', password: form.get('password') ?? '' }
@@ -42,7 +44,7 @@ export function addSessionRoutes(server: FastifyInstance, api: Api): void {
     request.user = user
     checkAccess(user, 'management')
     const token = issueToken(api, credentials)
-    return reply.send({ token, user: renderSession(api, user) })
+    return reply.send({ token, user: renderSession(api, user, portals) })
   })
 }
 
@@ -54,8 +56,16 @@ function issueToken(api: Api, credentials: Credentials): Json {
   return { type: 'basic', value: Buffer.from(`${user}:${password}`).toString('base64') }
 }
 
-function renderSession({ settings }: Api, { external, name, tags }: ApiUser): Json {
+function renderSession(
+  { settings }: Api,
+  { external, name, tags }: ApiUser,
+  portals: readonly SignOn[],
+): Json {
   const minutes = settings['management.login_session_timeout']
   const timeout = minutes === 0 ? {} : { login_session_timeout: minutes }
-  return { name, tags, is_internal_user: external === undefined, ...timeout }
+  const portal = portals.find(({ id }) => id === external?.resourceServer)
+  const logout = portal && {
+    logout_url: portal.config['auth_oauth2.end_session_endpoint'] || portal.providerUrl,
+  }
+  return { name, tags, is_internal_user: external === undefined, ...timeout, ...logout }
 }

@@ -9,7 +9,8 @@ import { readSignOns } from '../../../shared/config/resource-servers.ts'
 import { Provider } from '../../login/oauth/provider.ts'
 import type { Api } from '../api.ts'
 import { ApiError, badRequest, notFound } from '../api-error.ts'
-import { certificateUserOf } from '../authentication.ts'
+import { certificateUserOf, hasProviderToken } from '../authentication.ts'
+import { ofForm } from './session.ts'
 
 /** The fields of each grant. With `client_credentials`, anybody would get a token by our secret. */
 const grantFields: ReadonlyMap<string, readonly string[]> = new Map([
@@ -17,11 +18,9 @@ const grantFields: ReadonlyMap<string, readonly string[]> = new Map([
   ['refresh_token', ['refresh_token']],
 ])
 
-const ofForm = { bodyLimit: 16 * 1024, config: { takesForm: true } } as const
-
 export function addSingleSignOnRoutes(server: FastifyInstance, api: Api): void {
   const { settings } = api
-  const signOns = settings['management.oauth_enabled'] ? readSignOns(settings) : []
+  const signOns = readSignOns(settings)
   const remoteOf = providersOf(api)
   const [first] = signOns
   const signOnOf = (request: FastifyRequest): SignOn => {
@@ -29,7 +28,7 @@ export function addSingleSignOnRoutes(server: FastifyInstance, api: Api): void {
     // With several, a guess could send a code or a refresh token to the wrong provider.
     const found =
       signOns.length === 1 && wanted === '' ? first : signOns.find(({ id }) => id === wanted)
-    if (found === undefined) throw notFound()
+    if (found === undefined || found.isPortal) throw notFound()
     return found
   }
 
@@ -39,8 +38,12 @@ export function addSingleSignOnRoutes(server: FastifyInstance, api: Api): void {
     ...(first && {
       oauth_client_id: first.config['management.oauth_client_id'],
       oauth_resource_servers: Object.fromEntries(
-        signOns.map(({ id, label }) => [id, { id, label }]),
+        signOns.map(({ id, isPortal, label, providerUrl }) => [
+          id,
+          { id, label, ...(isPortal && { portal_url: providerUrl }) },
+        ]),
       ),
+      has_token: signOns.some(({ isPortal }) => isPortal) && hasProviderToken(raw),
       oauth_disable_basic_auth:
         settings['management.oauth_disable_basic_auth'] ||
         settings['management.disable_basic_auth'],

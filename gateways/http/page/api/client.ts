@@ -8,11 +8,25 @@ export interface User {
   readonly tags: readonly string[]
   /** Minutes; undefined: the session ends only with its token. */
   readonly login_session_timeout?: number
+  /** Set if the token is that of a portal or a proxy. */
+  readonly logout_url?: string
+}
+
+export interface LoginMethods {
+  readonly certificate_user?: string
+  /** Whether a proxy has added a token to the request. */
+  readonly has_token?: boolean
+  readonly oauth_enabled?: boolean
+  readonly oauth_resource_servers?: Record<
+    string,
+    { readonly id: string; readonly label: string; readonly portal_url?: string }
+  >
+  readonly oauth_disable_basic_auth?: boolean
 }
 
 interface Session {
   readonly user: User
-  /** The header `authorization` of all requests; empty after a login by certificate. */
+  /** The header `authorization` of all requests; empty after a login by certificate or by a proxy. */
   readonly authorization: string
   /** Set after a login by the identity provider. */
   readonly provider?: ProviderSession
@@ -60,6 +74,10 @@ export const sessionEnd = signal('')
 function storedSession(): Session | undefined {
   const text = sessionStorage.getItem(storageKey)
   return text === null ? undefined : JSON.parse(text)
+}
+
+export function loginMethods(): Promise<LoginMethods> {
+  return request<LoginMethods>('GET', 'auth').catch(() => ({}))
 }
 
 export async function logIn(username: string, password: string): Promise<void> {
@@ -162,7 +180,9 @@ export function pathOf(...parts: readonly string[]): string {
 
 async function ask(path: string, options: RequestInit): Promise<Response> {
   try {
-    return await fetch(new URL(path, base), options)
+    // A proxy whose session has ended answers this with 401, and not with its login page.
+    const headers = { accept: 'application/json, */*', ...options.headers }
+    return await fetch(new URL(path, base), { ...options, headers })
   } catch (error) {
     if (options.signal?.aborted === true) throw error
     throw noAnswer()
@@ -171,11 +191,13 @@ async function ask(path: string, options: RequestInit): Promise<Response> {
 
 /** A 401 can be about what a user may do, or about who they are. */
 async function checkSession(): Promise<void> {
-  const { authorization } = session.value ?? {}
+  const { authorization, user } = session.value ?? {}
   if (authorization === undefined) return
   const { status } = await ask('whoami', { headers: { authorization } })
   if (status === 401 && session.value?.authorization === authorization) {
     logOut('Your session has ended. Log in to go on where you were.')
+    // Only the proxy can show its login, and only in place of the whole page.
+    if (authorization === '' && user?.logout_url !== undefined) location.reload()
   }
 }
 

@@ -87,7 +87,9 @@ export function watchToken(): () => void {
 /** Logs out, at the provider too: else it would let the next person at this browser in. */
 export function logOutEverywhere(): void {
   const { idToken, logoutUrl } = session.value?.provider ?? {}
+  const portalLogoutUrl = session.value?.user.logout_url
   logOut()
+  if (portalLogoutUrl !== undefined) location.assign(portalLogoutUrl)
   if (logoutUrl === undefined) return
   const url = new URL(logoutUrl)
   url.searchParams.set('post_logout_redirect_uri', home)

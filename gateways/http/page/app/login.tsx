@@ -2,24 +2,23 @@
 
 import type { VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { logIn, logInByCertificate, request, sessionEnd } from '../api/client.ts'
+import type { LoginMethods } from '../api/client.ts'
+import { logIn, logInByCertificate, loginMethods, sessionEnd } from '../api/client.ts'
 import { goToProvider } from '../api/single-sign-on.ts'
 import { Form, SelectField, TextField, textIn } from '../parts/form.tsx'
 import { Logo } from './logo.tsx'
 
-interface LoginMethods {
-  readonly certificate_user?: string
-  readonly oauth_enabled?: boolean
-  readonly oauth_resource_servers?: Record<string, { readonly id: string; readonly label: string }>
-  readonly oauth_disable_basic_auth?: boolean
-}
-
 export function Login(): VNode {
   const [methods, setMethods] = useState<LoginMethods>()
   useEffect(() => {
-    request<LoginMethods>('GET', 'auth').then(setMethods, () => setMethods({}))
+    void loginMethods().then(setMethods)
   }, [])
   const servers = Object.values(methods?.oauth_resource_servers ?? {})
+  const signOn = async (id: string): Promise<void> => {
+    const portalUrl = methods?.oauth_resource_servers?.[id]?.portal_url
+    if (portalUrl === undefined) await goToProvider(id)
+    else location.assign(portalUrl)
+  }
   return (
     <main class="login">
       <h1>
@@ -34,7 +33,7 @@ export function Login(): VNode {
       {methods?.oauth_enabled && (
         <Form
           verb="Use single sign-on"
-          act={(fields) => goToProvider(textIn(fields, 'server') || (servers[0]?.id ?? ''))}
+          act={(fields) => signOn(textIn(fields, 'server') || (servers[0]?.id ?? ''))}
         >
           <p>Log in with the account of your organization.</p>
           {servers.length > 1 && (
