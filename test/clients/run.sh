@@ -204,6 +204,16 @@ logins() {
     npx vitest run --config test/vitest.config.ts test/gateways/login test/conformance/logins)
 }
 
+keycloak() { "$here/login-servers.sh" keycloak "$work/keycloak"; }
+
+active_directory() {
+  if ! command -v samba-tool >/dev/null; then
+    echo "needs Samba as a domain controller (Debian: apt-get install samba-ad-dc)"
+    DEBIAN_FRONTEND=noninteractive debian samba-ad-dc || return 1
+  fi
+  "$here/login-servers.sh" active-directory "$work"
+}
+
 paho_c() {
   mqtt_port
   if ! echo '#include <MQTTClient.h>' | cc -E - >/dev/null 2>&1; then
@@ -305,7 +315,7 @@ if [ ${#clients[@]} = 0 ]; then
   clients+=(proton go_amqp10 java_amqp10)
   clients+=(stream_go stream_java)
   clients+=(paho_py paho_go paho_c mosquitto_tools)
-  clients+=(first_message dashboard logins)
+  clients+=(first_message dashboard logins keycloak active_directory)
   clients+=(in_jest_and_vitest in_pytest in_junit)
   clients+=(api_curl rabbitmqadmin pyrabbit2 amqpstorm api_npm rabbit_hole)
   if [ -n "${WARREN_TEST_RABBITMQ:-}" ]; then clients+=(api_compare definitions); fi
