@@ -77,7 +77,7 @@ export function openListeners(
   const create: Create = (tls, proxied) => {
     const peerFor: PeerFor = (socket, web) => {
       const user = plan.tls && tls && verifiedUser(socket as TLSSocket, plan.tls, log)
-      return user === false ? undefined : peerOf(socket, proxied, user, web)
+      return user === false ? undefined : peerOf(socket, proxied, user, plan.tls, web)
     }
     return plan.web === undefined
       ? socketServer(plan, tls, peerFor, onTransport)
@@ -310,6 +310,7 @@ function peerOf(
   socket: Socket,
   proxied: ProxiedPeers,
   user: string | undefined,
+  tls: TlsPlan | undefined,
   web?: WebFacts,
 ): Peer | undefined {
   const { remoteAddress, localAddress } = socket
@@ -333,18 +334,18 @@ function peerOf(
     loopback: isLoopback(address),
     tls: 'encrypted' in socket,
     certificateUser: user,
-    ...(user === undefined ? {} : namesOf(socket as TLSSocket)),
+    ...(user === undefined ? {} : namesOf(socket as TLSSocket, tls)),
     ...(web === undefined ? {} : { web }),
   }
 }
 
-function namesOf(socket: TLSSocket): Pick<Peer, 'certificateNames'> {
+function namesOf(socket: TLSSocket, tls: TlsPlan | undefined): Pick<Peer, 'certificateNames'> {
   const certificate = socket.getPeerX509Certificate()
   if (certificate === undefined) return {}
   return {
     certificateNames: {
       distinguishedName: distinguishedName(certificate.subject),
-      alternativeName: alternativeName(certificate.subjectAltName),
+      alternativeName: alternativeName(certificate.subjectAltName, tls?.clientIdFrom),
     },
   }
 }

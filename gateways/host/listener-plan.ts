@@ -25,6 +25,8 @@ export interface TlsPlan extends TlsFilePlan {
   readonly handshakeMs: number
   readonly handshakeBytesMax: number
   readonly loginFrom: CertificateLogin
+  /** The alternative name that an MQTT client may have to use as its id. */
+  readonly clientIdFrom?: AlternativeNameChoice
 }
 
 export type CertificateLogin = 'distinguished_name' | 'common_name' | AlternativeNameChoice
@@ -159,5 +161,9 @@ export function planTls(config: Config, group: TlsGroup): TlsPlan {
       config.ssl_cert_login_from === 'subject_alternative_name'
         ? { type: config.ssl_cert_login_san_type, index: config.ssl_cert_login_san_index }
         : config.ssl_cert_login_from,
+    clientIdFrom: {
+      type: config['mqtt.ssl_cert_login_san_type'],
+      index: config['mqtt.ssl_cert_login_san_index'],
+    },
   }
 }

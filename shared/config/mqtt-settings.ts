@@ -105,6 +105,19 @@ export const mqttSettings = {
     default: '',
     doc: 'Which part of its certificate an MQTT client must have as client id; not set: any client id will do.',
   },
+  'mqtt.ssl_cert_login_san_type': {
+    type: 'enum',
+    values: ['', 'dns', 'ip', 'email', 'uri', 'other_name'],
+    default: '',
+    doc: 'Which kind of subject alternative name is the client id; unset: DNS names first, then all others.',
+  },
+  'mqtt.ssl_cert_login_san_index': {
+    type: 'integer',
+    min: 0,
+    max: 1000,
+    default: 0,
+    doc: 'Which name of that kind, counted from 0.',
+  },
   'mqtt.disconnect_on_unauthorized': {
     type: 'boolean',
     default: true,

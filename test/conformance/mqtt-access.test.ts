@@ -571,21 +571,25 @@ describe('with limits', () => {
 
 describe('over TLS, strictly', () => {
   let certificates: Certificates
+  let tlsSettings: string[]
   let broker: Broker
   let clients: MqttClients
   beforeAll(async () => {
     certificates = makeCertificates('device')
+    tlsSettings = [
+      `ssl_options.cacertfile=${certificates.caFile}`,
+      `ssl_options.certfile=${certificates.serverCertFile}`,
+      `ssl_options.keyfile=${certificates.serverKeyFile}`,
+      'ssl_options.verify=verify_peer',
+      'ssl_options.fail_if_no_peer_cert=false',
+    ]
     const settings = [
       'shards=1',
       'mqtt.ban_after=2',
       'mqtt.ban_time=3000',
       'mqtt.slow_consumer_limit=64KiB',
       'mqtt.slow_consumer_policy=disconnect',
-      `ssl_options.cacertfile=${certificates.caFile}`,
-      `ssl_options.certfile=${certificates.serverCertFile}`,
-      `ssl_options.keyfile=${certificates.serverKeyFile}`,
-      'ssl_options.verify=verify_peer',
-      'ssl_options.fail_if_no_peer_cert=false',
+      ...tlsSettings,
       'ssl_cert_login_from=common_name',
       'mqtt.ssl_cert_login=true',
       'mqtt.ssl_cert_client_id_from=distinguished_name',
@@ -624,6 +628,27 @@ describe('over TLS, strictly', () => {
     await amqp.close()
     expect(await device.got(1)).toEqual(['w in its vhost 1'])
     await expect(clients.connect(withCertificate('another'), url())).rejects.toThrow(/Not auth/)
+  })
+
+  test('the settings choose which alternative name is the client id', async () => {
+    const other = await startWarren({
+      listen: ['mqtt/ssl'],
+      settings: [
+        ...tlsSettings,
+        'mqtt.ssl_cert_client_id_from=subject_alternative_name',
+        'mqtt.ssl_cert_login_san_type=uri',
+        'mqtt.ssl_cert_login_san_index=1',
+      ],
+    })
+    onTestFinished(other.stop)
+    const connect = (clientId: string): Promise<unknown> =>
+      clients.connect(
+        { ...withCertificate(clientId), username: 'guest', password: 'guest' },
+        `mqtts://127.0.0.1:${other.portOf('mqtt/ssl')}`,
+      )
+    await connect('urn:second')
+    for (const id of ['client.test', 'urn:first'])
+      await expect(connect(id)).rejects.toThrow(/Not auth/)
   })
 
   test('a client that does not read is disconnected, where the policy says so', async () => {

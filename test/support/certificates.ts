@@ -20,6 +20,8 @@ export interface Certificates {
   remove(): void
 }
 
+const clientAlternativeNames = 'DNS:client.test,URI:urn:first,URI:urn:second'
+
 /** Makes everything new; `clientName` is the common name of the client certificate. */
 export function makeCertificates(clientName: string): Certificates {
   const dir = mkdtempSync(join(tmpdir(), 'warren-certificates-'))
@@ -51,7 +53,12 @@ export function makeCertificates(clientName: string): Certificates {
   authority('other')
   const clientUse = 'extendedKeyUsage=clientAuth'
   signed('server', 'authority', '/CN=localhost', 'subjectAltName=DNS:localhost,IP:127.0.0.1')
-  signed('client', 'authority', `/O=test/CN=${clientName}`, clientUse)
+  signed(
+    'client',
+    'authority',
+    `/O=test/CN=${clientName}`,
+    `${clientUse}\nsubjectAltName=${clientAlternativeNames}`,
+  )
   signed('stranger', 'other', `/O=test/CN=${clientName}`, clientUse)
   return {
     caFile: file('authority.pem'),
