@@ -9,7 +9,11 @@ const server = `(ssl_options|${web}\\.ssl)`
 const client = '(auth_(ldap|http)\\.ssl_options|auth_oauth2(\\.oauth_providers\\..+)?\\.https)'
 const tls = `(${server}|${client})`
 const signOn = 'management(\\.oauth_resource_servers\\..+)?'
+const protocol = '(mqtt|stomp|stream)'
+const logOutput = 'log\\.(file|syslog|journald|exchange)'
+const logCategory = 'log\\.(default|connection|channel|queue|federation|mirroring|upgrade|ra)'
 const any = /^/
+const never = /^(?!)/
 
 const rows: readonly (readonly [keys: string, ignored: RegExp, reason: string])[] = [
   // Larger values are there to allow long chains, while 0 and 1 are meant to shut authorities out.
@@ -78,6 +82,69 @@ const rows: readonly (readonly [keys: string, ignored: RegExp, reason: string])[
     any,
     'the memory of the machine or container counts (vm_memory_high_watermark.absolute sets another limit)',
   ],
+  [
+    'auth_oauth2(\\.resource_servers\\..+)?\\.scope_pattern_syntax',
+    /^wildcard$/,
+    'scopes have wildcards, and no regular expressions',
+  ],
+  ['management\\.headers\\.frame_options', /^SAMEORIGIN$/i, 'SAMEORIGIN is always sent'],
+  [
+    'management\\.listener\\.(ip|port|ssl|ssl_opts\\..+)',
+    /^false$/,
+    'the listeners of the HTTP API are management.tcp and management.ssl',
+  ],
+  [
+    'cluster_formation\\.(internal_lock_retries|lock_retry_(limit|timeout)|node_type)',
+    any,
+    'nodes join without a lock, and each keeps its data on disk',
+  ],
+  [
+    '(distribution\\.listener|stream\\.replication)\\.port_range\\.(min|max)',
+    any,
+    'nodes talk on cluster.port and the two ports after it',
+  ],
+  ['raft\\.data_dir', never, 'all files are in data_dir'],
+  [
+    '(raft\\..+|metadata_store\\..+|mirroring_sync_.+|queue_index_embed_msgs_below|classic_queue\\.default_version|message_store_shutdown_timeout|vm_memory_high_watermark_paging_ratio|quorum_queue\\.(compute_checksums|commands_soft_limit)|mqtt\\.retained_message_store_dets_sync_interval)',
+    any,
+    "it tunes RabbitMQ's storage",
+  ],
+  [
+    `(background_gc_.+|hipe_compile|delegate_count|default_worker_pool_size|socket_writer\\.gc_threshold|sysmon_handler\\..+|vm_memory_calculation_strategy|memory_monitor_interval|(\\w+\\.)?num_acceptors\\.(tcp|ssl))`,
+    any,
+    'it tunes the processes of Erlang',
+  ],
+  [
+    '(collect_statistics(_interval)?|management_agent\\.disable_metrics_collector|management\\.(rates_mode|disable_stats|enable_queue_totals|db_cache_multiplier|sample_retention_policies\\..+))',
+    any,
+    'statistics are always collected, and in one way',
+  ],
+  [
+    `${protocol}\\.tcp_listen_options\\.(backlog|nodelay|keepalive)`,
+    any,
+    'tcp_listen_options holds for all protocols',
+  ],
+  [
+    `(${protocol}\\.)?tcp_listen_options\\.(sndbuf|recbuf|buffer|exit_on_close|send_timeout(_close)?|linger\\.(on|timeout))`,
+    any,
+    "it tunes RabbitMQ's sockets",
+  ],
+  [
+    'web_(mqtt|stomp)\\.(cowboy_opts\\..+|ws_opts\\.compress|use_file_handle_cache)',
+    any,
+    "it tunes RabbitMQ's web server",
+  ],
+  [
+    `(${logOutput}|${logCategory}\\.file|log\\.dir)`,
+    /^false$/,
+    'the log goes to standard output only (log.audit.file is for logins and changes)',
+  ],
+  [
+    `(${logOutput}\\..+|(?!log\\.default\\.level)${logCategory}\\.(level|rotation\\..+)|log\\.console\\.(use_colors|(color_esc_seqs|formatter)\\..+))`,
+    any,
+    'there is one log, with log.console.level and log.console.formatter',
+  ],
+  ['deprecated_features\\.permit\\..+', /^true$/, 'Warren has no switch for that feature'],
 ]
 
 const keyPatterns = rows.map(([keys]) => new RegExp(`^${keys}$`))

@@ -331,16 +331,31 @@ describe('keys of RabbitMQ without a setting', () => {
     'auth_oauth2.oauth_providers.a.https.depth = 10',
     'management.oauth_resource_servers.a.oauth_response_type = code',
     'auth_oauth2.https.hostname_verification = wildcard',
+    'collect_statistics_interval = 10000',
+    'raft.wal_max_size_bytes = 64000000',
+    'mqtt.num_acceptors.tcp = 10',
+    'tcp_listen_options.sndbuf = 32768',
+    'log.file = false',
+    'log.file.level = info',
+    'log.connection.level = warning',
   ])('%s gives a warning, and opens no port', (text) => {
     const { config, warnings } = load(text)
     expect(config).toEqual(load('').config)
     expect(warnings).toEqual([expect.stringContaining('is ignored, since')])
   })
 
-  test.each(['ssl_options.crl_check = peer', 'management.ssl.depth = 0'])(
-    '%s stops the start',
-    (text) => {
-      expect(problemsOf(text)).toEqual([expect.stringContaining(`${text} is not supported`)])
-    },
-  )
+  test('another name of a setting is not among them', () => {
+    expect(load('log.default.level = debug').config['log.console.level']).toBe('debug')
+  })
+
+  test.each([
+    'ssl_options.crl_check = peer',
+    'management.ssl.depth = 0',
+    'log.syslog = true',
+    'raft.data_dir = /fast',
+    'management.listener.ssl = true',
+    'auth_oauth2.scope_pattern_syntax = regexpr',
+  ])('%s stops the start', (text) => {
+    expect(problemsOf(text)).toEqual([expect.stringContaining(`${text} is not supported`)])
+  })
 })
