@@ -8,7 +8,7 @@ export interface LoginRequest {
   readonly password: string | undefined
   /** A certificate or another backend has authenticated the user, who only has to be looked up. */
   readonly isAuthenticated: boolean
-  /** These two are known at the login of MQTT clients only. */
+  /** This is known at the login of MQTT and STOMP clients only, and the client id at that of MQTT clients. */
   readonly vhost?: string | undefined
   readonly clientId?: string | undefined
 }

@@ -14,7 +14,7 @@ export interface Credentials {
   readonly source?: string
   /** The protocol as RabbitMQ names it in its counts of logins, such as `amqp091`. */
   readonly protocol: string
-  /** These two are known at the login of MQTT clients only. */
+  /** This is known at the login of MQTT and STOMP clients only, and the client id at that of MQTT clients. */
   readonly vhost?: string
   readonly clientId?: string
 }

@@ -39,7 +39,7 @@ export function logIn(client: StompClient, frame: Frame | undefined, owner: Logi
   const { host } = client
   const { address, loopback } = host.peer
   client.bus.login(
-    { ...request.credentials, protocol: 'stomp', address, loopback },
+    { ...request.credentials, protocol: 'stomp', address, loopback, vhost: request.vhost },
     ({ error }) => {
       if (error === undefined) return open(client, request, owner)
       const facts = { peer: host.peer.name, reason: error.reason }

@@ -304,6 +304,15 @@ describe('a backend that is asked about each permission', () => {
     expect(asked.sort()).toEqual(['order.0', 'order.1', 'order.2', 'order.3', 'resource'])
   })
 
+  it.each(['MQTT: publish', 'STOMP: send'])(
+    'learns the vhost with the password: %s',
+    async (title) => {
+      override = (_, { vhost }) => (vhost === '/' ? 'allow' : 'deny')
+      const [, , act] = actions.find(([each]) => each === title) ?? []
+      await expect(act?.(broker, loginOf('http'))).resolves.not.toThrow()
+    },
+  )
+
   it('loses no message of a client that leaves at once', async () => {
     const got = await listenTo('last.*')
     const client = await connectMqtt(broker, loginOf('http'))
