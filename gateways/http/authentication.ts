@@ -59,7 +59,7 @@ export function hasProviderToken({ headers }: IncomingMessage): boolean {
   return readCredentials(undefined, headers.authorization ?? '')?.user === ''
 }
 
-export function isCrossSite(
+function isCrossSite(
   host: HttpHost,
   { headers }: IncomingMessage,
   byCertificate: boolean,

@@ -52,7 +52,10 @@ describePage(
       use().expectComplaint('a request to http://localhost')
       use().expectComplaint('403')
       const body = new URLSearchParams({ access_token: 'ey.a.b"><script>' })
-      expect((await fetch(`${use().origin}/login`, { method: 'POST', body })).status).toBe(400)
+      const statusFrom = async (origin: string): Promise<number> =>
+        (await fetch(`${use().origin}/login`, { method: 'POST', body, headers: { origin } })).status
+      const origins = [portal.url, 'http://other.example', 'null']
+      expect(await Promise.all(origins.map(statusFrom))).toEqual([400, 403, 403])
     })
 
     it('follows the token that a proxy adds to each request', async () => {

@@ -8,19 +8,20 @@ import { readPortals } from '../../../shared/config/resource-servers.ts'
 import { isJwt } from '../../login/credentials.ts'
 import type { Api } from '../api.ts'
 import { ApiError, badRequest } from '../api-error.ts'
-import { isCrossSite } from '../authentication.ts'
 import { ofForm } from './session.ts'
 
 const script =
   'sessionStorage.setItem("warren.arrival",document.body.dataset.token);location.replace("./"+location.hash)'
 
-export function addPortalRoute(server: FastifyInstance, { host, settings }: Api): void {
+export function addPortalRoute(server: FastifyInstance, { settings }: Api): void {
   const origins = readPortals(settings).map(({ providerUrl }) => new URL(providerUrl).origin)
   if (origins.length === 0) return
+  origins.push(...settings['management.cors.allow_origins'])
   const scriptHash = createHash('sha256').update(script).digest('base64')
-  server.post('/login', ofForm, async ({ body, headers, raw }, reply) => {
-    // Otherwise any site could put its visitors into the account of an attacker.
-    if (!origins.includes(headers.origin ?? '') && isCrossSite(host, raw, false)) {
+  server.post('/login', ofForm, async ({ body, headers: { origin } }, reply) => {
+    // Otherwise any site could put its visitors into the account of an attacker. Browsers name the
+    // origin of every POST, while they send `sec-fetch-site` only by HTTPS.
+    if (origin !== undefined && !origins.includes(origin) && !origins.includes('*')) {
       throw new ApiError(
         403,
         'forbidden',

@@ -53,7 +53,8 @@ export function addSingleSignOnRoutes(server: FastifyInstance, api: Api): void {
   // The challenge is computed here, because browsers have no SHA-256 for pages without HTTPS.
   server.post('/api/auth/oauth/authorize', ofForm, async (request) => {
     const signOn = signOnOf(request)
-    const [{ config }, remote] = [signOn, remoteOf(signOn)]
+    const { config } = signOn
+    const remote = remoteOf(signOn)
     const clientId = config['management.oauth_client_id']
     const url = await remote.endpoint('authorization_endpoint').catch(failAsGateway)
     const logout = await remote.endpoint('end_session_endpoint').catch(() => undefined)
@@ -80,7 +81,8 @@ export function addSingleSignOnRoutes(server: FastifyInstance, api: Api): void {
     if (fields === undefined) throw badRequest('unsupported_grant_type')
     const signOn = signOnOf(request)
     if (signOns.length > 1) checkIssuer(signOn, optionalFieldOf(request, 'iss'))
-    const [{ config }, remote] = [signOn, remoteOf(signOn)]
+    const { config } = signOn
+    const remote = remoteOf(signOn)
     const secret = config['management.oauth_client_secret']
     const form = new URLSearchParams({
       ...Object.fromEntries(config['management.oauth_token_endpoint_params']),
