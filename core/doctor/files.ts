@@ -4,7 +4,7 @@ import { readFileSync, realpathSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { certificateFiles, expiriesIn, expiryNoticeMs } from '../../shared/certificates.ts'
 import { usesBackend } from '../../shared/config/auth-backends.ts'
-import { readProviders } from '../../shared/config/resource-servers.ts'
+import { readResourceServers } from '../../shared/config/resource-servers.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import { parseSigningKey } from '../../shared/config/signing-key.ts'
 import type { LoadedConfig } from '../config/load.ts'
@@ -82,8 +82,8 @@ export function* checkCertificates(config: Config, now: number): Generator<Findi
 /** Whoever can read one of these files can make tokens. */
 function secretSigningKeys(config: Config): string[] {
   if (!usesBackend(config, 'oauth2')) return []
-  return [config, ...readProviders(config).values()]
-    .flatMap((provider) => provider['auth_oauth2.signing_keys'].map(([, file]) => file))
+  return readResourceServers(config)
+    .flatMap((server) => server.config['auth_oauth2.signing_keys'].map(([, file]) => file))
     .filter((file) => parseSigningKey(file, readFileSync(file, 'utf8')).type === 'secret')
 }
 

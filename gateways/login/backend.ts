@@ -8,8 +8,9 @@ export interface LoginRequest {
   readonly password: string | undefined
   /** A certificate or another backend has authenticated the user, who only has to be looked up. */
   readonly isAuthenticated: boolean
-  /** This is known at the login of MQTT and STOMP clients only, and the client id at that of MQTT clients. */
+  /** Only MQTT and STOMP clients name it at the login. */
   readonly vhost?: string | undefined
+  /** Only MQTT clients have one. */
   readonly clientId?: string | undefined
 }
 

@@ -14,8 +14,9 @@ export interface Credentials {
   readonly source?: string
   /** The protocol as RabbitMQ names it in its counts of logins, such as `amqp091`. */
   readonly protocol: string
-  /** This is known at the login of MQTT and STOMP clients only, and the client id at that of MQTT clients. */
+  /** Only MQTT and STOMP clients name it at the login. */
   readonly vhost?: string
+  /** Only MQTT clients have one. */
   readonly clientId?: string
 }
 

@@ -60,9 +60,10 @@ export class SigningKeys {
       throw new errors.JWKSNoMatchingKey()
     if (this.keySet !== undefined) {
       if (performance.now() - this.triedAt > refreshMs) {
-        await this.refresh().catch(({ message }: Error) =>
-          this.warn(`the known keys stay in use, since ${message}`),
-        )
+        const beginsDownload = this.downloading === undefined
+        await this.refresh().catch(({ message }: Error) => {
+          if (beginsDownload) this.warn(`the known keys stay in use, since ${message}`)
+        })
       }
       try {
         return await this.keySet(header)
