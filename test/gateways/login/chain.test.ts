@@ -52,7 +52,7 @@ describe('the backend http', () => {
     const dropped = new Set<unknown>()
     const [backend, service] = await start(
       (_path, _fields, { socket }) => (dropped.has(socket) ? new Promise(() => {}) : 'allow'),
-      'auth_http.request_timeout=1s',
+      'auth_http.request_timeout=3s',
     )
     const logIn = (): Promise<unknown> => backend.login(byPassword('u'))
     await Promise.all([logIn(), logIn(), logIn()])
