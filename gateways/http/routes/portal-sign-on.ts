@@ -8,7 +8,7 @@ import { readPortals } from '../../../shared/config/resource-servers.ts'
 import { isJwt } from '../../login/credentials.ts'
 import type { Api } from '../api.ts'
 import { ApiError, badRequest } from '../api-error.ts'
-import { ofForm } from './session.ts'
+import { ofForm, optionalFieldOf } from './forms.ts'
 
 const script =
   'sessionStorage.setItem("warren.arrival",document.body.dataset.token);location.replace("./"+location.hash)'
@@ -18,7 +18,8 @@ export function addPortalRoute(server: FastifyInstance, { settings }: Api): void
   if (origins.length === 0) return
   origins.push(...settings['management.cors.allow_origins'])
   const scriptHash = createHash('sha256').update(script).digest('base64')
-  server.post('/login', ofForm, async ({ body, headers: { origin } }, reply) => {
+  server.post('/login', ofForm, async (request, reply) => {
+    const { origin } = request.headers
     // Otherwise any site could put its visitors into the account of an attacker. Browsers name the
     // origin of every POST, while they send `sec-fetch-site` only by HTTPS.
     if (origin !== undefined && !origins.includes(origin) && !origins.includes('*')) {
@@ -28,7 +29,7 @@ export function addPortalRoute(server: FastifyInstance, { settings }: Api): void
         'The login comes from a site that is neither management.oauth_provider_url nor in management.cors.allow_origins',
       )
     }
-    const token = (body as URLSearchParams | undefined)?.get('access_token') ?? ''
+    const token = optionalFieldOf(request, 'access_token')
     // The page has the token verified. This check keeps markup out of the answer.
     if (!isJwt(token)) throw badRequest('access_token is no signed token')
     return reply

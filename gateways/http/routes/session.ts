@@ -14,9 +14,7 @@ import { objectFor } from '../lists/object.ts'
 import { isFromHere } from '../local-token.ts'
 import type { Credentials } from '../login-tokens.ts'
 import { tokensFor } from '../login-tokens.ts'
-
-/** Everybody can send a form, so it has to be small. */
-export const ofForm = { bodyLimit: 16384, config: { takesForm: true } } as const
+import { ofForm, optionalFieldOf } from './forms.ts'
 
 export function addSessionRoutes(server: FastifyInstance, api: Api): void {
   const portals = readPortals(api.settings)
@@ -38,8 +36,10 @@ export function addSessionRoutes(server: FastifyInstance, api: Api): void {
   server.delete('/api/login', (_request, reply) => answerDone(reply))
 
   server.post('/api/login', ofForm, async (request, reply) => {
-    const form = (request.body ?? new URLSearchParams()) as URLSearchParams
-    const credentials = { user: form.get('username') ?? '', password: form.get('password') ?? '' }
+    const credentials = {
+      user: optionalFieldOf(request, 'username'),
+      password: optionalFieldOf(request, 'password'),
+    }
     const user = await login(api.host, request.raw, credentials)
     request.user = user
     checkAccess(user, 'management')

@@ -10,7 +10,7 @@ import { Provider } from '../../login/oauth/provider.ts'
 import type { Api } from '../api.ts'
 import { ApiError, badRequest, notFound } from '../api-error.ts'
 import { certificateUserOf, hasProviderToken } from '../authentication.ts'
-import { ofForm } from './session.ts'
+import { ofForm, optionalFieldOf } from './forms.ts'
 
 /** The fields of each grant. With `client_credentials`, anybody would get a token by our secret. */
 const grantFields: ReadonlyMap<string, readonly string[]> = new Map([
@@ -123,10 +123,6 @@ function checkIssuer({ config, providerUrl }: SignOn, issuer: string): void {
 
 function failAsGateway({ message }: Error): never {
   throw new ApiError(502, 'bad_gateway', `The identity provider has refused or failed: ${message}`)
-}
-
-function optionalFieldOf({ body }: FastifyRequest, name: string): string {
-  return (body as URLSearchParams | undefined)?.get(name) ?? ''
 }
 
 function fieldOf(request: FastifyRequest, name: string): string {
