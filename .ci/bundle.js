@@ -15,6 +15,7 @@ import {
   sharedBundles,
   splitEntries,
 } from './entries.js'
+import { sharedHiddenClasses } from './object-spread.js'
 import { writeSharedEntry } from './shared-bundle.js'
 
 /** Returns the paths of all modules that are in the bundles. */
@@ -48,6 +49,7 @@ async function bundle(name, input) {
       exactTexts,
       otherBundles(name),
       moduleUrls,
+      sharedHiddenClasses,
       !isSplit && protocolsAtOnce,
     ],
   })
