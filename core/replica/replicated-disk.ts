@@ -5,7 +5,7 @@
 // are created with the next sync, and reading or syncing one waits only if that very one has changes.
 
 import { existsSync, openSync } from 'node:fs'
-import { join, relative } from 'node:path'
+import { join, relative, sep } from 'node:path'
 import { assert } from '../../shared/assert.ts'
 import type { Disk } from '../store/files/disk.ts'
 import { nodeDisk } from '../store/files/disk.ts'
@@ -25,7 +25,10 @@ export function replicatedDisk(folder: string, buffer: Pick<WriteBuffer, 'add' |
   const files = new Map<number, OpenFile>()
   let lastHandle = 0
   const pending = new PendingOps(folder, buffer)
-  const nameOf = (path: string): string => relative(folder, path)
+  const prefix = join(folder, sep)
+  // `relative` takes longer than opening the file.
+  const nameOf = (path: string): string =>
+    path.startsWith(prefix) ? path.slice(prefix.length) : relative(folder, path)
   const fileOf = (handle: number): OpenFile => {
     const file = files.get(handle)
     assert(file !== undefined, 'a file that is used is open')

@@ -118,7 +118,7 @@ export class WalRecovery {
   private readonly place: RecoveryPlace
   private readonly replay: Replay
   private readonly damage: Damage[]
-  private readonly memory: Buffer
+  private memory: Buffer
   /** Sequence number that the next block should have; undefined before the first block. */
   private next: number | undefined
   private generation: number
@@ -137,7 +137,7 @@ export class WalRecovery {
     this.place = place
     this.replay = replay
     this.damage = []
-    this.memory = Buffer.from(new ArrayBuffer(walFileBytes))
+    this.memory = Buffer.alloc(0)
     this.next = undefined
     this.generation = 0
     this.firstSequence = 0
@@ -242,7 +242,10 @@ export class WalRecovery {
     const { disk, folder, salt, aside } = this.place
     const fd = disk.open(join(folder, walFileName(file)), false)
     try {
-      const size = disk.read(fd, this.memory, 0, walFileBytes, 0)
+      // Most files are far below the limit, and a buffer of that size makes V8 collect its whole heap.
+      const wanted = Math.min(disk.size(fd), walFileBytes)
+      if (this.memory.length < wanted) this.memory = Buffer.allocUnsafeSlow(wanted)
+      const size = disk.read(fd, this.memory, 0, wanted, 0)
       // If the process was killed, its last writes can be read here but may not be on disk yet.
       if (last && aside !== undefined) disk.sync(fd)
       return new BlockReader(this.memory, size, file, salt)

@@ -79,6 +79,8 @@ export interface StreamState {
 /** Bytes read at once; a chunk that is larger is read alone. */
 const windowBytes: number = 64 * 1024
 const zeros: Buffer = Buffer.alloc(windowBytes)
+/** A thread scans one segment at a time, and may have thousands of streams. */
+const commonWindow: Buffer = Buffer.allocUnsafeSlow(windowBytes)
 
 /**
  * Reads the log in `folder`. With `verify`, checksums are tested, and a damaged end is cut off and
@@ -241,7 +243,7 @@ class SegmentScan {
     this.damage = undefined
     this.header = new ChunkHeader()
     this.index = Buffer.alloc(indexRecordBytes)
-    this.window = Buffer.allocUnsafeSlow(windowBytes)
+    this.window = commonWindow
     this.windowAt = 0
     this.windowSize = 0
   }
