@@ -71,13 +71,11 @@ export class ItemReader {
     else if (type === BridgeItem.meta) events.onMeta(unpack(item.subarray(8)))
     else if (type === Record.control || type === Record.reply) {
       const from = controlHeaderWords * 4
-      const parts = [
-        ...(controlParts.get(shard) ?? []),
-        item.subarray(from, from + wordOf(item, 2)),
-      ]
-      const hasMore = wordOf(item, 3) === 1
-      controlParts.set(shard, hasMore ? parts : [])
-      if (!hasMore) events.onControl(shard, type, wordOf(item, 1), Buffer.concat(parts))
+      const parts = controlParts.get(shard) ?? []
+      parts.push(item.subarray(from, from + wordOf(item, 2)))
+      if (wordOf(item, 3) === 1) return void controlParts.set(shard, parts)
+      controlParts.delete(shard)
+      events.onControl(shard, type, wordOf(item, 1), Buffer.concat(parts))
     } else events.onRecord(shard, type, item)
   }
 }
@@ -100,32 +98,63 @@ const partBytesMax = 32 * 1024
 export class ItemWriter {
   private pieces: Uint8Array[] = []
   private shard = -1
+  /**
+   * The items that are made here lie behind each other in this block, and those from `from` to `to` are no piece yet.
+   * A takeover makes several for each connection, and each piece costs a write and wakes a shard.
+   */
+  private block: Buffer = Buffer.alloc(0)
+  private from = 0
+  private to = 0
 
   record(shard: number, record: Uint8Array): void {
-    if (shard !== this.shard) this.pieces.push(recordOf(BridgeItem.shard, [shard]))
-    this.shard = shard
+    this.turnTo(shard)
+    this.endPiece()
     this.pieces.push(record)
   }
 
   control(shard: number, type: number, request: number, payload: Uint8Array): void {
+    this.turnTo(shard)
     for (let at = 0; at < payload.length; at += partBytesMax) {
-      const part = payload.subarray(at, at + partBytesMax)
+      const part = payload.length > partBytesMax ? payload.subarray(at, at + partBytesMax) : payload
       const hasMore = at + part.length < payload.length
-      this.record(shard, recordOf(type, [request, part.length, hasMore ? 1 : 0], part))
+      this.item(type, [request, part.length, hasMore ? 1 : 0], part)
     }
   }
 
   meta(meta: BridgeMeta): void {
     const payload = pack(meta)
-    this.pieces.push(recordOf(BridgeItem.meta, [payload.length]), payload)
+    this.item(BridgeItem.meta, [payload.length])
+    this.endPiece()
+    this.pieces.push(payload)
   }
 
   /** All that was written since the last call. */
   take(): Uint8Array[] {
+    this.endPiece()
     const { pieces } = this
     this.pieces = []
     this.shard = -1
     return joinNeighbours(pieces)
+  }
+
+  private turnTo(shard: number): void {
+    if (shard !== this.shard) this.item(BridgeItem.shard, [shard])
+    this.shard = shard
+  }
+
+  private item(type: number, fields: readonly number[], bytes?: Uint8Array): void {
+    if (this.to + itemSize(fields, bytes) > this.block.length) {
+      this.endPiece()
+      this.block = Buffer.alloc(2 * partBytesMax)
+      this.from = 0
+      this.to = 0
+    }
+    this.to = writeItem(this.block, this.to, type, fields, bytes)
+  }
+
+  private endPiece(): void {
+    if (this.to > this.from) this.pieces.push(this.block.subarray(this.from, this.to))
+    this.from = this.to
   }
 }
 
@@ -141,9 +170,26 @@ function joinNeighbours(pieces: readonly Uint8Array[]): Uint8Array[] {
 }
 
 export function recordOf(type: number, fields: readonly number[], bytes?: Uint8Array): Buffer {
-  const words = new Int32Array(1 + fields.length + (((bytes?.length ?? 0) + 3) >> 2))
-  words.set([(words.length << 8) | type, ...fields])
-  const record = Buffer.from(words.buffer)
-  if (bytes !== undefined) record.set(bytes, (1 + fields.length) * 4)
+  const record = Buffer.alloc(itemSize(fields, bytes))
+  writeItem(record, 0, type, fields, bytes)
   return record
+}
+
+function itemSize(fields: readonly number[], bytes: Uint8Array | undefined): number {
+  return (1 + fields.length) * 4 + (((bytes?.length ?? 0) + 3) & ~3)
+}
+
+/** Returns where the item ends. */
+function writeItem(
+  to: Buffer,
+  at: number,
+  type: number,
+  fields: readonly number[],
+  bytes: Uint8Array | undefined,
+): number {
+  const size = itemSize(fields, bytes)
+  let next = to.writeInt32LE(((size / 4) << 8) | type, at)
+  for (const field of fields) next = to.writeInt32LE(field | 0, next)
+  if (bytes !== undefined) to.set(bytes, next)
+  return at + size
 }

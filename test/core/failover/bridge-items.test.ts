@@ -39,3 +39,30 @@ test('records that came together are passed on without a copy, and without those
   expect(passOn([bytes]).map(({ buffer }) => buffer === bytes.buffer)).toEqual([true])
   expect(passOn([bytes], Record.settle)).toEqual([records[0], records[2]])
 })
+
+test('requests of any size keep their order among records, and thousands of them are a few pieces', () => {
+  const writer = new ItemWriter()
+  const sizes = [...Array.from({ length: 3000 }, (_, i) => 1 + (i % 50)), 32_768, 32_769, 200_001]
+  const sent: unknown[] = []
+  const pieces: Uint8Array[] = []
+  for (const [request, size] of sizes.entries()) {
+    const payload = Buffer.alloc(size, String(request))
+    writer.control(request % 3, Record.control, request, payload)
+    sent.push([request % 3, request, String(payload)])
+    // What was taken may wait for a socket while more is written.
+    if (request === 500) pieces.push(...writer.take())
+    if (request % 1000 !== 0) continue
+    writer.record(1, records[0] as Buffer)
+    writer.meta({ meta: 'alive' })
+    sent.push([1, records[0]], 'alive')
+  }
+  pieces.push(...writer.take())
+  const got: unknown[] = []
+  new ItemReader({
+    onRecord: (shard, _, record) => got.push([shard, record]),
+    onControl: (shard, _, request, payload) => got.push([shard, request, String(payload)]),
+    onMeta: ({ meta }) => got.push(meta),
+  }).push(Buffer.concat(pieces))
+  expect(got).toEqual(sent)
+  expect(pieces.length).toBeLessThan(40)
+})
