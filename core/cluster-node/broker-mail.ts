@@ -24,10 +24,7 @@ export interface BrokerStart {
   readonly memory: SharedArrayBuffer
   /** Each connection to the thread begins with this, and a BrokerPurpose follows. */
   readonly token: Uint8Array
-  readonly keptTlsFiles: KeptTlsFiles
   readonly replication: ReplicationStart
-  /** The last leader serves until this broker is prepared, so no client waits for what it does before. */
-  readonly isStandby: boolean
   /** See LeaderHost. */
   readonly isTakeover: boolean
 }
@@ -41,8 +38,17 @@ export type BrokerPurpose =
   /** The connection stands for all shards of other leaders, towards a gateway of this broker. */
   | { readonly purpose: 'ownGateway'; readonly gateway: number }
 
+/** The node is about to lead. A standby may wait days for this, so it must do nothing before that can become stale. */
+export interface Activation {
+  readonly keptTlsFiles: KeptTlsFiles
+  /** The last leader serves until this broker is prepared, so no client waits for what it does before. */
+  readonly isHandOver: boolean
+}
+
 export type BrokerMail =
-  /** The replica has all that was ever committed, and writes are taken. This is the first mail. */
+  /** This is the first mail. */
+  | ({ readonly mail: 'activate' } & Activation)
+  /** The replica has all that was ever committed, and writes are taken. This is the second mail. */
   | ({ readonly mail: 'start' } & Handover)
   | { readonly mail: 'members'; readonly members: readonly ClusterMember[] }
   | { readonly mail: 'commitMembers'; readonly list: MemberList }
@@ -61,7 +67,7 @@ export type BrokerReport =
   | ClusterReport
   /** This list is committed. */
   | { readonly about: 'members'; readonly list: MemberList }
-  /** Its threads have loaded their code. */
+  /** It is activated, and its threads have loaded their code. */
   | { readonly about: 'prepared' }
   /** It has stopped in order. The next leader need not wait until its threads have ended. */
   | { readonly about: 'stopped' }

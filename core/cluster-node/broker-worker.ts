@@ -27,7 +27,13 @@ import type { Handover } from '../store/files/thread-storage.ts'
 import { replicationKey } from '../store/files/thread-storage.ts'
 import { reportDirectory, runNode } from '../supervisor/node.ts'
 import type { Supervisor } from '../supervisor/supervisor.ts'
-import type { BrokerMail, BrokerPurpose, BrokerReport, BrokerStart } from './broker-mail.ts'
+import type {
+  Activation,
+  BrokerMail,
+  BrokerPurpose,
+  BrokerReport,
+  BrokerStart,
+} from './broker-mail.ts'
 import { BrokerMemory } from './broker-memory.ts'
 import type { ClusterFacts } from './cluster-directory.ts'
 import {
@@ -64,7 +70,12 @@ const standIns = new ShardStandIns({
     await once(port1, 'message')
   },
 })
-void run(once(main, 'message').then(([mail]) => takeFiles(mail)))
+const activated = nextMail<Activation>()
+void run(activated.then(() => nextMail<Handover>()).then(takeFiles))
+
+async function nextMail<T>(): Promise<T> {
+  return (await once(main, 'message'))[0]
+}
 
 /** The threads are started at once, unless the cluster is new. They wait until `takeFiles` lets them go. */
 async function run(taken: Promise<ClusterFacts>): Promise<void> {
@@ -74,6 +85,7 @@ async function run(taken: Promise<ClusterFacts>): Promise<void> {
     log,
     audit: (entry) => report({ about: 'audit', entry }),
     isTakeover: start.isTakeover,
+    activated,
     listening,
     remoteShards: groups > 1 ? standIns : undefined,
     memoryNeighbours: new BrokerMemory(start.memory).neighboursOf(group),
@@ -91,8 +103,7 @@ async function run(taken: Promise<ClusterFacts>): Promise<void> {
 }
 
 async function prepare(supervisor: Supervisor, facts: ClusterFacts): Promise<void> {
-  if (start.isStandby) supervisor.tellHttp({ mail: 'loadApi' })
-  supervisor.keptTlsFiles = start.keptTlsFiles
+  if ((await activated).isHandOver) supervisor.tellHttp({ mail: 'loadApi' })
   // The main thread forwards no client before the broker is ready.
   supervisor.listen()
   // Each shard has a log, and there is one thread for the metadata.

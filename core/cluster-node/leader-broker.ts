@@ -48,7 +48,7 @@ import type { SocketLike } from './relay.ts'
 import { relay } from './relay.ts'
 import { RemoteGateways } from './remote-gateways.ts'
 
-export interface BrokerParts extends Pick<BrokerStart, 'isStandby'> {
+export interface BrokerParts {
   readonly name: string
   readonly group: number
   readonly leaders: PeerLeaders
@@ -73,7 +73,8 @@ export interface BrokerParts extends Pick<BrokerStart, 'isStandby'> {
 
 export class LeaderBroker {
   state: 'waiting' | 'starting' | 'serving' | 'stopping' | 'ended' = 'waiting'
-  /** Its threads have loaded their code. */
+  isActivated = false
+  /** It is activated, and its threads have loaded their code. */
   isPrepared = false
   private readonly parts: BrokerParts
   private readonly worker: Worker
@@ -86,7 +87,7 @@ export class LeaderBroker {
   private readonly gate: TransactionGate = TransactionGate.create()
   private applied: BlockId = feedStart
   private gateways: RemoteGateways | undefined
-  private keptTlsFiles: CertificateWatch['kept']
+  private keptTlsFiles: CertificateWatch['kept'] = {}
   private port = 0
   private shards = 0
   private isReady = false
@@ -98,10 +99,9 @@ export class LeaderBroker {
   private readonly waiting: ((others: OtherLeaders | undefined) => void)[] = []
   private leader: Leader | undefined
 
-  /** Starts the threads, which load their code and then wait for `start`. */
+  /** Starts the threads, which load their code and then wait for `activate` and `start`. */
   constructor(parts: BrokerParts) {
     this.parts = parts
-    this.keptTlsFiles = parts.certificates.kept
     const { replica } = parts.directory
     const ending = extname(import.meta.url)
     const scratch = join(parts.directory.scratch, `${parts.group}-${randomUUID()}`)
@@ -121,8 +121,6 @@ export class LeaderBroker {
         memory: parts.memory.memory,
         replication,
         token: this.token,
-        keptTlsFiles: this.keptTlsFiles,
-        isStandby: parts.isStandby,
         isTakeover: parts.hasServed(),
       } satisfies BrokerStart,
       env: { ...process.env, [nodeNameVariable]: parts.name },
@@ -143,6 +141,14 @@ export class LeaderBroker {
   /** Whether the broker waits for the feed: for the lead, or for a commit. */
   get isWaiting(): boolean {
     return this.state === 'waiting' || this.writes.isWaiting
+  }
+
+  /** See Activation. Only the first call counts. */
+  activate(isHandOver: boolean): void {
+    if (this.isActivated) return
+    this.isActivated = true
+    this.keptTlsFiles = this.parts.certificates.kept
+    this.post({ mail: 'activate', keptTlsFiles: this.keptTlsFiles, isHandOver })
   }
 
   /** `gateways`: how many nodes serve clients, which the broker has to wait for. */

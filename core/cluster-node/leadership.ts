@@ -10,8 +10,7 @@ import type { BrokerParts } from './leader-broker.ts'
 import { LeaderBroker } from './leader-broker.ts'
 import type { Replication } from './replication.ts'
 
-export interface LeadershipParts
-  extends Omit<BrokerParts, 'name' | 'isStandby' | 'hasLease' | 'onExit'> {
+export interface LeadershipParts extends Omit<BrokerParts, 'name' | 'hasLease' | 'onExit'> {
   /** The members as the broker is to know them, and as they stand in this group. */
   readonly describeMembers: (now: number) => ClusterMember[]
   readonly describeGroup: (now: number) => ClusterMember[]
@@ -36,17 +35,20 @@ const backoffMs = 3000
 const successorWaitMs = 6000
 /** A leader that is only slow must not make this node start threads again and again. */
 const suspicionPauseMs = 10_000
+/** A node starts its standby when it has followed for so long. By then, the memory of its last broker is free. */
+const standbyAfterMs = 3000
 const maintenanceMs = 1000
 const catchUpFactor = 10
 
 export class Leadership {
   /** Defined from the moment at which the node tries to take the lead. */
   broker: LeaderBroker | undefined
-  /** The broker that this node has started because the leader is about to hand over to it, or seems to have died. */
+  /** The broker that this node has started ahead of time, so that a takeover does not wait for its threads. */
   standby: LeaderBroker | undefined
   private readonly parts: LeadershipParts
   private readonly unfit: ConditionTimer = new ConditionTimer()
   private readonly stalled: ConditionTimer = new ConditionTimer()
+  private readonly lacksStandby: ConditionTimer = new ConditionTimer()
   private failedAt: number = Number.NEGATIVE_INFINITY
   private suspectedAt: number = Number.NEGATIVE_INFINITY
   private maintainedAt = 0
@@ -90,6 +92,7 @@ export class Leadership {
     const problem = own.problem ?? (mayGoOn ? undefined : 'its lease has expired')
     const unfitMs = this.unfit.observe(broker !== undefined && problem !== undefined, now)
     const stalledMs = this.stalled.observe(broker?.isWaiting === true, now)
+    this.keepStandby(own, now)
     if (broker === undefined) {
       if (shouldLead) void this.takeOver()
       else this.prepare(own, now)
@@ -162,17 +165,36 @@ export class Leadership {
     parts.onChange()
   }
 
-  /** Keeps a broker ready while the leader names this node as its successor or is silent, and until any node leads. */
+  /** With several leaders, the threads of standbys would count for the memory alarm of the groups that a node leads. */
+  private keepStandby({ inService, problem }: NodeStatus, now: number): void {
+    const { loaded, log, membership } = this.parts
+    const isWanted = loaded.config['cluster.standby'] && loaded.config['cluster.leaders'] === 1
+    const isFollowing =
+      inService && problem === undefined && membership.leaderAfter(0, now)?.serving === true
+    const isLacking = isWanted && isFollowing && (this.broker ?? this.standby) === undefined
+    if (this.lacksStandby.observe(isLacking, now) < standbyAfterMs) return
+    log.info('this node starts the threads of a broker, so that it can take over sooner')
+    this.standby = this.createBroker()
+  }
+
+  /** Keeps a broker activated while the leader names this node as its successor or is silent, and until any node leads. */
   private prepare(own: NodeStatus, now: number): void {
     const { membership } = this.parts
     const leader = membership.leaderAfter(0, now)
     if (leader === undefined) return
-    if (leader.successor === own.name) this.standby ??= this.createBroker(true)
-    else if (!membership.expectsToSucceed(leader, own, now)) this.dropStandby()
-    else if (now - this.suspectedAt > suspicionPauseMs) {
+    if (leader.successor === own.name) this.activateStandby(true)
+    else if (!membership.expectsToSucceed(leader, own, now)) {
+      if (this.standby?.isActivated) this.dropStandby()
+    } else if (now - this.suspectedAt > suspicionPauseMs) {
       this.suspectedAt = now
-      this.standby ??= this.createBroker(false)
+      this.activateStandby(false)
     }
+  }
+
+  private activateStandby(isHandOver: boolean): LeaderBroker {
+    this.standby ??= this.createBroker()
+    this.standby.activate(isHandOver)
+    return this.standby
   }
 
   private dropStandby(): void {
@@ -180,11 +202,10 @@ export class Leadership {
     this.standby = undefined
   }
 
-  private createBroker(isStandby: boolean): LeaderBroker {
+  private createBroker(): LeaderBroker {
     const { parts } = this
     return new LeaderBroker({
       ...parts,
-      isStandby,
       name: parts.plan.own.name,
       hasLease: () => parts.membership.hasLease(performance.now()),
       onExit: (code) => this.onExit(code),
@@ -197,7 +218,7 @@ export class Leadership {
     // An earlier attempt may still wait for an answer.
     if (member?.ownEpoch !== 0) return
     parts.log.info('the cluster has no leader, so this node takes over')
-    const broker = this.standby ?? this.createBroker(false)
+    const broker = this.activateStandby(false)
     this.standby = undefined
     this.broker = broker
     this.chosen = undefined

@@ -14,7 +14,7 @@ const ownSettings = [
   /^auth_ldap\.(servers|port)$|^auth_http\.\w+_path$/,
   /^(vm_memory_high_watermark|disk_free_limit|gateways|log|cluster_formation)\./,
   /^(shards|shard_thread|queue_memory_budget|max_connections|core_dumps|cluster_name)$/,
-  /^cluster\.(nodes?|secret|port|nats_server|failure_timeout)$/,
+  /^cluster\.(nodes?|secret|port|nats_server|failure_timeout|standby)$/,
 ]
 
 /** The digests are keyed, since some settings are passwords. */

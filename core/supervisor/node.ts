@@ -53,11 +53,13 @@ export interface LeaderHost {
   readonly audit: Audit
   /** The node has served clients before, so definitions that cannot be imported must not end it. */
   readonly isTakeover: boolean
+  /** Resolves when the node is about to lead. Before that, the broker only starts its threads. */
+  readonly activated: Promise<Pick<Supervisor, 'keptTlsFiles'>>
   readonly listening: readonly ListeningAddress[]
   readonly remoteShards: RemoteShards | undefined
   readonly memoryNeighbours: MemoryNeighbours
   readonly onReport: (report: ClusterReport) => void
-  /** Called when its threads have been started, and when it serves. */
+  /** Called when it has its threads and is activated, and when it serves. */
   readonly onStart: (supervisor: Supervisor) => void
   readonly onReady: (supervisor: Supervisor) => void
 }
@@ -83,9 +85,8 @@ export async function runNode(
   const auditLog = leader === undefined ? openAuditLog(asked, log) : undefined
   if (auditLog === 'unusable') return undefined
   const hasRegistry = leader?.remoteShards?.has(registryShard) !== true
-  const read = hasRegistry ? await readDefinitions(asked, leader) : undefined
-  if (read === 'unusable') return undefined
-  let definitions = read
+  let definitions = hasRegistry ? readDefinitions(asked, leader) : undefined
+  if (!leader?.isTakeover && (await definitions) === 'unusable') return undefined
   const directory = leader?.directory ?? (await openDirectory(loaded))
   if (directory === undefined) return undefined
   if (leader === undefined) reportDirectory(log, directory)
@@ -107,10 +108,11 @@ export async function runNode(
     arena: reserveArena(arenaBytes(watermarkBytes / groups, availableBytes() / groups)),
     ...threadUrls(),
     prepare: async () => {
-      const toImport = definitions
+      const toImport = await definitions
       // They can be large, and nobody needs them afterwards.
       definitions = undefined
-      const problem = toImport && (await importDefinitions(toImport, config, supervisor, log))
+      if (typeof toImport !== 'object') return undefined
+      const problem = await importDefinitions(toImport, config, supervisor, log)
       return problem !== undefined && leader?.isTakeover ? skipImport(log, problem) : problem
     },
     onReady: () => {
@@ -132,6 +134,9 @@ export async function runNode(
   if (leader === undefined) stopWithProcess(supervisor)
   TransactionGate.current().closeAtExit()
   supervisor.start()
+  if (leader !== undefined) supervisor.keptTlsFiles = (await leader.activated).keptTlsFiles
+  supervisor.alarms.start()
+  await definitions
   leader?.onStart(supervisor)
   serveBackups(directory, supervisor, log)
   if (leader === undefined)
@@ -190,6 +195,7 @@ async function readDefinitions(
   if (!loadsDefinitions(config)) return undefined
   const { readConfiguredDefinitions } = await import('./definitions-files.ts')
   const { DefinitionsError } = await import('../../shared/definitions/json-item.ts')
+  await leader?.activated
   try {
     return await readConfiguredDefinitions(config, leader?.isTakeover)
   } catch (error) {

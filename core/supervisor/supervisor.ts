@@ -226,7 +226,6 @@ export class Supervisor {
     }
     for (const plan of plans) this.addGateway(plan)
     for (const slot of this.firstGateways()) this.startGateway(slot)
-    this.alarms.start()
   }
 
   private isRemote(shard: number): boolean {

@@ -79,6 +79,11 @@ export const clusterSettings = {
     max: 60000,
     doc: 'A node that is silent for this long counts as down.',
   },
+  'cluster.standby': {
+    type: 'boolean',
+    default: true,
+    doc: 'A follower keeps the threads of a broker ready, so that it takes over sooner when the leader crashes. This costs it some of the memory that it needs as the leader. It has no effect with several `cluster.leaders`.',
+  },
   'cluster.replicate_transient': {
     type: 'enum',
     values: ['non_durable', 'all', 'none'],

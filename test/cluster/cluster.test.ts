@@ -280,6 +280,8 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
     await channel.waitForConfirms()
     const { client } = await openMqtt(follower, 'backed-up')
     await client.publishAsync('backed-up', 'kept', { qos: 1, retain: true })
+    // A standby must not be taken for the broker of a leader.
+    await cluster.until('the follower has a standby', () => follower.hasStartedStandby)
     const [backup, dataDir] = [`${cluster.folder}/backup`, `${cluster.folder}/restored`]
     expect((await runWarren(['backup', backup, '-d', follower.dataDir])).err).toContain(
       'run the backup on the leader',

@@ -91,6 +91,10 @@ export class TestNode {
     return this.child?.exitCode === null && this.child.signalCode === null
   }
 
+  get hasStartedStandby(): boolean {
+    return this.output.includes('starts the threads of a broker')
+  }
+
   start(): void {
     const [program = '', ...args] = this.command
     this.child = spawn(program, args, {

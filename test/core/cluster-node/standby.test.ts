@@ -8,16 +8,19 @@ import { Leadership } from '../../../core/cluster-node/leadership.ts'
 import { createLog } from '../../../shared/log.ts'
 
 /** The node `own` of a, b and c. All name a as the leader. */
-function nodeOf(own: string) {
+function nodeOf(own: string, config: object = {}, changes: Partial<NodeStatus> = {}) {
   const membership = new Membership(own, ['a', 'b', 'c'], 1500)
   const [maintain, stop, terminate] = [vi.fn(), vi.fn(), vi.fn()]
   const broker = { state: 'serving', post: () => {}, updateTlsFiles: () => {}, stop, terminate }
-  const createBroker = vi.fn(() => broker)
+  const activate = vi.fn(function (this: { isActivated: boolean }) {
+    this.isActivated = true
+  })
+  const createBroker = vi.fn(() => ({ ...broker, activate }))
   const leadership = new Leadership({
     membership,
     plan: { own: { name: own }, timeoutMs: 1500 },
     replication: { maintain },
-    loaded: { config: {} },
+    loaded: { config },
     log: createLog(() => {}),
     describeMembers: () => [],
     describeGroup: () => [],
@@ -30,12 +33,22 @@ function nodeOf(own: string) {
   const at = (ms: number, heard: string, isPrepared = false): string | undefined => {
     const common = { leader: 'a', timeoutMs: 1500, position: { epoch: 65, number: 1 }, isPrepared }
     const status = (name: string) =>
-      ({ ...common, name, epoch: name === 'a' ? 65 : 0 }) as NodeStatus
+      ({
+        ...common,
+        name,
+        epoch: name === 'a' ? 65 : 0,
+        inService: true,
+        serving: true,
+        ...changes,
+      }) as NodeStatus
     for (const name of heard) membership.hear(status(name), start + ms, start + ms)
     leadership.update(status(own), start + ms)
     return leadership.successor(start + ms)
   }
-  return { leadership, at, createBroker, maintain, stop, terminate }
+  const follow = (from: number, to: number): void => {
+    for (let ms = from; ms <= to; ms += 200) at(ms, 'ac')
+  }
+  return { leadership, at, follow, activate, createBroker, maintain, stop, terminate }
 }
 
 test.each([
@@ -59,6 +72,44 @@ test('a leader that is late again and again costs one standby', () => {
   }
   expect(createBroker).toHaveBeenCalledOnce()
   expect(terminate).toHaveBeenCalledOnce()
+})
+
+const withStandby = { 'cluster.standby': true, 'cluster.leaders': 1 }
+
+test('a follower keeps a standby, and activates it when it is named as the successor', () => {
+  const changes = {}
+  const { activate, createBroker, follow, terminate } = nodeOf('b', withStandby, changes)
+  follow(0, 2000)
+  expect(createBroker).not.toHaveBeenCalled()
+  follow(2000, 60_000)
+  expect(createBroker).toHaveBeenCalledOnce()
+  expect(activate).not.toHaveBeenCalled()
+  Object.assign(changes, { successor: 'b' })
+  follow(60_000, 61_000)
+  expect(activate).toHaveBeenCalledWith(true)
+  expect(createBroker).toHaveBeenCalledOnce()
+  expect(terminate).not.toHaveBeenCalled()
+})
+
+test('a standby that was activated in vain is replaced', () => {
+  const { at, createBroker, follow, terminate } = nodeOf('b', withStandby)
+  follow(0, 4000)
+  at(4900, 'c')
+  follow(5000, 9000)
+  expect(terminate).toHaveBeenCalledOnce()
+  expect(createBroker).toHaveBeenCalledTimes(2)
+})
+
+test.each([
+  ['it is turned off', { 'cluster.standby': false }, {}],
+  ['there are several leaders', { 'cluster.leaders': 3 }, {}],
+  ['it takes no clients', {}, { inService: false }],
+  ['it could not lead', {}, { problem: 'its disk has stalled' }],
+  ['another node is taking over', {}, { serving: false }],
+])('a follower starts no standby if %s', (_, config, changes) => {
+  const { createBroker, follow } = nodeOf('b', { ...withStandby, ...config }, changes)
+  follow(0, 10_000)
+  expect(createBroker).not.toHaveBeenCalled()
 })
 
 test('a leader that wakes from a freeze moves no streams', () => {

@@ -1,0 +1,81 @@
+// A standby may wait for days, and must then lead with the files and the time of that moment.
+
+import { X509Certificate } from 'node:crypto'
+import { once } from 'node:events'
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs'
+import { connect } from 'node:tls'
+import { expect, onTestFinished, test } from 'vitest'
+import { makeCertificates } from '../support/certificates.ts'
+import { announcedPorts } from '../support/listeners.ts'
+import type { TestNode } from './cluster.ts'
+import { CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
+import { lifeOfTest } from './life-of-test.ts'
+import { connectAmqp } from './publishers.ts'
+
+const isLongForm = process.env['CLUSTER_LONG'] !== undefined
+
+async function httpsFingerprint({ output }: TestNode): Promise<string> {
+  const port = announcedPorts(output).get('https')
+  const socket = connect({ host: '127.0.0.1', port, rejectUnauthorized: false })
+  onTestFinished(() => void socket.destroy())
+  await once(socket, 'secureConnect')
+  return socket.getPeerCertificate().fingerprint256
+}
+
+test.runIf(isLongForm && hasNatsServer()).each(['SIGKILL', 'SIGTERM'] as const)(
+  'after a %s of the leader, a standby has the definitions, certificate and deadlines of now',
+  { timeout: 3 * CLUSTER_PATIENCE_MS },
+  async (signal) => {
+    const cluster = new TestCluster()
+    const [certificates, renewed] = [makeCertificates('guest'), makeCertificates('guest')]
+    for (const each of [cluster, certificates, renewed]) onTestFinished(() => each.remove())
+    const definitions = `${cluster.folder}/definitions.json`
+    const define = (name: string): void =>
+      writeFileSync(
+        definitions,
+        JSON.stringify({
+          vhosts: [{ name: '/' }],
+          users: [{ name: 'guest', password: 'guest', tags: ['administrator'] }],
+          permissions: [{ user: 'guest', vhost: '/', configure: '.*', write: '.*', read: '.*' }],
+          queues: [{ name, vhost: '/', durable: true }],
+        }),
+      )
+    define('first')
+    await cluster.plan({
+      settings: [
+        'cluster.leaders=1',
+        'cluster.failure_timeout=5s',
+        `load_definitions=${definitions}`,
+        'management.ssl.local=127.0.0.1:0',
+        `ssl_options.certfile=${certificates.serverCertFile}`,
+        `ssl_options.keyfile=${certificates.serverKeyFile}`,
+      ],
+    })
+    await cluster.start()
+    const [leader, node, other] = await cluster.healthy()
+    await cluster.until(
+      'both have a standby',
+      () => node.hasStartedStandby && other.hasStartedStandby,
+    )
+
+    // The standbys are older than the TTL once a message has expired.
+    const channel = await (await connectAmqp(node.url, lifeOfTest())).createConfirmChannel()
+    const publish = (): Promise<void> => {
+      channel.sendToQueue('first', Buffer.from('fresh'), { persistent: true, expiration: 10_000 })
+      return channel.waitForConfirms()
+    }
+    const isEmpty = async () => (await channel.checkQueue('first')).messageCount === 0
+    await publish()
+    await cluster.until('the message has expired', isEmpty)
+    await publish()
+    define('second')
+    copyFileSync(renewed.serverCertFile, certificates.serverCertFile)
+    copyFileSync(renewed.serverKeyFile, certificates.serverKeyFile)
+    await leader.end(signal)
+
+    await channel.checkQueue('second')
+    expect(await isEmpty()).toBe(false)
+    const { fingerprint256 } = new X509Certificate(readFileSync(renewed.serverCertFile))
+    expect(await httpsFingerprint(node)).toBe(fingerprint256)
+  },
+)
