@@ -12,7 +12,7 @@ import { freePort, launchBroker } from './broker.ts'
 const READY_TIMEOUT_MS = 20_000
 
 /** `core/main` beside this file, in whatever form this file has. */
-const ownMain = fileURLToPath(
+export const ownMain: string = fileURLToPath(
   new URL(`../../core/main${extname(import.meta.url)}`, import.meta.url),
 )
 
