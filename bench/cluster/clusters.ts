@@ -23,7 +23,7 @@ export type Cluster = {
   /** Signals all processes of a node, as if it happened to its machine. */
   signalMachine(node: Broker, signal: NodeJS.Signals): void
   /** The median time of an append to its replicated log alone, in microseconds. */
-  timeEngine?(seconds: number): Promise<number>
+  timeEngine?(seconds: number, isRemote: boolean): Promise<number>
   /** Begins or ends the maintenance of a node. */
   setDrained?(node: Broker, isDrained: boolean): Promise<void>
 }
@@ -84,9 +84,9 @@ export async function startWarrenCluster(
   let engine: ReturnType<typeof openEngine> | undefined
   return {
     nodes,
-    timeEngine: async (seconds) => {
+    timeEngine: async (seconds, isRemote) => {
       engine ??= openEngine(natsLogin(folders[0] as string), names)
-      return (await engine)(seconds)
+      return (await engine)(seconds, isRemote)
     },
     leaderFirst: async () => {
       // A node that is revived opens its listeners a moment later.

@@ -24,24 +24,28 @@ export function natsLogin(dataDir: string): NatsLogin {
 
 /**
  * Opens streams of its own on the servers of a cluster, of which the first is led by the server that this process
- * connects to. The returned function appends for so many seconds, and gives the median in microseconds.
+ * connects to. The returned function appends for so many seconds, and gives the median in microseconds. With
+ * `isRemote` it takes the other stream, which is led by another server, as both streams of Warren's leader are.
  */
 export async function openEngine(
   login: NatsLogin,
   servers: readonly string[],
-): Promise<(seconds: number) => Promise<number>> {
+): Promise<(seconds: number, isRemote: boolean) => Promise<number>> {
   const ignore = (): void => {}
   const events = { onOffer: ignore, onNotice: ignore, onSlowStart: console.error }
   const feed = await JetStreamFeed.open({ login, name: 'bench', replicas: 3, salt: 0, ...events })
   let near: FeedStream | undefined
-  while (near === undefined) {
+  let far: FeedStream | undefined
+  while (near === undefined || far === undefined) {
     await feed.placeLeaders(servers)
     await sleep(1000)
     const infos = await Promise.all(feed.streams.map((stream) => stream.info()))
-    near = feed.streams[infos.findIndex(({ cluster }) => cluster?.leader === servers[0])]
+    const leaders = infos.map(({ cluster }) => cluster?.leader)
+    near = feed.streams[leaders.indexOf(servers[0])]
+    far = feed.streams[leaders.indexOf(servers[1])]
   }
-  const stream = near
-  return async (seconds) => {
+  return async (seconds, isRemote) => {
+    const stream = isRemote ? far : near
     const times: number[] = []
     for (const until = performance.now() + seconds * 1000; performance.now() < until; ) {
       const since = performance.now()
