@@ -2,14 +2,31 @@
 // The `warren` command. It stays tiny, so that an old Node gets a clear answer before newer syntax
 // is loaded, and so that no command loads what it does not need.
 
+import type { EarlyThread } from './supervisor/thread.ts'
+
 const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
 if (major < 20 || (major === 20 && minor < 19)) {
   process.stderr.write(`warren: needs Node.js 20.19 or newer, this is ${process.versions.node}\n`)
   process.exitCode = 1
 } else {
+  const isStart = process.argv[2] === 'start'
   // Until the broker reloads on them, the first would end it, and the second would open Node's debugger.
-  if (process.argv[2] === 'start')
-    for (const signal of ['SIGHUP', 'SIGUSR1']) process.on(signal, () => {})
+  if (isStart) for (const signal of ['SIGHUP', 'SIGUSR1']) process.on(signal, () => {})
+  const early = isStart ? startGatewayThread() : undefined
   const { runCli } = await import('./cli/cli.ts')
-  await runCli(process.argv, () => import('./cli/node-commands.ts'))
+  await runCli(process.argv, async () => {
+    const { runNodeCommand } = await import('./cli/node-commands.ts')
+    return { runNodeCommand: (args) => runNodeCommand(args, early) }
+  })
+}
+
+/** It loads its code on another processor, while this thread loads its own and reads the configuration. */
+function startGatewayThread(): EarlyThread {
+  const { Worker } = process.getBuiltinModule('node:worker_threads')
+  const ending = import.meta.url.endsWith('.ts') ? '.ts' : '.cjs'
+  const url = new URL(`../gateways/worker${ending}`, import.meta.url)
+  // If it fails, the supervisor starts another one, and reports why that fails too.
+  const worker = new Worker(url, { name: 'gateway' }).on('error', () => {})
+  worker.unref()
+  return { url, worker }
 }

@@ -18,11 +18,11 @@ export interface Served {
 
 export function runGatewayThread(
   plan: (start: GatewayStart) => Served,
+  start: GatewayStart = workerData,
   localShard?: LocalShard,
 ): void {
   assert(parentPort !== null, 'a gateway runs as a worker thread')
   const main = parentPort
-  const start = workerData as GatewayStart
   const post = (report: ThreadReport): void => {
     main.postMessage(report)
     // When the port is closed, nothing keeps the thread alive, so it ends.

@@ -7,6 +7,8 @@ import { Command, CommanderError } from 'commander'
 import { isClustered } from '../../shared/config/cluster-settings.ts'
 import type { ConfigSources, LoadedConfig } from '../config/load.ts'
 import type { RunningNode } from '../supervisor/node.ts'
+import type { EarlyThread } from '../supervisor/thread.ts'
+import { dropEarlyThread, offerEarlyThread } from '../supervisor/thread.ts'
 import type { SelfSignedOptions } from './self-signed.ts'
 import { addTestServer } from './test-server.ts'
 
@@ -19,7 +21,8 @@ interface ConfigOptions {
 }
 
 /** Runs the command that `args` ask for, and sets the exit code of the process. */
-export async function runNodeCommand(args: readonly string[]): Promise<void> {
+export async function runNodeCommand(args: readonly string[], early?: EarlyThread): Promise<void> {
+  offerEarlyThread(early)
   try {
     await program().parseAsync(args, { from: 'user' })
   } catch (error) {
@@ -169,9 +172,12 @@ function withConfigOptions(command: Command): Command {
 export async function start(options: ConfigOptions): Promise<RunningNode | undefined> {
   const loaded = await load(options)
   if (loaded === undefined) return undefined
-  if (isClustered(loaded.config)) return (await loadCluster()).runClusterNode(loaded)
+  if (isClustered(loaded.config)) {
+    dropEarlyThread()
+    return (await loadCluster()).runClusterNode(loaded)
+  }
   const { runNode } = await import('../supervisor/node.ts')
-  return runNode(loaded)
+  return runNode(loaded).finally(dropEarlyThread)
 }
 
 /** The code for clusters is a file of its own, which a single node does not load. */

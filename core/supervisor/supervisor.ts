@@ -531,7 +531,7 @@ export class Supervisor {
   listen(): void {
     if (this.mayListen) return
     this.mayListen = true
-    for (const slot of this.gateways) this.letListen(slot)
+    for (const slot of this.firstGateways()) this.letListen(slot)
   }
 
   private letListen(slot: GatewaySlot): void {
@@ -542,19 +542,23 @@ export class Supervisor {
     return this.gateways.every(({ serving }) => serving)
   }
 
-  /** The gateways for AMQP, which most clients use. The others start only when these accept clients. */
+  /** The gateways for AMQP, which most clients use. The others start when these have loaded their code. */
   private firstGateways(): readonly GatewaySlot[] {
     const amqp = this.gateways.filter(({ plan }) => plan.services.includes('amqp'))
     return amqp.length > 0 ? amqp : this.gateways
   }
 
   private startOtherGateways(): void {
-    if (this.firstGateways().some(({ serving }) => !serving)) return
-    for (const slot of this.gateways) {
-      if (slot.thread !== undefined) continue
-      this.startGateway(slot)
-      this.letListen(slot)
-    }
+    for (const slot of this.gateways) if (slot.thread === undefined) this.startGateway(slot)
+  }
+
+  /** The others listen last, so that AMQP is served when a health check is answered. */
+  private onServing(slot: GatewaySlot): void {
+    const first = this.firstGateways()
+    slot.serving = true
+    if (this.phase === 'starting' && first.includes(slot) && first.every(({ serving }) => serving))
+      for (const other of this.gateways) if (!first.includes(other)) this.letListen(other)
+    this.checkReady()
   }
 
   private onGatewayReport(slot: GatewaySlot, report: ThreadReport): void {
@@ -563,13 +567,10 @@ export class Supervisor {
     else if (report.report === 'reloadAsked') {
       this.reload()
       this.options.onClusterReport?.({ about: 'reloadTls' })
-    } else if (report.report === 'listening') {
-      this.onListening(report)
-    } else if (report.report === 'serving') {
-      slot.serving = true
-      if (this.phase === 'starting') this.startOtherGateways()
-      this.checkReady()
-    } else if (report.report === 'cluster') this.options.onClusterReport?.(report)
+    } else if (report.report === 'listening') this.onListening(report)
+    else if (report.report === 'ready' && this.phase === 'starting') this.startOtherGateways()
+    else if (report.report === 'serving') this.onServing(slot)
+    else if (report.report === 'cluster') this.options.onClusterReport?.(report)
     else this.onCommonReport(report)
   }
 

@@ -18,6 +18,25 @@ export interface Thread {
   terminate(): void
 }
 
+/** A thread that was started before its `workerData` was known, and expects that as its first message. */
+export interface EarlyThread {
+  readonly url: URL
+  readonly worker: Worker
+}
+
+let early: EarlyThread | undefined
+
+/** The next call of `startThread` with its URL takes it. */
+export function offerEarlyThread(thread: EarlyThread | undefined): void {
+  early = thread
+}
+
+/** Ends that thread, unless it was taken. */
+export function dropEarlyThread(): void {
+  void early?.worker.terminate()
+  early = undefined
+}
+
 /** Starts a thread that runs the file at `url`. `ports` are all message ports inside of `workerData`. */
 export function startThread(
   url: URL,
@@ -26,7 +45,9 @@ export function startThread(
   events: ThreadEvents,
   ports: readonly MessagePort[] = [],
 ): Thread {
-  const worker = new Worker(url, { name, workerData, transferList: [...ports] })
+  const worker =
+    takeEarlyThread(url, workerData, ports) ??
+    new Worker(url, { name, workerData, transferList: [...ports] })
   let ended = false
   const end = (cause: string | undefined): void => {
     if (ended) return
@@ -41,6 +62,21 @@ export function startThread(
     post: (mail) => worker.postMessage(mail),
     terminate: () => void worker.terminate(),
   }
+}
+
+function takeEarlyThread(
+  url: URL,
+  workerData: unknown,
+  ports: readonly MessagePort[],
+): Worker | undefined {
+  if (early?.url.href !== url.href) return undefined
+  const { worker } = early
+  early = undefined
+  const hasEnded = worker.threadId < 0
+  if (hasEnded) return undefined
+  worker.ref()
+  worker.postMessage(workerData, ports)
+  return worker
 }
 
 function describeError(error: unknown): string {

@@ -74,6 +74,14 @@ describe('the supervisor', () => {
     expect(exits).toEqual([])
   })
 
+  test('lets the other gateways listen once, when all those for AMQP serve', async () => {
+    const more = ['gateways.amqp.workers=2', 'mqtt.listeners.tcp.a=127.0.0.1:5003']
+    const { lines, ready } = run('works', ...more)
+    await eventually('it is ready', ready)
+    const order = lines.filter((line) => line.includes(' listens ')).map((line) => line.slice(0, 4))
+    expect(order).toEqual(['amqp', 'amqp', 'mqtt'])
+  })
+
   test('starts a crashed gateway again with new links, and tells the shards', async () => {
     const { lines, exits, ready } = run('gateway crashes', 'gateways.amqp.workers=2')
     await eventually('it is ready', ready)
