@@ -44,6 +44,8 @@ export class BridgeReceiver {
   private need: number
   /** Room for the entry: slab, offset and size of each piece that was taken so far. */
   private readonly extents: number[]
+  /** Where they end. To shorten the array would free its memory. */
+  private extentsEnd = 0
   /** Bytes that were written to the last piece. */
   private written: number
   /** Bytes of the entry that are still to come. */
@@ -107,7 +109,7 @@ export class BridgeReceiver {
     this.phase = Phase.words
     this.have = 0
     this.need = 4
-    this.extents.length = 0
+    this.extentsEnd = 0
   }
 
   private takeWords(chunk: ByteView): void {
@@ -158,10 +160,10 @@ export class BridgeReceiver {
   /** Copies bytes of the entry into slabs. False when no slab is free. */
   private takeEntry(chunk: ByteView): boolean {
     const { extents } = this
-    let last = extents.length - extentWords
+    let last = this.extentsEnd - extentWords
     if (last < 0 || this.written === extents[last + 2]) {
       if (!this.takeRoom()) return false
-      last = extents.length - extentWords
+      last = this.extentsEnd - extentWords
     }
     const room = (extents[last + 2] as number) - this.written
     const size = Math.min(room, chunk.size - this.chunkAt)
@@ -178,12 +180,14 @@ export class BridgeReceiver {
   private takeRoom(): boolean {
     const slabs = (this.target as BridgeTarget).slabs
     let prefix = 0
-    if (this.extents.length === 0) {
+    if (this.extentsEnd === 0) {
       const at = entryAt((this.words[0] as number) & 255)
       for (let k = 2; k < 5; k++) prefix += this.words[at + k] as number
     }
     if (!slabs.takeSome(prefix, this.left - prefix)) return false
-    this.extents.push(slabs.slab, slabs.at, slabs.size)
+    this.extents[this.extentsEnd++] = slabs.slab
+    this.extents[this.extentsEnd++] = slabs.at
+    this.extents[this.extentsEnd++] = slabs.size
     this.written = 0
     return true
   }
@@ -194,12 +198,12 @@ export class BridgeReceiver {
     const { words, extents } = this
     const count = (words[0] as number) >>> 8
     const type = (words[0] as number) & 255
-    const further = Math.max(0, extents.length - extentWords)
+    const further = Math.max(0, this.extentsEnd - extentWords)
     const index = target.lane.reserve(count + further)
     if (index < 0) return false
     const to = target.lane.ring.words
     for (let k = 0; k < count; k++) to[index + k] = words[k] as number
-    if (extents.length > 0) {
+    if (this.extentsEnd > 0) {
       const at = entryAt(type)
       to[index] = ((count + further) << 8) | type
       to[index + at] = extents[0] as number
@@ -211,7 +215,7 @@ export class BridgeReceiver {
       for (let k = 0; k < further; k++) to[index + head + k] = extents[extentWords + k] as number
     }
     target.lane.ring.commit(count + further)
-    for (let k = 0; k < extents.length; k += extentWords) {
+    for (let k = 0; k < this.extentsEnd; k += extentWords) {
       const slab = extents[k] as number
       target.onReference(slab)
       target.slabs.close(slab)

@@ -57,8 +57,9 @@ export class BridgeSender {
   private announced: number
   /** The rest of the entry that is being copied: slab, offset and size of each piece. */
   private readonly pieces: number[]
-  /** Index in `pieces` of the piece that comes next. */
+  /** Where the piece that comes next is in `pieces`, and where they end. To shorten the array would free its memory. */
   private piece: number
+  private piecesEnd = 0
   private stalled: boolean
 
   constructor(
@@ -93,7 +94,7 @@ export class BridgeSender {
       if (source !== undefined) this.drain(source)
       // If the socket was full in the middle of an entry, its ring goes on next time. Else the next
       // one does.
-      if (this.pieces.length > 0) break
+      if (this.piecesEnd > 0) break
       this.source = (this.source + 1) % this.sources.length
     }
     this.emit()
@@ -102,7 +103,7 @@ export class BridgeSender {
   /** Sends something besides records; if an entry is being copied, behind that. */
   meta(meta: BridgeMeta): void {
     this.metas.push(pack(meta))
-    if (this.pieces.length === 0) this.sendMetas()
+    if (this.piecesEnd === 0) this.sendMetas()
   }
 
   private sendMetas(): void {
@@ -165,10 +166,13 @@ export class BridgeSender {
     let size = 0
     for (let k = 2; k < 6; k++) size += words[e + k] as number
     const pieces = this.pieces
-    pieces.push(words[e] as number, words[e + 1] as number, size)
+    pieces[0] = words[e] as number
+    pieces[1] = words[e + 1] as number
+    pieces[2] = size
+    this.piecesEnd = extentWords
     for (let k = 0; k < extents * extentWords; k++) {
       const word = words[e + entryWords + k] as number
-      pieces.push(word)
+      pieces[this.piecesEnd++] = word
       if (k % extentWords === 2) pieces[2] = (pieces[2] as number) - word
     }
   }
@@ -176,8 +180,8 @@ export class BridgeSender {
   /** Copies the rest of the entry. False when the socket is full before that is done. */
   private copyEntry(): boolean {
     const { pieces } = this
-    if (pieces.length === 0) return true
-    while (this.piece < pieces.length) {
+    if (this.piecesEnd === 0) return true
+    while (this.piece < this.piecesEnd) {
       const offset = pieces[this.piece + 1] as number
       const left = pieces[this.piece + 2] as number
       if (left === 0) {
@@ -195,7 +199,7 @@ export class BridgeSender {
       pieces[this.piece + 1] = offset + size
       pieces[this.piece + 2] = left - size
     }
-    pieces.length = 0
+    this.piecesEnd = 0
     this.piece = 0
     if (this.metas.length > 0) this.sendMetas()
     return true
