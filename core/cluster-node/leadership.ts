@@ -177,7 +177,10 @@ export class Leadership {
     this.standby = this.createBroker()
   }
 
-  /** Keeps a broker activated while the leader names this node as its successor or is silent, and until any node leads. */
+  /**
+   * Keeps a broker ready while the leader names this node as its successor or is silent, and until any node leads.
+   * One that was activated in vain has to go, so a standby that is there already stays as it is for a silent leader.
+   */
   private prepare(own: NodeStatus, now: number): void {
     const { membership } = this.parts
     const leader = membership.leaderAfter(0, now)
@@ -185,7 +188,7 @@ export class Leadership {
     if (leader.successor === own.name) this.activateStandby(true)
     else if (!membership.expectsToSucceed(leader, own, now)) {
       if (this.standby?.isActivated) this.dropStandby()
-    } else if (now - this.suspectedAt > suspicionPauseMs) {
+    } else if (this.standby === undefined && now - this.suspectedAt > suspicionPauseMs) {
       this.suspectedAt = now
       this.activateStandby(false)
     }

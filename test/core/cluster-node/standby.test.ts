@@ -91,10 +91,20 @@ test('a follower keeps a standby, and activates it when it is named as the succe
   expect(terminate).not.toHaveBeenCalled()
 })
 
-test('a standby that was activated in vain is replaced', () => {
+test('a leader that is only late does not cost a follower its standby', () => {
   const { at, createBroker, follow, terminate } = nodeOf('b', withStandby)
   follow(0, 4000)
   at(4900, 'c')
+  follow(5000, 9000)
+  expect(createBroker).toHaveBeenCalledOnce()
+  expect(terminate).not.toHaveBeenCalled()
+})
+
+test('a standby that was activated in vain is replaced', () => {
+  const changes = { successor: 'b' }
+  const { createBroker, follow, terminate } = nodeOf('b', withStandby, changes)
+  follow(0, 4000)
+  changes.successor = 'c'
   follow(5000, 9000)
   expect(terminate).toHaveBeenCalledOnce()
   expect(createBroker).toHaveBeenCalledTimes(2)
