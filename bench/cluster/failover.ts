@@ -55,6 +55,8 @@ export async function measureFailover(
   await fill(channel, streamNames, streams?.messages ?? 0)
   const megabytes = (): string =>
     [other, third].map((node) => node.megabytes()?.toFixed()).join(' and ')
+  // A node that has just come back starts its standby, which must not count as the memory of the backlog.
+  if (backlog > 0) await sleep(settleMs)
   const before = megabytes()
   for (let sent = 0; sent < backlog; sent += 5000) await publish(5000)
   for (const until = performance.now() + settleMs; performance.now() < until; await sleep(10))
