@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs'
 import { relative } from 'node:path'
 
-const MOST_LINES_OF_A_FAILURE = 25
+const MOST_LINES_OF_A_FAILURE = 60
 
 // If Vitest ends early, its report is empty or cut off. The caller then goes by its exit code.
 function readReport(path) {

@@ -2,10 +2,11 @@
 
 import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdirSync, rmSync, statfsSync } from 'node:fs'
-import { expect, onTestFailed, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import type { TestNode } from './cluster.ts'
 import { CLUSTER_PATIENCE_MS, TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
+import { showLogsOnFailure } from './logs-of-failure.ts'
 import { connectAmqp } from './publishers.ts'
 
 const bodyOf = (number: number): Buffer => Buffer.alloc(500_000, `${number} `)
@@ -19,7 +20,7 @@ test.runIf(process.env['CLUSTER_MACHINES'])(
       settings: ['cluster.feed_max=1MiB', 'cluster.failure_timeout=5s', 'shards=1'],
     })
     const [other, , away] = cluster.nodes as [TestNode, TestNode, TestNode]
-    onTestFailed(() => console.log(cluster.logs().slice(-30).join('\n')))
+    showLogsOnFailure(cluster)
     onTestFinished(async () => {
       await away.killMachine()
       spawnSync('umount', ['--lazy', away.dataDir])

@@ -10,7 +10,7 @@ import { finished } from 'node:stream/promises'
 import { connect as connectTls } from 'node:tls'
 import type { ConsumeMessage, GetMessage } from 'amqplib'
 import rhea from 'rhea'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { deriveKey } from '../../core/cluster-node/cluster-plan.ts'
 import type { Issued } from '../../core/config/x509.ts'
 import { Authority } from '../../core/config/x509.ts'
@@ -22,9 +22,16 @@ import { makeCertificates } from '../support/certificates.ts'
 import { announcedPorts } from '../support/listeners.ts'
 import { main, runWarren } from '../support/run-warren.ts'
 import type { TestNode } from './cluster.ts'
-import { CLUSTER_PATIENCE_MS, hasNatsServer, secret, TestCluster } from './cluster.ts'
+import {
+  busyMachineSettings,
+  CLUSTER_PATIENCE_MS,
+  hasNatsServer,
+  secret,
+  TestCluster,
+} from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
 import { Load } from './load.ts'
+import { showLogsOnFailure } from './logs-of-failure.ts'
 import { connectAmqp, connectMqtt } from './publishers.ts'
 import { exchangeQos2 } from './qos2-traffic.ts'
 import { connectSurvivors } from './survivors.ts'
@@ -93,8 +100,7 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
     cluster = new TestCluster()
     certificates = makeCertificates('guest')
     const settings = [
-      // A busy machine must not cause a takeover. The death of a process is noticed at once all the same.
-      'cluster.failure_timeout=5s',
+      ...busyMachineSettings,
       'management.ssl.local=127.0.0.1:0',
       `ssl_options.keyfile=${certificates.serverKeyFile}`,
     ]
@@ -110,6 +116,7 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
     odd.command = [...odd.command, '--set', 'management.cors.max_age=7']
     await cluster.start()
   }, timeout)
+  beforeEach(() => showLogsOnFailure(cluster))
   afterAll(async () => {
     await cluster.remove()
     certificates.remove()

@@ -17,6 +17,20 @@ import { eventually, pause } from '../support/wait.ts'
 /** An election in JetStream takes up to 9 s, there may be several in a row, and the machine may be busy. */
 export const CLUSTER_PATIENCE_MS = 120_000
 
+/**
+ * For clusters that run beside other tests, where any process may stand still for seconds. That must neither cause a
+ * takeover nor end a login. The death of a process is noticed at once all the same.
+ */
+export const busyMachineSettings: readonly string[] = [
+  'cluster.failure_timeout=5s',
+  ...[
+    'handshake_timeout',
+    'ssl_handshake_timeout',
+    'mqtt.login_timeout',
+    'stomp.login_timeout',
+  ].map((key) => `${key}=${CLUSTER_PATIENCE_MS}`),
+]
+
 export const secret = 'only for this test cluster'
 export const natsServer: string = process.env['NATS_SERVER'] ?? 'nats-server'
 
@@ -275,7 +289,7 @@ export class TestCluster {
     )
   }
 
-  /** The lines of all nodes, by their time. */
+  /** The lines of all nodes, by their time. Of those about single connections, only timeouts are kept. */
   logs(): string[] {
     const lines = this.nodes.flatMap(({ name, output }) =>
       output
@@ -283,7 +297,9 @@ export class TestCluster {
         .filter(Boolean)
         .map((line) => `${line}  (${name})`),
     )
-    return lines.filter((line) => !/listening: | -> /.test(line)).sort()
+    return lines
+      .filter((line) => !/listening: | -> /.test(line) || /code=\w+_timeout/.test(line))
+      .sort()
   }
 
   async remove(): Promise<void> {

@@ -1,15 +1,16 @@
 // A real cluster in which each node leads a third of the shards. With CLUSTER_LEADERS=3, the long forms have that too.
 
 import type { ConfirmChannel } from 'amqplib'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { receivedQueues, sessionQueue, sharedQueue } from '../../gateways/mqtt/mapping/topic.ts'
 import { placeQueue } from '../../shared/placement.ts'
 import { runWarren } from '../support/run-warren.ts'
 import { connectAsGuest } from '../support/stream-library.ts'
 import type { TestNode } from './cluster.ts'
-import { CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
+import { busyMachineSettings, CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
 import { Load } from './load.ts'
+import { showLogsOnFailure } from './logs-of-failure.ts'
 import { connectAmqp, connectMqtt } from './publishers.ts'
 import { queueUsers } from './queue-users.ts'
 import { connectSurvivors } from './survivors.ts'
@@ -44,10 +45,11 @@ describe.skipIf(!hasNatsServer())('a cluster with three leaders', { timeout }, (
   beforeAll(async () => {
     cluster = new TestCluster()
     await cluster.plan({
-      settings: ['cluster.leaders=3', 'shards=3', 'cluster.failure_timeout=5s'],
+      settings: ['cluster.leaders=3', 'shards=3', ...busyMachineSettings],
     })
     await cluster.start()
   }, timeout)
+  beforeEach(() => showLogsOnFailure(cluster))
   afterAll(() => cluster.remove())
 
   /** The leaders by group. */

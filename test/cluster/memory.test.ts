@@ -3,12 +3,13 @@
 
 import { setMaxListeners } from 'node:events'
 import type { Channel, ChannelModel, ConsumeMessage } from 'amqplib'
-import { expect, onTestFailed, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { Random } from '../sim/random.ts'
 import { pause, within } from '../support/wait.ts'
 import type { TestNode } from './cluster.ts'
 import { CLUSTER_PATIENCE_MS, TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
+import { showLogsOnFailure } from './logs-of-failure.ts'
 import { connectAmqp, connectMqtt, publishers, routingKey } from './publishers.ts'
 
 const rounds = Number(process.env['CLUSTER_MEMORY_ROUNDS'] ?? 0)
@@ -109,7 +110,7 @@ async function fillArena({ url }: TestNode, life: AbortController): Promise<void
 
 async function startCluster(...settings: string[]): Promise<TestCluster> {
   const cluster = new TestCluster()
-  onTestFailed(() => console.log(cluster.logs().slice(-40).join('\n')))
+  showLogsOnFailure(cluster)
   onTestFinished(() => cluster.remove())
   const limit = `vm_memory_high_watermark.absolute=${watermarkBytes}`
   await cluster.plan({ settings: ['cluster.failure_timeout=10s', 'shards=3', limit, ...settings] })

@@ -17,7 +17,7 @@ import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { connect as connectTls } from 'node:tls'
 import amqp from 'amqplib'
-import { describe, expect, onTestFailed, onTestFinished, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { readFacts } from '../../core/store/files/node-directory.ts'
 import { startWarren } from '../support/broker.ts'
 import { amqpOnly, announcedPorts } from '../support/listeners.ts'
@@ -27,6 +27,7 @@ import type { TestNode } from './cluster.ts'
 import { TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
 import { Load } from './load.ts'
+import { showLogsOnFailure } from './logs-of-failure.ts'
 import { connectAmqp, connectMqtt } from './publishers.ts'
 
 const oldMain = process.env['CLUSTER_OLD_MAIN']
@@ -37,7 +38,7 @@ async function startCluster(
 ): Promise<{ cluster: TestCluster; load: Load }> {
   const cluster = new TestCluster()
   const load = new Load(cluster, 300)
-  onTestFailed(() => console.log(cluster.logs().slice(-80).join('\n')))
+  showLogsOnFailure(cluster, 80)
   onTestFinished(() => load.stop().then(() => cluster.remove()))
   await cluster.plan({ main, settings: ['cluster.failure_timeout=5s', ...more] })
   await cluster.start()
