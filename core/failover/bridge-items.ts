@@ -143,13 +143,16 @@ export class ItemWriter {
   }
 
   private item(type: number, fields: readonly number[], bytes?: Uint8Array): void {
-    if (this.to + itemSize(fields, bytes) > this.block.length) {
+    const size = (1 + fields.length) * 4 + (((bytes?.length ?? 0) + 3) & ~3)
+    if (this.to + size > this.block.length) {
       this.endPiece()
       this.block = Buffer.alloc(2 * partBytesMax)
       this.from = 0
       this.to = 0
     }
-    this.to = writeItem(this.block, this.to, type, fields, bytes)
+    const bytesAt = writeFields(this.block, this.to, type, size, fields)
+    if (bytes !== undefined) this.block.set(bytes, bytesAt)
+    this.to += size
   }
 
   private endPiece(): void {
@@ -169,27 +172,21 @@ function joinNeighbours(pieces: readonly Uint8Array[]): Uint8Array[] {
   return runs.map(({ buffer, from, to }) => Buffer.from(buffer, from, to - from))
 }
 
-export function recordOf(type: number, fields: readonly number[], bytes?: Uint8Array): Buffer {
-  const record = Buffer.alloc(itemSize(fields, bytes))
-  writeItem(record, 0, type, fields, bytes)
+export function recordOf(type: number, fields: readonly number[]): Buffer {
+  const record = Buffer.alloc((1 + fields.length) * 4)
+  writeFields(record, 0, type, record.length, fields)
   return record
 }
 
-function itemSize(fields: readonly number[], bytes: Uint8Array | undefined): number {
-  return (1 + fields.length) * 4 + (((bytes?.length ?? 0) + 3) & ~3)
-}
-
-/** Returns where the item ends. */
-function writeItem(
+/** Writes the head of an item that has `size` bytes in all. Returns where its fields end. */
+function writeFields(
   to: Buffer,
   at: number,
   type: number,
+  size: number,
   fields: readonly number[],
-  bytes: Uint8Array | undefined,
 ): number {
-  const size = itemSize(fields, bytes)
   let next = to.writeInt32LE(((size / 4) << 8) | type, at)
   for (const field of fields) next = to.writeInt32LE(field | 0, next)
-  if (bytes !== undefined) to.set(bytes, next)
-  return at + size
+  return next
 }
