@@ -99,7 +99,7 @@ export class LeaderBroker {
   private readonly waiting: ((others: OtherLeaders | undefined) => void)[] = []
   private leader: Leader | undefined
 
-  /** Starts the threads, which load their code and then wait for `activate` and `start`. */
+  /** Starts the threads, which load their code and then wait for `activate` and `start`. Throws if the system refuses a thread. */
   constructor(parts: BrokerParts) {
     this.parts = parts
     const { replica } = parts.directory
@@ -108,23 +108,29 @@ export class LeaderBroker {
     const module = fileURLToPath(new URL(`../replica/replicated-storage${ending}`, import.meta.url))
     const signal = new StartSignal().memory
     const replication = { module, folder: replicaFiles(replica), scratch, channel: scratch, signal }
+    // The thread sends its write buffer as soon as it runs, so the channel has to be open before.
     this.channel = new BroadcastChannel(replication.channel)
     this.channel.onmessage = (event) => this.writes.add((event as { data: SharedArrayBuffer }).data)
-    this.worker = new Worker(new URL(`./broker-worker${ending}`, import.meta.url), {
-      name: 'broker',
-      workerData: {
-        group: parts.group,
-        loaded: parts.loaded,
-        listening: parts.listening,
-        replica,
-        registryReplica: replicaFolder(parts.directory.path),
-        memory: parts.memory.memory,
-        replication,
-        token: this.token,
-        isTakeover: parts.hasServed(),
-      } satisfies BrokerStart,
-      env: { ...process.env, [nodeNameVariable]: parts.name },
-    })
+    try {
+      this.worker = new Worker(new URL(`./broker-worker${ending}`, import.meta.url), {
+        name: 'broker',
+        workerData: {
+          group: parts.group,
+          loaded: parts.loaded,
+          listening: parts.listening,
+          replica,
+          registryReplica: replicaFolder(parts.directory.path),
+          memory: parts.memory.memory,
+          replication,
+          token: this.token,
+          isTakeover: parts.hasServed(),
+        } satisfies BrokerStart,
+        env: { ...process.env, [nodeNameVariable]: parts.name },
+      })
+    } catch (error) {
+      this.channel.close()
+      throw error
+    }
     this.worker.on('message', (report: BrokerReport) => this.onReport(report))
     this.worker.on('error', ({ stack }) =>
       parts.log.error('the broker has failed', { code: 'internal_error', cause: stack }),

@@ -37,6 +37,8 @@ const successorWaitMs = 6000
 const suspicionPauseMs = 10_000
 /** A node starts its standby when it has followed for so long. By then, the memory of its last broker is free. */
 const standbyAfterMs = 3000
+/** The wait doubles up to this each time that a standby fails, since the machine may lack threads or memory for long. */
+const standbyAfterMaxMs = 600_000
 const maintenanceMs = 1000
 const catchUpFactor = 10
 
@@ -51,6 +53,7 @@ export class Leadership {
   private readonly lacksStandby: ConditionTimer = new ConditionTimer()
   private failedAt: number = Number.NEGATIVE_INFINITY
   private suspectedAt: number = Number.NEGATIVE_INFINITY
+  private standbyWaitMs = standbyAfterMs
   private maintainedAt = 0
   private lastMembers = ''
   /** The nodes that could take over, as this node has last seen them as the leader. */
@@ -172,9 +175,9 @@ export class Leadership {
     const isFollowing =
       inService && problem === undefined && membership.leaderAfter(0, now)?.serving === true
     const isLacking = isWanted && isFollowing && (this.broker ?? this.standby) === undefined
-    if (this.lacksStandby.observe(isLacking, now) < standbyAfterMs) return
+    if (this.lacksStandby.observe(isLacking, now) < this.standbyWaitMs) return
     log.info('this node starts the threads of a broker, so that it can take over sooner')
-    this.standby = this.createBroker()
+    this.startStandby()
   }
 
   /**
@@ -184,20 +187,38 @@ export class Leadership {
   private prepare(own: NodeStatus, now: number): void {
     const { membership } = this.parts
     const leader = membership.leaderAfter(0, now)
-    if (leader === undefined) return
-    if (leader.successor === own.name) this.activateStandby(true)
+    if (leader === undefined || this.hasFailedLately(now)) return
+    if (leader.successor === own.name) this.activateStandby(true, now)
     else if (!membership.expectsToSucceed(leader, own, now)) {
       if (this.standby?.isActivated) this.dropStandby()
     } else if (this.standby === undefined && now - this.suspectedAt > suspicionPauseMs) {
       this.suspectedAt = now
-      this.activateStandby(false)
+      this.activateStandby(false, now)
     }
   }
 
-  private activateStandby(isHandOver: boolean): LeaderBroker {
-    this.standby ??= this.createBroker()
-    this.standby.activate(isHandOver)
-    return this.standby
+  private activateStandby(isHandOver: boolean, now: number): void {
+    this.startStandby()
+    if (this.standby === undefined) this.failedAt = now
+    else this.standby.activate(isHandOver)
+  }
+
+  private startStandby(): void {
+    try {
+      this.standby ??= this.createBroker()
+    } catch (error) {
+      this.onStandbyFailed(`the system refuses a thread (${(error as Error).message})`)
+    }
+  }
+
+  private onStandbyFailed(reason: string): void {
+    this.parts.log.warn(
+      'this node goes on without a standby, and may be unable to lead: check its limits on threads, files and memory',
+      { reason },
+    )
+    this.standbyWaitMs = Math.min(2 * this.standbyWaitMs, standbyAfterMaxMs)
+    this.lacksStandby.observe(false, 0)
+    this.dropStandby()
   }
 
   private dropStandby(): void {
@@ -221,8 +242,10 @@ export class Leadership {
     // An earlier attempt may still wait for an answer.
     if (member?.ownEpoch !== 0) return
     parts.log.info('the cluster has no leader, so this node takes over')
-    const broker = this.activateStandby(false)
+    const broker = this.standby ?? this.createBroker()
+    broker.activate(false)
     this.standby = undefined
+    this.standbyWaitMs = standbyAfterMs
     this.broker = broker
     this.chosen = undefined
     this.lastMembers = ''
@@ -236,8 +259,8 @@ export class Leadership {
   private onExit(code: number): void {
     if (this.standby !== undefined) {
       // The leader then looks for another successor.
-      this.failedAt = performance.now()
-      this.dropStandby()
+      if (this.standby.isActivated) this.failedAt = performance.now()
+      this.onStandbyFailed(`it has ended with exit code ${code}`)
     } else if (code === 0) this.stepDown('its broker has stopped in order', true)
     // The same input may crash the next leader too, so ending the process could end all nodes in turn.
     else if (code === shardCrashExitCode) this.fail('a shard has crashed')

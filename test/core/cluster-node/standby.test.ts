@@ -110,6 +110,39 @@ test('a standby that was activated in vain is replaced', () => {
   expect(createBroker).toHaveBeenCalledTimes(2)
 })
 
+function refuseThread(): never {
+  throw new Error('EAGAIN')
+}
+
+test('a follower that gets no thread goes on, and tries less and less often', () => {
+  const { createBroker, follow, leadership } = nodeOf('b', withStandby)
+  createBroker.mockImplementation(refuseThread)
+  follow(0, 60_000)
+  expect(createBroker).toHaveBeenCalledTimes(4)
+  expect(leadership.hasFailedLately(performance.now())).toBe(false)
+  createBroker.mockReset()
+  follow(60_000, 100_000)
+  expect(leadership.standby).toBeDefined()
+})
+
+test('a successor that gets no thread lets the leader choose another one', () => {
+  const { createBroker, follow, leadership } = nodeOf('b', withStandby, { successor: 'b' })
+  createBroker.mockImplementation(refuseThread)
+  follow(0, 2000)
+  expect(createBroker).toHaveBeenCalledOnce()
+  expect(leadership.hasFailedLately(0)).toBe(true)
+})
+
+test.each([
+  ['is only waiting', {}, false],
+  ['is activated', { successor: 'b' }, true],
+])('a standby ends while it %s', (_, changes, hasFailed) => {
+  const { follow, leadership } = nodeOf('b', withStandby, changes)
+  follow(0, 4000)
+  leadership['onExit'](1)
+  expect([leadership.standby, leadership.hasFailedLately(0)]).toEqual([undefined, hasFailed])
+})
+
 test.each([
   ['it is turned off', { 'cluster.standby': false }, {}],
   ['there are several leaders', { 'cluster.leaders': 3 }, {}],
