@@ -1,12 +1,12 @@
 /**
- * How long `warren start` takes with a new data directory and the default protocols:
+ * How long `warren start` takes with the default protocols. Its data directory is new, or has `--queues` empty queues:
  *
- *   node dist/bench/start.js [--rounds 21] [--against-build FOLDER]
+ *   node dist/bench/start.js [--rounds 21] [--queues N] [--set KEY=VALUE]... [--against-build FOLDER]
  */
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
@@ -17,7 +17,12 @@ import { mainOfBuild, ownMain } from './peers/warren.ts'
 import { median, medianRatio } from './runner/statistics.ts'
 
 const { values } = parseArgs({
-  options: { rounds: { type: 'string', default: '21' }, 'against-build': { type: 'string' } },
+  options: {
+    rounds: { type: 'string', default: '21' },
+    queues: { type: 'string' },
+    set: { type: 'string', multiple: true, default: [] },
+    'against-build': { type: 'string' },
+  },
 })
 
 /** The lines of the log that are waited for. */
@@ -28,13 +33,38 @@ const firstRunMs = 4000
 const listeners = Object.values(serviceListeners)
   .flat()
   .filter(({ key }) => key.endsWith('.tcp'))
-  .flatMap(({ key }) => ['--set', `${key}.local=127.0.0.1:0`])
+  .map(({ key }) => `${key}.local=127.0.0.1:0`)
+
+const scratch = mkdtempSync(join(tmpdir(), 'warren-bench-'))
+process.once('exit', () => rmSync(scratch, { recursive: true }))
+
+interface Build {
+  readonly main: string
+  readonly folder: string
+  readonly rounds: number[][]
+}
+
+/** Returns the setting with which a start declares so many queues. */
+function writeDefinitions(length: number): string {
+  const file = join(scratch, 'definitions.json')
+  const queues = Array.from({ length }, (_, index) => ({
+    name: `q${index}`,
+    vhost: '/',
+    durable: true,
+  }))
+  writeFileSync(file, JSON.stringify({ vhosts: [{ name: '/' }], queues }))
+  return `load_definitions=${file}`
+}
 
 /** Returns the milliseconds until each of the milestones. */
-async function timeStart(main: string, runMs = 0): Promise<number[]> {
-  const folder = mkdtempSync(join(tmpdir(), 'warren-bench-'))
+async function timeStart(
+  { main, folder }: Build,
+  runMs = 0,
+  settings: readonly string[] = [],
+): Promise<number[]> {
+  const flags = [...listeners, ...values.set, ...settings].flatMap((each) => ['--set', each])
   const since = performance.now()
-  const child = spawn(process.execPath, [main, 'start', '--data-dir', folder, ...listeners], {
+  const child = spawn(process.execPath, [main, 'start', '--data-dir', folder, ...flags], {
     stdio: ['ignore', 'pipe', 'inherit'],
   })
   const ended = once(child, 'exit')
@@ -46,18 +76,21 @@ async function timeStart(main: string, runMs = 0): Promise<number[]> {
   await sleep(runMs)
   child.kill()
   await ended
-  rmSync(folder, { recursive: true })
+  if (values.queues === undefined) rmSync(folder, { recursive: true, force: true })
   if (times.length < milestones.length) throw new Error(`${main} has ended before it was ready`)
   return times
 }
 
 const other = values['against-build']
 const mains = other === undefined ? [ownMain] : [ownMain, mainOfBuild(other)]
-const builds = mains.map((main) => ({ main, rounds: [] as number[][] }))
-for (const main of mains) await timeStart(main, firstRunMs)
+const builds = mains.map(
+  (main, index): Build => ({ main, folder: join(scratch, `${index}`), rounds: [] }),
+)
+const firstSettings = values.queues === undefined ? [] : [writeDefinitions(Number(values.queues))]
+for (const build of builds) await timeStart(build, firstRunMs, firstSettings)
 for (let round = 0; round < Number(values.rounds); round++) {
-  for (const { main, rounds } of round % 2 === 0 ? builds : builds.toReversed())
-    rounds.push(await timeStart(main))
+  for (const build of round % 2 === 0 ? builds : builds.toReversed())
+    build.rounds.push(await timeStart(build))
 }
 for (const [index, milestone] of milestones.entries()) {
   const [ours = [], theirs] = builds.map(({ rounds }) => rounds.map((all) => all[index] as number))
