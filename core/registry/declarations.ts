@@ -278,6 +278,8 @@ export class Declarations {
     this.topology.lastId = Math.max(this.topology.lastId, lastId)
     applyChanges(changes, lastId)
     peers.askAll(state.peers, { peer: 'apply', changes, lastId }, done)
+    // Many parts come in one turn, and the other shards need not wait for the last one.
+    for (const peer of state.peers) peer?.lane.flush()
   }
 
   /** Stores that the node has its first vhost and user. Calls `done` when that is on disk. */

@@ -94,7 +94,13 @@ export class ShardRequests {
 
   /** Asks all `peers`, and calls `onAll` when the last one has answered, or at once if there are none. */
   askAll(peers: readonly (PeerLink | undefined)[], op: PeerOp, onAll: () => void): void {
-    forAll(peers, (peer, done) => (peer === undefined ? done() : this.ask(peer, op, done)), onAll)
+    let payload: Uint8Array | undefined
+    const askOne = (peer: PeerLink | undefined, done: () => void): void => {
+      if (peer === undefined) return done()
+      payload ??= pack(op)
+      peer.lane.control(Record.control, this.waiting.add(done), payload)
+    }
+    forAll(peers, askOne, onAll)
   }
 
   onReply(request: number, payload: Uint8Array): void {
