@@ -5,16 +5,24 @@ import { changedBuild } from '../crash/broken-build.ts'
 import { TestCluster } from './cluster.ts'
 import { Load } from './load.ts'
 
+/** A sync of the log returns while its writes are only in the memory of the leader. */
+const confirmingTooEarly = () =>
+  changedBuild(
+    'core/replica/replicated-storage',
+    /sync: \(handle\) => (?=pending\.commitFor\(fileOf\(handle\)\.name\))/,
+    '$&fileOf(handle).name.endsWith(".wal") || ',
+  )
+
+// The long form is run only by hand, so nobody else would notice that it no longer fits the code.
+test('the mistake can be put into the build', () => {
+  expect(() => confirmingTooEarly().remove()).not.toThrow()
+})
+
 test.skipIf(!process.env['CLUSTER_LONG'])(
   'a build that confirms too early is caught',
   { timeout: 0 },
   async () => {
-    // A sync of the log returns while its writes are only in the memory of the leader.
-    const broken = changedBuild(
-      'core/replica/replicated-storage',
-      /sync: \(\) => buffer\.commit\(\)/,
-      'sync: (fd) => pathOf(fd).endsWith(".wal") || buffer.commit()',
-    )
+    const broken = confirmingTooEarly()
     const cluster = new TestCluster()
     const load = new Load(cluster, 50)
     onTestFinished(() =>

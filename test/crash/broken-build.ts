@@ -23,16 +23,16 @@ export function brokenBuild(): Build {
 
 /** Copies what was built, with a change in one bundle. */
 export function changedBuild(bundle: string, pattern: RegExp, replacement: string): Build {
+  const file = `${bundle}.cjs`
+  const right = readFileSync(join(dist, file), 'utf8')
+  const wrong = right.replace(pattern, replacement)
+  if (wrong === right) throw new Error(`${file} is not as this test knows it`)
   // Beside the right one, so that it finds the same packages.
   const folder = mkdtempSync(join(dist, 'broken-'))
   for (const part of ['core', 'gateways', 'libraries', 'shared']) {
     cpSync(join(dist, part), join(folder, part), { recursive: true })
   }
-  const file = join(folder, `${bundle}.cjs`)
-  const right = readFileSync(file, 'utf8')
-  const wrong = right.replace(pattern, replacement)
-  if (wrong === right) throw new Error(`${file} is not as this test knows it`)
-  writeFileSync(file, wrong)
+  writeFileSync(join(folder, file), wrong)
   return {
     main: join(folder, 'core/main.js'),
     remove: () => rmSync(folder, { recursive: true, force: true }),
