@@ -53,6 +53,8 @@ const listenerKeys = {
   metrics: 'prometheus.tcp',
 } as const
 
+const endSignals = ['SIGINT', 'SIGTERM'] as const
+
 type Ports = Record<keyof typeof listenerKeys | 'cluster', number>
 
 /** Where a node runs: its address, and the words that run a command there. */
@@ -182,6 +184,7 @@ export class TestCluster {
     this.options = options
     for (const letter of ['a', 'b', 'c']) await this.add(letter)
     process.once('exit', this.killAll)
+    for (const signal of endSignals) process.once(signal, this.onSignal)
   }
 
   /** Prepares one more node, and names it in the settings of all. */
@@ -305,7 +308,14 @@ export class TestCluster {
   async remove(): Promise<void> {
     await Promise.all(this.nodes.map((node) => node.killMachine()))
     process.off('exit', this.killAll)
+    for (const signal of endSignals) process.off(signal, this.onSignal)
     rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 })
+  }
+
+  /** The nodes have process groups of their own, so Ctrl-C and `timeout` would leave them running. */
+  private readonly onSignal = (signal: NodeJS.Signals): void => {
+    this.killAll()
+    process.kill(process.pid, signal)
   }
 
   private readonly killAll = (): void => {
