@@ -6,7 +6,7 @@ import { Socket } from 'node:net'
 import { Bridge } from '../shared/bus/bridge.ts'
 import { createBridgedStart } from '../shared/bus/bridge-memory.ts'
 import type { BridgeMeta, BridgeStart } from '../shared/bus/bridge-wire.ts'
-import { decodeBridgeStart } from '../shared/bus/bridge-wire.ts'
+import { decodeBridgeStart, silentNodeExitCode } from '../shared/bus/bridge-wire.ts'
 import { Doorbell } from '../shared/bus/doorbell.ts'
 import { NodeWord } from '../shared/bus/link.ts'
 import type { GatewayMail, GatewayStart, ThreadReport } from '../shared/bus/mail.ts'
@@ -127,7 +127,7 @@ function readStart(): Promise<{ readonly start: BridgeStart; readonly rest: Buff
 /** If the node hangs, as on a stalled disk, its clients have to be disconnected in order to try another node. */
 function expectHeartbeat(ms: number): void {
   clearTimeout(heartbeatTimer)
-  heartbeatTimer = setTimeout(() => socket.isPaused() || process.exit(1), ms)
+  heartbeatTimer = setTimeout(() => socket.isPaused() || process.exit(silentNodeExitCode), ms)
 }
 
 function setAlarms(local: GatewayStart, meta: Extract<BridgeMeta, { meta: 'alarms' }>): void {

@@ -47,7 +47,7 @@ export class ClientService {
     try {
       this.startGateway()
     } catch (error) {
-      this.restartLater(error as Error)
+      this.restartLater((error as Error).message)
     }
   }
 
@@ -63,14 +63,14 @@ export class ClientService {
     }
     const gateway = new NodeGateway({ ...this.parts, onServing })
     this.gateway = gateway
-    void gateway.ended.then((failure) => isCurrent() && this.restartLater(failure))
+    void gateway.ended.then((cause) => isCurrent() && this.restartLater(cause))
   }
 
-  private restartLater(failure: Error | undefined): void {
+  private restartLater(cause: string): void {
     this.isOpen = false
-    const what = failure === undefined ? 'has ended' : `has failed (${failure.message})`
-    this.parts.log.error(`the gateway ${what}, starting it again in ${restartMs} ms`, {
+    this.parts.log.error(`the gateway has ended, starting it again in ${restartMs} ms`, {
       code: 'gateway_crashed',
+      cause,
     })
     this.restart = setTimeout(() => this.tryStart(), restartMs)
   }

@@ -4,7 +4,7 @@
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
-import { encodeBridgeStart } from '../../shared/bus/bridge-wire.ts'
+import { encodeBridgeStart, silentNodeExitCode } from '../../shared/bus/bridge-wire.ts'
 import type { GatewayMail, ThreadReport } from '../../shared/bus/mail.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import { protocolNames } from '../../shared/config/services.ts'
@@ -42,8 +42,8 @@ const stopMs = 3600
 const replicaWaitMs = 15_000
 
 export class NodeGateway {
-  /** Resolves when the process has ended, or with the error if it could not be started. */
-  readonly ended: Promise<Error | undefined>
+  /** Resolves with the cause when the process has ended or could not be started. */
+  readonly ended: Promise<string>
   private readonly parts: GatewayParts
   private readonly child: ChildProcess
   private readonly uplinks: GatewayUplinks
@@ -66,8 +66,11 @@ export class NodeGateway {
     const heartbeats = setInterval(() => this.beat(socket, ms), ms / beatsPerTimeout)
     this.ended = once(child, 'exit')
       .then(
-        () => undefined,
-        (error: Error) => error,
+        ([code, signal]) =>
+          code === silentNodeExitCode
+            ? `the node has stood still for more than ${ms} ms`
+            : (signal ?? `exit code ${code}`),
+        ({ message }: Error) => message,
       )
       .finally(() => {
         clearInterval(timer)

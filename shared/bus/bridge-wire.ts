@@ -92,3 +92,6 @@ export function decodeBridgeStart(
   if (bytes.length < end) return undefined
   return { start: unpack<BridgeStart>(bytes.subarray(4, end)), rest: bytes.subarray(end) }
 }
+
+/** A gateway's process ends with this code when the heartbeats of its node have stopped (EX_TEMPFAIL of sysexits.h). */
+export const silentNodeExitCode = 75
