@@ -173,6 +173,12 @@ export class TestNode {
   }
 }
 
+async function allAccept(nodes: readonly TestNode[]): Promise<boolean> {
+  return (await Promise.all(nodes.map(({ ports, host }) => accepts(ports.amqp, host)))).every(
+    Boolean,
+  )
+}
+
 export class TestCluster {
   readonly nodes: TestNode[] = []
   readonly folder: string = mkdtempSync(join(tmpdir(), 'warren-cluster-test-'))
@@ -222,9 +228,7 @@ export class TestCluster {
     await this.until('the nodes listen', async () => {
       const ended = this.nodes.find(({ isRunning }) => !isRunning)
       if (ended !== undefined) throw new Error(`${ended.name} has ended:\n${ended.output}`)
-      return (
-        await Promise.all(this.nodes.map(({ ports, host }) => accepts(ports.amqp, host)))
-      ).every(Boolean)
+      return allAccept(this.nodes)
     })
     await this.healthy()
   }
@@ -232,7 +236,7 @@ export class TestCluster {
   /** Waits until all of `nodes` are up to date and take clients. Returns them with the leader first. */
   healthy(nodes: readonly TestNode[] = this.nodes): Promise<[TestNode, TestNode, TestNode]> {
     return this.until('the nodes are healthy', async () => {
-      for (const node of nodes) if (!(await accepts(node.ports.amqp, node.host))) return undefined
+      if (!(await allAccept(nodes))) return undefined
       const seen = await nodes[0]
         ?.api('/nodes')
         .then((answer) => answer.json())
@@ -246,7 +250,10 @@ export class TestCluster {
       )
       const sorted = fit.flatMap(({ name }) => nodes.filter((node) => node.name === name))
       const isWhole = sorted.length === nodes.length && sorted[0]?.name === seen[0].name
-      return isWhole ? (sorted as [TestNode, TestNode, TestNode]) : undefined
+      // A gateway that wakes from a long freeze still accepts for a moment before it ends.
+      return isWhole && (await allAccept(nodes))
+        ? (sorted as [TestNode, TestNode, TestNode])
+        : undefined
     })
   }
 

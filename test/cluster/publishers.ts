@@ -48,7 +48,11 @@ export async function connectMqtt(
   client.on('error', () => {}).on('close', () => life.abort())
   client.on('message', onMessage)
   life.signal.addEventListener('abort', () => client.end(true))
-  await new Promise((resolve) => client.once('connect', resolve))
+  await new Promise((resolve, reject) => {
+    const onClose = () =>
+      reject(new Error(`MQTT on ${host}:${ports.mqtt} has closed before CONNACK`))
+    client.once('connect', resolve).once('close', onClose)
+  })
   return client
 }
 

@@ -8,6 +8,7 @@ import { pause } from '../support/wait.ts'
 import type { TestNode } from './cluster.ts'
 import { CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
+import { showLogsOnFailure } from './logs-of-failure.ts'
 import { connectMqtt } from './publishers.ts'
 import { Qos2Device } from './qos2-device.ts'
 import { connectDurably } from './subscribers.ts'
@@ -16,10 +17,11 @@ import { visits } from './visits.ts'
 const rounds = 3
 const isWanted = process.env['CLUSTER_LONG'] !== undefined && hasNatsServer()
 
-async function start(leaders: number): Promise<TestCluster> {
+async function start(leaders: number, ...settings: string[]): Promise<TestCluster> {
   const cluster = new TestCluster()
+  showLogsOnFailure(cluster)
   onTestFinished(() => cluster.remove())
-  await cluster.plan({ settings: [`cluster.leaders=${leaders}`, 'shards=3'] })
+  await cluster.plan({ settings: [`cluster.leaders=${leaders}`, 'shards=3', ...settings] })
   await cluster.start()
   return cluster
 }
@@ -155,7 +157,8 @@ describe.runIf(isWanted).each([1, 3])(
     test.each(['before', 'after'])(
       'a node that wakes up does not retain the will of a client that has moved on %s a takeover',
       async (when) => {
-        const cluster = await start(leaders)
+        // The client id is free 10 s after this timeout. A gateway ends, and takes the will with it, after four of them.
+        const cluster = await start(leaders, 'cluster.failure_timeout=7s')
         const [leader, follower, other] = await cluster.spreadLeaders()
         const frozen = when === 'after' ? leader : follower
         const will = { topic: 'status', payload: Buffer.from('offline'), retain: true }
@@ -175,6 +178,7 @@ describe.runIf(isWanted).each([1, 3])(
         const reader = await connectMqtt(frozen, lifeOfTest(), {}, (_, body) => got.push(`${body}`))
         await reader.subscribeAsync('status')
         expect(await cluster.until('the status comes', () => got[0])).toBe('online')
+        expect(frozen.output).not.toContain('gateway_crashed')
       },
     )
   },
