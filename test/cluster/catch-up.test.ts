@@ -47,7 +47,7 @@ test.runIf(process.env['CLUSTER_MACHINES'])(
     execFileSync('fallocate', ['--length', String(bavail * bsize - 100e6), filler])
     away.start()
     await cluster.until('the status tells what is missing', async () =>
-      /no room for a copy of the data \(the disk has \d+ MB free, but \D*\d+ MB/.test(
+      /no room for a copy of the data \(the disk has \d+ MB free, but at least \d+ MB/.test(
         await (await other.api('/nodes')).text(),
       ),
     )

@@ -299,7 +299,7 @@ export class TestCluster {
     )
   }
 
-  /** The lines of all nodes, by their time. Of those about single connections, only timeouts are kept. */
+  /** The lines of all nodes, by their time. Of those about single connections, only timeouts and internal errors are kept. */
   logs(): string[] {
     const lines = this.nodes.flatMap(({ name, output }) =>
       output
@@ -308,7 +308,9 @@ export class TestCluster {
         .map((line) => `${line}  (${name})`),
     )
     return lines
-      .filter((line) => !/listening: | -> /.test(line) || /code=\w+_timeout/.test(line))
+      .filter(
+        (line) => !/listening: | -> /.test(line) || /code=(\w+_timeout|internal_error)/.test(line),
+      )
       .sort()
   }
 
