@@ -3,6 +3,7 @@
 //
 //   [0] how many words of ops wait for the main thread; 0 while the buffer belongs to its thread   [1..] ops
 
+import { createMappedMemory } from '../../shared/bytes/mapped-memory.ts'
 import type { FileOp } from './file-op.ts'
 import { encodeOp, splitOps, wordsOfOp } from './file-op.ts'
 
@@ -11,8 +12,8 @@ const bufferBytes = 4 * 1024 * 1024
 
 /** The end of the thread that writes. */
 export class WriteBuffer {
-  readonly memory: SharedArrayBuffer = new SharedArrayBuffer(bufferBytes)
-  private readonly words: Int32Array = new Int32Array(this.memory)
+  readonly memory: SharedArrayBuffer = createMappedMemory(bufferBytes)
+  private readonly words: Int32Array = new Int32Array(this.memory, 0, bufferBytes / 4)
   private end = 1
 
   add(op: FileOp): void {
@@ -50,7 +51,7 @@ export class WriteBuffers {
   }
 
   add(memory: SharedArrayBuffer): void {
-    const words = new Int32Array(memory)
+    const words = new Int32Array(memory, 0, bufferBytes / 4)
     this.buffers.push(words)
     void this.take(words)
   }

@@ -6,6 +6,8 @@
 //   row 1    sums of the counters of rows that are closed
 //   others   [id, gauge, ..., counter, ...]; id 0: free
 
+import { createMappedMemory } from '../bytes/mapped-memory.ts'
+
 /** What the columns of a table are: first the id, then gauges, then from `counters` on what only goes up. */
 export interface CounterLayout {
   readonly width: number
@@ -21,7 +23,7 @@ export interface CounterMemory extends CounterLayout {
 }
 
 export function createCounters(layout: CounterLayout, rows: number): CounterMemory {
-  return { ...layout, data: new SharedArrayBuffer((rows + firstRow) * layout.width * 8) }
+  return { ...layout, data: createMappedMemory((rows + firstRow) * layout.width * 8) }
 }
 
 export const firstRow = 2
@@ -35,7 +37,7 @@ export class CounterTable {
   private readonly free: number[]
 
   constructor({ counters, data, width }: CounterMemory) {
-    this.values = new Float64Array(data)
+    this.values = new Float64Array(data, 0, data.byteLength / 8)
     this.width = width
     this.counters = counters
     this.free = []
@@ -83,7 +85,7 @@ export class CounterReader {
   private readonly rows: Map<number, number>
 
   constructor({ data, width }: CounterMemory) {
-    this.values = new Float64Array(data)
+    this.values = new Float64Array(data, 0, data.byteLength / 8)
     this.width = width
     this.ids = []
     this.rows = new Map()

@@ -3,6 +3,7 @@
 // times cheaper than one after growing it.
 
 import { basename, dirname, join } from 'node:path'
+import { createMappedMemory } from '../../../shared/bytes/mapped-memory.ts'
 import type { Disk } from '../files/disk.ts'
 import { placeMark } from '../files/disk.ts'
 import { logMark } from '../files/layout.ts'
@@ -111,7 +112,7 @@ export class WalFiles {
     this.spares = [...start.spares]
     this.isBackedUp = start.isBackedUp
     this.isReplicated = start.isReplicated === true
-    this.zeros = Buffer.alloc(growthBytes)
+    this.zeros = Buffer.from(createMappedMemory(growthBytes), 0, growthBytes)
     this.number = start.file - 1
     this.sequence = start.sequence
     this.durable = start.sequence
