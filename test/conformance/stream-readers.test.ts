@@ -3,9 +3,9 @@
 // here; as large as the environment says, with figures on stderr:
 //   WARREN_STREAM_BYTES=10e9 WARREN_STREAM_READERS=1000 npx vitest run --config test/vitest.config.ts stream-readers
 
-import { readFileSync } from 'node:fs'
 import type { Channel, ConfirmChannel, ConsumeMessage } from 'amqplib'
 import { expect, it } from 'vitest'
+import { ownResidentBytes } from '../support/process-tree.ts'
 import { describeBrokers, PROFILES } from '../support/profiles.ts'
 import { eventually } from '../support/wait.ts'
 
@@ -20,11 +20,6 @@ const growthBytesMax = 300e6
 /** Of a publisher that waits for each confirm, while everybody reads; a quiet machine is far below. */
 const confirmMsMax = 5000
 const channelsPerConnection = 100
-
-function residentBytes(pid: number): number {
-  const line = /VmRSS:\s+(\d+) kB/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))
-  return Number(line?.[1] ?? 0) * 1024
-}
 
 describeBrokers(
   'many readers of a stream',
@@ -44,7 +39,7 @@ describeBrokers(
       }
       await publisher.waitForConfirms()
       const pid = use().broker.process?.pid ?? 0
-      const before = residentBytes(pid)
+      const before = ownResidentBytes(pid)
       const readers: Reader[] = []
       for (let i = 0; i < readerCount; i++) {
         if (i % channelsPerConnection === 0) connection = await use().connect()
@@ -60,7 +55,7 @@ describeBrokers(
       await eventually(
         'all have read enough',
         () => {
-          most = Math.max(most, residentBytes(pid))
+          most = Math.max(most, ownResidentBytes(pid))
           return readers.every(({ taken }) => taken.length >= readEach)
         },
         timeout / 2,

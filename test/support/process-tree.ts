@@ -17,9 +17,12 @@ export function childrenOf(pid: number): number[] {
 
 /** Resident memory of a process and everything below it, in bytes. Shared pages count once each. */
 export function residentBytes(pid: number): number {
+  return childrenOf(pid).reduce((sum, child) => sum + residentBytes(child), ownResidentBytes(pid))
+}
+
+export function ownResidentBytes(pid: number): number {
   const kib = /^VmRSS:\s+(\d+) kB$/m.exec(readOrEmpty(`/proc/${pid}/status`))?.[1] ?? '0'
-  const below = childrenOf(pid).reduce((sum, child) => sum + residentBytes(child), 0)
-  return Number(kib) * 1024 + below
+  return Number(kib) * 1024
 }
 
 function tasksOf(pid: number): string[] {
