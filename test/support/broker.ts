@@ -125,6 +125,8 @@ async function startFollower(options: StartOptions): Promise<Broker> {
     `cluster.secret=secret of ${folder}`,
     `cluster.nats_server=${process.env['NATS_SERVER'] ?? 'nats-server'}`,
     'cluster.failure_timeout=10s',
+    // A standby would start in the middle of a test that measures the memory of the follower.
+    'cluster.standby=false',
     ...leadersSetting,
     ...(options.settings ?? []),
   ]
