@@ -6,3 +6,11 @@ export interface ListeningAddress {
   readonly address: string
   readonly port: number
 }
+
+export function listeningLine({ address, port, protocol }: ListeningAddress): string {
+  return `listening: ${protocol} on ${formatAddress(address, port)}`
+}
+
+function formatAddress(address: string, port: number): string {
+  return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`
+}

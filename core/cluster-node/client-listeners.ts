@@ -9,9 +9,9 @@ import type { ListenerRow } from '../../shared/config/services.ts'
 import { listenerHost, serviceListeners } from '../../shared/config/services.ts'
 import type { ListenerAddress } from '../../shared/config/setting.ts'
 import type { ListeningAddress } from '../../shared/listening-address.ts'
+import { listeningLine } from '../../shared/listening-address.ts'
 import type { Log } from '../../shared/log.ts'
 import { TokenBucket } from '../../shared/token-bucket.ts'
-import { listeningLine } from '../supervisor/supervisor.ts'
 import { ForwardQueue } from './forward-queue.ts'
 
 export interface ListenerParts {

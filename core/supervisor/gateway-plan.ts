@@ -72,3 +72,8 @@ export function describeShardThreads(config: Config): string {
 function sharesShard(config: Config, isolation: GatewayPlan['isolation']): boolean {
   return config.shard_thread === 'shared' && isolation === 'thread'
 }
+
+/** Whether a gateway tells its clients about the node. */
+export function showsNode({ services }: GatewayPlan): boolean {
+  return services.includes('http')
+}

@@ -24,6 +24,7 @@ import type {
 import { wallNow } from '../../shared/bus/wall-clock.ts'
 import type { ClusterReport } from '../../shared/cluster.ts'
 import type { ListeningAddress } from '../../shared/listening-address.ts'
+import { listeningLine } from '../../shared/listening-address.ts'
 import type { ErrorFields } from '../../shared/log.ts'
 import { registryShard } from '../../shared/placement.ts'
 import type { KeptTlsFiles } from '../../shared/tls-check.ts'
@@ -34,7 +35,7 @@ import type { AlarmOptions } from './alarms.ts'
 import { Alarms } from './alarms.ts'
 import { Backoff } from './backoff.ts'
 import type { GatewayPlan } from './gateway-plan.ts'
-import { linksPlan, planGateways } from './gateway-plan.ts'
+import { linksPlan, planGateways, showsNode } from './gateway-plan.ts'
 import type { DiskFacts } from './shard-starts.ts'
 import { shardStarts } from './shard-starts.ts'
 import type { Thread, ThreadEvents } from './thread.ts'
@@ -671,23 +672,10 @@ export class Supervisor {
   }
 }
 
-/** Whether a gateway tells its clients about the node. */
-function showsNode({ services }: GatewayPlan): boolean {
-  return services.includes('http')
-}
-
 function bellOf({ bells, shard }: ShardStart): SharedArrayBuffer {
   return bells[shard] as SharedArrayBuffer
 }
 
 function portsOf(start: ShardStart): MessagePort[] {
   return start.metadata === undefined ? [] : [start.metadata]
-}
-
-export function listeningLine({ address, port, protocol }: ListeningAddress): string {
-  return `listening: ${protocol} on ${formatAddress(address, port)}`
-}
-
-function formatAddress(address: string, port: number): string {
-  return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`
 }
