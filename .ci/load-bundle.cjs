@@ -21,6 +21,12 @@ const flags = [process.env.NODE_OPTIONS, ...process.execArgv]
   .replace(/--(import|require)[ =]\S+|\s/g, '')
 const cacheFolder = join(dist, 'code-cache', `${process.version}-${process.arch}-${crc32(flags)}`)
 
+/**
+ * These get all their functions compiled ahead. No start could complete their caches: the threads of shards and logs
+ * may never run a timer, and the code of a takeover is first called when clients are already waiting.
+ */
+const eagerBundles = /^core\/(cluster-node|shard|store)\//
+
 const modules = new Map([[__filename, module]])
 
 /** Like `require` for the bundle at `path`, which is absolute or relative to dist/. */
@@ -45,10 +51,24 @@ exports.load = function load(path) {
   return bundle.exports
 }
 
-/** Writes a cache without running the bundle. Unless it `isFinal`, the first start replaces it with a better one. */
-exports.precompile = (path, isFinal) => compile(resolve(dist, path)).save(isFinal)
+/** Writes a cache without running the bundle. Unless it `isFinal`, the first start may replace it with a better one. */
+exports.precompile = (path, isFinal) => {
+  if (eagerBundles.test(path)) compile(resolve(dist, path), compileEagerly).save(true)
+  else compile(resolve(dist, path)).save(isFinal)
+}
 
-function compile(filename) {
+/** The flag holds for all threads of the process, so a running broker must not do this. */
+function compileEagerly(code, { filename }) {
+  const { setFlagsFromString } = require('node:v8')
+  setFlagsFromString('--no-lazy')
+  try {
+    return new Script(code, { filename })
+  } finally {
+    setFlagsFromString('--lazy')
+  }
+}
+
+function compile(filename, createScript = (code, options) => new Script(code, options)) {
   const stored = fs.readFileSync(filename)
   // The container image has its bundles compressed.
   const source = filename.endsWith('.br') ? brotliDecompressSync(stored) : stored
@@ -58,7 +78,7 @@ function compile(filename) {
     relative(dist, filename).replaceAll(sep, '-').replace(/\w+$/, 'bin'),
   )
   const cache = readCache(path, sourceSum)
-  const script = new Script(
+  const script = createScript(
     `(function (exports, require, module, __filename, __dirname) {${source}\n})`,
     { filename, cachedData: cache?.subarray(dataAt) },
   )

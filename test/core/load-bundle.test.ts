@@ -1,5 +1,6 @@
 // The code cache must never change what runs.
 
+import { execFileSync } from 'node:child_process'
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
@@ -52,4 +53,19 @@ it('a cache that cannot be written is no error', () => {
   writeFileSync(join(dist, 'code-cache'), '')
   expect(start()).toEqual(['old', true])
   expect(start()).toEqual(['old', true])
+})
+
+it('the build leaves a shard nothing to compile, while other bundles wait for their first start', () => {
+  writeFileSync(join(dist, 'bundle.cjs'), 'module.exports = function takeOver() { return 1 }')
+  cpSync(join(dist, 'bundle.cjs'), join(dist, 'core/shard/bundle.cjs'))
+  // V8 prints the bytecode of that function when it compiles it.
+  const flags = ['--print-bytecode', '--print-bytecode-filter=takeOver']
+  const compilesIn = (call: string): boolean => {
+    writeFileSync(join(dist, 'main.cjs'), `require('./shared/load-bundle.cjs').${call}`)
+    return execFileSync(process.execPath, [...flags, join(dist, 'main.cjs')]).includes('takeOver')
+  }
+  const atBuildAndCall = (path: string) =>
+    [`precompile('${path}')`, `load('${path}')()`].map(compilesIn)
+  expect(atBuildAndCall('core/shard/bundle.cjs')).toEqual([true, false])
+  expect(atBuildAndCall('bundle.cjs')).toEqual([false, true])
 })
