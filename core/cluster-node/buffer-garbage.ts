@@ -3,10 +3,7 @@
 // Collecting only the young objects early takes a fraction of that time and memory.
 
 import { setTimeout as delay } from 'node:timers/promises'
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
-
-type Collect = (options?: { readonly type: 'minor' }) => void
+import { collectAllObjects, collectYoungObjects } from '../../shared/garbage.ts'
 
 /** A collection takes half a millisecond however little it finds. V8 itself would wait for about 8 MB. */
 const bytesMax: number = 4 * 1024 * 1024
@@ -16,13 +13,16 @@ const afterTakeoverMs = 2000
 const sweepMs = 500
 
 let bytes = 0
-let collect: Collect | undefined
 
 /** So many bytes have passed through this thread. */
 export function countPassedBytes(count: number): void {
   if (bytes >= bytesMax) return
   bytes += count
-  if (bytes >= bytesMax) setImmediate(collectYoungObjects)
+  if (bytes < bytesMax) return
+  setImmediate(() => {
+    bytes = 0
+    collectYoungObjects()
+  })
 }
 
 /**
@@ -31,26 +31,6 @@ export function countPassedBytes(count: number): void {
  */
 export async function freeSharedMemory(): Promise<void> {
   await delay(afterTakeoverMs, undefined, { ref: false })
-  collectGarbage('major')
+  collectAllObjects()
   await delay(sweepMs, undefined, { ref: false })
-}
-
-function collectYoungObjects(): void {
-  bytes = 0
-  collectGarbage('minor')
-}
-
-function collectGarbage(type: 'minor' | 'major'): void {
-  collect ??= (globalThis.gc as Collect | undefined) ?? exposeCollector()
-  // With any argument, Node.js 20 collects only the young objects.
-  if (type === 'minor') collect({ type })
-  else collect()
-}
-
-function exposeCollector(): Collect {
-  setFlagsFromString('--expose-gc')
-  const exposed = runInNewContext('gc')
-  // Cached code of threads that start later is accepted only with the flags that it was compiled with.
-  setFlagsFromString('--no-expose-gc')
-  return exposed
 }

@@ -13,6 +13,7 @@ import { BroadcastChannel, MessageChannel, Worker } from 'node:worker_threads'
 import type { Audit } from '../../shared/audit.ts'
 import type { ClientOrigin, ForwardTarget, NodeAction } from '../../shared/cluster.ts'
 import { originBytes } from '../../shared/cluster.ts'
+import { collectForMemoryAlarm } from '../../shared/garbage.ts'
 import type { ListeningAddress } from '../../shared/listening-address.ts'
 import type { ErrorFields, Log } from '../../shared/log.ts'
 import { nodeNameVariable } from '../../shared/node-name.ts'
@@ -321,6 +322,7 @@ export class LeaderBroker {
     else if (report.about === 'action') this.parts.onAction(report.action, report.node)
     else if (report.about === 'members') this.parts.onCommittedMembers(report.list)
     else if (report.about === 'reloadTls') this.parts.onReloadTls()
+    else if (report.about === 'collectGarbage') collectForMemoryAlarm()
     else if (report.about === 'stopped') this.parts.onExit(0)
     else if (report.about === 'gateway')
       void this.awaitOthers().then((others) => others?.addGateway(report.gateway, report.name))

@@ -13,6 +13,7 @@ import { wallNow } from '../../shared/bus/wall-clock.ts'
 import { monotonicNow } from '../../shared/clock.ts'
 import { isClustered } from '../../shared/config/cluster-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
+import { collectForMemoryAlarm } from '../../shared/garbage.ts'
 import { nodeNameOn } from '../../shared/node-name.ts'
 import { groupOfShard, shardsOfGroup } from '../../shared/placement.ts'
 import type { Declarations } from '../registry/declarations.ts'
@@ -216,6 +217,7 @@ export class ShardRunner {
       const mail = got.message as ShardMail
       if (mail.mail === 'stop') return false
       if (mail.mail === 'finish') shard.finish()
+      else if (mail.mail === 'collectGarbage') collectForMemoryAlarm()
       else if (mail.mail === 'admin') this.answer(mail.request, mail.command)
       else if (mail.mail === 'gateway') shard.addGateway(mail.link, mail.bell, mail.name)
       else shard.loseGateway(mail.link, mail.isMoving)

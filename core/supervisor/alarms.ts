@@ -29,18 +29,26 @@ export interface MemoryNeighbours {
   tell(idleSlabs: number, isHigh: boolean): void
 }
 
+export interface AlarmEvents {
+  onChange(): void
+  collectGarbage(): void
+}
+
 /** How often the node looks whether memory or disk run short. */
 const sampleMs = 250
+/** Garbage is collected each time that the memory was high in so many samples in a row. */
+const samplesPerCollection = 8
 
 export class Alarms {
   /** See DiskSample. */
   lowNodes: readonly string[] = []
   private isMemoryHigh = false
+  private highSamples = 0
   private isMemoryHighInCluster = false
   private readonly options: AlarmOptions
   private readonly arena: Arena
   private readonly words: Int32Array
-  private readonly onChange: () => void
+  private readonly events: AlarmEvents
   private readonly memoryWatch: MemoryWatch
   private readonly diskWatch: DiskWatch
   /** The system was asked how much of the disk is free, and has not answered yet. */
@@ -51,12 +59,12 @@ export class Alarms {
     options: AlarmOptions,
     arena: Arena,
     nodeWords: SharedArrayBuffer,
-    onChange: () => void,
+    events: AlarmEvents,
   ) {
     this.options = options
     this.arena = arena
     this.words = new Int32Array(nodeWords)
-    this.onChange = onChange
+    this.events = events
     this.memoryWatch = new MemoryWatch(options.watermarkBytes, shardGroups(options.config))
     this.diskWatch = new DiskWatch(options.diskLimitBytes)
   }
@@ -64,6 +72,7 @@ export class Alarms {
   start(): void {
     const look = (): void => {
       this.watchMemory()
+      this.collectIfDue()
       this.watchDisk()
     }
     this.timer = setInterval(look, sampleMs)
@@ -110,6 +119,13 @@ export class Alarms {
     else log.info(`memory alarm cleared: less than ${amount}`)
   }
 
+  private collectIfDue(): void {
+    this.highSamples = this.isMemoryHigh ? this.highSamples + 1 : 0
+    if (this.highSamples < samplesPerCollection) return
+    this.highSamples = 0
+    this.events.collectGarbage()
+  }
+
   private watchDisk(): void {
     if (this.lookingAtDisk) return
     this.lookingAtDisk = true
@@ -139,6 +155,6 @@ export class Alarms {
   private set(alarm: number, raised: boolean): void {
     if (raised) Atomics.or(this.words, NodeWord.alarms, alarm)
     else Atomics.and(this.words, NodeWord.alarms, ~alarm)
-    this.onChange()
+    this.events.onChange()
   }
 }

@@ -23,6 +23,7 @@ import type {
 } from '../../shared/bus/mail.ts'
 import { wallNow } from '../../shared/bus/wall-clock.ts'
 import type { ClusterReport } from '../../shared/cluster.ts'
+import { collectForMemoryAlarm } from '../../shared/garbage.ts'
 import type { ListeningAddress } from '../../shared/listening-address.ts'
 import { listeningLine } from '../../shared/listening-address.ts'
 import type { ErrorFields } from '../../shared/log.ts'
@@ -175,7 +176,10 @@ export class Supervisor {
     this.logs = new Map()
     this.readers = []
     this.shardStarts = []
-    this.alarms = new Alarms(options, this.arena, this.nodeWords, () => this.wakeAll())
+    this.alarms = new Alarms(options, this.arena, this.nodeWords, {
+      onChange: () => this.wakeAll(),
+      collectGarbage: () => this.collectGarbage(),
+    })
     this.metadata = undefined
     this.gateways = []
     this.localShard = undefined
@@ -654,6 +658,18 @@ export class Supervisor {
   wakeAll(): void {
     for (const { bell } of this.gateways) bell.ring()
     for (const { bell } of this.shards.values()) bell.ring()
+  }
+
+  private collectGarbage(): void {
+    const mail = { mail: 'collectGarbage' } as const
+    for (const shard of this.shards.keys()) {
+      this.tellShard(shard, mail)
+      this.postLog(shard, mail)
+    }
+    this.tellGateways(mail)
+    this.metadata?.thread.post(mail)
+    this.options.onClusterReport?.({ about: 'collectGarbage' })
+    collectForMemoryAlarm()
   }
 
   private postShard(slot: ShardSlot, mail: ShardMail): void {

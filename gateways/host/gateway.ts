@@ -8,6 +8,7 @@ import { NodeWord } from '../../shared/bus/link.ts'
 import type { LocalShard } from '../../shared/bus/local-shard.ts'
 import type { GatewayMail, GatewayStart, ThreadReport } from '../../shared/bus/mail.ts'
 import type { Config } from '../../shared/config/schema.ts'
+import { collectForMemoryAlarm } from '../../shared/garbage.ts'
 import type { Log } from '../../shared/log.ts'
 import type { LogFiles } from '../../shared/stream/log-cursor.ts'
 import type { Listener } from './acceptor.ts'
@@ -149,6 +150,7 @@ export class Gateway implements ConnectionOwner {
     else if (mail.mail === 'listening') this.http?.onListening(mail)
     else if (mail.mail === 'loadApi') this.http?.prepare()
     else if (mail.mail === 'reloadTls') for (const listener of this.listeners) listener.reloadTls()
+    else if (mail.mail === 'collectGarbage') collectForMemoryAlarm()
     else if (mail.mail === 'members') this.http?.onMembers(mail.members)
     else if (mail.mail === 'handingOver') {
       this.http?.endKeepAlive()

@@ -108,11 +108,17 @@ export interface LogStart {
   readonly shardBell: SharedArrayBuffer
 }
 
+/** To all threads, again and again while a memory alarm lasts (see shared/garbage.ts). */
+export interface CollectMail {
+  readonly mail: 'collectGarbage'
+}
+
 /**
  * Main thread -> log thread: a gateway has been started, or has gone, that waits for the log itself
  * before it sends confirms (see CommitProgress).
  */
 export type LogMail =
+  | CollectMail
   | PauseMail
   | {
       readonly mail: 'gateway'
@@ -130,6 +136,7 @@ export interface PauseMail {
 
 /** Main thread -> shard. */
 export type ShardMail =
+  | CollectMail
   | {
       readonly mail: 'gateway'
       readonly link: LinkMemory
@@ -184,6 +191,7 @@ export interface LocalShardStart {
 
 /** Main thread -> gateway. */
 export type GatewayMail =
+  | CollectMail
   | {
       readonly mail: 'listen'
       /** A cluster node gives these, so that files which break after its start cannot stop its listeners. */

@@ -8,7 +8,8 @@ import type { KeyValueOp } from '../../../shared/bus/control.ts'
 import { pack, unpack } from '../../../shared/bus/control.ts'
 import { Doorbell } from '../../../shared/bus/doorbell.ts'
 import { NodeWord } from '../../../shared/bus/link.ts'
-import type { PauseMail, ThreadReport } from '../../../shared/bus/mail.ts'
+import type { CollectMail, PauseMail, ThreadReport } from '../../../shared/bus/mail.ts'
+import { collectForMemoryAlarm } from '../../../shared/garbage.ts'
 import { keyValueFolder, metadataFolder } from '../files/layout.ts'
 import { openThreadStorage } from '../files/thread-storage.ts'
 import { WritePause } from '../files/write-pause.ts'
@@ -114,8 +115,9 @@ function serve(opened: KeptMetadata): void {
     }
     if (retry === undefined) work(opened)
   })
-  main.on('message', (mail: PauseMail | { readonly mail: 'stop' }) => {
+  main.on('message', (mail: CollectMail | PauseMail | { readonly mail: 'stop' }) => {
     if (mail.mail === 'pause') new WritePause(mail.memory).wait()
+    else if (mail.mail === 'collectGarbage') collectForMemoryAlarm()
     else void stop(opened)
   })
   // What a broker that was killed has left in the journal.

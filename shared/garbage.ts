@@ -1,0 +1,53 @@
+// Garbage collections of the calling thread that V8 would not do by itself.
+
+/** A thread rests so many times as long as its last collection took, since its clients have had to wait for that. */
+const restFactor = 20
+/** A collection seems to take very long if the process is suspended meanwhile. */
+const restMsMax = 120_000
+
+type Collect = (options?: { readonly type: 'minor' | 'major'; readonly flavor?: string }) => void
+
+let collect: Collect | undefined
+let restsUntil = 0
+
+export function collectYoungObjects(): void {
+  collector()({ type: 'minor' })
+}
+
+export function collectAllObjects(): void {
+  // With any argument, Node.js 20 collects only the young objects. Later versions keep the empty pages without one.
+  if (process.version.startsWith('v20.')) collector()()
+  else collector()({ type: 'major', flavor: 'last-resort' })
+}
+
+/**
+ * V8 collects when a thread allocates, which it hardly does while publishers are blocked. Without this, the memory
+ * alarm would go on after its cause has been deleted.
+ */
+export function collectForMemoryAlarm(): void {
+  const since = performance.now()
+  if (since < restsUntil) return
+  collectAllObjects()
+  const now = performance.now()
+  restsUntil = now + Math.min(restFactor * (now - since), restMsMax)
+}
+
+function collector(): Collect {
+  collect ??= (globalThis.gc as Collect | undefined) ?? exposeCollector()
+  return collect
+}
+
+function exposeCollector(): Collect {
+  // Most threads never need these modules, which would add to their start.
+  const { setFlagsFromString } = process.getBuiltinModule('node:v8')
+  const { runInNewContext } = process.getBuiltinModule('node:vm')
+  let exposed: Collect | undefined
+  // The flag is one for all threads, so another one may clear it before the context is made.
+  while (exposed === undefined) {
+    setFlagsFromString('--expose-gc')
+    exposed = runInNewContext('globalThis.gc')
+  }
+  // Cached code of threads that start later is accepted only with the flags that it was compiled with.
+  setFlagsFromString('--no-expose-gc')
+  return exposed
+}
