@@ -3,6 +3,7 @@
 import { Buffer } from 'node:buffer'
 import type { Refusal } from '../../shared/errors.ts'
 import { channelRefusal } from '../../shared/errors.ts'
+import { preconditionFailed } from './refusals.ts'
 
 /** The pseudo queue that clients use for direct reply-to. The real names of reply queues begin with it. */
 export const DIRECT_REPLY_TO = 'amq.rabbitmq.reply-to'
@@ -19,6 +20,14 @@ export function reservedName(kind: 'exchange' | 'queue', name: string): Refusal 
     'ACCESS_REFUSED',
     `${kind} name '${name}' contains reserved prefix '${RESERVED_PREFIX}*'`,
   )
+}
+
+/** AMQP 0-9-1 can name only queues of up to 255 bytes. The other protocols have no such limit of their own. */
+const queueNameBytesMax = 4096
+
+export function longQueueName(name: string): Refusal | undefined {
+  if (Buffer.byteLength(name) <= queueNameBytesMax) return undefined
+  return preconditionFailed(`queue name is longer than ${queueNameBytesMax} bytes`)
 }
 
 /** Generates a name from a prefix and 22 random characters, such as `amq.gen-...`. */

@@ -22,7 +22,7 @@ import { exchangesLeftUnused } from './cascade.ts'
 import type { Decision, QueueStats, RegistryContext } from './decision.ts'
 import { answered, decided, decidedWith, declarerFor, refused, unchanged } from './decision.ts'
 import { checkVhostQueues } from './limits.ts'
-import { DIRECT_REPLY_TO, generatedName, reservedName } from './names.ts'
+import { DIRECT_REPLY_TO, generatedName, longQueueName, reservedName } from './names.ts'
 import { locateQueue } from './queue-locator.ts'
 import {
   checkExclusive,
@@ -201,6 +201,7 @@ function createQueue(
   const type = effectiveType(context, vhost, op)
   const serverNamed = stripLineBreaks(op.queue) === ''
   const refusal =
+    longQueueName(name) ??
     (serverNamed || op.generated === true ? undefined : reservedName('queue', name)) ??
     checkQueueLimit(context, vhost, name) ??
     checkDeadLetterAccess(context, vhost, name, op.arguments, actor) ??

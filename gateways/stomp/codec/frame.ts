@@ -14,8 +14,13 @@ import { Header, headerCount, headerId } from './header-name.ts'
 export const headersMax = 100
 /** Names are compared with each other, and no longer one fits into the header of a message. */
 const nameBytesMax = 512
-/** The values of these headers are parsed, or repeated in each MESSAGE. */
-const shortHeaders: readonly number[] = [Header.destination, Header.replyTo, Header.expiration]
+/** The values of these headers are parsed, matched with permissions, or repeated in each MESSAGE. */
+const shortHeaders: readonly number[] = [
+  Header.destination,
+  Header.replyTo,
+  Header.expiration,
+  Header.queueName,
+]
 const shortValueBytesMax = 2048
 
 /** What `parse` has found. */
@@ -338,5 +343,7 @@ const noBytes = new Uint8Array(0)
 function checkLongHeader(id: number, nameBytes: number, valueBytes: number): void {
   if (nameBytes > nameBytesMax) malformed(`a header name of more than ${nameBytesMax} bytes`)
   if (valueBytes > shortValueBytesMax && shortHeaders.includes(id))
-    malformed(`a destination, reply-to or expiration of more than ${shortValueBytesMax} bytes`)
+    malformed(
+      `a destination, reply-to, expiration or x-queue-name of more than ${shortValueBytesMax} bytes`,
+    )
 }

@@ -243,6 +243,11 @@ describe('queue.declare and queue.delete', () => {
       text: "channel 403 ACCESS_REFUSED - queue name 'amq.new' contains reserved prefix 'amq.*'",
     },
     {
+      title: 'long name',
+      op: queueDeclare('ä'.repeat(2049)),
+      text: 'channel 406 PRECONDITION_FAILED - queue name is longer than 4096 bytes',
+    },
+    {
       title: 'direct reply-to without a consumer',
       op: queueDeclare('amq.rabbitmq.reply-to.unknown'),
       text: `channel 404 NOT_FOUND - no queue 'amq.rabbitmq.reply-to.unknown' ${inVhost}`,

@@ -123,6 +123,7 @@ describe('a STOMP frame', () => {
     ['a body that is longer than its content-length', 'SEND\ncontent-length:2\n\nabc\0'],
     ['too many headers', `SEND\n${'a:b\n'.repeat(headersMax + 1)}\n\0`],
     ['a long name', `SEND\n${'a'.repeat(513)}:\n\n\0`],
+    ['a long queue name', `SUBSCRIBE\nx-queue-name:${'a'.repeat(2049)}\n\n\0`],
     ['a long reply-to', `SEND\nreply-to:/temp-queue/${'a'.repeat(2048)}\n\n\0`],
     ['a long expiration', `SEND\nexpiration:${'1'.repeat(2049)}\n\n\0`],
     ['a head beyond the limit', `SEND\nfoo:${'x'.repeat(200_000)}`],
