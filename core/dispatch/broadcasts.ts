@@ -5,6 +5,7 @@
 // Their messages count as fan-outs (see FanOutScheduler), and only so many may wait to be written to sockets.
 
 import { topicToRoutingKey } from '../../shared/message/native-part.ts'
+import { TextMap } from '../../shared/text-map.ts'
 import { UnwrittenBytes } from '../queue/unwritten-bytes.ts'
 import { TopicTrie } from '../routing/topic-trie.ts'
 import type { ShardState } from '../state/shard-state.ts'
@@ -23,7 +24,7 @@ interface PopularFilter {
 /** Those of one gateway in one vhost. */
 export class Broadcasts {
   readonly unwritten: UnwrittenBytes
-  private readonly filters: Map<string, PopularFilter> = new Map()
+  private readonly filters: TextMap<PopularFilter> = new TextMap()
   private readonly trie: TopicTrie<PopularFilter> = new TopicTrie()
 
   constructor(state: ShardState, askGateway: () => void) {

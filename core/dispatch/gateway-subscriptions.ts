@@ -7,6 +7,7 @@ import type { ControlOp, RequestId } from '../../shared/bus/control.ts'
 import { wholeGateway } from '../../shared/bus/control.ts'
 import { topicFilterArgument, topicToRoutingKey } from '../../shared/message/native-part.ts'
 import { EMPTY_TABLE, textField } from '../../shared/message/value.ts'
+import { TextMap } from '../../shared/text-map.ts'
 import { plainSettings } from '../../shared/topology/effective-settings.ts'
 import type { BindingRecord, QueueRecord, VhostRecord } from '../../shared/topology/records.ts'
 import { Consumer } from '../queue/consumer.ts'
@@ -44,7 +45,7 @@ export class GatewaySubscription {
   readonly record: QueueRecord
   readonly broadcasts: Broadcasts
   private readonly queue: MessageQueue
-  private readonly bindings: Map<string, BindingRecord>
+  private readonly bindings: TextMap<BindingRecord>
   private readonly brake: Brake
 
   constructor(
@@ -59,7 +60,7 @@ export class GatewaySubscription {
     this.consumer = consumer
     this.record = record
     this.broadcasts = broadcasts
-    this.bindings = new Map()
+    this.bindings = new TextMap()
     this.brake = {
       subscribers: 0,
       holdsUp: (gateway) => gateway === end && queue.readyCount() >= backlogMax,

@@ -4,6 +4,7 @@
 import type { ControlOp, OpOf } from '../../shared/bus/control.ts'
 import type { Replies } from '../../shared/bus/replies.ts'
 import { wallNow } from '../../shared/bus/wall-clock.ts'
+import { TextMap } from '../../shared/text-map.ts'
 import { CountsByName } from '../state/open-counts.ts'
 import { nobody, UnsettledDeliveries } from './unsettled-deliveries.ts'
 
@@ -61,7 +62,7 @@ export interface OpenConsumer {
 export interface OpenSubscription {
   readonly op: OpOf<'openSubscription'>
   /** By their filters. All have the same exchange. */
-  readonly bindings: Map<string, OpOf<'bindSubscription'>>
+  readonly bindings: TextMap<OpOf<'bindSubscription'>>
 }
 
 export interface StreamSubscription {
@@ -246,7 +247,7 @@ export class OpenSessions {
   ): void {
     const bindings = this.subscriptions.get(op.subscription)?.bindings
     if (op.op === 'openSubscription')
-      this.subscriptions.set(op.subscription, { op, bindings: new Map() })
+      this.subscriptions.set(op.subscription, { op, bindings: new TextMap() })
     else if (op.op === 'unbindSubscription') bindings?.delete(op.filter)
     else bindings?.set(op.filter, { ...op, op: 'bindSubscription' })
   }

@@ -3,6 +3,7 @@
 // is closed.
 
 import type { ShardEvent } from '../../shared/bus/control.ts'
+import { mapKey } from '../../shared/text-map.ts'
 import type { GatewayEnd, ShardConnection } from '../state/connections.ts'
 import type { RecentClientIds } from './recent-client-ids.ts'
 
@@ -87,5 +88,5 @@ export class ClientIds {
 }
 
 function keyOf({ vhost }: ShardConnection, clientId: string): string {
-  return `${vhost.id} ${clientId}`
+  return mapKey(`${vhost.id} ${clientId}`)
 }

@@ -3,6 +3,7 @@
 import { sameFieldValue } from '../../shared/message/field-equality.ts'
 import type { FieldTable, FieldValue } from '../../shared/message/value.ts'
 import { fieldOf, fieldTypeName } from '../../shared/message/value.ts'
+import { mapKey } from '../../shared/text-map.ts'
 import type {
   BindingRecord,
   BindingTable,
@@ -140,7 +141,8 @@ class HeadersTable implements BindingTable {
 function tokenOf(field: FieldValue): Token {
   const { value } = field
   if (typeof value === 'bigint') return Number(value)
-  if (value instanceof Uint8Array) return Buffer.from(value).toString()
+  if (value instanceof Uint8Array) return mapKey(Buffer.from(value).toString())
+  if (typeof value === 'string') return mapKey(value)
   return typeof value === 'object' || value === undefined ? field.type : value
 }
 

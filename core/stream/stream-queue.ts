@@ -8,6 +8,7 @@ import { keepNewest } from '../../shared/keep-newest.ts'
 import type { QueueSettings } from '../../shared/queue-settings.ts'
 import type { StreamEnd } from '../../shared/stream/chunk.ts'
 import type { PublishingId } from '../../shared/stream/publishing-id.ts'
+import { TextMap } from '../../shared/text-map.ts'
 import type { Log } from '../log/log.ts'
 import type { StreamLog, StreamOwner, StreamSettings } from '../log/stream-log.ts'
 import type { Consumer, ConsumerChannel } from '../queue/consumer.ts'
@@ -79,7 +80,7 @@ export class StreamQueue implements Queue, StreamOwner {
   /** A consumer that has left keeps its reader, since it may still acknowledge deliveries. */
   private readonly readers: WeakMap<DeliveryHolder, StreamReader>
   private readonly options: Map<Consumer, ReadOptions>
-  private readonly groups: Map<string, ActiveGroup>
+  private readonly groups: TextMap<ActiveGroup>
   private dirty: StreamReader[]
   private lastReference = ''
   private warnsFrom = 0
@@ -108,7 +109,7 @@ export class StreamQueue implements Queue, StreamOwner {
     this.context = context
     this.readers = new WeakMap()
     this.options = new Map()
-    this.groups = new Map()
+    this.groups = new TextMap()
     this.dirty = []
     this.log = context.log.openStream(id, name, streamSettings(settings), this)
   }

@@ -4,6 +4,7 @@
 import type { JsonObject } from '../message/json-table.ts'
 import { isJsonObject, tableToJson } from '../message/json-table.ts'
 import type { FieldTable } from '../message/value.ts'
+import { mapKey } from '../text-map.ts'
 import type { DefinitionKind, DefinitionOf } from './definitions.ts'
 
 export interface Difference {
@@ -15,7 +16,7 @@ export interface Difference {
 
 /** A name that no other thing of that kind has. */
 export function identityOf<K extends DefinitionKind>(kind: K, record: DefinitionOf<K>): string {
-  return JSON.stringify(kinds[kind].identity(record))
+  return mapKey(JSON.stringify(kinds[kind].identity(record)))
 }
 
 /**

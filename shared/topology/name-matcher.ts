@@ -3,6 +3,7 @@
 // Expressions such as `.*`, `^prefix-.*` and lists of names, which most people use, are compared without it.
 
 import { RE2JS } from 're2js'
+import { TextMap } from '../text-map.ts'
 import { countSteps } from './match-cost.ts'
 import { patternCost } from './pattern-cost.ts'
 
@@ -187,7 +188,7 @@ function listOfNames(pattern: string): NameMatcher | undefined {
 class RegexMatcher implements NameMatcher {
   readonly #regex: RE2JS
   readonly #search: Search
-  readonly #memo: Map<string, boolean> = new Map()
+  readonly #memo: TextMap<boolean> = new TextMap()
 
   constructor(regex: RE2JS, search: Search) {
     this.#search = search

@@ -1,6 +1,7 @@
 // What a user may do whose permissions are not in the broker's own database, but in a token or with a
 // directory or web service.
 
+import { mapKey } from '../text-map.ts'
 import { quotePattern } from './name-matcher.ts'
 
 export type Access = 'configure' | 'write' | 'read'
@@ -85,7 +86,7 @@ export class BackendAnswers {
 }
 
 function keyOf({ access, key = '', kind, name }: Permission): string {
-  return `${access} ${kind} ${name.length} ${name}${key}`
+  return mapKey(`${access} ${kind} ${name.length} ${name}${key}`)
 }
 
 function rightsOfBackend(vhosts: readonly string[]): Rights {

@@ -2,6 +2,7 @@
 // shard on another node needs this, since it misses changes while its link to the registry is down.
 
 import { pack } from '../bus/control.ts'
+import { mapKey } from '../text-map.ts'
 import type { Topology } from './topology.ts'
 import { bindingIdentity } from './topology.ts'
 import type { TopologyChange } from './topology-change.ts'
@@ -31,7 +32,8 @@ export function catchUp(
 
 function byKey(changes: Iterable<TopologyChange>): Map<string, TopologyChange> {
   const all = new Map<string, TopologyChange>()
-  for (const change of changes) all.set(JSON.stringify([change.change, subjectOf(change)]), change)
+  for (const change of changes)
+    all.set(mapKey(JSON.stringify([change.change, subjectOf(change)])), change)
   return all
 }
 

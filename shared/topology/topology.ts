@@ -6,6 +6,7 @@ import { ByteMap } from '../bytes/byte-map.ts'
 import { canonicalTable } from '../message/field-equality.ts'
 import type { FieldTable } from '../message/value.ts'
 import { EMPTY_TABLE } from '../message/value.ts'
+import { mapKey } from '../text-map.ts'
 import { ArgumentCache } from './argument-cache.ts'
 import { passwordFieldsOf } from './passwords.ts'
 import { compilePermissions, compileTopicPermissions } from './permissions.ts'
@@ -58,15 +59,16 @@ export function bindingIdentity(
   routingKey: string,
   args: FieldTable,
 ): string {
-  // V8 would keep a concatenation as a tree of its parts. `join` gives one flat string.
-  return [
+  const parts = [
     kind,
     destination.length,
     destination,
     routingKey.length,
     routingKey,
     canonicalTable(args),
-  ].join(':')
+  ]
+  // V8 would keep a concatenation as a tree of its parts. `join` gives one flat string.
+  return mapKey(parts.join(':'))
 }
 
 export class Topology {

@@ -33,7 +33,7 @@ export const costlyRoutes: Attack = async (target) => {
   return '300 keys of 100 words against 4096 bindings with 13 wildcards; 5000 messages against 20,000 bindings of headers'
 }
 
-const subscribeTo = (filters: readonly string[]): Buffer =>
+export const subscribeTo = (filters: readonly string[]): Buffer =>
   generate({
     cmd: 'subscribe',
     messageId: 1,
@@ -46,7 +46,7 @@ const ping = generate({ cmd: 'pingreq' })
 const pong = '\xd0\0'
 
 /** Sends the packets in a clean session, which waits for no disk, and leaves when they are answered. */
-async function visit(target: Target, ...packets: Buffer[]): Promise<void> {
+export async function visit(target: Target, ...packets: Buffer[]): Promise<void> {
   const socket = await converse(target, 'mqtt', [connectAs('c'), ...packets, ping], pong)
   socket.destroy()
   // The broker removes the subscriptions meanwhile.

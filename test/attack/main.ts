@@ -26,6 +26,7 @@ import {
 } from './bindings.ts'
 import { costlyChains } from './chains.ts'
 import { guessPrefix, pipelinedLogins, wrongLogins } from './logins.ts'
+import { longArguments, longFilters, longTransactionIds } from './long-keys.ts'
 import { churn, decompressionBombs, headerBombs, pathTricks, patterns } from './payloads.ts'
 import {
   bodiesToMany,
@@ -101,6 +102,9 @@ const attacks: Readonly<Record<string, Attack>> = {
   'header-bindings': headersAgainstBindings,
   policies: policiesOnMany,
   collisions: hashCollisions,
+  'long-filters': longFilters,
+  'long-arguments': longArguments,
+  'long-transactions': longTransactionIds,
   'sql-filters': costlyFilters,
   'skipped-chunks': skippedChunks,
   'filtered-readers': manyFilteredReaders,

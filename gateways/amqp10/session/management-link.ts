@@ -2,6 +2,7 @@
 
 import { DecodeError } from '../../../shared/bytes/decode-error.ts'
 import { Writer } from '../../../shared/bytes/writer.ts'
+import { TextMap } from '../../../shared/text-map.ts'
 import type { FrameDecoder } from '../codec/frame.ts'
 import { ABSENT } from '../codec/frame.ts'
 import type { AmqpError } from '../mapping/conditions.ts'
@@ -23,10 +24,10 @@ export interface ManagementOwner extends ManagedSession {
 }
 
 /** The two links of each pair, by their common name. One is undefined while it is not attached. */
-export type ManagementPairs = Map<string, { in?: ManagementLink; out?: ManagementLink }>
+export type ManagementPairs = TextMap<{ in?: ManagementLink; out?: ManagementLink }>
 
 export function newManagementPairs(): ManagementPairs {
-  return new Map()
+  return new TextMap()
 }
 
 const waitingBytesMax = 1024 * 1024

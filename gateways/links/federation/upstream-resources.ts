@@ -14,6 +14,7 @@ import type { LinkUri } from '../../../shared/links/uri.ts'
 import { canonicalTable } from '../../../shared/message/field-equality.ts'
 import type { FieldEntry } from '../../../shared/message/value.ts'
 import { integerOf, longField, tableField, textField } from '../../../shared/message/value.ts'
+import { mapKey } from '../../../shared/text-map.ts'
 import type { BindingRecord, ExchangeRecord } from '../../../shared/topology/records.ts'
 import type { BrokerClient, DeclarationOf } from '../ends/broker-client.ts'
 import {
@@ -207,7 +208,7 @@ const identities: WeakMap<Binding, string> = new WeakMap()
 function identityOf(binding: Binding): string {
   let identity = identities.get(binding)
   if (identity === undefined) {
-    identity = JSON.stringify([binding.routingKey, canonicalTable(binding.arguments)])
+    identity = mapKey(JSON.stringify([binding.routingKey, canonicalTable(binding.arguments)]))
     identities.set(binding, identity)
   }
   return identity

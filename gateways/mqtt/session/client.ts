@@ -2,6 +2,7 @@
 // reach it and the shards.
 
 import type { GatewayLink } from '../../../shared/bus/gateway-link.ts'
+import { mapKey } from '../../../shared/text-map.ts'
 import type { ChannelEvents } from '../../bus/bus-channel.ts'
 import { BusChannel } from '../../bus/bus-channel.ts'
 import type { BusConnection } from '../../bus/bus-connection.ts'
@@ -187,7 +188,9 @@ export class Client {
     form.aliasKnown = false
     if (this.aliasMax === 0) return
     this.aliases ??= new Map()
-    const topic = view.topicBytes.toString('latin1', view.topicAt, view.topicAt + view.topicSize)
+    const topic = mapKey(
+      view.topicBytes.toString('latin1', view.topicAt, view.topicAt + view.topicSize),
+    )
     const known = this.aliases.get(topic)
     if (known !== undefined) {
       form.alias = known

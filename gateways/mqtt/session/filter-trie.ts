@@ -2,11 +2,13 @@
 // level. Callers remember what was found, so only topics that were not seen lately are looked up
 // here.
 
+import { TextMap } from '../../../shared/text-map.ts'
+
 interface Node<T> {
   readonly level: string
   /** The next levels that are not wildcards. Most nodes have one, and a map takes three times the room of a node. */
   first: Node<T> | undefined
-  others: Map<string, Node<T>> | undefined
+  others: TextMap<Node<T>> | undefined
   plus: Node<T> | undefined
   /** Who holds the filter that ends here, and who holds the filter that goes on with `#`. */
   here: T[] | undefined
@@ -81,7 +83,7 @@ function childFor<T>(node: Node<T>, level: string): Node<T> {
   const child = newNode<T>(level)
   if (level === '+') node.plus = child
   else if (node.first === undefined) node.first = child
-  else node.others = (node.others ?? new Map()).set(level, child)
+  else node.others = (node.others ?? new TextMap<Node<T>>()).set(level, child)
   return child
 }
 

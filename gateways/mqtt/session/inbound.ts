@@ -9,6 +9,7 @@
 // shard's log: after a crash, a shard has both or neither. When the client then sends its PUBLISH
 // again, the message goes only to the shards that lack it.
 
+import { mapKey } from '../../../shared/text-map.ts'
 import { Wait } from '../../bus/bus-connection.ts'
 import { PacketType, Reason } from '../codec/constants.ts'
 import type { PacketDecoder } from '../codec/decoder.ts'
@@ -274,12 +275,12 @@ export class Inbound {
       this.retainableUntil = now + askAgainMs
     }
     const topic = this.publishing.head.text()
-    if (this.retainable.has(topic) || lastRetainable === topic) return true
+    if (this.retainable.has(mapKey(topic)) || lastRetainable === topic) return true
     const { retainable } = this
     const answered = client.bus.awaiting((allowed: boolean, every: boolean) => {
       if (every) this.retainsAllUntil = now + askAgainMs
       if (retainable.size >= retainableMax) retainable.clear()
-      if (allowed && !every) retainable.add(topic)
+      if (allowed && !every) retainable.add(mapKey(topic))
       if (allowed) this.lastRetainable = topic
       else client.owner.disconnect(Reason.notAuthorized, `may not publish to '${topic}'`)
     })

@@ -3,6 +3,7 @@
 // wait for the same. Clients that come later share the memory of a value that is still in use.
 
 import { Buffer } from 'node:buffer'
+import { mapKey } from '../../../shared/text-map.ts'
 
 export const largeValueBytes: number = 16 * 1024
 const rememberedValuesMax = 256
@@ -22,9 +23,10 @@ export class LargeReads {
 
   /** Reads with the same `name` have to ask for the same. */
   add<T>(name: string, start: WaitingRead<T>['start'], done: (result: T) => void): void {
-    const read: WaitingRead<unknown> = this.waiting.get(name) ?? { start, askers: [] }
+    const key = mapKey(name)
+    const read: WaitingRead<unknown> = this.waiting.get(key) ?? { start, askers: [] }
     read.askers.push(done as (result: unknown) => void)
-    this.waiting.set(name, read)
+    this.waiting.set(key, read)
     if (!this.isReading) this.startNext()
   }
 
@@ -32,8 +34,8 @@ export class LargeReads {
     const [next] = this.waiting
     this.isReading = next !== undefined
     if (next === undefined) return
-    const [name, { askers, start }] = next
-    this.waiting.delete(name)
+    const [key, { askers, start }] = next
+    this.waiting.delete(key)
     start((result) => {
       this.startNext()
       for (const done of askers) done(result)

@@ -6,6 +6,7 @@ import type { DeliveryEvents, GatewayPort } from '../../../shared/bus/gateway-po
 import { copyBytes } from '../../../shared/bytes/copy.ts'
 import { routingSize } from '../../../shared/message/native-part.ts'
 import { hashBytes } from '../../../shared/placement.ts'
+import { TextMap } from '../../../shared/text-map.ts'
 import { Version } from '../codec/constants.ts'
 import { isOwnTopic } from '../mapping/topic.ts'
 import type { Client } from './client.ts'
@@ -85,8 +86,8 @@ export class Qos0Delivery implements DeliveryEvents {
   private readonly vhost: string
   private readonly exchange: string
   private readonly trie: FilterTrie<Subscriber>
-  private readonly subscribers: Map<Client, Map<string, Subscriber>>
-  private readonly bindings: Map<string, Binding>
+  private readonly subscribers: Map<Client, TextMap<Subscriber>>
+  private readonly bindings: TextMap<Binding>
   /** The number of the thread's subscription in this vhost, 0 before it is opened. */
   private subscription: number
   private knownTopics: Map<number, KnownTopic>
@@ -100,7 +101,7 @@ export class Qos0Delivery implements DeliveryEvents {
     this.exchange = exchange
     this.trie = new FilterTrie()
     this.subscribers = new Map()
-    this.bindings = new Map()
+    this.bindings = new TextMap()
     this.subscription = 0
     this.knownTopics = new Map()
     this.lastTopic = undefined
@@ -122,7 +123,7 @@ export class Qos0Delivery implements DeliveryEvents {
     const subscriber = { client, subscription }
     let ofClient = this.subscribers.get(client)
     if (ofClient === undefined) {
-      ofClient = new Map()
+      ofClient = new TextMap()
       this.subscribers.set(client, ofClient)
     }
     ofClient.set(subscription.name, subscriber)

@@ -1,5 +1,6 @@
 // Sends retained messages to a client that has subscribed: page by page, as fast as it takes them.
 
+import { mapKey } from '../../../shared/text-map.ts'
 import { isOwnTopic } from '../mapping/topic.ts'
 import type { Client } from './client.ts'
 import type { Outbound } from './outbound.ts'
@@ -116,7 +117,7 @@ export class RetainedFeed {
   /** Keeps only the latest transfer of each subscription that the client still has. */
   private dropOutdated(): void {
     const { byName } = this.client.subscriptions
-    const latest = new Map(this.transfers.map((each) => [each.subscription.name, each]))
+    const latest = new Map(this.transfers.map((each) => [mapKey(each.subscription.name), each]))
     this.transfers = [...latest.values()].filter((each) => byName.has(each.subscription.name))
   }
 

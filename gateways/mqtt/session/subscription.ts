@@ -1,5 +1,6 @@
 // The subscriptions of a session, and how they want a message to be delivered.
 
+import { TextMap } from '../../../shared/text-map.ts'
 import type { SharedFilter } from '../mapping/topic.ts'
 import { matches } from '../mapping/topic.ts'
 import { FilterTrie } from './filter-trie.ts'
@@ -38,14 +39,14 @@ const loopMax = 8
 export const levelsMax = 500_000
 
 export class SubscriptionSet {
-  readonly byName: Map<string, Subscription>
+  readonly byName: TextMap<Subscription>
   /** How many subscriptions have a QoS above 0 and are not shared. */
   queued: number
   private trie: FilterTrie<Subscription> | undefined
   private levels = 0
 
   constructor() {
-    this.byName = new Map()
+    this.byName = new TextMap()
     this.queued = 0
     this.trie = undefined
   }

@@ -1,6 +1,7 @@
 // Handles BEGIN, COMMIT and ABORT. A transaction keeps its frames as they came. A commit reads them
 // once more, in order, as if they had come just now.
 
+import { TextMap } from '../../../shared/text-map.ts'
 import type { Frame } from '../codec/frame.ts'
 import { Header } from '../codec/header-name.ts'
 import type { Failure } from '../mapping/failure.ts'
@@ -13,11 +14,11 @@ export const transactionBytesMax: number = 64 * 1024 * 1024
 const transactionsMax = 1024
 
 export class Transactions {
-  private readonly open: Map<string, Uint8Array[]>
+  private readonly open: TextMap<Uint8Array[]>
   private bytes: number
 
   constructor() {
-    this.open = new Map()
+    this.open = new TextMap()
     this.bytes = 0
   }
 

@@ -1,0 +1,38 @@
+// Attacks with texts that all have the same hash in V8, since that is only their length (see shared/text-map.ts).
+
+import { password, user } from '../fuzz/input.ts'
+import { encodeMethod } from '../support/amqp-wire.ts'
+import { subscribeTo, visit } from './bindings.ts'
+import { bind, converse, declare, sendAsUser, times } from './conversations.ts'
+import type { Attack } from './target.ts'
+
+const longText = (i: number, length = 16_400): string => String(i).padStart(length, 'a')
+
+export const longFilters: Attack = async (target) => {
+  await visit(target, ...times(1500, (i) => subscribeTo([longText(i)])))
+  return '1500 MQTT filters of 16 KB that differ only at their ends'
+}
+
+export const longArguments: Attack = async (target) => {
+  await sendAsUser(target, [
+    declare('q'),
+    ...times(1500, (i) => bind('amq.headers', '', { h: longText(i) })),
+    encodeMethod(1, 'queue.delete', { queue: 'q' }),
+  ])
+  return '1500 bindings with such values of a header, and the deletion of their queue'
+}
+
+export const longTransactionIds: Attack = async (target) => {
+  const frames = [
+    `CONNECT\nlogin:${user}\npasscode:${password}\n\n\0`,
+    ...times(1000, (i) => `BEGIN\ntransaction:${longText(i, 500_000)}\n\n\0`),
+    'DISCONNECT\nreceipt:done\n\n\0',
+  ]
+  await converse(
+    target,
+    'stomp',
+    frames.map((frame) => Buffer.from(frame)),
+    'receipt-id:done',
+  )
+  return '1000 open STOMP transactions with ids of 500 KB'
+}
