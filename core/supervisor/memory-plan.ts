@@ -13,6 +13,14 @@ export function availableBytes(): number {
   return limit > 0 && limit < machine ? limit : machine
 }
 
+/**
+ * How large the heap of one thread may grow; core/main.ts repeats this. The limit of Node.js is at most half of the
+ * memory, and at most 4 GB, so a full heap would end the node before the default watermark could block publishers.
+ */
+export function heapMebibytesMax(): number {
+  return (0.75 * availableBytes()) / 2 ** 20
+}
+
 /** The memory watermark: how many bytes the node may use before publishers are blocked. */
 export function highWatermarkBytes(config: Config, available: number): number {
   const absolute = config['vm_memory_high_watermark.absolute']

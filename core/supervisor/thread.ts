@@ -4,6 +4,7 @@
 import type { MessagePort } from 'node:worker_threads'
 import { Worker } from 'node:worker_threads'
 import type { ThreadReport } from '../../shared/bus/mail.ts'
+import { heapMebibytesMax } from './memory-plan.ts'
 
 /** What the supervisor hears from a thread. */
 export interface ThreadEvents {
@@ -45,9 +46,10 @@ export function startThread(
   events: ThreadEvents,
   ports: readonly MessagePort[] = [],
 ): Thread {
+  const resourceLimits = { maxOldGenerationSizeMb: heapMebibytesMax() }
   const worker =
     takeEarlyThread(url, workerData, ports) ??
-    new Worker(url, { name, workerData, transferList: [...ports] })
+    new Worker(url, { name, workerData, resourceLimits, transferList: [...ports] })
   let ended = false
   const end = (cause: string | undefined): void => {
     if (ended) return
