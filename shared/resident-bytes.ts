@@ -1,13 +1,29 @@
 // The size of this process. Linux tells it by a file, which cannot be opened during a flood of connections.
 
+/** `readFileSync` of `node:fs`, which this folder does not import. */
+type ReadFile = (path: string, encoding: 'latin1') => string
+
+/** About so much of the mapped files is the code of Node.js, which has to stay in memory. */
+const programBytes = 64 * 1024 * 1024
+
 let last = 0
 
-/** While no file descriptor is left, this is the last size that was known. */
-export function residentBytes(): number {
+/** The resident set without the page cache in it. While no file descriptor is left, this is the last known size. */
+export function residentBytes(read: ReadFile): number {
   try {
-    last = process.memoryUsage.rss()
+    last = process.memoryUsage.rss() - cachedBytes(read)
   } catch {
     // The next call may find a free descriptor.
   }
   return last
+}
+
+/**
+ * LMDB maps its files, so each retained message that was ever read is in the resident set. The system takes those
+ * pages back when it needs them, but not before, so they would keep a memory alarm on.
+ */
+function cachedBytes(read: ReadFile): number {
+  if (process.platform !== 'linux') return 0
+  const kibibytes = /^RssFile:\s+(\d+)/m.exec(read('/proc/self/status', 'latin1'))?.[1] ?? 0
+  return Math.max(0, Number(kibibytes) * 1024 - programBytes)
 }

@@ -1,5 +1,6 @@
 // The main thread of a cluster node. It connects the parts, and takes clients to the leaders.
 
+import { readFileSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { availableParallelism } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -394,7 +395,8 @@ export class ClusterNode {
 
   private facts(now: number): NodeFacts {
     const { plan, service, listening, localToken, certificates } = this.parts
-    if (now - this.resident.at >= residentMs) this.resident = { bytes: residentBytes(), at: now }
+    if (now - this.resident.at >= residentMs)
+      this.resident = { bytes: residentBytes(readFileSync), at: now }
     return {
       name: plan.own.name,
       members: plan.members,

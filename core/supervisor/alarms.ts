@@ -1,5 +1,6 @@
 // Raises and clears the alarms of a node, which block publishers while memory or disk run short.
 
+import { readFileSync } from 'node:fs'
 import type { Arena } from '../../shared/bus/arena.ts'
 import { Alarm, NodeWord } from '../../shared/bus/link.ts'
 import { shardGroups } from '../../shared/config/cluster-settings.ts'
@@ -94,7 +95,7 @@ export class Alarms {
   private watchMemory(): void {
     const { memoryNeighbours } = this.options
     const change = this.memoryWatch.look({
-      residentBytes: residentBytes(),
+      residentBytes: residentBytes(readFileSync),
       slabsUsed: this.arena.used(),
       slabsTouched: this.arena.slabsUpToHighestUsed(),
       idleElsewhere: memoryNeighbours?.idleSlabs() ?? 0,

@@ -1,5 +1,6 @@
 // What the memory of the node is used for, with RabbitMQ's names where they mean the same.
 
+import { readFileSync } from 'node:fs'
 import { getHeapStatistics } from 'node:v8'
 import { residentBytes } from '../../shared/resident-bytes.ts'
 import type { HttpHost } from '../host/http-app.ts'
@@ -16,7 +17,11 @@ export interface MemoryParts {
 
 export function readMemoryParts({ port }: HttpHost): MemoryParts {
   const heapTotal = getHeapStatistics().total_heap_size
-  return memoryParts(residentBytes(), heapTotal, port.arena.used() * port.arena.slabBytes)
+  return memoryParts(
+    residentBytes(readFileSync),
+    heapTotal,
+    port.arena.used() * port.arena.slabBytes,
+  )
 }
 
 /** Slabs can be in use without having been filled, so the resident memory is the most that they take. */

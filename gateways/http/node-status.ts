@@ -1,5 +1,6 @@
 // How the node does as a process: memory, files, disk.
 
+import { readFileSync } from 'node:fs'
 import { readdir, readFile, statfs } from 'node:fs/promises'
 import { Alarm, NodeWord } from '../../shared/bus/link.ts'
 import { wallNow } from '../../shared/bus/wall-clock.ts'
@@ -32,7 +33,7 @@ export async function readNodeStatus(host: HttpHost): Promise<NodeStatus> {
   ])
   return {
     uptimeMs: wallNow() - startedAt,
-    memoryUsed: residentBytes(),
+    memoryUsed: residentBytes(readFileSync),
     memoryLimit,
     memoryAlarm: (alarms & Alarm.memory) !== 0,
     diskFree: disk.bavail * disk.bsize,
