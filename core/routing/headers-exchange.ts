@@ -1,5 +1,6 @@
 // The exchange type headers, which compares the arguments of a binding with the headers of a message.
 
+import { hashSeed } from '../../shared/bytes/hash-seed.ts'
 import { sameFieldValue } from '../../shared/message/field-equality.ts'
 import type { FieldTable, FieldValue } from '../../shared/message/value.ts'
 import { fieldOf, fieldTypeName } from '../../shared/message/value.ts'
@@ -17,6 +18,8 @@ import { TargetSet } from './target-set.ts'
 
 /** To decode a header takes about so many steps (see RouteInput). */
 const stepsPerHeader = 16
+/** V8 hashes numbers without a seed. The factor is below 1, so that large ones do not all become infinite. */
+const secretFactor = 0.5 + hashSeed / 2 ** 31
 const MATCH_KEY = 'x-match'
 const MATCH_MODES: readonly string[] = ['all', 'any', 'all-with-x', 'any-with-x']
 
@@ -140,7 +143,7 @@ class HeadersTable implements BindingTable {
 
 function tokenOf(field: FieldValue): Token {
   const { value } = field
-  if (typeof value === 'bigint') return Number(value)
+  if (typeof value === 'number' || typeof value === 'bigint') return Number(value) * secretFactor
   if (value instanceof Uint8Array) return mapKey(Buffer.from(value).toString())
   if (typeof value === 'string') return mapKey(value)
   return typeof value === 'object' || value === undefined ? field.type : value

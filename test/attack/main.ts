@@ -35,6 +35,7 @@ import {
   hashCollisions,
   headersAgainstBindings,
   headersToMany,
+  numberCollisions,
   policiesOnMany,
 } from './products.ts'
 import { forgedLine } from './requests.ts'
@@ -102,6 +103,7 @@ const attacks: Readonly<Record<string, Attack>> = {
   'header-bindings': headersAgainstBindings,
   policies: policiesOnMany,
   collisions: hashCollisions,
+  'number-collisions': numberCollisions,
   'long-filters': longFilters,
   'long-arguments': longArguments,
   'long-transactions': longTransactionIds,

