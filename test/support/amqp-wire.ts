@@ -75,7 +75,7 @@ export function encodeMethod(
   for (const key of Object.keys(fields)) {
     if (!layout.some((item) => item.name === key)) throw new Error(`${name} has no field ${key}`)
   }
-  const out = new GatewaySubscription()
+  const out = new FieldWriter()
   out.u16(classId)
   out.u16(methodId)
   let bits = 0
@@ -103,12 +103,12 @@ export function encodeHeader(
   properties: Properties = {},
   classId = 60,
 ): Buffer {
-  const out = new GatewaySubscription()
+  const out = new FieldWriter()
   out.u16(classId)
   out.u16(0)
   out.u64(BigInt(bodySize))
   let flags = 0
-  const values = new GatewaySubscription()
+  const values = new FieldWriter()
   for (let i = 0; i < propertyLayout.length; i += 1) {
     const [key, kind] = propertyLayout[i] as [keyof Properties, string]
     const value = properties[key]
@@ -183,7 +183,7 @@ export function decodeHeader(
 
 /** A field table without its length prefix, as AMQPLAIN carries it. */
 export function encodeTableBody(table: FieldTable): Buffer {
-  const out = new GatewaySubscription()
+  const out = new FieldWriter()
   for (const [key, value] of Object.entries(table)) {
     out.shortstr(key)
     writeTableValue(out, value)
@@ -325,7 +325,7 @@ function methodNamed(name: string): MethodLayout {
   return found
 }
 
-function writeField(out: GatewaySubscription, kind: string, value: FieldValue | undefined): void {
+function writeField(out: FieldWriter, kind: string, value: FieldValue | undefined): void {
   switch (kind) {
     case 'o':
       return out.u8(Number(value ?? 0))
@@ -367,7 +367,7 @@ function readField(input: Source, kind: string): FieldValue {
   }
 }
 
-function writeTableValue(out: GatewaySubscription, value: FieldValue): void {
+function writeTableValue(out: FieldWriter, value: FieldValue): void {
   if (value instanceof TypedValue) return writeTypedValue(out, value.letter, value.value)
   if (typeof value === 'string') return writeTypedValue(out, 'S', value)
   if (typeof value === 'boolean') return writeTypedValue(out, 't', value)
@@ -381,7 +381,7 @@ function writeTableValue(out: GatewaySubscription, value: FieldValue): void {
   return writeTypedValue(out, Array.isArray(value) ? 'A' : 'F', value)
 }
 
-function writeTypedValue(out: GatewaySubscription, letter: string, value: FieldValue): void {
+function writeTypedValue(out: FieldWriter, letter: string, value: FieldValue): void {
   out.raw(Buffer.from(letter, 'latin1'))
   const number = (): number => Number(value)
   const sized = (size: number): Buffer => Buffer.alloc(size)
@@ -425,7 +425,7 @@ function writeTypedValue(out: GatewaySubscription, letter: string, value: FieldV
     case 'F':
       return out.longstr(encodeTableBody(value as FieldTable))
     case 'A': {
-      const items = new GatewaySubscription()
+      const items = new FieldWriter()
       for (const item of value as readonly FieldValue[]) writeTableValue(items, item)
       return out.longstr(items.bytes())
     }
@@ -503,7 +503,7 @@ function bytesOf(value: FieldValue): Buffer {
   return value instanceof Uint8Array ? Buffer.from(value) : Buffer.from(String(value), 'utf8')
 }
 
-class GatewaySubscription {
+class FieldWriter {
   readonly #parts: Buffer[] = []
 
   raw(bytes: Uint8Array): void {
