@@ -11,6 +11,6 @@ export function listeningLine({ address, port, protocol }: ListeningAddress): st
   return `listening: ${protocol} on ${formatAddress(address, port)}`
 }
 
-function formatAddress(address: string, port: number): string {
+export function formatAddress(address: string, port: number): string {
   return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`
 }

@@ -1,5 +1,6 @@
 // The configuration in effect, as a file that would bring it about.
 
+import { formatAddress } from '../listening-address.ts'
 import { hidden, hideUrlSecrets } from '../redaction.ts'
 import type { Config } from './schema.ts'
 import { settingTable } from './schema.ts'
@@ -63,8 +64,4 @@ function members<T>(
 /** A value of several lines stands between triple quotes. */
 export function formatLines(value: string): string {
   return value.includes('\n') ? `'''\n${value}\n'''` : value
-}
-
-function formatAddress(host: string, port: number): string {
-  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
 }
