@@ -5,7 +5,8 @@
 
 import { createHash } from 'node:crypto'
 
-const hashedLengthMax = 16_383
+/** The same holds for the names of an object's fields, which V8 keeps in one table for the whole thread. */
+export const hashedLengthMax = 16_383
 const digestMark = '\0'
 /** The levels of one topic, or the headers of one message, may be looked up in thousands of maps. */
 const recentMax = 8

@@ -3,6 +3,7 @@
 import type { IConnectPacket, ISubscription, Packet } from 'mqtt-packet'
 import { generate } from 'mqtt-packet'
 import { Writer } from '../../../shared/bytes/writer.ts'
+import { hashedLengthMax } from '../../../shared/text-map.ts'
 import type { Version } from '../../mqtt/codec/constants.ts'
 import { PacketType, Reason } from '../../mqtt/codec/constants.ts'
 import { PacketDecoder } from '../../mqtt/codec/decoder.ts'
@@ -177,9 +178,12 @@ export class MqttClient implements ClientProtocol {
 
   private parse(): Packet {
     const { decoder } = this
+    const size = decoder.packetEnd - decoder.packetAt
+    // Long names of user properties would all have the same hash, and hold up the other links.
+    if (size > hashedLengthMax)
+      throw new Error(`a control packet of ${size} bytes; ${hashedLengthMax} are allowed`)
     // A broker that knows no MQTT 5 refuses it with the short CONNACK of MQTT 3.
-    const isShort =
-      this.awaited?.type === PacketType.connack && decoder.packetEnd - decoder.packetAt === 4
+    const isShort = this.awaited?.type === PacketType.connack && size === 4
     return parseOne(decoder, isShort ? 4 : this.version)
   }
 

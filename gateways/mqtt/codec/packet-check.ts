@@ -3,6 +3,7 @@
 // another packet, and bytes after the end.
 
 import type { Buffer } from 'node:buffer'
+import { hashedLengthMax } from '../../../shared/text-map.ts'
 import {
   filtersMax,
   PacketType,
@@ -258,10 +259,21 @@ class CheckingReader {
         this.binary()
         return 1
       case 'pair':
-        this.text('name of a user property')
-        this.text('value of a user property')
+        this.userProperty()
         return 1
     }
+  }
+
+  /** mqtt-packet makes each name a field of an object, where long ones would all have the same hash. */
+  private userProperty(): void {
+    const nameAt = this.at + 2
+    this.text('name of a user property')
+    if (this.at - nameAt > hashedLengthMax)
+      fault(
+        Reason.quotaExceeded,
+        `the name of a user property is longer than ${hashedLengthMax} bytes`,
+      )
+    this.text('value of a user property')
   }
 
   private varint(): number {

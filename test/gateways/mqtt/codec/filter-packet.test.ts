@@ -58,3 +58,15 @@ test('filters are read as mqtt-packet has written them', () => {
     ),
   )
 })
+
+test('the name of a user property may be only as long as V8 hashes it', () => {
+  const withName = (length: number) => ({
+    properties: { userProperties: { ['a'.repeat(length)]: 'v' } },
+  })
+  expect(
+    read({ cmd: 'unsubscribe', messageId: 1, unsubscriptions: ['a'], ...withName(16_383) }),
+  ).toMatchObject({ messageId: 1 })
+  expect(() => read({ cmd: 'disconnect', reasonCode: 0, ...withName(16_384) })).toThrow(
+    'longer than 16383 bytes',
+  )
+})
