@@ -480,7 +480,13 @@ export type ShardEvent =
 /** Stands for the subscription in `awaitsWrites` if the shard asks about all deliveries. No slot has this number. */
 export const wholeGateway = 0
 
-const packr = new Packr({ useRecords: false, mapsAsObjects: true, useToJSON: false })
+// Without `variableMapSize`, an object with more than 65,535 fields would throw and end its thread.
+const packr = new Packr({
+  variableMapSize: true,
+  useRecords: false,
+  mapsAsObjects: true,
+  useToJSON: false,
+})
 
 /** msgpack of a control payload. */
 export function pack(value: unknown): Uint8Array {

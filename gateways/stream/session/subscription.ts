@@ -278,6 +278,9 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
   }
 }
 
+/** A client may have tens of thousands, and the other clients wait while they are listed. */
+const listedFiltersMax = 100
+
 /** The properties that the client has subscribed with, as far as they mean something. */
 function propertiesOf(options: SubscribeOptions): Record<string, string> {
   const { filter, matchUnfiltered, name, singleActive, superStream } = options
@@ -285,7 +288,9 @@ function propertiesOf(options: SubscribeOptions): Record<string, string> {
     ...(name === '' ? {} : { name }),
     ...(singleActive ? { 'single-active-consumer': 'true' } : {}),
     ...(superStream === '' ? {} : { 'super-stream': superStream }),
-    ...Object.fromEntries(filter.map((value, i) => [`filter.${i}`, value])),
+    ...Object.fromEntries(
+      filter.slice(0, listedFiltersMax).map((value, i) => [`filter.${i}`, value]),
+    ),
     ...(matchUnfiltered ? { 'match-unfiltered': 'true' } : {}),
   }
 }
