@@ -1,6 +1,8 @@
 // Reads a body as JSON. Refusals have RabbitMQ's texts.
 
 import { hasLoneSurrogate } from '../../shared/bytes/utf8.ts'
+import { checkFieldNames, longNameProblem } from '../../shared/json-limits.ts'
+import { hashedLengthMax } from '../../shared/text-map.ts'
 import { badRequest } from './api-error.ts'
 import type { Json } from './lists/list.ts'
 
@@ -35,7 +37,10 @@ function checkTexts(value: unknown): void {
   if (typeof value !== 'object' || value === null) return
   // JavaScript cannot turn such an object into a text, so any error message that quotes it would throw.
   if (Object.hasOwn(value, 'toString')) throw badRequest('no field may have the name toString')
-  if (!Array.isArray(value)) Object.keys(value).forEach(checkTexts)
+  const names = Array.isArray(value) ? [] : Object.keys(value)
+  const problem = checkFieldNames(names)
+  if (problem !== undefined) throw badRequest(problem)
+  names.forEach(checkTexts)
   Object.values(value).forEach(checkTexts)
 }
 
@@ -60,7 +65,7 @@ function checkStructure(text: string): void {
   let depth = 0
   for (let at = 0; at < text.length; at++) {
     const character = text[at]
-    if (character === '"') at = endOfText(text, at)
+    if (character === '"') at = checkedEndOfText(text, at)
     else if (character === ',') values++
     else if (character === '[' || character === '{') {
       depth++
@@ -69,6 +74,14 @@ function checkStructure(text: string): void {
     if (depth > depthMax) throw badRequest('too many objects within each other')
     if (values > valuesMax) throw badRequest(`a body may have at most ${valuesMax} values`)
   }
+}
+
+/** Long names are refused before they are parsed, since that would take seconds (see shared/text-map.ts). */
+function checkedEndOfText(text: string, start: number): number {
+  const end = endOfText(text, start)
+  if (end - start - 1 > hashedLengthMax && /^\s*:/.test(text.slice(end + 1)))
+    throw badRequest(longNameProblem)
+  return end
 }
 
 /** Where the text ends that begins with the quotation mark at `start`. */

@@ -3,6 +3,7 @@
 
 import type { ApplyTo, Limits } from '../bus/commands.ts'
 import { hasLoneSurrogate } from '../bytes/utf8.ts'
+import { checkFieldNames } from '../json-limits.ts'
 import type { JsonObject } from '../message/json-table.ts'
 import { isJsonObject } from '../message/json-table.ts'
 import type { FieldTable } from '../message/value.ts'
@@ -53,7 +54,10 @@ function checkValues(value: unknown, depth: number): void {
     )
   if (depth > depthMax)
     throw new DefinitionsError(`values are nested more than ${depthMax} levels deep`)
-  if (!Array.isArray(value)) for (const key of Object.keys(value)) checkValues(key, depth)
+  const names = Array.isArray(value) ? [] : Object.keys(value)
+  const problem = checkFieldNames(names)
+  if (problem !== undefined) throw new DefinitionsError(problem)
+  for (const name of names) checkValues(name, depth)
   for (const inner of Object.values(value)) checkValues(inner, depth + 1)
 }
 

@@ -23,6 +23,9 @@ interface PolicyKey {
   readonly merge: Merge | undefined
 }
 
+/** RabbitMQ has no such limit. A list of queues repeats the values for each queue that the policy applies to. */
+const textLengthMax = 4096
+
 const leaderLocators = ['client-local', 'balanced', 'random', 'least-leaders', 'min-masters']
 const masterLocators = ['client-local', 'random', 'min-masters']
 const retryTypes = ['all', 'failed', 'returned', 'disabled']
@@ -119,6 +122,8 @@ export function checkPolicyValues(definition: PolicyDefinition): string | undefi
   for (const name of Object.keys(definition).sort()) {
     const known = Object.hasOwn(keys, name) ? keys[name] : undefined
     const value = definition[name]
+    if (typeof value === 'string' && value.length > textLengthMax)
+      return `${name} may have at most ${textLengthMax} characters`
     if (known !== undefined && !known.valid(value)) {
       return `${erlangTerm(value)} is not ${known.noun}`
     }

@@ -1,5 +1,7 @@
 // Attacks with texts that all have the same hash in V8, since that is only their length (see shared/text-map.ts).
 
+import assert from 'node:assert'
+import { generate } from 'mqtt-packet'
 import { password, user } from '../fuzz/input.ts'
 import { encodeMethod } from '../support/amqp-wire.ts'
 import { subscribeTo, visit } from './bindings.ts'
@@ -35,4 +37,33 @@ export const longTransactionIds: Attack = async (target) => {
     'receipt-id:done',
   )
   return '1000 open STOMP transactions with ids of 500 KB'
+}
+
+const longFields = (round: number, count: number): Record<string, string> =>
+  Object.fromEntries(times(count, (i) => [longText(round * count + i), 'v']))
+
+export const longPropertyNames: Attack = async (target) => {
+  const version = { protocolVersion: 5 } as const
+  const login = generate({
+    cmd: 'connect',
+    ...version,
+    clientId: 'c',
+    username: user,
+    password: Buffer.from(password),
+  })
+  for (let round = 0; round < 4; round++) {
+    const properties = { userProperties: longFields(round, 900) }
+    const socket = await converse(target, 'mqtt', [login], '\x20')
+    socket.end(generate({ cmd: 'disconnect', reasonCode: 0, properties }, version))
+    await new Promise((resolve) => socket.once('close', resolve))
+  }
+  return '4 MQTT packets, each with 900 user properties that have such names'
+}
+
+export const longFieldNames: Attack = async (target) => {
+  for (let round = 0; round < 4; round++) {
+    const policy = { pattern: 'q', definition: longFields(round, 580) }
+    assert.equal((await target.api.put('/policies/%2F/p', policy)).status, 400)
+  }
+  return '4 policies, each with 580 keys of 16 KB'
 }

@@ -26,7 +26,13 @@ import {
 } from './bindings.ts'
 import { costlyChains } from './chains.ts'
 import { guessPrefix, pipelinedLogins, wrongLogins } from './logins.ts'
-import { longArguments, longFilters, longTransactionIds } from './long-keys.ts'
+import {
+  longArguments,
+  longFieldNames,
+  longFilters,
+  longPropertyNames,
+  longTransactionIds,
+} from './long-keys.ts'
 import { churn, decompressionBombs, headerBombs, pathTricks, patterns } from './payloads.ts'
 import {
   bodiesToMany,
@@ -106,6 +112,8 @@ const attacks: Readonly<Record<string, Attack>> = {
   'number-collisions': numberCollisions,
   'long-filters': longFilters,
   'long-arguments': longArguments,
+  'long-properties': longPropertyNames,
+  'long-fields': longFieldNames,
   'long-transactions': longTransactionIds,
   'sql-filters': costlyFilters,
   'skipped-chunks': skippedChunks,

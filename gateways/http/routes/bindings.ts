@@ -6,7 +6,7 @@ import type { BindingRecord, RouteTarget, VhostRecord } from '../../../shared/to
 import type { Api } from '../api.ts'
 import { answerDone, bodyOf, paramsOf, queryOf, wholeListFor } from '../api.ts'
 import { notFound } from '../api-error.ts'
-import { tableFromJson } from '../arguments.ts'
+import { argumentsOf } from '../arguments.ts'
 import {
   bindingsBetween,
   bindingsIn,
@@ -56,7 +56,7 @@ function addRoutesTo(server: FastifyInstance, api: Api, to: Destination): void {
       const { source, destination } = endsOf(request, to)
       const body = bodyOf(request)
       const routingKey = shortTextOf(body['routing_key'], 'routing_key')
-      const args = tableFromJson(body['arguments'], 'arguments')
+      const args = argumentsOf(body)
       await bind(session, 'bind', to, { source, destination, routingKey, arguments: args })
       // The binding is one step below the path of the request, which ends with its destination.
       const below = pathPart(propertiesKey(routingKey, args))

@@ -5,7 +5,7 @@ import type { ExchangeRecord } from '../../../shared/topology/records.ts'
 import type { Api } from '../api.ts'
 import { answerDone, answerPut, bodyOf, listFor, paramsOf, queryOf } from '../api.ts'
 import { notFound } from '../api-error.ts'
-import { tableFromJson, tableToJson } from '../arguments.ts'
+import { argumentsOf, tableToJson } from '../arguments.ts'
 import {
   bindingsFrom,
   bindingsTo,
@@ -75,7 +75,7 @@ function addExchangeDeclarations(server: FastifyInstance, api: Api): void {
         durable: booleanOf(body['durable'], false),
         autoDelete: booleanOf(body['auto_delete'], false),
         internal: booleanOf(body['internal'], false),
-        arguments: tableFromJson(body['arguments'], 'arguments'),
+        arguments: argumentsOf(body),
       })
       return answerPut(reply, isNew)
     }),

@@ -6,7 +6,7 @@ import type { QueueRecord } from '../../../shared/topology/records.ts'
 import type { Api } from '../api.ts'
 import { answerDone, answerPut, bodyOf, listFor, paramsOf, queryOf } from '../api.ts'
 import { ApiError, badRequest, notFound } from '../api-error.ts'
-import { tableFromJson, tableToJson } from '../arguments.ts'
+import { argumentsOf, tableToJson } from '../arguments.ts'
 import { bindingsTo, inBindingOrder, listOfBindings } from '../bindings/binding-list.ts'
 import { booleanOf, requireFields, shortTextOf } from '../body-fields.ts'
 import { consumerDetails } from '../clients/consumers.ts'
@@ -108,7 +108,7 @@ function addQueueDeclarations(server: FastifyInstance, api: Api): void {
         exclusive: false,
         durable: booleanOf(body['durable'], true),
         autoDelete: booleanOf(body['auto_delete'], false),
-        arguments: tableFromJson(body['arguments'], 'arguments'),
+        arguments: argumentsOf(body),
       })
       return answerPut(reply, isNew)
     }),

@@ -19,3 +19,10 @@ test('a body may have only so many values, but any number of commas in a text', 
   expect(() => readJsonBody(JSON.stringify({ list: Array(300_000).fill(0) }))).toThrow('at most')
   expect(readJsonBody(JSON.stringify({ text: ','.repeat(300_000) }))).toHaveProperty('text')
 })
+
+test('a long name is refused before the body is parsed, but a long value is not', () => {
+  const long = 'a'.repeat(16_384)
+  expect(() => readJsonBody(`{"${long}" \n: and no JSON`)).toThrow('at most 16383 characters')
+  const body = { [long.slice(1)]: long, next: [long, ':'] }
+  expect(readJsonBody(JSON.stringify(body))).toEqual(body)
+})
