@@ -123,4 +123,9 @@ describePage('hostile names and payloads', (use) => {
     await api.delete(`/users/${path}`)
     await api.delete(`/global-parameters/${path}`)
   }, 240_000)
+
+  it('do not lead to another object if they are dots', async () => {
+    const page = await use().open('queues/%2F/.')
+    await page.getByText('Use the command line').first().waitFor()
+  })
 })

@@ -179,6 +179,13 @@ export function pathOf(...parts: readonly string[]): string {
 }
 
 async function ask(path: string, options: RequestInit): Promise<Response> {
+  // A browser resolves such a part, however it is encoded. Purging the queue `.` would delete the queue `contents`.
+  if (/^[^?]*\/\.\.?([/?]|$)/.test(path))
+    throw new RequestError(
+      400,
+      'bad_request',
+      'A browser cannot ask for something that is named "." or "..". Use the command line.',
+    )
   try {
     // A proxy whose session has ended answers this with 401, and not with its login page.
     const headers = { accept: 'application/json, */*', ...options.headers }
