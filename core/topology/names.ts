@@ -3,6 +3,7 @@
 import { Buffer } from 'node:buffer'
 import type { Refusal } from '../../shared/errors.ts'
 import { channelRefusal } from '../../shared/errors.ts'
+import { nameBytesMax } from '../../shared/topology/name-lengths.ts'
 import { preconditionFailed } from './refusals.ts'
 
 /** The pseudo queue that clients use for direct reply-to. The real names of reply queues begin with it. */
@@ -22,12 +23,9 @@ export function reservedName(kind: 'exchange' | 'queue', name: string): Refusal 
   )
 }
 
-/** AMQP 0-9-1 can name only queues of up to 255 bytes. The other protocols have no such limit of their own. */
-const queueNameBytesMax = 4096
-
 export function longQueueName(name: string): Refusal | undefined {
-  if (Buffer.byteLength(name) <= queueNameBytesMax) return undefined
-  return preconditionFailed(`queue name is longer than ${queueNameBytesMax} bytes`)
+  if (Buffer.byteLength(name) <= nameBytesMax) return undefined
+  return preconditionFailed(`queue name is longer than ${nameBytesMax} bytes`)
 }
 
 /** Generates a name from a prefix and 22 random characters, such as `amq.gen-...`. */

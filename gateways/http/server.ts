@@ -6,11 +6,13 @@ import { Readable } from 'node:stream'
 import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import fastify from 'fastify'
 import type { Config } from '../../shared/config/schema.ts'
+import { nameBytesMax } from '../../shared/topology/name-lengths.ts'
 import type { Access } from './access.ts'
 import { checkAccess } from './access.ts'
 import { limitAnonymousRequests } from './anonymous-requests.ts'
 import type { Api } from './api.ts'
-import { ApiError } from './api-error.ts'
+import { paramsOf } from './api.ts'
+import { ApiError, badRequest } from './api-error.ts'
 import { auditRequests } from './audit.ts'
 import { authenticate } from './authentication.ts'
 import { addDocsRoutes } from './docs-files.ts'
@@ -32,8 +34,8 @@ export type ServerSettings = Pick<
   | 'management.hsts.policy'
 >
 
-/** Names have up to 255 bytes, each of which may take three characters in a URL. */
-const paramLengthMax = 1024
+/** Each byte of a name may take three characters in a URL. */
+const paramLengthMax = 3 * nameBytesMax
 
 const discardedBytesMax = 64 * 1024 * 1024
 
@@ -59,6 +61,7 @@ export async function createServer(api: Api, settings: ServerSettings): Promise<
     if (access === undefined) return
     await api.catalog.loaded
     await admit(api, reply, access)
+    if (request.method === 'PUT') checkNames(request)
     if (request.method === 'GET') await api.statistics.written.haveCaughtUp()
     admittedAt.set(request, performance.now())
   })
@@ -112,6 +115,14 @@ async function admit(api: Api, reply: FastifyReply, access: Access): Promise<voi
   keepAliveLonger(reply)
   checkAccess(request.user, access)
   if (request.user.external !== undefined) request.user = await api.withGrant(request, request.user)
+}
+
+/** An export that has an object with such a name could not be imported. */
+function checkNames(request: FastifyRequest): void {
+  const names = paramsOf(request)
+  if (names['name'] === '') throw badRequest('the name is empty')
+  if (Object.values(names).some((name = '') => Buffer.byteLength(name) > nameBytesMax))
+    throw badRequest(`a name is longer than ${nameBytesMax} bytes`)
 }
 
 /** Undefined if the last check is recent enough. */

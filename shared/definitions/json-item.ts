@@ -5,6 +5,7 @@ import { Buffer } from 'node:buffer'
 import type { JsonObject } from '../message/json-table.ts'
 import { isJsonObject, JsonTableError, tableFromJson } from '../message/json-table.ts'
 import type { FieldTable } from '../message/value.ts'
+import { nameBytesMax } from '../topology/name-lengths.ts'
 
 /** A definitions file cannot be used. The message says what is wrong, and where. */
 export class DefinitionsError extends Error {
@@ -32,16 +33,18 @@ export class JsonItem {
     return typeof value === 'string' ? value : this.wrong(field, 'a text', value)
   }
 
-  /** A text that AMQP 0-9-1 has room for: a name, or a routing key. */
-  name(field: string, preset?: string): string {
+  /** A name or a routing key. */
+  name(field: string, preset?: string, bytesMax: number = nameBytesMax): string {
     const text = this.text(field, preset)
-    return Buffer.byteLength(text) > 255 ? this.fail(`${field} is longer than 255 bytes`) : text
+    return Buffer.byteLength(text) > bytesMax
+      ? this.fail(`${field} is longer than ${bytesMax} bytes`)
+      : text
   }
 
   /** Arguments of a queue, exchange or binding. */
   table(field: string): FieldTable {
     try {
-      return tableFromJson(this.get(field), field)
+      return tableFromJson(this.get(field), field, 'void')
     } catch (error) {
       if (error instanceof JsonTableError) return this.fail(error.message)
       throw error
@@ -53,9 +56,9 @@ export class JsonItem {
     return typeof value === 'boolean' ? value : this.wrong(field, 'true or false', value)
   }
 
-  integer(field: string, preset: number): number {
+  number(field: string, preset: number): number {
     const value = this.get(field) ?? preset
-    return Number.isSafeInteger(value) ? Number(value) : this.wrong(field, 'a whole number', value)
+    return Number.isFinite(value) ? Number(value) : this.wrong(field, 'a number', value)
   }
 
   /** A JSON object. Erlang writes an empty one as `[]`, and so do old versions of RabbitMQ. */

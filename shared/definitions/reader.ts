@@ -8,6 +8,7 @@ import type { JsonObject } from '../message/json-table.ts'
 import { isJsonObject } from '../message/json-table.ts'
 import type { FieldTable } from '../message/value.ts'
 import type { QueueTypeName } from '../queue-settings.ts'
+import { bindingKeyBytesMax } from '../topology/name-lengths.ts'
 import type { NamedPassword } from '../topology/passwords.ts'
 import { sha256Algorithm } from '../topology/passwords.ts'
 import type { DeclaredBinding, DeclaredExchange, DeclaredQueue } from './declared-topology.ts'
@@ -260,14 +261,14 @@ class DefinitionsReader {
         operator,
         pattern: settings.text('pattern'),
         applyTo,
-        priority: settings.integer('priority', 0),
+        priority: settings.number('priority', 0),
         definition: Object.fromEntries(kept),
       },
     ]
   }
 
   private exchange(item: JsonItem): readonly DeclaredExchange[] {
-    const name = item.name('name')
+    const name = item.name('name', undefined, 255)
     // LavinMQ lists the exchanges that every vhost has, and warnings about them would hide the others.
     if (name === '' || (this.isOfLavinmq && name.startsWith('amq.'))) return []
     if (name.startsWith('amq.')) return this.leaveOut(item, 'such names are for the broker alone')
@@ -312,7 +313,7 @@ class DefinitionsReader {
         source,
         destinationKind,
         destination: item.name('destination'),
-        routingKey: item.name('routing_key', ''),
+        routingKey: item.name('routing_key', '', bindingKeyBytesMax),
         arguments: item.table('arguments'),
       },
     ]

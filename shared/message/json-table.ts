@@ -7,6 +7,9 @@ import type { FieldEntry, FieldTable, FieldValue } from './value.ts'
 
 export type JsonObject = Readonly<Record<string, unknown>>
 
+/** RabbitMQ refuses null. But an export has it for the void values of clients, so an import has to take it. */
+type Nulls = 'refused' | 'void'
+
 /** JSON for which there is no field table. The message says why. */
 export class JsonTableError extends Error {
   override readonly name = 'JsonTableError'
@@ -25,7 +28,12 @@ export function tableToJson(table: FieldTable): Record<string, unknown> {
  * The table that a JSON object stands for; `what` names it in errors, `depth` is how deep it lies. Throws
  * JsonTableError.
  */
-export function tableFromJson(json: unknown, what: string, depth = 0): FieldTable {
+export function tableFromJson(
+  json: unknown,
+  what: string,
+  nulls: Nulls = 'refused',
+  depth = 0,
+): FieldTable {
   if (json === undefined || json === null) return []
   // Some clients send an empty list where they mean an empty object.
   if (Array.isArray(json) && json.length === 0) return []
@@ -34,7 +42,7 @@ export function tableFromJson(json: unknown, what: string, depth = 0): FieldTabl
     if (Buffer.byteLength(key) > 255) {
       throw new JsonTableError(`a name in ${what} is longer than 255 bytes`)
     }
-    return [key, fieldFromJson(value, depth + 1)]
+    return [key, fieldFromJson(value, nulls, depth + 1)]
   })
 }
 
@@ -45,18 +53,21 @@ function fieldFromNumber(value: number): FieldValue {
   return { type: 'l', value: value === 2 ** 63 ? 2n ** 63n - 1n : BigInt(value) }
 }
 
-function fieldFromJson(value: unknown, depth: number): FieldValue {
-  if (depth >= FIELD_DEPTH_MAX) {
-    throw new JsonTableError(`values are nested deeper than ${FIELD_DEPTH_MAX} levels`)
-  }
+function fieldFromJson(value: unknown, nulls: Nulls, depth: number): FieldValue {
   if (typeof value === 'string') return { type: 'S', value }
   if (typeof value === 'boolean') return { type: 't', value }
   if (typeof value === 'number') return fieldFromNumber(value)
-  if (Array.isArray(value)) {
-    return { type: 'A', value: value.map((each) => fieldFromJson(each, depth + 1)) }
+  if (value === null || value === undefined) {
+    if (nulls === 'refused') throw new JsonTableError('null_not_allowed')
+    return { type: 'V', value: null }
   }
-  if (value === null || value === undefined) throw new JsonTableError('null_not_allowed')
-  return { type: 'F', value: tableFromJson(value, 'a nested table', depth) }
+  if (depth >= FIELD_DEPTH_MAX) {
+    throw new JsonTableError(`values are nested deeper than ${FIELD_DEPTH_MAX} levels`)
+  }
+  if (Array.isArray(value)) {
+    return { type: 'A', value: value.map((each) => fieldFromJson(each, nulls, depth + 1)) }
+  }
+  return { type: 'F', value: tableFromJson(value, 'a nested table', nulls, depth) }
 }
 
 function fieldToJson(field: FieldValue): unknown {
@@ -70,6 +81,10 @@ function fieldToJson(field: FieldValue): unknown {
     case 'S':
     case 'x':
       return typeof field.value === 'string' ? field.value : bytesToJson(field.value)
+    case 'f':
+    case 'd':
+      // JSON would have null for these, which stands for void.
+      return Number.isFinite(field.value) ? field.value : String(field.value)
     case 'V':
       return null
     default:

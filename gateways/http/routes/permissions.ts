@@ -9,7 +9,7 @@ import { entersVhost } from '../access.ts'
 import type { Api } from '../api.ts'
 import { answerDone, answerPut, bodyOf, paramsOf, wholeListFor } from '../api.ts'
 import { badRequest, notFound } from '../api-error.ts'
-import { requireTexts } from '../body-fields.ts'
+import { requireTexts, shortTextOf } from '../body-fields.ts'
 import type { Json } from '../lists/list.ts'
 import { objectFor } from '../lists/object.ts'
 import { inOrderOf } from '../lists/order.ts'
@@ -78,7 +78,14 @@ export function addTopicPermissionRoutes(server: FastifyInstance, api: Api): voi
     const { exchange, read, write } = requireTexts(bodyOf(request), ['exchange', 'write', 'read'])
     const isNew = (user.topicPermissions.get(vhost)?.size ?? 0) === 0
     const op = 'setTopicPermissions'
-    await api.command({ op, user: user.name, vhost, exchange, write, read })
+    await api.command({
+      op,
+      user: user.name,
+      vhost,
+      exchange: shortTextOf(exchange, 'exchange'),
+      write,
+      read,
+    })
     return answerPut(reply, isNew)
   })
 }

@@ -13,7 +13,7 @@ const sized = (bytes: Buffer): Buffer => join(u32(bytes.length), bytes)
 const u64 = (value: number): Buffer => join(u32(0), u32(value))
 const texts = (...all: string[]): Buffer => join(u32(all.length), ...all.map(text))
 const pairs = (all: Readonly<Record<string, string>>): Buffer =>
-  join(u32(Object.keys(all).length), ...Object.entries(all).flat().map(text))
+  join(u32(Object.keys(all).length), Buffer.concat(Object.entries(all).flat().map(text)))
 const command = (key: number, ...fields: Buffer[]): Buffer =>
   sized(join(u16(key), u16(1), ...fields))
 const request = (key: number, ...fields: Buffer[]): Buffer => command(key, u32(1), ...fields)
