@@ -9,6 +9,7 @@ import { password } from '../fuzz/input.ts'
 import type { Broker } from '../support/broker.ts'
 import { startNode, throughCluster } from '../support/broker.ts'
 import { pause, within } from '../support/wait.ts'
+import { inspect } from './aftermath.ts'
 import {
   bodiesToQueues,
   headerBacklog,
@@ -175,9 +176,9 @@ if (process.send !== undefined) {
   if (positionals.some((name) => !names.includes(name)))
     throw new Error(`the attacks are: ${names.join(', ')}`)
   console.log(
-    '| Attack | What was done | Memory | Log | p99 before | p99 during | Control | Longest | Result |',
+    '| Attack | What was done | Memory | Log | p99 before | p99 during | Control | Longest | While listed | Result |',
   )
-  console.log('| --- | --- | --- | --- | --- | --- | --- | --- | --- |')
+  console.log('| --- | --- | --- | --- | --- | --- | --- | --- | --- | --- |')
   // Each attack gets a process of its own, since a process cannot raise its priority again.
   for (const name of positionals.length > 0 ? positionals : names) {
     const settings = values.set.flatMap((setting) => ['--set', setting])
@@ -226,18 +227,23 @@ async function observe(
   const megabytes = target.peakMegabytes()
   const takeovers = target.takeovers()
   const failures: string[] = []
-  const done = await within('the attack ends', attack(target), attackMs).catch((error: Error) => {
+  const fail = (error: Error): string => {
     failures.push(error.message.slice(0, 200))
     return ''
-  })
+  }
+  const done = await within('the attack ends', attack(target), attackMs).catch(fail)
   const during = await roundTrips(bystander)
   const apart = await roundTrips(control)
   const growth = target.peakMegabytes() - megabytes
+  await within('an operator has looked', inspect(target), attackMs).catch(fail)
+  const inspected = await roundTrips(bystander)
   const logs = target.logs()
   if (growth > growthMegabytesMax) failures.push('memory')
   if (target.takeovers() > takeovers) failures.push('the cluster has changed its leader')
   for (const text of neverLogged)
     if (logs.includes(text)) failures.push(`the log has ${JSON.stringify(text)}`)
+  for (const each of [control, bystander]) each.kill()
+  if (!throughCluster) await target.crashAndRecover().catch(fail)
   if (failures.length > 0) process.exitCode = 1
   const slowdown = during.p99 / before.p99
   const held = slowdown > slowdownMax ? `held, but p99 is ${slowdown.toFixed(1)} x` : 'held'
@@ -245,7 +251,9 @@ async function observe(
     done,
     `+${growth} MB`,
     `${Math.round(logs.length / 1000)} kB`,
-    ...[before.p99, during.p99, apart.p99, during.longest].map((ms) => `${ms.toFixed(1)} ms`),
+    ...[before.p99, during.p99, apart.p99, during.longest, inspected.longest].map(
+      (ms) => `${ms.toFixed(1)} ms`,
+    ),
     failures.length > 0 ? `FAILED: ${failures.join('; ')}` : held,
   ]
 }

@@ -122,6 +122,13 @@ export class Target {
     return this.broker.process?.output() + readFileSync(join(this.folder, 'audit.log'), 'utf8')
   }
 
+  /** Kills the broker, and throws unless another one starts with its data. */
+  async crashAndRecover(): Promise<void> {
+    this.broker.process?.kill('SIGKILL')
+    await this.broker.process?.exited
+    await (await startWarren({ dataDir: join(this.folder, 'data') })).stop()
+  }
+
   async stop(): Promise<void> {
     for (const socket of this.sockets) socket.destroy()
     await this.broker.stop()
