@@ -149,7 +149,9 @@ export class GatewaySubscriptions {
 
   private open(end: GatewayEnd, op: Op<'openSubscription'>): void {
     const vhost = this.state.topology.vhosts.get(op.vhost)
-    if (vhost === undefined) return
+    // The vhost was deleted meanwhile. Otherwise the gateway would count on this subscription in a new one of that name.
+    if (vhost === undefined)
+      return this.state.event(end, { event: 'consumerCancelled', consumer: op.subscription })
     const id = --this.last
     // The window is unlimited, since nobody gives credit back for a subscription. Its gateway
     // limits how many messages may wait for each client.
