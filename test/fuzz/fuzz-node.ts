@@ -1,4 +1,4 @@
-// A node in one thread for the fuzzer: the real sessions, bus, shard, log and stream reader. Only sockets
+// A node in one thread for the fuzzer: the real sessions, bus, shards, logs and stream readers. Only sockets
 // and the clock are replaced, and files are not synced. So a crash anywhere is an exception of the caller.
 
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -12,8 +12,10 @@ import type { Disk } from '../../core/store/files/disk.ts'
 import { nodeDisk } from '../../core/store/files/disk.ts'
 import { shardStarts } from '../../core/supervisor/shard-starts.ts'
 import type { RegistryOp } from '../../core/topology/registry-op.ts'
+import { answerQuestions } from '../../gateways/host/client-lists.ts'
 import { lingerMs } from '../../gateways/host/connection.ts'
 import { Arena, createArena } from '../../shared/bus/arena.ts'
+import type { OperatorCommand } from '../../shared/bus/commands.ts'
 import { createDoorbell } from '../../shared/bus/doorbell.ts'
 import { createLink, createNodeWords } from '../../shared/bus/link.ts'
 import type { ShardStart } from '../../shared/bus/mail.ts'
@@ -35,17 +37,22 @@ export class FuzzNode {
   readonly complaints: string[] = []
   /** The exceptions that have cost a connection. */
   readonly faults: string[] = []
+  /** A bit for each thread that gets no turns: three for each shard with its log and reader, and then the gateway. */
+  stalled = 0
   private readonly log: Log = createLog((level, msg, fields) => {
     if (fields?.['code'] === 'internal_error') this.faults.push(String(fields['reason']))
     if (level === 'warn' || level === 'error')
       this.complaints.push(`${msg} ${JSON.stringify(fields)}`)
   })
   private now = 1000
+  private unanswered = 0
   private readonly root = mkdtempSync(join(tmpdir(), 'warren-fuzz-'))
   private readonly openFiles = new Set<number>()
   private readonly disk = unsyncedDisk(this.openFiles)
-  private readonly shard: Shard
-  private readonly storage: SteppedStorage
+  private readonly shards: readonly Shard[]
+  private readonly registry: Shard
+  /** Each gives a thread a turn, and says whether it had work. */
+  private readonly threads: (() => boolean)[] = []
 
   constructor(config: Config) {
     const arena = createArena(arenaBytes)
@@ -53,36 +60,31 @@ export class FuzzNode {
     const facts = { salt: 1, stoppedCleanly: true }
     const { port1 } = new MessageChannel()
     port1.close()
-    const start = shardStarts(config, arena, nodeWords, port1, facts, arenaBytes)[0] as ShardStart
+    const starts = shardStarts(config, arena, nodeWords, port1, facts, arenaBytes)
     const clock = { now: () => this.now, wall: () => epoch + this.now }
-    this.storage = new SteppedStorage(start, {
-      disk: this.disk,
-      folder: join(this.root, 'shard'),
-      queueMemoryBudget: 1024,
-      wall: clock.wall,
-    })
-    this.shard = this.createShard(start, config)
+    this.shards = starts.map((start) => this.startShard(start, config))
+    this.registry = this.shards[0] as Shard
     const bell = createDoorbell()
-    const link = createLink(1, new Arena(arena).slabCount)
-    const memory = { arena, nodeWords, bell, shardBells: start.bells, links: [link] }
+    const links = this.shards.map((shard) => {
+      const link = createLink(1, new Arena(arena).slabCount)
+      shard.addGateway(link, bell, 'fuzz')
+      return link
+    })
+    const memory = { arena, nodeWords, bell, shardBells: starts[0]?.bells ?? [], links }
     const about = { gateway: 1, name: 'fuzz', protocols: [], settings: config }
     this.gateway = new SteppedGateway({ ...memory, ...about }, clock, this.log)
-    this.shard.addGateway(link, bell, 'fuzz')
-    this.shard.requests.recover(() => {})
-    this.command({ op: 'addUser', name: user, password, tags: [] })
+    this.threads.push(() => this.gatewayTurn())
+    this.registry.requests.recover(() => {})
+    this.settle()
+    answerQuestions(this.gateway.loop.port)
     this.addVhost()
   }
 
   /** Gives turns to all parts until none has anything to do. */
   settle(): void {
-    const { port } = this.gateway.loop
     for (let round = 0; round < roundsMax; round++) {
-      let isBusy = this.shard.turn(this.now, epoch + this.now)
-      if (this.storage.log.turn() === 'busy') isBusy = true
-      if (this.storage.readers.turn() === 'busy') isBusy = true
-      const written = port.written()
-      this.gateway.loop.retryWaiting()
-      if (!isBusy && port.written() === written) return
+      const wereBusy = this.threads.map((turn, i) => (this.stalled & (1 << i)) === 0 && turn())
+      if (!wereBusy.includes(true)) return
     }
     throw new Error('the node never comes to rest')
   }
@@ -93,18 +95,35 @@ export class FuzzNode {
     this.settle()
   }
 
+  /** Gives a command without waiting for it. It may be refused, but has to be answered. */
+  begin(command: OperatorCommand, onAnswer?: (answer: object) => void): void {
+    this.unanswered++
+    this.registry.requests.command(command, (answer) => {
+      this.unanswered--
+      onAnswer?.(answer)
+    })
+  }
+
+  queueNames(): string[] {
+    return [...(this.registry.state.topology.vhosts.get('/')?.queues.keys() ?? [])]
+  }
+
   /** Closes all connections and deletes all that they have declared. Throws if anything stays behind. */
   reset(): void {
+    this.stalled = 0
     for (const connection of this.gateway.connections) connection.onClose()
     this.settle()
-    this.command({ op: 'deleteVhost', name: '/' })
+    if (this.registry.state.topology.vhosts.has('/')) this.command({ op: 'deleteVhost', name: '/' })
     this.pass(lingerMs)
-    this.shard.sweep()
-    const { messages, queues } = this.shard.state
+    for (const shard of this.shards) shard.sweep()
+    const most = (count: (shard: Shard) => number): number => Math.max(...this.shards.map(count))
     const { connections, channels, consumers } = this.gateway.loop.port
     const left = {
-      messages: messages.count,
-      queues: queues.loaded.size,
+      'unanswered requests': [...this.gateway.loop.port['requests'].values()].length,
+      'unanswered commands': this.unanswered,
+      messages: most(({ state }) => state.messages.count),
+      queues: most(({ state }) => state.queues.loaded.size),
+      'connections on shards': most(({ state }) => state.openCounts.userConnections.of(user)),
       connections: [...connections.values()].length,
       channels: [...channels.values()].length,
       consumers: [...consumers.values()].length,
@@ -122,6 +141,7 @@ export class FuzzNode {
   }
 
   private addVhost(): void {
+    this.command({ op: 'addUser', name: user, password, tags: [] })
     this.command({ op: 'addVhost', name: '/' })
     const all = { configure: '.*', write: '.*', read: '.*' }
     this.command({ op: 'setPermissions', user, vhost: '/', ...all })
@@ -129,28 +149,51 @@ export class FuzzNode {
 
   private command(op: RegistryOp): void {
     let isDone = false
-    this.shard.requests.runOnRegistry(op, ({ error }) => {
+    this.registry.requests.runOnRegistry(op, ({ error }) => {
       isDone = error === undefined
     })
     this.settle()
     if (!isDone) throw new Error(`the node does not carry out ${op.op}`)
   }
 
-  private createShard({ arena, rates }: ShardStart, config: Config): Shard {
-    const random = new Random(1)
+  private gatewayTurn(): boolean {
+    const { loop } = this.gateway
+    const written = loop.port.written()
+    loop.retryWaiting()
+    return loop.port.written() !== written
+  }
+
+  private startShard(start: ShardStart, config: Config): Shard {
+    const { arena, rates, shards } = start
+    const { log, readers, store } = new SteppedStorage(start, {
+      disk: this.disk,
+      folder: join(this.root, `shard-${start.shard}`),
+      queueMemoryBudget: 1024,
+      wall: () => epoch + this.now,
+    })
+    const random = new Random(1 + start.shard)
     const randomBytes = (size: number) => new Uint8Array(size).map(() => random.next())
-    return new Shard({
-      shard: 0,
-      shards: 1,
+    const shard = new Shard({
+      shard: start.shard,
+      shards,
       arena,
       rates,
-      storage: this.storage.store,
+      storage: store,
       loginRules: config,
       audit: (entry) => JSON.stringify(entry),
       metadata: new MemoryMetadata(),
       registry: registrySettings(config, randomBytes),
       random: () => random.next(),
     })
+    for (const [peer, toPeer] of start.toShards.entries())
+      if (toPeer)
+        shard.addPeer(peer, toPeer, start.fromShards[peer] as SharedArrayBuffer, createDoorbell())
+    this.threads.push(
+      () => shard.turn(this.now, epoch + this.now),
+      () => log.turn() === 'busy',
+      () => readers.turn() === 'busy',
+    )
+    return shard
   }
 }
 

@@ -1,10 +1,11 @@
 // Keeps the fuzzer working, and what it has found mended. It runs by `run.sh`.
 
 import { readdirSync, readFileSync } from 'node:fs'
-import { afterAll, expect, test } from 'vitest'
+import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { Client, password } from './input.ts'
 import { Player } from './player.ts'
 import { seeds } from './seeds.ts'
+import { operators } from './targets/operators.ts'
 
 const player = await Player.create()
 afterAll(() => player.close())
@@ -19,6 +20,13 @@ test('the seeds are valid conversations, so the fuzzer gets past the login and t
     if (consumer === undefined || name.startsWith('stream-to-mqtt')) continue
     expect(received[Client[consumer]], name).toContain('payload')
   }
+})
+
+test('three shards survive random clients beside an operator', async () => {
+  const run = await operators.start()
+  onTestFinished(() => run.close())
+  for (const [seed, input] of [...operators.seeds()].slice(0, 10))
+    expect(() => run.play(input), seed).not.toThrow()
 })
 
 const regressions = new URL('regressions/', import.meta.url)

@@ -13,6 +13,10 @@ export const Client = { amqp091: 0, amqp10: 1, mqtt3: 2, mqtt5: 3, stomp: 4, str
 export const clock = 6
 /** In place of a client: the socket of the client that the next byte names is closed. */
 export const hangUp = 7
+/** In place of the client that hangs up: the further bytes choose the command of an operator (see operator.ts). */
+export const operator = 7
+/** In place of the client that hangs up: two further bytes say which threads stand still until the next such step. */
+export const stall = 6
 
 export const Flag = {
   /** The bytes are sent as they are. Otherwise the frame is repaired (see `Dialect`). */

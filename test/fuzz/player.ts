@@ -6,13 +6,9 @@ import type { Protocol } from '../../gateways/host/protocol.ts'
 import { planServices } from '../../gateways/services.ts'
 import { FuzzNode } from './fuzz-node.ts'
 import type { Dialect, Step } from './input.ts'
-import { clock, decodeSteps, Flag, hangUp } from './input.ts'
+import { clock, decodeSteps, Flag, hangUp, operator, stall } from './input.ts'
+import { listClients, operate } from './operator.ts'
 import { dialects } from './seeds.ts'
-
-const { config } = loadConfig({
-  env: {},
-  set: ['shards=1', 'deprecated_features.permit.amqp_address_v1=true'],
-})
 
 export interface Outcome {
   /** What the broker has sent, by client. */
@@ -24,7 +20,7 @@ export interface Outcome {
 export class SessionFault extends Error {}
 
 export class Player {
-  private readonly node = new FuzzNode(config)
+  private readonly node: FuzzNode
   private readonly protocols: readonly Protocol[]
   private readonly clients = new Map<number, Connection>()
   /** Clients whose sockets the broker has closed. */
@@ -32,18 +28,24 @@ export class Player {
   private readonly unsent: Buffer[] = []
   private received: string[] = []
 
-  private constructor(protocols: readonly Protocol[]) {
+  private constructor(node: FuzzNode, protocols: readonly Protocol[]) {
+    this.node = node
     this.protocols = protocols
     for (const protocol of protocols) this.node.gateway.startBackground(protocol)
   }
 
-  static async create(): Promise<Player> {
+  static async create(shards = 1): Promise<Player> {
+    const set = [`shards=${shards}`, 'deprecated_features.permit.amqp_address_v1=true']
+    const { config } = loadConfig({ env: {}, set })
     const names = dialects.map(({ service }) => service)
-    return new Player(await Promise.all(planServices(names, config).map(({ load }) => load())))
+    return new Player(
+      new FuzzNode(config),
+      await Promise.all(planServices(names, config).map(({ load }) => load())),
+    )
   }
 
   /** Throws if the node crashes, hangs or leaks. The player cannot be used after that. */
-  play(input: Buffer): Outcome {
+  play(input: Buffer, inspect: (node: FuzzNode) => unknown = listClients): Outcome {
     this.clients.clear()
     this.ended.clear()
     this.received = dialects.map(() => '')
@@ -53,6 +55,7 @@ export class Player {
       if ((step.control & Flag.pipelined) === 0) this.node.settle()
       for (const client of this.ended) this.disconnect(client)
     }
+    inspect(this.node)
     const complaints = [...this.node.complaints]
     this.node.reset()
     const [fault] = this.node.faults.splice(0)
@@ -67,7 +70,7 @@ export class Player {
   private take({ control, bytes }: Step, next: Step | undefined): void {
     const client = control & 7
     if (client === clock) return this.node.pass(2 ** ((bytes[0] ?? 0) % 22))
-    if (client === hangUp) return this.disconnect((bytes[0] ?? 0) & 7)
+    if (client === hangUp) return this.interrupt(bytes)
     const { repair, login } = dialects[client] as Dialect
     const connection =
       this.clients.get(client) ?? this.connect(client, control & Flag.noLogin ? [] : login)
@@ -78,6 +81,13 @@ export class Player {
     if (isJoined) return void this.unsent.push(chunk)
     const size = control & Flag.split ? 7 : chunk.length
     for (let at = 0; at < chunk.length; at += size) send(connection, chunk.subarray(at, at + size))
+  }
+
+  private interrupt(bytes: Buffer): void {
+    const [what = 0, low = 0, high = 0] = bytes
+    if (what === operator) operate(this.node, bytes.subarray(1))
+    else if (what === stall) this.node.stalled = low | (high << 8)
+    else this.disconnect(what & 7)
   }
 
   private connect(client: number, login: readonly Buffer[]): Connection {

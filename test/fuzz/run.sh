@@ -5,7 +5,7 @@
 #   run.sh [TARGET] sweep          gives every field extreme values, one after the other
 #   run.sh [TARGET] replay FILE    plays one input, and prints its exception or what the clients got
 #
-# TARGET is protocols (the default), http or listeners. http needs `npm run build` first.
+# TARGET is protocols (the default), operators, http or listeners. http needs `npm run build` first.
 # WARREN_FUZZ_DIR says where the build, the corpus and the findings are kept (dist/fuzz).
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)

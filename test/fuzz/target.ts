@@ -7,9 +7,10 @@ import { setImmediate } from 'node:timers/promises'
 import type { FuzzRun } from './input.ts'
 import { http } from './targets/http.ts'
 import { listeners } from './targets/listeners.ts'
+import { operators } from './targets/operators.ts'
 import { protocols } from './targets/protocols.ts'
 
-const targets = { protocols, http, listeners }
+const targets = { protocols, operators, http, listeners }
 const target = targets[process.env['WARREN_FUZZ_TARGET'] as keyof typeof targets]
 let player: FuzzRun | undefined
 

@@ -12,13 +12,18 @@ import type { Dialect } from '../input.ts'
 import { password, user } from '../input.ts'
 import { amqp091Variants } from '../variants.ts'
 
-const method = (name: string, fields: FieldTable = {}): Buffer => encodeMethod(1, name, fields)
-const queue = (name: string, args: FieldTable): Buffer =>
+export const method = (name: string, fields: FieldTable = {}): Buffer =>
+  encodeMethod(1, name, fields)
+export const queue = (name: string, args: FieldTable): Buffer =>
   method('queue.declare', { queue: name, durable: true, arguments: args })
 const consume = (name: string, args: FieldTable = {}): Buffer =>
   method('basic.consume', { queue: name, consumerTag: name, arguments: args })
 
-function message(exchange: string, routingKey: string, properties: Properties = {}): Buffer[] {
+export function message(
+  exchange: string,
+  routingKey: string,
+  properties: Properties = {},
+): Buffer[] {
   return [
     method('basic.publish', { exchange, routingKey, mandatory: true }),
     encodeHeader(1, 7, { deliveryMode: 2, ...properties }),
