@@ -12,5 +12,10 @@ export function listeningLine({ address, port, protocol }: ListeningAddress): st
 }
 
 export function formatAddress(address: string, port: number): string {
-  return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`
+  return `${formatHost(address)}:${port}`
+}
+
+/** Puts an IPv6 address in brackets, as URLs have it. */
+export function formatHost(host: string): string {
+  return host.includes(':') ? `[${host}]` : host
 }

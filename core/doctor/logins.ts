@@ -3,6 +3,7 @@
 import { loadsDefinitions } from '../../shared/config/definitions-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import { countListeners, listenerHost } from '../../shared/config/services.ts'
+import { formatHost } from '../../shared/listening-address.ts'
 import type { Finding } from './finding.ts'
 import { advice, unsafe } from './finding.ts'
 import { exposedListeners } from './listeners.ts'
@@ -18,7 +19,7 @@ export async function hasGuestPassword(config: Config): Promise<boolean> {
   const [address] = config['management.tcp']
   if (address === undefined) return isConfigured
   const host = listenerHost(config, 'management.tcp', address) || '127.0.0.1'
-  const origin = `http://${host.includes(':') ? `[${host}]` : host}:${address.port}`
+  const origin = `http://${formatHost(host)}:${address.port}`
   try {
     const response = await fetch(`${origin}${config['management.path_prefix']}/api/whoami`, {
       headers: {

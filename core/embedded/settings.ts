@@ -7,6 +7,7 @@ import type { Config } from '../../shared/config/schema.ts'
 import type { ListenerKey } from '../../shared/config/services.ts'
 import { serviceListeners } from '../../shared/config/services.ts'
 import type { ListeningAddress } from '../../shared/listening-address.ts'
+import { formatHost } from '../../shared/listening-address.ts'
 import { loadConfig } from '../config/load.ts'
 import { ConfigError } from '../config/resolution.ts'
 import type { BrokerOptions, BrokerUrls } from './api.ts'
@@ -76,5 +77,5 @@ export function urlsOf(config: Config, addresses: readonly ListeningAddress[]): 
 
 function hostOf(address: string): string {
   if (address === '::' || address === '0.0.0.0') return '127.0.0.1'
-  return address.includes(':') ? `[${address}]` : address
+  return formatHost(address)
 }

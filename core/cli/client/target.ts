@@ -2,6 +2,7 @@
 // over the context in use. The default is a broker on this machine.
 
 import { hostname } from 'node:os'
+import { formatHost } from '../../../shared/listening-address.ts'
 import { usageError } from '../errors.ts'
 import type { Contexts, SavedTarget } from './contexts.ts'
 import { readContexts } from './contexts.ts'
@@ -62,7 +63,7 @@ function isHere(host: string): boolean {
 }
 
 export function urlOf({ tls, host, port, prefix }: Target): string {
-  return `${tls ? 'https' : 'http'}://${host.includes(':') ? `[${host}]` : host}:${port}${prefix}`
+  return `${tls ? 'https' : 'http'}://${formatHost(host)}:${port}${prefix}`
 }
 
 /** Returns the host in the name of a node, such as `rabbit@server1`. */

@@ -1,5 +1,6 @@
 // Listeners, alarms, sizes and times, as several verbs print them.
 
+import { formatHost } from '../../../shared/listening-address.ts'
 import type { Api, Item } from '../client/api.ts'
 import { isItem } from '../client/api.ts'
 import { CliError, exitCodes, usageError } from '../errors.ts'
@@ -43,7 +44,7 @@ export function listenersOf(overview: Item): Listener[] {
       const host = String(address)
       return {
         node: String(node),
-        interface: host.includes(':') ? `[${host}]` : host,
+        interface: formatHost(host),
         port: Number(port),
         protocol: String(protocol),
         purpose: purposes[String(protocol)] ?? String(protocol),
