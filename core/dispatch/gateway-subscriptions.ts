@@ -90,6 +90,7 @@ export class GatewaySubscription {
       destination: this.record,
       routingKey: topicToRoutingKey(filter),
       arguments: [[topicFilterArgument, textField(filter)]],
+      identity: '',
     }
     source.table.add(binding)
     this.bindings.set(key, binding)

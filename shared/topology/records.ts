@@ -118,6 +118,8 @@ export interface BindingRecord {
   readonly destination: RouteTarget
   readonly routingKey: string
   readonly arguments: FieldTable
+  /** Its key in `source.outbound`, which is costly to compute for large arguments. Empty if it is not listed there. */
+  readonly identity: string
 }
 
 /** What some exchange types need to know of a message. Reading it takes time, so the others don't. */

@@ -379,8 +379,9 @@ export class Topology {
       destination,
       routingKey: change.routingKey,
       arguments: sharedIfEmpty(change.arguments),
+      identity: identityOfChange(change),
     }
-    source.outbound.set(identityOf(binding), binding)
+    source.outbound.set(binding.identity, binding)
     destination.inbound.add(binding)
     if (isForPacketIds(binding)) {
       source.packetIdTable ??= this.#tables.forExchange('direct', EMPTY_TABLE)
@@ -391,13 +392,7 @@ export class Topology {
 
   #unbind(change: BindingChange): readonly TopologyEffect[] {
     const source = this.#vhost(change.vhost).exchanges.get(change.source)
-    const identity = bindingIdentity(
-      change.destinationKind,
-      change.destination,
-      change.routingKey,
-      change.arguments,
-    )
-    const binding = source?.outbound.get(identity)
+    const binding = source?.outbound.get(identityOfChange(change))
     assert(binding !== undefined, 'a binding that goes was there')
     binding.destination.inbound.delete(binding)
     removeOutbound(binding)
@@ -516,14 +511,14 @@ function targetOf(vhost: VhostRecord, change: BindingChange): RouteTarget | unde
     : vhost.exchanges.get(change.destination)
 }
 
-function identityOf(binding: BindingRecord): string {
-  const { destination, routingKey } = binding
-  return bindingIdentity(destination.kind, destination.name, routingKey, binding.arguments)
+function identityOfChange(change: BindingChange): string {
+  const { destination, destinationKind, routingKey } = change
+  return bindingIdentity(destinationKind, destination, routingKey, change.arguments)
 }
 
 /** Removes a binding from its source, but not from its destination. */
 function removeOutbound(binding: BindingRecord): void {
-  binding.source.outbound.delete(identityOf(binding))
+  binding.source.outbound.delete(binding.identity)
   if (isForPacketIds(binding)) binding.source.packetIdTable?.remove(binding)
   else binding.source.table.remove(binding)
 }

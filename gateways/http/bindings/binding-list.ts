@@ -72,7 +72,7 @@ export function renderBinding({
 
 function defaultBinding(queue: QueueRecord): BindingRecord {
   const source = queue.vhost.exchanges.get('') as ExchangeRecord
-  return { source, destination: queue, routingKey: queue.name, arguments: [] }
+  return { source, destination: queue, routingKey: queue.name, arguments: [], identity: '' }
 }
 
 function compareTexts(one: string, other: string): number {
