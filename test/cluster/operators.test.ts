@@ -78,8 +78,12 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
     const answer = await change(leader, 'PUT').catch(() => undefined)
     expect(answer?.status ?? 503).toBe(503)
     for (const node of followers) node.signalNats('SIGCONT')
-    await cluster.until('it is a member', async () =>
-      (await (await change(leader, 'PUT')).text()).includes('member already'),
+    // A leader that gives up the lead closes its HTTP connections.
+    await cluster.until('it is a member', () =>
+      change(leader, 'PUT').then(
+        async (again) => (await again.text()).includes('member already'),
+        () => false,
+      ),
     )
     await cluster.healthy()
     // The answer passes through the node that stops because of it.
