@@ -11,7 +11,7 @@ import { u32 } from '../support/stream-peer.ts'
 import { Client, encodeSteps, Flag } from './input.ts'
 import type { Outcome } from './player.ts'
 import { Player } from './player.ts'
-import { sender, transfer } from './seeds/amqp10.ts'
+import { manage, sender, transfer } from './seeds/amqp10.ts'
 import { amqp091 } from './seeds/amqp091.ts'
 import { batch, publisher } from './seeds/stream.ts'
 import { declare, steps } from './seeds.ts'
@@ -37,6 +37,12 @@ test('AMQP 1.0 refuses them', () => {
   expect(play(Client.amqp10, sender('/queues/q'), ...frames).received[Client.amqp10]).toContain(
     'too large',
   )
+})
+
+test('AMQP 1.0 refuses a management request of more than 256 KiB', () => {
+  const part = () => transfer(0, large.subarray(0, 90_000), { more: true, settled: true })
+  const { received } = play(Client.amqp10, ...manage(), part(), part(), part())
+  expect(received[Client.amqp10]).toContain('maximum message size (262144 bytes)')
 })
 
 test('a stream gives such a message to other protocols as a body', () => {

@@ -220,5 +220,8 @@ function tryRead(bytes: Uint8Array): Exclude<ReturnType<typeof readRequest>, und
   }
 }
 
-/** The largest request. Requests hold names and arguments, which are small. */
-const requestBytesMax: number = 1024 * 1024
+/**
+ * The largest request. Requests hold names and arguments, which are small. With more, the arguments could have
+ * too many fields for a definitions file (see shared/json-limits.ts).
+ */
+const requestBytesMax: number = 256 * 1024

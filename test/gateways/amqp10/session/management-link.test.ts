@@ -42,19 +42,19 @@ test.each<[string, boolean, (channel: number) => Buffer]>([
   ['detached', false, (channel) => frameBytes(0, channel, 'detach', { handle: 0, closed: true })],
   ['ended with their session', false, (channel) => frameBytes(0, channel, 'end', {})],
 ])('requests that are %s use up the limit of the connection: %s', (_, isRefused, last) => {
-  const rig = new Amqp10Rig({ settings: { session_max_per_connection: 100 } })
+  const rig = new Amqp10Rig({ settings: { session_max_per_connection: 400 } })
   rig.enter()
   const window = { nextOutgoingId: 0, incomingWindow: 99, outgoingWindow: 99 }
-  for (let channel = 1; channel <= 70; channel++) {
+  for (let channel = 1; channel <= 350; channel++) {
     rig.write(frameBytes(0, channel, 'begin', window))
     for (const frame of manage()) {
       frame.writeUInt16BE(channel, 6)
       rig.write(frame)
     }
     const part = transfer(channel, { more: true }, piece)
-    for (let i = 0; i < 10; i++) rig.write(part)
+    for (let i = 0; i < 2; i++) rig.write(part)
     rig.write(last(channel))
   }
-  expect(rig.toldOf('attach')).toHaveLength(140)
+  expect(rig.toldOf('attach')).toHaveLength(700)
   expect(rig.lines.some((line) => line.includes('too much of unfinished'))).toBe(isRefused)
 })
