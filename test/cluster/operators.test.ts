@@ -74,10 +74,15 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
     const nodes = async () => (await leader.api('/nodes')).text()
     added.start()
     await cluster.until('it waits', async () => (await nodes()).includes(added.name))
-    for (const node of followers) node.signalNats('SIGSTOP')
-    const answer = await change(leader, 'PUT').catch(() => undefined)
-    expect(answer?.status ?? 503).toBe(503)
-    for (const node of followers) node.signalNats('SIGCONT')
+    // The leader refuses the join with a 400 if it already knows that a nats-server lags.
+    const status = await cluster.until('the leader attempts the join', async () => {
+      await cluster.healthy(founders)
+      for (const node of followers) node.signalNats('SIGSTOP')
+      const answer = await change(leader, 'PUT').catch(() => ({ status: 503 }))
+      for (const node of followers) node.signalNats('SIGCONT')
+      return answer.status === 400 ? undefined : answer.status
+    })
+    expect(status).toBe(503)
     // A leader that gives up the lead closes its HTTP connections.
     await cluster.until('it is a member', () =>
       change(leader, 'PUT').then(
