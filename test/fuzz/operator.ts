@@ -37,6 +37,7 @@ const policies: readonly object[] = [
 export function operate(node: FuzzNode, [choice = 0, first = 0, second = 0]: Buffer): void {
   const names = node.queueNames()
   const [queue = 'q', other = 'q'] = [first, second].map((byte) => names[byte % names.length])
+  // The inputs in regressions/ name commands by their index, so new ones have to come last.
   const commands = [
     ...queueCommands(queue, other, second % 4),
     ...policyCommands(second % 2 === 0 ? '' : `^${queue[0]}`),

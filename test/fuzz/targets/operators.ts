@@ -65,6 +65,7 @@ function mixture(seed: number): Buffer {
   let scripts = [...clients].map((client) => script(client, random))
   const pipelinedShare = 0.3 * random.below(3)
   // With all commands in each input, most clients would soon lose their queue or their connection.
+  // The first 16 are about queues, and the next 16 about policies.
   const commands = [16, 16, 32, 32, 240].map((limit) => random.below(limit))
   const mixed = [...declare]
   while (scripts.length > 0) {
