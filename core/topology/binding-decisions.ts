@@ -54,8 +54,8 @@ export function bind(
   if (wrong !== undefined) return refused(preconditionFailed(wrong))
   const locked = target.kind === 'queue' ? checkExclusive(target, actor.owner) : undefined
   if (locked !== undefined) return refused(locked)
-  if (source.outbound.has(identityOf(request))) return unchanged()
-  return decided([changeOf('bound', vhost, request)])
+  const change = changeOf('bound', vhost, request)
+  return source.outbound.has(bindingIdentity(change)) ? unchanged() : decided([change])
 }
 
 /** Removes a binding. As in RabbitMQ, it is no error if the binding or one of its ends does not exist. */
@@ -69,11 +69,12 @@ export function unbind(
   const denied = checkPermitted(context, vhost, request, actor)
   if (denied !== undefined) return refused(denied)
   const target = targetOf(vhost, request)
-  const binding = vhost.exchanges.get(request.source)?.outbound.get(identityOf(request))
+  const change = changeOf('unbound', vhost, request)
+  const binding = vhost.exchanges.get(request.source)?.outbound.get(bindingIdentity(change))
   if (target === undefined || binding === undefined) return unchanged()
   const locked = target.kind === 'queue' ? checkExclusive(target, actor.owner) : undefined
   if (locked !== undefined) return refused(locked)
-  return decided([changeOf('unbound', vhost, request), ...exchangesLeftUnused([binding])])
+  return decided([change, ...exchangesLeftUnused([binding])])
 }
 
 function requestOf(op: QueueBinding | ExchangeBinding): BindingRequest {
@@ -131,11 +132,6 @@ function noTarget(vhost: VhostRecord, request: BindingRequest): Refusal {
   return request.kind === 'queue'
     ? noQueue(request.destination, vhost.name)
     : noExchange(request.destination, vhost.name)
-}
-
-function identityOf(request: BindingRequest): string {
-  const { kind, destination, routingKey } = request
-  return bindingIdentity(kind, destination, routingKey, request.arguments)
 }
 
 function changeOf(

@@ -75,15 +75,9 @@ function isThere(topology: Topology, declaration: Declaration): boolean {
     const { vhost, name } = declaration.queue
     return topology.vhosts.get(vhost)?.queues.has(name) === true
   }
-  const { vhost, source, destinationKind, destination, routingKey } = declaration.binding
-  const identity = bindingIdentity(
-    destinationKind,
-    destination,
-    routingKey,
-    declaration.binding.arguments,
-  )
+  const { vhost, source } = declaration.binding
   const exchange = topology.vhosts.get(vhost)?.exchanges.get(source)
-  return exchange?.outbound.has(identity) === true
+  return exchange?.outbound.has(bindingIdentity(declaration.binding)) === true
 }
 
 function bindingRequest(

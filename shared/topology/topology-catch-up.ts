@@ -40,11 +40,7 @@ function byKey(changes: Iterable<TopologyChange>): Map<string, TopologyChange> {
 /** What tells two changes of the same kind apart. */
 function subjectOf(change: TopologyChange): unknown {
   if ('id' in change) return change.id
-  if ('source' in change) {
-    const { vhost, source, destinationKind, destination, routingKey } = change
-    const identity = bindingIdentity(destinationKind, destination, routingKey, change.arguments)
-    return [vhost, source, identity]
-  }
+  if ('source' in change) return [change.vhost, change.source, bindingIdentity(change)]
   if (change.change === 'policySet') return [change.vhost, change.operator, change.policy.name]
   const { vhost, user, component, exchange, name } = change as Record<string, unknown>
   return [vhost, user, component, exchange, name]

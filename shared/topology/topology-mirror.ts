@@ -77,13 +77,12 @@ export class TopologyMirror {
   private isBound(change: BindingChange): boolean | undefined {
     const vhost: VhostRecord | undefined = this.topology.vhostsById.get(change.vhost)
     const source = vhost?.exchanges.get(change.source)
-    const { destination, destinationKind, routingKey } = change
+    const { destination, destinationKind } = change
     const isKnown =
       destinationKind === 'queue'
         ? vhost?.queues.has(destination)
         : vhost?.exchanges.has(destination)
     if (source === undefined || isKnown !== true) return undefined
-    const identity = bindingIdentity(destinationKind, destination, routingKey, change.arguments)
-    return source.outbound.has(identity)
+    return source.outbound.has(bindingIdentity(change))
   }
 }

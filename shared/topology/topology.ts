@@ -54,18 +54,16 @@ const nothingToDo: readonly TopologyEffect[] = []
 
 /** A text that is different for each binding of the same exchange. */
 export function bindingIdentity(
-  kind: 'queue' | 'exchange',
-  destination: string,
-  routingKey: string,
-  args: FieldTable,
+  binding: Pick<BindingChange, 'destinationKind' | 'destination' | 'routingKey' | 'arguments'>,
 ): string {
+  const { destination, routingKey } = binding
   const parts = [
-    kind,
+    binding.destinationKind,
     destination.length,
     destination,
     routingKey.length,
     routingKey,
-    canonicalTable(args),
+    canonicalTable(binding.arguments),
   ]
   // V8 would keep a concatenation as a tree of its parts. `join` gives one flat string.
   return mapKey(parts.join(':'))
@@ -379,7 +377,7 @@ export class Topology {
       destination,
       routingKey: change.routingKey,
       arguments: sharedIfEmpty(change.arguments),
-      identity: identityOfChange(change),
+      identity: bindingIdentity(change),
     }
     source.outbound.set(binding.identity, binding)
     destination.inbound.add(binding)
@@ -392,7 +390,7 @@ export class Topology {
 
   #unbind(change: BindingChange): readonly TopologyEffect[] {
     const source = this.#vhost(change.vhost).exchanges.get(change.source)
-    const binding = source?.outbound.get(identityOfChange(change))
+    const binding = source?.outbound.get(bindingIdentity(change))
     assert(binding !== undefined, 'a binding that goes was there')
     binding.destination.inbound.delete(binding)
     removeOutbound(binding)
@@ -509,11 +507,6 @@ function targetOf(vhost: VhostRecord, change: BindingChange): RouteTarget | unde
   return change.destinationKind === 'queue'
     ? vhost.queues.get(change.destination)
     : vhost.exchanges.get(change.destination)
-}
-
-function identityOfChange(change: BindingChange): string {
-  const { destination, destinationKind, routingKey } = change
-  return bindingIdentity(destinationKind, destination, routingKey, change.arguments)
 }
 
 /** Removes a binding from its source, but not from its destination. */

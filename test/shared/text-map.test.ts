@@ -12,7 +12,12 @@ const texts = [
 ]
 
 test('no key is too long for V8 to hash it', () => {
-  const binding = bindingIdentity('queue', 'q', '', [['h', textField(long)]])
+  const binding = bindingIdentity({
+    destinationKind: 'queue',
+    destination: 'q',
+    routingKey: '',
+    arguments: [['h', textField(long)]],
+  })
   for (const key of [...texts.map(mapKey), binding]) expect(key.length).toBeLessThan(16_384)
 })
 
