@@ -284,6 +284,26 @@ export class BusChannel implements ConnectionPart, Unsent {
     this.sendBehindOthers(shard, op, { onReply: done })
   }
 
+  /** As `request`, for one that only reads and may have a long answer. It does not wait for earlier publishes. */
+  requestCostly<K extends RequestName>(
+    shard: number,
+    op: OpOf<K>,
+    done: (answer: Answer<K>) => void,
+  ): void {
+    const { port } = this.connection
+    const sink = new EndOfWait(this, op, { onReply: done })
+    this.beginWait()
+    port.costlyRequests.add((onAnswered) => {
+      if (!this.open) return false
+      const onReply = (answer: Answer<K>): void => {
+        sink.onReply(answer)
+        onAnswered()
+      }
+      port.request(shard, op, { onReply })
+      return true
+    })
+  }
+
   /**
    * Takes one message from a queue, with the order that `request` keeps. `events` get the message
    * or the refusal.

@@ -306,7 +306,7 @@ function listBindings(
   next: (bindings: Replies['listBindings']['bindings']) => void,
 ): void {
   const op = { op: 'listBindings', connection: session.client.bus.slot, ...ends } as const
-  session.busChannel.request(registryShard, op, (answer) => {
+  session.busChannel.requestCostly(registryShard, op, (answer) => {
     if (answer.error === undefined) next(answer.bindings)
     else session.fail(fromRefusal(answer.error))
   })
