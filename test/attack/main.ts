@@ -4,6 +4,7 @@
 import type { ChildProcess } from 'node:child_process'
 import { execFileSync, fork } from 'node:child_process'
 import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { password } from '../fuzz/input.ts'
 import type { Broker } from '../support/broker.ts'
@@ -176,9 +177,9 @@ if (process.send !== undefined) {
   if (positionals.some((name) => !names.includes(name)))
     throw new Error(`the attacks are: ${names.join(', ')}`)
   console.log(
-    '| Attack | What was done | Memory | Log | p99 before | p99 during | Control | Longest | While listed | Result |',
+    '| Attack | What was done | Memory | Log | p99 before | p99 during | Control | Longest | While listed | After kill -9 | Result |',
   )
-  console.log('| --- | --- | --- | --- | --- | --- | --- | --- | --- | --- |')
+  console.log('| --- | --- | --- | --- | --- | --- | --- | --- | --- | --- | --- |')
   // Each attack gets a process of its own, since a process cannot raise its priority again.
   for (const name of positionals.length > 0 ? positionals : names) {
     const settings = values.set.flatMap((setting) => ['--set', setting])
@@ -198,16 +199,17 @@ async function runAttack(name: string): Promise<void> {
     const cells = await observe(attacks[name] as Attack, target, bystander, control)
     console.log(`| ${name} | ${cells.join(' | ')} |`)
   } catch (error) {
-    console.log(`| ${name} | FAILED: ${error} |\n${target.broker.process?.output().slice(-2000)}`)
+    console.log(`| ${name} | FAILED: ${error} |`)
     process.exitCode = 1
   } finally {
     for (const each of [control, bystander]) each.kill()
+    if (process.exitCode === 1)
+      writeFileSync(new URL(`${name}.log`, import.meta.url), target.logs())
     await Promise.all([target.stop(), spared.stop()])
   }
 }
 
 function startBystander({ port }: Broker): ChildProcess {
-  // A bystander that has lost its connection shows by not answering.
   return fork(new URL('bystander.js', import.meta.url), [String(port)]).on('error', () => {})
 }
 
@@ -234,32 +236,50 @@ async function observe(
   const done = await within('the attack ends', attack(target), attackMs).catch(fail)
   const during = await roundTrips(bystander)
   const apart = await roundTrips(control)
-  const growth = target.peakMegabytes() - megabytes
+  const growth = target.peakMegabytes().map((peak, index) => peak - (megabytes[index] as number))
   await within('an operator has looked', inspect(target), attackMs).catch(fail)
   const inspected = await roundTrips(bystander)
-  const logs = target.logs()
-  if (growth > growthMegabytesMax) failures.push('memory')
+  if (Math.max(...growth) > growthMegabytesMax) failures.push('memory')
   if (target.takeovers() > takeovers) failures.push('the cluster has changed its leader')
+  control.kill()
+  const recoveryMs = await recovery(target, bystander).catch(fail)
+  const logs = target.logs()
   for (const text of neverLogged)
     if (logs.includes(text)) failures.push(`the log has ${JSON.stringify(text)}`)
-  for (const each of [control, bystander]) each.kill()
-  if (!throughCluster) await target.crashAndRecover().catch(fail)
   if (failures.length > 0) process.exitCode = 1
   const slowdown = during.p99 / before.p99
   const held = slowdown > slowdownMax ? `held, but p99 is ${slowdown.toFixed(1)} x` : 'held'
   return [
     done,
-    `+${growth} MB`,
+    `+${growth.join(', +')} MB`,
     `${Math.round(logs.length / 1000)} kB`,
     ...[before.p99, during.p99, apart.p99, during.longest, inspected.longest].map(
       (ms) => `${ms.toFixed(1)} ms`,
     ),
+    `${recoveryMs} ms`,
     failures.length > 0 ? `FAILED: ${failures.join('; ')}` : held,
   ]
 }
 
+/** Kills the broker or the leader of its cluster, and returns after how many milliseconds clients are served again. */
+async function recovery(target: Target, bystander: ChildProcess): Promise<number> {
+  const { leader } = target.broker
+  const start = performance.now()
+  if (leader === undefined) {
+    bystander.kill()
+    await target.crashAndRecover()
+  } else {
+    leader.kill('SIGKILL')
+    await leader.exited
+    await roundTrips(bystander)
+  }
+  return Math.round(performance.now() - start)
+}
+
 async function roundTrips(bystander: ChildProcess): Promise<{ p99: number; longest: number }> {
   bystander.send('times')
-  const [times] = await within('the bystander is served', once(bystander, 'message'), 120_000)
+  const answer = Promise.race([once(bystander, 'message'), once(bystander, 'disconnect')])
+  const [times] = await within('the bystander is served', answer, 120_000)
+  if (times === undefined) throw new Error('the bystander has lost its connection')
   return { p99: times[Math.floor(times.length * 0.99)], longest: times.at(-1) }
 }

@@ -8,8 +8,10 @@ import { join } from 'node:path'
 import { writeSelfSigned } from '../../core/cli/self-signed.ts'
 import { password, user } from '../fuzz/input.ts'
 import type { Broker } from '../support/broker.ts'
-import { startWarren } from '../support/broker.ts'
+import { startWarren, throughCluster } from '../support/broker.ts'
 import { HttpApi } from '../support/http-api.ts'
+import { childrenOf, peakResidentBytes } from '../support/process-tree.ts'
+import { pause } from '../support/wait.ts'
 
 /** Attacks, and says what it has done. Throws if the broker has allowed something that it should not. */
 export type Attack = (target: Target) => Promise<string>
@@ -28,6 +30,8 @@ export const listeners = [
 ] as const
 /** The ports on which the nodes of a cluster, and their nats-servers, reach each other. */
 const clusterPorts = { links: 25672, routes: 25674 }
+/** Tests of clusters change these, since they share the machine. */
+const clusterDefaults = ['cluster.failure_timeout=1500ms', 'cluster.standby=true']
 export type ListenerName = (typeof listeners)[number] | keyof typeof clusterPorts
 
 export class Target {
@@ -36,12 +40,19 @@ export class Target {
   readonly api: HttpApi
   readonly folder: string
   private readonly sockets = new Set<Socket>()
+  /** The id of the broker's process. In a cluster, those of the attacked node, its gateway and the leader. */
+  private readonly processes: readonly number[]
   private dialed = 0
 
   private constructor(broker: Broker, folder: string) {
     this.broker = broker
     this.folder = folder
     this.api = new HttpApi(broker, user, password)
+    const pid = broker.process?.pid as number
+    const gateways = childrenOf(pid).filter((child) =>
+      commandOf(child).includes('gateways/process'),
+    )
+    this.processes = [pid, ...gateways, ...(broker.leader === undefined ? [] : [broker.leader.pid])]
   }
 
   /** Limits and timeouts have their defaults, unless `settings` change them. */
@@ -59,11 +70,14 @@ export class Target {
         `default_users.${user}.password=${password}`,
         `default_users.${user}.tags=policymaker`,
         'tcp_listen_options.backlog=4096',
+        ...(throughCluster ? clusterDefaults : []),
         ...settings,
       ],
     })
     const target = new Target(broker, folder)
     await target.api.get('/overview')
+    // The followers start their standbys after 3 s, which must not count as the effect of an attack.
+    if (throughCluster) await pause(3000)
     return target
   }
 
@@ -98,7 +112,7 @@ export class Target {
   }
 
   openFiles(): number {
-    return readdirSync(`/proc/${this.broker.process?.pid}/fd`).length
+    return this.processes.flatMap((pid) => readdirSync(`/proc/${pid}/fd`)).length
   }
 
   /** The lowest priority of any thread of the broker, as a niceness. */
@@ -107,10 +121,9 @@ export class Target {
     return Math.max(...threads.map((id) => getPriority(Number(id))))
   }
 
-  /** The most memory that the broker has had so far. */
-  peakMegabytes(): number {
-    const status = readFileSync(`/proc/${this.broker.process?.pid}/status`, 'latin1')
-    return Math.round(Number(/VmHWM:\s*(\d+)/.exec(status)?.[1]) / 1024)
+  /** The most memory that each process has had so far. */
+  peakMegabytes(): number[] {
+    return this.processes.map((pid) => Math.round(peakResidentBytes(pid) / 2 ** 20))
   }
 
   takeovers(): number {
@@ -138,10 +151,14 @@ export class Target {
   private addressOf(listener: ListenerName): { host: string; port: number } {
     if (listener !== 'links' && listener !== 'routes')
       return { host: '127.0.0.1', port: this.broker.portOf(listener) }
-    const command = readFileSync(`/proc/${this.broker.process?.pid}/cmdline`, 'utf8')
+    const command = commandOf(this.broker.process?.pid as number)
     return {
       host: /cluster\.node=\w+@([\d.]+)/.exec(command)?.[1] as string,
       port: clusterPorts[listener],
     }
   }
+}
+
+function commandOf(pid: number): string {
+  return readFileSync(`/proc/${pid}/cmdline`, 'utf8')
 }

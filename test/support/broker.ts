@@ -28,6 +28,8 @@ export interface Broker {
   portOf(protocol: string): number
   /** Undefined for a broker that the tests did not start. */
   readonly process: WarrenProcess | undefined
+  /** If the broker is the follower of a cluster, the node that led at the start. */
+  readonly leader?: WarrenProcess
   /** Carries out an operator's command; only where the broker was started with `admin`. */
   admin<K extends CommandName>(command: CommandOf<K>): Promise<CommandAnswer<K>>
   /** As `admin`, for a command that may not be refused. */
@@ -180,6 +182,7 @@ async function startFollower(options: StartOptions): Promise<Broker> {
     admin,
     must,
     stop,
+    leader: leader.process as WarrenProcess,
     process: { ...(follower.process as WarrenProcess), output, kill },
   }
 }

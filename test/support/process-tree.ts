@@ -21,8 +21,16 @@ export function residentBytes(pid: number): number {
 }
 
 export function ownResidentBytes(pid: number): number {
-  const kib = /^VmRSS:\s+(\d+) kB$/m.exec(readOrEmpty(`/proc/${pid}/status`))?.[1] ?? '0'
-  return Number(kib) * 1024
+  return bytesInStatus(pid, /^VmRSS:\s+(\d+) kB$/m)
+}
+
+/** The most resident memory that a process has had so far. */
+export function peakResidentBytes(pid: number): number {
+  return bytesInStatus(pid, /^VmHWM:\s+(\d+) kB$/m)
+}
+
+function bytesInStatus(pid: number, line: RegExp): number {
+  return Number(line.exec(readOrEmpty(`/proc/${pid}/status`))?.[1] ?? '0') * 1024
 }
 
 function tasksOf(pid: number): string[] {
