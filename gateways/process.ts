@@ -89,13 +89,14 @@ async function run(): Promise<void> {
   socket.resume()
   bridge.onBytes(rest)
   bridge.start()
+  bridge.send({ meta: 'keepsEntries' })
   gateway = new Gateway(local, services, report)
   for (const mail of mailbox) gateway.onMail(mail)
   watchArena(gateway)
 }
 
 /**
- * Here each consumer has its own copy of a message. If those that nobody takes fill the arena, the socket
+ * Here consumers get copies of messages, which no alarm counts. If those that nobody takes fill the arena, the socket
  * is not read any more, and all clients of the process hang.
  */
 function watchArena(gateway: Gateway): void {

@@ -2,7 +2,7 @@
 // whole items are passed on, so that the other end can be replaced at any moment.
 
 import type { BridgeMeta } from '../../shared/bus/bridge-wire.ts'
-import { BridgeItem, entryAt } from '../../shared/bus/bridge-wire.ts'
+import { BridgeItem, entryAt, repeatAt } from '../../shared/bus/bridge-wire.ts'
 import { pack, unpack } from '../../shared/bus/control.ts'
 import { controlHeaderWords, Record } from '../../shared/bus/wire.ts'
 
@@ -88,7 +88,8 @@ function sizeAt(bytes: Buffer, at: number): number {
   if (at + size > bytes.length) return size
   if ((first & 255) === BridgeItem.meta) return size + bytes.readInt32LE(at + 4)
   const entry = entryAt(first & 255)
-  if (entry !== 0) for (let k = 2; k < 6; k++) size += bytes.readInt32LE(at + (entry + k) * 4)
+  if (entry === 0 || bytes.readInt32LE(at + (entry + repeatAt) * 4) < 0) return size
+  for (let k = 2; k < 6; k++) size += bytes.readInt32LE(at + (entry + k) * 4)
   return size
 }
 

@@ -119,6 +119,8 @@ export class GroupJournal {
     this.localPath = localPath
     this.isNew = false
     this.isServing = true
+    // The gateways beside the registry would keep entries in the memory of its queues.
+    if (parts.isAwaited) this.toLeader.meta({ meta: 'keepsEntries' })
     replica.onNewLeader()
     this.setAlarms(0)
     this.closeIncomplete(succession)

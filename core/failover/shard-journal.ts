@@ -1,6 +1,7 @@
 // Follows all that a gateway and one shard of the leader say to each other, so that it can bring the shard of
 // the next leader to the same point: it opens again what was open, and repeats what was not answered.
 
+import { repeatAt } from '../../shared/bus/bridge-wire.ts'
 import type { ControlOp, ShardEvent } from '../../shared/bus/control.ts'
 import { pack, unpack } from '../../shared/bus/control.ts'
 import type { Replies } from '../../shared/bus/replies.ts'
@@ -160,7 +161,11 @@ export class ShardJournal {
     if (type === Record.deliver) {
       const consumer = consumers.get(slot)
       if (consumer !== undefined) countDelivery(consumer, record)
-      else if (!this.open.subscriptions.has(slot)) return
+      else if (!this.open.subscriptions.has(slot)) {
+        if (wordOf(record, deliverEntryAt + repeatAt) <= 0) return
+        // The gateway has to keep the entry for later deliveries. No consumer has the number 0.
+        addToWord(record, 1, -slot)
+      }
     } else if (type === Record.confirm) {
       const channel = channels.get(slot)
       if (channel === undefined) return

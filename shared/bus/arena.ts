@@ -18,6 +18,7 @@ export interface ArenaMemory {
   readonly slabBytes: number
   readonly data: SharedArrayBuffer
   readonly owners: SharedArrayBuffer
+  readonly generations: SharedArrayBuffer
 }
 
 /**
@@ -31,6 +32,7 @@ export function createArena(bytes: number, slabSize: number = slabBytes): ArenaM
     slabBytes: slabSize,
     data: new SharedArrayBuffer(slabs * slabSize),
     owners: new SharedArrayBuffer((slabs + 2) * 4),
+    generations: new SharedArrayBuffer(slabs * 4),
   }
 }
 
@@ -47,6 +49,7 @@ export class Arena {
   // For each slab: 0 if it is free, else the number of the link that writes to it. Behind them, one
   // word with the number of slabs in use, and one that is 1 while somebody waits for a slab.
   private readonly owners: Int32Array
+  private readonly generations: Int32Array
   private readonly slabs: (Buffer | undefined)[]
   private readonly views: (ByteView | undefined)[]
 
@@ -55,6 +58,7 @@ export class Arena {
     this.headBytesMax = memory.slabBytes / 2
     this.data = memory.data
     this.owners = new Int32Array(memory.owners)
+    this.generations = new Int32Array(memory.generations)
     this.slabCount = this.owners.length - 2
     this.slabs = new Array<Buffer | undefined>(this.slabCount).fill(undefined)
     this.views = new Array<ByteView | undefined>(this.slabCount).fill(undefined)
@@ -86,6 +90,7 @@ export class Arena {
       if (Atomics.load(this.owners, i) !== 0) continue
       if (Atomics.compareExchange(this.owners, i, 0, owner) === 0) {
         Atomics.add(this.owners, this.slabCount, 1)
+        Atomics.add(this.generations, i, 1)
         return i
       }
     }
@@ -111,6 +116,11 @@ export class Arena {
   /** The number of the link that took the slab; 0 if the slab is free. */
   owner(index: number): number {
     return Atomics.load(this.owners, index)
+  }
+
+  /** How often a slab has been taken. That does not change while a record in a ring names it. */
+  generation(index: number): number {
+    return this.generations[index] as number
   }
 
   /** Slabs in use. */

@@ -8,9 +8,10 @@ import type { ByteView } from '../bytes/view.ts'
 import { viewOf } from '../bytes/view.ts'
 import type { Arena } from './arena.ts'
 import type { BridgeMeta } from './bridge-wire.ts'
-import { BridgeItem, entryAt } from './bridge-wire.ts'
+import { BridgeItem, entryAt, repeatAt } from './bridge-wire.ts'
 import { unpack } from './control.ts'
 import type { Lane } from './lane.ts'
+import type { KeptEntries } from './repeated-entries.ts'
 import type { SlabWriter } from './slab-writer.ts'
 import { entryWords, extentWords } from './wire.ts'
 
@@ -18,6 +19,8 @@ import { entryWords, extentWords } from './wire.ts'
 export interface BridgeTarget {
   readonly lane: Lane
   readonly slabs: SlabWriter
+  /** Only a ring that takes deliveries has these. */
+  readonly kept?: KeptEntries
   /** A record that names `slab` has just been written. */
   onReference(slab: number): void
 }
@@ -50,6 +53,7 @@ export class BridgeReceiver {
   private written: number
   /** Bytes of the entry that are still to come. */
   private left: number
+  private repeat = 0
   private meta: Buffer
 
   constructor(
@@ -139,11 +143,24 @@ export class BridgeReceiver {
       this.phase = Phase.meta
       return
     }
+    if (type === BridgeItem.release) {
+      this.target?.kept?.releaseAll()
+      this.begin()
+      return
+    }
     const at = entryAt(type)
     this.left = 0
-    if (at !== 0) for (let k = 2; k < 6; k++) this.left += this.words[at + k] as number
+    this.repeat = at === 0 ? 0 : (this.words[at + repeatAt] as number)
+    if (this.repeat < 0) this.takeKept(-this.repeat)
+    else if (at !== 0) for (let k = 2; k < 6; k++) this.left += this.words[at + k] as number
     this.written = 0
     this.phase = this.left === 0 ? Phase.commit : Phase.entry
+  }
+
+  private takeKept(number: number): void {
+    const extents = this.target?.kept?.get(number)
+    assert(extents !== undefined, 'the bridge repeats an entry that was kept')
+    for (const word of extents) this.extents[this.extentsEnd++] = word
   }
 
   private takeMeta(chunk: ByteView): void {
@@ -215,10 +232,11 @@ export class BridgeReceiver {
       for (let k = 0; k < further; k++) to[index + head + k] = extents[extentWords + k] as number
     }
     target.lane.ring.commit(count + further)
+    if (this.repeat > 0) target.kept?.keep(this.repeat, extents.slice(0, this.extentsEnd))
     for (let k = 0; k < this.extentsEnd; k += extentWords) {
       const slab = extents[k] as number
       target.onReference(slab)
-      target.slabs.close(slab)
+      if (this.repeat >= 0) target.slabs.close(slab)
     }
     return true
   }

@@ -7,9 +7,10 @@ import type { ByteView } from '../bytes/view.ts'
 import { viewOf } from '../bytes/view.ts'
 import type { Arena } from './arena.ts'
 import type { BridgeMeta } from './bridge-wire.ts'
-import { BridgeItem, bridgeItemWords, entryAt } from './bridge-wire.ts'
+import { BridgeItem, bridgeItemWords, entryAt, repeatAt } from './bridge-wire.ts'
 import { pack } from './control.ts'
 import type { Doorbell } from './doorbell.ts'
+import { SentEntries } from './repeated-entries.ts'
 import type { RingReader } from './ring.ts'
 import { entryWords, extentWords, Record } from './wire.ts'
 
@@ -61,6 +62,8 @@ export class BridgeSender {
   private piece: number
   private piecesEnd = 0
   private stalled: boolean
+  /** Undefined unless the other side keeps entries. */
+  private sent: SentEntries | undefined = undefined
 
   constructor(
     socket: BridgeSocket,
@@ -106,6 +109,23 @@ export class BridgeSender {
     if (this.piecesEnd === 0) this.sendMetas()
   }
 
+  /** From now on, a message is not copied for each of its consumers. */
+  omitRepeatedEntries(): void {
+    this.sent ??= new SentEntries(this.arena, () => {
+      for (const source of this.sources.keys()) {
+        this.announce(source)
+        this.item(BridgeItem.release, 0)
+      }
+      this.announce(this.source)
+    })
+  }
+
+  private announce(source: number): void {
+    if (this.announced === source) return
+    this.announced = source
+    this.item(BridgeItem.shard, source)
+  }
+
   private sendMetas(): void {
     for (const bytes of this.metas) {
       this.item(BridgeItem.meta, bytes.length)
@@ -138,15 +158,15 @@ export class BridgeSender {
       this.onSeal(this.source, words[i + 1] as number)
       return
     }
-    if (this.announced !== this.source) {
-      this.announced = this.source
-      this.item(BridgeItem.shard, this.source)
-    }
+    this.announce(this.source)
     const at = entryAt(type)
     if (at === 0) {
       this.copy(viewOf(reader.bytes), i * 4, (i + (first >>> 8)) * 4)
       return
     }
+    let size = 0
+    for (let k = 2; k < 6; k++) size += words[i + at + k] as number
+    const repeat = this.repeatOf(type, words, i + at, size)
     const extents = words[i + at + 6] as number
     const head = at + entryWords
     // The extents are left out, since the other side makes new ones. What follows them moves forward.
@@ -155,16 +175,22 @@ export class BridgeSender {
     const count = head + tail
     for (let k = 1; k < head; k++) this.scratch[k] = words[i + k] as number
     this.scratch[0] = (count << 8) | type
-    this.scratch[at + 6] = 0
+    this.scratch[at + repeatAt] = repeat
     this.copy(this.scratchView, 0, head * 4)
     if (tail > 0) this.copy(viewOf(reader.bytes), tailAt * 4, (tailAt + tail) * 4)
-    this.gather(words, i + at, extents)
+    if (repeat >= 0) this.gather(words, i + at, size, extents)
+  }
+
+  private repeatOf(type: number, words: Int32Array, e: number, size: number): number {
+    const { sent } = this
+    if (sent === undefined) return 0
+    return type === Record.deliver
+      ? sent.repeatOf(this.source, words, e, size)
+      : sent.sendOnce(size)
   }
 
   /** Notes where the pieces of the entry lie whose words begin at `e`. */
-  private gather(words: Int32Array, e: number, extents: number): void {
-    let size = 0
-    for (let k = 2; k < 6; k++) size += words[e + k] as number
+  private gather(words: Int32Array, e: number, size: number, extents: number): void {
     const pieces = this.pieces
     pieces[0] = words[e] as number
     pieces[1] = words[e + 1] as number

@@ -6,9 +6,12 @@
 // The words are those of the record in the ring, in the byte order of the machine. Behind a record
 // with an entry, the bytes of the entry follow (their sizes are in the words). Where they lie means
 // nothing to the other process: it takes new room for them, and writes slab, offset and extents
-// anew. Two items exist only here:
-//   shard  [1] shard: the records that follow are for, or from, this shard
-//   meta   [1] size: so many bytes follow, the msgpack of a BridgeMeta
+// anew. In place of the number of extents, an entry has the word `repeat`, which is usually 0. In a
+// delivery it may be n, if the entry is to be kept under that number, or -n, if no bytes follow
+// since they are those that were kept (see repeated-entries.ts). Three items exist only here:
+//   shard    [1] shard: the records that follow are for, or from, this shard
+//   meta     [1] size: so many bytes follow, the msgpack of a BridgeMeta
+//   release  [1] 0: the entries that were kept for this shard are not needed any more
 // The core begins with the size (4 bytes) and the msgpack of a BridgeStart.
 
 import type { CounterUpdate } from '../statistics/counter-copy.ts'
@@ -23,9 +26,11 @@ import {
   streamPublishEntryAt,
 } from './wire.ts'
 
-/** The types of those two items. Their numbers are greater than those of `Record`. */
-export const BridgeItem = { shard: 254, meta: 255 } as const
+/** The types of those three items. Their numbers are greater than those of `Record`. */
+export const BridgeItem = { release: 253, shard: 254, meta: 255 } as const
 export const bridgeItemWords = 2
+/** Where `repeat` is among the words of an entry. */
+export const repeatAt = 6
 
 /** What the core tells a gateway's process before anything else. */
 export interface BridgeStart {
@@ -48,6 +53,8 @@ export type BridgeMeta =
   | { readonly meta: 'heartbeat'; readonly ms: number; readonly wallOffset: number }
   /** Gateway -> core, once it has had a heartbeat: the process does not hang. */
   | { readonly meta: 'alive' }
+  /** Gateway -> core: deliveries may have a `repeat`. A leader of an older version ignores this. */
+  | { readonly meta: 'keepsEntries' }
   /** To the leader of a cluster: asks how much of the feed it has applied. */
   | { readonly meta: 'askPosition' }
   /** Its answer, which the gateway itself does not get. */

@@ -23,6 +23,7 @@ import { Lane } from './lane.ts'
 import type { LinkMemory } from './link.ts'
 import { Alarm, fewSlabsBit, NodeWord } from './link.ts'
 import type { GatewayStart } from './mail.ts'
+import { KeptEntries } from './repeated-entries.ts'
 import { RingReader, RingWriter } from './ring.ts'
 import { SlabReclaimer } from './slab-reclaimer.ts'
 import { SlabWriter } from './slab-writer.ts'
@@ -78,7 +79,10 @@ export class Bridge {
         if (!stalled) this.turn()
       },
     )
-    this.receiver = new BridgeReceiver(ends.arena, ends.targets, onMeta)
+    this.receiver = new BridgeReceiver(ends.arena, ends.targets, (meta) => {
+      if (meta.meta === 'keepsEntries') this.sender.omitRepeatedEntries()
+      else onMeta(meta)
+    })
     this.paused = false
     this.closed = false
     this.alarms = 0
@@ -251,6 +255,7 @@ export function standInEnds(standIn: StandIn): BridgeEnds {
     const target: BridgeTarget = {
       lane: new Lane(ring, bell),
       slabs: new SlabWriter(arena, standInOwner(memory.id), spare, (slab) => reclaimer.seal(slab)),
+      kept: new KeptEntries(reclaimer),
       onReference: (slab) => {
         last[slab] = ring.total
       },

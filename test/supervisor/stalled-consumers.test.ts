@@ -1,4 +1,5 @@
-// A gateway in a process of its own, as on each node of a cluster, has a copy of a message for each consumer.
+// A gateway in a process of its own, as on each node of a cluster, has a copy of a message for each consumer if
+// the message is too large to be kept for all of them (shared/bus/repeated-entries.ts).
 
 import { expect, onTestFinished, test } from 'vitest'
 import { Amqp10Peer } from '../support/amqp10-peer.ts'
@@ -10,12 +11,16 @@ test.skipIf(externalBroker())(
   'consumers that fill its memory are closed, and other clients go on',
   async () => {
     const broker = await startWarren({
-      settings: ['gateways.amqp.isolation=process', 'vm_memory_high_watermark.absolute=256MiB'],
+      settings: [
+        'gateways.amqp.isolation=process',
+        'vm_memory_high_watermark.absolute=256MiB',
+        'max_message_size=64MiB',
+      ],
     })
     onTestFinished(() => broker.stop())
     const channel = await new Clients(broker).confirmChannel()
     const peers: Amqp10Peer[] = []
-    for (let i = 0; i < 52; i++) {
+    for (let i = 0; i < 26; i++) {
       await channel.assertQueue(`q${i}`)
       await channel.bindQueue(`q${i}`, 'amq.fanout', '')
       const peer = await Amqp10Peer.open(broker)
@@ -26,12 +31,12 @@ test.skipIf(externalBroker())(
       if (i % 2 === 0) peer.socket.pause()
       else peer.grant(0, 1, { incomingWindow: 0 })
     }
-    channel.publish('amq.fanout', '', Buffer.alloc(16 * 2 ** 20))
+    channel.publish('amq.fanout', '', Buffer.alloc(32 * 2 ** 20))
     await printed(broker, 'it does not take its messages')
     for (const peer of peers) peer.socket.resume()
     await eventually(
       'both kinds are closed',
-      () => peers.filter(({ closed }) => closed).length > 40,
+      () => peers.filter(({ closed }) => closed).length > 20,
     )
     const queue = `q${peers.findIndex(({ closed }) => closed)}`
     await expect.poll(() => channel.checkQueue(queue)).toMatchObject({ messageCount: 1 })

@@ -34,7 +34,8 @@ export function itemsOf(writer: ItemWriter): Item[] {
   new ItemReader({
     onRecord: (_shard, _type, record) => items.push({ record }),
     onControl: (_shard, _type, request, payload) => items.push({ request, said: unpack(payload) }),
-    onMeta: (meta) => meta.meta !== 'alarms' && items.push({ meta }),
+    onMeta: (meta) =>
+      meta.meta !== 'alarms' && meta.meta !== 'keepsEntries' && items.push({ meta }),
   }).push(Buffer.concat(writer.take()))
   return items
 }

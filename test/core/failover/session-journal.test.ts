@@ -236,3 +236,18 @@ test('a connection that has lost its client id deletes no queues, and the next w
   gateway(deletion)
   expect(itemsOf(journal.toLeader).at(-1)).toEqual(deletion)
 })
+
+test('an entry that is to be kept reaches the gateway even if its consumer is gone', () => {
+  const { journal, leader, call } = rig()
+  call({ op: 'consume', channel: 1, consumer: 2, queue: 'q' })
+  journal.toGateway.take()
+  const delivery = (consumer: number, repeat: number): Item => ({
+    record: Buffer.concat([
+      recordOf(Record.deliver, [consumer, 0, EntryFlag.settled, 0, 0, 2, 0, 0, 4, repeat]),
+      Buffer.from(repeat < 0 ? '' : '\0\0body'),
+    ]),
+  })
+  for (const item of [delivery(1, 0), delivery(1, 5), delivery(1, -5), delivery(2, -5)])
+    leader(item)
+  expect(itemsOf(journal.toGateway)).toEqual([delivery(0, 5), delivery(2, -5)])
+})

@@ -368,3 +368,60 @@ describe('a bridge', () => {
     expect(port.arena.used()).toBeLessThan(16)
   })
 })
+
+describe('a message for several consumers', () => {
+  const entryOf = (size: number, fill: number): Entry =>
+    makeEntry('ek', '', Buffer.alloc(size - 2, fill))
+
+  async function prepare(keepsEntries: boolean) {
+    const { port, shards, gateway, metas, ends, until } = makeStage(5000)
+    const got: unknown[] = []
+    const consumer = port.consumers.add({ onDeliver: keep(port, got), onCancelled: () => {} })
+    if (keepsEntries) gateway.send({ meta: 'keepsEntries' })
+    gateway.send({ meta: 'alive' })
+    await until(() => metas.length > 0)
+    /** Checks what arrives, and returns a function that delivers the message once more. */
+    const deliver = async (index: number, entry: Entry, count: number) => {
+      const shard = shards[index] as FakeShard
+      const arrive = async (expected: number): Promise<void> => {
+        await until(() => got.length === expected)
+        expect(got.splice(0)).toEqual(Array(expected).fill(digestEntry(entry)))
+      }
+      shard.writeEntry(Record.deliver, consumer, 1, 0, entry, [7, 8])
+      const fields = shard.lastFields
+      for (let i = 1; i < count; i++) shard.writeWords(Record.deliver, fields)
+      await arrive(count)
+      return () => {
+        shard.writeWords(Record.deliver, fields)
+        return arrive(1)
+      }
+    }
+    return { deliver, arena: port.arena, socket: ends[0] }
+  }
+
+  test.each([
+    [2, 5000, true],
+    [2, 2 * slabBytes + 13, true],
+    [5, 5000, false],
+  ])('crosses %i times with %i bytes if keepsEntries is %s', async (copies, size, keepsEntries) => {
+    const { deliver, socket } = await prepare(keepsEntries)
+    await deliver(1, entryOf(size, 1), 5)
+    expect(Math.round(socket.bytesWritten / size)).toBe(copies)
+  })
+
+  test('is not mistaken for an earlier one that lay in the same place', async () => {
+    const { deliver, arena } = await prepare(true)
+    for (let i = 0; i < 12; i++) await deliver(0, entryOf(slabBytes, i), 3)
+    expect(arena.used()).toBeLessThan(8)
+  })
+
+  test('is let go of when many other bytes have passed, and then crosses again', async () => {
+    const { deliver, socket } = await prepare(true)
+    const again = await deliver(0, entryOf(5000, 1), 3)
+    await deliver(1, entryOf(5 * slabBytes, 2), 1)
+    const before = socket.bytesWritten
+    await again()
+    await again()
+    expect(Math.round((socket.bytesWritten - before) / 5000)).toBe(1)
+  })
+})

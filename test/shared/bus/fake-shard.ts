@@ -80,6 +80,8 @@ export class FakeShard {
   readonly slabs: SlabWriter
   readonly arena: Arena
   readonly bell: Doorbell
+  /** The fields of the record that `writeEntry` has written last, for `writeWords`. */
+  lastFields: readonly number[] = []
   private readonly last: Float64Array
   private readonly gatewayBell: Doorbell
   private readonly assembler = new ControlAssembler()
@@ -149,6 +151,7 @@ export class FakeShard {
     ]
     to.set([...sizes, count, ...extents.slice(extentWords)], index + deliverEntryAt + 2)
     to.set(behind, index + words - behind.length)
+    this.lastFields = [...to.subarray(index + 1, index + words)]
     this.lane.ring.commit(words)
     for (let i = 0; i < extents.length; i += extentWords) {
       const slab = extents[i] as number

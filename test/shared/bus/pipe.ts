@@ -11,6 +11,7 @@ interface Written {
 export class PipeEnd implements BridgeSocket {
   onBytes: (chunk: Buffer) => void = () => {}
   writableLength = 0
+  bytesWritten = 0
   paused = false
   private readonly chunkBytes: number
   private readonly queue: Written[] = []
@@ -31,6 +32,7 @@ export class PipeEnd implements BridgeSocket {
   write(bytes: Uint8Array, onWritten: () => void): boolean {
     this.queue.push({ bytes: Buffer.from(bytes), onWritten })
     this.writableLength += bytes.length
+    this.bytesWritten += bytes.length
     this.schedule()
     return true
   }
