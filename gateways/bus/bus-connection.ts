@@ -308,6 +308,8 @@ export class BusConnection implements ConnectionListener, Describable {
     if (this.host.onBlocked === undefined) return
     const { out } = this.port.link(shard)
     if (!out.writeWaiting()) this.retryLater({ retry: () => out.writeWaiting() })
+    const window = this.port.requestWindows[shard]
+    if (window?.isFull) window.whenRoom(this.awaiting(() => undefined))
   }
 
   /** Sends a request, and reads on before its answer. */

@@ -26,6 +26,7 @@ export type Answer = (asked: Asked) => object | undefined
 export interface RigOptions {
   readonly shards?: number
   readonly arenaBytes?: number
+  readonly isBridged?: boolean
   readonly settings?: Readonly<Record<string, unknown>>
   readonly peer?: Partial<Peer>
 }
@@ -95,7 +96,7 @@ export class ShardsRig {
 
   constructor(options: RigOptions = {}) {
     const start = createGatewayStart(options.shards ?? 1, options.arenaBytes)
-    this.port = new GatewayPort(start)
+    this.port = new GatewayPort({ ...start, isBridged: options.isBridged === true })
     this.shards = start.links.map((_, i) => new FakeShard(start, i))
     this.answers = new Map<string, Answer>([
       ['authenticate', (asked) => ({ user: asked['user'], tags: [] })],

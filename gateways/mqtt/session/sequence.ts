@@ -1,5 +1,6 @@
 // Works through the filters of a client one after the other, although some steps wait for the shards.
 
+import type { GatewayPort } from '../../../shared/bus/gateway-port.ts'
 import type { Client } from './client.ts'
 
 /** A batch is about a millisecond of work for the gateway and the shards. */
@@ -59,11 +60,20 @@ export function inBatches<T extends { readonly name: string }>(
     const batch = takeBatch()
     const run = (): void => step(batch, next)
     if (index === 0) return run()
-    bus.port.afterWrites(() => {
+    afterOtherWork(bus.port, () => {
       // If the last batch ends the client's wait, no record from the bus tells the host to read on.
       if (ahead.done && !bus.closed) host.wakeAt(host.now())
       bus.guard(run)
     })
   }
   repeat(() => !ahead.done, begin, done)
+}
+
+/** Nobody waits for the answer when a filter is removed, so batches could pile up on their way to the shards. */
+function afterOtherWork(port: GatewayPort, step: () => void): void {
+  inSequence(
+    port.requestWindows,
+    (window, next) => window.whenRoom(next),
+    () => port.afterWrites(step),
+  )
 }

@@ -102,6 +102,20 @@ test('so does one with an answer, or its client could keep all publishers out of
   expect(rig.bus.waits).toBe(0)
 })
 
+test('beyond a bridge, the reading also stops while the shard has not read many requests', () => {
+  const rig = new BusRig({ isBridged: true }).open()
+  rig.answers.set('sync', () => undefined)
+  let sent = 0
+  for (; rig.bus.waits === 0 && sent < 10_000; sent++) {
+    rig.bus.notify(0, { op: 'globalPrefetch', channel: 1, limit: 1 })
+    rig.settle()
+  }
+  expect(sent).toBeGreaterThan(1000)
+  expect(rig.bus.waits).toBe(Wait.reply)
+  rig.answer('sync', {})
+  expect(rig.bus.waits).toBe(0)
+})
+
 describe('a client id', () => {
   test('may be asked for with the vhost, and means nothing where that is refused', () => {
     const rig = new BusRig()

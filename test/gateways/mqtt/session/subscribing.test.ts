@@ -96,6 +96,17 @@ test.each([
   },
 )
 
+test('beyond a bridge, the filters of a client that has left are removed as fast as the shard reads', () => {
+  const rig = new MqttRig({ isBridged: true }).login()
+  for (const filter of filters(30, 'a'.repeat(16_000))) subscribeTo(rig, [filter])
+  rig.answers.set('sync', ({ channel }) => (channel === -1 ? undefined : {}))
+  rig.send({ cmd: 'disconnect' })
+  expect(countOf(rig, 'unbindSubscription')).toBeLessThan(15)
+  rig.answers.delete('sync')
+  rig.answer('sync', {})
+  expect(countOf(rig, 'unbindSubscription')).toBe(30)
+})
+
 test('thousands of filters that need no shard are answered, up to a limit', () => {
   const rig = new MqttRig().login()
   subscribeTo(rig, filters(20_000, '#/invalid'))
