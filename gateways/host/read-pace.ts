@@ -5,6 +5,7 @@
 // in steps while a client is interactive: it sends and gets a few messages at a time, and waits in between.
 
 import { readBytesMax, readBytesMin } from './read-buffer.ts'
+import { interactiveMemoryMs } from './slice-scheduler.ts'
 
 /** More would not stay in the processor's second-level cache while its messages are parsed. */
 const usualReadBytes: number = 256 * 1024
@@ -70,6 +71,21 @@ export class ReadPace {
     return (this.bulkScore > bulkScoreMax / 2 && !this.isInteractive) || bytes >= bulkReadBytes
   }
 
+  /** Whether a read of this size can be the small messages of an interactive client, added up during a stall. */
+  isBacklog(bytes: number, msSinceLast: number): boolean {
+    return (
+      this.isInteractive &&
+      msSinceLast <= interactiveMemoryMs &&
+      bytes <= this.exchangesIn(msSinceLast) * exchangeBytesMax
+    )
+  }
+
+  /** The exchanges of a client that is kept waiting add up, and so do the answers before its next read. */
+  private exchangesIn(msSinceLast: number): number {
+    const waitedMs = this.isInteractive ? Math.max(msSinceLast, this.lastGapMs) : 0
+    return Math.max(1, waitedMs / delayedExchangeMs)
+  }
+
   onStep(ms: number): void {
     this.slowSteps = ms > stepMsMax ? this.slowSteps + 1 : 0
     if (this.slowSteps >= slowStepsMin) this.stepBytes = Math.max(stepBytesMin, this.stepBytes / 2)
@@ -80,16 +96,14 @@ export class ReadPace {
     this.writtenSinceRead = Math.min(this.writtenSinceRead + bytes, readBytesMax)
   }
 
-  /** Other records for the shards count as fractions of `messages`. */
-  onRead(bytes: number, messages: number, msSinceLast: number): void {
-    // The exchanges of a client that is kept waiting add up, and so do the answers before its next read.
-    const waitedMs = this.isInteractive ? Math.max(msSinceLast, this.lastGapMs) : 0
-    const exchanges = Math.max(1, waitedMs / delayedExchangeMs)
+  /** Other records for the shards count as fractions of `messages`. A backlog is not blamed for its gap and its answers. */
+  onRead(bytes: number, messages: number, msSinceLast: number, isBacklog = false): void {
+    const exchanges = this.exchangesIn(msSinceLast)
     const isSmall =
       messages <= exchanges * exchangeMessagesMax &&
-      Math.max(bytes, this.writtenSinceRead) <= exchanges * exchangeBytesMax
+      (isBacklog || Math.max(bytes, this.writtenSinceRead) <= exchanges * exchangeBytesMax)
     this.lastGapMs = Math.round(Math.min(msSinceLast, exchangeGapMs))
-    const isSoon = msSinceLast <= exchangeGapMs
+    const isSoon = isBacklog || msSinceLast <= exchangeGapMs
     this.smallExchanges = isSoon && isSmall ? Math.min(this.smallExchanges + 1, exchangesMin) : 0
     const score = isSoon ? this.bulkScore + (isSmall ? -1 : largeExchangeScore) : 0
     this.bulkScore = Math.max(0, Math.min(score, bulkScoreMax))

@@ -44,6 +44,9 @@ const slicingMs = 5
 const slicingMsMax = 100
 /** A client that had to wait for a long round does not look interactive, so it is remembered for this long. */
 export const interactiveMemoryMs = 2000
+/** A turn of so many milliseconds is a stall. The answers that it has delayed may come in for so long afterwards. */
+const stallMs = 20
+const afterStallMs = 500
 /** So many handshake steps need not wait in each round, while no client is interactive. */
 const immediateSteps = 2
 
@@ -69,6 +72,7 @@ export class SliceScheduler {
   /** Until this time, steps have had more than their share. */
   private overdrawnUntil = 0
   private interactiveAt = Number.NEGATIVE_INFINITY
+  private stalledAt = Number.NEGATIVE_INFINITY
   private eagerReadAt = 0
   private unusedPauses = 0
   private backoffUntil = 0
@@ -99,6 +103,11 @@ export class SliceScheduler {
    */
   onLongTurn(ms: number): void {
     this.slicingUntil = Math.min(this.slicingUntil + ms, this.interactiveAt + interactiveMemoryMs)
+    if (ms >= stallMs) this.stalledAt = this.time.now()
+  }
+
+  isAfterStall(now: number): boolean {
+    return now < this.stalledAt + afterStallMs
   }
 
   /** Whether steps wait so that eager clients have the thread to themselves. */

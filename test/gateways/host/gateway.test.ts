@@ -1,8 +1,11 @@
 import type { Socket } from 'node:net'
 import { connect, createServer } from 'node:net'
+import { setImmediate } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import type { Connection } from '../../../gateways/host/connection.ts'
 import { Gateway } from '../../../gateways/host/gateway.ts'
 import type { ListenerPlan } from '../../../gateways/host/listener-plan.ts'
+import { interactiveMemoryMs } from '../../../gateways/host/slice-scheduler.ts'
 import type { TimeSource } from '../../../gateways/host/time-source.ts'
 import type { GatewayStart, ThreadReport } from '../../../shared/bus/mail.ts'
 import { Record } from '../../../shared/bus/wire.ts'
@@ -282,6 +285,37 @@ describe('a connection', () => {
 })
 
 describe('a gateway with a clock of its own', () => {
+  test.each([
+    ['still serves a client first after a stall of its own', true, 20_000, true],
+    ['does not take a pause of the client for a stall', false, 20_000, false],
+    ['does not let a flood pass for what has added up in a stall', true, 400_000, false],
+  ])('%s', async (_, isStall, bytes, isInteractive) => {
+    let now = 0
+    open([plan], { now: () => now, wall: () => now, callAt: () => {} })
+    const { session } = await client()
+    const connection = session.host as Connection
+    const receive = async (size: number): Promise<void> => {
+      const total = session.bytes.length + size
+      now++
+      connection.onData(Buffer.alloc(size))
+      connection.onDataEnd()
+      while (session.bytes.length < total) await setImmediate()
+    }
+    session.echoes = false
+    for (let i = 0; i < 10; i++) await receive(10)
+    now += 400
+    if (isStall) gateway.loop.end()
+    await receive(bytes)
+    for (let i = 0; i < 2; i++) await receive(10)
+    // The answers to that backlog come late, as in a cluster.
+    session.send(Buffer.alloc(20_000))
+    gateway.loop.end()
+    await receive(10)
+    expect(gateway.loop.slices.hadInteractiveClient(now + interactiveMemoryMs - 1)).toBe(
+      isInteractive,
+    )
+  })
+
   test('lets no time go by but what that clock says', async () => {
     const calls: { readonly at: number; readonly call: () => void }[] = []
     let now = 0
