@@ -1,9 +1,12 @@
 // Bodies of messages as JSON: as text, or in base64 what is no text.
 
 import { isUtf8 } from 'node:buffer'
+import { StringDecoder } from 'node:string_decoder'
 import type { Query } from '../api.ts'
 import { badRequest } from '../api-error.ts'
 import type { Json } from '../lists/list.ts'
+
+const pieceBytes = 48 * 1024
 
 /** The body that a request gives by `payload` and `payload_encoding`. */
 export function payloadFromJson({ payload, payload_encoding: encoding }: Query): Buffer {
@@ -22,6 +25,18 @@ export function payloadToJson(body: Buffer, isBase64: boolean): Json {
   return isBase64 || !isUtf8(body)
     ? { payload: body.toString('base64'), payload_encoding: 'base64' }
     : { payload: body.toString('utf8'), payload_encoding: 'string' }
+}
+
+/** The JSON text of `fields` together with those of `payloadToJson`, in pieces. `fields` must not be empty. */
+export function* textWithPayload(fields: Json, body: Buffer, isBase64: boolean): Generator<string> {
+  const isText = !isBase64 && isUtf8(body)
+  const decoder = new StringDecoder(isText ? 'utf8' : 'base64')
+  yield `${JSON.stringify(fields).slice(0, -1)},"payload":"`
+  for (let at = 0; at < body.length; at += pieceBytes) {
+    const piece = decoder.write(body.subarray(at, at + pieceBytes))
+    yield isText ? JSON.stringify(piece).slice(1, -1) : piece
+  }
+  yield `${decoder.end()}","payload_encoding":"${isText ? 'string' : 'base64'}"}`
 }
 
 /** Whether a request wants base64 in any case, by the field `encoding`. */

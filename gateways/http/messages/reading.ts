@@ -35,7 +35,7 @@ export interface ReadMessage extends ReceivedMessage {
 
 /** So many bytes of messages go into one answer. Further messages stay in their queue. */
 const answerBytesMax = 64 * 1024 * 1024
-const smallAnswerBytes = 1024 * 1024
+export const smallAnswerBytes: number = 1024 * 1024
 /** A message takes about so many bytes of an answer besides its body, properties and routing key. */
 const bytesPerMessage = 200
 

@@ -1,5 +1,6 @@
 // Publishing messages, and reading them from queues.
 
+import { Readable } from 'node:stream'
 import type { FastifyInstance } from 'fastify'
 import { integer } from '../../host/setting-lookup.ts'
 import type { Api, Query } from '../api.ts'
@@ -7,11 +8,17 @@ import { answerDone, bodyOf } from '../api.ts'
 import { ApiError, badRequest } from '../api-error.ts'
 import { integerOf, requireFields, shortTextOf } from '../body-fields.ts'
 import type { Json } from '../lists/list.ts'
-import { payloadFromJson, payloadToJson, wantsBase64 } from '../messages/payload-json.ts'
+import {
+  payloadFromJson,
+  payloadToJson,
+  textWithPayload,
+  wantsBase64,
+} from '../messages/payload-json.ts'
 import { propertiesFromJson, propertiesToJson } from '../messages/properties-json.ts'
 import { publishMessage } from '../messages/publication.ts'
 import type { ReadMessage, ReadOptions } from '../messages/reading.ts'
-import { acknowledgeModes, readMessages } from '../messages/reading.ts'
+import { acknowledgeModes, readMessages, smallAnswerBytes } from '../messages/reading.ts'
+import { textInTurns } from '../turns.ts'
 import { findExchange } from './exchanges.ts'
 import { knownQueue, queueOf } from './queues.ts'
 
@@ -53,7 +60,7 @@ export function addMessageRoutes(server: FastifyInstance, api: Api): void {
         return true
       }
       const messages = await readMessages(session, queue.name, options, isGone, mayGrow)
-      return reply.send(messages.map((message) => renderMessage(message, isBase64)))
+      return reply.send(answerWith(messages, isBase64))
     }),
   )
 
@@ -86,7 +93,22 @@ function countOf(value: unknown): number {
   return count < 0 ? Number.POSITIVE_INFINITY : count
 }
 
-function renderMessage(message: ReadMessage, isBase64: boolean): Json {
+/** A large answer is a stream, since in one piece it would take several times as much memory as its messages. */
+function answerWith(messages: readonly ReadMessage[], isBase64: boolean): Json[] | Readable {
+  if (messages.reduce((sum, { body }) => sum + body.length, 0) > smallAnswerBytes)
+    return Readable.from(textInTurns(piecesOf(messages, isBase64)), { highWaterMark: 1 })
+  return messages.map((each) => ({ ...renderHead(each), ...payloadToJson(each.body, isBase64) }))
+}
+
+function* piecesOf(messages: readonly ReadMessage[], isBase64: boolean): Generator<string> {
+  for (const [index, message] of messages.entries()) {
+    yield index === 0 ? '[' : ','
+    yield* textWithPayload(renderHead(message), message.body, isBase64)
+  }
+  yield ']'
+}
+
+function renderHead(message: ReadMessage): Json {
   return {
     payload_bytes: message.bodySize,
     redelivered: message.redelivered,
@@ -94,6 +116,5 @@ function renderMessage(message: ReadMessage, isBase64: boolean): Json {
     routing_key: message.routingKey,
     message_count: message.left,
     properties: propertiesToJson(message.properties),
-    ...payloadToJson(message.body, isBase64),
   }
 }

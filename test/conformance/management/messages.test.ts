@@ -75,6 +75,31 @@ describeBrokers(
       expect(got?.properties.timestamp).toBe(1700000000)
     })
 
+    it.each(['auto', 'base64'])(
+      'are whole in a large answer with the encoding %s',
+      async (encoding) => {
+        const channel = await use().confirmChannel()
+        const { queue } = await channel.assertQueue(use().name('q'))
+        // Its 17 bytes are cut at every place, since the answer is written in pieces.
+        const text = Buffer.from('\ufeff"ä€😀\\\n\0a'.repeat(70_000))
+        const bodies = [text, Buffer.alloc(0), Buffer.alloc(100_001, 255)]
+        for (const body of bodies) channel.sendToQueue(queue, body, { type: 't' })
+        await channel.waitForConfirms()
+        const answer = await read(new HttpApi(use().broker), queue, { encoding })
+        expect(answer.body).toMatchObject(
+          bodies.map((body, index) => {
+            const isText = encoding === 'auto' && index < 2
+            return {
+              payload_bytes: body.length,
+              properties: { type: 't' },
+              payload: body.toString(isText ? 'utf8' : 'base64'),
+              payload_encoding: isText ? 'string' : 'base64',
+            }
+          }),
+        )
+      },
+    )
+
     it('go back, or to where rejected ones go', async () => {
       const api = new HttpApi(use().broker)
       const channel = await use().channel()
