@@ -10,7 +10,7 @@ import { password, user } from '../fuzz/input.ts'
 import type { Broker } from '../support/broker.ts'
 import { startWarren, throughCluster } from '../support/broker.ts'
 import { HttpApi } from '../support/http-api.ts'
-import { childrenOf, peakResidentBytes } from '../support/process-tree.ts'
+import { commandOf, gatewayProcessesOf, peakResidentBytes } from '../support/process-tree.ts'
 import { pause } from '../support/wait.ts'
 
 /** Attacks, and says what it has done. Throws if the broker has allowed something that it should not. */
@@ -49,9 +49,7 @@ export class Target {
     this.folder = folder
     this.api = new HttpApi(broker, user, password)
     const pid = broker.process?.pid as number
-    const gateways = childrenOf(pid).filter((child) =>
-      commandOf(child).includes('gateways/process'),
-    )
+    const gateways = gatewayProcessesOf(pid)
     this.processes = [pid, ...gateways, ...(broker.leader === undefined ? [] : [broker.leader.pid])]
   }
 
@@ -157,8 +155,4 @@ export class Target {
       port: clusterPorts[listener],
     }
   }
-}
-
-function commandOf(pid: number): string {
-  return readFileSync(`/proc/${pid}/cmdline`, 'utf8')
 }

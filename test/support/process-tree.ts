@@ -50,3 +50,11 @@ function readOrEmpty(path: string): string {
     return ''
   }
 }
+
+export function commandOf(pid: number): string {
+  return readFileSync(`/proc/${pid}/cmdline`, 'utf8')
+}
+
+export function gatewayProcessesOf(pid: number): number[] {
+  return childrenOf(pid).filter((child) => commandOf(child).includes('gateways/process'))
+}
