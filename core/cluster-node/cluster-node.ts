@@ -282,7 +282,10 @@ export class ClusterNode {
       if (leader === clusterNode) return this.serve(request, client)
       // The leader may have died a moment ago. Then the client goes to the next one.
       const link = await this.first.openToLeader(leader, request).catch(() => delay(updateMs))
-      if (link !== undefined) return relay(client, link)
+      if (link === undefined) continue
+      // A client that never closes its side must not keep a link that the leader has ended.
+      link.once('end', () => link.destroy())
+      return relay(client, link)
     } while (!client.destroyed && performance.now() < deadline)
     throw new Error(`node ${clusterNode} cannot reach the leader`)
   }

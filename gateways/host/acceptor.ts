@@ -18,6 +18,7 @@ import { atOnce, paceAccepts } from './admission.ts'
 import { alternativeName, certificateUser, distinguishedName } from './certificate.ts'
 import { awaitClientHello } from './client-hello.ts'
 import { forwardingServer, inheritOrigin } from './forwarded-listener.ts'
+import { addForwardedStranger } from './forwarded-strangers.ts'
 import type { CertifiedSocket } from './http-app.ts'
 import { oneByOne } from './http-pipelining.ts'
 import type { ListenerPlan, TlsPlan, WebPlan } from './listener-plan.ts'
@@ -126,7 +127,9 @@ async function openServers(
       const tls = plan.tls && new ListenerTls(plan.tls, log, holds, plan.keptTlsFiles)
       const server = await createPlanned(plan, tls, log, pace, create)
       onServer?.(server, holds)
-      const listener = await (plan.forwarded ? listenForwarded : listen)(server, plan, host)
+      const listener = await (plan.forwarded
+        ? listenForwarded(server, plan, host, log)
+        : listen(server, plan, host))
       paceAccepts(server, pace)
       opened.push({ ...listener, reloadTls: () => tls?.reload() })
     }
@@ -206,9 +209,13 @@ async function listenForwarded(
   server: Server,
   plan: ListenerPlan,
   host: string,
+  log: Log,
 ): Promise<Omit<Listener, 'reloadTls'>> {
   const key = randomUUID()
-  const front = forwardingServer(key, (socket) => handOver(socket, server))
+  const front = forwardingServer(key, (socket) => {
+    addForwardedStranger(socket, log)
+    handOver(socket, server)
+  })
   front.once('listening', () => server.emit('listening')).once('close', () => server.close())
   const listener = await listen(
     front,

@@ -1,6 +1,7 @@
 // The contract between a service that answers HTTP requests and the gateway that it runs in.
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
 import type { Audit } from '../../shared/audit.ts'
 import type { NodeFacts, ShardCounters } from '../../shared/bus/mail.ts'
 import type { ClusterMember, NodeAction } from '../../shared/cluster.ts'
@@ -28,6 +29,8 @@ export interface HttpHost extends GatewayHost {
    * twice a second, until it returns false.
    */
   whenMoved(proceed: () => boolean): void
+  /** A request on this socket of TCP or TLS has had valid credentials, or a valid signature. */
+  onRequestAuthenticated(socket: Socket): void
 }
 
 export interface HttpApp {

@@ -9,6 +9,7 @@ import type { Config } from '../../shared/config/schema.ts'
 import type { ListeningAddress } from '../../shared/listening-address.ts'
 import type { Log } from '../../shared/log.ts'
 import { BusWaits } from './bus-waits.ts'
+import { onRequestAuthenticated } from './forwarded-strangers.ts'
 import type { HttpApp, HttpHost } from './http-app.ts'
 import type { ListenerPlan } from './listener-plan.ts'
 import type { GatewayHost } from './protocol.ts'
@@ -117,6 +118,7 @@ export class HttpRequests {
         loop.end()
       },
       whenMoved: (proceed) => this.waits.whenMoved(proceed),
+      onRequestAuthenticated,
       audit: (entry) => this.owner.report({ report: 'audit', entry }),
       reloadTls: () => {
         checkTlsFiles(host.settings as Config)

@@ -112,6 +112,7 @@ async function admit(api: Api, reply: FastifyReply, access: Access): Promise<voi
   request.user =
     api.localToken.operatorOf(request.raw) ??
     (await authenticate(api.host, tokensFor(api.settings), request.raw))
+  api.host.onRequestAuthenticated(request.socket)
   keepAliveLonger(reply)
   checkAccess(request.user, access)
   if (request.user.external !== undefined) request.user = await api.withGrant(request, request.user)

@@ -35,8 +35,10 @@ export async function createMetricsServer(api: Api): Promise<FastifyInstance> {
   server.addHook('onRequest', async ({ raw }) => {
     api.host.catchUp()
     await api.catalog.loaded
-    if (config['prometheus.authentication.enabled'])
+    if (config['prometheus.authentication.enabled']) {
       checkAccess(await authenticate(api.host, undefined, raw), 'monitoring')
+      api.host.onRequestAuthenticated(raw.socket)
+    }
     await api.statistics.written.haveCaughtUp()
   })
   server.setNotFoundHandler((_request, reply) =>

@@ -42,6 +42,7 @@ export function addHttpSourceRoutes(server: FastifyInstance, api: Api): void {
         now,
         bodies,
       )
+      api.host.onRequestAuthenticated(request.socket)
       if (!isDeepStrictEqual(definition(), value))
         throw new ApiError(
           503,

@@ -1,0 +1,63 @@
+// In a cluster, the leader limits the HTTP connections without a login (gateways/host/forwarded-strangers.ts).
+
+import { once } from 'node:events'
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import type { Socket } from 'node:net'
+import { connect } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { connect as connectTls } from 'node:tls'
+import { expect, onTestFinished, test } from 'vitest'
+import { writeSelfSigned } from '../../../core/cli/self-signed.ts'
+import { forwardedStrangersMax } from '../../../gateways/host/forwarded-strangers.ts'
+import { printed, startWarren, throughCluster } from '../../support/broker.ts'
+
+async function expectServed(socket: Socket): Promise<void> {
+  expect(socket.readable).toBe(true)
+  socket.write(
+    `HEAD /api/whoami HTTP/1.1\r\nHost: a\r\nAuthorization: Basic ${btoa('guest:guest')}\r\n\r\n`,
+  )
+  expect(String(await once(socket, 'data'))).toContain('200 OK')
+}
+
+test.runIf(throughCluster)(
+  'users of HTTP and HTTPS keep their connections in a crowd',
+  { timeout: 120_000 },
+  async () => {
+    const dir = mkdtempSync(join(tmpdir(), 'warren-test-'))
+    onTestFinished(() => rmSync(dir, { recursive: true }))
+    writeSelfSigned([], { dir, days: '365' })
+    const broker = await startWarren({
+      listen: ['http', 'https'],
+      settings: [
+        `ssl_options.certfile=${dir}/server.pem`,
+        `ssl_options.keyfile=${dir}/server.key`,
+        'management.tcp.request_timeout=120s',
+        'tcp_listen_options.backlog=4096',
+      ],
+    })
+    onTestFinished(() => broker.stop())
+    const host = '127.0.0.1'
+    const dial = (): Socket =>
+      connect({ host, port: broker.portOf('http'), allowHalfOpen: true }).resume()
+    const filesOfLeader = (): number => readdirSync(`/proc/${broker.leader?.pid}/fd`).length
+    const users = [
+      dial(),
+      connectTls({ host, port: broker.portOf('https'), rejectUnauthorized: false }),
+    ]
+    for (const user of users) await expectServed(user)
+    const filesBefore = filesOfLeader()
+    const surplus = 200
+    const crowd = Array.from({ length: forwardedStrangersMax + surplus }, dial)
+    await expect
+      .poll(() => crowd.filter(({ readableEnded }) => readableEnded).length, { timeout: 60_000 })
+      .toBe(surplus)
+    await printed(broker, 'HTTP connections without a login')
+    await expect
+      .poll(() => filesOfLeader() - filesBefore, { timeout: 5000 })
+      .toBeLessThan(3 * forwardedStrangersMax + surplus)
+    users.push(dial())
+    for (const user of users) await expectServed(user)
+    for (const socket of [...users, ...crowd]) socket.destroy()
+  },
+)
