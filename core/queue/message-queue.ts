@@ -152,7 +152,7 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
       const bytes = (words[e + 4] as number) + (words[e + 5] as number)
       for (let c = this.consumers.pick(); c !== undefined; c = this.consumers.pick()) {
         // `acceptBounded` does not ask, since there a message could expire or be dropped for having to wait.
-        if (bytes >= largeMessageBytes && !this.sender.admitsLarge(c, bytes)) continue
+        if (bytes >= largeMessageBytes && !this.sender.admitsLarge(c, words, e, flags)) continue
         if (c.noAck) {
           if (!this.sender.sendEntry(c, words, e, flags)) continue
           if (--this.latencies.deliveries.left === 0) this.timeDelivery(-1)

@@ -74,10 +74,17 @@ export class Sender {
     if (cost > 0) channel.outlet.deliveryBudget.charge(cost)
   }
 
-  /** Like `canServe` for a large new message, which has to be sent then. Its publisher is paced for its headers. */
-  admitsLarge(c: Consumer, bytes: number): boolean {
+  /** Like `canServe` for a large new message, which has to be sent then. */
+  admitsLarge(c: Consumer, words: Int32Array, e: number, flags: number): boolean {
     const { deliveryBudget } = c.channel.outlet
-    const cost = deliveryBudget.costOf(0, bytes, false)
+    // A publisher is paced for its headers as it sends them, but a commit lets all of them go at once.
+    const countsHeaders =
+      (flags & EntryFlag.transactional) !== 0 && c.channel.convertsHeaders === true
+    const cost = deliveryBudget.costOf(
+      words[e + 4] as number,
+      words[e + 5] as number,
+      countsHeaders,
+    )
     return cost === 0 || (this.canServe(c) && this.consumers.tryCharge(c, cost))
   }
 

@@ -87,7 +87,7 @@ test('without conversions, only redeliveries count', () => {
 })
 
 test('a commit dispatches no more of them in a turn', () => {
-  const { node, port, channel, publish, consume, read } = setUp()
+  const { node, port, channel, publish, consume, read } = setUp(false)
   channel.mode = EntryFlag.transactional
   publish('a', 3 * batch)
   consume('a')
@@ -97,6 +97,16 @@ test('a commit dispatches no more of them in a turn', () => {
   node.turn(0)
   port.drain()
   expect(channel.unacked).toHaveLength(batch)
+})
+
+test('a commit delivers them only as fast as the gateway reads, however many turns the shard has', () => {
+  const { channel, publish, consume, read } = setUp()
+  channel.mode = EntryFlag.transactional
+  publish('a', 3 * batch)
+  consume('a')
+  read()
+  channel.connection.request(0, { op: 'txCommit', channel: channel.slot })
+  expect([read().length, read().length, read().length]).toEqual([batch, batch, batch])
 })
 
 test('a consumer that leaves while it waits holds up nobody', () => {
