@@ -96,7 +96,7 @@ export class ReadPace {
     this.writtenSinceRead = Math.min(this.writtenSinceRead + bytes, readBytesMax)
   }
 
-  /** Other records for the shards count as fractions of `messages`. A backlog is not blamed for its gap and its answers. */
+  /** Other records for the shards count as fractions of `messages`. For a backlog, only they are judged, since a stall delays reads and answers. */
   onRead(bytes: number, messages: number, msSinceLast: number, isBacklog = false): void {
     const exchanges = this.exchangesIn(msSinceLast)
     const isSmall =

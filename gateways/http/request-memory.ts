@@ -48,6 +48,7 @@ export class RequestMemory {
       if (!request.user) return done()
       this.answered.add(reply)
       for (const giveBack of this.abandoned.get(reply)?.splice(0) ?? []) giveBack()
+      // Other requests have taken effect by now, so their answers must not be refused or kept waiting.
       if (!isRead(request)) done()
       else if (payload instanceof Readable) this.claim('longLists', reply).then(() => done(), done)
       else if (typeof payload === 'string' && payload.length > smallBytes)
