@@ -76,23 +76,39 @@ export interface Row {
   readonly value: Uint8Array
 }
 
-/** The rows after `batches` were applied to them. Both are in the order of their keys. */
-export function* applyBatches(rows: Iterable<Row>, batches: readonly Uint8Array[]): Generator<Row> {
-  const changed = new Map<string, { readonly key: Uint8Array; readonly value?: Uint8Array }>()
-  for (const batch of batches) {
-    eachRow(batch, (key, value) => {
-      changed.set(
-        Buffer.from(key).toString('latin1'),
-        value === undefined ? { key } : { key, value },
-      )
+/** What a series of batches has done to one row. */
+export interface ChangedRow {
+  readonly key: Uint8Array
+  /** The key as Latin-1. Such texts have the order of the keys, and are compared much faster. */
+  readonly text: string
+  /** Undefined if the row is gone in the end. */
+  readonly value: Uint8Array | undefined
+  /** This is true also if the row was written again afterwards. */
+  readonly wasRemoved: boolean
+}
+
+/** In the order of their keys. */
+export function changedRows(batches: readonly Uint8Array[]): ChangedRow[] {
+  const changed = new Map<string, ChangedRow>()
+  for (const { buffer, byteOffset, length } of batches) {
+    const bytes = Buffer.from(buffer, byteOffset, length)
+    eachRow(bytes, (key, value) => {
+      const text = (key as Buffer).toString('latin1')
+      const wasRemoved = value === undefined || changed.get(text)?.wasRemoved === true
+      changed.set(text, { key, text, value, wasRemoved })
     })
   }
-  const sorted = [...changed.values()].sort((a, b) => Buffer.compare(a.key, b.key))
+  return [...changed.values()].sort((a, b) => (a.text < b.text ? -1 : 1))
+}
+
+/** The rows after `batches` were applied to them. Both are in the order of their keys. */
+export function* applyBatches(rows: Iterable<Row>, batches: readonly Uint8Array[]): Generator<Row> {
+  const sorted = changedRows(batches)
   let next = 0
   for (const row of rows) {
     let order = -1
     for (; next < sorted.length && order < 0; next++) {
-      const { key, value } = sorted[next] as { key: Uint8Array; value?: Uint8Array }
+      const { key, value } = sorted[next] as ChangedRow
       order = Buffer.compare(key, row.key)
       if (order > 0) break
       if (value !== undefined) yield { key, value }
