@@ -80,6 +80,7 @@ async function nextMail<T>(): Promise<T> {
 /** The threads are started at once, unless the cluster is new. They wait until `takeFiles` lets them go. */
 async function run(taken: Promise<ClusterFacts>): Promise<void> {
   const facts = readFacts() ?? (await taken)
+  const threadsReady = prepareThreads(facts)
   const node = await runNode(loaded, {
     directory: directoryWith(facts),
     log,
@@ -92,7 +93,7 @@ async function run(taken: Promise<ClusterFacts>): Promise<void> {
     onReport: report,
     onStart: (supervisor) => {
       void serve(supervisor, taken)
-      void prepare(supervisor, facts)
+      void prepare(supervisor, threadsReady)
     },
     onReady: (supervisor) => {
       report({ about: 'ready' })
@@ -102,15 +103,26 @@ async function run(taken: Promise<ClusterFacts>): Promise<void> {
   if (node === undefined) process.exit(1)
 }
 
-async function prepare(supervisor: Supervisor, facts: ClusterFacts): Promise<void> {
+async function prepare(supervisor: Supervisor, threadsReady: Promise<void>): Promise<void> {
   if ((await activated).isHandOver) supervisor.tellHttp({ mail: 'loadApi' })
   // The main thread forwards no client before the broker is ready.
   supervisor.listen()
+  await threadsReady
+  while (!supervisor.isListening) await delay(5)
+  report({ about: 'prepared' })
+}
+
+/** Resolves when the threads wait for nothing but the lead, or the node has it. */
+async function prepareThreads(facts: ClusterFacts): Promise<void> {
   // Each shard has a log, and there is one thread for the metadata.
   const shards = Array.from({ length: facts.shards }).filter((_, shard) => !standIns.has(shard))
   const threads = 2 * shards.length + (group === registryGroup ? 1 : 0)
-  while (signal.waiters < threads || !supervisor.isListening) await delay(5)
-  report({ about: 'prepared' })
+  while (signal.waiters < threads && !signal.isGiven) await delay(5)
+  // The shards of other leaders get the topology from the registry.
+  if (groups > 1) return
+  signal.beginPreloading()
+  while (signal.preloadedShards < shards.length && !signal.isGiven) await delay(5)
+  if (!signal.isGiven) log.info('the standby is ready to take over')
 }
 
 /** The node leads now. */

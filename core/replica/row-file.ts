@@ -3,8 +3,11 @@
 //
 //   size of the rows (u32) | CRC-32 of that size (u32) | CRC-32 of the rows (u32) | rows     ... and the next
 
+import type { Stats } from 'node:fs'
+import { closeSync, fstatSync, openSync } from 'node:fs'
 import { crc32 } from 'node:zlib'
 import type { Disk } from '../store/files/disk.ts'
+import { nodeDisk } from '../store/files/disk.ts'
 import type { RowLog } from '../store/files/thread-storage.ts'
 import type { Row } from '../store/metadata/row-batch.ts'
 import { applyBatches, RowBatch } from '../store/metadata/row-batch.ts'
@@ -36,22 +39,10 @@ export class RowFile implements RowLog {
 
   read(): Uint8Array[] {
     const size = this.disk.size(this.fd)
-    const bytesAt = forwardReader(this.disk, this.fd, size)
-    const batches: Uint8Array[] = []
-    let at = 0
-    while (at + headBytes <= size) {
-      const head = bytesAt(at, headBytes)
-      this.verify(head.subarray(0, 4), head.readUInt32LE(4))
-      const length = head.readUInt32LE(0)
-      if (at + headBytes + length > size) break
-      const rows = bytesAt(at + headBytes, length)
-      this.verify(rows, head.readUInt32LE(8))
-      batches.push(rows)
-      at += headBytes + length
-    }
+    const { batches, end } = readRecords(this.disk, this.fd, this.path, 0, size)
     // A leader has died in the middle of a large batch, which nobody was told is stored.
-    if (at < size) this.disk.truncate(this.fd, at)
-    this.end = at
+    if (end < size) this.disk.truncate(this.fd, end)
+    this.end = end
     this.compactedSize = 0
     for (const { length } of batches) {
       this.compactedSize += length
@@ -78,10 +69,76 @@ export class RowFile implements RowLog {
     this.end = this.disk.size(this.fd)
     this.compactedSize = this.end
   }
+}
 
-  private verify(bytes: Uint8Array, checksum: number): void {
-    if (crc32(bytes) !== checksum) throw new Error(`${this.path} is damaged: a checksum is wrong`)
+/**
+ * Reads such a file on a follower, while another thread appends to it or replaces it. It can miss that a file was
+ * rewritten, so a node that takes over has to compare the result with `RowFile.read`.
+ */
+export class RowTail {
+  private readonly path: string
+  private batches: readonly Uint8Array[] = []
+  private end = 0
+  private seen: Stats | undefined
+
+  constructor(path: string) {
+    this.path = path
   }
+
+  /** Calls `onLog` with all batches if the file has changed. */
+  poll(onLog: (batches: readonly Uint8Array[]) => void): void {
+    let fd: number | undefined
+    try {
+      fd = openSync(this.path, 'r')
+      if (!this.readNews(fd)) return
+    } catch {
+      // The file may be missing or half written while a copy of the leader's data arrives. A takeover reports damage.
+      this.end = 0
+      return
+    } finally {
+      if (fd !== undefined) closeSync(fd)
+    }
+    onLog(this.batches)
+  }
+
+  private readNews(fd: number): boolean {
+    const [last, now] = [this.seen, fstatSync(fd)]
+    const isSameFile = now.ino === last?.ino
+    if (isSameFile && now.size === last.size && now.mtimeMs === last.mtimeMs) return false
+    this.seen = now
+    const from = isSameFile && now.size >= this.end ? this.end : 0
+    const { batches, end } = readRecords(nodeDisk, fd, this.path, from, now.size)
+    this.batches = from === 0 ? batches : this.batches.concat(batches)
+    this.end = end
+    return true
+  }
+}
+
+/** The whole records behind the position `from` in a file of `size` bytes, and where they end. */
+function readRecords(
+  disk: Disk,
+  fd: number,
+  path: string,
+  from: number,
+  size: number,
+): { batches: Uint8Array[]; end: number } {
+  const verify = (bytes: Uint8Array, checksum: number): void => {
+    if (crc32(bytes) !== checksum) throw new Error(`${path} is damaged: a checksum is wrong`)
+  }
+  const bytesAt = forwardReader(disk, fd, size)
+  const batches: Uint8Array[] = []
+  let at = from
+  while (at + headBytes <= size) {
+    const head = bytesAt(at, headBytes)
+    verify(head.subarray(0, 4), head.readUInt32LE(4))
+    const length = head.readUInt32LE(0)
+    if (at + headBytes + length > size) break
+    const rows = bytesAt(at + headBytes, length)
+    verify(rows, head.readUInt32LE(8))
+    batches.push(rows)
+    at += headBytes + length
+  }
+  return { batches, end: at }
 }
 
 /** Reads a file of `size` bytes in pieces, since it may be larger than a buffer can be. Positions must not go back. */

@@ -400,6 +400,11 @@ export class RequestHandler {
     this.feed.tell(changes)
   }
 
+  /** Makes the queues of the topology that the shard has preloaded as a standby. */
+  adoptTopology(): void {
+    for (const effect of this.state.topology.effectsOfAll()) applyEffect(this.parts, effect)
+  }
+
   private createDeclarations(settings: RegistrySettings, metadata: MetadataStore): Declarations {
     const topology = new Topology(noBindingTables)
     return new Declarations(new Registry(topology, settings), topology, {

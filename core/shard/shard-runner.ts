@@ -7,6 +7,7 @@ import type { MessagePort } from 'node:worker_threads'
 import { receiveMessageOnPort } from 'node:worker_threads'
 import { assert } from '../../shared/assert.ts'
 import type { CommandName, OperatorCommand } from '../../shared/bus/commands.ts'
+import { unpack } from '../../shared/bus/control.ts'
 import { Doorbell } from '../../shared/bus/doorbell.ts'
 import type { ShardMail, ShardStart, ThreadReport } from '../../shared/bus/mail.ts'
 import { wallNow } from '../../shared/bus/wall-clock.ts'
@@ -22,7 +23,9 @@ import { MetadataPort } from '../registry/metadata-port.ts'
 import { deleteNonDurable } from '../registry/non-durable.ts'
 import { provision, registrySettings } from '../registry/provision.ts'
 import { shardFolder } from '../store/files/layout.ts'
+import type { PreloadSink } from '../store/files/thread-storage.ts'
 import { openThreadStorage } from '../store/files/thread-storage.ts'
+import type { ChangesPart } from '../store/metadata/metadata-mail.ts'
 import { NoMetadata } from '../store/metadata/metadata-store.ts'
 import { ShardStore } from '../store/shard-store.ts'
 import { generationBytes } from '../store/wal/wal-log.ts'
@@ -57,7 +60,7 @@ export class ShardRunner {
     this.running = true
     this.port = port
     this.config = config
-    const { disk, tables, awaitLead } = openThreadStorage()
+    const { disk, tables, awaitLead, openPreloading } = openThreadStorage()
     this.storage = new ShardStore({
       disk,
       tracksDeliveries: tables !== undefined,
@@ -83,6 +86,7 @@ export class ShardRunner {
     this.slabsWait = false
     this.hasFinished = false
     // All that needs no file is done before, while the last leader of a cluster may still serve.
+    openPreloading?.().receive(this.preloadSink())
     const handover = awaitLead?.()
     this.survivingGateways = handover?.gateways ?? 0
     if (handover === undefined) return
@@ -91,6 +95,8 @@ export class ShardRunner {
     const groups = config['cluster.leaders']
     const shards = shardsOfGroup(groupOfShard(start.shard, groups), groups, start.shards)
     this.shard.requests.takeover.begin({ gateways: handover.gateways, waitMs, shards })
+    this.shard.setTime(monotonicNow(), wallNow())
+    this.shard.requests.adoptTopology()
   }
 
   /** Does one turn of the shard. True if the next one should follow at once, since it may find more. */
@@ -136,6 +142,21 @@ export class ShardRunner {
     const { declarations } = this.shard.requests
     if (declarations === undefined || this.shard.state.areConsumersAway) return false
     return declarations.topology.hadLinks || this.config['shovel.static'].length > 0
+  }
+
+  /** It ignores the effects of changes, since a standby must have no queues with files or timers. */
+  private preloadSink(): PreloadSink {
+    const { requests, state } = this.shard
+    const copies = [state.topology, requests.declarations?.topology]
+    return {
+      apply: (part) => {
+        for (const change of unpack<ChangesPart>(part))
+          for (const topology of copies) topology?.apply(change)
+      },
+      clear: () => {
+        for (const topology of copies) topology?.become([])
+      },
+    }
   }
 
   private build(start: ShardStart): Shard {

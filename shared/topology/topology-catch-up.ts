@@ -47,12 +47,16 @@ function subjectOf(change: TopologyChange): unknown {
 }
 
 function hasChanged(old: TopologyChange, wanted: TopologyChange): boolean {
-  const isFixed = ['exchangeDeclared', 'queueDeclared', 'bound'].includes(old.change)
-  return !isFixed && !Buffer.from(pack(old)).equals(pack(wanted))
+  return !isFixed(old) && !Buffer.from(pack(old)).equals(pack(wanted))
 }
 
-/** Limits have none, since they go with their vhost or user. */
-function removalOf(change: TopologyChange): TopologyChange | undefined {
+/** Whether what a change declares can only be removed, and never altered. */
+export function isFixed({ change }: TopologyChange): boolean {
+  return change === 'exchangeDeclared' || change === 'queueDeclared' || change === 'bound'
+}
+
+/** The change that undoes a declaration. Limits have none, since they go with their vhost or user. */
+export function removalOf(change: TopologyChange): TopologyChange | undefined {
   switch (change.change) {
     case 'vhostAdded':
       return { change: 'vhostDeleted', id: change.id }

@@ -109,6 +109,13 @@ export class Topology {
     this.lastId = Math.max(lastId, this.lastId)
   }
 
+  /** What a shard has to do that has ignored all effects so far. */
+  *effectsOfAll(): Generator<TopologyEffect> {
+    for (const vhost of this.vhosts.values())
+      for (const exchange of vhost.exchanges.values()) yield* effectsOfDeclaring(exchange)
+    for (const queue of this.queuesById.values()) yield { effect: 'queueCreated', queue }
+  }
+
   /** Applies a change, and returns what the shard has to do about it. */
   apply(change: TopologyChange): readonly TopologyEffect[] {
     this.version++
@@ -288,8 +295,7 @@ export class Topology {
     const vhost = this.#vhost(change.vhost)
     const exchange = addExchange(vhost, change.id, change.name, change.type, table, change)
     this.lastId = Math.max(this.lastId, change.id)
-    const special = exchange.delayed || exchange.deduplication !== undefined
-    return special ? [{ effect: 'exchangeDeclared', exchange }] : nothingToDo
+    return effectsOfDeclaring(exchange)
   }
 
   #deleteExchange(vhost: VhostRecord, name: string): readonly TopologyEffect[] {
@@ -491,6 +497,11 @@ function addExchange(
   vhost.exchanges.set(name, exchange)
   vhost.exchangesByBytes.set(name, exchange)
   return exchange
+}
+
+function effectsOfDeclaring(exchange: ExchangeRecord): readonly TopologyEffect[] {
+  const special = exchange.delayed || exchange.deduplication !== undefined
+  return special ? [{ effect: 'exchangeDeclared', exchange }] : nothingToDo
 }
 
 /** There may be a hundred thousand bindings, and few have arguments. */

@@ -111,6 +111,10 @@ export class TestNode {
     return this.output.includes('starts the threads of a broker')
   }
 
+  get hasReadyStandby(): boolean {
+    return this.output.includes('the standby is ready')
+  }
+
   start(): void {
     const [program = '', ...args] = this.command
     this.child = spawn(program, args, {

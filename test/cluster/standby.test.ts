@@ -8,7 +8,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { makeCertificates } from '../support/certificates.ts'
 import { announcedPorts } from '../support/listeners.ts'
 import type { TestNode } from './cluster.ts'
-import { CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
+import { busyMachineSettings, CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
 import { connectAmqp } from './publishers.ts'
 
@@ -77,5 +77,55 @@ test.runIf(isLongForm && hasNatsServer()).each(['SIGKILL', 'SIGTERM'] as const)(
     expect(await isEmpty()).toBe(false)
     const { fingerprint256 } = new X509Certificate(readFileSync(renewed.serverCertFile))
     expect(await httpsFingerprint(node)).toBe(fingerprint256)
+  },
+)
+
+test
+  .runIf(hasNatsServer())
+  .each(isLongForm ? (['SIGKILL', 'SIGTERM'] as const) : (['SIGKILL'] as const))(
+  'after a %s of the leader, a standby has what was declared before and while it waited',
+  { timeout: 3 * CLUSTER_PATIENCE_MS },
+  async (signal) => {
+    const cluster = new TestCluster()
+    onTestFinished(() => cluster.remove())
+    await cluster.plan({ settings: [...busyMachineSettings, 'cluster.leaders=1', 'shards=2'] })
+    await cluster.start()
+    const [leader, node, other] = await cluster.healthy()
+    const channel = await (await connectAmqp(node.url, lifeOfTest())).createConfirmChannel()
+    const declare = async (queue: string, args = {}): Promise<void> => {
+      await channel.assertQueue(queue, { arguments: args })
+      await channel.bindQueue(queue, 'later', '')
+    }
+    const call = async (method: string, path: string, body?: object): Promise<void> =>
+      expect((await node.api(path, method, body)).ok).toBe(true)
+    await channel.assertExchange('later', 'x-delayed-message', {
+      arguments: { 'x-delayed-type': 'fanout' },
+    })
+    for (const queue of ['kept', 'deleted', 'replaced', 'unbound', 'paused']) await declare(queue)
+    await call('PUT', '/users/dismissed', { password: 'secret', tags: '' })
+    await cluster.until('both have a standby', () => node.hasReadyStandby && other.hasReadyStandby)
+
+    for (const queue of ['deleted', 'replaced']) await channel.deleteQueue(queue)
+    await declare('replaced', { 'x-queue-type': 'stream' })
+    await channel.unbindQueue('unbound', 'later', '')
+    await call('PUT', '/queues/%2F/paused/pause')
+    await call('PUT', '/policies/%2F/one', { pattern: 'kept', definition: { 'max-length': 1 } })
+    await call('DELETE', '/users/dismissed')
+    channel.publish('later', '', Buffer.from('before'), { persistent: true })
+    await channel.waitForConfirms()
+    // The standby has most likely not seen this one when it takes over.
+    await declare('last')
+    await leader.end(signal)
+
+    channel.publish('later', '', Buffer.from('after'), { headers: { 'x-delay': 1 } })
+    const counts = async (): Promise<string> => {
+      const names = ['kept', 'replaced', 'unbound', 'paused', 'last']
+      const queues = await Promise.all(names.map((name) => channel.checkQueue(name)))
+      return queues.map(({ messageCount }) => messageCount).join()
+    }
+    await expect.poll(counts, { timeout: CLUSTER_PATIENCE_MS }).toBe('1,2,0,2,1')
+    expect(await channel.get('paused')).toBe(false)
+    for (const path of ['/queues/%2F/deleted', '/users/dismissed'])
+      expect((await node.api(path)).status).toBe(404)
   },
 )

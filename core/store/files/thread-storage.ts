@@ -40,6 +40,27 @@ export interface ThreadStorage {
   readonly tables?: { readonly folder: string; open(name: string): RowLog }
   /** Only in a cluster. It returns when the node leads, and no file may be used before. */
   readonly awaitLead?: () => Handover
+  /** Only in a cluster, for the shards and the metadata thread. They use it before `awaitLead`. */
+  readonly openPreloading?: () => Preloading
+}
+
+export interface PreloadSink {
+  /** Takes msgpack of a ChangesPart. */
+  apply(changes: Uint8Array): void
+  /** Forgets all changes so far. */
+  clear(): void
+}
+
+/** Gives the shards the topology while their node still follows. As a sink, it stands for all of them. */
+export interface Preloading extends PreloadSink {
+  /**
+   * Gives the metadata thread the whole log whenever that has changed, and returns when the node leads. The log may
+   * have changed again by then. The result is false if the shards do not preload.
+   */
+  follow(onLog: (batches: readonly Uint8Array[]) => void): boolean
+  /** Lets the shards return from `receive`. */
+  end(): void
+  receive(sink: PreloadSink): void
 }
 
 /** What the last leader of a cluster has left behind. */

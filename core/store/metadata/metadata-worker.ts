@@ -40,8 +40,10 @@ const quietMs = 500
 assert(parentPort !== null, 'metadata is kept in a worker thread')
 const main = parentPort
 const { dataDir: ownFolder, port, bell: bellMemory, nodeWords } = workerData as MetadataStart
-const { tables, awaitLead } = openThreadStorage()
-awaitLead?.()
+const { tables, openPreloading } = openThreadStorage()
+// In a cluster, this waits until the node leads.
+const replicated =
+  tables && openPreloading && replicatedMetadata(() => tables.open('metadata'), openPreloading())
 const dataDir = tables?.folder ?? ownFolder
 const bell = new Doorbell(bellMemory)
 /** Batches of metadata that were handed over and are not on disk yet. */
@@ -80,7 +82,7 @@ function openMetadata(): KeptMetadata | undefined {
 }
 
 function load(): KeptMetadata {
-  const opened = tables ? replicatedMetadata(tables.open('metadata')) : new Metadata(dataDir)
+  const opened = replicated ?? new Metadata(dataDir)
   const changes = new PackedChanges()
   // Shard 0 applies the first changes while the next ones are read.
   const { lastId, provisioned, damaged, dangling } = opened.load((packed) => {

@@ -1,6 +1,7 @@
 // Turns stored metadata into the changes that declare everything again after a restart. Rows that
 // refer to something that doesn't exist are left out. Used at a start and by `warren check-data`.
 
+import { pack } from '../../../shared/bus/control.ts'
 import { lastImportParameter } from '../../../shared/definitions/last-import.ts'
 import { fieldOf } from '../../../shared/message/value.ts'
 import { compilePattern } from '../../../shared/topology/name-matcher.ts'
@@ -9,6 +10,7 @@ import {
   compileTopicPermissions,
 } from '../../../shared/topology/permissions.ts'
 import { delaysByItself } from '../../../shared/topology/policy-assignment.ts'
+import { isFixed } from '../../../shared/topology/topology-catch-up.ts'
 import type { TopologyChange } from '../../../shared/topology/topology-change.ts'
 import { exchangeTypeOf } from '../../routing/exchange-types.ts'
 import { decodeRow, packedRow } from './metadata-rows.ts'
@@ -53,7 +55,14 @@ export function restore(
   rows: Iterable<{ readonly key: Uint8Array; readonly value: Uint8Array }>,
   sink?: ChangeSink,
 ): Restoration {
-  const found: Restoration = {
+  const restorer = new Restorer()
+  for (const { key, value } of rows) restorer.add(key, value, sink)
+  return restorer.found
+}
+
+/** Restores row by row. Only a standby replaces and removes rows (see preloaded-rows.ts). */
+export class Restorer {
+  readonly found: Restoration = {
     changes: [],
     queues: new Map(),
     inner: new Map(),
@@ -62,9 +71,63 @@ export function restore(
     damaged: [],
     dangling: [],
   }
-  const known: Known = { vhosts: new Map(), users: new Set() }
-  for (const { key, value } of rows) restoreRow(found, known, key, value, sink)
-  return found
+  private readonly known: Known = { vhosts: new Map(), users: new Set() }
+
+  add(key: Uint8Array, value: Uint8Array, sink: ChangeSink | undefined): void {
+    const row = this.read(key, value)
+    if (row === undefined || !this.accepts(refer(this.found, this.known, row))) return
+    if (sink === undefined) this.found.changes.push(row)
+    else sink(packedRow(value))
+  }
+
+  /** Takes the new value of a row that was added. */
+  replace(key: Uint8Array, value: Uint8Array, sink: ChangeSink): void {
+    const row = this.read(key, value)
+    if (row === undefined) return
+    if (isFixed(row)) this.found.damaged.push(`a row says '${row.change}' for the second time`)
+    else if (row.change === 'vhostAdded') sink(pack({ ...row, change: 'vhostChanged' }))
+    else this.add(key, value, sink)
+  }
+
+  /** Takes a row that was added, and returns what it has declared. `found` keeps its queues. */
+  remove(key: Uint8Array, value: Uint8Array): TopologyChange | undefined {
+    const row = this.read(key, value)
+    if (row === undefined || !this.accepts(refer(this.found, this.known, row))) return undefined
+    const { users, vhosts } = this.known
+    if (row.change === 'vhostAdded') vhosts.delete(row.id)
+    else if (row.change === 'userSet') users.delete(row.name)
+    else if (row.change === 'queueDeclared') vhosts.get(row.vhost)?.queue.delete(row.name)
+    else if (row.change === 'exchangeDeclared') vhosts.get(row.vhost)?.exchange.delete(row.name)
+    return row
+  }
+
+  private accepts(problem: string | undefined): boolean {
+    if (problem !== undefined) this.found.dangling.push(problem)
+    return problem === undefined
+  }
+
+  /** Undefined if the row is damaged, or about the node itself. */
+  private read(key: Uint8Array, value: Uint8Array): TopologyChange | undefined {
+    const { found } = this
+    let row: ReturnType<typeof decodeRow>
+    try {
+      row = decodeRow(key, value)
+    } catch {
+      row = undefined
+    }
+    if (row === undefined) {
+      found.damaged.push(`the row ${Buffer.from(key).toString('hex')} is damaged`)
+    } else if (row.change === 'lastId') {
+      found.lastId = Math.max(found.lastId, row.id)
+    } else if (row.change === 'provisioned') {
+      found.provisioned = true
+    } else {
+      if (row.change === 'parameterSet' && row.name === lastImportParameter)
+        found.provisioned = true
+      return row
+    }
+    return undefined
+  }
 }
 
 /** What was read so far, to check whether later rows refer to something that exists. */
@@ -79,34 +142,6 @@ interface KnownVhost {
   readonly name: string
   readonly exchange: Set<string>
   readonly queue: Set<string>
-}
-
-function restoreRow(
-  found: Restoration,
-  known: Known,
-  key: Uint8Array,
-  value: Uint8Array,
-  sink: ChangeSink | undefined,
-): void {
-  let row: ReturnType<typeof decodeRow>
-  try {
-    row = decodeRow(key, value)
-  } catch {
-    row = undefined
-  }
-  if (row === undefined) {
-    found.damaged.push(`the row ${Buffer.from(key).toString('hex')} is damaged`)
-  } else if (row.change === 'lastId') {
-    found.lastId = Math.max(found.lastId, row.id)
-  } else if (row.change === 'provisioned') {
-    found.provisioned = true
-  } else {
-    if (row.change === 'parameterSet' && row.name === lastImportParameter) found.provisioned = true
-    const problem = refer(found, known, row)
-    if (problem !== undefined) found.dangling.push(problem)
-    else if (sink === undefined) found.changes.push(row)
-    else sink(packedRow(value))
-  }
 }
 
 /**
