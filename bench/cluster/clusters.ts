@@ -102,8 +102,7 @@ export async function startWarrenCluster(
     },
     setDrained: async (node, isDrained) => {
       const path = `/nodes/${names[nodes.indexOf(node)]}/drain`
-      const answer = await callApi(node, path, isDrained ? 'PUT' : 'DELETE')
-      if (!answer.ok) throw new Error(`${path}: ${await answer.text()}`)
+      await callOrThrow(node, path, isDrained ? 'PUT' : 'DELETE')
     },
   }
 }
@@ -123,6 +122,11 @@ function callApi(
     headers,
     body: body ?? null,
   })
+}
+
+export async function callOrThrow(...request: Parameters<typeof callApi>): Promise<void> {
+  const answer = await callApi(...request)
+  if (!answer.ok) throw new Error(`${request[1]}: ${await answer.text()}`)
 }
 
 let runs = 0

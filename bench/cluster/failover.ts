@@ -8,6 +8,7 @@ import { signalProcess } from '../../core/feed/nats-server.ts'
 import { declareStreams, fill } from '../load/housekeeping.ts'
 import type { Broker } from '../peers/broker.ts'
 import type { Cluster } from './clusters.ts'
+import { callOrThrow } from './clusters.ts'
 
 export type Fault = {
   /** Without one, the node is drained. */
@@ -18,6 +19,8 @@ export type Fault = {
   readonly bystander?: true
   /** So many MQTT clients are on the other nodes, and have to stay connected. */
   readonly subscribers?: number
+  /** There are so many bindings, with a queue for every ten of them. */
+  readonly bindings?: number
   /** Streams that get so many messages of 16 KiB each. The first wait includes one more message for each. */
   readonly streams?: { readonly count: number; readonly messages: number }
 }
@@ -29,9 +32,10 @@ const settleMs = 5000
 /** Returns the longest wait for a confirm in milliseconds, with a backlog also for a delivery. The publisher keeps its connection. */
 export async function measureFailover(
   cluster: Cluster,
-  { signal, machine, bystander, backlog = 0, subscribers = 0, streams }: Fault,
+  { signal, machine, bystander, backlog = 0, subscribers = 0, bindings = 0, streams }: Fault,
 ): Promise<number> {
   const [leader, other, third] = (await cluster.leaderFirst()) as [Broker, Broker, Broker]
+  await declareTopology(leader, bindings)
   const clients = await subscribe([other, third], subscribers)
   const queue = `${await cluster.runOn(bystander ? third : leader)}.q0`
   const declarer = await connect({
@@ -67,6 +71,7 @@ export async function measureFailover(
       `${other.label}: the follower with the publisher and the one without had ${before} MB, and with the backlog ${megabytes()} MB`,
     )
   }
+  if (bindings > 0) console.error(`${other.label}: the followers have ${megabytes()} MB`)
   const pid = leader.pid?.() as number
   if (signal === undefined) await cluster.setDrained?.(leader, true)
   else if (machine) cluster.signalMachine(leader, signal)
@@ -93,7 +98,28 @@ export async function measureFailover(
   if (signal === undefined && nextLeader === leader) throw new Error('the lead has not moved')
   for (const name of [queue, ...streamNames]) await channel.deleteQueue(name)
   await connection.close()
+  if (bindings > 0) await callOrThrow(other, `/vhosts/${topologyVhost}`, 'DELETE')
   return longest
+}
+
+const topologyVhost = 'topology'
+
+async function declareTopology(node: Broker, count: number): Promise<void> {
+  const vhost = topologyVhost
+  for (let from = 0; from < count; from += 10_000) {
+    const bindings = Array.from({ length: Math.min(10_000, count - from) }, (_, i) => ({
+      vhost,
+      source: i % 2 === 0 ? 'amq.direct' : 'amq.topic',
+      destination: `orders.${Math.floor((from + i) / 10)}`,
+      destination_type: 'queue',
+      routing_key: `tenant${i % 1000}.order.${from + i}`,
+      arguments: {},
+    }))
+    const names = new Set(bindings.map(({ destination }) => destination))
+    const queues = [...names].map((name) => ({ vhost, name, durable: true, arguments: {} }))
+    const definitions = { vhosts: [{ name: vhost }], queues, bindings }
+    await callOrThrow(node, '/definitions', 'POST', JSON.stringify(definitions))
+  }
 }
 
 /** Half of them subscribe with QoS 0, and half with QoS 1. */

@@ -166,6 +166,12 @@ const rows: Readonly<Record<string, (cluster: Cluster) => Promise<number>>> = {
     measureFailover(cluster, { signal: 'SIGKILL', streams: { count: 1000, messages: 1 } }),
   'process killed with 10 streams of 250 MB, ms': (cluster) =>
     measureFailover(cluster, { signal: 'SIGKILL', streams: { count: 10, messages: 15_000 } }),
+  'process killed with 100,000 bindings, ms': async (cluster) =>
+    cluster.nodes[0]?.target.managementPort
+      ? measureFailover(cluster, { signal: 'SIGKILL', bindings: 100_000 })
+      : Number.NaN,
+  'drained with 100,000 bindings, ms': async (cluster) =>
+    cluster.setDrained ? measureFailover(cluster, { bindings: 100_000 }) : Number.NaN,
   // The nodes of RabbitMQ run without its plugin for MQTT here.
   'process killed beside 5000 MQTT subscribers, ms': async (cluster) =>
     cluster.nodes[0]?.target.mqttPort
