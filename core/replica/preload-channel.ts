@@ -5,7 +5,6 @@ import type { MessagePort } from 'node:worker_threads'
 import { BroadcastChannel, receiveMessageOnPort } from 'node:worker_threads'
 import { collectAllObjects } from '../../shared/garbage.ts'
 import type { Preloading, PreloadSink } from '../store/files/thread-storage.ts'
-import type { RowTail } from './row-file.ts'
 import type { StartSignal } from './start-signal.ts'
 
 /** Queues that come and go within this time cost the shards nothing. */
@@ -16,19 +15,19 @@ type PreloadMail = Uint8Array | 'clear' | 'caughtUp' | 'end'
 export class PreloadChannel implements Preloading {
   private readonly channel: BroadcastChannel
   private readonly signal: StartSignal
-  private readonly tail: RowTail
 
-  constructor(name: string, signal: StartSignal, tail: RowTail) {
+  constructor(name: string, signal: StartSignal) {
     this.channel = new BroadcastChannel(name)
     this.signal = signal
-    this.tail = tail
   }
 
-  follow(onLog: (batches: readonly Uint8Array[]) => void): boolean {
-    if (!this.signal.awaitPreloading()) return false
-    this.tail.poll(onLog)
+  follow(step: () => boolean): boolean {
+    const { signal } = this
+    if (!signal.awaitPreloading()) return false
+    let hasMore = true
+    while (hasMore && !signal.isGiven) hasMore = step()
     this.post('caughtUp')
-    while (!this.signal.isGivenWithin(pollMs)) this.tail.poll(onLog)
+    while (!signal.isGivenWithin(hasMore ? 0 : pollMs)) hasMore = step()
     return true
   }
 

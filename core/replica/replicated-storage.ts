@@ -6,20 +6,19 @@ import type { Disk } from '../store/files/disk.ts'
 import type { ReplicationStart, ThreadStorage } from '../store/files/thread-storage.ts'
 import { PreloadChannel } from './preload-channel.ts'
 import { replicatedDisk } from './replicated-disk.ts'
-import { RowFile, RowTail } from './row-file.ts'
+import { RowFile } from './row-file.ts'
 import { StartSignal } from './start-signal.ts'
 import { WriteBuffer } from './write-buffer.ts'
 
 export function openReplicatedStorage(start: ReplicationStart): ThreadStorage {
   const disk = openReplicatedDisk(start)
   const signal = new StartSignal(start.signal)
-  const pathOf = (name: string): string => join(start.folder, `${name}.rows`)
+  const open = (name: string): RowFile => new RowFile(disk, join(start.folder, `${name}.rows`))
   return {
     disk,
-    tables: { folder: start.scratch, open: (name) => new RowFile(disk, pathOf(name)) },
+    tables: { folder: start.scratch, open },
     awaitLead: () => signal.wait(),
-    openPreloading: () =>
-      new PreloadChannel(`${start.channel}/topology`, signal, new RowTail(pathOf('metadata'))),
+    openPreloading: () => new PreloadChannel(`${start.channel}/topology`, signal),
   }
 }
 

@@ -4,6 +4,7 @@ import { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:tls'
+import mqtt from 'mqtt'
 import { expect, onTestFinished, test } from 'vitest'
 import { makeCertificates } from '../support/certificates.ts'
 import { announcedPorts } from '../support/listeners.ts'
@@ -83,7 +84,7 @@ test.runIf(isLongForm && hasNatsServer()).each(['SIGKILL', 'SIGTERM'] as const)(
 test
   .runIf(hasNatsServer())
   .each(isLongForm ? (['SIGKILL', 'SIGTERM'] as const) : (['SIGKILL'] as const))(
-  'after a %s of the leader, a standby has what was declared before and while it waited',
+  'after a %s of the leader, a standby has what was declared and retained before and while it waited',
   { timeout: 3 * CLUSTER_PATIENCE_MS },
   async (signal) => {
     const cluster = new TestCluster()
@@ -103,8 +104,14 @@ test
     })
     for (const queue of ['kept', 'deleted', 'replaced', 'unbound', 'paused']) await declare(queue)
     await call('PUT', '/users/dismissed', { password: 'secret', tags: '' })
+    const device = await mqtt.connectAsync(`mqtt://guest:guest@${node.host}:${node.ports.mqtt}`)
+    onTestFinished(() => device.endAsync(true))
+    const retain = (topic: string, text: string) =>
+      device.publishAsync(topic, text, { qos: 1, retain: true })
+    for (const topic of ['kept', 'deleted', 'replaced']) await retain(topic, 'old')
     await cluster.until('both have a standby', () => node.hasReadyStandby && other.hasReadyStandby)
 
+    await retain('deleted', '')
     for (const queue of ['deleted', 'replaced']) await channel.deleteQueue(queue)
     await declare('replaced', { 'x-queue-type': 'stream' })
     await channel.unbindQueue('unbound', 'later', '')
@@ -113,8 +120,9 @@ test
     await call('DELETE', '/users/dismissed')
     channel.publish('later', '', Buffer.from('before'), { persistent: true })
     await channel.waitForConfirms()
-    // The standby has most likely not seen this one when it takes over.
+    // The standby has most likely not seen these when it takes over.
     await declare('last')
+    await retain('replaced', 'new')
     await leader.end(signal)
 
     channel.publish('later', '', Buffer.from('after'), { headers: { 'x-delay': 1 } })
@@ -127,5 +135,10 @@ test
     expect(await channel.get('paused')).toBe(false)
     for (const path of ['/queues/%2F/deleted', '/users/dismissed'])
       expect((await node.api(path)).status).toBe(404)
+    const retained: string[] = []
+    device.on('message', (topic, text) => retained.push(`${topic} ${text}`))
+    await device.subscribeAsync('#')
+    await cluster.until('the retained messages have come', () => retained.length >= 2)
+    expect(retained).toEqual(['kept old', 'replaced new'])
   },
 )

@@ -24,6 +24,10 @@ export interface ReplicationStart {
 
 /** Replicated rows. LMDB writes its files by itself, so each leader builds the key-value table from these. */
 export interface RowLog {
+  /** The next batches, if there are any. A standby may call this, but no other method. */
+  peek(): RowNews | undefined
+  /** All that `peek` has not given. It checks that those batches are still the beginning of the log. */
+  readRest(): RowNews
   /** All batches so far (see RowBatch), oldest first. */
   read(): Uint8Array[]
   isEmpty(): boolean
@@ -32,6 +36,13 @@ export interface RowLog {
     batches: readonly Uint8Array[],
     allRows?: () => Iterable<{ readonly key: Uint8Array; readonly value: Uint8Array }>,
   ): void
+}
+
+export interface RowNews {
+  readonly batches: readonly Uint8Array[]
+  /** Earlier batches count no longer, since a compaction or a copy of the leader's data has replaced the log. */
+  readonly isFromStart: boolean
+  readonly hasMore: boolean
 }
 
 export interface ThreadStorage {
@@ -54,10 +65,10 @@ export interface PreloadSink {
 /** Gives the shards the topology while their node still follows. As a sink, it stands for all of them. */
 export interface Preloading extends PreloadSink {
   /**
-   * Gives the metadata thread the whole log whenever that has changed, and returns when the node leads. The log may
-   * have changed again by then. The result is false if the shards do not preload.
+   * Calls `step` again and again, with a pause whenever it returns false, until the node leads. The result is false
+   * if the shards do not preload.
    */
-  follow(onLog: (batches: readonly Uint8Array[]) => void): boolean
+  follow(step: () => boolean): boolean
   /** Lets the shards return from `receive`. */
   end(): void
   receive(sink: PreloadSink): void

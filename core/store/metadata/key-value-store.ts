@@ -21,13 +21,28 @@ type Op<K extends KeyValueOp['op']> = Extract<KeyValueOp, { readonly op: K }>
 export class KeyValueStore {
   private readonly folder: string
   private db: LmdbTable | undefined
-  /** In a cluster, the rows are kept here, and the table is built from them when it is first used. */
+  /** In a cluster, the rows are kept here, and the table is completed from them when it is first used. */
   private readonly replicated: RowLog | undefined
+  private isComplete = false
+  private hasPreloadFailed = false
 
   constructor(dataDir: string, replicated?: RowLog) {
     this.replicated = replicated
     this.folder = keyValueFolder(dataDir)
     this.db = undefined
+  }
+
+  /** A standby adds the next replicated rows to the table. Returns whether more are waiting. */
+  preload(): boolean {
+    const news = this.hasPreloadFailed ? undefined : this.replicated?.peek()
+    if (news === undefined) return false
+    try {
+      writeTable(this.table(), news.batches, news.isFromStart)
+    } catch {
+      // The disk may be full. The first use begins again, and reports the error if it is still there.
+      this.hasPreloadFailed = true
+    }
+    return news.hasMore
   }
 
   /** Writes batches (see RowBatch) in one transaction; returns when it is on disk. */
@@ -114,10 +129,19 @@ export class KeyValueStore {
   }
 
   private opened(): LmdbTable {
-    if (this.db !== undefined) return this.db
-    const db = openTable(this.folder, this.replicated !== undefined)
-    if (this.replicated !== undefined) writeTable(db, this.replicated.read())
-    this.db = db
-    return db
+    const { replicated } = this
+    if (replicated !== undefined && !this.isComplete) {
+      const { batches, isFromStart } = this.hasPreloadFailed
+        ? { batches: replicated.read(), isFromStart: true }
+        : replicated.readRest()
+      writeTable(this.table(), batches, isFromStart)
+      this.isComplete = true
+    }
+    return this.table()
+  }
+
+  private table(): LmdbTable {
+    this.db ??= openTable(this.folder, this.replicated !== undefined)
+    return this.db
   }
 }

@@ -29,8 +29,13 @@ export function openTable(folder: string, isScratch = false): LmdbTable {
 }
 
 /** Writes batches (see RowBatch) in one transaction, and returns when it is on disk. */
-export function writeTable(table: LmdbTable, batches: Iterable<Uint8Array>): void {
+export function writeTable(
+  table: LmdbTable,
+  batches: Iterable<Uint8Array>,
+  replacesAll = false,
+): void {
   const write = (): void => {
+    if (replacesAll) table.clearSync()
     for (const batch of batches) {
       eachRow(batch, (key, value) => {
         if (value === undefined) table.removeSync(Buffer.from(key))

@@ -11,6 +11,7 @@ import { NodeWord } from '../../../shared/bus/link.ts'
 import type { CollectMail, PauseMail, ThreadReport } from '../../../shared/bus/mail.ts'
 import { collectForMemoryAlarm } from '../../../shared/garbage.ts'
 import { keyValueFolder, metadataFolder } from '../files/layout.ts'
+import type { Preloading, RowLog } from '../files/thread-storage.ts'
 import { openThreadStorage } from '../files/thread-storage.ts'
 import { WritePause } from '../files/write-pause.ts'
 import { KeyValueStore } from './key-value-store.ts'
@@ -26,6 +27,7 @@ import type {
 } from './metadata-mail.ts'
 import { changesPerPart } from './metadata-mail.ts'
 import { PackedChanges } from './packed-changes.ts'
+import { PreloadedRows } from './preloaded-rows.ts'
 
 /**
  * Messages of errors that mean that the disk refuses writes for now. A quota, or a limit of the
@@ -41,9 +43,6 @@ assert(parentPort !== null, 'metadata is kept in a worker thread')
 const main = parentPort
 const { dataDir: ownFolder, port, bell: bellMemory, nodeWords } = workerData as MetadataStart
 const { tables, openPreloading } = openThreadStorage()
-// In a cluster, this waits until the node leads.
-const replicated =
-  tables && openPreloading && replicatedMetadata(() => tables.open('metadata'), openPreloading())
 const dataDir = tables?.folder ?? ownFolder
 const bell = new Doorbell(bellMemory)
 /** Batches of metadata that were handed over and are not on disk yet. */
@@ -51,6 +50,7 @@ let waiting: MetadataWrite[] = []
 /** Requests to the key-value store, in order, so that a read sees the writes before it. */
 const keyedWaiting: (KeyValueWrite | KeyValueRead)[] = []
 const keyValues = new KeyValueStore(dataDir, tables?.open('keyed'))
+const replicated = tables && openPreloading && awaitLead(tables.open('metadata'), openPreloading())
 let retry: NodeJS.Timeout | undefined
 let quiet: NodeJS.Timeout | undefined
 /** The disk has refused the last write, of the metadata or of the key-value store. */
@@ -69,6 +69,19 @@ if (metadata !== undefined) serve(metadata)
 
 function report(what: ThreadReport): void {
   main.postMessage(what)
+}
+
+/** Keeps the topology of the shards and the key-value table up to date until this node of a cluster leads. */
+function awaitLead(rows: RowLog, preloading: Preloading): KeptMetadata {
+  const preloaded = new PreloadedRows(preloading)
+  const hasPreloaded = preloading.follow(() => {
+    const news = rows.peek()
+    if (news !== undefined) preloaded.advance(news)
+    return news?.hasMore === true || keyValues.preload()
+  })
+  const found = hasPreloaded ? preloaded.advance(rows.readRest()) : undefined
+  preloading.end()
+  return replicatedMetadata(rows, found)
 }
 
 function openMetadata(): KeptMetadata | undefined {

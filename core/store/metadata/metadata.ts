@@ -5,12 +5,11 @@ import { existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { nodeDisk } from '../files/disk.ts'
 import { journalFile, metadataFolder } from '../files/layout.ts'
-import type { Preloading, RowLog } from '../files/thread-storage.ts'
+import type { RowLog } from '../files/thread-storage.ts'
 import { findDamagedPages } from './lmdb-pages.ts'
 import type { LmdbTable } from './lmdb-table.ts'
 import { openTable, writeTable } from './lmdb-table.ts'
 import { MetadataJournal } from './metadata-journal.ts'
-import { PreloadedRows } from './preloaded-rows.ts'
 import type { ChangeSink, Restoration } from './restoration.ts'
 import { restore } from './restoration.ts'
 import { applyBatches } from './row-batch.ts'
@@ -85,29 +84,16 @@ export class Metadata {
 export type KeptMetadata = Pick<Metadata, 'load' | 'write' | 'moveToTables' | 'close'>
 
 /**
- * The leader of a cluster keeps the rows in a replicated file, and needs neither LMDB nor the journal. This returns
- * when the node leads. If the shards have preloaded the topology by then, `load` has no changes for them.
+ * The leader of a cluster keeps the rows in a replicated file, and needs neither LMDB nor the journal. If the shards
+ * have preloaded what was `found` in it, `load` has no changes for them.
  */
-export function replicatedMetadata(open: () => RowLog, preloading: Preloading): KeptMetadata {
-  const { rows, found } = preload(open, preloading)
+export function replicatedMetadata(rows: RowLog, found: Restoration | undefined): KeptMetadata {
   return {
     load: (sink) => found ?? restore(applyBatches([], rows.read()), sink),
     write: (batches) => rows.append(batches),
     moveToTables: () => {},
     close: async () => {},
   }
-}
-
-function preload(
-  open: () => RowLog,
-  preloading: Preloading,
-): { rows: RowLog; found: Restoration | undefined } {
-  const preloaded = new PreloadedRows(preloading)
-  const hasPreloaded = preloading.follow((batches) => preloaded.advance(batches))
-  const rows = open()
-  const found = hasPreloaded ? preloaded.advance(rows.read()) : undefined
-  preloading.end()
-  return { rows, found }
 }
 
 /** More than a transaction of ordinary declarations adds to the file. */

@@ -3,7 +3,7 @@
 
 import { pack } from '../../../shared/bus/control.ts'
 import { removalOf } from '../../../shared/topology/topology-catch-up.ts'
-import type { PreloadSink } from '../files/thread-storage.ts'
+import type { PreloadSink, RowNews } from '../files/thread-storage.ts'
 import { changesPerPart } from './metadata-mail.ts'
 import { PackedChanges } from './packed-changes.ts'
 import type { Restoration } from './restoration.ts'
@@ -13,30 +13,26 @@ import { changedRows } from './row-batch.ts'
 export class PreloadedRows {
   private readonly sink: PreloadSink
   private readonly unsent: PackedChanges = new PackedChanges()
-  /** The log as far as the sink has it, and its rows by `ChangedRow.text`. */
-  private batches: readonly Uint8Array[] = []
+  /** The rows that the sink has, by `ChangedRow.text`. */
   private readonly values: Map<string, Uint8Array> = new Map()
   /** Undefined if the log has a faulty row. Such a log is left to the ordinary start, which reports the row. */
   private restorer: Restorer | undefined = new Restorer()
+  private hasBegun = false
 
   constructor(sink: PreloadSink) {
     this.sink = sink
   }
 
-  /** Takes the whole log. Afterwards the sink has all of it, or nothing if the result is undefined. */
-  advance(batches: readonly Uint8Array[]): Restoration | undefined {
-    // A compaction, or a copy of the leader's data, has replaced the log.
-    if (!beginsWith(batches, this.batches)) this.clear(new Restorer())
-    const { restorer } = this
-    if (restorer !== undefined && !this.apply(restorer, batches.slice(this.batches.length)))
-      this.clear(undefined)
-    this.batches = batches
+  /** Afterwards the sink has all rows so far, or nothing if the result is undefined. */
+  advance({ batches, isFromStart }: RowNews): Restoration | undefined {
+    if (isFromStart && this.hasBegun) this.clear(new Restorer())
+    this.hasBegun = true
+    if (this.restorer !== undefined && !this.apply(this.restorer, batches)) this.clear(undefined)
     return this.restorer?.found
   }
 
   private clear(restorer: Restorer | undefined): void {
     this.restorer = restorer
-    this.batches = []
     this.values.clear()
     this.sink.clear()
   }
@@ -66,11 +62,4 @@ export class PreloadedRows {
     this.unsent.add(change)
     if (this.unsent.count === changesPerPart) this.sink.apply(this.unsent.take())
   }
-}
-
-function beginsWith(batches: readonly Uint8Array[], first: readonly Uint8Array[]): boolean {
-  return first.every((batch, index) => {
-    const other = batches[index]
-    return other === batch || (other !== undefined && Buffer.compare(other, batch) === 0)
-  })
 }

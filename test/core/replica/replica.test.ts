@@ -1,7 +1,7 @@
 // Random changes of files go to a plain folder and through a replica. Whatever happens to the replica on the way,
 // both must end up the same.
 
-import { appendFileSync, existsSync, readFileSync, statSync } from 'node:fs'
+import { existsSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, test, vi } from 'vitest'
 import { backUp } from '../../../core/backup/backup.ts'
@@ -10,7 +10,7 @@ import type { FileOp } from '../../../core/replica/file-op.ts'
 import { dataBytesMax, FileOpKind, writeOps } from '../../../core/replica/file-op.ts'
 import { Replica } from '../../../core/replica/replica.ts'
 import { replaceFile, replicatedDisk } from '../../../core/replica/replicated-disk.ts'
-import { RowFile, RowTail, recordsOf } from '../../../core/replica/row-file.ts'
+import { RowFile, recordsOf } from '../../../core/replica/row-file.ts'
 import type { SnapshotPart } from '../../../core/replica/snapshot.ts'
 import { receiveSnapshot, sendSnapshot } from '../../../core/replica/snapshot.ts'
 import type { Disk } from '../../../core/store/files/disk.ts'
@@ -343,31 +343,6 @@ test('a file of rows is compacted, drops a torn batch, and notices damage', () =
   expect(rows()).toEqual(['first 1', 'later 2', 'often 29'])
   nodeDisk.write(fd, Buffer.of(0x7f), 1, 3)
   expect(rows).toThrow(/damaged/)
-})
-
-test('a follower reads a file of rows as it appears, grows, is replaced and is damaged', () => {
-  const path = join(newFolder(), 'rows')
-  const tail = new RowTail(path)
-  const record = (key: string): Buffer =>
-    Buffer.concat([...recordsOf([{ key: Buffer.from(key), value: Buffer.of() }])])
-  const news = (): string | undefined => {
-    let keys: string | undefined
-    tail.poll((batches) => {
-      keys = batches.map((batch) => batch.toString().at(-1)).join('')
-    })
-    return keys
-  }
-  const append = (bytes: Buffer): string | undefined => {
-    appendFileSync(path, bytes)
-    return news()
-  }
-  expect([news(), append(record('a')), news()]).toEqual([undefined, 'a', undefined])
-  expect(append(record('b').subarray(0, -1))).toBe('a')
-  expect(append(record('b').subarray(-1))).toBe('ab')
-  replaceFile(fastDisk, path, [...'xyz'].map(record))
-  expect([news(), append(Buffer.alloc(20, 1))]).toEqual(['xyz', undefined])
-  replaceFile(fastDisk, path, record('c'))
-  expect(news()).toBe('c')
 })
 
 test('the rows of the key-value store are compacted from its table, with the latest write', async () => {

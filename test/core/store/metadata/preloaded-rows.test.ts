@@ -50,7 +50,8 @@ class Leader {
 class Standby {
   readonly topology = new Topology(bindingTables)
   applied: string[] = []
-  readonly rows = new PreloadedRows({
+  private log: readonly Uint8Array[] = []
+  private readonly rows = new PreloadedRows({
     apply: (part) => {
       for (const change of unpack<ChangesPart>(part)) {
         this.topology.apply(change)
@@ -60,12 +61,20 @@ class Standby {
     clear: () => this.topology.become([]),
   })
 
+  /** Returns the last id, or undefined if it has given up. */
+  advance(log: readonly Uint8Array[]): number | undefined {
+    const isFromStart = this.log.some((batch, index) => batch !== log[index])
+    const batches = log.slice(isFromStart ? 0 : this.log.length)
+    this.log = log
+    return this.rows.advance({ batches, isFromStart, hasMore: false })?.lastId
+  }
+
   /** Returns the kinds of the changes that it has taken. */
   expectToFollow(log: readonly Uint8Array[]): string[] {
     const { changes, lastId } = restore(applyBatches([], log))
     const started = new Topology(bindingTables)
     started.become(changes)
-    expect(this.rows.advance(log)?.lastId).toBe(lastId)
+    expect(this.advance(log)).toBe(lastId)
     expect(lines(this.topology)).toEqual(lines(started))
     return this.applied.splice(0)
   }
@@ -149,26 +158,18 @@ function declareBound(leader: Leader): void {
   leader.run({ op: 'queueBind', queue: 'q', exchange: 'amq.topic', ...binding })
 }
 
-test('takes only what is new, also if the log was read again', () => {
+test('takes a queue that was replaced several times only once', () => {
   const [leader, standby] = withBoundQueue()
   for (let i = 0; i < 3; i++) {
     leader.run({ ...deletion, queue: 'q' })
     declareBound(leader)
   }
-  expect(standby.expectToFollow(leader.log.map((batch) => batch.slice()))).toEqual([
+  expect(standby.expectToFollow(leader.log)).toEqual([
     'unbound',
     'queueDeleted',
     'queueDeclared',
     'bound',
   ])
-})
-
-test('begins again with a log that has become shorter, or has other rows of the same size', () => {
-  const [leader, standby] = withBoundQueue()
-  standby.expectToFollow(leader.log.slice(0, -1))
-  const other = new Leader()
-  other.run(queueDeclare('r'))
-  standby.expectToFollow(other.log)
 })
 
 test('has nothing while the log has a row that is damaged, repeated or without its queue', () => {
@@ -187,8 +188,8 @@ test('has nothing while the log has a row that is damaged, repeated or without i
   ]) {
     const standby = new Standby()
     standby.expectToFollow(log)
-    standby.rows.advance([...log, ...faults.slice(0, 1)])
-    expect(standby.rows.advance([...log, ...faults])).toBeUndefined()
+    standby.advance([...log, ...faults.slice(0, 1)])
+    expect(standby.advance([...log, ...faults])).toBeUndefined()
     expect(lines(standby.topology)).toEqual([])
     standby.expectToFollow(log)
   }
