@@ -1,5 +1,6 @@
 /** For how long a publisher on another node gets no confirm when something happens to its queue's leader. */
 
+import type { Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect } from 'amqplib'
 import type { MqttClient } from 'mqtt'
@@ -21,6 +22,8 @@ export type Fault = {
   readonly subscribers?: number
   /** There are so many bindings, with a queue for every ten of them. */
   readonly bindings?: number
+  /** There are so many retained MQTT messages, which stay afterwards. Each wait includes one more. */
+  readonly retained?: number
   /** Streams that get so many messages of 16 KiB each. The first wait includes one more message for each. */
   readonly streams?: { readonly count: number; readonly messages: number }
 }
@@ -32,11 +35,22 @@ const settleMs = 5000
 /** Returns the longest wait for a confirm in milliseconds, with a backlog also for a delivery. The publisher keeps its connection. */
 export async function measureFailover(
   cluster: Cluster,
-  { signal, machine, bystander, backlog = 0, subscribers = 0, bindings = 0, streams }: Fault,
+  {
+    signal,
+    machine,
+    bystander,
+    backlog = 0,
+    subscribers = 0,
+    bindings = 0,
+    retained = 0,
+    streams,
+  }: Fault,
 ): Promise<number> {
   const [leader, other, third] = (await cluster.leaderFirst()) as [Broker, Broker, Broker]
   await declareTopology(leader, bindings)
   const clients = await subscribe([other, third], subscribers)
+  const [device] = await subscribe([other], Math.min(1, retained))
+  await retain(device, retained)
   const queue = `${await cluster.runOn(bystander ? third : leader)}.q0`
   const declarer = await connect({
     hostname: '127.0.0.1',
@@ -85,6 +99,7 @@ export async function measureFailover(
     const since = performance.now()
     if (i === 0) for (const name of streamNames) channel.sendToQueue(name, body)
     await publish(1)
+    await retain(device, 1)
     if (backlog > 0) await channel.get(queue, { noAck: true })
     longest = Math.max(longest, performance.now() - since)
   }
@@ -98,8 +113,20 @@ export async function measureFailover(
   if (signal === undefined && nextLeader === leader) throw new Error('the lead has not moved')
   for (const name of [queue, ...streamNames]) await channel.deleteQueue(name)
   await connection.close()
+  await device?.endAsync()
   if (bindings > 0) await callOrThrow(other, `/vhosts/${topologyVhost}`, 'DELETE')
   return longest
+}
+
+async function retain(client: MqttClient | undefined, count: number): Promise<void> {
+  if (client === undefined) return
+  const [socket, state] = [client.stream as Socket, Buffer.alloc(100, 'x')]
+  socket.setNoDelay()
+  for (let left = count - 1; left >= 0; left--) {
+    const topic = `devices/${left}/state`
+    if (left % 900 === 0) await client.publishAsync(topic, state, { retain: true, qos: 1 })
+    else client.publish(topic, state, { retain: true })
+  }
 }
 
 const topologyVhost = 'topology'

@@ -177,6 +177,10 @@ const rows: Readonly<Record<string, (cluster: Cluster) => Promise<number>>> = {
     cluster.nodes[0]?.target.mqttPort
       ? measureFailover(cluster, { signal: 'SIGKILL', subscribers: 5000 })
       : Number.NaN,
+  'process killed with 500,000 retained messages, ms': async (cluster) =>
+    cluster.nodes[0]?.target.mqttPort
+      ? measureFailover(cluster, { signal: 'SIGKILL', retained: 500_000 })
+      : Number.NaN,
 }
 
 // Each node has handlers that end it with this process.
