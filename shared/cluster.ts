@@ -154,6 +154,8 @@ export function leaderMoves(members: readonly ClusterMember[], only?: string): L
 /** Gateway -> main thread. */
 export type ClusterReport =
   | { readonly about: 'collectGarbage' }
+  /** The registry's shard has the clients of the last leader back. */
+  | { readonly about: 'clientsRestored' }
   /** The listeners of all nodes are to read their certificates again. */
   | { readonly about: 'reloadTls' }
   /** Connections for `protocol` are to be forwarded to this port on loopback. */

@@ -81,6 +81,10 @@ async function nextMail<T>(): Promise<T> {
 async function run(taken: Promise<ClusterFacts>): Promise<void> {
   const facts = readFacts() ?? (await taken)
   const threadsReady = prepareThreads(facts)
+  let onRestored = (): void => {}
+  const restored = new Promise<void>((resolve) => {
+    onRestored = resolve
+  })
   const node = await runNode(loaded, {
     directory: directoryWith(facts),
     log,
@@ -90,14 +94,16 @@ async function run(taken: Promise<ClusterFacts>): Promise<void> {
     listening,
     remoteShards: groups > 1 ? standIns : undefined,
     memoryNeighbours: new BrokerMemory(start.memory).neighboursOf(group),
-    onReport: report,
+    onReport: (what) => (what.about === 'clientsRestored' ? onRestored() : report(what)),
     onStart: (supervisor) => {
       void serve(supervisor, taken)
       void prepare(supervisor, threadsReady)
     },
     onReady: (supervisor) => {
       report({ about: 'ready' })
-      setTimeout(() => supervisor.tellHttp({ mail: 'loadApi' }), apiDelayMs)
+      void restored.then(() =>
+        setTimeout(() => supervisor.tellHttp({ mail: 'loadApi' }), apiDelayMs),
+      )
     },
   })
   if (node === undefined) process.exit(1)

@@ -202,10 +202,15 @@ export class ShardRunner {
   private onMetadata(loaded: LoadedMetadata): void {
     const declarations = this.declarations()
     const { changes, lastId, provisioned } = loaded
-    const ready = (): void => this.report({ report: 'ready' })
+    const ready = (): void => {
+      this.report({ report: 'ready' })
+      this.shard.requests.takeover.whenOver(() =>
+        this.report({ report: 'cluster', about: 'clientsRestored' }),
+      )
+    }
     const recover = (): void =>
       this.shard.requests.recover(() => {
-        // After a takeover, the store would first be built from its log, while clients wait.
+        // After a takeover, the store would first be completed from its log, while clients wait.
         if (this.survivingGateways === 0) this.shard.requests.vhostRows?.sweep()
         if (this.survivingGateways > 0) ready()
         else deleteNonDurable(declarations, ready)

@@ -575,7 +575,6 @@ export class Supervisor {
     } else if (report.report === 'listening') this.onListening(report)
     else if (report.report === 'ready' && this.phase === 'starting') this.startOtherGateways()
     else if (report.report === 'serving') this.onServing(slot)
-    else if (report.report === 'cluster') this.options.onClusterReport?.(report)
     else this.onCommonReport(report)
   }
 
@@ -605,6 +604,7 @@ export class Supervisor {
 
   private onCommonReport(report: ThreadReport): void {
     if (report.report === 'audit') this.options.audit?.(report.entry)
+    if (report.report === 'cluster') this.options.onClusterReport?.(report)
     if (report.report !== 'log') return
     this.options.log[report.level](report.msg, { ...report.fields } as ErrorFields)
   }
