@@ -125,7 +125,7 @@ async function prepareThreads(facts: ClusterFacts): Promise<void> {
   const threads = 2 * shards.length + (group === registryGroup ? 1 : 0)
   while (signal.waiters < threads && !signal.isGiven) await delay(5)
   // The shards of other leaders get the topology from the registry.
-  if (groups > 1) return
+  if (group !== registryGroup) return
   signal.beginPreloading()
   while (signal.preloadedShards < shards.length && !signal.isGiven) await delay(5)
   if (!signal.isGiven) log.info('the standby is ready to take over')

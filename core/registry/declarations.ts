@@ -269,15 +269,16 @@ export class Declarations {
 
   /**
    * Restores a part of the topology from disk, before the first request. Calls `done` when every shard
-   * has it, and so all parts before it.
+   * has it, and so all parts before it. `shards` leaves out those of other leaders, which catch up later.
    */
-  restore(part: Uint8Array, lastId: number, done: () => void): void {
+  restore(part: Uint8Array, lastId: number, done: () => void, shards?: readonly number[]): void {
     const { applyChanges, peers, state } = this.context
     const changes = unpack<ChangesPart>(part)
     for (const change of changes) this.topology.apply(change)
     this.topology.lastId = Math.max(this.topology.lastId, lastId)
     applyChanges(changes, lastId)
-    peers.askAll(state.peers, { peer: 'apply', changes, lastId }, done)
+    const others = shards?.map((shard) => state.peers[shard]) ?? state.peers
+    peers.askAll(others, { peer: 'apply', changes, lastId }, done)
     // Many parts come in one turn, and the other shards need not wait for the last one.
     for (const peer of state.peers) peer?.lane.flush()
   }

@@ -74,12 +74,14 @@ export class ShardRunner {
       onReaderNeeded: () => this.report({ report: 'readerNeeded' }),
       onReport: (level, msg, fields) => this.report({ report: 'log', level, msg, fields }),
     })
+    const groups = tables === undefined ? 1 : config['cluster.leaders']
+    const shards = shardsOfGroup(groupOfShard(start.shard, groups), groups, start.shards)
     this.metadata =
       start.metadata === undefined
         ? undefined
         : new MetadataPort(
             start.metadata,
-            (changes) => this.declarations().restore(changes, 0, () => {}),
+            (changes) => this.declarations().restore(changes, 0, () => {}, shards),
             (loaded) => this.onMetadata(loaded),
           )
     this.shard = this.build(start)
@@ -92,8 +94,6 @@ export class ShardRunner {
     if (handover === undefined) return
     this.storage.stoppedCleanly = handover.stoppedCleanly
     const waitMs = config['cluster.failure_timeout']
-    const groups = config['cluster.leaders']
-    const shards = shardsOfGroup(groupOfShard(start.shard, groups), groups, start.shards)
     this.shard.requests.takeover.begin({ gateways: handover.gateways, waitMs, shards })
     this.shard.setTime(monotonicNow(), wallNow())
     this.shard.requests.adoptTopology()

@@ -3,10 +3,11 @@
 
 import { pack } from '../bus/control.ts'
 import { mapKey } from '../text-map.ts'
+import type { BindingRecord } from './records.ts'
 import type { Topology } from './topology.ts'
 import { bindingIdentity } from './topology.ts'
 import type { TopologyChange } from './topology-change.ts'
-import { changesThatMake } from './topology-copy.ts'
+import { bindingChange, changesThatMake } from './topology-copy.ts'
 
 /** `wanted` is what `changesThatMake` gives for the other topology. `apply` has to change `topology` at once. */
 export function catchUp(
@@ -14,20 +15,43 @@ export function catchUp(
   wanted: readonly TopologyChange[],
   apply: (change: TopologyChange) => void,
 ): void {
-  const wantedByKey = byKey(wanted)
-  // In reverse, bindings go before their queues, and those before their vhosts.
-  for (const [key, change] of [...byKey(changesThatMake(topology))].reverse()) {
+  const wantedByKey = byKey(wanted.filter(({ change }) => change !== 'bound'))
+  // In reverse, queues go before their vhosts.
+  for (const [key, change] of [...byKey(changesThatMake(topology, false))].reverse()) {
     const removal = wantedByKey.has(key) ? undefined : removalOf(change)
     if (removal !== undefined) apply(removal)
   }
-  // It is read again, since a queue that was replaced by one of the same name has taken its bindings with it.
-  const left = byKey(changesThatMake(topology))
+  // It is read again, since a queue that was replaced by one of the same name is no longer paused.
+  const left = byKey(changesThatMake(topology, false))
   for (const [key, change] of wantedByKey) {
     const old = left.get(key)
     if (old === undefined) apply(change)
     else if (hasChanged(old, change))
       apply(change.change === 'vhostAdded' ? { ...change, change: 'vhostChanged' } : change)
   }
+  catchUpBindings(topology, wanted, apply)
+}
+
+/** They are by far the most, and the shard serves nobody meanwhile, so they are looked up where they are. */
+function catchUpBindings(
+  { vhostsById }: Topology,
+  wanted: readonly TopologyChange[],
+  apply: (change: TopologyChange) => void,
+): void {
+  const kept = new Set<BindingRecord>()
+  const missing: TopologyChange[] = []
+  for (const change of wanted) {
+    if (change.change !== 'bound') continue
+    const source = vhostsById.get(change.vhost)?.exchanges.get(change.source)
+    const binding = source?.outbound.get(bindingIdentity(change))
+    if (binding === undefined) missing.push(change)
+    else kept.add(binding)
+  }
+  const exchanges = [...vhostsById.values()].flatMap((vhost) => [...vhost.exchanges.values()])
+  for (const { outbound } of exchanges)
+    for (const binding of outbound.values())
+      if (!kept.has(binding)) apply(bindingChange('unbound', binding))
+  for (const change of missing) apply(change)
 }
 
 function byKey(changes: Iterable<TopologyChange>): Map<string, TopologyChange> {
@@ -40,7 +64,6 @@ function byKey(changes: Iterable<TopologyChange>): Map<string, TopologyChange> {
 /** What tells two changes of the same kind apart. */
 function subjectOf(change: TopologyChange): unknown {
   if ('id' in change) return change.id
-  if ('source' in change) return [change.vhost, change.source, bindingIdentity(change)]
   if (change.change === 'policySet') return [change.vhost, change.operator, change.policy.name]
   const { vhost, user, component, exchange, name } = change as Record<string, unknown>
   return [vhost, user, component, exchange, name]

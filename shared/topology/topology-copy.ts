@@ -4,12 +4,21 @@
 
 import { passwordFieldsOf } from './passwords.ts'
 import type { PolicySet } from './policies.ts'
-import type { ExchangeRecord, QueueRecord, UserRecord, VhostRecord } from './records.ts'
+import type {
+  BindingRecord,
+  ExchangeRecord,
+  QueueRecord,
+  UserRecord,
+  VhostRecord,
+} from './records.ts'
 import type { Topology } from './topology.ts'
-import type { TopologyChange } from './topology-change.ts'
+import type { BindingChange, TopologyChange } from './topology-change.ts'
 
 /** Everything that is declared now, including what is not durable. `lastId` is not part of it. */
-export function* changesThatMake(topology: Topology): Generator<TopologyChange> {
+export function* changesThatMake(
+  topology: Topology,
+  withBindings = true,
+): Generator<TopologyChange> {
   for (const [name, value] of topology.globalParameters) {
     yield { change: 'parameterSet', vhost: undefined, component: '', name, value }
   }
@@ -21,6 +30,7 @@ export function* changesThatMake(topology: Topology): Generator<TopologyChange> 
       if (exchange.name !== '') yield exchangeDeclared(exchange)
     }
     for (const queue of vhost.queues.values()) yield* queueChanges(queue)
+    if (!withBindings) continue
     for (const exchange of vhost.exchanges.values()) yield* bindingChanges(exchange)
   }
 }
@@ -83,16 +93,24 @@ function declarerOf({ declarer }: ExchangeRecord | QueueRecord): { readonly decl
 }
 
 function* bindingChanges(exchange: ExchangeRecord): Generator<TopologyChange> {
-  for (const { destination, routingKey, arguments: table } of exchange.outbound.values()) {
+  for (const binding of exchange.outbound.values()) {
     if (exchange.deleted) return
-    yield {
-      change: 'bound',
-      vhost: exchange.vhost.id,
-      source: exchange.name,
-      destinationKind: destination.kind,
-      destination: destination.name,
-      routingKey,
-      arguments: table,
-    }
+    yield bindingChange('bound', binding)
+  }
+}
+
+export function bindingChange(
+  change: BindingChange['change'],
+  binding: BindingRecord,
+): BindingChange {
+  const { source, destination, routingKey } = binding
+  return {
+    change,
+    vhost: source.vhost.id,
+    source: source.name,
+    destinationKind: destination.kind,
+    destination: destination.name,
+    routingKey,
+    arguments: binding.arguments,
   }
 }

@@ -31,6 +31,7 @@ import type {
   PolicyChange,
   TopologyChange,
 } from '../../../shared/topology/topology-change.ts'
+import { bindingChange } from '../../../shared/topology/topology-copy.ts'
 import type { RowBatch } from './row-batch.ts'
 
 /** What a row says: a declaration, or a fact about the node itself. */
@@ -254,18 +255,8 @@ function removeQueue(queue: QueueRecord | undefined, batch: RowBatch): void {
 }
 
 function removeBinding(binding: BindingRecord, batch: RowBatch): void {
-  const { source, destination, routingKey } = binding
-  if (!isStored(source) || !isStored(destination)) return
-  batch.remove(
-    bindingKey({
-      vhost: source.vhost.id,
-      source: source.name,
-      destinationKind: destination.kind,
-      destination: destination.name,
-      routingKey,
-      arguments: binding.arguments,
-    }),
-  )
+  if (isStored(binding.source) && isStored(binding.destination))
+    batch.remove(bindingKey(bindingChange('unbound', binding)))
 }
 
 /** A binding is stored if both of its ends are. */
@@ -290,7 +281,7 @@ function put(batch: RowBatch, rowKey: Uint8Array, row: MetadataRow): void {
   batch.put(rowKey, value)
 }
 
-function bindingKey(binding: Omit<BindingChange, 'change'>): Uint8Array {
+function bindingKey(binding: BindingChange): Uint8Array {
   const { vhost, source, destinationKind, destination, routingKey } = binding
   const hash = argumentsHash(binding.arguments)
   return key(Kind.binding, vhost, source, destinationKind, destination, routingKey, hash)
