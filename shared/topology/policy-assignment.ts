@@ -43,7 +43,6 @@ export function assignExchangePolicies(exchange: ExchangeRecord): boolean {
   const changed =
     delays !== exchange.delayed || JSON.stringify(before) !== JSON.stringify(exchange.deduplication)
   exchange.delayed = delays
-  if (delays) exchange.wasDelayed = true
   return changed
 }
 

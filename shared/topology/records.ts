@@ -86,8 +86,6 @@ export interface ExchangeRecord {
   delayed: boolean
   /** How the exchange finds duplicates; undefined: it does not. */
   deduplication: DeduplicationSettings | undefined
-  /** `delayed` was true at some time, so the exchange may still have delayed messages. */
-  wasDelayed: boolean
   /** The alternate exchange, by name. It gets the messages that match no binding of this one. */
   alternate: string | undefined
   /** The bindings from this exchange, by `bindingIdentity`. */

@@ -485,7 +485,6 @@ function addExchange(
     delayed: false,
     deduplication: undefined,
     packetIdTable: undefined,
-    wasDelayed: false,
     alternate: undefined,
     outbound: new Map(),
     inbound: new Set(),
