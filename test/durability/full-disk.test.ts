@@ -128,3 +128,26 @@ test.skipIf(!hasLimits)(
     expect((await connect(true))[1]).toBe(Reason.success)
   },
 )
+
+test.skipIf(!hasLimits)('the first retained message waits for room on a full disk', async () => {
+  const broker = await start()
+  const raw = await RawMqtt.connect(broker.portOf('mqtt'), 5)
+  raw.send(connectPacket(5, { clientId: 'c' }))
+  await raw.packet('connack')
+  limitFiles(broker, 0)
+  raw.send({
+    cmd: 'publish',
+    topic: 't',
+    payload: 'p',
+    qos: 1,
+    messageId: 1,
+    retain: true,
+    dup: false,
+  })
+  await printed(broker, 'the disk refuses the metadata')
+  limitFiles(broker, undefined)
+  await raw.packet('puback')
+  raw.send({ cmd: 'subscribe', messageId: 2, subscriptions: [{ topic: 't', qos: 0 }] })
+  await raw.packet('suback')
+  expect(`${(await raw.packet('publish')).payload}`).toBe('p')
+})

@@ -43,12 +43,14 @@ test.runIf(hasLimits)(
     await channel.consume('queue', (each) => got.push(`${each?.content}`))
     for (const name of ['queue', 'stream'])
       channel.sendToQueue(name, Buffer.from(name), { persistent: true })
+    // The first retained message opens a table.
+    const retained = device.publishAsync('t', 'p', { qos: 1, retain: true })
     let reports = 0
     device.on('message', () => reports++)
     await expect.poll(() => reports > 12 || broker.process?.output(), patience).toBe(true)
 
     limit(broker, 1024)
-    await channel.waitForConfirms()
+    await Promise.all([channel.waitForConfirms(), retained])
     await expect.poll(() => got.toSorted(), patience).toEqual(['queue', 'stream'])
   },
 )

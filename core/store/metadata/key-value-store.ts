@@ -19,11 +19,12 @@ import { RowBatch } from './row-batch.ts'
 type Op<K extends KeyValueOp['op']> = Extract<KeyValueOp, { readonly op: K }>
 
 export class KeyValueStore {
+  /** The table is open and has all rows. Until then no request has changed anything. */
+  isComplete = false
   private readonly folder: string
   private db: LmdbTable | undefined
   /** In a cluster, the rows are kept here, and the table is completed from them when it is first used. */
   private readonly replicated: RowLog | undefined
-  private isComplete = false
   private hasPreloadFailed = false
 
   constructor(dataDir: string, replicated?: RowLog) {
@@ -130,14 +131,15 @@ export class KeyValueStore {
 
   private opened(): LmdbTable {
     const { replicated } = this
+    const table = this.table()
     if (replicated !== undefined && !this.isComplete) {
       const { batches, isFromStart } = this.hasPreloadFailed
         ? { batches: replicated.read(), isFromStart: true }
         : replicated.readRest()
-      writeTable(this.table(), batches, isFromStart)
-      this.isComplete = true
+      writeTable(table, batches, isFromStart)
     }
-    return this.table()
+    this.isComplete = true
+    return table
   }
 
   private table(): LmdbTable {

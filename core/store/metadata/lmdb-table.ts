@@ -1,5 +1,8 @@
 // Opens and writes a table of LMDB, for the metadata and for the key-value store.
 
+import { closeSync, openSync, statSync } from 'node:fs'
+import { devNull } from 'node:os'
+import { join } from 'node:path'
 import type { RootDatabase } from 'lmdb'
 import { open } from 'lmdb'
 import { nodeDisk } from '../files/disk.ts'
@@ -8,9 +11,43 @@ import { TransactionGate } from './transaction-gate.ts'
 
 export type LmdbTable = RootDatabase<Buffer, Buffer>
 
+/** Each of a table's two files has at least this size. */
+const firstPagesBytes = 8192
+const newTableBytes = 64 * 1024
+/** A table needs four, and other threads may accept connections meanwhile. */
+const spareDescriptors = 16
+
+/** Throws unless a file in `folder` can grow so. It writes one, since the free space says nothing about quotas. */
+export function requireRoom(folder: string, position: number, bytes: number): void {
+  const path = join(folder, 'room')
+  const fd = nodeDisk.open(path, true)
+  try {
+    nodeDisk.write(fd, Buffer.alloc(bytes), bytes, position)
+    nodeDisk.sync(fd)
+  } finally {
+    nodeDisk.close(fd)
+    nodeDisk.remove(path)
+  }
+}
+
+function requireFileDescriptors(): void {
+  const opened: number[] = []
+  try {
+    while (opened.length < spareDescriptors) opened.push(openSync(devNull, 'r'))
+  } finally {
+    for (const fd of opened) closeSync(fd)
+  }
+}
+
 /** Opens the table in `folder`, or creates it. One that is scratch is thrown away after a crash, so it is not synced. */
 export function openTable(folder: string, isScratch = false): LmdbTable {
+  // The package lmdb (3.5.6) ends the process with SIGBUS or SIGSEGV if it cannot open its files or write their
+  // first pages.
+  requireFileDescriptors()
   nodeDisk.makeFolder(folder)
+  const isNew = (name: string): boolean =>
+    (statSync(join(folder, name), { throwIfNoEntry: false })?.size ?? 0) < firstPagesBytes
+  if (isNew('data.mdb') || isNew('lock.mdb')) requireRoom(folder, 0, newTableBytes)
   const table = TransactionGate.current().run(() =>
     open<Buffer, Buffer>({
       path: folder,

@@ -257,6 +257,9 @@ function onFailure(folder: string, error: unknown): void {
 
 function isRefusal(folder: string, error: unknown): boolean {
   const text = textOf(error)
+  // A flood of connections may have taken all file descriptors when the key-value store is first used.
+  const isOpening = folder === keyValueFolder(dataDir) && !keyValues.isComplete
+  if (isOpening && /too many open files/i.test(text)) return true
   return refusalText.test(text) || (/input\/output error/i.test(text) && !hasRoom(folder))
 }
 

@@ -8,7 +8,7 @@ import { journalFile, metadataFolder } from '../files/layout.ts'
 import type { RowLog } from '../files/thread-storage.ts'
 import { findDamagedPages } from './lmdb-pages.ts'
 import type { LmdbTable } from './lmdb-table.ts'
-import { openTable, writeTable } from './lmdb-table.ts'
+import { openTable, requireRoom, writeTable } from './lmdb-table.ts'
 import { MetadataJournal } from './metadata-journal.ts'
 import type { ChangeSink, Restoration } from './restoration.ts'
 import { restore } from './restoration.ts'
@@ -99,22 +99,10 @@ export function replicatedMetadata(rows: RowLog, found: Restoration | undefined)
 /** More than a transaction of ordinary declarations adds to the file. */
 const roomBytes: number = 1024 * 1024
 
-/**
- * Whether LMDB's file in `folder` could grow. This is tried by writing another file, because the
- * free space of the disk says nothing about quotas.
- */
+/** Whether LMDB's file in `folder` could grow. */
 export function hasRoom(folder: string): boolean {
-  const path = join(folder, 'room')
   try {
-    const size = statSync(join(folder, 'data.mdb')).size
-    const fd = nodeDisk.open(path, true)
-    try {
-      nodeDisk.write(fd, Buffer.alloc(roomBytes), roomBytes, size)
-      nodeDisk.sync(fd)
-    } finally {
-      nodeDisk.close(fd)
-      nodeDisk.remove(path)
-    }
+    requireRoom(folder, statSync(join(folder, 'data.mdb')).size, roomBytes)
     return true
   } catch {
     return false
