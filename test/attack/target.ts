@@ -8,10 +8,10 @@ import { join } from 'node:path'
 import { writeSelfSigned } from '../../core/cli/self-signed.ts'
 import { password, user } from '../fuzz/input.ts'
 import type { Broker } from '../support/broker.ts'
-import { startWarren, throughCluster } from '../support/broker.ts'
+import { leadersSetting, startWarren, throughCluster } from '../support/broker.ts'
 import { HttpApi } from '../support/http-api.ts'
 import { commandOf, gatewayProcessesOf, peakResidentBytes } from '../support/process-tree.ts'
-import { pause } from '../support/wait.ts'
+import { eventually } from '../support/wait.ts'
 
 /** Attacks, and says what it has done. Throws if the broker has allowed something that it should not. */
 export type Attack = (target: Target) => Promise<string>
@@ -32,6 +32,7 @@ export const listeners = [
 const clusterPorts = { links: 25672, routes: 25674 }
 /** Tests of clusters change these, since they share the machine. */
 const clusterDefaults = ['cluster.failure_timeout=1500ms', 'cluster.standby=true']
+const withoutStandbys = /^cluster\.(standby=false|leaders=[2-9])/
 export type ListenerName = (typeof listeners)[number] | keyof typeof clusterPorts
 
 export class Target {
@@ -74,8 +75,13 @@ export class Target {
     })
     const target = new Target(broker, folder)
     await target.api.get('/overview')
-    // The followers start their standbys after 3 s, which must not count as the effect of an attack.
-    if (throughCluster) await pause(3000)
+    // The start of a standby must not count as the effect of an attack.
+    const lacksStandbys = [...leadersSetting, ...settings].some((each) =>
+      withoutStandbys.test(each),
+    )
+    const readyStandbys = (): number => target.logs().match(/the standby is ready/g)?.length ?? 0
+    if (throughCluster && !lacksStandbys)
+      await eventually('both followers have a standby', () => readyStandbys() >= 2)
     return target
   }
 
