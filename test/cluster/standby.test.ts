@@ -15,6 +15,29 @@ import { connectAmqp } from './publishers.ts'
 
 const isLongForm = process.env['CLUSTER_LONG'] !== undefined
 
+async function startWithTwoShards(): Promise<TestCluster> {
+  const cluster = new TestCluster()
+  onTestFinished(() => cluster.remove())
+  await cluster.plan({ settings: [...busyMachineSettings, 'cluster.leaders=1', 'shards=2'] })
+  await cluster.start()
+  return cluster
+}
+
+/** Returns the nodes, with the leader first. */
+async function withReadyStandbys(cluster: TestCluster): ReturnType<TestCluster['healthy']> {
+  const nodes = await cluster.healthy()
+  await cluster.until('both have a standby', () =>
+    nodes.slice(1).every((each) => each.hasReadyStandby),
+  )
+  return nodes
+}
+
+async function exportedTopology(node: TestNode): Promise<string[]> {
+  const answer = await node.api('/definitions')
+  const { queues, bindings } = (await answer.json()) as { queues: object[]; bindings: object[] }
+  return [...queues, ...bindings].map((each) => JSON.stringify(each)).sort()
+}
+
 async function httpsFingerprint({ output }: TestNode): Promise<string> {
   const port = announcedPorts(output).get('https')
   const socket = connect({ host: '127.0.0.1', port, rejectUnauthorized: false })
@@ -87,11 +110,8 @@ test
   'after a %s of the leader, a standby has what was declared and retained before and while it waited',
   { timeout: 3 * CLUSTER_PATIENCE_MS },
   async (signal) => {
-    const cluster = new TestCluster()
-    onTestFinished(() => cluster.remove())
-    await cluster.plan({ settings: [...busyMachineSettings, 'cluster.leaders=1', 'shards=2'] })
-    await cluster.start()
-    const [leader, node, other] = await cluster.healthy()
+    const cluster = await startWithTwoShards()
+    const [leader, node] = await cluster.healthy()
     const channel = await (await connectAmqp(node.url, lifeOfTest())).createConfirmChannel()
     const declare = async (queue: string, args = {}): Promise<void> => {
       await channel.assertQueue(queue, { arguments: args })
@@ -109,7 +129,7 @@ test
     const retain = (topic: string, text: string) =>
       device.publishAsync(topic, text, { qos: 1, retain: true })
     for (const topic of ['kept', 'deleted', 'replaced']) await retain(topic, 'old')
-    await cluster.until('both have a standby', () => node.hasReadyStandby && other.hasReadyStandby)
+    await withReadyStandbys(cluster)
 
     await retain('deleted', '')
     for (const queue of ['deleted', 'replaced']) await channel.deleteQueue(queue)
@@ -140,5 +160,38 @@ test
     await device.subscribeAsync('#')
     await cluster.until('the retained messages have come', () => retained.length >= 2)
     expect(retained).toEqual(['kept old', 'replaced new'])
+  },
+)
+
+test.runIf(isLongForm && hasNatsServer())(
+  'each leader exports what the last one has exported, although the logs were compacted while it waited',
+  { timeout: 5 * CLUSTER_PATIENCE_MS },
+  async () => {
+    const cluster = await startWithTwoShards()
+    for (let round = 0; round < 4; round++) {
+      const [leader, node, other] = await withReadyStandbys(cluster)
+      const connection = await connectAmqp(node.url, lifeOfTest())
+      const churn = async (_: unknown, client: number): Promise<void> => {
+        const channel = await connection.createChannel()
+        for (let step = 0; step < 40; step++) {
+          const queue = `${client}.${(step + round) % 5}`
+          await channel.assertQueue(queue)
+          // A round writes 4 MB of these, and the log is compacted from 1 MB on.
+          await channel.bindQueue(queue, 'amq.topic', `${round}.${step}`, {
+            long: 'x'.repeat(5000),
+          })
+          if (step % 3 === 0) await channel.deleteQueue(queue)
+        }
+      }
+      await Promise.all(Array.from({ length: 20 }, churn))
+      await connection.close()
+      const before = await exportedTopology(node)
+      expect(before.length).toBeGreaterThan(100)
+      await leader.end('SIGKILL')
+      leader.output = ''
+      leader.start()
+      await cluster.healthy()
+      expect(await exportedTopology(other)).toEqual(before)
+    }
   },
 )
