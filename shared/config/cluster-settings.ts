@@ -82,7 +82,7 @@ export const clusterSettings = {
   'cluster.standby': {
     type: 'boolean',
     default: true,
-    doc: 'A follower keeps the threads of a broker ready, so that it takes over sooner when the leader crashes. This costs it some of the memory that it needs as the leader. It has no effect with several `cluster.leaders`.',
+    doc: 'A follower keeps the threads of a broker ready, with the topology and the retained messages, so that it takes over sooner when the leader crashes. This costs it some of the memory and disk space that it needs as the leader. It has no effect with several `cluster.leaders`.',
   },
   'cluster.replicate_transient': {
     type: 'enum',
