@@ -1,7 +1,6 @@
 // Opens and writes a table of LMDB, for the metadata and for the key-value store.
 
 import { closeSync, openSync, statSync } from 'node:fs'
-import { devNull } from 'node:os'
 import { join } from 'node:path'
 import type { RootDatabase } from 'lmdb'
 import { open } from 'lmdb'
@@ -33,7 +32,11 @@ export function requireRoom(folder: string, position: number, bytes: number): vo
 function requireFileDescriptors(): void {
   const opened: number[] = []
   try {
-    while (opened.length < spareDescriptors) opened.push(openSync(devNull, 'r'))
+    while (opened.length < spareDescriptors) opened.push(openSync('/', 'r'))
+  } catch (error) {
+    // A sandbox may forbid reading the root folder, which says nothing about descriptors.
+    const { code } = error as NodeJS.ErrnoException
+    if (code === 'EMFILE' || code === 'ENFILE') throw error
   } finally {
     for (const fd of opened) closeSync(fd)
   }
