@@ -15,6 +15,7 @@ export const errorCodes = [
   'disk_write_failed',
   'disk_read_failed',
   'memory_alarm',
+  'open_files_limit',
   // Stored data
   'data_damaged',
   'data_missing',

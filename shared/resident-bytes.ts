@@ -1,7 +1,7 @@
 // The size of this process. Linux tells it by a file, which cannot be opened during a flood of connections.
 
 /** `readFileSync` of `node:fs`, which this folder does not import. */
-type ReadFile = (path: string, encoding: 'latin1') => string
+export type ReadFile = (path: string, encoding: 'latin1') => string
 
 /** About so much of the mapped files is the code of Node.js, which has to stay in memory. */
 const programBytes = 64 * 1024 * 1024

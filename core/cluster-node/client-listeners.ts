@@ -1,6 +1,7 @@
 // The HTTP ports of a cluster node, whose clients are forwarded to the leader byte by byte, TLS included.
 
 import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
 import type { AddressInfo, Server, Socket } from 'node:net'
 import { createServer } from 'node:net'
 import { AddressLimit } from '../../shared/address-limit.ts'
@@ -8,11 +9,17 @@ import type { Config } from '../../shared/config/schema.ts'
 import type { ListenerRow } from '../../shared/config/services.ts'
 import { listenerHost, serviceListeners } from '../../shared/config/services.ts'
 import type { ListenerAddress } from '../../shared/config/setting.ts'
+import { Crowd } from '../../shared/crowd.ts'
+import {
+  descriptorBudget,
+  descriptorOf,
+  logDescriptorRefusal,
+} from '../../shared/descriptor-budget.ts'
 import type { ListeningAddress } from '../../shared/listening-address.ts'
 import { listeningLine } from '../../shared/listening-address.ts'
 import type { Log } from '../../shared/log.ts'
 import { TokenBucket } from '../../shared/token-bucket.ts'
-import { ForwardQueue } from './forward-queue.ts'
+import { ForwardQueue, waitingMax } from './forward-queue.ts'
 
 export interface ListenerParts {
   readonly config: Config
@@ -34,6 +41,8 @@ export class ClientListeners {
   private readonly parts: ListenerParts
   private readonly listeners: readonly Listener[]
   private readonly queue: ForwardQueue = new ForwardQueue()
+  /** Those that get a 503 once they have sent their request. */
+  private readonly turnedAway: Crowd<Socket> = new Crowd()
   private readonly warnings: TokenBucket = new TokenBucket(10, 1000)
 
   constructor(parts: ListenerParts) {
@@ -73,7 +82,7 @@ export class ClientListeners {
   }
 
   private create(row: ListenerRow, address: ListenerAddress): Listener {
-    const { config, forward } = this.parts
+    const { config, log, forward } = this.parts
     const options = {
       allowHalfOpen: true,
       pauseOnConnect: true,
@@ -84,14 +93,19 @@ export class ClientListeners {
     const server = createServer(options, (socket) => {
       socket.on('error', () => {})
       if (!isHttp(row)) return void socket.destroy()
+      if (descriptorOf(socket) >= descriptorBudget(readFileSync).httpClientsMax) {
+        logDescriptorRefusal(log)
+        return void socket.destroy()
+      }
       const peer = socket.remoteAddress ?? ''
       if (!limit.admit(socket, peer)) return this.refuse(socket, peer)
       const since = performance.now()
       this.queue
         .run(peer, () => forward(row.protocol, socket, since))
         .catch(({ message }: Error) => {
-          if (row.tls) socket.destroy()
-          else answerUnavailable(socket, message)
+          if (row.tls || socket.destroyed) return void socket.destroy()
+          answerUnavailable(socket, message)
+          this.turnedAway.add(socket, peer, waitingMax() / 8)?.destroy()
         })
     })
     // `start` reports a failure to listen. Later only accept() can fail, and the listener goes on.
@@ -108,7 +122,6 @@ const requestMs = 5000
 
 /** The body has the fields of a failed health check and those of an error of the API. */
 function answerUnavailable(socket: Socket, reason: string): void {
-  if (socket.destroyed) return
   const body = JSON.stringify({ status: 'failed', error: 'service_unavailable', reason })
   const head = [
     'HTTP/1.1 503 Service Unavailable',

@@ -2,10 +2,17 @@
 // too. So only a few clients are forwarded at a time. Addresses take turns, so that a flood from others does not
 // make a load balancer's health check fail.
 
+import { readFileSync } from 'node:fs'
+import { descriptorBudget } from '../../shared/descriptor-budget.ts'
+
 export const forwardsAtOnce = 4
-export const waitingMax = 4096
 /** A client that takes longer waits for a leader, which costs nothing, so the next one may begin. */
 export const turnMsMax = 250
+
+/** Each client that waits has a file descriptor. */
+export function waitingMax(): number {
+  return Math.min(4096, Math.ceil(descriptorBudget(readFileSync).limit / 8))
+}
 
 interface Waiting {
   readonly begin: () => void
@@ -39,7 +46,7 @@ export class ForwardQueue {
     const own = this.byAddress.get(address) ?? []
     this.byAddress.set(address, own)
     own.push(client)
-    if (this.waiting < waitingMax) return void this.waiting++
+    if (this.waiting < waitingMax()) return void this.waiting++
     let longest = own
     for (const each of this.byAddress.values()) if (each.length > longest.length) longest = each
     longest.pop()?.refuse(new Error('too many clients connect at once'))

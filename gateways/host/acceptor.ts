@@ -27,6 +27,7 @@ import { endpoint, isLoopback } from './peer-address.ts'
 import type { Peer, WebFacts } from './protocol.ts'
 import type { ProxyFacts } from './proxy-header.ts'
 import { readProxyHeader } from './proxy-header.ts'
+import { countIfScarce } from './scarce-descriptors.ts'
 import { SocketHolds } from './socket-holds.ts'
 import { Strangers } from './strangers.ts'
 import { ListenerTls } from './tls-server.ts'
@@ -84,10 +85,7 @@ export function openListeners(
       ? socketServer(plan, tls, peerFor, onTransport)
       : websocketServer(httpServer(plan, tls), plan.web, pace, peerFor, onTransport)
   }
-  return openServers(plan, log, pace, create, (server, holds) => {
-    const strangers = new Strangers(holds, log)
-    server.prependListener('connection', (socket) => strangers.watch(socket))
-  })
+  return openServers(plan, log, pace, create, false)
 }
 
 /** As `openListeners`, for HTTP requests. */
@@ -103,14 +101,15 @@ export function openHttpListeners(
     closeIfUnread(request.socket, response, plan.requestMs * 6)
     onRequest(request, response)
   }
-  return openServers(plan, log, pace, (tls) => {
+  const create: Create = (tls) => {
     const server = httpServer(plan, tls).on('request', oneByOne(serve))
     if (tls?.plan.verifyPeer) closeOnTrustChange(server, tls)
     return server.on('secureConnection', (socket: TLSSocket & CertifiedSocket) => {
       const user = socket.authorized && plan.tls && verifiedUser(socket, plan.tls, log)
       socket.certificateUser = user === false ? undefined : user
     })
-  })
+  }
+  return openServers(plan, log, pace, create, true)
 }
 
 async function openServers(
@@ -118,7 +117,7 @@ async function openServers(
   log: Log,
   pace: Pace,
   create: Create,
-  onServer?: (server: Server, holds: SocketHolds) => void,
+  isHttp: boolean,
 ): Promise<Listener[]> {
   const opened: Listener[] = []
   try {
@@ -126,11 +125,14 @@ async function openServers(
       const holds = new SocketHolds(pace)
       const tls = plan.tls && new ListenerTls(plan.tls, log, holds, plan.keptTlsFiles)
       const server = await createPlanned(plan, tls, log, pace, create)
-      onServer?.(server, holds)
+      const strangers = isHttp ? undefined : new Strangers(holds, log)
+      server.prependListener('connection', (socket) =>
+        strangers === undefined ? countIfScarce(socket, log) : strangers.watch(socket),
+      )
       const listener = await (plan.forwarded
         ? listenForwarded(server, plan, host, log)
         : listen(server, plan, host))
-      paceAccepts(server, pace)
+      paceAccepts(server, pace, log, isHttp)
       opened.push({ ...listener, reloadTls: () => tls?.reload() })
     }
   } catch (error) {
@@ -222,6 +224,7 @@ async function listenForwarded(
     { ...plan, port: 0, backlog: 4096, shared: false },
     '127.0.0.1',
   )
+  paceAccepts(front, atOnce, log, true)
   return {
     ...listener,
     plan,

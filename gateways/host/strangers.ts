@@ -5,6 +5,7 @@
 import { Socket } from 'node:net'
 import { remoteAddressOf } from '../../shared/addresses.ts'
 import type { Log } from '../../shared/log.ts'
+import { countIfScarce, scarceStrangers } from './scarce-descriptors.ts'
 import type { SocketHolds } from './socket-holds.ts'
 
 /** After so many reads in one round, the strangers of a listener wait until the thread has time for them. */
@@ -41,6 +42,7 @@ export class Strangers {
     // A paused socket emits nothing, but is read until its buffer is full. Its end is pushed too.
     socket.push = countPush
     socket.on('error', countError).on('close', forgetClosed)
+    countIfScarce(socket, this.log)
   }
 
   /** Stops watching the socket, and lets it be read. */
@@ -110,6 +112,7 @@ export function socketBelow(socket: Socket): Socket | undefined {
 function forget(socket: Socket): void {
   watchers.delete(socket)
   heavy.delete(socket)
+  scarceStrangers.remove(socket)
   socket.push = Socket.prototype.push
   socket.off('error', countError).off('close', forgetClosed)
 }

@@ -2,9 +2,10 @@
 
 import { writeSync } from 'node:fs'
 import type { Socket } from 'node:net'
+import { descriptorOf } from '../../shared/descriptor-budget.ts'
 import type { SocketFacts } from './client-facts.ts'
 import type { AcceptedSocket } from './read-buffer.ts'
-import { adoptSocket, descriptorOf } from './read-buffer.ts'
+import { adoptSocket } from './read-buffer.ts'
 import type { Strangers } from './strangers.ts'
 import { onLoggedIn, strangersOf } from './strangers.ts'
 import { tlsFactsOf } from './tls-facts.ts'

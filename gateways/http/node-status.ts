@@ -1,11 +1,12 @@
 // How the node does as a process: memory, files, disk.
 
 import { readFileSync } from 'node:fs'
-import { readdir, readFile, statfs } from 'node:fs/promises'
+import { readdir, statfs } from 'node:fs/promises'
 import { Alarm, NodeWord } from '../../shared/bus/link.ts'
 import { wallNow } from '../../shared/bus/wall-clock.ts'
 import type { ClusterMember } from '../../shared/cluster.ts'
 import type { Config } from '../../shared/config/schema.ts'
+import { descriptorBudget } from '../../shared/descriptor-budget.ts'
 import { residentBytes } from '../../shared/resident-bytes.ts'
 import type { HttpHost } from '../host/http-app.ts'
 
@@ -26,11 +27,8 @@ export async function readNodeStatus(host: HttpHost): Promise<NodeStatus> {
   const { diskLimit, memoryLimit, startedAt } = host.node
   const { data_dir: folder } = host.settings as Config
   const alarms = Atomics.load(host.port.nodeWords, NodeWord.alarms)
-  const [disk, openFiles, openFilesMax] = await Promise.all([
-    statfs(folder),
-    countOpenFiles(),
-    readOpenFilesMax(),
-  ])
+  const [disk, openFiles] = await Promise.all([statfs(folder), countOpenFiles()])
+  const { limit } = descriptorBudget(readFileSync)
   return {
     uptimeMs: wallNow() - startedAt,
     memoryUsed: residentBytes(readFileSync),
@@ -40,7 +38,7 @@ export async function readNodeStatus(host: HttpHost): Promise<NodeStatus> {
     diskLimit,
     diskAlarm: (alarms & Alarm.disk) !== 0,
     openFiles,
-    openFilesMax,
+    openFilesMax: Number.isFinite(limit) ? limit : undefined,
   }
 }
 
@@ -72,16 +70,6 @@ export function alarmsOfMember(
 async function countOpenFiles(): Promise<number | undefined> {
   try {
     return (await readdir('/proc/self/fd')).length
-  } catch {
-    return undefined
-  }
-}
-
-async function readOpenFilesMax(): Promise<number | undefined> {
-  try {
-    const limits = await readFile('/proc/self/limits', 'utf8')
-    const soft = /^Max open files\s+(\d+)/m.exec(limits)?.[1]
-    return soft === undefined ? undefined : Number(soft)
   } catch {
     return undefined
   }

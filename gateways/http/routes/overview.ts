@@ -3,6 +3,7 @@
 import { availableParallelism } from 'node:os'
 import type { FastifyInstance } from 'fastify'
 import type { Config } from '../../../shared/config/schema.ts'
+import { budgetFor } from '../../../shared/descriptor-budget.ts'
 import { warrenVersion } from '../../../shared/version.ts'
 import { hasAccess, visibleVhosts } from '../access.ts'
 import type { Api } from '../api.ts'
@@ -148,7 +149,7 @@ async function renderNode(api: Api, config: Config): Promise<Json> {
     fd_total: status.openFilesMax,
     // As in RabbitMQ, these are the connections of clients. Each needs a file descriptor.
     sockets_used: api.statistics.clientCounts().connections,
-    sockets_total: status.openFilesMax,
+    sockets_total: status.openFilesMax && budgetFor(status.openFilesMax).clientsMax,
     db_dir: config.data_dir,
     latency: api.statistics.latencies.ofNode(),
     ...renderAbilities(api, nodeName),

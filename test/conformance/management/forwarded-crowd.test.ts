@@ -48,14 +48,14 @@ test.runIf(throughCluster)(
     for (const user of users) await expectServed(user)
     const filesBefore = filesOfLeader()
     const surplus = 200
-    const crowd = Array.from({ length: forwardedStrangersMax + surplus }, dial)
+    const crowd = Array.from({ length: forwardedStrangersMax() + surplus }, dial)
     await expect
       .poll(() => crowd.filter(({ readableEnded }) => readableEnded).length, { timeout: 60_000 })
       .toBe(surplus)
     await printed(broker, 'HTTP connections without a login')
     await expect
       .poll(() => filesOfLeader() - filesBefore, { timeout: 5000 })
-      .toBeLessThan(3 * forwardedStrangersMax + surplus)
+      .toBeLessThan(3 * forwardedStrangersMax() + surplus)
     users.push(dial())
     for (const user of users) await expectServed(user)
     for (const socket of [...users, ...crowd]) socket.destroy()

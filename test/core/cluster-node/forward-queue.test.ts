@@ -10,7 +10,7 @@ test('a flood from one address neither delays nor displaces the client of anothe
   const queue = new ForwardQueue()
   for (let round = 0; round < 2; round++) {
     const begun: string[] = []
-    const addresses = [...new Array(forwardsAtOnce + waitingMax).fill('flood'), 'probe']
+    const addresses = [...new Array(forwardsAtOnce + waitingMax()).fill('flood'), 'probe']
     const runs = addresses.map((address) =>
       queue.run(address, async () => void begun.push(address)),
     )

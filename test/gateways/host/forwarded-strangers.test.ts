@@ -19,7 +19,11 @@ test('a crowd loses its oldest connection, while users and other addresses keep 
   const [user, healthCheck] = [add(), add('192.0.2.2')]
   onRequestAuthenticated(user)
   await once(add('192.0.2.3').destroy(), 'close')
-  const sockets = [user, healthCheck, ...Array.from({ length: forwardedStrangersMax }, () => add())]
+  const sockets = [
+    user,
+    healthCheck,
+    ...Array.from({ length: forwardedStrangersMax() }, () => add()),
+  ]
   expect(sockets.flatMap(({ destroyed }, index) => (destroyed ? index : []))).toEqual([2])
   expect(lines).toEqual(['closing connection'])
   for (const socket of sockets) socket.destroy()

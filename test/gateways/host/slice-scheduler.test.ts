@@ -15,6 +15,7 @@ import type { Peer, Session } from '../../../gateways/host/protocol.ts'
 import { interactiveMemoryMs, replayMsMax } from '../../../gateways/host/slice-scheduler.ts'
 import { TurnLoop } from '../../../gateways/host/turn-loop.ts'
 import { GatewayPort } from '../../../shared/bus/gateway-port.ts'
+import { createLog } from '../../../shared/log.ts'
 import { createGatewayStart } from '../../shared/bus/fake-shard.ts'
 import { eventually } from '../../support/wait.ts'
 
@@ -223,7 +224,11 @@ test('a connection is set up in its turn, or closed if the listener is gone by t
   const waiting: (() => void)[] = []
   const server = createServer((socket) => socket.end('hello')).listen(0, '127.0.0.1')
   await once(server, 'listening')
-  paceAccepts(server, (_, setUp) => waiting.push(setUp))
+  paceAccepts(
+    server,
+    (_, setUp) => waiting.push(setUp),
+    createLog(() => {}),
+  )
   const { port } = server.address() as AddressInfo
   const answers = [1, 2].map(async () => (await connect(port, '127.0.0.1').toArray()).join(''))
   await eventually('both wait', () => waiting.length === 2)

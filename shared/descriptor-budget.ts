@@ -1,0 +1,65 @@
+// Divides the file descriptors of a process, so that connections cannot take those that storage and replication need.
+// The system always hands out the lowest free number. So the number of a new socket tells how many are in use, and
+// the threads need no common counter.
+
+import type { Log } from './log.ts'
+import type { ReadFile } from './resident-bytes.ts'
+import { TokenBucket } from './token-bucket.ts'
+
+export interface DescriptorBudget {
+  /** `ulimit -n`. It is infinite where the system does not tell, since only Linux does. */
+  readonly limit: number
+  /** Of the sockets from this number on, a thread keeps only `scarceStrangersMax` that have not logged in. */
+  readonly scarceFrom: number
+  readonly scarceStrangersMax: number
+  /** Clients are refused from this number on. */
+  readonly clientsMax: number
+  /** HTTP gets some more, so that an operator can look into a full node and close connections. */
+  readonly httpClientsMax: number
+}
+
+export function budgetFor(limit: number): DescriptorBudget {
+  const reserve = Math.min(2048, Math.floor(limit / 4))
+  const clientsMax = limit - reserve
+  return {
+    limit,
+    scarceFrom: clientsMax - Math.floor(reserve / 2),
+    scarceStrangersMax: Math.ceil(reserve / 16),
+    clientsMax,
+    httpClientsMax: clientsMax + Math.floor(reserve / 4),
+  }
+}
+
+/** An operator may raise the limit of a running process with `prlimit`. */
+const rereadMs = 1000
+
+let budget = budgetFor(Number.POSITIVE_INFINITY)
+let readAt = Number.NEGATIVE_INFINITY
+
+export function descriptorBudget(read: ReadFile): DescriptorBudget {
+  const now = performance.now()
+  if (now - readAt < rereadMs) return budget
+  readAt = now
+  try {
+    const limit = /^Max open files\s+(\d+)/m.exec(read('/proc/self/limits', 'latin1'))?.[1]
+    if (limit !== undefined) budget = budgetFor(Number(limit))
+  } catch {
+    // There is no such file, or no descriptor is left for it.
+  }
+  return budget
+}
+
+/** The file descriptor of a socket. It is negative if the socket is closed, and on Windows. */
+export function descriptorOf(socket: object): number {
+  return (socket as { _handle?: { fd?: number } | null })._handle?.fd ?? -1
+}
+
+const refusalLines = new TokenBucket(1, 10_000)
+
+export function logDescriptorRefusal(log: Log): void {
+  if (!refusalLines.take(performance.now())) return
+  log.warn('new connections are refused, since the node is near its limit of open files', {
+    code: 'open_files_limit',
+    limit: budget.limit,
+  })
+}
