@@ -16,6 +16,8 @@ export interface DescriptorBudget {
   readonly clientsMax: number
   /** HTTP gets some more, so that an operator can look into a full node and close connections. */
   readonly httpClientsMax: number
+  /** How many streams may be open for writing. Each takes two descriptors. */
+  readonly openStreamsMax: number
 }
 
 export function budgetFor(limit: number): DescriptorBudget {
@@ -27,6 +29,7 @@ export function budgetFor(limit: number): DescriptorBudget {
     scarceStrangersMax: Math.ceil(reserve / 16),
     clientsMax,
     httpClientsMax: clientsMax + Math.floor(reserve / 4),
+    openStreamsMax: limit / 4,
   }
 }
 

@@ -335,9 +335,10 @@ export class Supervisor {
    * Starts the thread that writes the log of a shard. If it crashes, the node ends, as for a shard: nobody
    * knows which of its last messages are on disk.
    */
-  private startLog({ shard, arena, nodeWords, log, bells }: ShardStart): void {
+  private startLog({ shard, shards, arena, nodeWords, log, bells }: ShardStart): void {
     const start: LogStart = {
       shard,
+      shards,
       folder: shardFolder(this.options.config.data_dir, shard),
       trash: this.options.trash?.folder,
       arena,

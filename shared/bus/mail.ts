@@ -98,6 +98,7 @@ export interface StreamReaderStart {
 /** `workerData` of a shard's log thread. */
 export interface LogStart {
   readonly shard: number
+  readonly shards: number
   /** The shard's folder in the data directory. */
   readonly folder: string
   /** Where the thread moves what it removes. In a cluster, the replica of each node does that. */

@@ -70,6 +70,7 @@ function createLogThread(
       folder,
       replies: new RingWriter(log.streams.replies),
       clock: wall,
+      openStreamsMax: () => 1,
     }),
     openWal: (place) => {
       const { files: oldFiles, spares } = listWal(disk, wal)

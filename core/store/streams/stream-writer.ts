@@ -271,6 +271,14 @@ export class StreamWriter {
     }
   }
 
+  /** Syncs and closes the files, which `prepare` opens again. Throws on disk errors. */
+  releaseFiles(): void {
+    this.sync()
+    // The system may forget a failed write of a file that nobody has open, and the next snapshot relies on the index.
+    if (this.indexFd >= 0) this.disk.sync(this.indexFd)
+    this.closeFiles()
+  }
+
   close(): void {
     this.closeFiles()
   }

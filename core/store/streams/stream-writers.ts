@@ -9,7 +9,7 @@ import { TrackingType } from '../../../shared/stream/chunk.ts'
 import { joinId } from '../../../shared/stream/publishing-id.ts'
 import type { StreamSettings } from '../../log/stream-log.ts'
 import type { Disk } from '../files/disk.ts'
-import { placeMarks } from '../files/disk.ts'
+import { isOutOfDescriptors, placeMarks } from '../files/disk.ts'
 import { streamFolder, streamMark, streamMarksFolder } from '../files/layout.ts'
 import {
   StreamRecord,
@@ -20,6 +20,7 @@ import {
   streamWritersMax,
 } from '../format/log-wire.ts'
 import { ChunkBuilder } from './chunk-builder.ts'
+import { OpenWriters } from './open-writers.ts'
 import { streamBytes } from './stream-files.ts'
 import { trackingRecord } from './stream-tracking.ts'
 import { removalsPerStep, StreamWriter } from './stream-writer.ts'
@@ -38,6 +39,8 @@ export interface StreamWritersParts {
   readonly replies: RingWriter
   /** Milliseconds since 1970. */
   readonly clock: () => number
+  /** How many streams may have their files open. Without it, all may. */
+  readonly openStreamsMax?: () => number
 }
 
 /** A stream, and its records in the current commit. */
@@ -65,6 +68,7 @@ export class StreamWriters {
   /** Streams with records in the current commit, until it is complete. */
   private dirty: OpenStream[]
   private changed: OpenStream[]
+  private readonly openWriters: OpenWriters
   private retainAt: number
   /** The streams whose limits have still to be checked. */
   private readonly unchecked: Set<OpenStream> = new Set()
@@ -75,6 +79,7 @@ export class StreamWriters {
     this.streams = new Map()
     this.dirty = []
     this.changed = []
+    this.openWriters = new OpenWriters(parts.openStreamsMax)
     this.retainAt = 0
   }
 
@@ -109,13 +114,17 @@ export class StreamWriters {
   /** Writes the records that were taken. Throws on disk errors: then call `fail`. */
   write(words: Int32Array): void {
     if (this.dirty.length === 0) return
-    const { disk, folder, clock } = this.parts
-    const now = clock()
+    const now = this.parts.clock()
+    this.openWriters.inGroups(this.dirty, now, (group) => this.writeGroup(group, words, now))
+  }
+
+  private writeGroup(group: readonly OpenStream[], words: Int32Array, now: number): void {
+    const { disk, folder } = this.parts
     // Each step is taken for all streams before the next, so that in a cluster they share its round trip.
-    for (const { id, writer } of this.dirty)
+    for (const { id, writer } of group)
       if (writer === undefined) disk.makeFolder(streamFolder(folder, id))
-    for (const stream of this.dirty) this.writerOf(stream).prepare()
-    for (const stream of this.dirty) {
+    for (const stream of group) this.writerOf(stream).prepare()
+    for (const stream of group) {
       const writer = this.writerOf(stream)
       writer.snapshotIfDue(now)
       this.builder.begin(writer, now)
@@ -147,7 +156,8 @@ export class StreamWriters {
   }
 
   /** Gives up the current commit after an error. Its records will be taken again. */
-  fail(): void {
+  fail(error: unknown): void {
+    if (isOutOfDescriptors(error)) this.openWriters.onOutOfDescriptors(this.parts.clock())
     for (const stream of this.dirty) {
       stream.records.length = 0
       stream.dirty = false
@@ -306,6 +316,7 @@ export class StreamWriters {
   private delete(stream: OpenStream): void {
     stream.records.length = 0
     this.streams.delete(stream.id)
+    this.openWriters.onDeleted(stream)
     this.unchecked.delete(stream)
     this.dirty = this.dirty.filter((other) => other !== stream)
     this.changed = this.changed.filter((other) => other !== stream)

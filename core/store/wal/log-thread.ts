@@ -300,7 +300,7 @@ export class LogThread {
     this.toRetire = this.retireBefore
     this.dead = this.deadBefore
     this.wal?.fail()
-    this.parts.streams.fail()
+    this.parts.streams.fail(error)
     this.parts.durable.fail()
     this.tell(error)
   }

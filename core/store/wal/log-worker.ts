@@ -1,5 +1,6 @@
 // Thread entry of a log: writes what its shard appends, until the process ends.
 
+import { readFileSync } from 'node:fs'
 import { setPriority } from 'node:os'
 import { parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads'
 import { assert } from '../../../shared/assert.ts'
@@ -9,6 +10,7 @@ import { NodeWord } from '../../../shared/bus/link.ts'
 import type { LogMail, LogStart, ThreadReport } from '../../../shared/bus/mail.ts'
 import { RingReader, RingWriter } from '../../../shared/bus/ring.ts'
 import { wallNow } from '../../../shared/bus/wall-clock.ts'
+import { descriptorBudget } from '../../../shared/descriptor-budget.ts'
 import { collectForMemoryAlarm } from '../../../shared/garbage.ts'
 import { batchRemovals } from '../files/disk.ts'
 import { asideFolder, segmentFolder, walFolder } from '../files/layout.ts'
@@ -101,6 +103,7 @@ const log = new LogThread({
     folder: start.folder,
     replies: new RingWriter(memory.streams.replies),
     clock: () => wallNow(),
+    openStreamsMax: () => descriptorBudget(readFileSync).openStreamsMax / start.shards,
   }),
   openWal: (place) => {
     const { files: oldFiles, spares } = listWal(disk, folder)
