@@ -14,6 +14,8 @@ export interface DescriptorBudget {
   readonly scarceStrangersMax: number
   /** Clients are refused from this number on. */
   readonly clientsMax: number
+  /** Consumers of streams wait from this number on, since each may hold another file. */
+  readonly readersMax: number
   /** HTTP gets some more, so that an operator can look into a full node and close connections. */
   readonly httpClientsMax: number
   /** How many streams may be open for writing. Each takes two descriptors. */
@@ -28,7 +30,8 @@ export function budgetFor(limit: number): DescriptorBudget {
     scarceFrom: clientsMax - Math.floor(reserve / 2),
     scarceStrangersMax: Math.ceil(reserve / 16),
     clientsMax,
-    httpClientsMax: clientsMax + Math.floor(reserve / 4),
+    readersMax: clientsMax + Math.floor(reserve / 4),
+    httpClientsMax: clientsMax + Math.floor(reserve / 2),
     openStreamsMax: limit / 4,
   }
 }
@@ -55,6 +58,22 @@ export function descriptorBudget(read: ReadFile): DescriptorBudget {
 /** The file descriptor of a socket. It is negative if the socket is closed, and on Windows. */
 export function descriptorOf(socket: object): number {
   return (socket as { _handle?: { fd?: number } | null })._handle?.fd ?? -1
+}
+
+/** These functions of `node:fs`. */
+interface FileSystem {
+  readonly readFileSync: ReadFile
+  openSync(path: string, flags: 'r'): number
+  closeSync(fd: number): void
+}
+
+/** Opens a file for a consumer of a stream. Throws if only reserved descriptors are left. */
+export function openForConsumer(fs: FileSystem, path: string): number {
+  const fd = fs.openSync(path, 'r')
+  if (fd < descriptorBudget(fs.readFileSync).readersMax) return fd
+  fs.closeSync(fd)
+  const text = `EMFILE: the node is too near its limit of open files to read ${path}`
+  throw Object.assign(new Error(text), { code: 'EMFILE', syscall: 'open' })
 }
 
 const refusalLines = new TokenBucket(1, 10_000)

@@ -1,11 +1,12 @@
 // Reads the files of streams, for sessions that send their contents as they are.
 
-import { close, fstatSync, openSync, readdirSync, readSync } from 'node:fs'
+import fs, { close, fstatSync, readdirSync, readSync } from 'node:fs'
+import { openForConsumer } from '../../shared/descriptor-budget.ts'
 import type { LogFiles } from '../../shared/stream/log-cursor.ts'
 
 export const logFiles: LogFiles = {
   list: (folder) => readdirSync(folder),
-  open: (path) => openSync(path, 'r'),
+  open: (path) => openForConsumer(fs, path),
   // If the segment was deleted meanwhile, closing it frees its space, which takes 0.4 s for one of the usual size.
   close: (fd) => close(fd, () => {}),
   size: (fd) => fstatSync(fd).size,

@@ -1,7 +1,7 @@
 // Thread entry of a reader: reads the streams of one shard for its consumers, until the process
 // ends.
 
-import { close } from 'node:fs'
+import fs, { close } from 'node:fs'
 import { parentPort, workerData } from 'node:worker_threads'
 import { assert } from '../../../shared/assert.ts'
 import { Arena, spareSlabs } from '../../../shared/bus/arena.ts'
@@ -9,6 +9,7 @@ import { Doorbell } from '../../../shared/bus/doorbell.ts'
 import { Lane } from '../../../shared/bus/lane.ts'
 import type { StreamReaderStart, ThreadReport } from '../../../shared/bus/mail.ts'
 import { RingReader, RingWriter } from '../../../shared/bus/ring.ts'
+import { openForConsumer } from '../../../shared/descriptor-budget.ts'
 import { nodeDisk } from '../files/disk.ts'
 import { StreamReaders } from './stream-readers.ts'
 
@@ -35,7 +36,7 @@ const readers = new StreamReaders({
   arena: new Arena(start.arena),
   slabOwner: ownerBase + start.shard,
   spareSlabs,
-  disk: { ...nodeDisk, close: closeInBackground },
+  disk: { ...nodeDisk, open: (path) => openForConsumer(fs, path), close: closeInBackground },
   messageBytesMax: start.messageBytesMax,
   onDamage: (folder, position) => {
     tell('error', 'a part of a stream cannot be read: left out', {
