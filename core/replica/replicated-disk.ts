@@ -93,14 +93,19 @@ export function replaceFile(
   path: string,
   content: Uint8Array | Iterable<Uint8Array>,
 ): void {
+  disk.close(replaceAndOpen(disk, path, content instanceof Uint8Array ? [content] : content))
+}
+
+/** As `replaceFile`, but leaves the new file open. If no descriptor is left for that, the old file is unchanged. */
+export function replaceAndOpen(disk: Disk, path: string, content: Iterable<Uint8Array>): number {
   const fd = disk.open(`${path}.new`, true)
   disk.truncate(fd, 0)
   let at = 0
-  for (const piece of content instanceof Uint8Array ? [content] : content) {
+  for (const piece of content) {
     disk.write(fd, piece, piece.length, at)
     at += piece.length
   }
   disk.sync(fd)
-  disk.close(fd)
   disk.rename(`${path}.new`, path)
+  return fd
 }

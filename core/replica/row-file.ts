@@ -2,10 +2,11 @@
 // anew with the latest value of each row.
 
 import type { Disk } from '../store/files/disk.ts'
+import { isOutOfDescriptors } from '../store/files/disk.ts'
 import type { RowLog, RowNews } from '../store/files/thread-storage.ts'
 import type { Row } from '../store/metadata/row-batch.ts'
 import { applyBatches, RowBatch } from '../store/metadata/row-batch.ts'
-import { replaceFile } from './replicated-disk.ts'
+import { replaceAndOpen } from './replicated-disk.ts'
 import type { RecordMark } from './row-records.ts'
 import { fileStart, readRecords, recordOf } from './row-records.ts'
 import { RowTail } from './row-tail.ts'
@@ -61,7 +62,7 @@ export class RowFile implements RowLog {
     disk.sync(fd)
     this.end = end + record.length
     if (this.end > 2 * this.compactedSize + growthMin)
-      this.compact(allRows?.() ?? applyBatches([], this.read()))
+      this.compact(allRows ?? (() => applyBatches([], this.read())))
   }
 
   /** Undefined if the file does not begin with the rows that have led to `known`. */
@@ -83,10 +84,18 @@ export class RowFile implements RowLog {
     return batches
   }
 
-  private compact(rows: Iterable<Row>): void {
-    this.disk.close(this.fd)
-    replaceFile(this.disk, this.path, recordsOf(rows))
-    this.openFd = this.disk.open(this.path, false)
+  private compact(allRows: () => Iterable<Row>): void {
+    const old = this.fd
+    // The rows are gathered only once the new file is open.
+    const rows = { [Symbol.iterator]: () => allRows()[Symbol.iterator]() }
+    try {
+      this.openFd = replaceAndOpen(this.disk, this.path, recordsOf(rows))
+    } catch (error) {
+      // The old file has all rows, and the next batch tries again.
+      if (isOutOfDescriptors(error)) return
+      throw error
+    }
+    this.disk.close(old)
     this.end = this.disk.size(this.fd)
     this.compactedSize = this.end
   }

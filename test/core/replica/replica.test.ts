@@ -345,6 +345,22 @@ test('a file of rows is compacted, drops a torn batch, and notices damage', () =
   expect(rows).toThrow(/damaged/)
 })
 
+test('the compaction of a file of rows waits until a file can be opened', () => {
+  const [path, open] = [join(newFolder(), 'rows'), vi.fn(fastDisk.open)]
+  const file = new RowFile({ ...fastDisk, open }, path)
+  const put = (fill: number): unknown[] => {
+    const batch = new RowBatch()
+    batch.put(Buffer.from('key'), Buffer.alloc(1_000_000, fill))
+    file.append([batch.take()])
+    return new RowFile(fastDisk, path).read().map((rows) => rows.at(-1))
+  }
+  put(1)
+  open.mockImplementationOnce(() => {
+    throw Object.assign(new Error('too many'), { code: 'EMFILE' })
+  })
+  expect([put(2), put(3), put(4)]).toEqual([[1, 2], [3], [3, 4]])
+})
+
 test('the rows of the key-value store are compacted from its table, with the latest write', async () => {
   const path = join(newFolder(), 'rows')
   const store = new KeyValueStore(newFolder(), new RowFile(fastDisk, path))
