@@ -19,6 +19,8 @@ export class RowFile implements RowLog {
   private readonly disk: Disk
   private readonly path: string
   private readonly tail: RowTail
+  /** How far `peek` had come when the node began to lead. */
+  private peeked: RecordMark | undefined
   private openFd: number | undefined
   /** Where the next batch goes. It is known once the file was read. */
   private end: number | undefined
@@ -31,7 +33,7 @@ export class RowFile implements RowLog {
   }
 
   private get fd(): number {
-    this.tail.close()
+    this.finishTail()
     this.openFd ??= this.disk.open(this.path, true)
     return this.openFd
   }
@@ -49,7 +51,7 @@ export class RowFile implements RowLog {
   }
 
   readRest(): RowNews {
-    const { mark } = this.tail
+    const mark = this.finishTail()
     const rest = mark.end === 0 ? undefined : this.readBehind(mark)
     return { batches: rest ?? this.read(), isFromStart: rest === undefined, hasMore: false }
   }
@@ -63,6 +65,11 @@ export class RowFile implements RowLog {
     this.end = end + record.length
     if (this.end > 2 * this.compactedSize + growthMin)
       this.compact(allRows ?? (() => applyBatches([], this.read())))
+  }
+
+  private finishTail(): RecordMark {
+    this.peeked ??= this.tail.finish()
+    return this.peeked
   }
 
   /** Undefined if the file does not begin with the rows that have led to `known`. */

@@ -12,7 +12,7 @@ const stepBytes = 1024 * 1024
 
 export class RowTail {
   /** How far `peek` has come. */
-  mark: RecordMark = fileStart
+  private mark: RecordMark = fileStart
   private readonly path: string
   /** The file stays open, so that one which replaces it cannot get the same inode. */
   private file: { readonly fd: number; readonly ino: number } | undefined
@@ -34,7 +34,16 @@ export class RowTail {
     }
   }
 
-  close(): void {
+  /** Ends the reading, and returns how far it has come in the file that has this path now. */
+  finish(): RecordMark {
+    // The digest alone would not do, since clients choose the rows, and a CRC-32 is easy to forge.
+    const ino = statSync(this.path, { throwIfNoEntry: false })?.ino
+    const isSame = ino !== undefined && ino === this.file?.ino
+    this.close()
+    return isSame ? this.mark : fileStart
+  }
+
+  private close(): void {
     if (this.file !== undefined) closeSync(this.file.fd)
     this.file = undefined
   }

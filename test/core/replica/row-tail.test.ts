@@ -74,6 +74,17 @@ test.each(endings)('a takeover gets the rest of a file that %s', (_, letters, re
   expect(textOf(new RowFile(fastDisk, path).readRest())).toBe(`${letters}n`)
 })
 
+test.each([
+  ['grown', (path: string) => appendFileSync(path, records('b')), '+b'],
+  ['been replaced', (path: string) => replaceFile(fastDisk, path, records('ab')), 'ab'],
+])('a takeover does not go by checksums alone if the file has %s', (_, change, rest) => {
+  const [path, file] = newFile()
+  writeFileSync(path, records('a'))
+  file.peek()
+  change(path)
+  expect([file.isEmpty(), textOf(file.readRest())]).toEqual([false, rest])
+})
+
 function lettersIn(store: KeyValueStore): string {
   onTestFinished(() => store.close())
   const keys = [...'xabc'].map((letter) => Buffer.from(letter))
