@@ -13,12 +13,14 @@ import { WriteBuffer } from './write-buffer.ts'
 export function openReplicatedStorage(start: ReplicationStart): ThreadStorage {
   const disk = openReplicatedDisk(start)
   const signal = new StartSignal(start.signal)
-  const open = (name: string): RowFile => new RowFile(disk, join(start.folder, `${name}.rows`))
   return {
     disk,
-    tables: { folder: start.scratch, open },
-    awaitLead: () => signal.wait(),
-    openPreloading: () => new PreloadChannel(`${start.channel}/topology`, signal),
+    cluster: {
+      scratch: start.scratch,
+      openRows: (name) => new RowFile(disk, join(start.folder, `${name}.rows`)),
+      awaitLead: () => signal.wait(),
+      openPreloading: () => new PreloadChannel(`${start.channel}/topology`, signal),
+    },
   }
 }
 

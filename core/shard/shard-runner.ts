@@ -60,10 +60,10 @@ export class ShardRunner {
     this.running = true
     this.port = port
     this.config = config
-    const { disk, tables, awaitLead, openPreloading } = openThreadStorage()
+    const { disk, cluster } = openThreadStorage()
     this.storage = new ShardStore({
       disk,
-      tracksDeliveries: tables !== undefined,
+      tracksDeliveries: cluster !== undefined,
       folder: shardFolder(config.data_dir, start.shard),
       ...start.log,
       generationBytes,
@@ -74,7 +74,7 @@ export class ShardRunner {
       onReaderNeeded: () => this.report({ report: 'readerNeeded' }),
       onReport: (level, msg, fields) => this.report({ report: 'log', level, msg, fields }),
     })
-    const groups = tables === undefined ? 1 : config['cluster.leaders']
+    const groups = cluster === undefined ? 1 : config['cluster.leaders']
     const shards = shardsOfGroup(groupOfShard(start.shard, groups), groups, start.shards)
     this.metadata =
       start.metadata === undefined
@@ -88,8 +88,8 @@ export class ShardRunner {
     this.slabsWait = false
     this.hasFinished = false
     // All that needs no file is done before, while the last leader of a cluster may still serve.
-    openPreloading?.().receive(this.preloadSink())
-    const handover = awaitLead?.()
+    cluster?.openPreloading().receive(this.preloadSink())
+    const handover = cluster?.awaitLead()
     this.survivingGateways = handover?.gateways ?? 0
     if (handover === undefined) return
     this.storage.stoppedCleanly = handover.stoppedCleanly

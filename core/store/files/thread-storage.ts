@@ -47,12 +47,17 @@ export interface RowNews {
 
 export interface ThreadStorage {
   readonly disk: Disk
-  /** Only in a cluster: the folder for LMDB's table, and the logs of rows. */
-  readonly tables?: { readonly folder: string; open(name: string): RowLog }
-  /** Only in a cluster. It returns when the node leads, and no file may be used before. */
-  readonly awaitLead?: () => Handover
-  /** Only in a cluster, for the shards and the metadata thread. They use it before `awaitLead`. */
-  readonly openPreloading?: () => Preloading
+  readonly cluster?: ClusterStorage
+}
+
+interface ClusterStorage {
+  /** The folder for LMDB's table. */
+  readonly scratch: string
+  openRows(name: string): RowLog
+  /** It returns when the node leads, and no file may be used before. */
+  awaitLead(): Handover
+  /** The shards and the metadata thread use it before `awaitLead`. */
+  openPreloading(): Preloading
 }
 
 export interface PreloadSink {

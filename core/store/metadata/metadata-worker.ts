@@ -42,15 +42,15 @@ const quietMs = 500
 assert(parentPort !== null, 'metadata is kept in a worker thread')
 const main = parentPort
 const { dataDir: ownFolder, port, bell: bellMemory, nodeWords } = workerData as MetadataStart
-const { tables, openPreloading } = openThreadStorage()
-const dataDir = tables?.folder ?? ownFolder
+const { cluster } = openThreadStorage()
+const dataDir = cluster?.scratch ?? ownFolder
 const bell = new Doorbell(bellMemory)
 /** Batches of metadata that were handed over and are not on disk yet. */
 let waiting: MetadataWrite[] = []
 /** Requests to the key-value store, in order, so that a read sees the writes before it. */
 const keyedWaiting: (KeyValueWrite | KeyValueRead)[] = []
-const keyValues = new KeyValueStore(dataDir, tables?.open('keyed'))
-const replicated = tables && openPreloading && awaitLead(tables.open('metadata'), openPreloading())
+const keyValues = new KeyValueStore(dataDir, cluster?.openRows('keyed'))
+const replicated = cluster && awaitLead(cluster.openRows('metadata'), cluster.openPreloading())
 let retry: NodeJS.Timeout | undefined
 let quiet: NodeJS.Timeout | undefined
 /** The disk has refused the last write, of the metadata or of the key-value store. */

@@ -53,7 +53,7 @@ const nodeWords = new Int32Array(start.nodeWords)
 const pause = new Int32Array(new SharedArrayBuffer(4))
 const { log: memory } = start
 const bell = new Doorbell(memory.bell)
-const { disk: threadDisk, tables, awaitLead } = openThreadStorage()
+const { disk: threadDisk, cluster } = openThreadStorage()
 const disk =
   start.trash === undefined
     ? threadDisk
@@ -75,7 +75,7 @@ const log = new LogThread({
   shardBell: new Doorbell(start.shardBell),
   settleWaitMs,
   retireWaitMs,
-  oldWaitMs: tables === undefined ? 0 : takeoverMs,
+  oldWaitMs: cluster === undefined ? 0 : takeoverMs,
   salt: memory.salt,
   arena,
   background: new LogBackground({
@@ -112,7 +112,7 @@ const log = new LogThread({
       oldFiles,
       spares,
       isBackedUp,
-      isReplicated: tables !== undefined,
+      isReplicated: cluster !== undefined,
     })
     return wal
   },
@@ -131,8 +131,8 @@ const log = new LogThread({
 })
 
 // In a cluster, the log waits for the main thread and for nats-server, and must not take their time.
-if (tables === undefined) askForPriority()
-awaitLead?.()
+if (cluster === undefined) askForPriority()
+cluster?.awaitLead()
 let lastBusy = 0
 for (;;) {
   const seen = bell.seen()
