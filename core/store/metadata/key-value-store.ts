@@ -34,14 +34,15 @@ export class KeyValueStore {
   }
 
   /** A standby adds the next replicated rows to the table. Returns whether more are waiting. */
-  preload(): boolean {
+  preload(onFailure?: (error: unknown) => void): boolean {
     const news = this.hasPreloadFailed ? undefined : this.replicated?.peek()
     if (news === undefined) return false
     try {
       writeTable(this.table(), news.batches, news.isFromStart)
-    } catch {
+    } catch (error) {
       // The disk may be full. The first use begins again, and reports the error if it is still there.
       this.hasPreloadFailed = true
+      onFailure?.(error)
     }
     return news.hasMore
   }

@@ -76,12 +76,17 @@ function awaitLead(rows: RowLog, preloading: Preloading): KeptMetadata {
   const preloaded = new PreloadedRows(preloading)
   const hasPreloaded = preloading.follow(() => {
     const news = rows.peek()
-    if (news !== undefined) preloaded.advance(news)
-    return news?.hasMore === true || keyValues.preload()
+    if (news !== undefined) preloaded.advance(news, warnOfStandby)
+    return news?.hasMore === true || keyValues.preload(warnOfStandby)
   })
   const found = hasPreloaded ? preloaded.advance(rows.readRest()) : undefined
   preloading.end()
   return replicatedMetadata(rows, found)
+}
+
+function warnOfStandby(error: unknown): void {
+  const msg = 'the standby cannot load all data in advance, so a takeover will take longer'
+  report({ report: 'log', level: 'warn', msg, fields: { cause: textOf(error) } })
 }
 
 function openMetadata(): KeptMetadata | undefined {

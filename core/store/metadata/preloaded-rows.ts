@@ -24,10 +24,17 @@ export class PreloadedRows {
   }
 
   /** Afterwards the sink has all rows so far, or nothing if the result is undefined. */
-  advance({ batches, isFromStart }: RowNews): Restoration | undefined {
+  advance(
+    { batches, isFromStart }: RowNews,
+    onFault?: (text: string) => void,
+  ): Restoration | undefined {
     if (isFromStart && this.hasBegun) this.clear(new Restorer())
     this.hasBegun = true
-    if (this.restorer !== undefined && !this.apply(this.restorer, batches)) this.clear(undefined)
+    const fault = this.restorer && this.apply(this.restorer, batches)
+    if (fault !== undefined) {
+      this.clear(undefined)
+      onFault?.(fault)
+    }
     return this.restorer?.found
   }
 
@@ -37,7 +44,8 @@ export class PreloadedRows {
     this.sink.clear()
   }
 
-  private apply(restorer: Restorer, batches: readonly Uint8Array[]): boolean {
+  /** Returns a sentence about the first faulty row, if there is one. */
+  private apply(restorer: Restorer, batches: readonly Uint8Array[]): string | undefined {
     const { values } = this
     const rows = changedRows(batches)
     // In reverse, bindings go before their queues, and those before their vhosts.
@@ -55,7 +63,7 @@ export class PreloadedRows {
       values.set(text, value)
     }
     if (this.unsent.count > 0) this.sink.apply(this.unsent.take())
-    return restorer.found.damaged.length + restorer.found.dangling.length === 0
+    return restorer.found.damaged[0] ?? restorer.found.dangling[0]
   }
 
   private readonly send = (change: Uint8Array): void => {

@@ -2,7 +2,7 @@
 
 import { appendFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, expect, onTestFinished, test } from 'vitest'
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
 import { replaceFile } from '../../../core/replica/replicated-disk.ts'
 import { RowFile, recordsOf } from '../../../core/replica/row-file.ts'
 import { keyValueFolder } from '../../../core/store/files/layout.ts'
@@ -108,9 +108,11 @@ test('a key-value table that a standby could not write is built at its first use
   const store = new KeyValueStore(folder, file)
   writeFileSync(keyValueFolder(folder), 'This file is in the way of the folder.')
   writeFileSync(path, records('a'))
-  store.preload()
+  const onFailure = vi.fn()
+  store.preload(onFailure)
   rmSync(keyValueFolder(folder))
   appendFileSync(path, records('b'))
-  store.preload()
+  store.preload(onFailure)
+  expect(onFailure).toHaveBeenCalledOnce()
   expect(lettersIn(store)).toBe('ab')
 })

@@ -50,6 +50,7 @@ class Leader {
 class Standby {
   readonly topology = new Topology(bindingTables)
   applied: string[] = []
+  readonly faults: string[] = []
   private log: readonly Uint8Array[] = []
   private readonly rows = new PreloadedRows({
     apply: (part) => {
@@ -66,7 +67,9 @@ class Standby {
     const isFromStart = this.log.some((batch, index) => batch !== log[index])
     const batches = log.slice(isFromStart ? 0 : this.log.length)
     this.log = log
-    return this.rows.advance({ batches, isFromStart, hasMore: false })?.lastId
+    return this.rows.advance({ batches, isFromStart, hasMore: false }, (text) =>
+      this.faults.push(text),
+    )?.lastId
   }
 
   /** Returns the kinds of the changes that it has taken. */
@@ -191,6 +194,7 @@ test('has nothing while the log has a row that is damaged, repeated or without i
     standby.advance([...log, ...faults.slice(0, 1)])
     expect(standby.advance([...log, ...faults])).toBeUndefined()
     expect(lines(standby.topology)).toEqual([])
+    expect(standby.faults).toHaveLength(1)
     standby.expectToFollow(log)
   }
 })
