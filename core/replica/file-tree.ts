@@ -1,15 +1,18 @@
 // Applies file ops to a folder. No op but `rename` depends on what the files contain, and a missing file or
 // folder is created. So a run of ops without a rename can be applied again after a crash, with the same result.
 
-import { close, closeSync, fsync, linkSync, mkdirSync, openSync } from 'node:fs'
+import { close, closeSync, fsync, linkSync, mkdirSync, openSync, readFileSync } from 'node:fs'
 import { dirname, join, sep } from 'node:path'
 import { promisify } from 'node:util'
+import { descriptorBudget } from '../../shared/descriptor-budget.ts'
 import type { Disk } from '../store/files/disk.ts'
 import { exists, isOutOfDescriptors } from '../store/files/disk.ts'
 import type { FileOp } from './file-op.ts'
 import { FileOpKind } from './file-op.ts'
 
-const openFilesMax = 256
+function openFilesMax(): number {
+  return Math.min(256, descriptorBudget(readFileSync).limit / 16)
+}
 
 export class FileTree {
   private readonly disk: Disk
@@ -147,7 +150,7 @@ export class FileTree {
   private descriptor(path: string): number {
     const known = this.openFiles.get(path)
     if (known !== undefined) return known
-    if (this.openFiles.size >= openFilesMax) {
+    if (this.openFiles.size >= openFilesMax()) {
       for (const file of this.openFiles.keys()) {
         const folder = dirname(file)
         this.evicted.set(folder, (this.evicted.get(folder) ?? new Set<string>()).add(file))
