@@ -11,10 +11,9 @@ import type { Broker } from '../support/broker.ts'
 import { printed } from '../support/broker.ts'
 import { Clients, exists, getOne } from '../support/clients.ts'
 import { connectPacket, RawMqtt } from '../support/mqtt-clients.ts'
+import { hasPrlimit } from '../support/open-files-limit.ts'
 import { keptData, killed } from '../support/restarts.ts'
 import { eventually } from '../support/wait.ts'
-
-const hasLimits = spawnSync('prlimit', ['--version']).status === 0
 
 const data = keptData()
 
@@ -43,7 +42,7 @@ async function declare(
   )
 }
 
-test.skipIf(!hasLimits)(
+test.skipIf(!hasPrlimit)(
   'a full disk refuses declarations whole, and takes them when there is room',
   async () => {
     const broker = await start()
@@ -86,7 +85,7 @@ test.skipIf(!hasLimits)(
   },
 )
 
-test.skipIf(!hasLimits)('a purge is answered although the disk refuses the log', async () => {
+test.skipIf(!hasPrlimit)('a purge is answered although the disk refuses the log', async () => {
   const broker = await start()
   const channel = await new Clients(broker).confirmChannel()
   await channel.assertQueue('q')
@@ -96,7 +95,7 @@ test.skipIf(!hasLimits)('a purge is answered although the disk refuses the log',
   expect(await channel.purgeQueue('q')).toEqual({ messageCount: 1 })
 })
 
-test.skipIf(!hasLimits)(
+test.skipIf(!hasPrlimit)(
   'MQTT tells of what a nearly full disk keeps from being removed',
   async () => {
     const broker = await start()
@@ -129,7 +128,7 @@ test.skipIf(!hasLimits)(
   },
 )
 
-test.skipIf(!hasLimits)('the first retained message waits for room on a full disk', async () => {
+test.skipIf(!hasPrlimit)('the first retained message waits for room on a full disk', async () => {
   const broker = await start()
   const raw = await RawMqtt.connect(broker.portOf('mqtt'), 5)
   raw.send(connectPacket(5, { clientId: 'c' }))

@@ -1,23 +1,17 @@
-// A flood of connections can take all file descriptors. The broker has to outlast that, and lose nothing.
+// The system may have no file descriptor left. The broker has to outlast that, and lose nothing.
 
-import { execFileSync, spawnSync } from 'node:child_process'
 import { connectAsync } from 'mqtt'
 import { expect, onTestFinished, test } from 'vitest'
 import { httpBackendSettings, startWebService } from '../../bench/logins/web-service.ts'
 import { bridgeClientPrefix } from '../../gateways/mqtt/mapping/topic.ts'
-import type { Broker } from '../support/broker.ts'
 import { Clients } from '../support/clients.ts'
 import { connectPacket, RawMqtt } from '../support/mqtt-clients.ts'
+import { hasPrlimit, limitOpenFiles } from '../support/open-files-limit.ts'
 import { keptData } from '../support/restarts.ts'
 
 const data = keptData()
-const hasLimits = spawnSync('prlimit', ['--version']).status === 0
 
-function limit(broker: Broker, files: number): void {
-  execFileSync('prlimit', ['--pid', `${broker.process?.pid}`, `--nofile=${files}:`])
-}
-
-test.runIf(hasLimits)(
+test.runIf(hasPrlimit)(
   'clients go on when no file can be opened for a while',
   { timeout: 60_000 },
   async () => {
@@ -35,7 +29,7 @@ test.runIf(hasLimits)(
     await channel.assertQueue('queue')
     await device.subscribeAsync('$SYS/broker/uptime')
 
-    limit(broker, 3)
+    limitOpenFiles(broker, 3)
     const got: string[] = []
     const args = { 'x-stream-offset': 'first' }
     // The first consumer of a stream starts a thread.
@@ -49,13 +43,13 @@ test.runIf(hasLimits)(
     device.on('message', () => reports++)
     await expect.poll(() => reports > 12 || broker.process?.output(), patience).toBe(true)
 
-    limit(broker, 1024)
+    limitOpenFiles(broker, 1024)
     await Promise.all([channel.waitForConfirms(), retained])
     await expect.poll(() => got.toSorted(), patience).toEqual(['queue', 'stream'])
   },
 )
 
-test.runIf(hasLimits)('a backend that could not be loaded serves the next login', async () => {
+test.runIf(hasPrlimit)('a backend that could not be loaded serves the next login', async () => {
   const service = await startWebService(() => 'allow')
   onTestFinished(service.stop)
   const settings = ['auth_backends.1=http', ...httpBackendSettings(service)]
@@ -69,8 +63,8 @@ test.runIf(hasLimits)('a backend that could not be loaded serves the next login'
   // This is refused without a backend, and shows that the sockets before it are accepted.
   expect(await login(await connect(), { clientId: bridgeClientPrefix })).toBe(2)
 
-  limit(broker, 3)
+  limitOpenFiles(broker, 3)
   expect(await login(first)).toBe(3)
-  limit(broker, 1024)
+  limitOpenFiles(broker, 1024)
   expect(await login(second)).toBe(0)
 })

@@ -1,6 +1,5 @@
 // In a cluster, the leader limits the HTTP connections without a login (gateways/host/forwarded-strangers.ts).
 
-import { once } from 'node:events'
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { connect } from 'node:net'
@@ -11,14 +10,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { writeSelfSigned } from '../../../core/cli/self-signed.ts'
 import { forwardedStrangersMax } from '../../../gateways/host/forwarded-strangers.ts'
 import { printed, startWarren, throughCluster } from '../../support/broker.ts'
-
-async function expectServed(socket: Socket): Promise<void> {
-  expect(socket.readable).toBe(true)
-  socket.write(
-    `HEAD /api/whoami HTTP/1.1\r\nHost: a\r\nAuthorization: Basic ${btoa('guest:guest')}\r\n\r\n`,
-  )
-  expect(String(await once(socket, 'data'))).toContain('200 OK')
-}
+import { expectServed } from '../../support/http-socket.ts'
 
 test.runIf(throughCluster)(
   'users of HTTP and HTTPS keep their connections in a crowd',

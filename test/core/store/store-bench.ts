@@ -71,6 +71,7 @@ export interface StoreOptions {
   readonly settleWaitMs?: number
   readonly retireWaitMs?: number
   readonly oldWaitMs?: number
+  readonly openStreamsMax?: number
   readonly stoppedCleanly?: boolean
   readonly tracksDeliveries?: boolean
   /** Of all queues. */
@@ -142,6 +143,7 @@ export class StoreBench {
       settleWaitMs = 0,
       retireWaitMs = 0,
       oldWaitMs = 0,
+      openStreamsMax = Number.POSITIVE_INFINITY,
       retires = true,
       stoppedCleanly = false,
       tracksDeliveries = false,
@@ -225,6 +227,7 @@ export class StoreBench {
         folder,
         replies: new RingWriter(streams.replies),
         clock: () => Date.now(),
+        openStreamsMax: () => openStreamsMax,
       }),
       openWal: (place) => {
         const wal = walFolder(folder)

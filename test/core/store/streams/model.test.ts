@@ -47,7 +47,7 @@ test.each(storeSeeds(4))('a stream with long segments survives the same: seed %i
 const small = { bytesMax: undefined, ageMaxMs: undefined, segmentBytesMax: 100, filterBytes: 16 }
 
 test('a commit to two streams is in both once, whichever of its calls has failed', () => {
-  new Model(1, small).failEachCall()
+  for (const seed of [1, 2]) new Model(seed, small).failEachCall()
 })
 
 test('a chunk whose publishing id is torn is cut off, so the publisher sends it again', () => {
@@ -127,9 +127,12 @@ class Model {
   private readonly folder = newFolder()
   private readonly faults = new UnreliableDisk()
   private readonly streams = [new Stream(), new Stream()]
+  private readonly openStreamsMax: number
   private store: StoreBench
 
   constructor(seed: number, settings: StreamSettings) {
+    // With an even seed, the two streams have their files open in turns.
+    this.openStreamsMax = 1 + (seed % 2)
     this.random = new Random(seed)
     this.settings = settings
     this.store = this.open()
@@ -151,6 +154,7 @@ class Model {
     }
     this.store = this.open()
     for (const stream of streams) stream.check()
+    for (const { confirmed } of streams) assert(confirmed > 0, 'some commits have succeeded')
     faults.losePower(random)
   }
 
@@ -200,6 +204,7 @@ class Model {
     this.faults.crash(this.random)
     const store = new StoreBench(this.folder, [], {
       disk: this.faults.disk,
+      openStreamsMax: this.openStreamsMax,
       prepare: (state) => {
         for (const [i, stream] of this.streams.entries())
           stream.open(state.log, i + 1, this.settings)

@@ -1,0 +1,42 @@
+// The HTTP ports of a node are in the process that replicates, so a flood of them must leave it file descriptors.
+
+import { expect, onTestFinished, test } from 'vitest'
+import { openIdleSockets } from '../support/idle-sockets.ts'
+import { hasPrlimit } from '../support/open-files-limit.ts'
+import { busyMachineSettings, CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
+import { lifeOfTest } from './life-of-test.ts'
+import { connectAmqp } from './publishers.ts'
+
+const limit = 512
+
+test.runIf(hasNatsServer() && hasPrlimit)(
+  'a cluster compacts, answers and takes over while all nodes have more HTTP clients than descriptors',
+  { timeout: 3 * CLUSTER_PATIENCE_MS },
+  async () => {
+    const cluster = new TestCluster()
+    onTestFinished(() => cluster.remove())
+    await cluster.plan({
+      machines: Array(3).fill({ host: '127.0.0.1', prefix: ['prlimit', `--nofile=${limit}`] }),
+      settings: [
+        ...busyMachineSettings,
+        'cluster.leaders=1',
+        'shards=1',
+        'management.tcp.request_timeout=120s',
+      ],
+    })
+    await cluster.start()
+    const [leader, node] = await cluster.healthy()
+    const channel = await (await connectAmqp(node.url, lifeOfTest())).createConfirmChannel()
+    for (const { ports } of cluster.nodes) await openIdleSockets(ports.http, limit)
+
+    await channel.assertQueue('s', { arguments: { 'x-queue-type': 'stream' } })
+    // The log of the metadata is compacted from 1 MB on.
+    for (let key = 0; key < 25; key++)
+      await channel.bindQueue('s', 'amq.topic', `${key}`, { long: 'x'.repeat(50_000) })
+    for (const each of cluster.nodes) expect((await each.api('/whoami')).status).toBe(200)
+    await leader.end('SIGKILL')
+    channel.publish('amq.topic', '24', Buffer.from('after'))
+    await channel.waitForConfirms()
+    expect(cluster.logs().filter((line) => line.includes('EMFILE'))).toEqual([])
+  },
+)
