@@ -70,7 +70,7 @@ export function* checkListeners(config: Config): Generator<Finding> {
   if (exposed.length > 0 && !Number.isFinite(config.max_connections_per_address)) {
     yield advice(
       'no_address_limit',
-      'One machine can open sockets until the broker has no file descriptors left.',
+      'One machine can open connections until the broker has to refuse all others.',
       'Set max_connections_per_address.',
     )
   }
