@@ -20,6 +20,8 @@ export interface DescriptorBudget {
   readonly httpClientsMax: number
   /** How many streams may be open for writing. Each takes two descriptors. */
   readonly openStreamsMax: number
+  /** So many of them may have scarce or reserved descriptors. */
+  readonly scarceStreamsMax: number
 }
 
 export function budgetFor(limit: number): DescriptorBudget {
@@ -31,8 +33,9 @@ export function budgetFor(limit: number): DescriptorBudget {
     scarceStrangersMax: Math.ceil(reserve / 16),
     clientsMax,
     readersMax: clientsMax + Math.floor(reserve / 4),
-    httpClientsMax: clientsMax + Math.floor(reserve / 2),
+    httpClientsMax: clientsMax + Math.floor((reserve * 5) / 8),
     openStreamsMax: limit / 4,
+    scarceStreamsMax: Math.ceil(reserve / 16),
   }
 }
 

@@ -49,12 +49,11 @@ describe.runIf(hasPrlimit)(`with ulimit -n ${limit}`, { timeout: 90_000 }, () =>
     const closed = await openIdleSockets(broker.portOf(protocol), limit + 50)
     await expect.poll(closed, patience).toBeGreaterThan(50)
     await printed(broker, 'connections without a login are closed')
-    await fill(channel, namesOf(1))
+    // These would need more than the flood has left.
+    await fill(channel, namesOf(60))
     await new Clients(broker).roundTrip()
     expect(await get(broker, '/whoami')).toContain('guest')
     expect(broker.process?.output()).not.toContain('EMFILE')
-    // These need more than the flood has left, so the log has to close some.
-    await fill(channel, namesOf(60))
   })
 
   test('a node that is full of users keeps them, stores messages and answers its operator', async () => {

@@ -6,6 +6,7 @@ import { DurableMark } from '../../core/store/format/durable-mark.ts'
 import { listWal } from '../../core/store/recovery/recovery.ts'
 import type { ShardStoreParts } from '../../core/store/shard-store.ts'
 import { ShardStore } from '../../core/store/shard-store.ts'
+import { unlimitedWriters } from '../../core/store/streams/open-writers.ts'
 import { StreamReaders } from '../../core/store/streams/stream-readers.ts'
 import { StreamWriters } from '../../core/store/streams/stream-writers.ts'
 import { LogBackground } from '../../core/store/wal/log-background.ts'
@@ -70,7 +71,7 @@ function createLogThread(
       folder,
       replies: new RingWriter(log.streams.replies),
       clock: wall,
-      openStreamsMax: () => 1,
+      limits: { ...unlimitedWriters, openMax: () => 1 },
     }),
     openWal: (place) => {
       const { files: oldFiles, spares } = listWal(disk, wal)

@@ -20,6 +20,7 @@ import {
   streamWritersMax,
 } from '../format/log-wire.ts'
 import { ChunkBuilder } from './chunk-builder.ts'
+import type { WriterLimits } from './open-writers.ts'
 import { OpenWriters } from './open-writers.ts'
 import { streamBytes } from './stream-files.ts'
 import { trackingRecord } from './stream-tracking.ts'
@@ -39,8 +40,8 @@ export interface StreamWritersParts {
   readonly replies: RingWriter
   /** Milliseconds since 1970. */
   readonly clock: () => number
-  /** How many streams may have their files open. Without it, all may. */
-  readonly openStreamsMax?: () => number
+  /** Without them, all streams may have their files open. */
+  readonly limits?: WriterLimits
 }
 
 /** A stream, and its records in the current commit. */
@@ -79,7 +80,7 @@ export class StreamWriters {
     this.streams = new Map()
     this.dirty = []
     this.changed = []
-    this.openWriters = new OpenWriters(parts.openStreamsMax)
+    this.openWriters = new OpenWriters(parts.limits)
     this.retainAt = 0
   }
 

@@ -1,6 +1,5 @@
 // Thread entry of a log: writes what its shard appends, until the process ends.
 
-import { readFileSync } from 'node:fs'
 import { setPriority } from 'node:os'
 import { parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads'
 import { assert } from '../../../shared/assert.ts'
@@ -10,7 +9,6 @@ import { NodeWord } from '../../../shared/bus/link.ts'
 import type { LogMail, LogStart, ThreadReport } from '../../../shared/bus/mail.ts'
 import { RingReader, RingWriter } from '../../../shared/bus/ring.ts'
 import { wallNow } from '../../../shared/bus/wall-clock.ts'
-import { descriptorBudget } from '../../../shared/descriptor-budget.ts'
 import { collectForMemoryAlarm } from '../../../shared/garbage.ts'
 import { batchRemovals } from '../files/disk.ts'
 import { asideFolder, segmentFolder, walFolder } from '../files/layout.ts'
@@ -19,6 +17,7 @@ import { withTrash } from '../files/trash.ts'
 import { BackupPhase, WritePause } from '../files/write-pause.ts'
 import { DurableMark } from '../format/durable-mark.ts'
 import { listWal } from '../recovery/recovery.ts'
+import { writerLimitsOfShard } from '../streams/open-writers.ts'
 import { StreamWriters } from '../streams/stream-writers.ts'
 import { LogBackground } from './log-background.ts'
 import { LogThread } from './log-thread.ts'
@@ -103,7 +102,7 @@ const log = new LogThread({
     folder: start.folder,
     replies: new RingWriter(memory.streams.replies),
     clock: () => wallNow(),
-    openStreamsMax: () => descriptorBudget(readFileSync).openStreamsMax / start.shards,
+    limits: writerLimitsOfShard(start.shards),
   }),
   openWal: (place) => {
     const { files: oldFiles, spares } = listWal(disk, folder)

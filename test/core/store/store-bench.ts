@@ -25,6 +25,7 @@ import { DurableMark } from '../../../core/store/format/durable-mark.ts'
 import { logRingWords, requestRingWords } from '../../../core/store/format/log-wire.ts'
 import { listWal } from '../../../core/store/recovery/recovery.ts'
 import { ShardStore } from '../../../core/store/shard-store.ts'
+import { unlimitedWriters } from '../../../core/store/streams/open-writers.ts'
 import { createStreamMemory } from '../../../core/store/streams/stream-reader-wire.ts'
 import { StreamWriters } from '../../../core/store/streams/stream-writers.ts'
 import { LogBackground } from '../../../core/store/wal/log-background.ts'
@@ -227,7 +228,7 @@ export class StoreBench {
         folder,
         replies: new RingWriter(streams.replies),
         clock: () => Date.now(),
-        openStreamsMax: () => openStreamsMax,
+        limits: { ...unlimitedWriters, openMax: () => openStreamsMax },
       }),
       openWal: (place) => {
         const wal = walFolder(folder)
