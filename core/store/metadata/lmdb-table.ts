@@ -4,7 +4,7 @@ import { closeSync, openSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { RootDatabase } from 'lmdb'
 import { open } from 'lmdb'
-import { nodeDisk } from '../files/disk.ts'
+import { isOutOfDescriptors, nodeDisk } from '../files/disk.ts'
 import { eachRow } from './row-batch.ts'
 import { TransactionGate } from './transaction-gate.ts'
 
@@ -35,8 +35,7 @@ function requireFileDescriptors(): void {
     while (opened.length < spareDescriptors) opened.push(openSync('/', 'r'))
   } catch (error) {
     // A sandbox may forbid reading the root folder, which says nothing about descriptors.
-    const { code } = error as NodeJS.ErrnoException
-    if (code === 'EMFILE' || code === 'ENFILE') throw error
+    if (isOutOfDescriptors(error)) throw error
   } finally {
     for (const fd of opened) closeSync(fd)
   }
