@@ -13,7 +13,10 @@ import type { Succession } from './succession.ts'
 import { areClientIdsInDoubt } from './succession.ts'
 
 export interface GroupParts
-  extends Pick<JournalParts, 'toGateway' | 'close' | 'onLastConsumerEnded' | 'withLocalPlace'> {
+  extends Pick<
+    JournalParts,
+    'toGateway' | 'close' | 'onLastConsumerEnded' | 'mayDefer' | 'withLocalPlace'
+  > {
   readonly shards: readonly number[]
   /** Whether a new leader waits for this gateway (see core/requests/takeover.ts). */
   readonly isAwaited: boolean
@@ -53,6 +56,7 @@ export class GroupJournal {
       toGateway: parts.toGateway,
       withLocalPlace: parts.withLocalPlace,
       onLastConsumerEnded: parts.onLastConsumerEnded,
+      mayDefer: parts.mayDefer,
       replica: this.replica,
       isServing: () => this.isServing,
       localPath: (path) => this.localPath(path),
@@ -172,24 +176,28 @@ export class GroupJournal {
     const incomplete = new Set(shards.flatMap((shard) => shard.forgetUnkept()))
     this.succession = succession
     for (const shard of shards) shard.setServing(true)
+    const [seamless, interrupted]: [number[], number[]] = [[], []]
     for (const [connection, { op }] of first.open.connections) {
       const isMqtt = op.clientId !== undefined
       const isInTime = op.grant?.kind !== 'backend' || succession?.resumesAtOnce === true
       const keeps = isInTime && (isMqtt ? isInOrder && !incomplete.has(connection) : isNext)
       if (!keeps) for (const shard of shards) shard.forgetDeliveries(connection)
-      if (isMqtt) this.tellOfNewLeader(connection, keeps)
+      if (isMqtt) (keeps ? seamless : interrupted).push(connection)
     }
+    this.tellOfNewLeader(seamless, true)
+    this.tellOfNewLeader(interrupted, false)
   }
 
   /** The gateway may read one ring before another, so each that brings deliveries has to mark where the old ones end. */
-  private tellOfNewLeader(connection: number, isSeamless: boolean): void {
+  private tellOfNewLeader(sessions: readonly number[], isSeamless: boolean): void {
     const all = this.parts.shards
     for (const [number, shard] of this.shards) {
       const isFirst = number === all[0]
-      if (isFirst || shard.open.hasConsumers(connection))
+      const connections = sessions.filter((each) => isFirst || shard.open.hasConsumers(each))
+      if (connections.length > 0)
         shard.tellGateway({
           event: 'leaderChanged',
-          connection,
+          connections,
           shards: isFirst ? all : [number],
           isSeamless,
         })

@@ -20,6 +20,10 @@ export interface OpenConnection {
   isAsked: boolean
   /** The shard has told the gateway not to read from it. */
   isPaused: boolean
+  /** The shard of this leader does not know it yet, since it has had no use for that shard. */
+  isDeferred: boolean
+  /** It has asked for an auto-delete queue that is not exclusive. */
+  declaresAutoDelete: boolean
 }
 
 /** A new leader counts from the beginning. So each `base` says what was counted before it. */
@@ -152,8 +156,16 @@ export class OpenSessions {
     return false
   }
 
-  /** To be called when the request is sent, since credit may follow before the answer. */
-  addConsumer(op: OpOf<'consume'>): void {
+  /** Notes what must not wait for the answer to an op, such as a consumer whose credit may follow at once. */
+  onSent(op: ControlOp, sender: OpenConnection | undefined): void {
+    if (op.op === 'consume') this.addConsumer(op)
+    else if (op.op === 'txCommit' || op.op === 'txRollback')
+      this.channels.get(op.channel)?.uncommitted.splice(0)
+    else if (op.op === 'queueDeclare' && op.autoDelete && !op.exclusive && sender !== undefined)
+      sender.declaresAutoDelete = true
+  }
+
+  private addConsumer(op: OpOf<'consume'>): void {
     const channel = this.channels.get(op.channel)
     if (channel === undefined) return
     this.lastSerial = (this.lastSerial + 1) | 0 || 1
@@ -207,6 +219,8 @@ export class OpenSessions {
       clientId: undefined,
       isAsked: false,
       isPaused: false,
+      isDeferred: false,
+      declaresAutoDelete: false,
     })
   }
 
@@ -303,6 +317,16 @@ export class OpenSessions {
     channel?.connection.channels.delete(channel)
     this.channels.delete(slot)
   }
+}
+
+/** Whether the shard needs to know more of a connection than that it and its channels are open. */
+export function usesShard({ channels, streamSubscriptions }: OpenConnection): boolean {
+  for (const channel of channels) {
+    const { consumers, deliveries, limit, publisher, tokens, uncommitted, unconfirmed } = channel
+    if (consumers.size > 0 || !deliveries.isEmpty || limit > 0 || tokens > 0) return true
+    if (publisher !== undefined || unconfirmed.length > 0 || uncommitted.length > 0) return true
+  }
+  return streamSubscriptions.size > 0
 }
 
 function queueKey({ channel, op }: OpenConsumer): string {

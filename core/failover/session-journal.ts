@@ -35,6 +35,7 @@ export class SessionJournal {
 
   constructor(plan: JournalPlan, onReport: (report: ThreadReport) => void) {
     const { groups, toGateway } = this
+    const onRegistry = () => groups.get(registryGroup)?.shards.get(registryShard)?.open
     for (let group = plan.isBesideRegistry ? 1 : 0; group < plan.groups; group++) {
       const journal = new GroupJournal({
         shards: shardsOfGroup(group, plan.groups, plan.shards),
@@ -43,10 +44,10 @@ export class SessionJournal {
         close: (connection, reason) => this.close(connection, reason),
         withLocalPlace: (op, vhost) => this.withLocalPlace(op, vhost, plan),
         onLastConsumerEnded: (connection, queue) =>
-          groups
-            .get(registryGroup)
-            ?.shards.get(registryShard)
-            ?.open.forgetIfAutoDelete(connection, queue),
+          onRegistry()?.forgetIfAutoDelete(connection, queue),
+        // A shard takes an auto-delete queue without consumers for abandoned if it does not know who has declared it.
+        mayDefer: (connection) =>
+          onRegistry()?.connections.get(connection)?.declaresAutoDelete === false,
         onAlarms: () => this.tellAlarms(),
         onProgress: () => this.proceed(),
       })

@@ -13,7 +13,7 @@ import { registryShard } from '../../shared/placement.ts'
 import type { ItemWriter } from './bridge-items.ts'
 import { addToWord, recordOf, wordOf } from './bridge-items.ts'
 import type { OpenChannel, OpenConnection, OpenConsumer } from './open-sessions.ts'
-import { isChange, OpenSessions } from './open-sessions.ts'
+import { isChange, OpenSessions, usesShard } from './open-sessions.ts'
 import { changesRows, Receipts } from './receipts.ts'
 import { RowAuthors } from './row-authors.ts'
 import type { StreamJournalParts } from './stream-journal.ts'
@@ -30,6 +30,8 @@ export interface JournalParts extends Pick<StreamJournalParts, 'replica' | 'loca
   /** The connection cannot go on with the new leader. */
   readonly close: (connection: number, reason: string) => void
   readonly onLastConsumerEnded: (connection: number, queue: string) => void
+  /** Whether shards that the connection does not use can do without it in a takeover. */
+  readonly mayDefer: (connection: number) => boolean
   /** Adds what the registry needs to put a new queue on this node. */
   readonly withLocalPlace: (op: Declaration, vhost: string) => Declaration
 }
@@ -103,13 +105,13 @@ export class ShardJournal {
     // It has a time of this machine's monotonic clock, which means nothing on another.
     if (type === Record.arrived) return
     if (type === Record.publish) {
-      const channel = this.open.channels.get(slot)
+      const channel = this.useChannel(slot)
       if (channel === undefined || channel.hasFailed) return
       const flags = wordOf(record, 2)
       if ((flags & EntryFlag.transactional) !== 0) channel.uncommitted.push(ownCopy(record))
       else if ((flags & EntryFlag.confirm) !== 0) channel.unconfirmed.push(record)
     } else if (type === Record.streamPublish) {
-      const channel = this.open.channels.get(slot)
+      const channel = this.useChannel(slot)
       if (channel === undefined) return
       channel.unconfirmed.push(record)
     } else if (type === Record.settle) {
@@ -117,7 +119,7 @@ export class ShardJournal {
       channel?.deliveries.settle(wordOf(record, 2), wordOf(record, 4) === 1)
       // The id of a delivery that was not kept becomes one that this leader does not know, so it is ignored.
       addToWord(record, 2, -(channel?.deliveryBase ?? 0))
-    } else if (type === Record.grant) addTokens(this.open.channels.get(slot), wordOf(record, 2))
+    } else if (type === Record.grant) addTokens(this.useChannel(slot), wordOf(record, 2))
     else if (type === Record.linkCredit) {
       const consumer = this.open.consumers.get(slot)
       if (consumer === undefined) return
@@ -131,13 +133,19 @@ export class ShardJournal {
     this.parts.toLeader.record(this.shard, record)
   }
 
+  private useChannel(slot: number): OpenChannel | undefined {
+    const channel = this.open.channels.get(slot)
+    this.openIfDeferred(channel?.connection)
+    return channel
+  }
+
   onGatewayRequest(request: number, payload: Buffer): void {
     const given = unpack<ControlOp>(payload)
     const op = this.resumable(given)
-    if (op.op === 'consume') this.open.addConsumer(op)
+    const sender = this.open.connectionOf(op)
+    this.openIfDeferred(sender)
+    this.open.onSent(op, sender)
     if (op.op === 'takeClientId') this.clientIdRequests.set(op.connection, request)
-    if (op.op === 'txCommit' || op.op === 'txRollback')
-      this.open.channels.get(op.channel)?.uncommitted.splice(0)
     if (request === 0) this.open.apply(op, {})
     else this.requests.set(request, op)
     if (op.op === 'openConnection') this.cutOffConnections.delete(op.connection)
@@ -289,7 +297,10 @@ export class ShardJournal {
   /** Forgets the deliveries that no leader would leave with their consumers. Returns the connections that had any. */
   forgetUnkept(): number[] {
     return [...this.open.channels.values()]
-      .filter((channel) => channel.deliveries.forgetOthers(ownersIn(channel)))
+      .filter(
+        (channel) =>
+          !channel.deliveries.isEmpty && channel.deliveries.forgetOthers(ownersIn(channel)),
+      )
       .map(({ op }) => op.connection)
   }
 
@@ -306,6 +317,7 @@ export class ShardJournal {
       if (isPaused)
         this.tellGateway({ event: 'connectionPaused', connection: slot, isPaused: false })
       connection.isPaused = false
+      connection.isDeferred = this.shard !== registryShard && clientId === undefined
       if (this.shard === registryShard) {
         // The registry knows the connection only once it has answered, which waits for declarations under way.
         const open = { ...op, ignoresLimits: true, exclusiveQueues: [...exclusiveQueues.keys()] }
@@ -331,10 +343,8 @@ export class ShardJournal {
 
   /** The third step. It ends when all gateways have got so far (core/requests/takeover.ts). */
   restoreConsumers(isNew: boolean): void {
-    const { channels, connections, consumers, subscriptions } = this.open
-    for (const { op, clientId } of connections.values())
-      if (this.shard !== registryShard && clientId === undefined) this.send(0, op)
-    for (const channel of channels.values()) this.restoreChannel(channel)
+    const { channels, consumers, subscriptions } = this.open
+    this.restoreChannelsInUse()
     for (const consumer of consumers.values()) {
       const { op, channel, reply, nextOffset } = consumer
       consumer.countBase = consumer.count
@@ -367,6 +377,29 @@ export class ShardJournal {
     }
   }
 
+  /**
+   * Most connections use one or two shards. The others hear of them with their next request or message, or else a
+   * takeover would grow with the product of connections and shards.
+   */
+  private restoreChannelsInUse(): void {
+    for (const [slot, connection] of this.open.connections) {
+      if (!connection.isDeferred) this.restoreChannels(connection)
+      else if (usesShard(connection) || !this.parts.mayDefer(slot)) this.openIfDeferred(connection)
+    }
+    for (const op of this.requests.values()) this.openIfDeferred(this.open.connectionOf(op))
+  }
+
+  private openIfDeferred(connection: OpenConnection | undefined): void {
+    if (connection?.isDeferred !== true) return
+    connection.isDeferred = false
+    this.send(0, connection.op)
+    this.restoreChannels(connection)
+  }
+
+  private restoreChannels({ channels }: OpenConnection): void {
+    for (const channel of channels) this.restoreChannel(channel)
+  }
+
   private restoreChannel(channel: OpenChannel): void {
     const { op, limit, publisher, tokens } = channel
     channel.deliveryBase = channel.deliveries.settledUpTo
@@ -381,8 +414,8 @@ export class ShardJournal {
 
   private keepDeliveries(channel: OpenChannel): void {
     const { op, deliveries, deliveryBase } = channel
+    if (deliveries.isEmpty) return
     const lastId = (deliveries.lastId - deliveryBase) | 0
-    if (lastId === 0) return
     const claims = deliveries.claims(ownersIn(channel))
     this.ask(
       op.connection,

@@ -26,6 +26,10 @@ export class UnsettledDeliveries {
     return (this.table.base - 1) | 0
   }
 
+  get isEmpty(): boolean {
+    return this.table.base === this.table.next
+  }
+
   // HOT: once per delivery
   add(id: number, holder: number, position: number): void {
     const { table } = this

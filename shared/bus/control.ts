@@ -449,14 +449,14 @@ export type ShardEvent =
   /** Another connection wants the client id that this one has. */
   | { readonly event: 'clientIdWanted'; readonly connection: number }
   /**
-   * In a cluster, for a connection with a client id: what it has not settled on these shards will be delivered again.
+   * In a cluster, for connections with a client id: what they have not settled on these shards will be delivered again.
    * With `isSeamless`, nothing will: the last leader has stored all that it was told, and the deliveries are kept.
    */
   | {
       readonly event: 'leaderChanged'
-      readonly connection: number
+      readonly connections: readonly number[]
       readonly shards: readonly number[]
-      readonly isSeamless?: boolean
+      readonly isSeamless: boolean
     }
   /** A delivery of the channel was not settled in time: the channel is to be closed. */
   | { readonly event: 'deliveryTimeout'; readonly channel: number; readonly timeoutMs: number }
