@@ -1,6 +1,7 @@
 // Decides when this node takes the lead of a group of shards and when it gives it up, and runs the broker in between.
 
 import type { ClusterMember } from '../../shared/cluster.ts'
+import { registryGroup } from '../../shared/placement.ts'
 import type { Membership, NodeStatus } from '../cluster/membership.ts'
 import type { BlockId } from '../store/format/feed-record.ts'
 import { shardCrashExitCode } from '../supervisor/supervisor.ts'
@@ -39,6 +40,8 @@ const suspicionPauseMs = 10_000
 const standbyAfterMs = 3000
 /** The wait doubles up to this each time that a standby fails, since the machine may lack threads or memory for long. */
 const standbyAfterMaxMs = 600_000
+/** Of the memory watermark. */
+const standbyMemoryShare = { startsBelow: 0.5, endsAbove: 0.8 }
 const maintenanceMs = 1000
 const catchUpFactor = 10
 
@@ -168,10 +171,22 @@ export class Leadership {
     parts.onChange()
   }
 
-  /** With several leaders, the threads of standbys would count for the memory alarm of the groups that a node leads. */
-  private keepStandby({ inService, problem }: NodeStatus, now: number): void {
-    const { loaded, log, membership } = this.parts
-    const isWanted = loaded.config['cluster.standby'] && loaded.config['cluster.leaders'] === 1
+  /** With several leaders, a standby counts for the memory alarm of the groups that its node leads. */
+  private keepStandby({ inService, problem, process }: NodeStatus, now: number): void {
+    const { group, loaded, log, membership } = this.parts
+    const { memoryUsed, memoryLimit = Number.POSITIVE_INFINITY } = process
+    const share = loaded.config['cluster.leaders'] > 1 ? memoryUsed / memoryLimit : 0
+    if (share > standbyMemoryShare.endsAbove && this.standby?.isActivated === false) {
+      log.warn(
+        'this node ends its standby since it is near its memory watermark, so a takeover will take longer',
+      )
+      this.postponeStandby()
+    }
+    // The other groups get the topology from the registry, so they would have nothing to preload.
+    const isWanted =
+      loaded.config['cluster.standby'] &&
+      group === registryGroup &&
+      share < standbyMemoryShare.startsBelow
     const isFollowing =
       inService && problem === undefined && membership.leaderAfter(0, now)?.serving === true
     const isLacking = isWanted && isFollowing && (this.broker ?? this.standby) === undefined
@@ -216,6 +231,10 @@ export class Leadership {
       'this node goes on without a standby, and may be unable to lead: check its limits on threads, files and memory',
       { reason },
     )
+    this.postponeStandby()
+  }
+
+  private postponeStandby(): void {
     this.standbyWaitMs = Math.min(2 * this.standbyWaitMs, standbyAfterMaxMs)
     this.lacksStandby.observe(false, 0)
     this.dropStandby()

@@ -15,10 +15,12 @@ import { connectAmqp } from './publishers.ts'
 
 const isLongForm = process.env['CLUSTER_LONG'] !== undefined
 
-async function startWithTwoShards(): Promise<TestCluster> {
+async function startWithTwoShards(leaders = 1): Promise<TestCluster> {
   const cluster = new TestCluster()
   onTestFinished(() => cluster.remove())
-  await cluster.plan({ settings: [...busyMachineSettings, 'cluster.leaders=1', 'shards=2'] })
+  await cluster.plan({
+    settings: [...busyMachineSettings, `cluster.leaders=${leaders}`, `shards=${2 * leaders}`],
+  })
   await cluster.start()
   return cluster
 }
@@ -104,13 +106,18 @@ test.runIf(isLongForm && hasNatsServer()).each(['SIGKILL', 'SIGTERM'] as const)(
   },
 )
 
-test
-  .runIf(hasNatsServer())
-  .each(isLongForm ? (['SIGKILL', 'SIGTERM'] as const) : (['SIGKILL'] as const))(
-  'after a %s of the leader, a standby has what was declared and retained before and while it waited',
+const takeovers = [
+  ['SIGKILL', 1],
+  ['SIGTERM', 1],
+  ['SIGKILL', 3],
+  ['SIGTERM', 3],
+] as const
+
+test.runIf(hasNatsServer()).each(isLongForm ? takeovers : takeovers.slice(0, 1))(
+  'after a %s of the leader, a standby has what was declared and retained before and while it waited (%i leaders)',
   { timeout: 3 * CLUSTER_PATIENCE_MS },
-  async (signal) => {
-    const cluster = await startWithTwoShards()
+  async (signal, leaders) => {
+    const cluster = await startWithTwoShards(leaders)
     const [leader, node] = await cluster.healthy()
     const channel = await (await connectAmqp(node.url, lifeOfTest())).createConfirmChannel()
     const declare = async (queue: string, args = {}): Promise<void> => {

@@ -8,15 +8,17 @@ import { Leadership } from '../../../core/cluster-node/leadership.ts'
 import { createLog } from '../../../shared/log.ts'
 
 /** The node `own` of a, b and c. All name a as the leader. */
-function nodeOf(own: string, config: object = {}, changes: Partial<NodeStatus> = {}) {
+function nodeOf(own: string, config: object = {}, changes: Partial<NodeStatus> = {}, group = 0) {
+  const memory = { memoryUsed: 10, memoryLimit: 100 }
   const membership = new Membership(own, ['a', 'b', 'c'], 1500)
   const [maintain, stop, terminate] = [vi.fn(), vi.fn(), vi.fn()]
   const broker = { state: 'serving', post: () => {}, updateTlsFiles: () => {}, stop, terminate }
   const activate = vi.fn(function (this: { isActivated: boolean }) {
     this.isActivated = true
   })
-  const createBroker = vi.fn(() => ({ ...broker, activate }))
+  const createBroker = vi.fn(() => ({ ...broker, isActivated: false, activate }))
   const leadership = new Leadership({
+    group,
     membership,
     plan: { own: { name: own }, timeoutMs: 1500 },
     replication: { maintain },
@@ -39,6 +41,7 @@ function nodeOf(own: string, config: object = {}, changes: Partial<NodeStatus> =
         epoch: name === 'a' ? 65 : 0,
         inService: true,
         serving: true,
+        process: memory,
         ...changes,
       }) as NodeStatus
     for (const name of heard) membership.hear(status(name), start + ms, start + ms)
@@ -48,7 +51,7 @@ function nodeOf(own: string, config: object = {}, changes: Partial<NodeStatus> =
   const follow = (from: number, to: number): void => {
     for (let ms = from; ms <= to; ms += 200) at(ms, 'ac')
   }
-  return { leadership, at, follow, activate, createBroker, maintain, stop, terminate }
+  return { leadership, at, follow, activate, createBroker, maintain, memory, stop, terminate }
 }
 
 test.each([
@@ -74,7 +77,7 @@ test('a leader that is late again and again costs one standby', () => {
   expect(terminate).toHaveBeenCalledOnce()
 })
 
-const withStandby = { 'cluster.standby': true, 'cluster.leaders': 1 }
+const withStandby = { 'cluster.standby': true, 'cluster.leaders': 3 }
 
 test('a follower keeps a standby, and activates it when it is named as the successor', () => {
   const changes = {}
@@ -145,7 +148,6 @@ test.each([
 
 test.each([
   ['it is turned off', { 'cluster.standby': false }, {}],
-  ['there are several leaders', { 'cluster.leaders': 3 }, {}],
   ['it takes no clients', {}, { inService: false }],
   ['it could not lead', {}, { problem: 'its disk has stalled' }],
   ['another node is taking over', {}, { serving: false }],
@@ -153,6 +155,42 @@ test.each([
   const { createBroker, follow } = nodeOf('b', { ...withStandby, ...config }, changes)
   follow(0, 10_000)
   expect(createBroker).not.toHaveBeenCalled()
+})
+
+test('only the group of the registry has a standby', () => {
+  const { createBroker, follow } = nodeOf('b', withStandby, {}, 1)
+  follow(0, 10_000)
+  expect(createBroker).not.toHaveBeenCalled()
+})
+
+test('a standby ends near the memory watermark, and comes back only far below it', () => {
+  const { createBroker, follow, memory, terminate } = nodeOf('b', withStandby)
+  follow(0, 4000)
+  memory.memoryUsed = 85
+  follow(4000, 5000)
+  expect(terminate).toHaveBeenCalledOnce()
+  memory.memoryUsed = 55
+  follow(5000, 20_000)
+  memory.memoryUsed = 45
+  follow(20_000, 25_000)
+  expect(createBroker).toHaveBeenCalledOnce()
+  follow(25_000, 27_000)
+  expect(createBroker).toHaveBeenCalledTimes(2)
+})
+
+test.each([
+  ['it is about to lead', {}, { successor: 'b' }],
+  ['there is only one leader', { 'cluster.leaders': 1 }, {}],
+])('a standby stays near the memory watermark if %s', (_, config, changes) => {
+  const { createBroker, follow, memory, terminate } = nodeOf(
+    'b',
+    { ...withStandby, ...config },
+    changes,
+  )
+  memory.memoryUsed = 95
+  follow(0, 4000)
+  expect(createBroker).toHaveBeenCalledOnce()
+  expect(terminate).not.toHaveBeenCalled()
 })
 
 test('a leader that wakes from a freeze moves no streams', () => {
