@@ -18,6 +18,8 @@ export type Fault = {
   readonly backlog?: number
   /** The queue is led by the third node, if that leads any, and is not the one that is hit. */
   readonly bystander?: true
+  /** It hits a node that does not lead the registry's group, which needs several leaders. */
+  readonly otherLeader?: true
   /** So many MQTT clients are on the other nodes, and have to stay connected. */
   readonly subscribers?: number
   /** There are so many bindings, with a queue for every ten of them. */
@@ -39,6 +41,7 @@ export async function measureFailover(
     signal,
     machine,
     bystander,
+    otherLeader,
     backlog = 0,
     subscribers = 0,
     bindings = 0,
@@ -46,7 +49,8 @@ export async function measureFailover(
     streams,
   }: Fault,
 ): Promise<number> {
-  const [leader, other, third] = (await cluster.leaderFirst()) as [Broker, Broker, Broker]
+  const [first, other, last] = (await cluster.leaderFirst()) as [Broker, Broker, Broker]
+  const [leader, third] = otherLeader ? [last, first] : [first, last]
   await declareTopology(leader, bindings)
   const clients = await subscribe([other, third], subscribers)
   const [device] = await subscribe([other], Math.min(1, retained))

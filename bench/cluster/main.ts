@@ -170,6 +170,10 @@ const rows: Readonly<Record<string, (cluster: Cluster) => Promise<number>>> = {
     cluster.nodes[0]?.target.managementPort
       ? measureFailover(cluster, { signal: 'SIGKILL', bindings: 100_000 })
       : Number.NaN,
+  'leader of another group killed among 100,000 bindings, ms': async (cluster) =>
+    values.set.includes('cluster.leaders=3') && cluster.nodes[0]?.target.managementPort
+      ? measureFailover(cluster, { signal: 'SIGKILL', bindings: 100_000, otherLeader: true })
+      : Number.NaN,
   'drained with 100,000 bindings, ms': async (cluster) =>
     cluster.setDrained ? measureFailover(cluster, { bindings: 100_000 }) : Number.NaN,
   // The nodes of RabbitMQ run without its plugin for MQTT here.

@@ -37,6 +37,8 @@ export interface PeerRequest {
   readonly from: number
   readonly to: number
   readonly epoch: number
+  /** See `attach` of PeerJournal. */
+  readonly asksForTopology?: boolean
 }
 
 interface Hello {

@@ -61,14 +61,17 @@ export class OtherLeaders {
     }
   }
 
-  async accept({ from, to, epoch }: PeerRequest, link: Socket): Promise<void> {
+  async accept(
+    { from, to, epoch, asksForTopology = false }: PeerRequest,
+    link: Socket,
+  ): Promise<void> {
     const { leaders, groups } = this.parts
     const connection = this.peers.find(({ shard, peer }) => shard === to && peer === from)
     await writeFrame(link, this.parts.epoch)
     if (connection === undefined || epoch < connection.epoch || this.isClosed)
       throw new Error('one of the two leaders has been replaced')
     leaders.closeAfter(groupOfShard(from, groups), epoch, link)
-    await connection.use(link, epoch)
+    await connection.use(link, epoch, asksForTopology)
   }
 
   /** Connects a gateway of the broker with the other leaders, for as long as it runs. */
@@ -114,7 +117,13 @@ export class OtherLeaders {
   private async connect(connection: PeerConnection): Promise<void> {
     const { leaders, groups, admitRegistry } = this.parts
     const { shard: from, peer: to } = connection
-    const request = { purpose: 'peer', from, to, epoch: this.parts.epoch } as const
+    const request = {
+      purpose: 'peer',
+      from,
+      to,
+      epoch: this.parts.epoch,
+      asksForTopology: true,
+    } as const
     const link = await leaders.openPeer(groupOfShard(to, groups), request)
     try {
       const epoch = await readFrame<number>(link)

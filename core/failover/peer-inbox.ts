@@ -116,7 +116,8 @@ export class PeerInbox {
     this.toShard.record(0, recordOf(Record.firstEnded, [number, 1]))
   }
 
-  private send(payload: Uint8Array, onReply: ((reply: Buffer) => void) | undefined): void {
+  /** As `ask`, for a request that is packed already. */
+  send(payload: Uint8Array, onReply: ((reply: Buffer) => void) | undefined): void {
     const request = this.nextNumber()
     if (onReply !== undefined) this.requests.set(request, onReply)
     this.toShard.control(0, Record.control, request, payload)

@@ -1,10 +1,10 @@
 // Stands between a shard of this node and one of another leader. The shard here does not notice when that leader is
 // replaced or the link breaks: what it has sent is repeated, and its answers for the last link are dropped.
 //
-// The registry begins each link with all that is declared, so the other shard need not have seen every change.
+// The registry begins each link with all that the other shard may lack, so that one need not have seen every change.
 
 import type { BridgeMeta } from '../../shared/bus/bridge-wire.ts'
-import { unpack } from '../../shared/bus/control.ts'
+import { pack, unpack } from '../../shared/bus/control.ts'
 import { Record } from '../../shared/bus/wire.ts'
 import { registryShard } from '../../shared/placement.ts'
 import type { PeerOp } from '../state/shard-requests.ts'
@@ -28,6 +28,8 @@ export class PeerJournal {
   private isAttached = false
   /** The registry here has read all declarations from disk. Before, it must not say what there is. */
   private isComplete = false
+  /** The peer's op `describeTopology`, until the registry here can answer it. */
+  private topologyRequest: Uint8Array | undefined
   /** The requests of the registry that the `catchUp` under way covers. */
   private covered: readonly number[] = []
   private isLeaving = false
@@ -61,12 +63,16 @@ export class PeerJournal {
     return !this.isAttached || (this.isPeerHolding && this.inbox.isEmpty)
   }
 
-  /** There is a new link, and the last one was detached. Returns the reader for what it brings. */
-  attach(): ItemReader {
+  /**
+   * There is a new link, and the last one was detached. Returns the reader for what it brings. A peer of an older
+   * version does not ask for the topology, and expects all of it.
+   */
+  attach(peerAsksForTopology = true): ItemReader {
     this.isAttached = true
     if (this.isLeaving) this.leave()
-    if (this.isRegistry) this.beginCatchUp()
-    else if (!this.isPeerRegistry) this.open()
+    if (this.isPeerRegistry) this.askForTopology()
+    else if (!this.isRegistry) this.open()
+    else if (!peerAsksForTopology) this.onTopologyRequest(pack({ peer: 'describeTopology' }))
     return new ItemReader({
       onRecord: (_, type, record) => {
         if (type === Record.forwarded || type === Record.judged) this.outbox.onAnswer(type, record)
@@ -86,6 +92,7 @@ export class PeerJournal {
   detach(): void {
     this.isAttached = false
     this.awaitsShard = false
+    this.topologyRequest = undefined
     this.isPeerLeaving = false
     this.isPeerHolding = false
     this.toPeer.take()
@@ -112,9 +119,10 @@ export class PeerJournal {
     this.outbox.open()
   }
 
-  private onMeta({ meta }: BridgeMeta): void {
-    if (meta === 'holding') this.isPeerHolding = true
-    if (meta !== 'leaving') return
+  private onMeta(said: BridgeMeta): void {
+    if (said.meta === 'topologyRequest') this.onTopologyRequest(said.op)
+    if (said.meta === 'holding') this.isPeerHolding = true
+    if (said.meta !== 'leaving') return
     this.isPeerLeaving = true
     this.outbox.hold()
     this.toPeer.meta({ meta: 'holding' })
@@ -132,10 +140,25 @@ export class PeerJournal {
     }
   }
 
-  private beginCatchUp(): void {
-    if (!this.isAttached || !this.isComplete) return
+  private askForTopology(): void {
     this.awaitsShard = true
-    this.inbox.ask({ peer: 'describeTopology' }, (catchUp) => {
+    this.inbox.ask({ peer: 'digestTopology' }, (op) => {
+      this.awaitsShard = false
+      this.toPeer.meta({ meta: 'topologyRequest', op })
+    })
+  }
+
+  private onTopologyRequest(op: Uint8Array): void {
+    this.topologyRequest = op
+    this.beginCatchUp()
+  }
+
+  private beginCatchUp(): void {
+    const { topologyRequest } = this
+    if (topologyRequest === undefined || !this.isComplete) return
+    this.topologyRequest = undefined
+    this.awaitsShard = true
+    this.inbox.send(topologyRequest, (catchUp) => {
       this.awaitsShard = false
       this.covered = this.outbox.requestsOf(['apply', 'recover'])
       this.toPeer.control(0, Record.control, catchUpRequest, catchUp)

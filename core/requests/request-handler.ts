@@ -10,11 +10,11 @@ import { forAll } from '../../shared/countdown.ts'
 import type { Refusal } from '../../shared/errors.ts'
 import { NodeColumn } from '../../shared/statistics/columns.ts'
 import { noBindingTables } from '../../shared/topology/no-binding-tables.ts'
+import { queueDigests } from '../../shared/topology/queue-digests.ts'
 import type { QueueRecord } from '../../shared/topology/records.ts'
 import { Topology } from '../../shared/topology/topology.ts'
-import { catchUp } from '../../shared/topology/topology-catch-up.ts'
+import { catchUp, describeTopology } from '../../shared/topology/topology-catch-up.ts'
 import type { TopologyChange } from '../../shared/topology/topology-change.ts'
-import { changesThatMake } from '../../shared/topology/topology-copy.ts'
 import type { Publisher } from '../dispatch/publisher.ts'
 import { runCommand, runHere } from '../operator/commands.ts'
 import type { RegistryAnswer } from '../registry/declarations.ts'
@@ -329,13 +329,15 @@ export class RequestHandler {
         return this.recovery.run(() => answer({}))
       case 'awaitTakeover':
         return this.takeover.whenOver(() => answer({}))
+      case 'digestTopology':
+        return answer({ peer: 'describeTopology', queueDigests: queueDigests(topology) })
       case 'describeTopology': {
-        const changes = [...changesThatMake(topology)]
+        const description = describeTopology(topology, op.queueDigests)
         const seals = this.declarations?.sealsOn(peer.shard) ?? []
-        return answer({ peer: 'catchUp', changes, lastId: topology.lastId, seals })
+        return answer({ peer: 'catchUp', ...description, lastId: topology.lastId, seals })
       }
       case 'catchUp':
-        catchUp(topology, op.changes, (change) => this.applyChanges([change]))
+        catchUp(topology, op, (change) => this.applyChanges([change]))
         this.applyChanges([], op.lastId)
         queues.seals.replaceAll(op.seals ?? [])
         return this.recovery.run(() => answer({}))

@@ -10,6 +10,7 @@ import { pack, unpack } from '../../shared/bus/control.ts'
 import { SlotTable } from '../../shared/bus/slot-table.ts'
 import { Record } from '../../shared/bus/wire.ts'
 import { forAll } from '../../shared/countdown.ts'
+import type { TopologyDescription } from '../../shared/topology/topology-catch-up.ts'
 import type { TopologyChange } from '../../shared/topology/topology-change.ts'
 import type { QueueSeal, QueueStats } from '../topology/decision.ts'
 import type { PeerLink } from './peer-link.ts'
@@ -43,16 +44,17 @@ export type PeerOp =
   | { readonly peer: 'command'; readonly command: OperatorCommand }
   /** Asks whether a direct reply-to queue has its consumer. Reply: `{ open }`. */
   | { readonly peer: 'replyOpen'; readonly key: string }
+  /** To a shard whose link to the registry on another node is new. Reply: the op `describeTopology`. */
+  | { readonly peer: 'digestTopology' }
   /** To the registry, when its link to a shard on another node is new. Reply: the op `catchUp` for that shard. */
-  | { readonly peer: 'describeTopology' }
+  | { readonly peer: 'describeTopology'; readonly queueDigests?: readonly string[] }
   /** The shard has to make its topology equal to this one, and to recover if it has not. Reply: `{}`. */
-  | {
+  | (TopologyDescription & {
       readonly peer: 'catchUp'
-      readonly changes: readonly TopologyChange[]
       readonly lastId: number
       /** These replace all seals of the shard. A registry of an earlier version has none. */
       readonly seals?: readonly QueueSeal[]
-    }
+    })
   /** Messages that must not arrive twice were lost with a link to another node, and are refused next. */
   | { readonly peer: 'outcomeUnknown' }
 

@@ -66,6 +66,8 @@ export type BridgeMeta =
   | { readonly meta: 'leaving' }
   /** The answer. No messages or requests follow it. */
   | { readonly meta: 'holding' }
+  /** A shard to the registry, first on each link: msgpack of the op `describeTopology`, with what the shard has. */
+  | { readonly meta: 'topologyRequest'; readonly op: Uint8Array }
   /** Core -> gateway: mail of the main thread. */
   | { readonly meta: 'mail'; readonly mail: GatewayMail }
   /** Gateway -> core: a report to the main thread. */

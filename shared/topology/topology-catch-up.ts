@@ -3,54 +3,82 @@
 
 import { pack } from '../bus/control.ts'
 import { mapKey } from '../text-map.ts'
+import type { BindingBatch } from './binding-batches.ts'
+import { batchBindings, bindingsIn } from './binding-batches.ts'
+import { queuesWithDigests } from './queue-digests.ts'
 import type { BindingRecord } from './records.ts'
 import type { Topology } from './topology.ts'
 import { bindingIdentity } from './topology.ts'
 import type { TopologyChange } from './topology-change.ts'
 import { bindingChange, changesThatMake } from './topology-copy.ts'
 
-/** `wanted` is what `changesThatMake` gives for the other topology. `apply` has to change `topology` at once. */
+/** All that is declared in one topology, apart from what another one is known to have. */
+export interface TopologyDescription {
+  readonly changes: readonly TopologyChange[]
+  readonly bindings?: readonly BindingBatch[]
+  /** The ids of the queues that are left out, since both have them with the same bindings. */
+  readonly sameQueues?: readonly number[]
+}
+
+/** `digests` are the `queueDigests` of the other topology. An older version sends none, and reads only `changes`. */
+export function describeTopology(
+  topology: Topology,
+  digests: readonly string[] | undefined,
+): TopologyDescription {
+  if (digests === undefined) return { changes: [...changesThatMake(topology)] }
+  const sameQueues = queuesWithDigests(topology, digests)
+  return {
+    ...batchBindings(changesThatMake(topology, { queues: new Set(sameQueues) })),
+    sameQueues,
+  }
+}
+
+/** `apply` has to change `topology` at once. */
 export function catchUp(
   topology: Topology,
-  wanted: readonly TopologyChange[],
+  wanted: TopologyDescription,
   apply: (change: TopologyChange) => void,
 ): void {
-  const wantedByKey = byKey(wanted.filter(({ change }) => change !== 'bound'))
+  const sameQueues = new Set(wanted.sameQueues)
+  const own = () => byKey(changesThatMake(topology, { allBindings: true, queues: sameQueues }))
+  const wantedByKey = byKey(wanted.changes.filter(({ change }) => change !== 'bound'))
   // In reverse, queues go before their vhosts.
-  for (const [key, change] of [...byKey(changesThatMake(topology, false))].reverse()) {
+  for (const [key, change] of [...own()].reverse()) {
     const removal = wantedByKey.has(key) ? undefined : removalOf(change)
     if (removal !== undefined) apply(removal)
   }
   // It is read again, since a queue that was replaced by one of the same name is no longer paused.
-  const left = byKey(changesThatMake(topology, false))
+  const left = own()
   for (const [key, change] of wantedByKey) {
     const old = left.get(key)
     if (old === undefined) apply(change)
     else if (hasChanged(old, change))
       apply(change.change === 'vhostAdded' ? { ...change, change: 'vhostChanged' } : change)
   }
-  catchUpBindings(topology, wanted, apply)
+  catchUpBindings(topology, wanted, sameQueues, apply)
 }
 
 /** They are by far the most, and the shard serves nobody meanwhile, so they are looked up where they are. */
 function catchUpBindings(
   { vhostsById }: Topology,
-  wanted: readonly TopologyChange[],
+  { changes, bindings = [] }: TopologyDescription,
+  sameQueues: ReadonlySet<number>,
   apply: (change: TopologyChange) => void,
 ): void {
   const kept = new Set<BindingRecord>()
   const missing: TopologyChange[] = []
-  for (const change of wanted) {
+  for (const change of changes.concat(bindings.flatMap(bindingsIn))) {
     if (change.change !== 'bound') continue
     const source = vhostsById.get(change.vhost)?.exchanges.get(change.source)
-    const binding = source?.outbound.get(bindingIdentity(change))
+    const binding = source?.outbound.size ? source.outbound.get(bindingIdentity(change)) : undefined
     if (binding === undefined) missing.push(change)
     else kept.add(binding)
   }
   const exchanges = [...vhostsById.values()].flatMap((vhost) => [...vhost.exchanges.values()])
   for (const { outbound } of exchanges)
     for (const binding of outbound.values())
-      if (!kept.has(binding)) apply(bindingChange('unbound', binding))
+      if (!sameQueues.has(binding.destination.id) && !kept.has(binding))
+        apply(bindingChange('unbound', binding))
   for (const change of missing) apply(change)
 }
 

@@ -14,10 +14,16 @@ import type {
 import type { Topology } from './topology.ts'
 import type { BindingChange, TopologyChange } from './topology-change.ts'
 
+export interface Omitted {
+  readonly allBindings?: boolean
+  /** The declarations of the queues with these ids, and the bindings that lead to them. */
+  readonly queues?: ReadonlySet<number>
+}
+
 /** Everything that is declared now, including what is not durable. `lastId` is not part of it. */
 export function* changesThatMake(
   topology: Topology,
-  withBindings = true,
+  omitted: Omitted = {},
 ): Generator<TopologyChange> {
   for (const [name, value] of topology.globalParameters) {
     yield { change: 'parameterSet', vhost: undefined, component: '', name, value }
@@ -29,9 +35,13 @@ export function* changesThatMake(
       // The default exchange is made together with its vhost.
       if (exchange.name !== '') yield exchangeDeclared(exchange)
     }
-    for (const queue of vhost.queues.values()) yield* queueChanges(queue)
-    if (!withBindings) continue
-    for (const exchange of vhost.exchanges.values()) yield* bindingChanges(exchange)
+    for (const queue of vhost.queues.values()) {
+      if (!omitted.queues?.has(queue.id)) yield queueDeclared(queue)
+      if (queue.paused && !queue.deleted)
+        yield { change: 'queuePaused', vhost: vhost.id, name: queue.name, paused: true }
+    }
+    if (omitted.allBindings) continue
+    for (const exchange of vhost.exchanges.values()) yield* bindingChanges(exchange, omitted)
   }
 }
 
@@ -80,22 +90,20 @@ function exchangeDeclared(exchange: ExchangeRecord): TopologyChange {
   return { change: 'exchangeDeclared', vhost: exchange.vhost.id, ...facts, ...declarerOf(exchange) }
 }
 
-function* queueChanges(queue: QueueRecord): Generator<TopologyChange> {
+function queueDeclared(queue: QueueRecord): TopologyChange {
   const { id, name, type, durable, autoDelete, owner, shard } = queue
   const facts = { id, name, type, durable, autoDelete, owner, shard, arguments: queue.arguments }
-  yield { change: 'queueDeclared', vhost: queue.vhost.id, ...facts, ...declarerOf(queue) }
-  if (queue.paused && !queue.deleted)
-    yield { change: 'queuePaused', vhost: queue.vhost.id, name, paused: true }
+  return { change: 'queueDeclared', vhost: queue.vhost.id, ...facts, ...declarerOf(queue) }
 }
 
 function declarerOf({ declarer }: ExchangeRecord | QueueRecord): { readonly declarer?: string } {
   return declarer === undefined ? {} : { declarer }
 }
 
-function* bindingChanges(exchange: ExchangeRecord): Generator<TopologyChange> {
+function* bindingChanges(exchange: ExchangeRecord, omitted: Omitted): Generator<TopologyChange> {
   for (const binding of exchange.outbound.values()) {
     if (exchange.deleted) return
-    yield bindingChange('bound', binding)
+    if (!omitted.queues?.has(binding.destination.id)) yield bindingChange('bound', binding)
   }
 }
 

@@ -164,7 +164,10 @@ test('a registry says what is declared only when it has read all of it, and befo
   other.forward('early')
   registry.ask(1, { peer: 'apply' })
   carry()
-  expect([registry.got(), other.got()]).toEqual([['reply 1'], []])
+  expect([registry.got(), other.got()]).toEqual([['reply 1'], ['digestTopology']])
+  other.reply({ peer: 'describeTopology' })
+  carry()
+  expect(registry.got()).toEqual([])
   registry.ask(2, { peer: 'recover' })
   registry.ask(3, { peer: 'apply' })
   expect(registry.got()).toEqual(['describeTopology'])
@@ -175,6 +178,31 @@ test('a registry says what is declared only when it has read all of it, and befo
   other.reply()
   carry()
   expect([registry.got(), other.got()]).toEqual([['reply 2', 'reply 3'], ['apply']])
+})
+
+test('a registry uses only the digests of the shard on its latest link', () => {
+  const [registry, old, next] = [new Side(0, 1), new Side(1, 0), new Side(1, 0)]
+  const toOld = connect(registry, old)
+  old.got()
+  old.reply({ peer: 'describeTopology', queueDigests: ['old'] })
+  toOld()
+  const toNext = connect(registry, next)
+  registry.ask(1, { peer: 'recover' })
+  expect([registry.got(), next.got(), next.journal.awaitsShard]).toEqual([
+    [],
+    ['digestTopology'],
+    true,
+  ])
+  next.reply({ peer: 'describeTopology', queueDigests: ['next'] })
+  toNext()
+  expect(itemsOf(registry.journal.toShard)).toMatchObject([{ said: { queueDigests: ['next'] } }])
+})
+
+test('a registry waits for no digests from a shard of an older version', () => {
+  const registry = new Side(0, 1)
+  registry.journal.attach(false)
+  registry.ask(1, { peer: 'recover' })
+  expect(itemsOf(registry.journal.toShard)[0]?.said).toEqual({ peer: 'describeTopology' })
 })
 
 test('a leader that hands over has answered all that it has got, so nothing arrives twice', () => {
@@ -197,6 +225,9 @@ test('a leader that hands over has answered all that it has got, so nothing arri
 test('messages and declarations that were held keep their order', () => {
   const [registry, other] = [new Side(0, 1), new Side(1, 0)]
   const carry = connect(registry, other)
+  other.got()
+  other.reply({ peer: 'describeTopology' })
+  carry()
   registry.ask(1, { peer: 'recover' })
   registry.got()
   registry.reply({ peer: 'catchUp' })
@@ -208,7 +239,7 @@ test('messages and declarations that were held keep their order', () => {
   expect(other.got()).toEqual(['catchUp'])
   other.reply()
   carry()
-  expect(other.got()).toEqual(['apply', 'to the new queue', 'apply', 'ask 4'])
+  expect(other.got()).toEqual(['apply', 'to the new queue', 'apply', 'ask 5'])
 })
 
 test('a repeated question is not judged while its earlier copy holds the id', () => {

@@ -2,8 +2,9 @@
 
 import { expect, test } from 'vitest'
 import { bindingTables } from '../../../core/routing/binding-tables.ts'
+import { queueDigests } from '../../../shared/topology/queue-digests.ts'
 import { Topology } from '../../../shared/topology/topology.ts'
-import { catchUp } from '../../../shared/topology/topology-catch-up.ts'
+import { catchUp, describeTopology } from '../../../shared/topology/topology-catch-up.ts'
 import type { TopologyChange } from '../../../shared/topology/topology-change.ts'
 import { changesThatMake } from '../../../shared/topology/topology-copy.ts'
 
@@ -97,23 +98,30 @@ function topologyOf(changes: readonly TopologyChange[]): Topology {
 }
 
 /** Returns the kinds of the changes that it has taken. */
-function caughtUp(behind: Topology, ahead: Topology): string[] {
+function caughtUp(behind: Topology, ahead: Topology, sendsDigests = true): string[] {
   const applied: string[] = []
-  catchUp(behind, [...changesThatMake(ahead)], (change) => {
-    applied.push(change.change)
-    behind.apply(change)
-  })
+  catchUp(
+    behind,
+    describeTopology(ahead, sendsDigests ? queueDigests(behind) : undefined),
+    (change) => {
+      applied.push(change.change)
+      behind.apply(change)
+    },
+  )
   expect(lines(changesThatMake(behind))).toEqual(lines(changesThatMake(ahead)))
   return applied
 }
 
-test('catches up with whatever was added or removed, and leaves the rest alone', () => {
-  for (let from = 0; from <= made.length; from++) {
-    for (let to = 0; to <= made.length; to++)
-      caughtUp(topologyOf(made.slice(0, from)), topologyOf(made.slice(0, to)))
-  }
-  expect(caughtUp(topologyOf(made), topologyOf(made))).toEqual([])
-})
+test.each([true, false])(
+  'catches up with whatever was added or removed, and leaves the rest alone (digests: %s)',
+  (sendsDigests) => {
+    for (let from = 0; from <= made.length; from++) {
+      for (let to = 0; to <= made.length; to++)
+        caughtUp(topologyOf(made.slice(0, from)), topologyOf(made.slice(0, to)), sendsDigests)
+    }
+    expect(caughtUp(topologyOf(made), topologyOf(made), sendsDigests)).toEqual([])
+  },
+)
 
 test('catches up with what was changed in place', () => {
   const changed: TopologyChange[] = [
@@ -143,6 +151,58 @@ test('catches up with a queue that was replaced by one with the same name and bi
     'queuePaused',
     'queueDeleted',
     'queueDeclared',
+    'bound',
+  ])
+})
+
+const toQ1 = { ...bound, destinationKind: 'queue', destination: 'q1' } as const
+
+test('leaves out the queues that both have, in whatever order they were bound', () => {
+  const more = ['a', 'b'].map((routingKey) => ({ ...toQ1, routingKey }))
+  const behind = topologyOf([...made, ...more])
+  const description = describeTopology(
+    topologyOf([...made, ...more.reverse()]),
+    queueDigests(behind),
+  )
+  expect(description.sameQueues).toEqual([4, 5])
+  expect(description.changes.map(({ change }) => change)).not.toContain('queueDeclared')
+  expect(JSON.stringify(description.bindings)).not.toContain('q1')
+})
+
+test.each<[string, TopologyChange[]]>([
+  ['another key', [{ ...toQ1, routingKey: '"\0ü' }]],
+  ['other arguments', [{ ...toQ1, arguments: [['a', { type: 'I', value: 5 }]] }]],
+  ['a key that is too long for a batch', [{ ...toQ1, routingKey: 'k'.repeat(70_000) }]],
+  ['another exchange', [{ ...toQ1, source: 'y' }]],
+  [
+    'a new exchange of the same name',
+    [
+      { change: 'exchangeDeleted', vhost: 1, name: 'x' },
+      {
+        change: 'exchangeDeclared',
+        vhost: 1,
+        id: 6,
+        name: 'x',
+        type: 'topic',
+        durable: true,
+        ...x,
+      },
+      toQ1,
+    ],
+  ],
+  ['many others', Array.from({ length: 600 }, (_, key) => ({ ...toQ1, routingKey: `${key}` }))],
+])('catches up again after a binding has given way to %s', (_, changes) => {
+  const [behind, ahead] = [topologyOf(made), topologyOf(made)]
+  expect(caughtUp(behind, ahead)).toEqual([])
+  for (const change of [{ ...toQ1, change: 'unbound' } as const, ...changes]) ahead.apply(change)
+  expect(caughtUp(behind, ahead)).toContain('bound')
+})
+
+test.each([100, 400, 699])('notices that the binding %i is missing among hundreds', (missing) => {
+  const all = Array.from({ length: 600 }, (_, at) => ({ ...toQ1, routingKey: `${100 + at}` }))
+  const others = all.with(missing - 100, { ...toQ1, routingKey: `${missing}.other` })
+  expect(caughtUp(topologyOf([...made, ...others]), topologyOf([...made, ...all]))).toEqual([
+    'unbound',
     'bound',
   ])
 })
