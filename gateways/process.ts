@@ -12,6 +12,7 @@ import { NodeWord } from '../shared/bus/link.ts'
 import type { GatewayMail, GatewayStart, ThreadReport } from '../shared/bus/mail.ts'
 import { setWallOffset } from '../shared/bus/wall-clock.ts'
 import type { Config } from '../shared/config/schema.ts'
+import { limitHeapGrowth } from '../shared/garbage.ts'
 import { Gateway } from './host/gateway.ts'
 import { planServices } from './services.ts'
 
@@ -93,6 +94,7 @@ async function run(): Promise<void> {
   gateway = new Gateway(local, services, report)
   for (const mail of mailbox) gateway.onMail(mail)
   watchArena(gateway)
+  limitHeapGrowth()
 }
 
 /**

@@ -1,9 +1,12 @@
-// Garbage collections of the calling thread that V8 would not do by itself.
+// Garbage collections that V8 would not do by itself.
 
 /** A thread rests so many times as long as its last collection took, since its clients have had to wait for that. */
 const restFactor = 20
 /** A collection seems to take very long if the process is suspended meanwhile. */
 const restMsMax = 120_000
+
+const largeHeapBytes = 48 * 1024 * 1024
+const heapLookMs = 500
 
 type Collect = (options?: { readonly type: 'minor' | 'major'; readonly flavor?: string }) => void
 
@@ -30,6 +33,19 @@ export function collectForMemoryAlarm(): void {
   collectAllObjects()
   const now = performance.now()
   restsUntil = now + Math.min(restFactor * (now - since), restMsMax)
+}
+
+/**
+ * For a process whose memory no alarm watches. V8 lets a heap grow to four times what is alive in it, and this makes
+ * that twice. It waits until the heap is large, since code that is loaded after a change of flags cannot use its cache.
+ */
+export function limitHeapGrowth(): void {
+  const timer = setInterval(() => {
+    const { getHeapStatistics, setFlagsFromString } = process.getBuiltinModule('node:v8')
+    if (getHeapStatistics().used_heap_size < largeHeapBytes) return
+    clearInterval(timer)
+    setFlagsFromString('--heap-growing-percent=100')
+  }, heapLookMs).unref()
 }
 
 function collector(): Collect {
