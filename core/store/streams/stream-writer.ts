@@ -227,7 +227,7 @@ export class StreamWriter {
    * then be appended again.
    */
   fail(): void {
-    this.closeFiles()
+    this.close()
     const { base, position, next, lastChunk, chunks } = this.durable
     while (this.segments.length > 0 && (this.segments.at(-1)?.base ?? 0) > base) this.segments.pop()
     this.base = base
@@ -276,16 +276,12 @@ export class StreamWriter {
     this.sync()
     // The system may forget a failed write of a file that nobody has open, and the next snapshot relies on the index.
     if (this.indexFd >= 0) this.disk.sync(this.indexFd)
-    this.closeFiles()
-  }
-
-  close(): void {
-    this.closeFiles()
+    this.close()
   }
 
   /** Deletes all files of the stream. */
   remove(): void {
-    this.closeFiles()
+    this.close()
     this.disk.removeFolder(this.folder)
   }
 
@@ -393,7 +389,7 @@ export class StreamWriter {
     // Only the last segment may have zeros at its end.
     if (this.allocated > this.position) this.disk.truncate(this.fd, this.position)
     if (!this.disk.keepsOrder) for (const fd of [this.fd, this.indexFd]) this.disk.sync(fd)
-    this.closeFiles()
+    this.close()
     this.openSegment(this.next)
     const snapshot = this.tracking.snapshot(this.first())
     if (snapshot.length > 0) this.writeTracking(ChunkType.trackingSnapshot, snapshot, now)
@@ -454,7 +450,7 @@ export class StreamWriter {
     this.indexFd = disk.open(indexPath(folder, base), true)
   }
 
-  private closeFiles(): void {
+  close(): void {
     if (this.fd >= 0) this.disk.close(this.fd)
     if (this.indexFd >= 0) this.disk.close(this.indexFd)
     this.fd = -1
