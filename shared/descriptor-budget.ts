@@ -22,6 +22,13 @@ export interface DescriptorBudget {
   readonly openStreamsMax: number
   /** So many of them may have scarce or reserved descriptors. */
   readonly scarceStreamsMax: number
+  /** In a cluster: the HTTP clients that wait to be forwarded, and those that wait for a 503 instead. */
+  readonly waitingForwardsMax: number
+  readonly turnedAwayMax: number
+  /** The forwarded HTTP clients without a login. Each takes three descriptors of the leader. */
+  readonly forwardedStrangersMax: number
+  /** The files that each replica keeps open. */
+  readonly replicaFilesMax: number
 }
 
 export function budgetFor(limit: number): DescriptorBudget {
@@ -36,6 +43,10 @@ export function budgetFor(limit: number): DescriptorBudget {
     httpClientsMax: clientsMax + Math.floor((reserve * 5) / 8),
     openStreamsMax: limit / 4,
     scarceStreamsMax: Math.ceil(reserve / 16),
+    waitingForwardsMax: Math.min(4096, Math.ceil(limit / 8)),
+    turnedAwayMax: Math.min(512, Math.ceil(limit / 64)),
+    forwardedStrangersMax: Math.min(2048, Math.ceil(limit / 8)),
+    replicaFilesMax: Math.min(256, limit / 16),
   }
 }
 
@@ -81,10 +92,17 @@ export function openForConsumer(fs: FileSystem, path: string): number {
 
 const refusalLines = new TokenBucket(1, 10_000)
 
-export function logDescriptorRefusal(log: Log): void {
-  if (!refusalLines.take(performance.now())) return
-  log.warn('new connections are refused, since the node is near its limit of open files', {
-    code: 'open_files_limit',
-    limit: budget.limit,
-  })
+/** Whether a new client has to be refused, since it has got a reserved descriptor. That is logged now and then. */
+export function refusesClient(
+  { clientsMax, httpClientsMax, limit }: DescriptorBudget,
+  fd: number,
+  isHttp: boolean,
+  log: Log,
+): boolean {
+  if (fd < (isHttp ? httpClientsMax : clientsMax)) return false
+  if (refusalLines.take(performance.now())) {
+    const text = 'new connections are refused, since the node is near its limit of open files'
+    log.warn(text, { code: 'open_files_limit', limit })
+  }
+  return true
 }

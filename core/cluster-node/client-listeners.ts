@@ -10,16 +10,12 @@ import type { ListenerRow } from '../../shared/config/services.ts'
 import { listenerHost, serviceListeners } from '../../shared/config/services.ts'
 import type { ListenerAddress } from '../../shared/config/setting.ts'
 import { Crowd } from '../../shared/crowd.ts'
-import {
-  descriptorBudget,
-  descriptorOf,
-  logDescriptorRefusal,
-} from '../../shared/descriptor-budget.ts'
+import { descriptorBudget, descriptorOf, refusesClient } from '../../shared/descriptor-budget.ts'
 import type { ListeningAddress } from '../../shared/listening-address.ts'
 import { listeningLine } from '../../shared/listening-address.ts'
 import type { Log } from '../../shared/log.ts'
 import { TokenBucket } from '../../shared/token-bucket.ts'
-import { ForwardQueue, waitingMax } from './forward-queue.ts'
+import { ForwardQueue } from './forward-queue.ts'
 
 export interface ListenerParts {
   readonly config: Config
@@ -93,10 +89,8 @@ export class ClientListeners {
     const server = createServer(options, (socket) => {
       socket.on('error', () => {})
       if (!isHttp(row)) return void socket.destroy()
-      if (descriptorOf(socket) >= descriptorBudget(readFileSync).httpClientsMax) {
-        logDescriptorRefusal(log)
-        return void socket.destroy()
-      }
+      const budget = descriptorBudget(readFileSync)
+      if (refusesClient(budget, descriptorOf(socket), true, log)) return void socket.destroy()
       const peer = socket.remoteAddress ?? ''
       if (!limit.admit(socket, peer)) return this.refuse(socket, peer)
       const since = performance.now()
@@ -105,7 +99,7 @@ export class ClientListeners {
         .catch(({ message }: Error) => {
           if (row.tls || socket.destroyed) return void socket.destroy()
           answerUnavailable(socket, message)
-          this.turnedAway.add(socket, peer, waitingMax() / 8)?.destroy()
+          this.turnedAway.add(socket, peer, budget.turnedAwayMax)?.destroy()
         })
     })
     // `start` reports a failure to listen. Later only accept() can fail, and the listener goes on.

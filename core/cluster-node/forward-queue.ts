@@ -9,11 +9,6 @@ export const forwardsAtOnce = 4
 /** A client that takes longer waits for a leader, which costs nothing, so the next one may begin. */
 export const turnMsMax = 250
 
-/** Each client that waits has a file descriptor. */
-export function waitingMax(): number {
-  return Math.min(4096, Math.ceil(descriptorBudget(readFileSync).limit / 8))
-}
-
 interface Waiting {
   readonly begin: () => void
   readonly refuse: (error: Error) => void
@@ -46,7 +41,7 @@ export class ForwardQueue {
     const own = this.byAddress.get(address) ?? []
     this.byAddress.set(address, own)
     own.push(client)
-    if (this.waiting < waitingMax()) return void this.waiting++
+    if (this.waiting < descriptorBudget(readFileSync).waitingForwardsMax) return void this.waiting++
     let longest = own
     for (const each of this.byAddress.values()) if (each.length > longest.length) longest = each
     longest.pop()?.refuse(new Error('too many clients connect at once'))

@@ -10,10 +10,6 @@ import { exists, isOutOfDescriptors } from '../store/files/disk.ts'
 import type { FileOp } from './file-op.ts'
 import { FileOpKind } from './file-op.ts'
 
-function openFilesMax(): number {
-  return Math.min(256, descriptorBudget(readFileSync).limit / 16)
-}
-
 export class FileTree {
   private readonly disk: Disk
   private readonly folder: string
@@ -150,7 +146,7 @@ export class FileTree {
   private descriptor(path: string): number {
     const known = this.openFiles.get(path)
     if (known !== undefined) return known
-    if (this.openFiles.size >= openFilesMax()) {
+    if (this.openFiles.size >= descriptorBudget(readFileSync).replicaFilesMax) {
       for (const file of this.openFiles.keys()) {
         const folder = dirname(file)
         this.evicted.set(folder, (this.evicted.get(folder) ?? new Set<string>()).add(file))

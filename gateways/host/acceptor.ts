@@ -14,7 +14,7 @@ import { plainAddress, remoteAddressOf } from '../../shared/addresses.ts'
 import type { ForwardTarget } from '../../shared/cluster.ts'
 import type { Log } from '../../shared/log.ts'
 import type { Pace } from './admission.ts'
-import { atOnce, paceAccepts } from './admission.ts'
+import { atOnce, guardAccepts } from './admission.ts'
 import { alternativeName, certificateUser, distinguishedName } from './certificate.ts'
 import { awaitClientHello } from './client-hello.ts'
 import { forwardingServer, inheritOrigin } from './forwarded-listener.ts'
@@ -132,7 +132,7 @@ async function openServers(
       const listener = await (plan.forwarded
         ? listenForwarded(server, plan, host, log)
         : listen(server, plan, host))
-      paceAccepts(server, pace, log, isHttp)
+      guardAccepts(server, pace, log, isHttp)
       opened.push({ ...listener, reloadTls: () => tls?.reload() })
     }
   } catch (error) {
@@ -224,7 +224,7 @@ async function listenForwarded(
     { ...plan, port: 0, backlog: 4096, shared: false },
     '127.0.0.1',
   )
-  paceAccepts(front, atOnce, log, true)
+  guardAccepts(front, atOnce, log, true)
   return {
     ...listener,
     plan,

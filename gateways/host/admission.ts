@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs'
 import type { Server } from 'node:net'
-import { descriptorBudget, logDescriptorRefusal } from '../../shared/descriptor-budget.ts'
+import { descriptorBudget, refusesClient } from '../../shared/descriptor-budget.ts'
 import type { Log } from '../../shared/log.ts'
 import type { StepKind } from './slice-scheduler.ts'
 
@@ -25,7 +25,7 @@ const waitingAcceptsMax = 8192
  *
  * A connection does not wait with a scarce file descriptor, and is refused if it has got a reserved one.
  */
-export function paceAccepts(server: Server, pace: Pace, log: Log, isHttp = false): void {
+export function guardAccepts(server: Server, pace: Pace, log: Log, isHttp = false): void {
   const handle = (server as { _handle?: ListeningHandle | null })._handle
   const setUp = handle?.onconnection?.bind(handle)
   if (!handle || setUp === undefined) return
@@ -33,10 +33,7 @@ export function paceAccepts(server: Server, pace: Pace, log: Log, isHttp = false
   handle.onconnection = (status, client) => {
     if (client === undefined) return setUp(status, client)
     const budget = descriptorBudget(readFileSync)
-    if (client.fd >= (isHttp ? budget.httpClientsMax : budget.clientsMax)) {
-      logDescriptorRefusal(log)
-      return client.close()
-    }
+    if (refusesClient(budget, client.fd, isHttp, log)) return client.close()
     if (waiting === waitingAcceptsMax || client.fd >= budget.scarceFrom)
       return setUp(status, client)
     waiting++

@@ -10,21 +10,18 @@ import type { Log } from '../../shared/log.ts'
 import { scarceStrangers } from './scarce-descriptors.ts'
 import { socketBelow } from './strangers.ts'
 
-export function forwardedStrangersMax(): number {
-  return Math.min(2048, Math.ceil(descriptorBudget(readFileSync).limit / 8))
-}
-
 /** Those of all listeners. */
 const strangers = new Crowd<Socket>()
 
 /** If there are too many now, this closes the oldest of the address with the most. */
 export function addForwardedStranger(socket: Socket, log: Log): void {
   if (socket.destroyed) return
-  const oldest = strangers.add(socket, remoteAddressOf(socket), forwardedStrangersMax())
+  const { forwardedStrangersMax } = descriptorBudget(readFileSync)
+  const oldest = strangers.add(socket, remoteAddressOf(socket), forwardedStrangersMax)
   if (oldest === undefined) return
   log.warn('closing connection', {
     peer: remoteAddressOf(oldest),
-    reason: `the cluster has more than ${forwardedStrangersMax()} HTTP connections without a login`,
+    reason: `the cluster has more than ${forwardedStrangersMax} HTTP connections without a login`,
   })
   oldest.destroy()
 }

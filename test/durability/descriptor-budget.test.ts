@@ -2,9 +2,10 @@
 
 import { connect } from 'node:net'
 import type { ConfirmChannel } from 'amqplib'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import type { Broker } from '../support/broker.ts'
 import { printed } from '../support/broker.ts'
+import { makeCertificates } from '../support/certificates.ts'
 import { Clients } from '../support/clients.ts'
 import { expectServed } from '../support/http-socket.ts'
 import { floodAddress, openIdleSockets } from '../support/idle-sockets.ts'
@@ -21,10 +22,24 @@ async function get(broker: Broker, path: string): Promise<string> {
   return (await fetch(url, { headers })).text()
 }
 
-async function start(): Promise<[Broker, ConfirmChannel]> {
+const floodedListeners = ['amqp', 'amqp/ssl', 'http', 'http/web-mqtt'] as const
+type Flooded = (typeof floodedListeners)[number]
+
+function tlsSettings(): string[] {
+  const { serverCertFile, serverKeyFile, remove } = makeCertificates('guest')
+  onTestFinished(remove)
+  return [`ssl_options.certfile=${serverCertFile}`, `ssl_options.keyfile=${serverKeyFile}`]
+}
+
+async function start(flooded?: Flooded): Promise<[Broker, ConfirmChannel]> {
   const broker = await data.start({
-    listen: ['http'],
-    settings: ['handshake_timeout=120s', 'management.tcp.request_timeout=120s', 'shards=1'],
+    listen: flooded === 'http/web-mqtt' || flooded === 'amqp/ssl' ? ['http', flooded] : ['http'],
+    settings: [
+      'handshake_timeout=120s',
+      'management.tcp.request_timeout=120s',
+      'shards=1',
+      ...(flooded === 'amqp/ssl' ? tlsSettings() : []),
+    ],
   })
   limitOpenFiles(broker, limit)
   const clients = new Clients(broker)
@@ -44,8 +59,8 @@ async function fill(channel: ConfirmChannel, names: readonly string[], rounds = 
 const namesOf = (length: number): string[] => Array.from({ length }, (_, index) => `s${index}`)
 
 describe.runIf(hasPrlimit)(`with ulimit -n ${limit}`, { timeout: 90_000 }, () => {
-  test.each(['amqp', 'http'] as const)('users get in during a flood of %s', async (protocol) => {
-    const [broker, channel] = await start()
+  test.each(floodedListeners)('users get in during a flood of %s', async (protocol) => {
+    const [broker, channel] = await start(protocol)
     const closed = await openIdleSockets(broker.portOf(protocol), limit + 50)
     await expect.poll(closed, patience).toBeGreaterThan(50)
     await printed(broker, 'connections without a login are closed')

@@ -1,6 +1,6 @@
 // In a cluster, the leader limits the HTTP connections without a login (gateways/host/forwarded-strangers.ts).
 
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -8,9 +8,11 @@ import { join } from 'node:path'
 import { connect as connectTls } from 'node:tls'
 import { expect, onTestFinished, test } from 'vitest'
 import { writeSelfSigned } from '../../../core/cli/self-signed.ts'
-import { forwardedStrangersMax } from '../../../gateways/host/forwarded-strangers.ts'
+import { descriptorBudget } from '../../../shared/descriptor-budget.ts'
 import { printed, startWarren, throughCluster } from '../../support/broker.ts'
 import { expectServed } from '../../support/http-socket.ts'
+
+const { forwardedStrangersMax } = descriptorBudget(readFileSync)
 
 test.runIf(throughCluster)(
   'users of HTTP and HTTPS keep their connections in a crowd',
@@ -40,14 +42,14 @@ test.runIf(throughCluster)(
     for (const user of users) await expectServed(user)
     const filesBefore = filesOfLeader()
     const surplus = 200
-    const crowd = Array.from({ length: forwardedStrangersMax() + surplus }, dial)
+    const crowd = Array.from({ length: forwardedStrangersMax + surplus }, dial)
     await expect
       .poll(() => crowd.filter(({ readableEnded }) => readableEnded).length, { timeout: 60_000 })
       .toBe(surplus)
     await printed(broker, 'HTTP connections without a login')
     await expect
       .poll(() => filesOfLeader() - filesBefore, { timeout: 5000 })
-      .toBeLessThan(3 * forwardedStrangersMax() + surplus)
+      .toBeLessThan(3 * forwardedStrangersMax + surplus)
     users.push(dial())
     for (const user of users) await expectServed(user)
     for (const socket of [...users, ...crowd]) socket.destroy()

@@ -1,16 +1,19 @@
+import { readFileSync } from 'node:fs'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import {
   ForwardQueue,
   forwardsAtOnce,
   turnMsMax,
-  waitingMax,
 } from '../../../core/cluster-node/forward-queue.ts'
+import { descriptorBudget } from '../../../shared/descriptor-budget.ts'
+
+const { waitingForwardsMax } = descriptorBudget(readFileSync)
 
 test('a flood from one address neither delays nor displaces the client of another', async () => {
   const queue = new ForwardQueue()
   for (let round = 0; round < 2; round++) {
     const begun: string[] = []
-    const addresses = [...new Array(forwardsAtOnce + waitingMax()).fill('flood'), 'probe']
+    const addresses = [...new Array(forwardsAtOnce + waitingForwardsMax).fill('flood'), 'probe']
     const runs = addresses.map((address) =>
       queue.run(address, async () => void begun.push(address)),
     )

@@ -1,12 +1,15 @@
 import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
 import { Socket } from 'node:net'
 import { expect, test } from 'vitest'
 import {
   addForwardedStranger,
-  forwardedStrangersMax,
   onRequestAuthenticated,
 } from '../../../gateways/host/forwarded-strangers.ts'
+import { descriptorBudget } from '../../../shared/descriptor-budget.ts'
 import { createLog } from '../../../shared/log.ts'
+
+const { forwardedStrangersMax } = descriptorBudget(readFileSync)
 
 test('a crowd loses its oldest connection, while users and other addresses keep theirs', async () => {
   const lines: string[] = []
@@ -19,11 +22,7 @@ test('a crowd loses its oldest connection, while users and other addresses keep 
   const [user, healthCheck] = [add(), add('192.0.2.2')]
   onRequestAuthenticated(user)
   await once(add('192.0.2.3').destroy(), 'close')
-  const sockets = [
-    user,
-    healthCheck,
-    ...Array.from({ length: forwardedStrangersMax() }, () => add()),
-  ]
+  const sockets = [user, healthCheck, ...Array.from({ length: forwardedStrangersMax }, () => add())]
   expect(sockets.flatMap(({ destroyed }, index) => (destroyed ? index : []))).toEqual([2])
   expect(lines).toEqual(['closing connection'])
   for (const socket of sockets) socket.destroy()

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net'
 import { connect, createServer } from 'node:net'
 import { setImmediate as nextRound } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
-import { paceAccepts } from '../../../gateways/host/admission.ts'
+import { guardAccepts } from '../../../gateways/host/admission.ts'
 import { BlockPool } from '../../../gateways/host/block-pool.ts'
 import { BusyPoll } from '../../../gateways/host/busy-poll.ts'
 import type { ConnectionOwner } from '../../../gateways/host/connection.ts'
@@ -224,7 +224,7 @@ test('a connection is set up in its turn, or closed if the listener is gone by t
   const waiting: (() => void)[] = []
   const server = createServer((socket) => socket.end('hello')).listen(0, '127.0.0.1')
   await once(server, 'listening')
-  paceAccepts(
+  guardAccepts(
     server,
     (_, setUp) => waiting.push(setUp),
     createLog(() => {}),
