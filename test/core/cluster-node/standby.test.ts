@@ -77,7 +77,8 @@ test('a leader that is late again and again costs one standby', () => {
   expect(terminate).toHaveBeenCalledOnce()
 })
 
-const withStandby = { 'cluster.standby': true, 'cluster.leaders': 3 }
+const withStandby = { 'cluster.standby': true, 'cluster.leaders': 1 }
+const withThreeLeaders = { ...withStandby, 'cluster.leaders': 3 }
 
 test('a follower keeps a standby, and activates it when it is named as the successor', () => {
   const changes = {}
@@ -158,13 +159,13 @@ test.each([
 })
 
 test('only the group of the registry has a standby', () => {
-  const { createBroker, follow } = nodeOf('b', withStandby, {}, 1)
+  const { createBroker, follow } = nodeOf('b', withThreeLeaders, {}, 1)
   follow(0, 10_000)
   expect(createBroker).not.toHaveBeenCalled()
 })
 
 test('a standby ends near the memory watermark, and comes back only far below it', () => {
-  const { createBroker, follow, memory, terminate } = nodeOf('b', withStandby)
+  const { createBroker, follow, memory, terminate } = nodeOf('b', withThreeLeaders)
   follow(0, 4000)
   memory.memoryUsed = 85
   follow(4000, 5000)
@@ -179,7 +180,7 @@ test('a standby ends near the memory watermark, and comes back only far below it
 })
 
 test.each([
-  ['it is about to lead', {}, { successor: 'b' }],
+  ['it is about to lead', withThreeLeaders, { successor: 'b' }],
   ['there is only one leader', { 'cluster.leaders': 1 }, {}],
 ])('a standby stays near the memory watermark if %s', (_, config, changes) => {
   const { createBroker, follow, memory, terminate } = nodeOf(

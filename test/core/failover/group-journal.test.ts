@@ -67,14 +67,17 @@ test('the ring of each shard with a consumer says where the deliveries of the ol
   )
 })
 
-test('a new leader is restored only when the new registry has checked the connections', () => {
-  const { groupOf, attach } = twoGroups()
+test('a new leader hears of connections only when the new registry has checked them', () => {
+  const { groupOf, gateway, attach, leaders } = twoGroups()
+  // With such a queue, the connection is restored on every shard.
+  gateway(0, { op: 'queueDeclare', connection: 1, autoDelete: true }, 2)
+  leaders[0].answer()
   groupOf(0).setServing(false)
   groupOf(0).toLeader.take()
   const other = attach(1)
   const registry = attach(0)
   expect([other.answer(), registry.answer()]).toEqual([[], ['openConnection']])
-  expect(other.answer()).toEqual(['restored'])
+  expect(other.answer()).toEqual(['openConnection', 'restored'])
 })
 
 test('publishers stay blocked while any leader has an alarm', () => {
