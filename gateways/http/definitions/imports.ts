@@ -4,6 +4,7 @@
 import type { CommandAnswer, CommandName, CommandOf } from '../../../shared/bus/commands.ts'
 import type { ImportStep } from '../../../shared/definitions/import.ts'
 import { importSteps, runSteps } from '../../../shared/definitions/import.ts'
+import type { Plan } from '../../../shared/definitions/plan.ts'
 import { logWarnings, warningsMax } from '../../../shared/definitions/warnings.ts'
 import type { Api } from '../api.ts'
 import { ApiError, badRequest } from '../api-error.ts'
@@ -14,13 +15,13 @@ import type { UploadPlan } from './upload-plan.ts'
 /** How many imports are remembered. */
 const importsMax = 20
 
-/** One import. It begins when it is made. */
+/** One import. It begins when it is made. It does not keep its plan afterwards, which is large and has secrets. */
 export class Import {
   readonly id: number
   /** Resolves when it has ended, whether all is done or not. */
   readonly end: Promise<void>
   private readonly api: Api
-  private readonly asked: ImportRequest
+  private readonly asked: Omit<ImportRequest, 'plan'>
   private readonly startedAt: number
   private readonly total: number
   private endedAt: number | undefined
@@ -32,8 +33,8 @@ export class Import {
   /** Why it has ended before everything was done. */
   error: ApiError | undefined
 
-  constructor(api: Api, id: number, asked: ImportRequest) {
-    const { missing, deletions } = asked.plan.plan
+  constructor(api: Api, id: number, { plan: { plan, warnings }, ...asked }: ImportRequest) {
+    const { missing, deletions } = plan
     this.id = id
     this.api = api
     this.asked = asked
@@ -45,9 +46,9 @@ export class Import {
     this.done = 0
     this.isCancelled = false
     this.isLogged = false
-    this.warnings = asked.plan.warnings
+    this.warnings = warnings
     this.error = undefined
-    this.end = this.run()
+    this.end = this.run(plan)
   }
 
   get isRunning(): boolean {
@@ -108,10 +109,10 @@ export class Import {
     }
   }
 
-  private async run(): Promise<void> {
+  private async run(plan: Plan): Promise<void> {
     const { host } = this.api
     const result = await runSteps(
-      this.steps(),
+      this.steps(plan),
       (command) => this.send(command),
       (done) => {
         this.done = done
@@ -128,6 +129,7 @@ export class Import {
     }
     this.endedAt = host.wall()
     this.log()
+    this.warnings = this.warnings.slice(0, warningsMax)
   }
 
   private async send<K extends CommandName>(command: CommandOf<K>): Promise<CommandAnswer<K>> {
@@ -143,8 +145,7 @@ export class Import {
     })
   }
 
-  private *steps(): Generator<ImportStep> {
-    const { missing, deletions } = this.asked.plan.plan
+  private *steps({ missing, deletions }: Plan): Generator<ImportStep> {
     for (const steps of [importSteps(missing), deletions]) {
       for (const step of steps) {
         if (this.isCancelled) return

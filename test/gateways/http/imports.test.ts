@@ -1,4 +1,4 @@
-// What an import of definitions waits for.
+// What an import of definitions waits for, and what it keeps.
 
 import { expect, test } from 'vitest'
 import type { Api } from '../../../gateways/http/api.ts'
@@ -7,7 +7,8 @@ import { planImport } from '../../../shared/definitions/plan.ts'
 import { readDefinitions } from '../../../shared/definitions/reader.ts'
 import { finish } from '../../../shared/gradual.ts'
 
-test('pruned links are stopped before what they publish to is deleted', async () => {
+/** Starts an import that deletes a shovel and a queue. */
+function startPruning() {
   const answered: string[] = []
   const command = ({ op }: { op: string }, answer: (reply: object) => void): void => {
     answered.push(op)
@@ -28,11 +29,26 @@ test('pruned links are stopped before what they publish to is deleted', async ()
   })
   const file = readDefinitions({ parameters: [], queues: [] })
   const plan = finish(planImport(file, definitions, { prune: true, keepUser: '' }))
-  await new Imports({ host } as unknown as Api).start({
+  const started = new Imports({ host } as unknown as Api).start({
     plan: { plan, warnings: [] },
     user: '',
     address: '',
     vhost: undefined,
-  }).end
+  })
+  return { answered, started, plan: new WeakRef(plan.deletions) }
+}
+
+test('an import that has ended does not keep its plan in memory', async () => {
+  const { plan, started } = startPruning()
+  await started.end
+  await new Promise(setImmediate)
+  globalThis.gc?.()
+  expect(plan.deref()).toBeUndefined()
+  expect(started.toJson()).toMatchObject({ done: 2, left: 0 })
+})
+
+test('pruned links are stopped before what they publish to is deleted', async () => {
+  const { answered, started } = startPruning()
+  await started.end
   expect(answered).toEqual(['clearParameter', 'askGateways', 'deleteDeclared'])
 })
