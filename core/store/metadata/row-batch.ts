@@ -4,6 +4,9 @@
 //   key size (u32) | value size (u32; removed rows: 0xffffffff) | key | value     ... and the next
 
 const headBytes = 8
+const firstBytes = 1024
+/** A larger buffer is not used again, or one huge transaction would take its memory for good. */
+const keptBytesMax = 1024 * 1024
 const removed = 0xffffffff
 
 /** Gathers rows that are written in one transaction. */
@@ -12,7 +15,7 @@ export class RowBatch {
   private bytes: Uint8Array<ArrayBuffer>
 
   constructor() {
-    this.bytes = new Uint8Array(1024)
+    this.bytes = new Uint8Array(firstBytes)
     this.size = 0
   }
 
@@ -32,6 +35,7 @@ export class RowBatch {
   take(): Uint8Array<ArrayBuffer> {
     const taken = this.bytes.slice(0, this.size)
     this.size = 0
+    if (this.bytes.length > keptBytesMax) this.bytes = new Uint8Array(firstBytes)
     return taken
   }
 
