@@ -19,7 +19,7 @@ export class PacketDecoder {
   sizeMax: number
   /** The version from CONNECT, which decides how later packets are read. */
   version: Version
-  /** The last packet lies here. All positions below point into this memory. */
+  /** The last packet lies here until `next` is called again. All positions below point into this memory. */
   bytes: Buffer
   /** The whole packet. */
   packetAt: number
@@ -186,14 +186,15 @@ export class PacketDecoder {
     return -1
   }
 
+  /** Keeps only the unread rest of the chunk, or an idle client would cost as much memory as its last packet. */
   private keepPart(): number {
-    const size = this.end - this.at
-    if (size === 0) return 0
+    const { chunk, at, end } = this
+    this.push(noBytes)
+    this.bytes = noBytes
     this.part = noBytes
-    this.grow(size)
-    this.chunk.copy(this.part, 0, this.at, this.end)
-    this.partSize = size
-    this.at = this.end
+    if (at === end) return 0
+    this.grow(end - at)
+    this.partSize = chunk.copy(this.part, 0, at, end)
     return this.partTotal() > this.sizeMax ? this.tooLarge(this.partTotal()) : 0
   }
 

@@ -96,11 +96,7 @@ export class FrameDecoder {
     const { chunk } = this
     const end = chunk.length
     while (this.at < end && isFiller(chunk[this.at] as number)) this.at++
-    if (this.at === end) {
-      this.chunk = noBytes
-      this.at = 0
-      return FrameKind.needMore
-    }
+    if (this.at === end) return this.endChunk()
     if (this.remembered.length > 0 && this.isRepeat()) return FrameKind.repeat
     const parsed = frame.parse(chunk, this.at, end, this.trim)
     if (parsed === Parsed.whole) {
@@ -110,7 +106,13 @@ export class FrameDecoder {
     }
     this.checkSize(parsed, end - this.at)
     this.partial.begin(chunk, this.at, end, parsed, frame.missing)
+    return this.endChunk()
+  }
+
+  /** The chunk of a WebSocket is as large as its message, so an idle client must not keep it in memory. */
+  private endChunk(): FrameKind {
     this.chunk = noBytes
+    this.body = noBytes
     this.at = 0
     return FrameKind.needMore
   }

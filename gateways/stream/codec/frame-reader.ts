@@ -163,6 +163,11 @@ export class FieldReader {
     this.end = end
   }
 
+  /** Lets go of the frame, which may be large. */
+  clear(): void {
+    this.set(nothing, 0, 0)
+  }
+
   u8(): number {
     return viewOf(this.bytes).getUint8(this.take(1))
   }

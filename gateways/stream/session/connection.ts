@@ -209,7 +209,7 @@ export class StreamConnection implements Session, HandshakeOwner {
       while (bus.waits === 0 && !this.leaving && this.phase !== 'ended') {
         if (this.publishers.isFull()) return
         const found = this.reader.next()
-        if (found === 'none') return
+        if (found === 'none') return this.fields.clear()
         if (found === 'large') return this.onLarge()
         this.onFrame()
       }

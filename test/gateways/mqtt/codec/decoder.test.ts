@@ -388,3 +388,24 @@ describe('malformed', () => {
     }
   })
 })
+
+test.each([
+  ['in one chunk', 0, []],
+  ['in two chunks', 100, []],
+  ['with the first byte of the next', 0, [0xc0]],
+])('a large packet that came %s is not kept in memory', async (_, cut, tail) => {
+  const decoder = new PacketDecoder(1_000_000)
+  const read = (): WeakRef<object> => {
+    const packet = generate({ cmd: 'publish', topic: 't', payload: 'x'.repeat(99_000) } as Packet)
+    decoder.push(packet.subarray(0, cut))
+    decoder.next()
+    decoder.push(Buffer.concat([packet.subarray(cut), Buffer.from(tail)]))
+    expect(decoder.next()).toBe(PacketType.publish)
+    return new WeakRef(decoder.bytes)
+  }
+  const memory = read()
+  expect(decoder.next()).toBe(0)
+  await new Promise(setImmediate)
+  globalThis.gc?.()
+  expect([memory.deref()?.constructor, decoder.unfinished()]).toEqual([undefined, false])
+})
