@@ -8,7 +8,7 @@
 //   persistent and can't be moved to disk while their neighbours are.
 
 import { EntryFlag } from '../../shared/bus/wire.ts'
-import { noInts } from '../../shared/bytes/empty.ts'
+import { idleCapacityMax, noInts } from '../../shared/bytes/empty.ts'
 import type { SizedSpan } from '../log/log.ts'
 import { levelOf } from '../log/log.ts'
 import type { MessageTable } from '../message/message-table.ts'
@@ -114,6 +114,7 @@ export class ReadyList implements WaitingList {
     this.count--
     if (++this.base > this.deliveredTo) this.deliveredTo = this.base
     if (this.holes > 0) this.skipHoles()
+    if (this.count === 0 && this.ring.length > idleCapacityMax) this.dropRing()
     return true
   }
 
@@ -142,6 +143,10 @@ export class ReadyList implements WaitingList {
     else this.each(0, this.count, (_, position) => cleared.addPositions(position, 1))
     cleared.addRows(this.ring, this.head, this.count)
     this.base += this.count
+    this.dropRing()
+  }
+
+  private dropRing(): void {
     this.ring = noInts
     this.head = 0
     this.count = 0

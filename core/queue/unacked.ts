@@ -3,7 +3,7 @@
 // When it is full, the settled ones are squeezed out. So a delivery that is held for long costs
 // one row, however many come after it.
 
-import { noDoubles, noInts } from '../../shared/bytes/empty.ts'
+import { idleCapacityMax, noDoubles, noInts } from '../../shared/bytes/empty.ts'
 
 /** V8 keeps typed arrays of up to 64 bytes in its heap, which is much cheaper. */
 const firstCapacity = 8
@@ -85,13 +85,16 @@ export class Unacked {
   }
 
   // HOT: once per settled delivery
-  /** Marks a slot as settled. */
+  /** Marks a slot as settled. Its columns cannot be read afterwards. */
   clear(slot: number): void {
     this.rows[slot] = -1
     while (this.used > 0 && (this.rows[this.head] as number) < 0) {
       this.head = (this.head + 1) & this.mask
       this.used--
     }
+    if (this.used > 0 || this.mask < idleCapacityMax) return
+    this.allocate(firstCapacity)
+    this.head = 0
   }
 
   /** The slots of all unsettled deliveries, the oldest first. They may be cleared meanwhile. */

@@ -79,13 +79,14 @@ function settleSlot(state: ShardState, channel: ShardChannel, slot: number, outc
   const holder = state.holders.get(unacked.holders[slot] as number)
   const row = unacked.rows[slot] as number
   const position = unacked.positions[slot] as number
+  const deliveredAt = unacked.times[slot] as number
   if (unacked.isOutOfIds)
     timeOut(state, channel, Math.round(state.clock.now - unacked.oldestTime()))
   unacked.clear(slot)
   if (holder === undefined) return
   if (outcome === Outcome.complete && --state.latencies.acknowledgements.left === 0) {
     const { deleted, id } = holder.queue as Queue
-    state.latencies.acknowledged(deleted ? -1 : id, unacked.times[slot] as number)
+    state.latencies.acknowledged(deleted ? -1 : id, deliveredAt)
   }
   holder.queue.settled(holder, row, position, outcome)
   if (holder instanceof Consumer) (holder.queue as Queue).afterSettle(holder)

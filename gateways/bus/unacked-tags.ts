@@ -5,7 +5,7 @@
 // leave holes. These are removed before the table grows, so its size follows the number of tags in
 // it and not the distance between the first and the last.
 
-import { noDoubles, noInts } from '../../shared/bytes/empty.ts'
+import { idleCapacityMax, noDoubles, noInts } from '../../shared/bytes/empty.ts'
 
 const firstCapacity = 16
 const hole = -1
@@ -145,6 +145,7 @@ export class UnackedTags {
       this.size--
     }
     while (this.size > 0 && this.origins[(this.head + this.size - 1) & mask] === hole) this.size--
+    if (this.size === 0 && mask >= idleCapacityMax) this.resize(firstCapacity)
   }
 
   // The position of a tag, counted from the head, or -1. Tags rise by at least one per entry, so an
@@ -172,8 +173,13 @@ export class UnackedTags {
 
   private makeRoom(): void {
     const old = this.tags.length
-    const capacity =
-      old === 0 ? firstCapacity : this.live * 2 <= old && old > firstCapacity ? old : old * 2
+    this.resize(
+      old === 0 ? firstCapacity : this.live * 2 <= old && old > firstCapacity ? old : old * 2,
+    )
+  }
+
+  private resize(capacity: number): void {
+    const old = this.tags.length
     const tags = new Float64Array(capacity)
     const origins = new Int32Array(capacity)
     const ids = new Int32Array(capacity)

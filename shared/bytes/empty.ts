@@ -4,3 +4,6 @@
 export const noBytes: Uint8Array = new Uint8Array(0)
 export const noInts: Int32Array = new Int32Array(0)
 export const noDoubles: Float64Array = new Float64Array(0)
+
+/** A table with room for more entries gives its memory back when it gets empty. Smaller ones would regrow too often. */
+export const idleCapacityMax = 8192

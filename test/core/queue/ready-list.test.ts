@@ -132,3 +132,12 @@ test('returned messages are found and taken out without a pass over all for each
   expect(steps).toBe(count)
   expect(list.size()).toBe(count / 2)
 })
+
+test('a long list frees its ring when it gets empty, and goes on with the next position', () => {
+  const list = new ReadyList()
+  for (let row = 0; row < 10_001; row++) list.push(row)
+  while (list.take());
+  expect([list.takenRow, list['ring'].length]).toEqual([10_000, 0])
+  list.push(7)
+  expect([list.take(), list.takenRow, list.takenPosition]).toEqual([true, 7, 10_001])
+})

@@ -110,3 +110,19 @@ test.each([1, 2 ** 31 - 5000, -5000])(
     expect(held.filter((id) => settle(unacked, (id + 1) | 0))).toEqual([])
   },
 )
+
+test('a large table shrinks when all is settled, and can be used again', () => {
+  const unacked = new Unacked()
+  const rows = Array.from({ length: 10_001 }, (_, row) => row)
+  for (let round = 0; round < 2; round++) {
+    for (const row of rows) unacked.push(row, 0, 0)
+    expect(unacked.rows[unacked.oldestUpTo(unacked.next)]).toBe(0)
+    const settled: unknown[] = []
+    for (const slot of unacked.slots()) {
+      settled.push(unacked.rows[slot])
+      unacked.clear(slot)
+    }
+    expect(settled).toEqual(rows)
+    expect(unacked.rows.length).toBeLessThan(100)
+  }
+})

@@ -103,3 +103,12 @@ function checkEach(
   expect(known).toBe(expected !== undefined)
   expect(seen).toEqual(expected ?? [])
 }
+
+test('a large table shrinks when all is settled, and can be used again', () => {
+  const tags = new UnackedTags()
+  for (let tag = 1; tag <= 10_001; tag++) tags.add(tag, 0, tag, 0)
+  tags.takeAll(() => {})
+  expect(tags.capacity()).toBeLessThan(100)
+  tags.add(10_002, 0, 7, 0)
+  expect([tags.take(10_002), tags.deliveryId]).toEqual([true, 7])
+})
