@@ -5,7 +5,7 @@ import type { Connection, Session } from 'rhea'
 import { connectRhea } from '../support/rhea-client.ts'
 import type { Application, Scenario, Scenarios } from './scenario.ts'
 
-async function connect({ broker }: Application): Promise<Connection> {
+export async function connect({ broker }: Application): Promise<Connection> {
   const connection = connectRhea(broker)
   for (const event of ['error', 'disconnected']) connection.container.on(event, () => {})
   await once(connection, 'connection_open')

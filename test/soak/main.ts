@@ -5,13 +5,20 @@ import { resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { amqp10 } from './amqp10.ts'
 import { amqp091 } from './amqp091.ts'
+import { bursts } from './bursts.ts'
 import { management } from './management.ts'
 import { mqtt } from './mqtt.ts'
-import { soak } from './soak.ts'
+import type { SoakOptions, SoakResult } from './soak.ts'
+import { soak, soakBurst } from './soak.ts'
 import { stomp } from './stomp.ts'
 import { stream } from './stream.ts'
 
-const scenarios = { ...amqp091, ...amqp10, ...mqtt, ...stomp, ...stream, ...management }
+const cyclic = { ...amqp091, ...amqp10, ...mqtt, ...stomp, ...stream, ...management }
+const scenarios: Record<string, (options: SoakOptions) => Promise<SoakResult>> = {}
+for (const [name, each] of Object.entries(cyclic))
+  scenarios[name] = (options) => soak(each, options)
+for (const [name, each] of Object.entries(bursts))
+  scenarios[name] = (options) => soakBurst(each, options)
 
 const { positionals, values } = parseArgs({
   allowPositionals: true,
@@ -30,11 +37,11 @@ The scenarios are: ${Object.keys(scenarios).join(', ')}`)
 }
 if (values.snapshots !== undefined) mkdirSync(values.snapshots, { recursive: true })
 
-for (const [name, scenario] of Object.entries(scenarios)) {
+for (const [name, run] of Object.entries(scenarios)) {
   if (positionals.length > 0 && !positionals.includes(name)) continue
   const since = performance.now()
   try {
-    const { cycles, growing } = await soak(scenario, {
+    const { cycles, growing } = await run({
       cyclesPerRound: Number(values.cycles),
       roundsMax: Number(values.rounds),
       settings: values.set,

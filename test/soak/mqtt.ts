@@ -8,7 +8,7 @@ import { body } from './scenario.ts'
 
 const lasting = { clean: false, properties: { sessionExpiryInterval: 3600 } }
 
-async function connect(
+export async function connect(
   { broker }: Application,
   clientId: string,
   options: IClientOptions = {},
@@ -26,7 +26,7 @@ async function connect(
   return client.on('error', () => {})
 }
 
-const nextMessage = (client: MqttClient): Promise<unknown> =>
+export const nextMessage = (client: MqttClient): Promise<unknown> =>
   new Promise((resolve) => client.once('message', resolve))
 
 async function sendToSelf(

@@ -1,9 +1,11 @@
-// Repeats a cycle until the broker stops growing.
+// Repeats a cycle until the broker stops growing, or waits until it has given back the memory of a burst.
 
+import { setTimeout as sleep } from 'node:timers/promises'
 import { startIdentityProvider } from '../../bench/logins/identity-provider.ts'
 import { httpBackendSettings, startWebService } from '../../bench/logins/web-service.ts'
 import { startWarren } from '../support/broker.ts'
 import { within } from '../support/wait.ts'
+import type { Burst } from './bursts.ts'
 import { Heaps, inspectedNodeOptions } from './heaps.ts'
 import type { Cycle, Scenario } from './scenario.ts'
 import { Application } from './scenario.ts'
@@ -27,15 +29,50 @@ const applications = 16
 const nameLength = 100
 const bytesPerCycleMax = 30
 const roundsMin = 4
+/** Pools of buffers and the code that a burst has loaded stay. */
+const keptBytesMax = 12_000_000
+const burstRestSeconds = 15
 
-export async function soak(scenario: Scenario, options: SoakOptions): Promise<SoakResult> {
+export function soak(scenario: Scenario, options: SoakOptions): Promise<SoakResult> {
+  return withBroker(options, async (startApplication, heaps) => {
+    const cycles: Cycle[] = []
+    for (let i = 0; i < (scenario.applications ?? applications); i++)
+      cycles.push(await scenario(await startApplication(i)))
+    return repeat(cycles, heaps, options)
+  })
+}
+
+/** The burst counts as one cycle. */
+export function soakBurst(burst: Burst, options: SoakOptions): Promise<SoakResult> {
+  return withBroker(options, async (startApplication, heaps) => {
+    const app = await startApplication(0)
+    const before = await heaps.measure()
+    await within('the burst ends', burst(app), 300_000)
+    for (let second = 0; ; second++, await sleep(1000)) {
+      const growing = new Map<string, number>()
+      for (const [thread, bytes] of await heaps.measure()) {
+        const kept = bytes - (before.get(thread) ?? 0)
+        if (kept > keptBytesMax) growing.set(thread, kept)
+      }
+      if (growing.size === 0 || second === burstRestSeconds) return { cycles: 1, growing }
+    }
+  })
+}
+
+async function withBroker(
+  options: SoakOptions,
+  measure: (
+    startApplication: (index: number) => Promise<Application>,
+    heaps: Heaps,
+  ) => Promise<SoakResult>,
+): Promise<SoakResult> {
   const provider = await startIdentityProvider()
   const service = await startWebService((path, { password }) =>
     path !== 'user' || password === 'external' ? 'allow' : 'deny',
   )
   const broker = await startWarren({
     env: { NODE_OPTIONS: inspectedNodeOptions },
-    listen: ['mqtt', 'stomp', 'stream', 'http', 'http/web-mqtt'],
+    listen: ['mqtt', 'stomp', 'stream', 'http', 'http/web-mqtt', 'http/web-stomp'],
     settings: [
       ...['internal', 'oauth2', 'http'].map((name, i) => `auth_backends.${i + 1}=${name}`),
       ...provider.settings,
@@ -47,14 +84,12 @@ export async function soak(scenario: Scenario, options: SoakOptions): Promise<So
   const heaps = new Heaps()
   try {
     await heaps.attach(broker.process?.output() ?? '')
-    const cycles: Cycle[] = []
-    for (let i = 0; i < (scenario.applications ?? applications); i++) {
-      const app = await new Application(`app-${i}`, broker, provider).start()
+    const result = await measure(async (index) => {
+      const app = await new Application(`app-${index}`, broker, provider).start()
       // The first request starts the thread that keeps statistics.
       await app.http('GET', '/overview')
-      cycles.push(await scenario(app))
-    }
-    const result = await repeat(cycles, heaps, options)
+      return app
+    }, heaps)
     if (options.snapshots !== undefined)
       for (const thread of result.growing.keys())
         await heaps.writeSnapshot(thread, `${options.snapshots}-${thread}.heapsnapshot`)
