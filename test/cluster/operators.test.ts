@@ -19,7 +19,7 @@ import { connect as connectTls } from 'node:tls'
 import amqp from 'amqplib'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { readFacts } from '../../core/store/files/node-directory.ts'
-import { startWarren } from '../support/broker.ts'
+import { clusterLeaders, startWarren } from '../support/broker.ts'
 import { amqpOnly, announcedPorts } from '../support/listeners.ts'
 import { main as builtMain, runWarren } from '../support/run-warren.ts'
 import { eventually } from '../support/wait.ts'
@@ -669,7 +669,7 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
     first.start()
     expect(await load.check()).toEqual([])
     expect(cluster.logs().filter((line) => line.includes('copies the data'))).toHaveLength(
-      (3 - count) * Number(process.env['CLUSTER_LEADERS'] ?? 1),
+      (3 - count) * clusterLeaders,
     )
   })
 })

@@ -113,9 +113,9 @@ export function startWarren(options: StartOptions = {}): Promise<Broker> {
 export const throughCluster: boolean = process.env['WARREN_TEST_CLUSTER'] !== undefined
 
 /** With CLUSTER_LEADERS=3, each cluster of a test has so many groups of shards. */
-export const leadersSetting: readonly string[] = process.env['CLUSTER_LEADERS']
-  ? [`cluster.leaders=${process.env['CLUSTER_LEADERS']}`]
-  : []
+export const clusterLeaders: number = Number(process.env['CLUSTER_LEADERS'] ?? 1)
+export const leadersSetting: readonly string[] =
+  clusterLeaders > 1 ? [`cluster.leaders=${clusterLeaders}`] : []
 
 async function startFollower(options: StartOptions): Promise<Broker> {
   const folder = options.dataDir ?? (await mkdtemp(join(tmpdir(), 'warren-test-')))

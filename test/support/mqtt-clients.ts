@@ -10,6 +10,7 @@ import { generate, parser, writeToStream } from 'mqtt-packet'
 import { sessionQueue } from '../../gateways/mqtt/mapping/topic.ts'
 import { placeQueue } from '../../shared/placement.ts'
 import type { Broker } from './broker.ts'
+import { clusterLeaders, throughCluster } from './broker.ts'
 import { eventually, within } from './wait.ts'
 
 // The cache has 65,536 buffers, which every garbage collection of the process would have to visit.
@@ -17,7 +18,12 @@ writeToStream.cacheNumbers = false
 
 /** The brokers that MQTT tests run on. */
 export const mqttProfiles = [
-  { title: '1 shard', shards: 1, settings: ['shards=1'] },
+  // A cluster has at least one shard for each leader.
+  {
+    title: '1 shard',
+    shards: (throughCluster ? clusterLeaders : 1) as number,
+    settings: ['shards=1'],
+  },
   {
     title: '3 shards, process',
     shards: 3,
