@@ -15,12 +15,14 @@ import { loopbackKeyMs, lowFollowers } from '../../shared/cluster.ts'
 import { createLog } from '../../shared/log.ts'
 import { registryGroup } from '../../shared/placement.ts'
 import type { MemberList } from '../cluster/member-list.ts'
+import { PreloadChannel } from '../replica/preload-channel.ts'
+import { preloadFromRegistry } from '../replica/registry-preload.ts'
 import { replaceFile } from '../replica/replicated-disk.ts'
 import { openReplicatedDisk } from '../replica/replicated-storage.ts'
 import { StartSignal } from '../replica/start-signal.ts'
 import { lockDirectory } from '../store/files/directory-lock.ts'
 import { nodeDisk, placeMark } from '../store/files/disk.ts'
-import { shardFolder } from '../store/files/layout.ts'
+import { replicaFiles, rowsFile, shardFolder } from '../store/files/layout.ts'
 import type { DataDirectory } from '../store/files/node-directory.ts'
 import { cleanStop, newFacts } from '../store/files/node-directory.ts'
 import type { Handover } from '../store/files/thread-storage.ts'
@@ -59,6 +61,7 @@ const groups = loaded.config['cluster.leaders']
 setEnvironmentData(replicationKey, replication)
 const disk = openReplicatedDisk(replication)
 const signal = new StartSignal(replication.signal)
+const preload = new AbortController()
 const log = createLog((level, msg, fields) => report({ about: 'log', level, msg, fields }))
 const standIns = new ShardStandIns({
   group,
@@ -124,9 +127,12 @@ async function prepareThreads(facts: ClusterFacts): Promise<void> {
   const shards = Array.from({ length: facts.shards }).filter((_, shard) => !standIns.has(shard))
   const threads = 2 * shards.length + (group === registryGroup ? 1 : 0)
   while (signal.waiters < threads && !signal.isGiven) await delay(5)
-  // The shards of other leaders get the topology from the registry.
-  if (group !== registryGroup) return
+  if (signal.isGiven) return
   signal.beginPreloading()
+  if (group !== registryGroup) {
+    const file = rowsFile(replicaFiles(registryReplica), 'metadata')
+    void preloadFromRegistry(file, new PreloadChannel(replication.channel, signal), preload.signal)
+  }
   while (signal.preloadedShards < shards.length && !signal.isGiven) await delay(5)
   if (!signal.isGiven) log.info('the standby is ready to take over')
 }
@@ -139,6 +145,7 @@ async function takeFiles(handover: Handover): Promise<ClusterFacts> {
   const existed = existsSync(shardFolder(replication.folder, group))
   const facts = readFacts() ?? (group === registryGroup ? createFacts() : await awaitFacts())
   signal.give(handover)
+  preload.abort()
   const { stoppedCleanly } = handover
   reportDirectory(log, { ...directoryWith(facts), existed, stoppedCleanly })
   return facts

@@ -40,8 +40,11 @@ const suspicionPauseMs = 10_000
 const standbyAfterMs = 3000
 /** The wait doubles up to this each time that a standby fails, since the machine may lack threads or memory for long. */
 const standbyAfterMaxMs = 600_000
-/** Of the memory watermark. */
-const standbyMemoryShare = { startsBelow: 0.5, endsAbove: 0.8 }
+/** Of the memory watermark. The standby of the registry's group ends last, since all clients wait for that group. */
+const standbyMemoryShares = {
+  registry: { startsBelow: 0.5, endsAbove: 0.8 },
+  others: { startsBelow: 0.3, endsAbove: 0.6 },
+}
 const maintenanceMs = 1000
 const catchUpFactor = 10
 
@@ -176,17 +179,15 @@ export class Leadership {
     const { group, loaded, log, membership } = this.parts
     const { memoryUsed, memoryLimit = Number.POSITIVE_INFINITY } = process
     const share = loaded.config['cluster.leaders'] > 1 ? memoryUsed / memoryLimit : 0
-    if (share > standbyMemoryShare.endsAbove && this.standby?.isActivated === false) {
+    const { startsBelow, endsAbove } =
+      standbyMemoryShares[group === registryGroup ? 'registry' : 'others']
+    if (share > endsAbove && this.standby?.isActivated === false) {
       log.warn(
         'this node ends its standby since it is near its memory watermark, so a takeover will take longer',
       )
       this.postponeStandby()
     }
-    // The other groups get the topology from the registry, so they would have nothing to preload.
-    const isWanted =
-      loaded.config['cluster.standby'] &&
-      group === registryGroup &&
-      share < standbyMemoryShare.startsBelow
+    const isWanted = loaded.config['cluster.standby'] && share < startsBelow
     const isFollowing =
       inService && problem === undefined && membership.leaderAfter(0, now)?.serving === true
     const isLacking = isWanted && isFollowing && (this.broker ?? this.standby) === undefined

@@ -1,4 +1,4 @@
-// Carries the topology from the metadata thread of a standby to its shards, which take no turns yet and so cannot
+// Carries the topology to the shards of a standby, which take no turns yet and so cannot
 // use their rings. See Preloading in core/store/files/thread-storage.ts.
 
 import type { MessagePort } from 'node:worker_threads'
@@ -8,7 +8,7 @@ import type { Preloading, PreloadSink } from '../store/files/thread-storage.ts'
 import type { StartSignal } from './start-signal.ts'
 
 /** Queues that come and go within this time cost the shards nothing. */
-const pollMs = 200
+export const pollMs = 200
 
 type PreloadMail = Uint8Array | 'clear' | 'caughtUp' | 'end'
 
@@ -16,8 +16,8 @@ export class PreloadChannel implements Preloading {
   private readonly channel: BroadcastChannel
   private readonly signal: StartSignal
 
-  constructor(name: string, signal: StartSignal) {
-    this.channel = new BroadcastChannel(name)
+  constructor(brokerChannel: string, signal: StartSignal) {
+    this.channel = new BroadcastChannel(`${brokerChannel}/topology`)
     this.signal = signal
   }
 
@@ -26,7 +26,7 @@ export class PreloadChannel implements Preloading {
     if (!signal.awaitPreloading()) return false
     let hasMore = true
     while (hasMore && !signal.isGiven) hasMore = step()
-    this.post('caughtUp')
+    this.onCaughtUp()
     while (!signal.isGivenWithin(hasMore ? 0 : pollMs)) hasMore = step()
     return true
   }
@@ -38,6 +38,11 @@ export class PreloadChannel implements Preloading {
   clear(): void {
     this.post('clear')
     collectAllObjects()
+  }
+
+  /** All that was declared when the preloading began has been sent. */
+  onCaughtUp(): void {
+    this.post('caughtUp')
   }
 
   end(): void {

@@ -1,8 +1,8 @@
 // What a thread of the leader loads in order to write (see core/store/files/thread-storage.ts).
 
-import { join } from 'node:path'
 import { BroadcastChannel } from 'node:worker_threads'
 import type { Disk } from '../store/files/disk.ts'
+import { rowsFile } from '../store/files/layout.ts'
 import type { ReplicationStart, ThreadStorage } from '../store/files/thread-storage.ts'
 import { PreloadChannel } from './preload-channel.ts'
 import { replicatedDisk } from './replicated-disk.ts'
@@ -17,9 +17,9 @@ export function openReplicatedStorage(start: ReplicationStart): ThreadStorage {
     disk,
     cluster: {
       scratch: start.scratch,
-      openRows: (name) => new RowFile(disk, join(start.folder, `${name}.rows`)),
+      openRows: (name) => new RowFile(disk, rowsFile(start.folder, name)),
       awaitLead: () => signal.wait(),
-      openPreloading: () => new PreloadChannel(`${start.channel}/topology`, signal),
+      openPreloading: () => new PreloadChannel(start.channel, signal),
     },
   }
 }

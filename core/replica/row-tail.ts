@@ -43,7 +43,7 @@ export class RowTail {
     return isSame ? this.mark : fileStart
   }
 
-  private close(): void {
+  close(): void {
     if (this.file !== undefined) closeSync(this.file.fd)
     this.file = undefined
   }

@@ -7,7 +7,7 @@ import type { RequestParts } from './request-parts.ts'
 export class Recovery {
   private readonly parts: RequestParts
   private readonly storage: ShardStorage
-  private hasBegun = false
+  hasBegun = false
   /** Undefined when the messages are back. */
   private waiting: (() => void)[] | undefined = []
 

@@ -337,8 +337,7 @@ export class RequestHandler {
         return answer({ peer: 'catchUp', ...description, lastId: topology.lastId, seals })
       }
       case 'catchUp':
-        catchUp(topology, op, (change) => this.applyChanges([change]))
-        this.applyChanges([], op.lastId)
+        this.catchUp(op)
         queues.seals.replaceAll(op.seals ?? [])
         return this.recovery.run(() => answer({}))
       case 'outcomeUnknown':
@@ -405,6 +404,19 @@ export class RequestHandler {
   /** Makes the queues of the topology that the shard has preloaded as a standby. */
   adoptTopology(): void {
     for (const effect of this.state.topology.effectsOfAll()) applyEffect(this.parts, effect)
+  }
+
+  private catchUp(op: Extract<PeerOp, { peer: 'catchUp' }>): void {
+    const { topology } = this.state
+    if (this.recovery.hasBegun) {
+      catchUp(topology, op, (change) => this.applyChanges([change]))
+      return this.applyChanges([], op.lastId)
+    }
+    // What the shard has preloaded had no effects. It may be ahead of the registry, and messages for
+    // those later queues would be dropped if `lastId` stayed.
+    catchUp(topology, op, (change) => topology.apply(change))
+    topology.lastId = op.lastId
+    this.adoptTopology()
   }
 
   private createDeclarations(settings: RegistrySettings, metadata: MetadataStore): Declarations {

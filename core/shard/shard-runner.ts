@@ -16,7 +16,7 @@ import { isClustered } from '../../shared/config/cluster-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import { collectForMemoryAlarm } from '../../shared/garbage.ts'
 import { nodeNameOn } from '../../shared/node-name.ts'
-import { groupOfShard, shardsOfGroup } from '../../shared/placement.ts'
+import { groupOfShard, registryShard, shardsOfGroup } from '../../shared/placement.ts'
 import type { Declarations } from '../registry/declarations.ts'
 import type { LoadedMetadata } from '../registry/metadata-port.ts'
 import { MetadataPort } from '../registry/metadata-port.ts'
@@ -96,7 +96,8 @@ export class ShardRunner {
     const waitMs = config['cluster.failure_timeout']
     this.shard.requests.takeover.begin({ gateways: handover.gateways, waitMs, shards })
     this.shard.setTime(monotonicNow(), wallNow())
-    this.shard.requests.adoptTopology()
+    // The other groups do this when the registry has corrected their topology.
+    if (shards.includes(registryShard)) this.shard.requests.adoptTopology()
   }
 
   /** Does one turn of the shard. True if the next one should follow at once, since it may find more. */

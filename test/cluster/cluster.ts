@@ -111,8 +111,8 @@ export class TestNode {
     return this.output.includes('starts the threads of a broker')
   }
 
-  get hasReadyStandby(): boolean {
-    return this.output.includes('the standby is ready')
+  hasReadyStandby(group = 0): boolean {
+    return new RegExp(`the standby is ready to take over( group=${group})?$`, 'm').test(this.output)
   }
 
   start(): void {

@@ -29,7 +29,7 @@ async function startWithTwoShards(leaders = 1): Promise<TestCluster> {
 async function withReadyStandbys(cluster: TestCluster): ReturnType<TestCluster['healthy']> {
   const nodes = await cluster.healthy()
   await cluster.until('both have a standby', () =>
-    nodes.slice(1).every((each) => each.hasReadyStandby),
+    nodes.slice(1).every((each) => each.hasReadyStandby()),
   )
   return nodes
 }
@@ -107,21 +107,26 @@ test.runIf(isLongForm && hasNatsServer()).each(['SIGKILL', 'SIGTERM'] as const)(
 )
 
 const takeovers = [
-  ['SIGKILL', 1],
-  ['SIGTERM', 1],
-  ['SIGKILL', 3],
-  ['SIGTERM', 3],
+  ['SIGKILL', 'the leader', 1],
+  ['SIGTERM', 'the leader', 1],
+  ['SIGKILL', 'the leader', 3],
+  ['SIGTERM', 'the leader', 3],
+  ['SIGKILL', "the queues' leader", 3],
+  ['SIGTERM', "the queues' leader", 3],
 ] as const
 
 test.runIf(hasNatsServer()).each(isLongForm ? takeovers : takeovers.slice(0, 1))(
-  'after a %s of the leader, a standby has what was declared and retained before and while it waited (%i leaders)',
+  'after a %s of %s, a standby has what was declared and retained before and while it waited (%i leaders)',
   { timeout: 3 * CLUSTER_PATIENCE_MS },
-  async (signal, leaders) => {
+  async (signal, victim, leaders) => {
     const cluster = await startWithTwoShards(leaders)
-    const [leader, node] = await cluster.healthy()
+    const [first, node, home] = await cluster.healthy()
+    const leader = victim === 'the leader' ? first : home
+    // With several leaders, a classic queue runs on the node where it is declared.
+    const declarer = await (await connectAmqp(home.url, lifeOfTest())).createChannel()
     const channel = await (await connectAmqp(node.url, lifeOfTest())).createConfirmChannel()
     const declare = async (queue: string, args = {}): Promise<void> => {
-      await channel.assertQueue(queue, { arguments: args })
+      await declarer.assertQueue(queue, { arguments: args })
       await channel.bindQueue(queue, 'later', '')
     }
     const call = async (method: string, path: string, body?: object): Promise<void> =>
@@ -137,6 +142,11 @@ test.runIf(hasNatsServer()).each(isLongForm ? takeovers : takeovers.slice(0, 1))
       device.publishAsync(topic, text, { qos: 1, retain: true })
     for (const topic of ['kept', 'deleted', 'replaced']) await retain(topic, 'old')
     await withReadyStandbys(cluster)
+    for (let group = 1; group < leaders; group++)
+      await cluster.until(
+        'the other groups have standbys',
+        () => cluster.nodes.filter((each) => each.hasReadyStandby(group)).length >= 2,
+      )
 
     await retain('deleted', '')
     for (const queue of ['deleted', 'replaced']) await channel.deleteQueue(queue)

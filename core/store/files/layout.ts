@@ -104,3 +104,8 @@ export function isAboveStreams(path: string): boolean {
 export function asideFolder(shardFolder: string): string {
   return join(shardFolder, 'damaged')
 }
+
+/** A replicated file of rows (see RowLog) among the `replicaFiles`. */
+export function rowsFile(files: string, name: string): string {
+  return join(files, `${name}.rows`)
+}

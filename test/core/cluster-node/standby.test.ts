@@ -158,26 +158,29 @@ test.each([
   expect(createBroker).not.toHaveBeenCalled()
 })
 
-test('only the group of the registry has a standby', () => {
-  const { createBroker, follow } = nodeOf('b', withThreeLeaders, {}, 1)
-  follow(0, 10_000)
-  expect(createBroker).not.toHaveBeenCalled()
-})
-
-test('a standby ends near the memory watermark, and comes back only far below it', () => {
-  const { createBroker, follow, memory, terminate } = nodeOf('b', withThreeLeaders)
-  follow(0, 4000)
-  memory.memoryUsed = 85
-  follow(4000, 5000)
-  expect(terminate).toHaveBeenCalledOnce()
-  memory.memoryUsed = 55
-  follow(5000, 20_000)
-  memory.memoryUsed = 45
-  follow(20_000, 25_000)
-  expect(createBroker).toHaveBeenCalledOnce()
-  follow(25_000, 27_000)
-  expect(createBroker).toHaveBeenCalledTimes(2)
-})
+test.each([
+  { group: 0, startsBelow: 50, endsAbove: 80 },
+  { group: 1, startsBelow: 30, endsAbove: 60 },
+])(
+  'the standby of group $group ends near the memory watermark, and comes back only far below it',
+  ({ group, startsBelow, endsAbove }) => {
+    const { createBroker, follow, memory, terminate } = nodeOf('b', withThreeLeaders, {}, group)
+    follow(0, 3400)
+    memory.memoryUsed = endsAbove - 5
+    follow(3400, 4000)
+    expect(terminate).not.toHaveBeenCalled()
+    memory.memoryUsed = endsAbove + 5
+    follow(4000, 5000)
+    expect(terminate).toHaveBeenCalledOnce()
+    memory.memoryUsed = startsBelow + 5
+    follow(5000, 20_000)
+    memory.memoryUsed = startsBelow - 5
+    follow(20_000, 25_000)
+    expect(createBroker).toHaveBeenCalledOnce()
+    follow(25_000, 27_000)
+    expect(createBroker).toHaveBeenCalledTimes(2)
+  },
+)
 
 test.each([
   ['it is about to lead', withThreeLeaders, { successor: 'b' }],

@@ -3,12 +3,11 @@
 import { describe, expect, test, vi } from 'vitest'
 import type { PeerLink } from '../../../core/state/peer-link.ts'
 import type { PeerOp } from '../../../core/state/shard-requests.ts'
-import { pack, unpack } from '../../../shared/bus/control.ts'
-import { Record } from '../../../shared/bus/wire.ts'
 import { textField } from '../../../shared/message/value.ts'
 import { Client } from '../dispatch/client.ts'
 import { StoredRows } from '../store/stored-rows.ts'
 import { queueDeclare } from '../topology/fixture.ts'
+import { askShard } from './ask-shard.ts'
 
 /** Has an empty queue, and a disk on which deletions wait. */
 class Bench {
@@ -54,15 +53,8 @@ class Bench {
     this.client.node.settle()
   }
 
-  /** Gives shard 0 or 1 a request as the link to the other one does in a cluster, and returns the reply. */
   ask(shard: number, op: PeerOp): PeerOp {
-    const { requests, state } = this.client.node.shard(shard)
-    const peer = state.peers[1 - shard] as PeerLink
-    const control = vi.spyOn(peer.lane, 'control').mockReturnValue()
-    requests.onPeer(peer, Record.control, 1, pack(op))
-    const reply = unpack<PeerOp>(control.mock.lastCall?.[2] ?? pack({}))
-    control.mockRestore()
-    return reply
+    return askShard(this.client.node, shard, op)
   }
 
   /** Returns what ends it. */

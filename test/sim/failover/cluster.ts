@@ -6,6 +6,7 @@ import type { Config } from '../../../shared/config/schema.ts'
 import { groupOfShard } from '../../../shared/placement.ts'
 import { SimGateway } from './gateway.ts'
 import { GroupFiles, SimLeader } from './leader.ts'
+import { StoredRows } from './metadata.ts'
 import type { Scheduler, Task } from './scheduler.ts'
 import { Process } from './scheduler.ts'
 import { Wire } from './wire.ts'
@@ -28,6 +29,7 @@ export type Fault = (typeof faults)[number]
 export class SimCluster extends Process implements World {
   readonly scheduler: Scheduler
   readonly config: Config
+  readonly registryRows: StoredRows = new StoredRows()
   readonly groups: number
   readonly disk: MemoryDisk = new MemoryDisk()
   readonly leaders: SimLeader[] = []

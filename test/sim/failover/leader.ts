@@ -18,9 +18,9 @@ import { createDoorbell } from '../../../shared/bus/doorbell.ts'
 import { createLink, createNodeWords } from '../../../shared/bus/link.ts'
 import type { ShardStart } from '../../../shared/bus/mail.ts'
 import { isRingEmpty } from '../../../shared/bus/ring.ts'
-import { groupOfShard, registryShard } from '../../../shared/placement.ts'
+import { groupOfShard, registryGroup, registryShard } from '../../../shared/placement.ts'
 import { SteppedStorage } from '../../support/stepped-storage.ts'
-import { SimMetadata, StoredRows } from './metadata.ts'
+import { SimMetadata } from './metadata.ts'
 import { SimPeer } from './peer.ts'
 import type { Task } from './scheduler.ts'
 import { Process } from './scheduler.ts'
@@ -30,7 +30,6 @@ import { arenaBytes, failureTimeoutMs, runBridge } from './world.ts'
 
 /** What one leader of a group leaves to the next. */
 export class GroupFiles {
-  readonly rows: StoredRows = new StoredRows()
   epoch = 0
   stoppedCleanly = false
   lostLinks = ''
@@ -79,7 +78,7 @@ export class SimLeader extends Process {
       },
     )
     files.stoppedCleanly = false
-    this.metadata = new SimMetadata(files.rows, (mail) => this.threads[0]?.mail.push(mail))
+    this.metadata = new SimMetadata(world.registryRows, (mail) => this.threads[0]?.mail.push(mail))
     scheduler.repeat(this, () => {
       for (const work of this.metadata.work.splice(0, scheduler.random.between(1, 20))) work()
     })
@@ -104,6 +103,7 @@ export class SimLeader extends Process {
         shards: ownShards,
       })
       if (start.shard === registryShard) this.restoreRegistry(shard, survivors === 0)
+      if (group !== registryGroup) this.preload(shard)
       for (const peer of this.starts)
         if (!isOwn(peer)) this.peers.push(new SimPeer(scheduler, this, start, peer.shard))
     }
@@ -242,10 +242,18 @@ export class SimLeader extends Process {
     return shard
   }
 
+  /** A standby may have got any number of the registry's rows, also some that the registry has not applied yet. */
+  private preload({ state }: Shard): void {
+    const { registryRows, scheduler } = this.world
+    const all = registryRows.declarations
+    const count = scheduler.random.between(0, 2 * all.length)
+    state.topology.become(restore(applyBatches([], all.slice(0, count))).changes)
+  }
+
   private restoreRegistry({ requests }: Shard, isRestart: boolean): void {
     const declarations = requests.declarations as Declarations
     const changes = new PackedChanges()
-    const rows = applyBatches([], this.files.rows.declarations)
+    const rows = applyBatches([], this.world.registryRows.declarations)
     const { lastId, provisioned } = restore(rows, (change) => changes.add(change))
     const ready = (): void => void this.readyShards++
     declarations.restore(changes.take(), lastId, () =>

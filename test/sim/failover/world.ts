@@ -3,6 +3,7 @@
 import type { MemoryDisk } from '../../../core/embedded/storage/memory-disk.ts'
 import type { Bridge } from '../../../shared/bus/bridge.ts'
 import type { Config } from '../../../shared/config/schema.ts'
+import type { StoredRows } from './metadata.ts'
 import type { Process, Scheduler, Task } from './scheduler.ts'
 import type { Wire } from './wire.ts'
 
@@ -11,6 +12,7 @@ export interface World {
   readonly config: Config
   /** It stands for the replicated files. All nodes see them at once. */
   readonly disk: MemoryDisk
+  readonly registryRows: StoredRows
   /** How many leaders there are. */
   readonly groups: number
   /** Something has happened after which clients may be closed, and messages other than those of QoS 2 may come twice. */
