@@ -17,6 +17,7 @@ import type { Config } from '../../shared/config/schema.ts'
 import { collectForMemoryAlarm } from '../../shared/garbage.ts'
 import { nodeNameOn } from '../../shared/node-name.ts'
 import { groupOfShard, registryShard, shardsOfGroup } from '../../shared/placement.ts'
+import { QueueDigests } from '../../shared/topology/queue-digests.ts'
 import type { Declarations } from '../registry/declarations.ts'
 import type { LoadedMetadata } from '../registry/metadata-port.ts'
 import { MetadataPort } from '../registry/metadata-port.ts'
@@ -84,7 +85,7 @@ export class ShardRunner {
             (changes) => this.declarations().restore(changes, 0, () => {}, shards),
             (loaded) => this.onMetadata(loaded),
           )
-    this.shard = this.build(start)
+    this.shard = this.build(start, groups)
     this.slabsWait = false
     this.hasFinished = false
     // All that needs no file is done before, while the last leader of a cluster may still serve.
@@ -160,7 +161,7 @@ export class ShardRunner {
     }
   }
 
-  private build(start: ShardStart): Shard {
+  private build(start: ShardStart, groups: number): Shard {
     const made = new Shard({
       shard: start.shard,
       shards: start.shards,
@@ -178,6 +179,7 @@ export class ShardRunner {
         : 'none',
       // The shard with the registry is ready only when all shards have read their messages (see onMetadata).
       onRecovered: this.metadata === undefined ? () => this.report({ report: 'ready' }) : undefined,
+      queueDigests: groups > 1 ? new QueueDigests(this.config['cluster.secret']) : undefined,
       rates: start.rates,
       counters: start.counters,
       loginRules: this.config,

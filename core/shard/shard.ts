@@ -15,6 +15,7 @@ import type { Config } from '../../shared/config/schema.ts'
 import type { WriteLog } from '../../shared/log.ts'
 import { registryShard } from '../../shared/placement.ts'
 import { ProtocolColumn } from '../../shared/statistics/columns.ts'
+import type { QueueDigests } from '../../shared/topology/queue-digests.ts'
 import { Arrivals } from '../dispatch/arrivals.ts'
 import { BackendQuestions } from '../dispatch/backend-questions.ts'
 import { DeadLetters } from '../dispatch/dead-letters.ts'
@@ -85,6 +86,7 @@ export interface ShardOptions {
   readonly interceptor?: MessageInterceptor
   /** See ShardState. */
   readonly replicatesTransient?: Config['cluster.replicate_transient']
+  readonly queueDigests?: QueueDigests | undefined
   /** If it is given, the shard reads no other shard than the registry's until its messages are back, and calls it then. */
   readonly onRecovered?: (() => void) | undefined
 }

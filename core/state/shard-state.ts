@@ -15,6 +15,7 @@ import type { Config } from '../../shared/config/schema.ts'
 import type { Refusal } from '../../shared/errors.ts'
 import type { WriteLog } from '../../shared/log.ts'
 import type { ClientProtocol } from '../../shared/statistics/client-protocols.ts'
+import type { QueueDigests } from '../../shared/topology/queue-digests.ts'
 import type { Grant } from '../../shared/topology/rights.ts'
 import { rightsOf } from '../../shared/topology/rights.ts'
 import { Topology } from '../../shared/topology/topology.ts'
@@ -58,6 +59,7 @@ export interface ShardStateOptions {
   readonly queueMemoryBudget: number
   /** The classic queues that treat every message as persistent. Without it, there are none. */
   readonly replicatesTransient?: Config['cluster.replicate_transient']
+  readonly queueDigests?: QueueDigests | undefined
   /** The setting `stream.max_tracked_names`. Without it, there is no limit. */
   readonly trackedNamesMax?: number
   /** As the HTTP API tells it. */
@@ -161,7 +163,7 @@ export class ShardState implements ShardMemory {
     this.timers = new TimerWheel()
     this.copier = new EntryCopier(this.arena, this.slabs)
     this.delayed = new Map()
-    this.topology = new Topology(bindingTables)
+    this.topology = new Topology(bindingTables, options.queueDigests)
     this.router = new Router(options.random)
     this.random = options.random
     this.report = options.report ?? (() => {})

@@ -1,47 +1,46 @@
 // Short digests of queues with their bindings. They tell the registry what a shard on another node has already, so
-// that a new link between them need not carry all that is declared.
+// that a new link between them need not carry all that is declared. They are kept up to date with each change,
+// since clients wait while such a link begins.
 
 import { hash } from 'node:crypto'
-import type { QueueRecord } from './records.ts'
-import type { Topology } from './topology.ts'
+import type { BindingRecord, QueueRecord, RouteTarget } from './records.ts'
 
-/** These are 132 bits in Base64. Clients choose the bindings, so they must not be able to forge a digest. */
-const digestLength = 22
-/** All bindings of a queue together may be too long for a string. */
-const bindingsPerHash = 250
+const hexDigits = 32
 
-/** The registry needs the same digests for each of its links. */
-const latest = new WeakMap<Topology, { version: number; ids: Map<string, number> }>()
+export class QueueDigests {
+  readonly #key: string
+  /** The exclusive or of the hashes of all bindings, so that their order does not matter. */
+  readonly #ofBindings: WeakMap<RouteTarget, bigint> = new WeakMap()
 
-export function queueDigests(topology: Topology): string[] {
-  return Array.from(topology.queuesById.values(), digestOf)
-}
+  /** All nodes need the same secret. A client that knew it could choose bindings whose hashes cancel each other. */
+  constructor(secret: string) {
+    this.#key = hash('sha256', `queue digests ${secret}`, 'base64')
+  }
 
-/** The ids of the queues that have one of these digests. */
-export function queuesWithDigests(topology: Topology, digests: readonly string[]): number[] {
-  if (digests.length === 0) return []
-  const ids = idsByDigest(topology)
-  return digests.flatMap((digest) => ids.get(digest) ?? [])
-}
+  /** Takes a binding that was added or removed. */
+  toggle({ source, destination, identity }: BindingRecord): void {
+    // JSON keeps unpaired surrogates apart, which are all the same in UTF-8.
+    const hex = hash('sha256', `${this.#key}${source.id}${JSON.stringify(identity)}`)
+    const before = this.#ofBindings.get(destination) ?? 0n
+    this.#ofBindings.set(destination, before ^ BigInt(`0x${hex.slice(0, hexDigits)}`))
+  }
 
-function idsByDigest(topology: Topology): Map<string, number> {
-  const { queuesById, version } = topology
-  const last = latest.get(topology)
-  if (last?.version === version) return last.ids
-  const ids = new Map(Array.from(queuesById.values(), (queue) => [digestOf(queue), queue.id]))
-  latest.set(topology, { version, ids })
-  return ids
-}
+  of(queues: ReadonlyMap<number, QueueRecord>): string[] {
+    return Array.from(queues.values(), (queue) => this.#digestOf(queue))
+  }
 
-/** An id stands for its declaration, since it is never used again. A restart changes the order of bindings. */
-function digestOf({ id, inbound }: QueueRecord): string {
-  const bindings = Array.from(inbound, ({ source, identity }) => `${source.id} ${identity}`).sort()
-  let digest = `${id}`
-  for (let at = 0; at < bindings.length; at += bindingsPerHash)
-    digest = hash(
-      'sha256',
-      digest + JSON.stringify(bindings.slice(at, at + bindingsPerHash)),
-      'base64',
-    )
-  return digest.slice(0, digestLength)
+  /** The ids of the queues that have one of these digests. */
+  matching(queues: ReadonlyMap<number, QueueRecord>, digests: readonly string[]): number[] {
+    const ids: number[] = []
+    for (const digest of digests) {
+      const queue = queues.get(Number.parseInt(digest, 10))
+      if (queue !== undefined && this.#digestOf(queue) === digest) ids.push(queue.id)
+    }
+    return ids
+  }
+
+  /** An id stands for its declaration, since it is never used again. */
+  #digestOf(queue: QueueRecord): string {
+    return `${queue.id} ${(this.#ofBindings.get(queue) ?? 0n).toString(32)}`
+  }
 }

@@ -5,7 +5,6 @@ import { pack } from '../bus/control.ts'
 import { mapKey } from '../text-map.ts'
 import type { BindingBatch } from './binding-batches.ts'
 import { batchBindings, bindingsIn } from './binding-batches.ts'
-import { queuesWithDigests } from './queue-digests.ts'
 import type { BindingRecord } from './records.ts'
 import type { Topology } from './topology.ts'
 import { bindingIdentity } from './topology.ts'
@@ -20,13 +19,17 @@ export interface TopologyDescription {
   readonly sameQueues?: readonly number[]
 }
 
+export function queueDigests({ digests, queuesById }: Topology): string[] {
+  return digests?.of(queuesById) ?? []
+}
+
 /** `digests` are the `queueDigests` of the other topology. An older version sends none, and reads only `changes`. */
 export function describeTopology(
   topology: Topology,
   digests: readonly string[] | undefined,
 ): TopologyDescription {
   if (digests === undefined) return { changes: [...changesThatMake(topology)] }
-  const sameQueues = queuesWithDigests(topology, digests)
+  const sameQueues = topology.digests?.matching(topology.queuesById, digests) ?? []
   return {
     ...batchBindings(changesThatMake(topology, { queues: new Set(sameQueues) })),
     sameQueues,

@@ -12,6 +12,7 @@ import { passwordFieldsOf } from './passwords.ts'
 import { compilePermissions, compileTopicPermissions } from './permissions.ts'
 import { PolicySet } from './policies.ts'
 import { assignExchangePolicies, assignQueuePolicies } from './policy-assignment.ts'
+import type { QueueDigests } from './queue-digests.ts'
 import type {
   BindingRecord,
   BindingTable,
@@ -89,10 +90,13 @@ export class Topology {
    * sources, which the API serves.
    */
   hadLinks = false
+  /** Only the shards of a cluster with several leaders have them. */
+  readonly digests: QueueDigests | undefined
   readonly #tables: BindingTables
   readonly #arguments = new ArgumentCache()
 
-  constructor(tables: BindingTables) {
+  constructor(tables: BindingTables, digests?: QueueDigests) {
+    this.digests = digests
     this.#tables = tables
   }
 
@@ -303,7 +307,7 @@ export class Topology {
     assert(exchange !== undefined, 'a deleted exchange was there')
     for (const binding of exchange.inbound) removeOutbound(binding)
     // The exchange is deleted with its table, so only the destinations have to forget the bindings.
-    for (const binding of exchange.outbound.values()) binding.destination.inbound.delete(binding)
+    for (const binding of exchange.outbound.values()) this.#removeInbound(binding)
     exchange.deleted = true
     vhost.exchanges.delete(name)
     vhost.exchangesByBytes.delete(name)
@@ -387,6 +391,7 @@ export class Topology {
     }
     source.outbound.set(binding.identity, binding)
     destination.inbound.add(binding)
+    this.digests?.toggle(binding)
     if (isForPacketIds(binding)) {
       source.packetIdTable ??= this.#tables.forExchange('direct', EMPTY_TABLE)
       source.packetIdTable.add(binding)
@@ -398,9 +403,14 @@ export class Topology {
     const source = this.#vhost(change.vhost).exchanges.get(change.source)
     const binding = source?.outbound.get(bindingIdentity(change))
     assert(binding !== undefined, 'a binding that goes was there')
-    binding.destination.inbound.delete(binding)
+    this.#removeInbound(binding)
     removeOutbound(binding)
     return nothingToDo
+  }
+
+  #removeInbound(binding: BindingRecord): void {
+    binding.destination.inbound.delete(binding)
+    this.digests?.toggle(binding)
   }
 
   #setUser(change: Change<'userSet'>): readonly TopologyEffect[] {

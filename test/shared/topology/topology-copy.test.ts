@@ -2,9 +2,13 @@
 
 import { expect, test } from 'vitest'
 import { bindingTables } from '../../../core/routing/binding-tables.ts'
-import { queueDigests } from '../../../shared/topology/queue-digests.ts'
+import { QueueDigests } from '../../../shared/topology/queue-digests.ts'
 import { Topology } from '../../../shared/topology/topology.ts'
-import { catchUp, describeTopology } from '../../../shared/topology/topology-catch-up.ts'
+import {
+  catchUp,
+  describeTopology,
+  queueDigests,
+} from '../../../shared/topology/topology-catch-up.ts'
 import type { TopologyChange } from '../../../shared/topology/topology-change.ts'
 import { changesThatMake } from '../../../shared/topology/topology-copy.ts'
 
@@ -91,8 +95,8 @@ test('is the same again, with everything that can be declared', () => {
   expect(second.lastId).toBe(77)
 })
 
-function topologyOf(changes: readonly TopologyChange[]): Topology {
-  const topology = new Topology(bindingTables)
+function topologyOf(changes: readonly TopologyChange[], secret = 'secret'): Topology {
+  const topology = new Topology(bindingTables, new QueueDigests(secret))
   for (const change of changes) topology.apply(change)
   return topology
 }
@@ -205,4 +209,18 @@ test.each([100, 400, 699])('notices that the binding %i is missing among hundred
     'unbound',
     'bound',
   ])
+})
+
+test.each<TopologyChange>([
+  { ...toQ1, change: 'unbound' },
+  { change: 'exchangeDeleted', vhost: 1, name: 'x' },
+])('after $change, a queue has the digest of one that never had the binding', (change) => {
+  const unbound = topologyOf(made.filter((each) => each.change !== 'bound'))
+  expect(queueDigests(topologyOf([...made, change]))).toEqual(queueDigests(unbound))
+})
+
+test('digests that were made with another secret only cost time', () => {
+  const [behind, ahead] = [topologyOf(made, 'other'), topologyOf(made)]
+  expect(describeTopology(ahead, queueDigests(behind)).sameQueues).toEqual([5])
+  expect(caughtUp(behind, ahead)).toEqual([])
 })
