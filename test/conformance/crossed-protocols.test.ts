@@ -119,7 +119,7 @@ describe('crossed traffic', () => {
     broker = await startWarren({ settings: ['shards=3'], listen })
     clients = new Clients(broker)
     mqtt = new MqttClients(broker)
-  }, 30_000)
+  })
 
   afterEach(async () => {
     for (const cleanup of cleanups.splice(0).reverse()) await cleanup()

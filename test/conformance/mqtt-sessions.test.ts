@@ -27,7 +27,7 @@ describe.each(mqttProfiles)('MQTT sessions [$title]', ({ settings, shards }) => 
   beforeAll(async () => {
     broker = await startWarren({ listen: ['mqtt'], settings, admin: true })
     clients = new MqttClients(broker)
-  }, 30_000)
+  })
   afterEach(() => clients.tidy())
   afterAll(() => broker.stop())
 

@@ -13,7 +13,7 @@ describe.each(mqttProfiles)('MQTT [$title]', ({ settings, shards }) => {
   beforeAll(async () => {
     broker = await startWarren({ listen: ['mqtt', 'http/web-mqtt'], settings })
     clients = new MqttClients(broker)
-  }, 30_000)
+  })
   afterEach(() => clients.tidy())
   afterAll(() => broker.stop())
 

@@ -171,7 +171,7 @@ describe('guest comes from another machine', () => {
     const settings = others.map((name) => `${name}.proxy_protocol=true`)
     settings.push('shards=1', 'proxy_protocol=true')
     broker = await startWarren({ listen: others, settings })
-  }, 30_000)
+  })
   afterAll(() => broker.stop())
 
   test.concurrent.each(protocols)(

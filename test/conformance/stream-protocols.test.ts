@@ -20,7 +20,7 @@ suite('streams by STOMP and MQTT', () => {
     broker = await startWarren({ settings: ['shards=2'], listen: ['stomp', 'mqtt'] })
     clients = new Clients(broker)
     mqtt = new MqttClients(broker)
-  }, 30_000)
+  })
   afterEach(async () => {
     for (const peer of peers.splice(0)) peer.destroy()
     await mqtt.tidy()

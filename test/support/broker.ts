@@ -366,6 +366,13 @@ function killAll(): void {
   for (const child of running) child.kill('SIGKILL')
 }
 
+// Vitest ends its workers with a signal, after which Node.js calls no listener of `exit`.
+if (process.env['VITEST_POOL_ID'] !== undefined)
+  process.once('SIGTERM', (signal) => {
+    process.emit('exit', 1)
+    process.kill(process.pid, signal)
+  })
+
 function watch(child: ChildProcess): WarrenProcess {
   let output = ''
   const take = (chunk: Buffer): void => {
