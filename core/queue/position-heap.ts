@@ -1,7 +1,7 @@
 // A heap of messages ordered by position, for those that do not come in order, such as returned
 // ones.
 
-import { noDoubles, noInts } from '../../shared/bytes/empty.ts'
+import { idleCapacityMax, noDoubles, noInts } from '../../shared/bytes/empty.ts'
 import type { MessageTable } from '../message/message-table.ts'
 import type { ClearedMessages } from './cleared-messages.ts'
 
@@ -63,6 +63,7 @@ export class PositionHeap {
     }
     rows[i] = row
     positions[i] = position
+    if (last === 0 && rows.length > idleCapacityMax) this.forgetAll()
     return first
   }
 

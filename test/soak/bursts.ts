@@ -107,6 +107,49 @@ export const bursts: Readonly<Record<string, Burst>> = {
     const get = { count: 1, ackmode: 'ack_requeue_false', encoding: 'auto' }
     await app.http('POST', `/queues/%2F/${queue}/get`, get)
   }),
+  'burst-shovels': clients(20, async (app, queue) => {
+    const { host, port } = app.broker
+    const protocol = Number(queue.slice(1)) % 2 ? 'amqp10' : 'amqp091'
+    const end = (side: string, name: string) => ({
+      [`${side}-protocol`]: protocol,
+      [`${side}-uri`]: `amqp://guest:guest@${host}:${port}`,
+      ...(protocol === 'amqp10'
+        ? { [`${side}-address`]: `/queues/${name}` }
+        : { [`${side}-queue`]: name }),
+    })
+    await app.declare(app.id)
+    const value = { ...end('src', queue), ...end('dest', app.id) }
+    await app.http('PUT', `/parameters/shovel/%2F/${queue}`, { value })
+    app.channel.sendToQueue(queue, Buffer.from(large))
+    await app.acknowledge(app.id)
+  }),
+  'burst-mqtt-connects': clients(200, async (app, topic) => {
+    const properties = { userProperties: { large: large.slice(0, 60_000) } }
+    const client = await connectMqtt(app, topic, { properties })
+    await client.subscribeAsync(topic, { qos: 1, properties })
+    await Promise.all([nextMessage(client), client.publishAsync(topic, '', { qos: 1, properties })])
+  }),
+  'burst-amqp10-headers': clients(100, async (app, queue) => {
+    const connection = await connectAmqp10(app)
+    const receiver = connection.open_receiver(`/queues/${queue}`)
+    const sender = connection.open_sender(`/queues/${queue}`)
+    await once(sender, 'sendable')
+    sender.send({ body: '', application_properties: { large: large.slice(0, 100_000) } })
+    await once(receiver, 'message')
+  }),
+  'burst-requeues': clients(10, async (app, queue) => {
+    const channel = await (await app.connect()).createConfirmChannel()
+    for (let i = 0; i < many; i++) channel.sendToQueue(queue, Buffer.of(), { persistent: true })
+    await channel.waitForConfirms()
+    for (const requeue of [true, false]) {
+      let left = many
+      await new Promise((resolve) =>
+        channel.consume(queue, () => --left === 0 && resolve(0), { consumerTag: queue }),
+      )
+      await channel.cancel(queue)
+      channel.nackAll(requeue)
+    }
+  }),
   'burst-backlogs': backlogs({}),
   'burst-priorities': backlogs({ 'x-max-priority': 3 }, { expiration: 3_600_000, priority: 1 }),
   'burst-definitions': async (app) => {

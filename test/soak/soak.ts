@@ -31,6 +31,8 @@ const bytesPerCycleMax = 30
 const roundsMin = 4
 /** Pools of buffers and the code that a burst has loaded stay. */
 const keptBytesMax = 12_000_000
+/** What a thread takes that was started during a burst, before it has done anything. */
+const newThreadBytes = 10_000_000
 const burstRestSeconds = 15
 
 export function soak(scenario: Scenario, options: SoakOptions): Promise<SoakResult> {
@@ -51,7 +53,7 @@ export function soakBurst(burst: Burst, options: SoakOptions): Promise<SoakResul
     for (let second = 0; ; second++, await sleep(1000)) {
       const growing = new Map<string, number>()
       for (const [thread, bytes] of await heaps.measure()) {
-        const kept = bytes - (before.get(thread) ?? 0)
+        const kept = bytes - (before.get(thread) ?? newThreadBytes)
         if (kept > keptBytesMax) growing.set(thread, kept)
       }
       if (growing.size === 0 || second === burstRestSeconds) return { cycles: 1, growing }
