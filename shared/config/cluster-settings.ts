@@ -82,7 +82,7 @@ export const clusterSettings = {
   'cluster.standby': {
     type: 'boolean',
     default: true,
-    doc: 'A follower keeps the threads of a broker ready, with the topology and the retained messages, so that it takes over sooner when the leader crashes. This costs it some of the memory and disk space that it needs as the leader. With several `cluster.leaders`, only the first group has a standby, and only while its node has memory to spare.',
+    doc: 'A follower keeps the threads of a broker ready, with the topology and the retained messages, so that it takes over sooner when the leader crashes. This costs it some of the memory and disk space that it needs as the leader. With several `cluster.leaders`, a node has a standby for each group that it does not lead, but only while it has memory to spare.',
   },
   'cluster.replicate_transient': {
     type: 'enum',
