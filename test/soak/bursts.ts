@@ -2,6 +2,7 @@
 
 import { once } from 'node:events'
 import type { IClientOptions } from 'mqtt'
+import type { Message } from 'rhea'
 import { WebSocket } from 'ws'
 import { Key, OffsetType } from '../../gateways/stream/codec/commands.ts'
 import { StompClient } from '../support/stomp-client.ts'
@@ -25,6 +26,16 @@ const clients =
       await each(app, `q${i}`)
     }
   }
+
+const largeAmqp10 = (count: number, message: Message): Burst =>
+  clients(count, async (app, queue) => {
+    const connection = await connectAmqp10(app)
+    const receiver = connection.open_receiver(`/queues/${queue}`)
+    const sender = connection.open_sender(`/queues/${queue}`)
+    await once(sender, 'sendable')
+    sender.send(message)
+    await once(receiver, 'message')
+  })
 
 const largeMqtt = (options: IClientOptions): Burst =>
   clients(21, async (app, topic) => {
@@ -55,14 +66,7 @@ export const bursts: Readonly<Record<string, Burst>> = {
     channel.sendToQueue(queue, Buffer.from(large), { persistent: true })
     channel.ack(await app.receive(queue, {}, channel))
   }),
-  'burst-amqp10': clients(20, async (app, queue) => {
-    const connection = await connectAmqp10(app)
-    const receiver = connection.open_receiver(`/queues/${queue}`)
-    const sender = connection.open_sender(`/queues/${queue}`)
-    await once(sender, 'sendable')
-    sender.send({ body: large })
-    await once(receiver, 'message')
-  }),
+  'burst-amqp10': largeAmqp10(20, { body: large }),
   'burst-mqtt': largeMqtt({}),
   'burst-web-mqtt': largeMqtt({ protocol: 'ws', path: '/ws' }),
   'burst-stomp': clients(20, async ({ broker }, queue) => {
@@ -123,19 +127,15 @@ export const bursts: Readonly<Record<string, Burst>> = {
     app.channel.sendToQueue(queue, Buffer.from(large))
     await app.acknowledge(app.id)
   }),
-  'burst-mqtt-connects': clients(200, async (app, topic) => {
+  'burst-mqtt-connects': clients(300, async (app, topic) => {
     const properties = { userProperties: { large: large.slice(0, 60_000) } }
     const client = await connectMqtt(app, topic, { properties })
     await client.subscribeAsync(topic, { qos: 1, properties })
     await Promise.all([nextMessage(client), client.publishAsync(topic, '', { qos: 1, properties })])
   }),
-  'burst-amqp10-headers': clients(100, async (app, queue) => {
-    const connection = await connectAmqp10(app)
-    const receiver = connection.open_receiver(`/queues/${queue}`)
-    const sender = connection.open_sender(`/queues/${queue}`)
-    await once(sender, 'sendable')
-    sender.send({ body: '', application_properties: { large: large.slice(0, 100_000) } })
-    await once(receiver, 'message')
+  'burst-amqp10-headers': largeAmqp10(200, {
+    body: '',
+    application_properties: { large: large.slice(0, 100_000) },
   }),
   'burst-requeues': clients(10, async (app, queue) => {
     const channel = await (await app.connect()).createConfirmChannel()
