@@ -181,5 +181,8 @@ export interface ClientOrigin {
 /** The key is followed by the JSON of the origin, padded with spaces to this size. */
 export const originBytes = 640
 
+/** The gateway's answer to the origin. All that follows it is for the client. */
+export const originReceipt = '+'
+
 /** A connection on loopback is closed if it has not sent its key or token after so many milliseconds. */
 export const loopbackKeyMs = 10_000

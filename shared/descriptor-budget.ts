@@ -25,6 +25,8 @@ export interface DescriptorBudget {
   /** In a cluster: the HTTP clients that wait to be forwarded, and those that wait for a 503 instead. */
   readonly waitingForwardsMax: number
   readonly turnedAwayMax: number
+  /** The forwarded HTTP clients that the gateway has not accepted yet. Each takes two descriptors of the leader. */
+  readonly unacceptedForwardsMax: number
   /** The forwarded HTTP clients without a login. Each takes three descriptors of the leader. */
   readonly forwardedStrangersMax: number
   /** The files that each replica keeps open. */
@@ -45,6 +47,7 @@ export function budgetFor(limit: number): DescriptorBudget {
     scarceStreamsMax: Math.ceil(reserve / 16),
     waitingForwardsMax: Math.min(4096, Math.ceil(limit / 8)),
     turnedAwayMax: Math.min(512, Math.ceil(limit / 64)),
+    unacceptedForwardsMax: Math.min(2048, Math.ceil(limit / 16)),
     forwardedStrangersMax: Math.min(2048, Math.ceil(limit / 8)),
     replicaFilesMax: Math.min(256, limit / 16),
   }

@@ -12,7 +12,6 @@ import type { MessagePort } from 'node:worker_threads'
 import { BroadcastChannel, MessageChannel, Worker } from 'node:worker_threads'
 import type { Audit } from '../../shared/audit.ts'
 import type { ClientOrigin, ForwardTarget, NodeAction } from '../../shared/cluster.ts'
-import { originBytes } from '../../shared/cluster.ts'
 import { collectForMemoryAlarm } from '../../shared/garbage.ts'
 import type { ListeningAddress } from '../../shared/listening-address.ts'
 import type { ErrorFields, Log } from '../../shared/log.ts'
@@ -48,6 +47,7 @@ import { OtherLeaders } from './other-leaders.ts'
 import type { SocketLike } from './relay.ts'
 import { relay } from './relay.ts'
 import { RemoteGateways } from './remote-gateways.ts'
+import { introduceClient } from './unaccepted-clients.ts'
 
 export interface BrokerParts {
   readonly name: string
@@ -211,8 +211,8 @@ export class LeaderBroker {
     this.keptTlsFiles = files
   }
 
-  /** Connects a client with a gateway. Throws if there is none for its protocol. */
-  accept(protocol: string, origin: ClientOrigin, client: Socket): void {
+  /** Connects a client with a gateway. Throws if there is none for its protocol, or too many wait for it. */
+  async accept(protocol: string, origin: ClientOrigin, client: Socket): Promise<void> {
     const target = this.ports.get(protocol)
     if (target === undefined) {
       const text = `the leader has no listener for ${protocol}: all nodes need the same listeners`
@@ -220,7 +220,7 @@ export class LeaderBroker {
       throw new Error(text)
     }
     const socket = this.connect(target.port)
-    socket.write(target.key + JSON.stringify(origin).padEnd(originBytes))
+    await introduceClient(socket, target.key, origin, this.parts.log)
     // A leader that was frozen or cut off must not deliver what its successor delivers too.
     relay(client, socket, this.parts.hasLease)
   }

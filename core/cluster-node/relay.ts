@@ -33,6 +33,7 @@ function copy(from: SocketLike, to: SocketLike, maySend: () => boolean): void {
   }
   if (from.destroyed) onClose()
   from.on('error', () => {}).once('close', onClose)
+  if (from.readableEnded) to.end()
   from.once('end', () => to.end())
   to.on('drain', () => from.resume())
   readWhile(from, maySend, (chunk) => {

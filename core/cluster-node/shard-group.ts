@@ -237,7 +237,8 @@ export class ShardGroup {
     const { broker } = this.leadership
     if (request.purpose === 'peer' && broker !== undefined) await broker.acceptPeer(request, socket)
     else if (broker?.state !== 'serving') throw new Error('this node does not lead any more')
-    else if (request.purpose === 'client') broker.accept(request.protocol, request.origin, socket)
+    else if (request.purpose === 'client')
+      await broker.accept(request.protocol, request.origin, socket)
     else if (request.purpose === 'bridge')
       relay(socket, broker.openGateway(request.node), () => this.hasLease())
     else if (request.purpose === 'handOver') {

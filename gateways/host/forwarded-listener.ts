@@ -5,7 +5,7 @@ import { timingSafeEqual } from 'node:crypto'
 import type { Server, Socket } from 'node:net'
 import { createServer } from 'node:net'
 import type { ClientOrigin } from '../../shared/cluster.ts'
-import { loopbackKeyMs, originBytes } from '../../shared/cluster.ts'
+import { loopbackKeyMs, originBytes, originReceipt } from '../../shared/cluster.ts'
 
 /**
  * `onSocket` gets each connection paused, with the bytes of the client still to be read. A connection has to
@@ -27,6 +27,7 @@ export function forwardingServer(key: string, onSocket: (socket: Socket) => void
       } catch {
         return drop()
       }
+      socket.write(originReceipt)
       // The socket leaves the mode in which it is read by `read` only in the next tick.
       process.nextTick(() => onSocket(socket.pause()))
     }

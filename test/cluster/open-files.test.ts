@@ -1,8 +1,11 @@
 // The HTTP ports of a node are in the process that replicates, so a flood of them must leave it file descriptors.
 
+import { existsSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { openIdleSockets } from '../support/idle-sockets.ts'
 import { hasPrlimit } from '../support/open-files-limit.ts'
+import { eventually } from '../support/wait.ts'
 import { busyMachineSettings, CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
 import { connectAmqp } from './publishers.ts'
@@ -24,16 +27,29 @@ test.runIf(hasNatsServer() && hasPrlimit)(
         'management.tcp.request_timeout=120s',
       ],
     })
+    for (const each of cluster.nodes)
+      each.env = { NODE_OPTIONS: `--require "${import.meta.dirname}/../support/stalled-http.cjs"` }
     await cluster.start()
     const [leader, node] = await cluster.healthy()
     const channel = await (await connectAmqp(node.url, lifeOfTest())).createConfirmChannel()
-    for (const { ports } of cluster.nodes) await openIdleSockets(ports.http, limit)
+    const whoami = (): Promise<number[]> =>
+      Promise.all(cluster.nodes.map(async (each) => (await each.api('/whoami')).status))
+    await openIdleSockets(node.ports.http, limit / 4)
+
+    // The thread for HTTP closes surplus connections, but it may be busy while the flood goes on.
+    const stallFile = join(cluster.folder, 'stall')
+    // The fate of this request does not matter, and it may time out on a busy machine.
+    node.api(`/whoami?stall=${stallFile}`).catch(() => {})
+    await eventually('the thread is blocked', () => existsSync(stallFile), CLUSTER_PATIENCE_MS)
+    await Promise.all(cluster.nodes.map(({ ports }) => openIdleSockets(ports.http, limit)))
 
     await channel.assertQueue('s', { arguments: { 'x-queue-type': 'stream' } })
     // The log of the metadata is compacted from 1 MB on.
     for (let key = 0; key < 25; key++)
       await channel.bindQueue('s', 'amq.topic', `${key}`, { long: 'x'.repeat(50_000) })
-    for (const each of cluster.nodes) expect((await each.api('/whoami')).status).toBe(200)
+    const statuses = whoami()
+    rmSync(stallFile)
+    expect(await statuses).toEqual([200, 200, 200])
     await leader.end('SIGKILL')
     channel.publish('amq.topic', '24', Buffer.from('after'))
     await channel.waitForConfirms()

@@ -4,7 +4,7 @@ import { text } from 'node:stream/consumers'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { listen } from '../../../bench/logins/stand-in.ts'
 import { forwardingServer } from '../../../gateways/host/forwarded-listener.ts'
-import { originBytes } from '../../../shared/cluster.ts'
+import { originBytes, originReceipt } from '../../../shared/cluster.ts'
 
 test('only who knows the key can say where a forwarded connection comes from', async () => {
   const { port, stop } = await listen(
@@ -13,7 +13,7 @@ test('only who knows the key can say where a forwarded connection comes from', a
   onTestFinished(stop)
   const origin = JSON.stringify({ remoteAddress: '192.0.2.1' }).padEnd(originBytes)
   const claim = (key: string): Promise<string> => text(connect(port, '127.0.0.1').end(key + origin))
-  expect([await claim('right'), await claim('wrong')]).toEqual(['192.0.2.1', ''])
+  expect([await claim('right'), await claim('wrong')]).toEqual([`${originReceipt}192.0.2.1`, ''])
 })
 
 test('a connection that does not send the key in time is closed', async () => {
