@@ -3,7 +3,7 @@
 
 import { readFile } from 'node:fs/promises'
 import { expect, it } from 'vitest'
-import { throughCluster } from '../../support/broker.ts'
+import { clusterLeaders, throughCluster } from '../../support/broker.ts'
 import { HttpApi } from '../../support/http-api.ts'
 import { describeBrokers } from '../../support/profiles.ts'
 import type { ApiDocument } from './facts/described-answers.ts'
@@ -32,9 +32,10 @@ describeBrokers(
       const found = unknownDifferences(JSON.parse(facts) as Recording, await record(target, table))
       // The recording is of a single node, so a cluster has to name other nodes, and more of them.
       const aboutNodes = /GET \/nodes(\?\S+)? body$|[ .](node|members|online)$/
-      expect(
-        found.filter(({ line, where }) => !(throughCluster && aboutNodes.test(`${line} ${where}`))),
-      ).toEqual([])
+      const namesOtherNodes = (place: string): boolean =>
+        throughCluster &&
+        (aboutNodes.test(place) || (clusterLeaders > 1 && /[ .]leader$/.test(place)))
+      expect(found.filter(({ line, where }) => !namesOtherNodes(`${line} ${where}`))).toEqual([])
       expect([...answers.problems]).toEqual([])
     }, 120_000)
   },
