@@ -8,7 +8,8 @@ import { Bridge, standInEnds, standInOwner } from '../../shared/bus/bridge.ts'
 import type { BridgeMeta } from '../../shared/bus/bridge-wire.ts'
 import type { GatewayStart, ShardStart } from '../../shared/bus/mail.ts'
 import { groupOfShard } from '../../shared/placement.ts'
-import type { RemoteShards, Supervisor } from '../supervisor/supervisor.ts'
+import type { Supervisor } from '../supervisor/supervisor.ts'
+import type { RemoteShards } from '../supervisor/supervisor-options.ts'
 import { CounterMirror } from './counter-mirror.ts'
 
 export interface RemoteShardParts {

@@ -31,8 +31,8 @@ import { hardenProcess } from './hardening.ts'
 import { writeError } from './log-output.ts'
 import { arenaBytes, availableBytes, highWatermarkBytes, reserveArena } from './memory-plan.ts'
 import { unmetRequirements } from './requirements.ts'
-import type { RemoteShards } from './supervisor.ts'
 import { Supervisor } from './supervisor.ts'
+import type { RemoteShards } from './supervisor-options.ts'
 
 /**
  * Signals within this time count as one. Somebody who stops the broker once often causes two: the

@@ -3,8 +3,6 @@
 
 import type { MessagePort } from 'node:worker_threads'
 import { MessageChannel } from 'node:worker_threads'
-import type { Audit } from '../../shared/audit.ts'
-import type { ArenaMemory } from '../../shared/bus/arena.ts'
 import { Arena } from '../../shared/bus/arena.ts'
 import type { CommandAnswer, CommandName, CommandOf } from '../../shared/bus/commands.ts'
 import { createDoorbell, Doorbell } from '../../shared/bus/doorbell.ts'
@@ -22,7 +20,6 @@ import type {
   ThreadReport,
 } from '../../shared/bus/mail.ts'
 import { wallNow } from '../../shared/bus/wall-clock.ts'
-import type { ClusterReport } from '../../shared/cluster.ts'
 import { collectForMemoryAlarm } from '../../shared/garbage.ts'
 import type { ListeningAddress } from '../../shared/listening-address.ts'
 import { listeningLine } from '../../shared/listening-address.ts'
@@ -30,15 +27,13 @@ import type { ErrorFields } from '../../shared/log.ts'
 import { registryShard } from '../../shared/placement.ts'
 import type { KeptTlsFiles } from '../../shared/tls-check.ts'
 import { shardFolder } from '../store/files/layout.ts'
-import type { Trash } from '../store/files/trash.ts'
 import type { MetadataStart } from '../store/metadata/metadata-mail.ts'
-import type { AlarmOptions } from './alarms.ts'
 import { Alarms } from './alarms.ts'
 import { Backoff } from './backoff.ts'
 import type { GatewayPlan } from './gateway-plan.ts'
 import { linksPlan, planGateways, showsNode } from './gateway-plan.ts'
-import type { DiskFacts } from './shard-starts.ts'
 import { shardStarts } from './shard-starts.ts'
+import type { SupervisorOptions } from './supervisor-options.ts'
 import type { Thread, ThreadEvents } from './thread.ts'
 import { startThread } from './thread.ts'
 import { until } from './until.ts'
@@ -52,52 +47,6 @@ const gatewayStopMs = 3600
 const shardFinishMs = 400
 const shardStopMs = 500
 const metadataStopMs = 300
-
-export interface SupervisorOptions extends AlarmOptions {
-  readonly audit?: Audit | undefined
-  readonly arena: ArenaMemory
-  readonly disk: DiskFacts
-  readonly shardUrl: URL
-  readonly logUrl: URL
-  readonly readerUrl: URL
-  readonly metadataUrl: URL
-  /** The code of a shard that shares the thread of a gateway. */
-  readonly localShardUrl: URL
-  readonly gatewayUrl: URL
-  /** The gateway for HTTP. */
-  readonly httpUrl: URL
-  readonly linksUrl: URL
-  /** The thread that represents a gateway in a process of its own. */
-  readonly bridgeUrl: URL
-  /**
-   * Called when everything stored is back, before clients are let in. Gives the reason if the node cannot
-   * start.
-   */
-  readonly prepare: () => Promise<string | undefined>
-  /** Called when all listeners accept clients. */
-  readonly onReady: () => void
-  /** Only on a single node. */
-  readonly trash?: Trash | undefined
-  /** Only on the leader of a cluster. */
-  readonly onClusterReport?: ((report: ClusterReport) => void) | undefined
-  /** Only on the leader of one of several groups of shards. */
-  readonly remoteShards?: RemoteShards | undefined
-  /** Where a cluster node has listened since before it led. */
-  readonly listening?: readonly ListeningAddress[] | undefined
-  /** Called when every thread has stopped in order, so everything that was confirmed is on disk. */
-  readonly onCleanStop: () => void
-  /** Ends the process with this exit code, and writes `text` to standard error. */
-  readonly exit: (code: number, text: string | undefined) => void
-}
-
-/** The shards that other leaders run. Without the registry's shard, a broker has neither gateways nor metadata. */
-export interface RemoteShards {
-  has(shard: number): boolean
-  /** Serves the links of a gateway to these shards, until the function is called that this returns. */
-  connect(gateway: GatewayStart): () => void
-  /** Resolves when they send nothing more, so that the shards here can stop. */
-  leave(): Promise<void>
-}
 
 interface ShardSlot {
   readonly thread: Thread
