@@ -154,6 +154,7 @@ export function leaderMoves(members: readonly ClusterMember[], only?: string): L
 /** Gateway -> main thread. */
 export type ClusterReport =
   | { readonly about: 'collectGarbage' }
+  | { readonly about: 'hung'; readonly thread: string }
   /** The registry's shard has the clients of the last leader back. */
   | { readonly about: 'clientsRestored' }
   /** The listeners of all nodes are to read their certificates again. */

@@ -25,6 +25,7 @@ export const errorCodes = [
   // The node
   'gateway_crashed',
   'internal_error',
+  'thread_hung',
 ] as const
 
 export type ErrorCode = (typeof errorCodes)[number]

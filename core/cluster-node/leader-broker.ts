@@ -70,6 +70,7 @@ export interface BrokerParts {
   readonly onCommittedMembers: (list: MemberList) => void
   /** The broker has ended by itself, with the exit code that a single node would have. */
   readonly onExit: (code: number) => void
+  readonly onHung: (thread: string) => void
 }
 
 export class LeaderBroker {
@@ -323,6 +324,7 @@ export class LeaderBroker {
     else if (report.about === 'members') this.parts.onCommittedMembers(report.list)
     else if (report.about === 'reloadTls') this.parts.onReloadTls()
     else if (report.about === 'collectGarbage') collectForMemoryAlarm()
+    else if (report.about === 'hung') this.parts.onHung(report.thread)
     else if (report.about === 'stopped') this.parts.onExit(0)
     else if (report.about === 'gateway')
       void this.awaitOthers().then((others) => others?.addGateway(report.gateway, report.name))

@@ -11,7 +11,8 @@ import type { BrokerParts } from './leader-broker.ts'
 import { LeaderBroker } from './leader-broker.ts'
 import type { Replication } from './replication.ts'
 
-export interface LeadershipParts extends Omit<BrokerParts, 'name' | 'hasLease' | 'onExit'> {
+export interface LeadershipParts
+  extends Omit<BrokerParts, 'name' | 'hasLease' | 'onExit' | 'onHung'> {
   /** The members as the broker is to know them, and as they stand in this group. */
   readonly describeMembers: (now: number) => ClusterMember[]
   readonly describeGroup: (now: number) => ClusterMember[]
@@ -253,6 +254,7 @@ export class Leadership {
       name: parts.plan.own.name,
       hasLease: () => parts.membership.hasLease(performance.now()),
       onExit: (code) => this.onExit(code),
+      onHung: (thread) => this.fail(`its thread '${thread}' hangs`),
     })
   }
 

@@ -34,7 +34,7 @@ const subjects: readonly (readonly [title: string, keys: RegExp])[] = [
   ],
   ['Definitions at the start', /^(load_)?definitions/],
   ['Queues and exchanges', /^(consumer_timeout|default_queue_type|queue_leader|cluster_\w+_limit)/],
-  ['Threads and processes', /^(shards$|shard_thread$|gateways\.)/],
+  ['Threads and processes', /^(shards$|shard_thread$|thread_timeout$|gateways\.)/],
   ['Security', /^(login_throttle|allowed_addresses|max_connections_per_address|core_dumps)/],
   ['Log', /^log\./],
   ['What clients are told, and what is deprecated', /^(cluster_(name|tags)|product|deprecated)/],

@@ -36,6 +36,7 @@ import { shardStarts } from './shard-starts.ts'
 import type { SupervisorOptions } from './supervisor-options.ts'
 import type { Thread, ThreadEvents } from './thread.ts'
 import { startThread } from './thread.ts'
+import { ThreadWatch } from './thread-watch.ts'
 import { until } from './until.ts'
 
 /** Exit code after a crash of a shard (EX_SOFTWARE of sysexits.h). */
@@ -99,6 +100,7 @@ export class Supervisor {
   private readonly readers: Thread[]
   shardStarts: readonly ShardStart[]
   readonly alarms: Alarms
+  private readonly watch: ThreadWatch
   private metadata: MetadataSlot | undefined
   private readonly gateways: GatewaySlot[]
   /** Shard 0, if it shares the thread of a gateway. */
@@ -128,6 +130,12 @@ export class Supervisor {
     this.alarms = new Alarms(options, this.arena, this.nodeWords, {
       onChange: () => this.wakeAll(),
       collectGarbage: () => this.collectGarbage(),
+    })
+    this.watch = new ThreadWatch({
+      timeoutMs: options.config.thread_timeout,
+      nodeWords: this.nodeWords,
+      log: options.log,
+      onVitalHung: (thread) => options.onClusterReport?.({ about: 'hung', thread }),
     })
     this.metadata = undefined
     this.gateways = []
@@ -162,6 +170,7 @@ export class Supervisor {
     if (hasRegistry) this.startMetadata(channel.port2, starts)
     for (const start of starts.filter(({ shard }) => !this.isRemote(shard))) {
       this.startLog(start)
+      this.watch.add(`shard ${start.shard}`, bellOf(start), 'vital')
       const events = {
         onReport: (report: ThreadReport) => this.onShardReport(start.shard, report),
         onEnd: (cause: string | undefined) => this.onShardEnd(start.shard, cause),
@@ -191,6 +200,7 @@ export class Supervisor {
     if (this.phase === 'stopping') return
     this.phase = 'stopping'
     this.alarms.stop()
+    this.watch.stop()
     this.options.log.info(`stopping: ${reason}`)
     Atomics.store(new Int32Array(this.nodeWords), NodeWord.shutdown, 1)
     void this.stopThreads()
@@ -255,6 +265,7 @@ export class Supervisor {
       dataDir: this.options.config.data_dir,
       port,
       bell: starts[0]?.bells[0] ?? createDoorbell(),
+      ownBell: createDoorbell(),
       nodeWords: this.nodeWords,
     }
     const events = {
@@ -263,6 +274,7 @@ export class Supervisor {
     }
     const thread = startThread(this.options.metadataUrl, 'metadata', start, events, [port])
     this.metadata = { thread, stopped: false }
+    this.watch.add('metadata', start.ownBell, 'background')
   }
 
   private onMetadataReport(report: ThreadReport): void {
@@ -303,6 +315,7 @@ export class Supervisor {
       onEnd: (cause) => this.onShardEnd(shard, cause),
     })
     this.logs.set(shard, { thread, bell: new Doorbell(log.bell) })
+    this.watch.add(`log ${shard}`, log.bell, 'background')
   }
 
   /** Starts the thread that reads streams for a shard. A shard asks for it when it needs it first. */
@@ -321,8 +334,9 @@ export class Supervisor {
     let isReady = false
     const thread = startThread(readerUrl, `reader ${shard}`, start, {
       onReport: (report) => {
-        if (report.report === 'ready') isReady = true
-        else this.onCommonReport(report)
+        if (report.report !== 'ready') return this.onCommonReport(report)
+        isReady = true
+        this.watch.add(`reader ${shard}`, start.streams.readerBell, 'background')
       },
       onEnd: (cause) => {
         if (isReady || this.phase === 'stopping') return this.onShardEnd(shard, cause)
@@ -426,6 +440,8 @@ export class Supervisor {
     }
     const ports = localShard === undefined ? [] : [localShard.port, ...portsOf(localShard.shard)]
     slot.thread = startThread(url, `gateway ${name}`, start, events, ports)
+    if (!hasShard)
+      this.watch.add(`gateway ${name}`, bell, slot.plan === linksPlan ? 'background' : 'vital')
     if (!showsNode(slot.plan)) return
     for (const address of this.listening.values()) {
       this.postGateway(slot, { mail: 'listening', ...address })
@@ -566,6 +582,7 @@ export class Supervisor {
   private checkReady(): void {
     if (this.phase !== 'starting' || !this.isPrepared || !this.isListening) return
     this.phase = 'running'
+    this.watch.start()
     if (this.needsLinks) this.startLinks()
     this.options.onReady()
   }
@@ -583,6 +600,7 @@ export class Supervisor {
       return
     }
     thread.terminate()
+    this.watch.remove(`gateway ${slot.plan.name}`)
     slot.disconnect?.()
     for (const [index, shard] of this.shards) {
       const link = links[index]

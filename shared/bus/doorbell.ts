@@ -1,10 +1,12 @@
 // Every thread has one doorbell. Whoever writes to one of its rings rings it, so that the thread
 // wakes up if it sleeps. The words are:
 //   [0] how often it was rung   [1] 1 while its thread sleeps   [2] 1 when there is mail (see mail.ts)
+//   [3] how many probes its thread has not answered
 
 const count = 0
 const sleeping = 1
 const mail = 2
+const probes = 3
 
 /** Shared memory of one doorbell. */
 export function createDoorbell(): SharedArrayBuffer {
@@ -36,9 +38,18 @@ export class Doorbell {
     return Atomics.load(this.words, mail) === 1 && Atomics.exchange(this.words, mail, 0) === 1
   }
 
+  /** Wakes the thread, which answers by calling `seen`. Returns how many earlier probes it has not answered. */
+  probe(): number {
+    const unanswered = Atomics.add(this.words, probes, 1)
+    this.ring()
+    return unanswered
+  }
+
   /** A number to pass to `sleep`. Ask for it before looking into the rings: then no ring is missed. */
   seen(): number {
-    return Atomics.load(this.words, count)
+    const seen = Atomics.load(this.words, count)
+    if (this.words[probes] !== 0) Atomics.store(this.words, probes, 0)
+    return seen
   }
 
   /** Sleeps until the bell is rung, at most `timeoutMs`; not at all if it was rung since `seen`. */

@@ -75,6 +75,8 @@ export const NodeWord = {
   shutdown: 1,
   /** How many threads the disk refuses to write for: logs, and the metadata. */
   failingLogs: 2,
+  /** How many shards and gateways do not answer the supervisor. */
+  hungThreads: 3,
 } as const
 /** What can run short. */
 export const Alarm = { memory: 1, disk: 2 } as const

@@ -420,6 +420,13 @@ const ownSettings = {
     derived: 'cores - 1, at least 1',
     doc: 'Threads that own queues.',
   },
+  thread_timeout: {
+    type: 'duration',
+    default: 30000,
+    min: 1000,
+    max: 86400000,
+    doc: 'A thread that does not answer for this long is logged as hung. If it is a shard or a gateway, a single node fails its readiness check, and the leader of a cluster gives up the lead.',
+  },
   shard_thread: {
     type: 'enum',
     values: ['shared', 'own'],

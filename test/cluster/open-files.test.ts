@@ -1,11 +1,9 @@
 // The HTTP ports of a node are in the process that replicates, so a flood of them must leave it file descriptors.
 
-import { existsSync, rmSync } from 'node:fs'
-import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { allowHangs, hang } from '../support/hung-thread.ts'
 import { openIdleSockets } from '../support/idle-sockets.ts'
 import { hasPrlimit } from '../support/open-files-limit.ts'
-import { eventually } from '../support/wait.ts'
 import { busyMachineSettings, CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
 import { connectAmqp } from './publishers.ts'
@@ -24,11 +22,11 @@ test.runIf(hasNatsServer() && hasPrlimit)(
         ...busyMachineSettings,
         'cluster.leaders=1',
         'shards=1',
+        'thread_timeout=1h',
         'management.tcp.request_timeout=120s',
       ],
     })
-    for (const each of cluster.nodes)
-      each.env = { NODE_OPTIONS: `--require "${import.meta.dirname}/../support/stalled-http.cjs"` }
+    for (const each of cluster.nodes) each.env = allowHangs(`${each.dataDir}.threads`)
     await cluster.start()
     const [leader, node] = await cluster.healthy()
     const channel = await (await connectAmqp(node.url, lifeOfTest())).createConfirmChannel()
@@ -37,10 +35,7 @@ test.runIf(hasNatsServer() && hasPrlimit)(
     await openIdleSockets(node.ports.http, limit / 4)
 
     // The thread for HTTP closes surplus connections, but it may be busy while the flood goes on.
-    const stallFile = join(cluster.folder, 'stall')
-    // The fate of this request does not matter, and it may time out on a busy machine.
-    node.api(`/whoami?stall=${stallFile}`).catch(() => {})
-    await eventually('the thread is blocked', () => existsSync(stallFile), CLUSTER_PATIENCE_MS)
+    const release = await hang(leader.env, 'gateway http')
     await Promise.all(cluster.nodes.map(({ ports }) => openIdleSockets(ports.http, limit)))
 
     await channel.assertQueue('s', { arguments: { 'x-queue-type': 'stream' } })
@@ -48,7 +43,7 @@ test.runIf(hasNatsServer() && hasPrlimit)(
     for (let key = 0; key < 25; key++)
       await channel.bindQueue('s', 'amq.topic', `${key}`, { long: 'x'.repeat(50_000) })
     const statuses = whoami()
-    rmSync(stallFile)
+    release()
     expect(await statuses).toEqual([200, 200, 200])
     await leader.end('SIGKILL')
     channel.publish('amq.topic', '24', Buffer.from('after'))

@@ -9,6 +9,8 @@ export interface MetadataStart {
   /** The channel to shard 0, whose doorbell is `bell`. */
   readonly port: MessagePort
   readonly bell: SharedArrayBuffer
+  /** The supervisor's probes come by this one. */
+  readonly ownBell: SharedArrayBuffer
   readonly nodeWords: SharedArrayBuffer
 }
 

@@ -41,7 +41,13 @@ const quietMs = 500
 
 assert(parentPort !== null, 'metadata is kept in a worker thread')
 const main = parentPort
-const { dataDir: ownFolder, port, bell: bellMemory, nodeWords } = workerData as MetadataStart
+const {
+  dataDir: ownFolder,
+  port,
+  bell: bellMemory,
+  ownBell,
+  nodeWords,
+} = workerData as MetadataStart
 const { cluster } = openThreadStorage()
 const dataDir = cluster?.scratch ?? ownFolder
 const bell = new Doorbell(bellMemory)
@@ -123,7 +129,13 @@ function tell(what: MetadataReport): void {
   bell.ringMail()
 }
 
+function answerProbes(own: Doorbell): void {
+  const again = (): void => answerProbes(own)
+  if (own.sleepAsync(own.seen(), again)) again()
+}
+
 function serve(opened: KeptMetadata): void {
+  answerProbes(new Doorbell(ownBell))
   port.on('message', (request: MetadataRequest) => {
     take(request)
     for (

@@ -253,6 +253,8 @@ function checkLeaders({ host, topology }: Api, request: FastifyRequest): Finding
 }
 
 function checkService({ host }: Api, { raw }: FastifyRequest): Finding {
+  if (Atomics.load(host.port.nodeWords, NodeWord.hungThreads) > 0)
+    return { wrong: 'a thread of the broker hangs, and the log names it' }
   const isRunning = Atomics.load(host.port.nodeWords, NodeWord.shutdown) === 0
   if (askedMember(host, raw)?.inService ?? isRunning) return fine
   return { wrong: 'this rabbit node is not currently available to serve' }
