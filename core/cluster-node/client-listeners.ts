@@ -15,7 +15,11 @@ import type { ListeningAddress } from '../../shared/listening-address.ts'
 import { listeningLine } from '../../shared/listening-address.ts'
 import type { Log } from '../../shared/log.ts'
 import { TokenBucket } from '../../shared/token-bucket.ts'
+import { hasGivenUp } from './abandoned-client.ts'
 import { ForwardQueue } from './forward-queue.ts'
+
+/** Hardly any client gives up sooner. */
+const patienceMsMin = 1000
 
 export interface ListenerParts {
   readonly config: Config
@@ -95,7 +99,11 @@ export class ClientListeners {
       if (!limit.admit(socket, peer)) return this.refuse(socket, peer)
       const since = performance.now()
       this.queue
-        .run(peer, () => forward(row.protocol, socket, since))
+        .run(peer, async () => {
+          const isLate = performance.now() - since > patienceMsMin
+          if (isLate && (await hasGivenUp(socket))) socket.destroy()
+          else await forward(row.protocol, socket, since)
+        })
         .catch(({ message }: Error) => {
           if (row.tls || socket.destroyed) return void socket.destroy()
           answerUnavailable(socket, message)
