@@ -1,7 +1,10 @@
 // Example programs run as users run them, judged by what they print.
 
 import { spawn } from 'node:child_process'
-import { eventually, within } from './wait.ts'
+import { eventually, PATIENCE_MS, within } from './wait.ts'
+
+/** Some programs compute for 4 s, and get a tenth of a processor on a busy machine. */
+const runMsMax = 3 * PATIENCE_MS
 
 export interface Program {
   /** Complete lines that it has printed so far. */
@@ -40,7 +43,7 @@ export function runProgram(
       )
     },
     done: async () => {
-      const code = await within(title, closed)
+      const code = await within(title, closed, runMsMax)
       if (code !== 0) throw new Error(`${title} ended with ${code}: ${errors}`)
       return lines()
     },
