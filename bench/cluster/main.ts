@@ -1,11 +1,4 @@
-/**
- * Three nodes of Warren beside three of RabbitMQ, if it is found (see peers/rabbitmq.ts):
- *
- *   node dist/bench/cluster/main.js [--only PATTERN] [--rounds 3] [--seconds 3] [--warmup 15] [--alone] [--set key=value]
- *
- * With `--versus key=value`, a second cluster of Warren with that setting on top takes the place of RabbitMQ.
- * With `--against-build FOLDER`, that cluster runs the build of another checkout.
- */
+// Measures clusters. `--help` lists the options.
 
 import { parseArgs } from 'node:util'
 import type { Chore } from '../load/housekeeping.ts'
@@ -28,6 +21,13 @@ import { startRabbitmqCluster, startWarrenCluster } from './clusters.ts'
 import { measureFailover } from './failover.ts'
 import { measureManyStreams } from './many-streams.ts'
 
+const usage = `Measures three nodes of Warren beside three of RabbitMQ, if it is found (see bench/peers/rabbitmq.ts).
+
+  node dist/bench/cluster/main.js [--only PATTERN] [--rounds 3] [--seconds 3] [--warmup 15] [--alone] [--set key=value]
+
+With --versus key=value, a second cluster of Warren with that setting on top takes the place of RabbitMQ.
+With --against-build FOLDER, that cluster runs the build of another checkout.`
+
 const { values } = parseArgs({
   options: {
     only: { type: 'string', default: '' },
@@ -38,8 +38,13 @@ const { values } = parseArgs({
     versus: { type: 'string', multiple: true, default: [] },
     'against-build': { type: 'string' },
     alone: { type: 'boolean', default: false },
+    help: { type: 'boolean' },
   },
 })
+if (values.help) {
+  console.log(usage)
+  process.exit()
+}
 
 /** Unless `options` name another node, the clients are on the one that leads their queue. */
 async function load(cluster: Cluster, options: Partial<LoadOptions>): Promise<LoadResult> {

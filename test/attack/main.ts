@@ -167,9 +167,12 @@ const attackMs = throughCluster ? 400_000 : 120_000
 
 const { positionals, values } = parseArgs({
   allowPositionals: true,
-  options: { set: { type: 'string', multiple: true, default: [] } },
+  options: { set: { type: 'string', multiple: true, default: [] }, help: { type: 'boolean' } },
 })
-if (process.send !== undefined) {
+if (values.help) {
+  console.log('npm run attack -- [NAME ...] [--set key=value]')
+  console.log(`Without a name, all attacks run: ${Object.keys(attacks).join(', ')}`)
+} else if (process.send !== undefined) {
   await runAttack(positionals[0] ?? '')
   process.disconnect()
 } else {
