@@ -1,6 +1,7 @@
 // How often clients have tried to log in, for operators who look for attacks.
 
 import type { LoginCounts } from '../../shared/bus/commands.ts'
+import { boundedName } from '../../shared/login-names.ts'
 import { RecentMap } from './recent-map.ts'
 
 /** Who tries many names from many addresses must not fill the memory: the oldest are forgotten. */
@@ -40,9 +41,4 @@ export class LoginAttempts {
     this.byProtocol.clear()
     this.bySource.clear()
   }
-}
-
-/** Cuts a name that a stranger has chosen. It is copied, since a slice would keep the whole text alive. */
-export function boundedName(name: string): string {
-  return Buffer.from(name.slice(0, 255)).toString()
 }

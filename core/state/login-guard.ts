@@ -9,9 +9,9 @@ import type { Answer } from '../../shared/bus/replies.ts'
 import { isLikeSignedToken, usesBackend } from '../../shared/config/auth-backends.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { WriteLog } from '../../shared/log.ts'
+import { boundedName, isFoldable, nameFolding } from '../../shared/login-names.ts'
 import { TokenBucket } from '../../shared/token-bucket.ts'
 import { loginRefused } from '../topology/logins.ts'
-import { boundedName } from './login-attempts.ts'
 import { LoginThrottle } from './login-throttle.ts'
 import { RecentMap } from './recent-map.ts'
 
@@ -19,12 +19,6 @@ type Login = Extract<ControlOp, { op: 'authenticate' }>
 type LoginAnswer = Answer<'authenticate'>
 
 const busyRetryMs = 1000
-/** This leaves room for the DN of a certificate. */
-const nameBytesMax = 2048
-/** Normalizing sorts a run of marks in quadratic time. No language needs more than 30 (UAX #15). */
-const longRunOfMarks = /(?<![\p{M}\p{Grapheme_Extend}])[\p{M}\p{Grapheme_Extend}]{31}/u
-/** What directories leave out of a name (RFC 4518, 2.2). Tabs and line breaks count as spaces. */
-const ignorable = /(?!\p{White_Space})[\p{Default_Ignorable_Code_Point}\p{Cc}\p{Cf}\u1806\ufffc]/gu
 
 export class LoginGuard {
   readonly throttle: LoginThrottle
@@ -32,7 +26,7 @@ export class LoginGuard {
   private readonly exempt: readonly AddressRange[]
   /** Every HTTP request is a login, which would parse its address twice. */
   private readonly exemptions = new RecentMap<boolean>(1000)
-  private readonly ignoresDomain: boolean
+  private readonly nameOf: (user: string) => string
   /** If several entries of `allowed_addresses` spell the same user, each of them holds. */
   private readonly rangesByUser = new Map<string, readonly (readonly AddressRange[])[]>()
   private readonly takesTokens: boolean
@@ -48,7 +42,7 @@ export class LoginGuard {
     this.throttle = new LoginThrottle(config)
     this.isThrottling = config['login_throttle.enabled']
     this.exempt = config['login_throttle.exempt'].flatMap((text) => parseRanges(text) ?? [])
-    this.ignoresDomain = ignoresDomain(config)
+    this.nameOf = nameFolding(config)
     for (const [user, text] of config.allowed_addresses) {
       const name = this.nameOf(user)
       this.rangesByUser.set(name, [...(this.rangesByUser.get(name) ?? []), parseRanges(text) ?? []])
@@ -170,11 +164,6 @@ export class LoginGuard {
     return this.nameOf(claimedUser ?? user)
   }
 
-  /** The name under which limits and ranges know a user. */
-  private nameOf(user: string): string {
-    return foldedName(this.ignoresDomain ? user.slice(user.indexOf('\\') + 1) : user)
-  }
-
   private warn(text: string, fields: object, now: number): void {
     if (this.warnings.take(now)) this.report('warn', text, { code: 'login_refused', ...fields })
   }
@@ -186,42 +175,4 @@ function sourceOfLogin({ address, source }: Login): string {
 
 function throttled({ mechanism }: Login, retryAfterMs: number): LoginAnswer {
   return { error: Object.assign(loginRefused('login', mechanism), { retryAfterMs }) }
-}
-
-/** Whether the directory finds the same entry for `DOMAIN\user`, whatever the domain is. */
-function ignoresDomain(config: Config): boolean {
-  const patterns = [config['auth_ldap.user_dn_pattern'], config['auth_ldap.user_bind_pattern']]
-  return (
-    usesBackend(config, 'ldap') &&
-    patterns.some((each) => each.includes('{ad_user}') && !each.includes('{ad_domain}'))
-  )
-}
-
-function isFoldable(name: string): boolean {
-  return (
-    Buffer.byteLength(name) <= nameBytesMax && !longRunOfMarks.test(name.replaceAll(ignorable, ''))
-  )
-}
-
-/** One login needs its folded name several times. */
-let last = { name: '', folded: '' }
-
-/** Directories take `Ada ` for `ada`, so another spelling must not get around a limit or a range. */
-function foldedName(name: string): string {
-  if (name === last.name) return last.folded
-  // Such a name is always refused, and only has to be counted.
-  if (!isFoldable(name)) return boundedName(name)
-  if (/^[!-~]*$/.test(name)) return boundedName(name.toLowerCase())
-  // Normalizing can bring out capitals, as those of `™`, so the case is folded again.
-  const plain = foldCase(foldCase(name.replaceAll(ignorable, '')).normalize('NFKD'))
-    // Some directories take `İ` for `i`, and others for `i` with a further dot.
-    .replaceAll(/i\p{M}+/gu, (letter) => letter.replaceAll('\u0307', ''))
-    .normalize('NFKC')
-  last = { name, folded: boundedName(plain.replaceAll(/\p{White_Space}+/gu, ' ').trim()) }
-  return last.folded
-}
-
-/** Lower case alone would keep `ẞ` and `ß` apart from `ss`, and `ς` from `σ`. */
-function foldCase(text: string): string {
-  return text.toLowerCase().toUpperCase().toLowerCase()
 }
