@@ -82,8 +82,17 @@ export interface Refusal extends PeerError {
   readonly reason: Reason
   /** For a login that is throttled: when its password would be checked again. */
   readonly retryAfterMs?: number
+  /** For such a login: what else is sure to be refused, so that its gateway need not ask. */
+  readonly block?: LoginBlock
   /** The queue is on another shard, which the gateway knows by now, so it has to ask again: see QueuePlaces. */
   readonly isElsewhere?: true
+}
+
+/** For `ms`, no password from the address of a throttled login would be checked. */
+export interface LoginBlock {
+  readonly ms: number
+  /** If given, that holds for all users but those with these folded names. Otherwise it holds for that login's user. */
+  readonly allUsersExcept?: readonly string[]
 }
 
 /** A refusal that closes the channel in AMQP 0-9-1; `explanation` is what follows `NAME - `. */

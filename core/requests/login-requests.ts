@@ -19,6 +19,12 @@ export function logIn(
     if (answer.error?.retryAfterMs !== undefined) counters.onNode(NodeColumn.loginsThrottled)
     done(answer)
   }
+  if (op.blocked !== undefined) {
+    loginAttempts.countBlocked(op, op.blocked)
+    loginGuard?.countBlocked(op, op.blocked, clock.now)
+    counters.onNode(NodeColumn.loginsFailed, op.blocked.count)
+    counters.onNode(NodeColumn.loginsThrottled, op.blocked.count)
+  }
   const throttled = loginGuard?.refusalOf(op, clock.now)
   if (throttled !== undefined) return finish(throttled)
   declarations?.run(op, undefined, (answer) => {

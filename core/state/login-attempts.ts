@@ -1,6 +1,7 @@
 // How often clients have tried to log in, for operators who look for attacks.
 
 import type { LoginCounts } from '../../shared/bus/commands.ts'
+import type { BlockedLogins } from '../../shared/bus/control.ts'
 import { boundedName } from '../../shared/login-names.ts'
 import { RecentMap } from './recent-map.ts'
 
@@ -20,16 +21,15 @@ export class LoginAttempts {
   private readonly bySource = new RecentMap<Counts>(sourcesMax)
 
   count(attempt: Attempt, succeeded: boolean): void {
-    const { address, protocol } = attempt
-    const user = boundedName(attempt.user)
-    const key = `${protocol} ${address} ${user}`
-    const ofProtocol = this.byProtocol.get(protocol) ?? { protocol, succeeded: 0, failed: 0 }
-    const ofSource = this.bySource.get(key) ?? { protocol, address, user, succeeded: 0, failed: 0 }
-    this.byProtocol.set(protocol, ofProtocol)
-    this.bySource.set(key, ofSource)
     const outcome = succeeded ? 'succeeded' : 'failed'
-    ofProtocol[outcome]++
-    ofSource[outcome]++
+    this.ofProtocol(attempt)[outcome]++
+    this.ofSource(attempt)[outcome]++
+  }
+
+  /** Logins with unknown user names have no source, so they count only for their protocol. */
+  countBlocked(attempt: Attempt, { count, haveSameUser }: BlockedLogins): void {
+    this.ofProtocol(attempt).failed += count
+    if (haveSameUser) this.ofSource(attempt).failed += count
   }
 
   /** Counts of each protocol, or of each source: a user name, and the address that it came from. */
@@ -40,5 +40,20 @@ export class LoginAttempts {
   forget(): void {
     this.byProtocol.clear()
     this.bySource.clear()
+  }
+
+  private ofProtocol({ protocol }: Attempt): Counts {
+    const counts = this.byProtocol.get(protocol) ?? { protocol, succeeded: 0, failed: 0 }
+    this.byProtocol.set(protocol, counts)
+    return counts
+  }
+
+  private ofSource(attempt: Attempt): Counts {
+    const { address, protocol } = attempt
+    const user = boundedName(attempt.user)
+    const key = `${protocol} ${address} ${user}`
+    const counts = this.bySource.get(key) ?? { protocol, address, user, succeeded: 0, failed: 0 }
+    this.bySource.set(key, counts)
+    return counts
   }
 }

@@ -4,10 +4,11 @@
 import type { AddressRange } from '../../shared/addresses.ts'
 import { isInRanges, parseRanges, sourceOf } from '../../shared/addresses.ts'
 import type { Audit } from '../../shared/audit.ts'
-import type { ControlOp } from '../../shared/bus/control.ts'
+import type { BlockedLogins, ControlOp } from '../../shared/bus/control.ts'
 import type { Answer } from '../../shared/bus/replies.ts'
-import { isLikeSignedToken, usesBackend } from '../../shared/config/auth-backends.ts'
+import { isSigned, usesBackend } from '../../shared/config/auth-backends.ts'
 import type { Config } from '../../shared/config/schema.ts'
+import type { Refusal } from '../../shared/errors.ts'
 import type { WriteLog } from '../../shared/log.ts'
 import { boundedName, isFoldable, nameFolding } from '../../shared/login-names.ts'
 import { TokenBucket } from '../../shared/token-bucket.ts'
@@ -72,7 +73,15 @@ export class LoginGuard {
     if (retryAfterMs === 0) return undefined
     // A backend has checked this guess before the limit was reached.
     if (login.verdict === 'login') this.countFailure(login, now)
-    return throttled(login, retryAfterMs)
+    return throttled(login, {
+      retryAfterMs,
+      block: this.throttle.blockOf(source, name, retryAfterMs, now),
+    })
+  }
+
+  countBlocked(login: Login, { count, haveSameUser }: BlockedLogins, now: number): void {
+    const name = haveSameUser ? this.claimedName(login) : undefined
+    this.throttle.countBlocked(sourceOfLogin(login), name, count, now)
   }
 
   /** A login goes on to a backend, unless this refuses it: guesses that come at once have not failed yet. */
@@ -85,7 +94,7 @@ export class LoginGuard {
       now,
       isInternal && !this.isOutside(login),
     )
-    return isBegun ? undefined : throttled(login, busyRetryMs)
+    return isBegun ? undefined : throttled(login, { retryAfterMs: busyRetryMs })
   }
 
   /** Takes what the check of the credentials has found, and returns the answer for the client. */
@@ -145,10 +154,9 @@ export class LoginGuard {
     }
   }
 
-  /** Certificates and signed tokens cannot be guessed, and clients with expired tokens are no attack. */
-  private isGuessable({ address, mechanism, password = '', source }: Login): boolean {
-    const isSigned = mechanism === 'EXTERNAL' || (this.takesTokens && isLikeSignedToken(password))
-    return this.isThrottling && !isSigned && (source !== undefined || !this.isExempt(address))
+  private isGuessable(login: Login): boolean {
+    if (!this.isThrottling || isSigned(login, this.takesTokens)) return false
+    return login.source !== undefined || !this.isExempt(login.address)
   }
 
   private isExempt(address: string): boolean {
@@ -173,6 +181,9 @@ function sourceOfLogin({ address, source }: Login): string {
   return source === undefined ? sourceOf(address) : boundedName(source)
 }
 
-function throttled({ mechanism }: Login, retryAfterMs: number): LoginAnswer {
-  return { error: Object.assign(loginRefused('login', mechanism), { retryAfterMs }) }
+function throttled(
+  { mechanism }: Login,
+  wait: Pick<Refusal, 'retryAfterMs' | 'block'>,
+): LoginAnswer {
+  return { error: Object.assign(loginRefused('login', mechanism), wait) }
 }

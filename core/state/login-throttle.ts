@@ -6,6 +6,7 @@
 import { createHmac, randomBytes } from 'node:crypto'
 import type { ThrottledLogins } from '../../shared/bus/commands.ts'
 import type { Config } from '../../shared/config/schema.ts'
+import type { LoginBlock } from '../../shared/errors.ts'
 import { TokenBucket } from '../../shared/token-bucket.ts'
 import { RecentMap } from './recent-map.ts'
 
@@ -17,6 +18,8 @@ const attemptsRemembered = 100
 const checksMax = 32
 /** Guesses that were under way when a limit was reached are paid for afterwards, for so many periods at most. */
 const debtPeriodsMax = 10
+/** A gateway is told of so many users who have logged in from a blocked address. */
+const exceptedUsersMax = 16
 
 export type ThrottleScope = Pick<ThrottledLogins, 'address' | 'user'>
 
@@ -38,6 +41,8 @@ export class LoginThrottle {
   private readonly counters = new RecentMap<Counter>(entriesMax)
   /** The pairs of address and user that have logged in. Failures cannot push them out. */
   private readonly familiar = new RecentMap<true>(entriesMax)
+  /** The users of those pairs for each address, or one more than `exceptedUsersMax` of them. It outlasts the pairs. */
+  private readonly familiarUsers = new RecentMap<readonly string[]>(entriesMax)
   /** For each pair and user, the digests of the passwords that a backend is checking, and when the last has begun. */
   private readonly checks = new RecentMap<{ readonly digests: Set<number>; readonly at: number }>(
     entriesMax,
@@ -51,15 +56,30 @@ export class LoginThrottle {
   /** How long this login has to wait; 0 if its password may be checked. A refusal is counted. */
   check(address: string, user: string, now: number): number {
     if (this.counters.size === 0) return 0
-    const pair = { address, user }
     let waitMs = 0
-    for (const scope of this.familiar.has(keyOf(pair)) ? [pair] : [pair, { address }, { user }]) {
+    for (const scope of this.scopesOf(address, user)) {
       const counter = this.counters.get(keyOf(scope))
       if (counter === undefined || counter.bucket.waitMs(now) === 0) continue
       counter.refused++
       waitMs = Math.max(waitMs, counter.bucket.waitMs(now))
     }
     return waitMs
+  }
+
+  /** What follows for other logins from the address, if this one has to wait for `waitMs`. */
+  blockOf(address: string, user: string, waitMs: number, now: number): LoginBlock {
+    const ms = this.counters.get(keyOf({ address }))?.bucket.waitMs(now) ?? 0
+    const users = this.familiarUsers.peek(address) ?? []
+    const isForAll = ms > 0 && users.length <= exceptedUsersMax && !users.includes(user)
+    return isForAll ? { ms, allUsersExcept: users } : { ms: waitMs }
+  }
+
+  /** Counts the refusals that a gateway has made for a `LoginBlock`, which may have ended a moment ago. */
+  countBlocked(address: string, user: string | undefined, count: number, now: number): void {
+    for (const scope of user === undefined ? [{ address }] : this.scopesOf(address, user)) {
+      const counter = this.counters.get(keyOf(scope))
+      if (counter !== undefined && this.isListed(counter, now)) counter.refused += count
+    }
   }
 
   /**
@@ -93,6 +113,9 @@ export class LoginThrottle {
 
   onSuccess(address: string, user: string): void {
     this.familiar.set(keyOf({ address, user }), true)
+    const users = this.familiarUsers.get(address) ?? []
+    if (users.length <= exceptedUsersMax && !users.includes(user))
+      this.familiarUsers.set(address, [...users, user])
   }
 
   /**
@@ -134,7 +157,7 @@ export class LoginThrottle {
   list(now: number): ThrottledLogins[] {
     return [...this.counters.values()]
       .reverse()
-      .filter((counter) => counter.bucket.waitMs(now) > 0 || this.isRecent(counter, now))
+      .filter((counter) => this.isListed(counter, now))
       .sort((a, b) => b.refused - a.refused)
       .slice(0, 100)
       .map(({ scope, bucket, failures, refused }) => ({
@@ -147,6 +170,15 @@ export class LoginThrottle {
 
   clear(): void {
     this.counters.clear()
+  }
+
+  private scopesOf(address: string, user: string): ThrottleScope[] {
+    const pair = { address, user }
+    return this.familiar.has(keyOf(pair)) ? [pair] : [pair, { address }, { user }]
+  }
+
+  private isListed(counter: Counter, now: number): boolean {
+    return counter.bucket.waitMs(now) > 0 || this.isRecent(counter, now)
   }
 
   private checksOf(key: string, now: number): Set<number> {

@@ -158,8 +158,8 @@ export class ShardCounters {
   }
 
   /** Counts something that happens to the node; `column` is one of NodeColumn. */
-  onNode(column: number): void {
-    add(this.node, this.nodeRow + column, 1)
+  onNode(column: number, count = 1): void {
+    add(this.node, this.nodeRow + column, count)
   }
 
   /** Counts for a protocol; `column` is one of ProtocolColumn. */

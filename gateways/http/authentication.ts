@@ -1,11 +1,13 @@
 // Finds out who sends a request, by its header `Authorization` or its client certificate.
 
-import type { IncomingMessage } from 'node:http'
+import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http'
+import type { FastifyReply } from 'fastify'
 import { remoteAddressOf } from '../../shared/addresses.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { CertifiedSocket, HttpHost } from '../host/http-app.ts'
 import { isLoopback } from '../host/peer-address.ts'
 import { flag } from '../host/setting-lookup.ts'
+import type { Credentials as Attempt } from '../login/credentials.ts'
 import { isJwt } from '../login/credentials.ts'
 import type { LoginAnswer } from '../login/identity.ts'
 import { loginsOf } from '../login/logins.ts'
@@ -15,6 +17,16 @@ import type { Credentials, LoginTokens } from './login-tokens.ts'
 
 /** The requests whose credentials the registry has refused. */
 export const refusedLogins: WeakSet<IncomingMessage> = new WeakSet()
+
+const throttled = {
+  error: 'too_many_requests',
+  reason: 'Too many wrong passwords. Try again later',
+}
+const throttledBody = JSON.stringify(throttled)
+const throttledHeaders = {
+  'content-type': 'application/json',
+  'content-length': throttledBody.length,
+}
 
 /** The user of a request. Throws a 401 if nobody is proved. */
 export async function authenticate(
@@ -94,15 +106,7 @@ async function check(
   user: string,
   password: string | undefined,
 ): Promise<ApiUser> {
-  const address = remoteAddressOf(request.socket)
-  const credentials = {
-    mechanism,
-    user,
-    password,
-    loopback: isLoopback(address),
-    protocol: 'http',
-    address,
-  }
+  const credentials = attemptOf(request, mechanism, user, password)
   const answer = await new Promise<LoginAnswer>((resolve) => {
     loginsOf(host).login(credentials, resolve)
     host.flushSoon()
@@ -113,24 +117,46 @@ async function check(
   }
   refusedLogins.add(request)
   const { reason, retryAfterMs } = answer.error
-  if (retryAfterMs !== undefined) {
-    const headers = { 'retry-after': String(Math.ceil(retryAfterMs / 1000)) }
-    throw new ApiError(
-      429,
-      'too_many_requests',
-      'Too many wrong passwords. Try again later',
-      headers,
-    )
-  }
+  if (retryAfterMs !== undefined)
+    throw new ApiError(429, throttled.error, throttled.reason, retryHeader(retryAfterMs))
   host.log.warn(`HTTP login refused: user '${user}'`, {
     code: 'login_refused',
-    peer: address,
+    peer: credentials.address,
     reason,
   })
   if (reason === 'notFromHere') throw notAuthorised('User can only log in via localhost')
   if (reason === 'unavailable')
     throw new ApiError(503, 'service_unavailable', 'The authentication backend is unavailable')
   throw new ApiError(401, 'not_authorized', 'Not_Authorized')
+}
+
+function attemptOf(
+  { socket }: IncomingMessage,
+  mechanism: string,
+  user: string,
+  password: string | undefined,
+): Attempt {
+  const address = remoteAddressOf(socket)
+  return { mechanism, user, password, loopback: isLoopback(address), protocol: 'http', address }
+}
+
+/**
+ * Answers a request of a flood of wrong passwords, and returns whether it was one. It saves the exceptions and hooks
+ * of the usual way.
+ */
+export function answerIfBlocked(host: HttpHost, reply: FastifyReply): boolean {
+  const { raw } = reply.request
+  const given = readCredentials(undefined, raw.headers.authorization ?? '')
+  const refusal =
+    given && loginsOf(host).refuseIfBlocked(attemptOf(raw, 'PLAIN', given.user, given.password))
+  if (refusal?.retryAfterMs === undefined) return false
+  reply.headers(throttledHeaders).headers(retryHeader(refusal.retryAfterMs)).hijack()
+  reply.raw.writeHead(429, reply.getHeaders() as OutgoingHttpHeaders).end(throttledBody)
+  return true
+}
+
+function retryHeader(ms: number): Record<string, string> {
+  return { 'retry-after': String(Math.ceil(ms / 1000)) }
 }
 
 function readCredentials(tokens: LoginTokens | undefined, header: string): Credentials | undefined {

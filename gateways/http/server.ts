@@ -14,7 +14,7 @@ import type { Api } from './api.ts'
 import { paramsOf } from './api.ts'
 import { ApiError, badRequest } from './api-error.ts'
 import { auditRequests } from './audit.ts'
-import { authenticate } from './authentication.ts'
+import { answerIfBlocked, authenticate } from './authentication.ts'
 import { addDocsRoutes } from './docs-files.ts'
 import { readJsonBody } from './json-body.ts'
 import { keepAliveLonger } from './keep-alive.ts'
@@ -54,9 +54,13 @@ export async function createServer(api: Api, settings: ServerSettings): Promise<
   readEveryBodyAsJson(server)
   limitAnonymousRequests(server, api.settings['management.tcp.request_timeout'])
   auditRequests(server, api)
+  server.addHook('onRequest', (request, reply, done) => {
+    addHeaders(request, reply, settings)
+    if (request.routeOptions.config.access === undefined || !answerIfBlocked(api.host, reply))
+      done()
+  })
   server.addHook('onRequest', async (request, reply) => {
     api.host.catchUp()
-    addHeaders(request, reply, settings)
     const { access } = request.routeOptions.config
     if (access === undefined) return
     await api.catalog.loaded

@@ -1,14 +1,16 @@
 // Every login of a gateway thread passes through here, those of all protocols and of the HTTP API.
 
-import type { Verdict } from '../../shared/bus/control.ts'
+import type { BlockedLogins, Verdict } from '../../shared/bus/control.ts'
 import { readBackendChain } from '../../shared/config/auth-backends.ts'
 import type { Config } from '../../shared/config/schema.ts'
+import type { Refusal } from '../../shared/errors.ts'
 import { connectionRefusal } from '../../shared/errors.ts'
 import { registryShard } from '../../shared/placement.ts'
 import type { GatewayHost } from '../host/protocol.ts'
 import type { BackendChain } from './backend-chain.ts'
 import type { Credentials } from './credentials.ts'
 import type { LoginAnswer } from './identity.ts'
+import { LoginBlocks } from './login-blocks.ts'
 
 /** A client that tries again as soon as it is refused is slowed down by this. */
 const throttledAnswerMs = 1000
@@ -25,6 +27,8 @@ export class Logins {
   private readonly host: GatewayHost
   private readonly hasOtherBackends: boolean
   private chain: Promise<BackendChain> | undefined
+  /** Undefined until a login is throttled. */
+  private blocks: LoginBlocks | undefined
   private waiting = 0
 
   constructor(host: GatewayHost) {
@@ -65,20 +69,45 @@ export class Logins {
     })
   }
 
+  /** The refusal of a login that belongs to a flood, so that its protocol can answer without further work. */
+  refuseIfBlocked(credentials: Credentials): Refusal | undefined {
+    const refusal = this.blocks?.refuse(credentials, this.host.now())
+    if (refusal !== undefined) this.logThrottled(credentials)
+    return refusal
+  }
+
   private checkOrThrottle(credentials: Credentials, done: (answer: LoginAnswer) => void): void {
-    this.check(credentials, (answer) => {
-      if (answer.error?.retryAfterMs === undefined) return done(answer)
-      this.host.log.warn('login is throttled after too many wrong passwords', {
-        code: 'login_refused',
-        user: credentials.user,
-        address: credentials.address,
-      })
-      // HTTP tells the client how long to wait, and a proxy needs its connection for other users.
-      if (credentials.protocol === 'http') return done(answer)
+    const { host } = this
+    const refuseAfter = (ms: number, error: Refusal): void => {
       setTimeout(() => {
-        done(answer)
-        this.host.flushSoon()
-      }, throttledAnswerMs).unref()
+        done({ error })
+        host.flushSoon()
+      }, ms).unref()
+    }
+    // HTTP tells the client how long to wait, and a proxy needs its connection for other users.
+    const delayMs = credentials.protocol === 'http' ? 0 : throttledAnswerMs
+    const onAnswer = (answer: LoginAnswer): void => {
+      if (answer.error?.retryAfterMs === undefined) return done(answer)
+      this.logThrottled(credentials)
+      this.blocks ??= new LoginBlocks(host.settings as Config)
+      this.blocks.onThrottled(credentials, answer.error, host.now())
+      if (delayMs === 0) done(answer)
+      else refuseAfter(delayMs, answer.error)
+    }
+    const refusal = this.refuseIfBlocked(credentials)
+    if (refusal !== undefined) return refuseAfter(delayMs, refusal)
+    const isHeld = this.blocks?.hold(credentials, host.now(), (blocked) => {
+      this.check(credentials, onAnswer, blocked)
+      host.flushSoon()
+    })
+    if (!isHeld) this.check(credentials, onAnswer)
+  }
+
+  private logThrottled({ address, user }: Credentials): void {
+    this.host.log.warn('login is throttled after too many wrong passwords', {
+      code: 'login_refused',
+      user,
+      address,
     })
   }
 
@@ -86,10 +115,14 @@ export class Logins {
     return (await this.loadChain()).threads.hashPassword(password)
   }
 
-  private check(credentials: Credentials, done: (answer: LoginAnswer) => void): void {
+  private check(
+    credentials: Credentials,
+    done: (answer: LoginAnswer) => void,
+    blocked?: BlockedLogins,
+  ): void {
     // The registry comes first in any case, so that a throttled login reaches no backend.
     const verdict = this.hasOtherBackends ? ({ verdict: 'slowHash' } as const) : {}
-    this.askRegistry({ ...credentials, ...verdict }, (answer) => {
+    this.askRegistry({ ...credentials, ...verdict, ...(blocked && { blocked }) }, (answer) => {
       if (answer.error?.reason === 'slowHash') void this.askBackends(credentials, done)
       else done(answer)
     })
@@ -116,7 +149,7 @@ export class Logins {
   }
 
   private askRegistry(
-    attempt: Credentials & { readonly verdict?: Verdict },
+    attempt: Credentials & { readonly verdict?: Verdict; readonly blocked?: BlockedLogins },
     onReply: (answer: LoginAnswer) => void,
   ): void {
     const { host } = this

@@ -27,6 +27,11 @@ export interface ExternalAccess {
   readonly expiresAt?: number | undefined
 }
 
+export interface BlockedLogins {
+  readonly count: number
+  readonly haveSameUser: boolean
+}
+
 /** Gateway -> shard. `connection` and `channel` are the gateway's slot numbers. */
 export type ControlOp =
   | {
@@ -51,6 +56,8 @@ export type ControlOp =
       readonly verdict?: Verdict
       /** The name that the client gave, if `user` is the one that a backend has found. */
       readonly claimedUser?: string
+      /** How many further logins of this address and protocol the gateway has refused by itself (see LoginBlock). */
+      readonly blocked?: BlockedLogins
     }
   /** [registry] For a gateway that checks the password itself. */
   | { readonly op: 'findUser'; readonly user: string }

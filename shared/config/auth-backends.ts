@@ -71,3 +71,14 @@ export function isSecureUrl(url: string): boolean {
 export function isLikeSignedToken(password: string): boolean {
   return /^eyJ[\w-]+\.[\w-]+\.[\w-]{40}/.test(password)
 }
+
+/** Certificates and signed tokens are not throttled: they cannot be guessed, and an expired token is no attack. */
+export function isSigned(
+  {
+    mechanism,
+    password = '',
+  }: { readonly mechanism: string; readonly password: string | undefined },
+  takesTokens: boolean,
+): boolean {
+  return mechanism === 'EXTERNAL' || (takesTokens && isLikeSignedToken(password))
+}

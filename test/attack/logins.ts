@@ -26,13 +26,17 @@ function inTurn(socket: Socket): (request: string) => void {
   }
 }
 
-/** Nine of ten come over HTTP sockets that stay open, and each of the others over a new connection. */
-export async function wrongLogins(target: Target, count: number): Promise<string> {
+/** One of ten comes over a new connection with one of the `protocols`, and the others over HTTP sockets that stay open. */
+export async function wrongLogins(
+  target: Target,
+  count: number,
+  protocols: typeof dialects = dialects,
+): Promise<string> {
   const operator = new HttpApi(target.broker)
   // In a cluster, the first node is the leader, which counts all attempts.
   const [{ name: node }] = (await operator.get('/nodes')).body
   const sockets = await paced(1000, 2000, () => inTurn(target.dial('http')))
-  const logins = dialects.map(({ login, service }) => ({
+  const logins = protocols.map(({ login, service }) => ({
     service: service as ListenerName,
     text: Buffer.concat(login).toString('latin1'),
   }))

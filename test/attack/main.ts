@@ -99,6 +99,7 @@ const attacks: Readonly<Record<string, Attack>> = {
   'request-bursts': requestBursts,
   logins: (target) => wrongLogins(target, 50_000),
   'lasting-logins': (target) => wrongLogins(target, 600_000),
+  'http-logins': (target) => wrongLogins(target, 100_000, []),
   pipelining: pipelinedLogins,
   headers: headerBombs,
   decompression: decompressionBombs,
