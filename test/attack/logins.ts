@@ -17,12 +17,31 @@ export const guessPrefix = 'Guess'
 const offeredPerSecond = 11_000
 
 /** Sends each request when the one before is answered, since the broker closes sockets that run far ahead. */
-function inTurn(socket: Socket): (request: string) => void {
-  let answered: Promise<unknown> = Promise.resolve()
+function inTurn(target: Target, onRedial: () => void): (request: string) => void {
+  const requests: string[] = []
+  const sendFirst = (): void => {
+    if (requests[0] === undefined) return
+    // On a busy machine, the attacker can be silent for so long that the broker closes its socket.
+    if (socket.destroyed) {
+      socket = dial()
+      onRedial()
+    }
+    socket.write(requests[0])
+  }
+  const dial = (): Socket =>
+    target
+      .dial('http')
+      .on('data', () => {
+        requests.shift()
+        sendFirst()
+      })
+      .on('end', () => {
+        socket.destroy()
+        sendFirst()
+      })
+  let socket = dial()
   return (request) => {
-    answered = answered.then(
-      () => new Promise((resolve) => socket.once('data', resolve).write(request)),
-    )
+    if (requests.push(request) === 1) sendFirst()
   }
 }
 
@@ -35,7 +54,8 @@ export async function wrongLogins(
   const operator = new HttpApi(target.broker)
   // In a cluster, the first node is the leader, which counts all attempts.
   const [{ name: node }] = (await operator.get('/nodes')).body
-  const sockets = await paced(1000, 2000, () => inTurn(target.dial('http')))
+  let redials = 0
+  const sockets = await paced(1000, 2000, () => inTurn(target, () => redials++))
   const logins = protocols.map(({ login, service }) => ({
     service: service as ListenerName,
     text: Buffer.concat(login).toString('latin1'),
@@ -67,7 +87,7 @@ export async function wrongLogins(
   const each = Math.round((cpuUs() - cpuBefore) / count)
   const checked = count - (await operator.get('/auth/throttled')).body.refused
   assert(checked < count / 10, `${checked} guesses were checked`)
-  return `${count} guesses from 20 addresses at ${rate} a second, ${each} us of the broker's CPU each; ${checked} were checked`
+  return `${count} guesses from 20 addresses at ${rate} a second, ${each} us of the broker's CPU each; ${checked} were checked, and ${redials} sockets were opened again`
 }
 
 /** Sends guesses without waiting for answers: over one connection without end, then 99 over each of many. */
