@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { freePort } from '../support/broker.ts'
+import { freePort } from '../support/free-port.ts'
 import { TestCluster, TestNode } from './cluster.ts'
 import { Load } from './load.ts'
 

@@ -1,10 +1,10 @@
 // The login of the page by a client certificate.
 
 import { expect, it, onTestFinished } from 'vitest'
-import { freePort } from '../support/broker.ts'
 import { chromiumPath, connectBrowser } from '../support/browser-pool.ts'
 import { makeCertificates } from '../support/certificates.ts'
 import { createBroker } from '../support/embedded.ts'
+import { freePort } from '../support/free-port.ts'
 
 it.runIf(chromiumPath)(
   'a certificate logs in, and the form of a link has the secret that its list lacks',

@@ -4,10 +4,10 @@
 
 import type { ChildProcess } from 'node:child_process'
 import { spawn } from 'node:child_process'
-import { createHash, randomInt } from 'node:crypto'
+import { createHash } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
-import { connect, createServer } from 'node:net'
+import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -17,6 +17,7 @@ import type {
   CommandOf,
   CommandReplies,
 } from '../../shared/bus/commands.ts'
+import { freePort } from './free-port.ts'
 import { amqpOnly, announcedPorts, freeListener } from './listeners.ts'
 import { eventually, PATIENCE_MS, within } from './wait.ts'
 
@@ -315,33 +316,6 @@ export async function waitUntilReady(child: WarrenProcess): Promise<void> {
   if (exit !== undefined) {
     throw new Error(`warren exited with ${exit.code ?? exit.signal}:\n${child.output()}`)
   }
-}
-
-/**
- * Test files that run at the same time take their ports from different ranges, since a port is unprotected until its
- * broker listens, and while that restarts. All are below those that systems give to clients.
- */
-const portsPerRange = 1408
-const firstPort = 10_240 + (Number(process.env['VITEST_POOL_ID'] ?? 0) % 16) * portsPerRange
-let nextPort = randomInt(portsPerRange)
-
-/** The first of `count` loopback ports in a row that were free a moment ago. */
-export async function freePort(count = 1): Promise<number> {
-  for (;;) {
-    if (nextPort + count > portsPerRange) nextPort = 0
-    const first = firstPort + nextPort
-    nextPort += count
-    const free = await Promise.all(Array.from({ length: count }, (_, i) => isFree(first + i)))
-    if (free.every(Boolean)) return first
-  }
-}
-
-function isFree(port: number): Promise<boolean> {
-  const server = createServer()
-  return new Promise((resolve) => {
-    server.once('error', () => resolve(false))
-    server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)))
-  })
 }
 
 /** True when something accepts connections there. */

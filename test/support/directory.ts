@@ -6,8 +6,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Entries } from '../../bench/logins/directory.ts'
 import { startDirectory } from '../../bench/logins/directory.ts'
-import { accepts, freePort } from './broker.ts'
+import { accepts } from './broker.ts'
 import type { Certificates } from './certificates.ts'
+import { freePort } from './free-port.ts'
 import { eventually } from './wait.ts'
 
 export const slapd: string | undefined = process.env['WARREN_TEST_SLAPD']

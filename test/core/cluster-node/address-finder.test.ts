@@ -5,7 +5,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import type { MemberList } from '../../../core/cluster/member-list.ts'
 import { AddressFinder } from '../../../core/cluster-node/address-finder.ts'
 import { NodeLinks } from '../../../core/cluster-node/node-links.ts'
-import { freePort } from '../../support/broker.ts'
+import { freePort } from '../../support/free-port.ts'
 
 const key = Buffer.alloc(32, 'key')
 

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { readFrame, writeFrame } from '../../../core/cluster-node/frames.ts'
 import { unfinishedMax } from '../../../core/cluster-node/handshake-limit.ts'
 import { NodeLinks } from '../../../core/cluster-node/node-links.ts'
-import { freePort } from '../../support/broker.ts'
+import { freePort } from '../../support/free-port.ts'
 
 /** A node that answers each link with the port that it comes from. */
 async function listening(): Promise<{ links: NodeLinks; server: Server }> {

@@ -20,7 +20,7 @@ import { loadConfig } from '../../../core/config/load.ts'
 import { openDataDirectory } from '../../../core/store/files/node-directory.ts'
 import { isClustered } from '../../../shared/config/cluster-settings.ts'
 import { createLog } from '../../../shared/log.ts'
-import { freePort } from '../../support/broker.ts'
+import { freePort } from '../../support/free-port.ts'
 
 function configOf(...set: string[]) {
   return loadConfig({ set, env: { RABBITMQ_ERLANG_COOKIE: 'sixteen or more letters' } }).config
