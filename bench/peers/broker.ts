@@ -3,7 +3,7 @@
 import type { ChildProcess } from 'node:child_process'
 import { spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
-import { connect, createServer } from 'node:net'
+import { connect } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Target } from '../load/connection.ts'
 import { openConnection } from '../load/connection.ts'
@@ -175,28 +175,6 @@ export async function attachBroker(label: string, target: Target): Promise<Broke
   }
   const facts = { label, version, target, startMs: undefined, idleMegabytes: undefined }
   return { ...facts, megabytes, lastWords, restart, stop }
-}
-
-const givenPorts = new Set<number>()
-
-/** A port that is free now, and that no earlier call has returned: the system may offer one twice. */
-export async function freePort(): Promise<number> {
-  const port = await unusedPort()
-  if (givenPorts.has(port)) return freePort()
-  givenPorts.add(port)
-  return port
-}
-
-function unusedPort(): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const server = createServer().once('error', reject)
-    server.listen(0, '127.0.0.1', () => {
-      const address = server.address()
-      server.close(() =>
-        resolve(address !== null && typeof address === 'object' ? address.port : 0),
-      )
-    })
-  })
 }
 
 /** Waits until somebody listens on `port`; after `deadline` whoever needs the port will say so. */

@@ -3,8 +3,9 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { freePort } from '../../test/support/free-port.ts'
 import type { Broker } from './broker.ts'
-import { freePort, launchBroker } from './broker.ts'
+import { launchBroker } from './broker.ts'
 
 /** Starts it on the loopback with an empty data folder, and its defaults otherwise. */
 export async function startLavinmq(): Promise<Broker> {

@@ -7,7 +7,8 @@ import { tmpdir } from 'node:os'
 import { extname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { accepts, freePort } from './broker.ts'
+import { freePort } from '../../test/support/free-port.ts'
+import { accepts } from './broker.ts'
 
 export type MqttPeerName = 'mosquitto' | 'mosquitto with its defaults' | 'aedes'
 

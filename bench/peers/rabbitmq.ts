@@ -26,8 +26,9 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { delimiter, join } from 'node:path'
+import { freePort } from '../../test/support/free-port.ts'
 import type { Broker } from './broker.ts'
-import { freePort, launchBroker } from './broker.ts'
+import { launchBroker } from './broker.ts'
 
 /** Booting the Erlang machine and a fresh database takes 5 to 10 s on two cores. */
 const READY_TIMEOUT_MS = 90_000

@@ -6,8 +6,9 @@ import { extname, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { writeSelfSigned } from '../../core/cli/self-signed.ts'
 import { serviceListeners } from '../../shared/config/services.ts'
+import { freePort } from '../../test/support/free-port.ts'
 import type { Broker } from './broker.ts'
-import { freePort, launchBroker } from './broker.ts'
+import { launchBroker } from './broker.ts'
 
 const READY_TIMEOUT_MS = 20_000
 
