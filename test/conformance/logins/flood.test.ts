@@ -22,8 +22,10 @@ test.skipIf(externalBroker() !== undefined)(
     onTestFinished(() => broker.stop())
     const admin = new HttpApi(broker)
     const [{ name: node }] = (await admin.get('/nodes')).body
+    // The broker closes a stranger's idle connection after a few seconds, and a busy client may notice that too late.
     const guess = (user: string, path = '/whoami') =>
       new HttpApi(broker, user, 'wrong').send('GET', path, undefined, {
+        connection: 'close',
         origin: 'https://page.example',
       })
     const describe = ({ body, headers, status }: Awaited<ReturnType<typeof guess>>): string => {
