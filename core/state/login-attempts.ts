@@ -26,7 +26,7 @@ export class LoginAttempts {
     this.ofSource(attempt)[outcome]++
   }
 
-  /** Logins with unknown user names have no source, so they count only for their protocol. */
+  /** A gateway does not report the names of different users, so their logins count only for their protocol. */
   countBlocked(attempt: Attempt, { count, haveSameUser }: BlockedLogins): void {
     this.ofProtocol(attempt).failed += count
     if (haveSameUser) this.ofSource(attempt).failed += count

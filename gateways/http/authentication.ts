@@ -145,10 +145,12 @@ function attemptOf(
  * of the usual way.
  */
 export function answerIfBlocked(host: HttpHost, reply: FastifyReply): boolean {
+  const logins = loginsOf(host)
+  if (!logins.isFlooded) return false
   const { raw } = reply.request
   const given = readCredentials(undefined, raw.headers.authorization ?? '')
   const refusal =
-    given && loginsOf(host).refuseIfBlocked(attemptOf(raw, 'PLAIN', given.user, given.password))
+    given && logins.refuseIfBlocked(attemptOf(raw, 'PLAIN', given.user, given.password))
   if (refusal?.retryAfterMs === undefined) return false
   reply.headers(throttledHeaders).headers(retryHeader(refusal.retryAfterMs)).hijack()
   reply.raw.writeHead(429, reply.getHeaders() as OutgoingHttpHeaders).end(throttledBody)

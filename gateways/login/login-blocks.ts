@@ -35,6 +35,7 @@ export class LoginBlocks {
   private readonly refusals = new TokenBucket(floodAbove, floodIntervalMs)
   private readonly nameOf: (user: string) => string
   private readonly takesTokens: boolean
+  private lastEnd = Number.NEGATIVE_INFINITY
 
   constructor(config: Config) {
     this.nameOf = nameFolding(config)
@@ -49,6 +50,11 @@ export class LoginBlocks {
     if (this.blocks.size >= blocksMax) this.blocks.clear()
     const until = now + Math.min(ms, blockMsMax)
     this.blocks.set(key, { refusal, allUsersExcept, until, retryAt: now + ms, count: undefined })
+    this.lastEnd = Math.max(this.lastEnd, until)
+  }
+
+  hasAny(now: number): boolean {
+    return now < this.lastEnd
   }
 
   /** Counts a blocked login and returns its refusal, if another one waits to carry the count. */

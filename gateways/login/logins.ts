@@ -69,6 +69,10 @@ export class Logins {
     })
   }
 
+  get isFlooded(): boolean {
+    return this.blocks?.hasAny(this.host.now()) === true
+  }
+
   /** The refusal of a login that belongs to a flood, so that its protocol can answer without further work. */
   refuseIfBlocked(credentials: Credentials): Refusal | undefined {
     const refusal = this.blocks?.refuse(credentials, this.host.now())

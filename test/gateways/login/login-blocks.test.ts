@@ -101,6 +101,7 @@ test('below a flood, the registry decides on each login', () => {
   const node = new Node()
   for (let index = 0; index < floodAbove; index++) node.login('ada')
   expect(node.asked).toBe(floodAbove)
+  expect(node.blocks.hasAny(Date.now())).toBe(false)
 })
 
 test('a flood holds up no user who has logged in at its address, no token and no certificate', () => {
@@ -119,7 +120,9 @@ test('a block ends soon after an operator has cleared the limits', () => {
   const node = new Node('login_throttle.period=1h')
   node.flood(1000, () => 'ada')
   node.guard.throttle.clear()
+  expect(node.blocks.hasAny(Date.now())).toBe(true)
   vi.advanceTimersByTime(blockMsMax)
+  expect(node.blocks.hasAny(Date.now())).toBe(false)
   expect(node.login('ada', { password: 'right' })).toBe('ok')
 })
 
