@@ -9,6 +9,7 @@ import { eventually } from '../support/wait.ts'
 
 test.skipIf(externalBroker())(
   'consumers that fill its memory are closed, and other clients go on',
+  { timeout: 240_000 },
   async () => {
     const broker = await startWarren({
       settings: [
@@ -32,7 +33,8 @@ test.skipIf(externalBroker())(
       else peer.grant(0, 1, { incomingWindow: 0 })
     }
     channel.publish('amq.fanout', '', Buffer.alloc(32 * 2 ** 20))
-    await printed(broker, 'it does not take its messages')
+    // The copies take hundreds of megabytes, for which a busy machine has needed 43 s.
+    await printed(broker, 'it does not take its messages', 120_000)
     for (const peer of peers) peer.socket.resume()
     await eventually(
       'both kinds are closed',

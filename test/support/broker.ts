@@ -101,8 +101,9 @@ export function externalBroker(): Broker | undefined {
 }
 
 /** Waits until the broker has printed `text`. */
-export async function printed(broker: Broker, text: string): Promise<void> {
-  await eventually(`the broker prints '${text}'`, () => broker.process?.output().includes(text))
+export async function printed(broker: Broker, text: string, timeoutMs?: number): Promise<void> {
+  const hasPrinted = () => broker.process?.output().includes(text)
+  await eventually(`the broker prints '${text}'`, hasPrinted, timeoutMs)
 }
 
 /** Starts Warren on a free loopback port and waits until it serves. */
