@@ -17,9 +17,11 @@ import { fewSlabsBit, NodeWord } from '../../shared/bus/link.ts'
 import type { Answer, RequestName } from '../../shared/bus/replies.ts'
 import { contiguousMax } from '../../shared/bus/slab-writer.ts'
 import { copyBytes } from '../../shared/bytes/copy.ts'
+import type { Gradual } from '../../shared/gradual.ts'
 import { mixHash, registryShard } from '../../shared/placement.ts'
 import type { BusConnection, ConnectionPart, Unsent } from './bus-connection.ts'
 import { Wait } from './bus-connection.ts'
+import { workInSteps } from './long-work.ts'
 import type { MessagePlace } from './message-place.ts'
 import { giveUpPlace, placeMessage } from './message-place.ts'
 import type { UnackedTags } from './unacked-tags.ts'
@@ -284,24 +286,34 @@ export class BusChannel implements ConnectionPart, Unsent {
     this.sendBehindOthers(shard, op, { onReply: done })
   }
 
-  /** As `request`, for one that only reads and may have a long answer. It does not wait for earlier publishes. */
+  /**
+   * As `request`, for one that only reads and may have a long answer, which is handled in steps. It does not wait for
+   * earlier publishes.
+   */
   requestCostly<K extends RequestName>(
     shard: number,
     op: OpOf<K>,
-    done: (answer: Answer<K>) => void,
+    handle: (answer: Answer<K>) => Gradual<void>,
   ): void {
-    const { port } = this.connection
-    const sink = new EndOfWait(this, op, { onReply: done })
+    const { connection } = this
     this.beginWait()
-    port.costlyRequests.add((onAnswered) => {
+    connection.port.costlyRequests.add((onHandled) => {
       if (!this.open) return false
       const onReply = (answer: Answer<K>): void => {
-        sink.onReply(answer)
-        onAnswered()
+        if (!this.endWait()) return onHandled()
+        connection.guard(() => workInSteps(connection, this.whileOpen(handle(answer), onHandled)))
       }
-      port.request(shard, op, { onReply })
+      connection.port.request(shard, op, { onReply })
       return true
     })
+  }
+
+  private *whileOpen(work: Gradual<void>, onEnd: () => void): Gradual<void> {
+    try {
+      while (this.open && work.next().done !== true) yield
+    } finally {
+      onEnd()
+    }
   }
 
   /**

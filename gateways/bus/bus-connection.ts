@@ -92,7 +92,7 @@ export class BusConnection implements ConnectionListener, Describable {
   impersonator: boolean
   vhost: string
   vhostId: number
-  private readonly host: BusHost
+  readonly host: BusHost
   private readonly events: ConnectionEvents
   clientId: string | undefined
   private parts: ConnectionPart[] | undefined

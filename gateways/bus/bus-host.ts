@@ -15,6 +15,8 @@ export interface BusHost {
   /** Calls `BusConnection.resume` at that time, even if nothing comes from the bus. */
   wakeAt(at: number): void
   /** See `SessionHost`. */
+  deferReplay?(step: () => void): void
+  /** See `SessionHost`. */
   setSuspended?(isSuspended: boolean): void
   /** See `SessionHost`. Without it, requests that find a ring full do not stop the connection. */
   onBlocked?(): void

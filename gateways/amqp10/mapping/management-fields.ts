@@ -163,9 +163,4 @@ export function hashOf(table: FieldTable): string {
   return createHash('sha256').update(writer.finish()).digest('base64url').slice(0, 12)
 }
 
-/** The body for a list of maps. */
-export function listBody(values: readonly AmqpValue[]): AmqpValue {
-  return { type: 'list', value: values }
-}
-
 const LOCATION = /^src=([\w\-.~%]+);dst([eq])=([\w\-.~%]+);key=([\w\-.~%]*);args=([\w-]*)$/

@@ -2,13 +2,16 @@
 // in the properties of the message.
 
 import { unquote } from '../../../shared/amqp10/address-parts.ts'
+import { Code } from '../../../shared/amqp10/constructors.ts'
 import { writeSection } from '../../../shared/amqp10/properties-to-sections.ts'
 import { Section } from '../../../shared/amqp10/sections.ts'
 import type { AmqpValue } from '../../../shared/amqp10/value.ts'
-import { NULL, stringMap, textOf, utf8 } from '../../../shared/amqp10/value.ts'
+import { list, NULL, stringMap, textOf, ulong, utf8 } from '../../../shared/amqp10/value.ts'
 import { ValueReader } from '../../../shared/amqp10/value-reader.ts'
+import { writeCompound, writeValue } from '../../../shared/amqp10/value-writer.ts'
 import { DecodeError } from '../../../shared/bytes/decode-error.ts'
 import { Writer } from '../../../shared/bytes/writer.ts'
+import type { Gradual } from '../../../shared/gradual.ts'
 
 export interface ManagementRequest {
   readonly messageId: AmqpValue
@@ -23,7 +26,32 @@ export interface ManagementRequest {
 
 export interface ManagementResponse {
   readonly status: number
-  readonly body: AmqpValue
+  readonly body: AmqpValue | EncodedList
+}
+
+interface EncodedList {
+  readonly count: number
+  readonly elements: Uint8Array
+}
+
+/** These are a few dozen bindings. */
+const bytesPerStep = 4096
+
+/** The body for a list of any length. */
+export function* encodeList<T>(
+  items: readonly T[],
+  toValue: (item: T) => AmqpValue,
+): Gradual<ManagementResponse['body']> {
+  if (items.length === 0) return list([])
+  const writer = new Writer()
+  let stepEnd = bytesPerStep
+  for (const item of items) {
+    writeValue(writer, toValue(item))
+    if (writer.at < stepEnd) continue
+    stepEnd = writer.at + bytesPerStep
+    yield
+  }
+  return { count: items.length, elements: writer.bytes.subarray(0, writer.at) }
 }
 
 /** The response for a request that cannot be carried out, with a text for the client. */
@@ -75,7 +103,12 @@ export function encodeResponse(
   const properties: AmqpValue[] = [NULL, NULL, NULL, utf8(String(status)), NULL, messageId]
   writeSection(writer, Section.properties, { type: 'list', value: properties })
   writeSection(writer, Section.applicationProperties, stringMap({ 'http:response': utf8('1.1') }))
-  writeSection(writer, Section.value, body)
+  if ('type' in body) writeSection(writer, Section.value, body)
+  else {
+    writer.u8(Code.described)
+    writeValue(writer, ulong(Section.value))
+    writeCompound(writer, Code.list8, body.count, () => writer.raw(body.elements))
+  }
   return writer.finish()
 }
 

@@ -6,6 +6,7 @@ import type { OpOf } from '../../../shared/bus/control.ts'
 import type { Replies, RequestName } from '../../../shared/bus/replies.ts'
 import type { Reason } from '../../../shared/errors.ts'
 import { explanationOf } from '../../../shared/errors.ts'
+import type { Gradual } from '../../../shared/gradual.ts'
 import type { FieldTable } from '../../../shared/message/value.ts'
 import { registryShard } from '../../../shared/placement.ts'
 import { lineBreak } from '../../../shared/topology/line-breaks.ts'
@@ -17,7 +18,6 @@ import {
   countBody,
   flagIn,
   hashOf,
-  listBody,
   queueBody,
   readBinding,
   readExchange,
@@ -27,7 +27,7 @@ import {
   textIn,
 } from '../mapping/management-fields.ts'
 import type { ManagementRequest, ManagementResponse } from '../mapping/management-message.ts'
-import { failure } from '../mapping/management-message.ts'
+import { encodeList, failure } from '../mapping/management-message.ts'
 import { nodeName } from '../mapping/server-properties.ts'
 import type { BusSession } from './client.ts'
 
@@ -303,11 +303,11 @@ function changeBinding(
 function listBindings(
   session: ManagedSession,
   ends: Omit<BindingEnds, 'routingKey'> & { readonly routingKey: string | undefined },
-  next: (bindings: Replies['listBindings']['bindings']) => void,
+  next: (bindings: Replies['listBindings']['bindings']) => Gradual<void>,
 ): void {
   const op = { op: 'listBindings', connection: session.client.bus.slot, ...ends } as const
-  session.busChannel.requestCostly(registryShard, op, (answer) => {
-    if (answer.error === undefined) next(answer.bindings)
+  session.busChannel.requestCostly(registryShard, op, function* (answer) {
+    if (answer.error === undefined) yield* next(answer.bindings)
     else session.fail(fromRefusal(answer.error))
   })
 }
@@ -321,11 +321,11 @@ function getBindings(session: ManagedSession, { query }: ManagementRequest, done
   }
   const destinationKind = queue === undefined ? 'exchange' : 'queue'
   const ends = { source, destination, destinationKind, routingKey: query.get('key') } as const
-  listBindings(session, ends, (bindings) => {
-    const bodies = bindings.map((each) =>
+  listBindings(session, ends, function* (bindings) {
+    const body = yield* encodeList(bindings, (each) =>
       bindingBody({ ...ends, routingKey: each.routingKey }, each.arguments),
     )
-    done({ status: 200, body: listBody(bodies) })
+    done({ status: 200, body })
   })
 }
 
@@ -333,10 +333,13 @@ function deleteBinding(session: ManagedSession, { path }: ManagementRequest, don
   const found = readLocation(path[1] ?? '')
   if (found === undefined) return done(failure(400, `bad binding path segment '${path[1] ?? ''}'`))
   const { hash, ...ends } = found
-  listBindings(session, ends, (bindings) => {
-    const binding = bindings.find((each) => hashOf(each.arguments) === hash)
-    if (binding === undefined) done(noContent)
-    else changeBinding(session, 'Unbind', ends, binding.arguments, done)
+  listBindings(session, ends, function* (bindings) {
+    for (const binding of bindings) {
+      if (hashOf(binding.arguments) === hash)
+        return changeBinding(session, 'Unbind', ends, binding.arguments, done)
+      yield
+    }
+    done(noContent)
   })
 }
 
