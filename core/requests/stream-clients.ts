@@ -383,20 +383,20 @@ export class StreamClients {
   ): void {
     const connection = end.connections[op.connection]
     if (connection === undefined) return this.state.refuse(end, request, closed('connection'))
-    const refused = op.streams.map((name) => this.refusalOf(connection, name) ?? null)
+    const refused = op.streams.map((name) => this.refusalOf(connection, name))
     this.state.reply(end, request, { refused })
   }
 
-  /** Why the connection's user can neither read nor write a stream. */
-  private refusalOf(connection: ShardConnection, name: string): Refusal | undefined {
+  /** Why the connection's user can neither read nor write a stream. The protocol has no place for a text. */
+  private refusalOf(connection: ShardConnection, name: string): Pick<Refusal, 'reason'> | null {
     const { vhost } = connection
     const { users } = this.state.topology
     const unreadable = checkAccess(users, connection, vhost.name, 'queue', name, 'read')
     const may =
       unreadable === undefined ||
       checkAccess(users, connection, vhost.name, 'queue', name, 'write') === undefined
-    if (!may) return unreadable
-    return vhost.queues.get(name)?.type === 'stream' ? undefined : noQueue(name, vhost.name)
+    if (!may) return { reason: unreadable.reason }
+    return vhost.queues.get(name)?.type === 'stream' ? null : { reason: 'notFound' }
   }
 
   /**

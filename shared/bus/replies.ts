@@ -138,7 +138,7 @@ export interface Replies {
     readonly folder: string
   }
   /** For each stream why it cannot be used, or null where it can. */
-  readonly describeStreams: { readonly refused: readonly (Refusal | null)[] }
+  readonly describeStreams: { readonly refused: readonly (Pick<Refusal, 'reason'> | null)[] }
   /** Names of partitions; all of them come in their order. */
   readonly superStream: { readonly streams: readonly string[] }
 }

@@ -43,13 +43,11 @@ export class BloomMatcher {
   private readonly hashes: readonly number[]
   private readonly matchUnfiltered: boolean
 
-  constructor(values: readonly string[], matchUnfiltered: boolean) {
+  /** `hashes` are those of `hashBytes` or `hashText`. */
+  constructor(hashes: readonly number[], matchUnfiltered: boolean) {
     this.matchUnfiltered = matchUnfiltered
-    this.chunksPerTurn = Math.ceil(65_536 / (256 + values.length))
-    this.hashes = values.map((value) => {
-      const bytes = Buffer.from(value)
-      return hashBytes(bytes, 0, bytes.length)
-    })
+    this.chunksPerTurn = Math.ceil(65_536 / (256 + hashes.length))
+    this.hashes = hashes
   }
 
   /**

@@ -14,6 +14,7 @@ import { EntryFlag, entryWords, extentWords } from '../../../shared/bus/wire.ts'
 import { copyBytes } from '../../../shared/bytes/copy.ts'
 import { viewOf } from '../../../shared/bytes/view.ts'
 import { highWord, joinWords, lowWord } from '../../../shared/bytes/words.ts'
+import { hashText } from '../../../shared/placement.ts'
 import { BloomMatcher } from '../../../shared/stream/bloom.ts'
 import type { StreamEnd } from '../../../shared/stream/chunk.ts'
 import {
@@ -120,7 +121,8 @@ class ReadCursor {
     this.log = new LogCursor(files, open.folder)
     this.form = new StoredFormReader(open.queue)
     const { filter, matchUnfiltered } = open
-    this.matcher = filter === undefined ? undefined : new BloomMatcher(filter, matchUnfiltered)
+    const hashes = filter?.map((value) => hashText(value))
+    this.matcher = hashes && new BloomMatcher(hashes, matchUnfiltered)
     this.from = { kind: open.kind, value: open.value } as OffsetSpec
     this.allowed = 0
     this.bytesOut = 0

@@ -204,9 +204,8 @@ export class FieldReader {
    * which case different names would become the same text.
    */
   reference(): string | undefined {
-    const size = Math.max(0, viewOf(this.bytes).getInt16(this.take(2)))
-    const at = this.take(size)
-    return size > 255 ? undefined : decodeUtf8(this.bytes, at, at + size)
+    const at = this.skipString()
+    return this.at - at > 255 ? undefined : decodeUtf8(this.bytes, at, this.at)
   }
 
   /** Copies the bytes. Null is read as no bytes. */
@@ -217,8 +216,32 @@ export class FieldReader {
     return Buffer.from(this.bytes.subarray(at, at + size))
   }
 
+  /** Skips the next string only if it begins with `prefix`, and returns whether it has. */
+  skipStringWith(prefix: Uint8Array): boolean {
+    const { at, bytes } = this
+    const from = this.skipString()
+    let isMatch = this.at - from >= prefix.length
+    for (let i = 0; isMatch && i < prefix.length; i++) isMatch = bytes[from + i] === prefix[i]
+    if (!isMatch) this.at = at
+    return isMatch
+  }
+
+  /** Returns where the bytes of the string begin. */
+  skipString(): number {
+    return this.take(Math.max(0, viewOf(this.bytes).getInt16(this.take(2))))
+  }
+
   strings(): string[] {
     return this.array(() => this.string())
+  }
+
+  /** Checks an array of strings, and returns a reader of its copy, which outlasts the frame. */
+  copyStrings(): FieldReader {
+    const from = this.at
+    for (let left = this.u32(); left > 0; left--) this.skipString()
+    const copy = new FieldReader()
+    copy.set(Buffer.from(this.bytes.subarray(from, this.at)), 0, this.at - from)
+    return copy
   }
 
   pairs(): Map<string, string> {

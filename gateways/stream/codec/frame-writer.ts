@@ -10,9 +10,10 @@ export class FrameWriter {
   private readonly out: Outbox
   private readonly writer: Writer
 
-  constructor(out: Outbox) {
+  /** A frame that is built over several turns needs a `writer` of its own. */
+  constructor(out: Outbox, writer: Writer = scratch) {
     this.out = out
-    this.writer = scratch
+    this.writer = writer
   }
 
   begin(key: number, version = 1): this {

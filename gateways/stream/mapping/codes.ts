@@ -27,6 +27,6 @@ const codes = {
 } as const satisfies Record<Reason, number>
 
 /** The response code for the result of a request: ok if there is no refusal. */
-export function codeOf(error: Refusal | null | undefined): number {
+export function codeOf(error: Pick<Refusal, 'reason'> | null | undefined): number {
   return error ? codes[error.reason] : Code.ok
 }

@@ -1,23 +1,26 @@
 // Commands about streams: create, delete, metadata, offsets, statistics.
 
-import { Buffer } from 'node:buffer'
 import type { Replies } from '../../../shared/bus/replies.ts'
+import { Writer } from '../../../shared/bytes/writer.ts'
 import type { Gradual } from '../../../shared/gradual.ts'
 import { registryShard } from '../../../shared/placement.ts'
-import { BloomMatcher } from '../../../shared/stream/bloom.ts'
+import type { BloomMatcher } from '../../../shared/stream/bloom.ts'
 import { ChunkType, chunkHeaderBytes } from '../../../shared/stream/chunk.ts'
 import type { OffsetSpec } from '../../../shared/stream/log-cursor.ts'
 import { LogCursor } from '../../../shared/stream/log-cursor.ts'
 import { stripLineBreaks } from '../../../shared/topology/line-breaks.ts'
+import { afterOthers, workInSteps } from '../../bus/long-work.ts'
 import { streamArguments } from '../../bus/stream-declarations.ts'
 import { Code, commandVersions, Key, OffsetType } from '../codec/commands.ts'
-import { FieldReader } from '../codec/frame-reader.ts'
+import type { FieldReader } from '../codec/frame-reader.ts'
+import { FrameWriter } from '../codec/frame-writer.ts'
+import { readReaderProperties } from '../codec/reader-properties.ts'
 import { codeOf } from '../mapping/codes.ts'
 import type { StreamClient } from './client.ts'
 import { followedStreams } from './follower.ts'
 import { advertisedAddress } from './handshake.ts'
 import type { Subscriptions } from './subscriptions.ts'
-import { filtersIn, readOffset } from './subscriptions.ts'
+import { readOffset } from './subscriptions.ts'
 
 /** Says in metadata that no broker leads the stream. */
 const noReference = 0xffff
@@ -122,40 +125,26 @@ export class Commands {
   }
 
   private metadata(correlation: number, fields: FieldReader): void {
+    const { client } = this
     // The names wait for the shard as bytes. As strings, they would take many times the memory.
-    const bytes = Buffer.from(fields.bytes.subarray(fields.at + 4, fields.end))
-    const count = fields.strings().length
-    const names = new FieldReader()
-    names.set(bytes, 0, bytes.length)
-    const codes = new Uint8Array(count)
-    const ask = (from: number): void => {
-      const length = Math.min(count - from, streamsPerRequest)
-      const part = Array.from({ length }, () => names.string())
-      this.describe(part, (found) => {
-        codes.set(found, from)
-        if (from + length < count) return ask(from + length)
-        names.at = 0
-        this.sendMetadata(correlation, names, codes)
+    const names = fields.copyStrings()
+    const count = names.u32()
+    const { host, port } = advertisedAddress(client)
+    const writer = new FrameWriter(client.host.out, new Writer(names.end + 8 * count + 256))
+    writer.begin(Key.metadata | 0x8000).u32(correlation)
+    writer.u32(1).u16(0).string(host).u32(port).u32(count)
+    const ask = (left: number): void => {
+      const part = Array.from({ length: Math.min(left, streamsPerRequest) }, () => names.string())
+      this.describe(part, (codes) => {
+        for (const [index, code] of codes.entries()) {
+          writer.string(part[index] as string).u16(code)
+          writer.u16(code === Code.ok ? 0 : noReference).u32(0)
+        }
+        if (left === part.length) writer.send()
+        else afterOthers(client.bus, () => ask(left - part.length))
       })
     }
-    ask(0)
-  }
-
-  private sendMetadata(correlation: number, names: FieldReader, codes: Uint8Array): void {
-    const { client } = this
-    const { host, port } = advertisedAddress(client)
-    const { writer } = client
-    writer.begin(Key.metadata | 0x8000).u32(correlation)
-    writer.u32(1).u16(0).string(host).u32(port)
-    writer.u32(codes.length)
-    for (const code of codes) {
-      writer
-        .string(names.string())
-        .u16(code)
-        .u16(code === Code.ok ? 0 : noReference)
-        .u32(0)
-    }
-    writer.send()
+    ask(count)
   }
 
   private queryOffset(correlation: number, name: string, stream: string): void {
@@ -204,10 +193,7 @@ export class Commands {
     const { client } = this
     const stream = fields.string()
     const from = readOffset(fields) ?? { kind: 'next' }
-    const properties = fields.end > fields.at ? fields.pairs() : new Map<string, string>()
-    const filters = filtersIn(properties)
-    const unfiltered = properties.get('match-unfiltered') === 'true'
-    const matcher = filters.length === 0 ? undefined : new BloomMatcher(filters, unfiltered)
+    const { matcher } = readReaderProperties(fields)
     const op = { op: 'streamStats', connection: client.bus.slot, stream } as const
     client.bus.request(client.bus.shardOfStream(stream), op, (reply) => {
       const answer = (offset: number): void => {
@@ -218,19 +204,7 @@ export class Commands {
           .send()
       }
       if (reply.error !== undefined) answer(0)
-      else this.search(this.offsetOf(reply, from, matcher), client.bus.awaiting(answer))
-    })
-  }
-
-  /** Other clients are served between the steps of the search. */
-  private search(steps: Gradual<number>, done: (offset: number) => void): void {
-    const { bus, host } = this.client
-    host.deferReplay(() => {
-      const step = bus.closed ? steps.return(0) : steps.next()
-      if (step.done !== true) return this.search(steps, done)
-      done(step.value)
-      // No record from the bus tells the host to read on.
-      if (!bus.closed) host.wakeAt(host.now())
+      else workInSteps(client.bus, this.offsetOf(reply, from, matcher), answer)
     })
   }
 

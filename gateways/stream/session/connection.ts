@@ -9,6 +9,7 @@
 import type { Buffer } from 'node:buffer'
 import { DecodeError } from '../../../shared/bytes/decode-error.ts'
 import { Wait } from '../../bus/bus-connection.ts'
+import { afterOthers } from '../../bus/long-work.ts'
 import { Heartbeat } from '../../host/heartbeat.ts'
 import type { Session, SessionHost } from '../../host/protocol.ts'
 import { Code, Key, responseBit } from '../codec/commands.ts'
@@ -31,6 +32,8 @@ const closeMs = 10_000
  * close meanwhile.
  */
 const leaveMs = 300
+/** A longer command may have thousands of fields, so it waits until the thread has time for it. */
+const shortCommandBytesMax = 16 * 1024
 
 export class StreamConnection implements Session, HandshakeOwner {
   private readonly host: SessionHost
@@ -203,9 +206,11 @@ export class StreamConnection implements Session, HandshakeOwner {
     writer.begin(Key.metadataUpdate).u16(Code.streamUnavailable).string(stream).send()
   }
 
-  private read(): void {
+  /** `hasLongCommand` says that the last frame is such a command, and has waited. */
+  private read(hasLongCommand = false): void {
     const { bus } = this.client
     try {
+      if (hasLongCommand) this.onLongCommand()
       while (bus.waits === 0 && !this.leaving && this.phase !== 'ended') {
         if (this.publishers.isFull()) return
         const found = this.reader.next()
@@ -234,12 +239,25 @@ export class StreamConnection implements Session, HandshakeOwner {
     const version = fields.u16()
     if (this.phase === 'open') {
       if (key === Key.publish) this.publishFrame(version)
-      else this.onCommand(key)
+      else if (reader.end - reader.at <= shortCommandBytesMax) this.onCommand(key)
+      else this.deferCommand()
     } else if (this.phase === 'closing') {
       if (key === (Key.close | responseBit)) this.drop()
     } else if (this.phase === 'leaving') {
       if (key === Key.close) this.closeByClient()
     } else this.onGreeting(key)
+  }
+
+  private deferCommand(): void {
+    afterOthers(this.client.bus, () => this.read(true))
+  }
+
+  private onLongCommand(): void {
+    const { reader, fields } = this
+    fields.set(reader.bytes, reader.at, reader.end)
+    const key = fields.u16()
+    fields.u16()
+    this.onCommand(key)
   }
 
   /** Publishes the rest of a frame that found no room before. */

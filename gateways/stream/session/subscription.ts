@@ -3,7 +3,7 @@
 
 import type { DeliveryEvents, SlotKind } from '../../../shared/bus/gateway-port.ts'
 import { viewOf } from '../../../shared/bytes/view.ts'
-import { BloomMatcher } from '../../../shared/stream/bloom.ts'
+import type { BloomMatcher } from '../../../shared/stream/bloom.ts'
 import { ChunkType, chunkHeaderBytes, writeU64 } from '../../../shared/stream/chunk.ts'
 import type { OffsetSpec } from '../../../shared/stream/log-cursor.ts'
 import { fixedStart, LogCursor } from '../../../shared/stream/log-cursor.ts'
@@ -11,6 +11,7 @@ import type { BusConnection, ConnectionPart } from '../../bus/bus-connection.ts'
 import type { ClientFilter, Describable, SubscriptionFacts } from '../../host/client-facts.ts'
 import type { Outbox } from '../../host/protocol.ts'
 import { Key } from '../codec/commands.ts'
+import type { ReaderProperties } from '../codec/reader-properties.ts'
 import { deliverHeadBytes, deliverHeadBytes2 } from '../codec/sizes.ts'
 import type { FollowedStream, FollowedStreams, Follower } from './follower.ts'
 import type { ReaderScheduler } from './reader-scheduler.ts'
@@ -37,16 +38,11 @@ export interface SubscriptionOwner {
 }
 
 /** What a client asks for. */
-export interface SubscribeOptions {
+export interface SubscribeOptions extends ReaderProperties {
   readonly id: number
   readonly stream: string
   readonly from: OffsetSpec
   readonly credit: number
-  readonly filter: readonly string[]
-  readonly matchUnfiltered: boolean
-  readonly name: string
-  readonly singleActive: boolean
-  readonly superStream: string
 }
 
 export class Subscription implements DeliveryEvents, Follower, ConnectionPart, Describable {
@@ -82,8 +78,7 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
     this.active = false
     this.bus = bus
     this.owner = owner
-    const { filter, matchUnfiltered } = options
-    this.matcher = filter.length === 0 ? undefined : new BloomMatcher(filter, matchUnfiltered)
+    this.matcher = options.matcher
     this.lookCost = Math.ceil(stepCost / (this.matcher?.chunksPerTurn ?? unfilteredChunksPerStep))
     this.streams = undefined
     this.stream = undefined
@@ -278,19 +273,14 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
   }
 }
 
-/** A client may have tens of thousands, and the other clients wait while they are listed. */
-const listedFiltersMax = 100
-
 /** The properties that the client has subscribed with, as far as they mean something. */
 function propertiesOf(options: SubscribeOptions): Record<string, string> {
-  const { filter, matchUnfiltered, name, singleActive, superStream } = options
+  const { listedFilters, matchUnfiltered, name, singleActive, superStream } = options
   return {
     ...(name === '' ? {} : { name }),
     ...(singleActive ? { 'single-active-consumer': 'true' } : {}),
     ...(superStream === '' ? {} : { 'super-stream': superStream }),
-    ...Object.fromEntries(
-      filter.slice(0, listedFiltersMax).map((value, i) => [`filter.${i}`, value]),
-    ),
+    ...Object.fromEntries(listedFilters.map((value, i) => [`filter.${i}`, value])),
     ...(matchUnfiltered ? { 'match-unfiltered': 'true' } : {}),
   }
 }

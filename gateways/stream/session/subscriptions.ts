@@ -6,6 +6,7 @@ import { readRetryMs } from '../../../shared/stream/log-cursor.ts'
 import type { Outbox } from '../../host/protocol.ts'
 import { Code, Key, OffsetType } from '../codec/commands.ts'
 import type { FieldReader } from '../codec/frame-reader.ts'
+import { readReaderProperties } from '../codec/reader-properties.ts'
 import { codeOf } from '../mapping/codes.ts'
 import type { StreamClient } from './client.ts'
 import { followedStreams } from './follower.ts'
@@ -262,23 +263,7 @@ function readSubscribe(fields: FieldReader): SubscribeOptions {
   const stream = fields.string()
   const from = readOffset(fields) ?? { kind: 'next' }
   const credit = fields.u16()
-  const properties = fields.end > fields.at ? fields.pairs() : new Map<string, string>()
-  return {
-    id,
-    stream,
-    from,
-    credit,
-    filter: filtersIn(properties),
-    matchUnfiltered: properties.get('match-unfiltered') === 'true',
-    name: properties.get('name') ?? '',
-    singleActive: properties.get('single-active-consumer') === 'true',
-    superStream: properties.get('super-stream') ?? '',
-  }
-}
-
-/** The values of `filter.0`, `filter.1`, ... */
-export function filtersIn(properties: ReadonlyMap<string, string>): string[] {
-  return [...properties].filter(([key]) => key.startsWith('filter.')).map(([, value]) => value)
+  return { id, stream, from, credit, ...readReaderProperties(fields) }
 }
 
 /** Reads an offset specification, undefined if there is none. */

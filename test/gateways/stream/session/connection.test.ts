@@ -85,3 +85,16 @@ test('the last id of a publisher is told only when its message is on disk', () =
   rig.answer('sync', {})
   expect(rig.output().at(-1)).toBe(7)
 })
+
+test('a long command waits for its step, and so does the command behind it', () => {
+  const rig = new StreamRig().login()
+  const steps: ((isShort: boolean) => void)[] = []
+  rig.host.deferReplay = (step) => steps.push(step)
+  rig.answers.set('describeStreams', () => ({ refused: [null] }))
+  const names = ['a'.repeat(20_000), 'b']
+  rig.write(Buffer.concat(names.map((name) => frame(Key.metadata, u32(4), u32(1), text(name)))))
+  expect(rig.asked).toEqual([])
+  steps.shift()?.(true)
+  rig.settle()
+  expect(rig.asked.map((each) => each['streams'])).toEqual(names.map((name) => [name]))
+})
