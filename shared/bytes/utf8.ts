@@ -5,6 +5,8 @@ import { Buffer } from 'node:buffer'
 const encoder = new TextEncoder()
 /** V8 keeps an array of up to so many bytes in its heap. The encoder allocates outside, which takes far longer. */
 const shortTextMax = 64
+/** An array for each length up to 16. ASCII that is so short is decoded faster here than by a call into Node.js. */
+const shortCodes = Array.from({ length: 17 }, (_, length) => Array.from({ length }, () => 0))
 
 /** True if `bytes[from..to)` is well-formed UTF-8 (no surrogates, no overlong forms, <= U+10FFFF). */
 export function isUtf8(bytes: Uint8Array, from: number, to: number): boolean {
@@ -21,6 +23,16 @@ export function decodeUtf8(bytes: Uint8Array, from: number, to: number): string 
 
 /** The text in `bytes[from..to)`, for texts that are only shown. What is not UTF-8 becomes U+FFFD. */
 export function decodeUtf8Lossy(bytes: Uint8Array, from: number, to: number): string {
+  const codes = to <= bytes.length ? shortCodes[to - from] : undefined
+  if (codes !== undefined) {
+    let seen = 0
+    for (let i = 0; i < codes.length; i++) {
+      const code = bytes[from + i] as number
+      codes[i] = code
+      seen |= code
+    }
+    if (seen < 0x80) return String.fromCharCode.apply(null, codes)
+  }
   if (bytes instanceof Buffer) return bytes.toString('utf8', from, to)
   return Buffer.from(bytes.buffer, bytes.byteOffset + from, to - from).toString('utf8')
 }

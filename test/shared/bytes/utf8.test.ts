@@ -55,6 +55,19 @@ describe('UTF-8', () => {
     expect(decodeUtf8(Uint8Array.of(0xff), 0, 1)).toBeUndefined()
   })
 
+  test('decodes short texts as Node.js does, also with one byte that is not ASCII', () => {
+    const ascii = fc.uint8Array({ maxLength: 24, max: 0x7f, size: 'max' })
+    fc.assert(
+      fc.property(ascii, fc.nat(48), fc.integer({ min: 0x80, max: 0xff }), (bytes, at, byte) => {
+        const text = Buffer.concat([Buffer.of(0xff), bytes, Buffer.of(0x41)])
+        text[at] = byte
+        const to = text.length - 1
+        expect(decodeUtf8Lossy(text, 1, to)).toBe(text.toString('utf8', 1, to))
+      }),
+      { numRuns: 1000 },
+    )
+  })
+
   test('a shortstr has its length in front and at most 255 bytes', () => {
     expect(shortstrBytes('ab')).toEqual(Uint8Array.of(2, 97, 98))
     expect(shortstrBytes('')).toEqual(Uint8Array.of(0))
