@@ -353,12 +353,17 @@ function copyEntries(
 ): void {
   const end = scan.headersAt + scan.headersSize
   const reader = new Reader(bytes, scan.headersAt + 4, end, ReplyCode.FRAME_ERROR)
+  const view = viewOf(bytes)
+  let keptFrom = reader.at
   while (reader.at < end) {
     const from = reader.at
     const key = reader.lossyShortstr()
-    reader.at = skipValue(viewOf(bytes), reader.at, end, ReplyCode.FRAME_ERROR, 1)
-    if (!gone.has(key)) writer.raw(bytes.subarray(from, reader.at))
+    reader.at = skipValue(view, reader.at, end, ReplyCode.FRAME_ERROR, 1)
+    if (!gone.has(key)) continue
+    writer.raw(bytes.subarray(keptFrom, from))
+    keptFrom = reader.at
   }
+  writer.raw(bytes.subarray(keptFrom, end))
 }
 
 function readProperty(reader: Reader, kind: PropertyKind): string | number | bigint | FieldTable {

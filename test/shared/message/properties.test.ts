@@ -181,6 +181,16 @@ describe('rewriting properties', () => {
     )
   })
 
+  test('withHeaders drops headers at any place', () => {
+    fc.assert(
+      fc.property(fc.array(fc.constantFrom('a', 'CC', 'bb')), (keys) => {
+        const headers: FieldTable = keys.map((key, index) => [key, longField(index)])
+        const out = withHeaders(...placed(encodeProperties({ headers })), [], ['CC'])
+        expect(decodeHeaders(...placed(out))).toEqual(headers.filter(([key]) => key !== 'CC'))
+      }),
+    )
+  })
+
   test('withHeaders and nothing to add leaves properties without a table alone', () => {
     const bytes = encodeProperties({ priority: 1 })
     expect(withHeaders(bytes, 0, bytes.length, [])).toEqual(bytes)
