@@ -203,8 +203,10 @@ export class Commands {
           .u64(offset)
           .send()
       }
-      if (reply.error !== undefined) answer(0)
-      else workInSteps(client.bus, this.offsetOf(reply, from, matcher), answer)
+      if (reply.error !== undefined) return answer(0)
+      // Even the first step reads files, and many clients may ask at one moment.
+      const search = this.offsetOf(reply, from, matcher)
+      afterOthers(client.bus, () => workInSteps(client.bus, search, answer))
     })
   }
 

@@ -3,7 +3,6 @@
 
 import type { DeliveryEvents, SlotKind } from '../../../shared/bus/gateway-port.ts'
 import { viewOf } from '../../../shared/bytes/view.ts'
-import type { BloomMatcher } from '../../../shared/stream/bloom.ts'
 import { ChunkType, chunkHeaderBytes, writeU64 } from '../../../shared/stream/chunk.ts'
 import type { OffsetSpec } from '../../../shared/stream/log-cursor.ts'
 import { fixedStart, LogCursor } from '../../../shared/stream/log-cursor.ts'
@@ -56,7 +55,6 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
   lastUpdate = 0
   private readonly bus: BusConnection
   private readonly owner: SubscriptionOwner
-  private readonly matcher: BloomMatcher | undefined
   private streams: FollowedStreams | undefined
   private stream: FollowedStream | undefined
   private cursor: LogCursor | undefined
@@ -78,8 +76,9 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
     this.active = false
     this.bus = bus
     this.owner = owner
-    this.matcher = options.matcher
-    this.lookCost = Math.ceil(stepCost / (this.matcher?.chunksPerTurn ?? unfilteredChunksPerStep))
+    this.lookCost = Math.ceil(
+      stepCost / (options.matcher?.chunksPerTurn ?? unfilteredChunksPerStep),
+    )
     this.streams = undefined
     this.stream = undefined
     this.cursor = undefined
@@ -226,7 +225,8 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
   private isWanted({ header, fd, position, startOffset }: LogCursor, limit: number): boolean {
     if (header.type !== ChunkType.user) return false
     if (header.firstOffset + header.records <= startOffset) return false
-    const { matcher, streams } = this
+    const { streams } = this
+    const { matcher } = this.options
     if (matcher === undefined || streams === undefined) return true
     const { window } = streams
     const size = header.bloomSize
