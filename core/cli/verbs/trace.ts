@@ -43,11 +43,19 @@ async function whileTraced({ api, vhost }: Call, run: () => Promise<void>): Prom
     await api.put(at, { description, tags, tracing: wanted })
   }
   await set(true)
-  const looks = setInterval(() => void set(true).catch(() => undefined), lookMs)
+  let look: Promise<void> | undefined
+  const forgetLook = (): void => {
+    look = undefined
+  }
+  const looks = setInterval(() => {
+    look ??= set(true).then(forgetLook, forgetLook)
+  }, lookMs)
   try {
     await run()
   } finally {
     clearInterval(looks)
+    // A look that is under way could turn the tracing on again.
+    await look
     if (isOurs) await set(false)
   }
 }
