@@ -7,7 +7,7 @@
 import { Buffer } from 'node:buffer'
 import { DecodeError } from '../../../shared/bytes/decode-error.ts'
 import { decodeUtf8, decodeUtf8Lossy } from '../../../shared/bytes/utf8.ts'
-import { viewOf } from '../../../shared/bytes/view.ts'
+import { matchesAt, viewOf } from '../../../shared/bytes/view.ts'
 import { Code } from './commands.ts'
 import { LongPublish } from './long-publish.ts'
 
@@ -193,10 +193,8 @@ export class FieldReader {
 
   /** Null is read as an empty text. */
   string(): string {
-    const size = viewOf(this.bytes).getInt16(this.take(2))
-    if (size < 0) return ''
-    const at = this.take(size)
-    return decodeUtf8Lossy(this.bytes, at, at + size)
+    const at = this.skipString()
+    return decodeUtf8Lossy(this.bytes, at, this.at)
   }
 
   /**
@@ -217,11 +215,11 @@ export class FieldReader {
   }
 
   /** Skips the next string only if it begins with `prefix`, and returns whether it has. */
-  skipStringWith(prefix: Uint8Array): boolean {
+  skipStringWith(prefix: DataView): boolean {
     const { at, bytes } = this
     const from = this.skipString()
-    let isMatch = this.at - from >= prefix.length
-    for (let i = 0; isMatch && i < prefix.length; i++) isMatch = bytes[from + i] === prefix[i]
+    const size = prefix.byteLength
+    const isMatch = this.at - from >= size && matchesAt(viewOf(bytes), from, prefix, size)
     if (!isMatch) this.at = at
     return isMatch
   }

@@ -2,6 +2,7 @@
 
 import { Buffer } from 'node:buffer'
 import { decodeUtf8Lossy } from '../../../shared/bytes/utf8.ts'
+import { viewOf } from '../../../shared/bytes/view.ts'
 import { hashBytes } from '../../../shared/placement.ts'
 import { BloomMatcher } from '../../../shared/stream/bloom.ts'
 import type { FieldReader } from './frame-reader.ts'
@@ -17,7 +18,7 @@ export interface ReaderProperties {
   readonly superStream: string
 }
 
-const filterPrefix = Buffer.from('filter.')
+const filterPrefix = viewOf(Buffer.from('filter.'))
 /** A client may have tens of thousands, and the other clients would wait while they are decoded or listed. */
 const listedFiltersMax = 100
 
