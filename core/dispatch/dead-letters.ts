@@ -17,12 +17,14 @@ import { publishFlagsOf } from '../message/publish-flags.ts'
 import type { DeathSink, DyingQueue } from '../queue/death.ts'
 import type { Route } from '../routing/router.ts'
 import { newRoute } from '../routing/router.ts'
+import type { Attempt } from '../state/copy-limit.ts'
 import type { Destinations } from '../state/destinations.ts'
 import { RouteCache } from '../state/route-cache.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import type { TimerOwner } from '../time/timer-wheel.ts'
 import { CountedAnswers } from './counted-answers.ts'
 import { DeathCycles } from './death-cycles.ts'
+import { DeathList, HeldDeaths } from './death-list.ts'
 import type { DeduplicatedMessages } from './deduplicated-messages.ts'
 import { needsParts, without } from './destinations.ts'
 import {
@@ -65,9 +67,8 @@ export class DeadLetters implements DeathSink, TimerOwner {
   private readonly route: Route
   private readonly facts: DecodedFacts
   private readonly words: Int32Array
-  /** The messages from index `head` on have to be sent. */
-  private pending: Death[]
-  private head: number
+  private readonly pending: DeathList = new DeathList()
+  private readonly held: HeldDeaths
   /** At-least-once dead letters that have not reached all their targets. */
   private readonly undelivered: OpenDeath[]
   /** Those whose next attempt is due. The last one is next. */
@@ -95,8 +96,7 @@ export class DeadLetters implements DeathSink, TimerOwner {
     this.route = newRoute()
     this.facts = new DecodedFacts()
     this.words = new Int32Array(entryWords + extentsMax * extentWords)
-    this.pending = []
-    this.head = 0
+    this.held = new HeldDeaths(state.copyLimit)
     this.undelivered = []
     this.timer = -1
     this.retriedVersion = -1
@@ -126,8 +126,7 @@ export class DeadLetters implements DeathSink, TimerOwner {
 
   /** Whether a rejected message waits that would be back in its queue after a restart. */
   get hasRejected(): boolean {
-    const isRejected = (death: Death): boolean => death.reason === 'rejected' && !isKept(death)
-    return this.pending.findLastIndex(isRejected) >= this.head
+    return this.pending.some((death) => death.reason === 'rejected' && !isKept(death))
   }
 
   /** Sends messages that have died. Returns whether any was handled. */
@@ -141,24 +140,26 @@ export class DeadLetters implements DeathSink, TimerOwner {
     // New dead letters must not overtake those that were kept. After those, they have a budget of their own.
     if (this.due.length > 0) return hasRetried
     this.stepsLeft = stepsPerTurn
-    const from = this.head
-    const end = Math.min(this.pending.length, from + deathsPerTurn)
-    while (
-      this.head < end &&
-      this.stepsLeft > 0 &&
-      this.publish(this.pending[this.head] as Death, undefined)
-    )
-      this.head++
-    const any = this.head > from
-    if (this.head === this.pending.length) {
-      if (this.head > 0) this.pending = []
-      this.head = 0
-    } else if (this.head > 4096 && this.head * 2 > this.pending.length) {
-      this.pending.splice(0, this.head)
-      this.head = 0
-    }
-    return any || hasRetried
+    let count = 0
+    while (count < deathsPerTurn && this.stepsLeft > 0 && this.sendNext(version)) count++
+    return count > 0 || hasRetried
   }
+
+  /** Returns false if no dead letter can be handled now. */
+  private sendNext(version: number): boolean {
+    const { held, pending } = this
+    if (held.tryNext(version, this.publishFirstTime)) return true
+    const death = pending.first
+    if (death === undefined) return false
+    const isBehindHeld = death.redirect === undefined && held.has(death.queue)
+    const attempt = isBehindHeld ? 'heldBack' : this.publish(death, undefined)
+    if (attempt === 'lacksRoom') return false
+    if (attempt === 'heldBack') held.add(death)
+    pending.removeFirst()
+    return true
+  }
+
+  private readonly publishFirstTime = (death: Death): Attempt => this.publish(death, undefined)
 
   /** Implements TimerOwner: the next turns retry the dead letters that are due. */
   onTimer(_key: number): number {
@@ -167,8 +168,7 @@ export class DeadLetters implements DeathSink, TimerOwner {
     return 1
   }
 
-  /** Publishes a dead letter. Returns false, without any effect, if there is no room for it yet. */
-  private publish(death: Death, before: OpenDeath | undefined): boolean {
+  private publish(death: Death, before: OpenDeath | undefined): Attempt {
     const { settings } = death.queue
     const name = death.redirect?.target.exchange ?? settings.deadLetterExchange
     if (name === undefined || (before !== undefined && death.queue.deleted)) {
@@ -193,10 +193,17 @@ export class DeadLetters implements DeathSink, TimerOwner {
       if (open === undefined) return this.end(death)
       // This counts as a refusal, since some targets may have it already and others not.
       this.onAnswered(open, true)
-      return true
+      return 'handled'
     }
     if (to.local.length === 0 && to.remote.length === 0) return this.giveUp(death, open)
-    return this.send(death, open, to)
+    if (this.state.copyLimit.holdsBack(death.record, to)) return this.holdBack(death)
+    return this.send(death, open, to) ? 'handled' : 'lacksRoom'
+  }
+
+  /** A message that an operator moves goes back to its queue instead, so that the command ends. */
+  private holdBack(death: Death): Attempt {
+    if (death.redirect !== undefined) return this.giveUp(death, undefined)
+    return death.queue.deleted ? this.end(death) : 'heldBack'
   }
 
   private build(death: Death, exchange: string, routingKey: string | undefined): void {
@@ -267,7 +274,7 @@ export class DeadLetters implements DeathSink, TimerOwner {
     const flags = this.flagsOf(death)
     // The message may need one extent more than before, since its head may have grown into another
     // slab.
-    if (!dispatcher.hasRoom(to, words, flags, 1)) return false
+    if (!this.deduplicated.hasRoom(to) || !dispatcher.hasRoom(to, words, flags, 1)) return false
     const bodySize = words[5] as number
     this.starved =
       (to.remote.length > 0 && !this.mayForward(bodySize)) ||
@@ -326,24 +333,24 @@ export class DeadLetters implements DeathSink, TimerOwner {
   }
 
   /** Handles a message that has no exchange or no queue to go to. */
-  private giveUp(death: Death, open: OpenDeath | undefined): boolean {
+  private giveUp(death: Death, open: OpenDeath | undefined): Attempt {
     if (death.redirect !== undefined) {
       death.queue.cancelMove(death.row, death.position)
       death.redirect.onEnd(false)
-      return true
+      return 'handled'
     }
     if (!death.queue.atLeastOnce() || (open !== undefined && open.reached.size > 0)) {
       return this.end(death)
     }
     this.reportOnce(death, 'dead letters cannot be routed: they are kept')
     this.keep(open ?? newOpenDeath(death))
-    return true
+    return 'handled'
   }
 
-  private end(death: Death): boolean {
+  private end(death: Death): Attempt {
     death.queue.completeMove(death.row, death.position)
     death.redirect?.onEnd(true)
-    return true
+    return 'handled'
   }
 
   private keep(open: OpenDeath): void {
@@ -384,8 +391,10 @@ export class DeadLetters implements DeathSink, TimerOwner {
     let count = 0
     for (; due.length > 0 && count < retriesPerTurn && this.stepsLeft > 0; count++) {
       const open = due.at(-1) as OpenDeath
-      if (!this.publish(open.death, open)) break
+      const attempt = this.publish(open.death, open)
+      if (attempt === 'lacksRoom') break
       due.pop()
+      if (attempt === 'heldBack') this.keep(open)
     }
     return count > 0
   }

@@ -6,7 +6,7 @@
 // A duplicate waits until its exchange knows the outcome of the first message with its id. That
 // outcome waits only for queues and for deeper exchanges, so no two messages can wait for each other.
 
-import { entryWords, extentsMax, extentWords } from '../../shared/bus/wire.ts'
+import { EntryFlag, entryWords, extentsMax, extentWords } from '../../shared/bus/wire.ts'
 import type { ExchangeRecord } from '../../shared/topology/records.ts'
 import { ExchangeDepths } from '../routing/exchange-depths.ts'
 import type { Route } from '../routing/router.ts'
@@ -37,6 +37,8 @@ export class DeduplicatedMessages implements MessageEvents {
    */
   private readonly pending: DeduplicatedMessage[]
   private head: number
+  /** How many of the waiting messages come from the shard itself, and not from a publisher. */
+  private fromShardCount = 0
   /** Exchanges were asked about all messages before this index of `pending`. */
   private askedTo: number
   /**
@@ -104,10 +106,18 @@ export class DeduplicatedMessages implements MessageEvents {
     return { ...newDestinations(), local: [target], late: [target], isOpen: true }
   }
 
+  /**
+   * Whether a further dead letter or delayed message may go to these destinations. Those that wait here have passed
+   * the CopyLimit already, so they have to be few. Publishes do not count, or they could starve the others.
+   */
+  hasRoom({ late }: Destinations): boolean {
+    return late.length === 0 || this.fromShardCount < messagesPerTurn
+  }
+
   /** Implements MessageEvents. */
   onTaken(message: DeduplicatedMessage): void {
     this.unended++
-    this.pending.push(message)
+    this.enqueue(message)
   }
 
   /** Implements MessageEvents. */
@@ -117,7 +127,12 @@ export class DeduplicatedMessages implements MessageEvents {
 
   /** Implements MessageEvents. */
   onRetry(message: DeduplicatedMessage): void {
+    this.enqueue(message)
+  }
+
+  private enqueue(message: DeduplicatedMessage): void {
     this.pending.push(message)
+    if (isFromShard(message)) this.fromShardCount++
   }
 
   /** Implements MessageEvents. */
@@ -203,6 +218,7 @@ export class DeduplicatedMessages implements MessageEvents {
     const to = isOut === undefined ? all : without(all, isOut)
     if (!dispatcher.hasRoom(to, words, flags, 0)) return false
     message.isSent = true
+    if (isFromShard(message)) this.fromShardCount--
     origin.onRouted?.(to, this.route.steps)
     const { isTooCostly } = this.route
     if (isTooCostly)
@@ -286,6 +302,10 @@ export class DeduplicatedMessages implements MessageEvents {
     unsynced.length = kept
     return any
   }
+}
+
+function isFromShard({ flags, origin }: DeduplicatedMessage): boolean {
+  return origin.isReleased === true || (flags & (EntryFlag.died | EntryFlag.moved)) !== 0
 }
 
 function isNowhere({ local, remote }: Destinations): boolean {

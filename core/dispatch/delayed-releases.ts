@@ -11,6 +11,7 @@ import { EntryCopier } from '../message/entry-copier.ts'
 import { publishFlagsOf } from '../message/publish-flags.ts'
 import type { Route } from '../routing/router.ts'
 import { newRoute } from '../routing/router.ts'
+import type { Attempt } from '../state/copy-limit.ts'
 import type { Destinations } from '../state/destinations.ts'
 import { newDestinations } from '../state/destinations.ts'
 import type { ShardState } from '../state/shard-state.ts'
@@ -34,6 +35,10 @@ export class DelayedReleases {
   private readonly exchanges: Map<number, ExchangeRecord>
   /** The messages of exchanges that have something to do in the next turn. */
   private woken: DelayedMessages[]
+  /** The messages of exchanges that the CopyLimit holds back. They count as woken, so that nothing else wakes them. */
+  private held: DelayedMessages[] = []
+  /** The version of the topology when the first of them was held back. */
+  private heldVersion = -1
   /** What releases may still cost in this turn. */
   private stepsLeft = 0
   private readonly refusals: DelayedRefusals
@@ -106,6 +111,10 @@ export class DelayedReleases {
   /** Publishes the messages whose delay is over, unless they have to wait. Returns whether it did anything. */
   turn(mustWait: boolean): boolean {
     const copySteps = this.refusals.copy(stepsPerTurn)
+    if (this.held.length > 0 && this.state.copyLimit.mayRelease(this.heldVersion)) {
+      this.woken = this.held.concat(this.woken)
+      this.held = []
+    }
     // Messages that wait to be copied cannot leave memory, so no further ones may join them.
     if (this.woken.length === 0 || mustWait || !this.isIdle) return copySteps > 0
     const { woken } = this
@@ -117,16 +126,13 @@ export class DelayedReleases {
       const exchange = this.exchanges.get(messages.id)
       if (exchange === undefined || messages.deleted) continue
       for (let position = messages.due(); position >= 0; position = messages.due()) {
-        if (
-          left > 0 &&
-          this.stepsLeft > 0 &&
-          this.release(new Release(exchange, messages, position))
-        )
-          left--
-        else {
-          this.wake(messages)
-          break
-        }
+        const attempt =
+          left > 0 && this.stepsLeft > 0
+            ? this.release(new Release(exchange, messages, position))
+            : 'lacksRoom'
+        if (attempt === 'lacksRoom') this.wake(messages)
+        else left--
+        if (attempt !== 'handled') break
       }
     }
     return left < releasesPerTurn || copySteps > 0
@@ -160,32 +166,37 @@ export class DelayedReleases {
     }
   }
 
-  /**
-   * Publishes the message that is due first. Returns false, without any effect, if there is no room
-   * for it yet.
-   */
-  private release(release: Release): boolean {
+  /** Publishes the message that is due first. */
+  private release(release: Release): Attempt {
     const { state, words } = this
     const { messages, position, row } = release
     // Earlier builds could store the id of a deduplicated message in place of this one.
     if ((state.messages.exchangeAndKeySize[row] as number) < dueBytes) {
       messages.dropDamaged()
-      return true
+      return 'handled'
     }
     this.read(row)
     const moved = (state.messages.flags[row] as number) & EntryFlag.moved
     const flags = publishFlagsOf(state.messages, row) | moved
     const queue = messages.queueOf(row)
     const to = queue === undefined ? this.byRoute(release) : this.onlyTo(release, queue)
-    if (!this.dispatcher.hasRoom(to, words, flags, 0)) return false
+    if (!this.deduplicated.hasRoom(to) || !this.dispatcher.hasRoom(to, words, flags, 0))
+      return 'lacksRoom'
     this.stepsLeft -= release.steps
+    if (this.state.copyLimit.holdsBack(release.exchange, to)) return this.holdBack(messages)
     messages.take()
     const onAll = ({ refused }: CountedAnswers): void => {
       if (refused && !messages.deleted) this.refusals.add(release)
       else messages.end(row, position)
     }
     this.dispatcher.send(to, words, flags, -1, new CountedAnswers(onAll, to, release.reached))
-    return true
+    return 'handled'
+  }
+
+  private holdBack(messages: DelayedMessages): Attempt {
+    messages.woken = true
+    if (this.held.push(messages) === 1) this.heldVersion = this.state.topology.version
+    return 'heldBack'
   }
 
   private byRoute(release: Release): Destinations {

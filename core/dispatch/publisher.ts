@@ -36,7 +36,12 @@ import { RouteCache } from '../state/route-cache.ts'
 import { smallBody } from '../state/shard-counters.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import { SharedRoutes } from '../state/shared-routes.ts'
-import { internalExchange, noExchange, routeTooCostly } from '../topology/refusals.ts'
+import {
+  internalExchange,
+  noExchange,
+  noMemoryForCopies,
+  routeTooCostly,
+} from '../topology/refusals.ts'
 import type { BackendQuestions } from './backend-questions.ts'
 import type { DeduplicatedMessages } from './deduplicated-messages.ts'
 import { addQueue, destinationsOf, durableHere, partsOf, queuesPerPart } from './destinations.ts'
@@ -175,9 +180,10 @@ export class Publisher {
   ): boolean {
     if (route.refusal === undecided) return false
     if ((flags & EntryFlag.transactional) !== 0) return this.hold(channel, route, words, e, flags)
-    if (route.refusal !== undefined) {
-      if ((flags & EntryFlag.lenient) === 0) this.context.failChannel(channel, route.refusal)
-      else this.refuse(channel, words, e, flags, route.refusal)
+    const refusal = this.refusalNow(channel, route)
+    if (refusal !== undefined) {
+      if ((flags & EntryFlag.lenient) === 0) this.context.failChannel(channel, refusal)
+      else this.refuse(channel, words, e, flags, refusal)
       return true
     }
     if ((flags & EntryFlag.once) !== 0) channel.lastQos2 = channel.confirms.nextSequence()
@@ -189,6 +195,13 @@ export class Publisher {
     this.count(route, flags, words[e + 5] as number)
     if (route.rates !== undefined) chargePublish(this.context, channel, route.rates, 1)
     return true
+  }
+
+  // HOT: once per publish
+  /** A message that some of its queues have already is not refused for lack of memory. */
+  private refusalNow(channel: ShardChannel, { refusal, to }: PublishRoute): Refusal | undefined {
+    const isRefused = this.context.copyLimit.refuses(to, channel.connection.vhost)
+    return isRefused && !this.splits.has(channel) ? noMemoryForCopies : refusal
   }
 
   /**
@@ -204,7 +217,7 @@ export class Publisher {
       messages.writeEntry(row, this.heldWords, 0)
       this.searchCopies = 0
       const route = this.resolve(channel, this.heldWords, 0)
-      if (route.refusal === undefined) {
+      if (this.refusalNow(channel, route) === undefined) {
         const asked = flags | EntryFlag.confirm
         if (!this.dispatchTraced(channel, route, this.heldWords, 0, asked, row)) break
         this.count(route, flags, this.heldWords[5] as number)

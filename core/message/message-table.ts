@@ -27,6 +27,8 @@ export class MessageTable {
   arrival: number
   /** How many rows are in use. */
   count: number
+  /** How many holders all rows have together. */
+  holds = 0
   /** For each slab, the bytes of messages that are still held. */
   readonly slabLiveBytes: Int32Array
   private holders: Int32Array
@@ -79,6 +81,7 @@ export class MessageTable {
     this.arrivedAt[row] = this.arrival
     this.holders[row] = 1
     this.count++
+    this.holds++
     this.retain(slab, this.firstExtentSize(row))
     const count = words[e + 6] as number
     if (count !== 0) this.addExtents(row, words, e + entryWords, count)
@@ -88,6 +91,7 @@ export class MessageTable {
   // HOT: once per further queue
   hold(row: number): void {
     this.holders[row] = (this.holders[row] as number) + 1
+    this.holds++
   }
 
   // HOT: once per settled delivery
@@ -95,6 +99,7 @@ export class MessageTable {
   release(row: number): void {
     const left = (this.holders[row] as number) - 1
     this.holders[row] = left
+    this.holds--
     if (left !== 0) return
     if (this.extents.size !== 0) this.dropExtents(row)
     const slab = this.slab[row] as number

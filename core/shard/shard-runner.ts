@@ -181,6 +181,7 @@ export class ShardRunner {
       onRecovered: this.metadata === undefined ? () => this.report({ report: 'ready' }) : undefined,
       queueDigests: groups > 1 ? new QueueDigests(this.config['cluster.secret']) : undefined,
       rates: start.rates,
+      copyLimit: start,
       counters: start.counters,
       loginRules: this.config,
       audit: this.config['log.audit.file']

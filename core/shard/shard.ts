@@ -47,6 +47,7 @@ import { credit, grant, linkCredit, release, settle } from '../requests/settleme
 import { StreamClients } from '../requests/stream-clients.ts'
 import type { ShardChannel } from '../state/connections.ts'
 import { GatewayEnd } from '../state/connections.ts'
+import type { CopyLimitOptions } from '../state/copy-limit.ts'
 import { PeerLink } from '../state/peer-link.ts'
 import { QueueFactory } from '../state/queue-factory.ts'
 import { createShardMemory } from '../state/shard-memory.ts'
@@ -84,6 +85,8 @@ export interface ShardOptions {
   /** Writes to the audit log, if the node has one. */
   readonly audit?: Audit | undefined
   readonly interceptor?: MessageInterceptor
+  /** See ShardState. */
+  readonly copyLimit?: CopyLimitOptions | undefined
   /** See ShardState. */
   readonly replicatesTransient?: Config['cluster.replicate_transient']
   readonly queueDigests?: QueueDigests | undefined
@@ -293,6 +296,7 @@ export class Shard {
     if (state.unwrittenIds.size > 0)
       for (const journal of state.unwrittenIds) if (journal.writeRest()) any = true
     if (this.requests.turn(this.publisher)) any = true
+    state.copyLimit.look()
     const { holdsMessages } = this.requests.recovery
     if (this.finishing && (now >= this.deadLettersUntil || !deadLetters.hasRejected))
       this.deadLettersUntil = 0

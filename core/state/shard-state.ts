@@ -37,6 +37,8 @@ import { TimerWheel } from '../time/timer-wheel.ts'
 import { ClientWatch } from './client-watch.ts'
 import { CommitWaits } from './commit-waits.ts'
 import type { GatewayEnd, ShardChannel, ShardConnection } from './connections.ts'
+import type { CopyLimitOptions } from './copy-limit.ts'
+import { CopyLimit } from './copy-limit.ts'
 import { LoginAttempts } from './login-attempts.ts'
 import { LoginGuard } from './login-guard.ts'
 import { OpenCounts } from './open-counts.ts'
@@ -74,6 +76,8 @@ export interface ShardStateOptions {
   readonly rates?: SharedArrayBuffer | undefined
   /** Without it, nobody reads what the shard counts. */
   readonly counters?: CounterMemories | undefined
+  /** Without it, the shard takes no notice of a memory alarm. */
+  readonly copyLimit?: CopyLimitOptions | undefined
 }
 
 export class ShardState implements ShardMemory {
@@ -142,6 +146,7 @@ export class ShardState implements ShardMemory {
   readonly counters: ShardCounters
   readonly clients: ClientWatch
   readonly latencies: Latencies
+  readonly copyLimit: CopyLimit
   private lastScope = 0
   private readonly scopes: RecentMap<number>
 
@@ -189,6 +194,7 @@ export class ShardState implements ShardMemory {
     this.counters = new ShardCounters(options.counters)
     this.clients = new ClientWatch(this.event)
     this.latencies = new Latencies(this.clock, options.counters)
+    this.copyLimit = new CopyLimit(this, options.copyLimit)
     this.scopes = new RecentMap(scopesKept)
   }
 

@@ -10,6 +10,7 @@ import { residentBytes } from '../../shared/resident-bytes.ts'
 import { freeBytes } from '../store/files/free-space.ts'
 import type { DiskSample } from './disk-watch.ts'
 import { DiskWatch } from './disk-watch.ts'
+import { availableBytes, criticalBytes } from './memory-plan.ts'
 import { MemoryWatch } from './memory-watch.ts'
 
 export interface AlarmOptions {
@@ -51,6 +52,7 @@ export class Alarms {
   private readonly words: Int32Array
   private readonly events: AlarmEvents
   private readonly memoryWatch: MemoryWatch
+  private readonly criticalBytes: number
   private readonly diskWatch: DiskWatch
   /** The system was asked how much of the disk is free, and has not answered yet. */
   private lookingAtDisk = false
@@ -67,6 +69,7 @@ export class Alarms {
     this.words = new Int32Array(nodeWords)
     this.events = events
     this.memoryWatch = new MemoryWatch(options.watermarkBytes, shardGroups(options.config))
+    this.criticalBytes = criticalBytes(options.watermarkBytes, availableBytes())
     this.diskWatch = new DiskWatch(options.diskLimitBytes)
   }
 
@@ -94,12 +97,15 @@ export class Alarms {
 
   private watchMemory(): void {
     const { memoryNeighbours } = this.options
-    const change = this.memoryWatch.look({
+    const sample = {
       residentBytes: residentBytes(readFileSync),
       slabsUsed: this.arena.used(),
       slabsTouched: this.arena.slabsUpToHighestUsed(),
       idleElsewhere: memoryNeighbours?.idleSlabs() ?? 0,
-    })
+    }
+    const change = this.memoryWatch.look(sample)
+    const isCritical = this.memoryWatch.usedBytes(sample) > this.criticalBytes
+    Atomics.store(this.words, NodeWord.criticalMemory, Number(isCritical))
     this.isMemoryHigh = change ?? this.isMemoryHigh
     memoryNeighbours?.tell(this.memoryWatch.idleSlabs, this.isMemoryHigh)
     if (change === undefined) return

@@ -29,6 +29,11 @@ export function highWatermarkBytes(config: Config, available: number): number {
     : Math.floor(config['vm_memory_high_watermark.relative'] * available)
 }
 
+/** Beyond so many bytes the node would soon run out of memory: a quarter of the way from the watermark to the end. */
+export function criticalBytes(watermark: number, available: number): number {
+  return watermark + Math.max(0, available - watermark) / 4
+}
+
 /**
  * How much publishers may still send before the alarm is noticed and blocks them. Memory is looked at
  * every 250 ms, and this is twice what the loopback interface carries in that time.

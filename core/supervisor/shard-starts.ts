@@ -23,6 +23,14 @@ const peerRingWords = 64 * 1024
  */
 const backlogShare = 0.5
 
+/**
+ * During a memory alarm, the shards may add one copy of a message for so many bytes of the watermark. A copy
+ * shares the bytes of its message and takes up to about 100 of its own, so these take a tenth of the watermark.
+ */
+const bytesPerAlarmCopy = 1024
+/** Operators set a tiny watermark to block publishers, and dead letters should go on then. */
+const alarmCopiesMin = 100_000
+
 /** Queues, and exchanges, of a shard that have counters. Those beyond it work as well. */
 const countedMax = 1024 * 1024
 
@@ -76,6 +84,7 @@ export function shardStarts(
     },
     stoppedCleanly: disk.stoppedCleanly,
     memoryBudget: Math.floor((watermarkBytes * backlogShare) / leaders),
+    alarmCopiesMax: Math.max(alarmCopiesMin, watermarkBytes / bytesPerAlarmCopy / leaders),
     metadata: shard === 0 ? metadata : undefined,
     counters: createShardCounters(countedMax, shards),
     settings: config,

@@ -18,6 +18,13 @@ export function routeTooCostly(name: string, vhost: string): Refusal {
   return channelRefusal('precondition', 'PRECONDITION_FAILED', text)
 }
 
+/** Refuses a publish that a memory alarm has not stopped (see state/copy-limit.ts). */
+export const noMemoryForCopies: Refusal = channelRefusal(
+  'precondition',
+  'PRECONDITION_FAILED',
+  'the broker is far beyond its memory watermark, so it takes no message for several queues now',
+)
+
 /** Refuses a publish, since only other exchanges can send messages to an internal exchange. */
 export function internalExchange(name: string, vhost: string): Refusal {
   return channelRefusal(

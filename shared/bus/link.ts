@@ -77,6 +77,10 @@ export const NodeWord = {
   failingLogs: 2,
   /** How many shards and gateways do not answer the supervisor. */
   hungThreads: 3,
+  /** How many more copies of messages the shards have in memory than when the memory alarm began. */
+  alarmCopies: 4,
+  /** 1 while the memory in use is far beyond the watermark. */
+  criticalMemory: 5,
 } as const
 /** What can run short. */
 export const Alarm = { memory: 1, disk: 2 } as const

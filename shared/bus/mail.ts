@@ -58,6 +58,8 @@ export interface ShardStart {
   readonly stoppedCleanly: boolean
   /** When more bytes of slabs are in use, queues keep no messages in memory that are on disk too. */
   readonly memoryBudget: number
+  /** See core/state/copy-limit.ts. */
+  readonly alarmCopiesMax: number
   /** To the thread that keeps the metadata; undefined on shards other than the registry's. */
   readonly metadata: MessagePort | undefined
   readonly counters: ShardCounters

@@ -59,3 +59,59 @@ test.runIf(canInspectProcesses && statfsSync(tmpdir()).type !== tmpfsType)(
     expect((await used()) - before).toBeLessThan(0.75 * count)
   },
 )
+
+test.each([1, 2])(
+  'messages do not multiply without limit during an alarm (%i shards)',
+  async (shards) => {
+    const settings = ['vm_memory_high_watermark.absolute=1MiB', `shards=${shards}`]
+    // In a container of this size, the memory is critical from the start.
+    const execArgv = ['--import', `data:text/javascript,process.constrainedMemory=()=>${256 * MIB}`]
+    const broker = await start({ settings, execArgv, listen: ['http'] })
+    const api = new HttpApi(broker)
+    const queuesAt = (source: string, count: number, args = {}) =>
+      Array.from({ length: count }, (_, i) => ({
+        name: `at ${source} ${i}`,
+        source,
+        arguments: args,
+      }))
+    // One message dies in each queue of the first group, and each dead letter goes to all other queues.
+    const dying = queuesAt('amq.direct', 1000, {
+      'x-message-ttl': 0,
+      'x-dead-letter-exchange': 'amq.fanout',
+    })
+    const queues = [...dying, ...queuesAt('amq.fanout', 1), ...queuesAt('many', 400)]
+    const binding = { vhost: '/', routing_key: '', arguments: {} }
+    const imported = await api.post('/definitions', {
+      exchanges: [{ vhost: '/', name: 'many', type: 'fanout', durable: true }],
+      queues: queues.map(({ name, arguments: args }) => ({
+        vhost: '/',
+        name,
+        durable: true,
+        arguments: args,
+      })),
+      bindings: [
+        { ...binding, source: 'amq.fanout', destination: 'many', destination_type: 'exchange' },
+        ...queues.map(({ name, source }) => ({
+          ...binding,
+          source,
+          destination: name,
+          destination_type: 'queue',
+        })),
+      ],
+    })
+    expect(imported.status).toBeLessThan(300)
+    // The HTTP API publishes in spite of an alarm.
+    const message = { routing_key: '', properties: {}, payload: 'x', payload_encoding: 'string' }
+    await api.post('/exchanges/%2F/amq.direct/publish', message)
+    const warning = /queue 'at amq.direct \d+': its dead letters go to several queues, so they wait/
+    await eventually('the log names a queue', () => warning.test(broker.process?.output() ?? ''))
+    const channel = await new Clients(broker).channel()
+    const arrived = async (): Promise<number> =>
+      (await channel.checkQueue('at amq.fanout 0')).messageCount
+    expect(await arrived()).toBeLessThan(dying.length)
+    const refused = await api.post('/exchanges/%2F/many/publish', message)
+    expect(refused.body.reason).toContain('far beyond its memory watermark')
+    await channel.deleteExchange('many')
+    await eventually('the others arrive', async () => (await arrived()) === dying.length)
+  },
+)

@@ -3,6 +3,7 @@
 
 import type { TakeoverPlan } from '../../core/requests/takeover.ts'
 import { Shard } from '../../core/shard/shard.ts'
+import type { CopyLimitOptions } from '../../core/state/copy-limit.ts'
 import { createRateMemory } from '../../core/state/publish-rates.ts'
 import { noStorage } from '../../core/state/storage.ts'
 import type { MetadataStore } from '../../core/store/metadata/metadata-store.ts'
@@ -29,6 +30,7 @@ export interface SimNodeOptions {
   readonly metadata?: MetadataStore
   /** Where each shard writes its statistics. */
   readonly counters?: readonly ShardCounters[]
+  readonly copyLimit?: CopyLimitOptions | undefined
   /** Makes it the new leader of a cluster. */
   readonly takeover?: TakeoverPlan
 }
@@ -183,6 +185,7 @@ export class SimNode {
       metadata: this.metadata,
       random,
       rates: this.rates,
+      copyLimit: options.copyLimit,
       ...(counters && { counters }),
     })
     for (let peer = 0; peer < shards; peer++) {

@@ -1,6 +1,7 @@
 // A simulated node with one client, which puts queues and exchanges on the shards that a test names.
 
 import { expect } from 'vitest'
+import type { CopyLimitOptions } from '../../../core/state/copy-limit.ts'
 import type { MetadataStore } from '../../../core/store/metadata/metadata-store.ts'
 import { NoMetadata } from '../../../core/store/metadata/metadata-store.ts'
 import type { OpOf } from '../../../shared/bus/control.ts'
@@ -11,7 +12,7 @@ import { placeQueue } from '../../../shared/placement.ts'
 import { SimNode } from '../../support/sim-node.ts'
 import { SimChannel, SimConnection } from '../../support/sim-session.ts'
 
-type Declaration = 'exchangeDeclare' | 'queueDeclare' | 'exchangeBind' | 'queueBind'
+type Declaration = 'exchangeDeclare' | 'queueDeclare' | 'exchangeBind' | 'queueBind' | 'queueDelete'
 
 export const deduplicating: FieldTable = [['x-message-deduplication', { type: 't', value: true }]]
 
@@ -35,9 +36,10 @@ export class Client {
     ringWords = 4096,
     slabBytes: number = 16 * 1024,
     metadata: MetadataStore = new NoMetadata(),
+    copyLimit?: CopyLimitOptions,
   ) {
     this.shards = shards
-    this.node = new SimNode({ shards, ringWords, slabBytes, metadata })
+    this.node = new SimNode({ shards, ringWords, slabBytes, metadata, copyLimit })
     this.node.provision()
     this.connection = new SimConnection(this.node.startGateway().port, 'connection')
     this.node.settle()
@@ -74,6 +76,11 @@ export class Client {
     const flags = { passive: false, durable: true, exclusive: false, autoDelete: false } as const
     this.request({ op: 'queueDeclare', connection, queue, ...flags, arguments: args })
     return queue
+  }
+
+  deleteQueue(queue: string): void {
+    const { slot: connection } = this.connection
+    this.request({ op: 'queueDelete', connection, queue, ifUnused: false, ifEmpty: false })
   }
 
   bindExchange(source: string, destination: string, routingKey = ''): void {

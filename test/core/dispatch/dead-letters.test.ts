@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { slabBytes } from '../../../shared/bus/arena.ts'
+import { textField } from '../../../shared/message/value.ts'
 import { Client, limit } from './client.ts'
 
 test('dead letters for a shard that is behind leave it the memory for their copies', () => {
@@ -20,4 +21,32 @@ test('dead letters for a shard that is behind leave it the memory for their copi
   peers[0] = sender
   node.settle()
   expect([client.count(target), node.messageCount()]).toEqual([1, 1])
+})
+
+test('publishes that wait for a deduplicating exchange hold up no dead letters', () => {
+  const client = new Client(2, 64 * 1024)
+  const { channel, connection, node } = client
+  const dyingTo = (exchange: string): string => {
+    const entry = client.exchange(0, 'fanout', [])
+    const args = [
+      ...limit(0, 'drop-head'),
+      ['x-dead-letter-exchange', textField(exchange)] as const,
+    ]
+    client.bindQueue(entry, client.queue(0, args))
+    return entry
+  }
+  const [deduplicating, plain, target] = [
+    client.exchange(1),
+    client.exchange(0, 'fanout', []),
+    client.queue(0),
+  ]
+  client.bindQueue(plain, target)
+  const entries = [dyingTo(deduplicating), dyingTo(plain)]
+  channel.ingress = 0
+  for (let i = 0; i < 1000; i++) client.publish(deduplicating, `${i}`, 'm')
+  for (const entry of entries) client.publish(entry, undefined, 'm')
+  connection.port.flush()
+  // The shard of the exchange gets no turn, so it answers nothing.
+  for (let i = 0; i < 10; i++) node.turn(0)
+  expect(client.count(target)).toBe(1)
 })
