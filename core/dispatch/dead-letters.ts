@@ -262,9 +262,10 @@ export class DeadLetters implements DeathSink, TimerOwner {
     const reached = open?.reached
     const isOut = (id: number): boolean =>
       reached?.has(id) === true || this.cycles.isCycle(deaths, id)
-    if (found.late.length === 0)
-      return this.cycles.limitCopies(deaths, found, without(found, isOut))
-    return this.deduplicated.destinationsFrom({ exchange, isOut, reached })
+    const narrow = (all: Destinations): Destinations =>
+      this.cycles.limitCopies(deaths, all, without(all, isOut))
+    if (found.late.length === 0) return narrow(found)
+    return this.deduplicated.destinationsFrom({ exchange, narrow, reached })
   }
 
   private send(death: Death, open: OpenDeath | undefined, to: Destinations): boolean {

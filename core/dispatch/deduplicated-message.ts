@@ -18,10 +18,10 @@ export interface Origin {
   /** True if the exchange has delayed the message, and the delay is over. */
   readonly isReleased?: boolean
   /**
-   * Tells whether the queue with this id must not get the message. A dead letter may not return to
-   * queues in which it has died.
+   * Removes the queues that must not get the message. A dead letter may not return to queues in
+   * which it has died.
    */
-  readonly isOut?: ((queue: number) => boolean) | undefined
+  narrow?(all: Destinations): Destinations
   /**
    * The ids of the targets that have the message; new ones are added. Only senders that keep the
    * message until it has arrived, and try again, need this.

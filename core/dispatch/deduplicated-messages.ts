@@ -213,9 +213,9 @@ export class DeduplicatedMessages implements MessageEvents {
     const { dispatcher, words } = this
     if (message.mayBeRetried) message.reached ??= message.origin.reached ?? new Set()
     const { row, flags, origin, reached } = message
-    const isOut = reached === undefined ? origin.isOut : (id: number) => reached.has(id)
     const all = destinationsOf(this.state, this.route)
-    const to = isOut === undefined ? all : without(all, isOut)
+    const to =
+      reached === undefined ? (origin.narrow?.(all) ?? all) : without(all, (id) => reached.has(id))
     if (!dispatcher.hasRoom(to, words, flags, 0)) return false
     message.isSent = true
     if (isFromShard(message)) this.fromShardCount--

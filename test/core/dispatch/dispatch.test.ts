@@ -235,20 +235,22 @@ test('an expired queue stays if it gets a consumer before the registry has heard
 })
 
 test.each([
-  [3, 3 + 3 * 2 + 3 * 2],
-  [12, 12 + 12 * 11 + 12 * 11 * 10],
+  [3, 3 + 3 * 2 + 3 * 2, []],
+  [12, 12 + 12 * 11 + 12 * 11 * 10, []],
+  [12, 12 + 12 * 11 + 12 * 11 * 10, deduplicating],
 ])(
-  '%i queues that dead-letter to each other make %i dead letters of one message',
-  (count, copies) => {
+  '%i queues that dead-letter to each other make %i dead letters of one message (%j)',
+  (count, copies, exchangeArguments) => {
     const client = new Client(1, 4096, 256 * 1024)
+    const exchange = client.exchange(0, 'fanout', exchangeArguments)
     const args: FieldTable = [
       ['x-message-ttl', { type: 'I', value: 0 }],
-      ['x-dead-letter-exchange', textField('amq.fanout')],
+      ['x-dead-letter-exchange', textField(exchange)],
     ]
-    for (let i = 0; i < count; i++) client.bindQueue('amq.fanout', client.queue(0, args))
+    for (let i = 0; i < count; i++) client.bindQueue(exchange, client.queue(0, args))
     const witness = client.queue(0)
-    client.bindQueue('amq.fanout', witness)
-    client.publish('amq.fanout', undefined, 'm')
+    client.bindQueue(exchange, witness)
+    client.publish(exchange, undefined, 'm')
     client.node.settle()
     expect(client.count(witness)).toBe(1 + copies)
   },
