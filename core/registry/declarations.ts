@@ -25,7 +25,8 @@ import type { ChangesPart } from '../store/metadata/metadata-mail.ts'
 import { collectNodeRow, collectRows } from '../store/metadata/metadata-rows.ts'
 import type { MetadataStore } from '../store/metadata/metadata-store.ts'
 import { RowBatch } from '../store/metadata/row-batch.ts'
-import type { DeleteConditions, QueueSeal, QueueStats } from '../topology/decision.ts'
+import type { Decision, DeleteConditions, QueueSeal, QueueStats } from '../topology/decision.ts'
+import { refused } from '../topology/decision.ts'
 import { warnOfFewIds } from '../topology/id-limit.ts'
 import type { OperatorRequest } from '../topology/operator-declarations.ts'
 import type { Registry } from '../topology/registry.ts'
@@ -305,7 +306,7 @@ export class Declarations {
     done: (answer: RegistryAnswer<K>) => void,
     asked: Asked,
   ): void {
-    const decision = this.registry.decide(op, actor, stats)
+    const decision = this.withinAllowance(this.registry.decide(op, actor, stats), actor)
     if (decision.kind === 'refused') {
       // A refusal can show an earlier decision too, such as a deletion that a crash would undo.
       const refuse = (): void => done({ error: decision.error })
@@ -325,6 +326,13 @@ export class Declarations {
       if (decision.changes.length > 0) actor?.onChange?.()
       this.enter(decision.changes, () => done(decision.reply), asked)
     }
+  }
+
+  private withinAllowance<R>(decision: Decision<R>, actor: Actor | undefined): Decision<R> {
+    if (decision.kind !== 'decided' || actor === undefined || !decision.changes.some(isAddition))
+      return decision
+    const error = this.context.state.allowance.charge(actor.user, decision.changes)
+    return error === undefined ? decision : refused(error)
   }
 
   /** Decides a deletion while its queue is sealed. The seal is lifted however the request ends. */
@@ -453,6 +461,10 @@ export class Declarations {
       onStats({ messages: reply.messages ?? 0, consumers: reply.consumers ?? 0 }),
     )
   }
+}
+
+function isAddition({ change }: TopologyChange): boolean {
+  return change === 'bound' || change === 'exchangeDeclared' || change === 'queueDeclared'
 }
 
 /** Operators delete queues whatever is in them. */

@@ -70,5 +70,9 @@ function judge(
     return there ? undefined : noExchange(name, vhost.name)
   }
   const { access, exchange, key } = question
-  return checkTopicAccess(users, connection, vhost.name, exchange, key, access, clientId)
+  const refused = checkTopicAccess(users, connection, vhost.name, exchange, key, access, clientId)
+  // MQTT asks this for each subscription that has no binding, and then keeps its filter in memory.
+  return (
+    refused ?? (access === 'read' ? state.allowance.charge(connection.user, question) : undefined)
+  )
 }

@@ -91,6 +91,18 @@ export function transferTo(
   state.reply(end, request, { moved, ready: queue.readyCount() })
 }
 
+/** Ordinary consumers are never refused for lack of memory, since they free it. */
+function chargeArguments(
+  { allowance }: ShardState,
+  { user }: ShardConnection,
+  op: Op<'consume'>,
+): Refusal | undefined {
+  const ordinaryBytesMax = 1024
+  return op.resumed === undefined
+    ? allowance.charge(user, op.arguments, ordinaryBytesMax)
+    : undefined
+}
+
 export function consume(
   parts: RequestParts,
   end: GatewayEnd,
@@ -121,7 +133,8 @@ export function consume(
   const refused =
     typeof priority === 'number'
       ? ((quorum && hasGlobalPrefetch ? globalPrefetchRefusal(found.record) : undefined) ??
-        checkExclusiveUse(found, exclusive))
+        checkExclusiveUse(found, exclusive) ??
+        chargeArguments(state, channel.connection, op))
       : priority
   if (refused !== undefined) {
     state.refuse(end, request, refused)

@@ -181,7 +181,8 @@ export class ShardRunner {
       onRecovered: this.metadata === undefined ? () => this.report({ report: 'ready' }) : undefined,
       queueDigests: groups > 1 ? new QueueDigests(this.config['cluster.secret']) : undefined,
       rates: start.rates,
-      copyLimit: start,
+      nodeWords: start.nodeWords,
+      alarmCopiesMax: start.alarmCopiesMax,
       counters: start.counters,
       loginRules: this.config,
       audit: this.config['log.audit.file']

@@ -47,7 +47,6 @@ import { credit, grant, linkCredit, release, settle } from '../requests/settleme
 import { StreamClients } from '../requests/stream-clients.ts'
 import type { ShardChannel } from '../state/connections.ts'
 import { GatewayEnd } from '../state/connections.ts'
-import type { CopyLimitOptions } from '../state/copy-limit.ts'
 import { PeerLink } from '../state/peer-link.ts'
 import { QueueFactory } from '../state/queue-factory.ts'
 import { createShardMemory } from '../state/shard-memory.ts'
@@ -86,8 +85,8 @@ export interface ShardOptions {
   readonly audit?: Audit | undefined
   readonly interceptor?: MessageInterceptor
   /** See ShardState. */
-  readonly copyLimit?: CopyLimitOptions | undefined
-  /** See ShardState. */
+  readonly nodeWords?: SharedArrayBuffer | undefined
+  readonly alarmCopiesMax?: number | undefined
   readonly replicatesTransient?: Config['cluster.replicate_transient']
   readonly queueDigests?: QueueDigests | undefined
   /** If it is given, the shard reads no other shard than the registry's until its messages are back, and calls it then. */

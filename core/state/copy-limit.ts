@@ -5,7 +5,7 @@
 // Nor does the alarm stop commits, the HTTP API, or publishes that were read already. These cannot wait, since their
 // connections could then not close. So they are refused instead, but only if the node would soon run out of memory.
 
-import { Alarm, createNodeWords, NodeWord } from '../../shared/bus/link.ts'
+import { Alarm, NodeWord } from '../../shared/bus/link.ts'
 import type { WriteLog } from '../../shared/log.ts'
 import type { ExchangeRecord, QueueRecord, VhostRecord } from '../../shared/topology/records.ts'
 import type { MessageTable } from '../message/message-table.ts'
@@ -13,13 +13,8 @@ import type { ShardClock } from '../time/clock.ts'
 import type { TimerOwner, TimerWheel } from '../time/timer-wheel.ts'
 import type { Destinations } from './destinations.ts'
 
-export interface CopyLimitOptions {
-  readonly nodeWords: SharedArrayBuffer
-  /** How many copies of messages all shards together may add during a memory alarm. */
-  readonly alarmCopiesMax: number
-}
-
 interface CopyLimitContext {
+  readonly nodeWords: Int32Array
   readonly messages: MessageTable
   readonly clock: ShardClock
   readonly timers: TimerWheel
@@ -39,7 +34,7 @@ export class CopyLimit implements TimerOwner {
   private isReached = false
   private isCritical = false
   private readonly context: CopyLimitContext
-  private readonly words: Int32Array
+  /** How many copies of messages all shards together may add during a memory alarm. */
   private readonly copiesMax: number
   /** Undefined while there is no alarm. */
   private holdsAtAlarm: number | undefined = undefined
@@ -48,18 +43,16 @@ export class CopyLimit implements TimerOwner {
   private hasTimer = false
   private nextReportAt = 0
 
-  constructor(context: CopyLimitContext, options: CopyLimitOptions | undefined) {
+  constructor(context: CopyLimitContext, copiesMax: number) {
     this.context = context
-    this.words = new Int32Array(options?.nodeWords ?? createNodeWords())
-    this.copiesMax = options?.alarmCopiesMax ?? Number.POSITIVE_INFINITY
+    this.copiesMax = copiesMax
   }
 
   /** The shard calls this once in each turn. */
   look(): void {
-    const { words } = this
+    const { clock, messages, nodeWords: words, timers } = this.context
     const hasAlarm = (Atomics.load(words, NodeWord.alarms) & Alarm.memory) !== 0
     if (!hasAlarm && this.holdsAtAlarm === undefined) return
-    const { clock, messages, timers } = this.context
     this.holdsAtAlarm = hasAlarm ? (this.holdsAtAlarm ?? messages.holds) : undefined
     const change = messages.holds - (this.holdsAtAlarm ?? messages.holds) - this.added
     this.added += change

@@ -5,6 +5,7 @@ import type { Audit } from '../../shared/audit.ts'
 import type { Arena } from '../../shared/bus/arena.ts'
 import type { RequestId, ShardEvent } from '../../shared/bus/control.ts'
 import { pack } from '../../shared/bus/control.ts'
+import { createNodeWords } from '../../shared/bus/link.ts'
 import type { ShardCounters as CounterMemories } from '../../shared/bus/mail.ts'
 import type { Answer, RequestName } from '../../shared/bus/replies.ts'
 import type { SlabReclaimer } from '../../shared/bus/slab-reclaimer.ts'
@@ -37,10 +38,10 @@ import { TimerWheel } from '../time/timer-wheel.ts'
 import { ClientWatch } from './client-watch.ts'
 import { CommitWaits } from './commit-waits.ts'
 import type { GatewayEnd, ShardChannel, ShardConnection } from './connections.ts'
-import type { CopyLimitOptions } from './copy-limit.ts'
 import { CopyLimit } from './copy-limit.ts'
 import { LoginAttempts } from './login-attempts.ts'
 import { LoginGuard } from './login-guard.ts'
+import { MemoryAllowance } from './memory-allowance.ts'
 import { OpenCounts } from './open-counts.ts'
 import type { PeerLink } from './peer-link.ts'
 import { createRateMemory, PublishRates } from './publish-rates.ts'
@@ -76,8 +77,10 @@ export interface ShardStateOptions {
   readonly rates?: SharedArrayBuffer | undefined
   /** Without it, nobody reads what the shard counts. */
   readonly counters?: CounterMemories | undefined
-  /** Without it, the shard takes no notice of a memory alarm. */
-  readonly copyLimit?: CopyLimitOptions | undefined
+  /** Without them, the shard takes no notice of a memory alarm. */
+  readonly nodeWords?: SharedArrayBuffer | undefined
+  /** See CopyLimit. Without it, there is no limit. */
+  readonly alarmCopiesMax?: number | undefined
 }
 
 export class ShardState implements ShardMemory {
@@ -146,7 +149,10 @@ export class ShardState implements ShardMemory {
   readonly counters: ShardCounters
   readonly clients: ClientWatch
   readonly latencies: Latencies
+  /** See NodeWord. */
+  readonly nodeWords: Int32Array
   readonly copyLimit: CopyLimit
+  readonly allowance: MemoryAllowance
   private lastScope = 0
   private readonly scopes: RecentMap<number>
 
@@ -194,7 +200,9 @@ export class ShardState implements ShardMemory {
     this.counters = new ShardCounters(options.counters)
     this.clients = new ClientWatch(this.event)
     this.latencies = new Latencies(this.clock, options.counters)
-    this.copyLimit = new CopyLimit(this, options.copyLimit)
+    this.nodeWords = new Int32Array(options.nodeWords ?? createNodeWords())
+    this.copyLimit = new CopyLimit(this, options.alarmCopiesMax ?? Number.POSITIVE_INFINITY)
+    this.allowance = new MemoryAllowance(this.nodeWords, this.clock)
     this.scopes = new RecentMap(scopesKept)
   }
 

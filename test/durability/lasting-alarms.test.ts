@@ -20,6 +20,15 @@ async function start(options: StartOptions): Promise<Broker> {
   return broker
 }
 
+/** The broker seems to be in a container so small that it is far beyond its watermark from the start. */
+function startWithCriticalMemory(...settings: string[]): Promise<Broker> {
+  return start({
+    settings: ['vm_memory_high_watermark.absolute=1MiB', ...settings],
+    execArgv: ['--import', `data:text/javascript,process.constrainedMemory=()=>${200 * MIB}`],
+    listen: ['http', 'mqtt'],
+  })
+}
+
 test.runIf(canInspectProcesses).each([1, 2])(
   'the memory of a deleted queue is freed during an alarm (%i shards)',
   async (shards) => {
@@ -63,10 +72,7 @@ test.runIf(canInspectProcesses && statfsSync(tmpdir()).type !== tmpfsType)(
 test.each([1, 2])(
   'messages do not multiply without limit during an alarm (%i shards)',
   async (shards) => {
-    const settings = ['vm_memory_high_watermark.absolute=1MiB', `shards=${shards}`]
-    // In a container of this size, the memory is critical from the start.
-    const execArgv = ['--import', `data:text/javascript,process.constrainedMemory=()=>${256 * MIB}`]
-    const broker = await start({ settings, execArgv, listen: ['http'] })
+    const broker = await startWithCriticalMemory(`shards=${shards}`)
     const api = new HttpApi(broker)
     const queuesAt = (source: string, count: number, args = {}) =>
       Array.from({ length: count }, (_, i) => ({
@@ -115,3 +121,34 @@ test.each([1, 2])(
     await eventually('the others arrive', async () => (await arrived()) === dying.length)
   },
 )
+
+test('a user can declare only a little more when memory is about to run out', async () => {
+  const broker = await startWithCriticalMemory()
+  const clients = new Clients(broker)
+  const api = new HttpApi(broker)
+  const large = { padding: 'x'.repeat(25_000) }
+  const bind = async (key: string) =>
+    (await clients.channel()).bindQueue('q', 'amq.direct', key, large)
+  await (await clients.channel()).assertQueue('q')
+  for (let i = 0; i < 10; i++) await bind(`${i}`)
+  const bindMore = async () => {
+    for (let i = 10; i < 20; i++) await bind(`${i}`)
+  }
+  await expect(bindMore()).rejects.toThrow('far beyond its memory watermark')
+  // What exists may be declared again, and other users have an allowance of their own.
+  await bind('0')
+  await api.put('/users/other', { password: 'secret', tags: 'management' })
+  await api.put('/permissions/%2F/other', { configure: '.*', write: '.*', read: '.*' })
+  const other = new HttpApi(broker, 'other', 'secret')
+  const bound = await other.post('/bindings/%2F/e/amq.direct/q/q', { arguments: large })
+  expect(bound.status).toBe(201)
+  const consume = async (args: object) =>
+    (await clients.channel()).consume('q', () => {}, { arguments: args })
+  await expect(consume(large)).rejects.toThrow('far beyond its memory watermark')
+  await consume({ 'x-priority': 1 })
+  const url = `mqtt://${broker.host}:${broker.portOf('mqtt')}`
+  const device = await connectAsync(url, { protocolVersion: 5 })
+  onTestFinished(() => device.endAsync(true))
+  await expect(device.subscribeAsync(large.padding)).rejects.toThrow('Quota exceeded')
+  await (await clients.channel()).deleteQueue('q')
+})

@@ -3,7 +3,6 @@
 
 import type { TakeoverPlan } from '../../core/requests/takeover.ts'
 import { Shard } from '../../core/shard/shard.ts'
-import type { CopyLimitOptions } from '../../core/state/copy-limit.ts'
 import { createRateMemory } from '../../core/state/publish-rates.ts'
 import { noStorage } from '../../core/state/storage.ts'
 import type { MetadataStore } from '../../core/store/metadata/metadata-store.ts'
@@ -30,7 +29,7 @@ export interface SimNodeOptions {
   readonly metadata?: MetadataStore
   /** Where each shard writes its statistics. */
   readonly counters?: readonly ShardCounters[]
-  readonly copyLimit?: CopyLimitOptions | undefined
+  readonly alarmCopiesMax?: number | undefined
   /** Makes it the new leader of a cluster. */
   readonly takeover?: TakeoverPlan
 }
@@ -50,6 +49,8 @@ export class SimNode {
   /** rings[i][j]: from shard i to shard j. */
   readonly peerRings: readonly (readonly SharedArrayBuffer[])[]
   readonly arena: Arena
+  /** Those of the shards. Each gateway has its own, so no alarm blocks it. */
+  readonly nodeWords: SharedArrayBuffer = createNodeWords()
   /** By index; undefined where one was lost. */
   readonly gateways: (SimGateway | undefined)[]
   /** The time of shards, in milliseconds: of the monotonic clock, and since 1970. */
@@ -185,7 +186,8 @@ export class SimNode {
       metadata: this.metadata,
       random,
       rates: this.rates,
-      copyLimit: options.copyLimit,
+      nodeWords: this.nodeWords,
+      alarmCopiesMax: options.alarmCopiesMax,
       ...(counters && { counters }),
     })
     for (let peer = 0; peer < shards; peer++) {

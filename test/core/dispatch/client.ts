@@ -1,7 +1,6 @@
 // A simulated node with one client, which puts queues and exchanges on the shards that a test names.
 
 import { expect } from 'vitest'
-import type { CopyLimitOptions } from '../../../core/state/copy-limit.ts'
 import type { MetadataStore } from '../../../core/store/metadata/metadata-store.ts'
 import { NoMetadata } from '../../../core/store/metadata/metadata-store.ts'
 import type { OpOf } from '../../../shared/bus/control.ts'
@@ -36,10 +35,10 @@ export class Client {
     ringWords = 4096,
     slabBytes: number = 16 * 1024,
     metadata: MetadataStore = new NoMetadata(),
-    copyLimit?: CopyLimitOptions,
+    alarmCopiesMax?: number,
   ) {
     this.shards = shards
-    this.node = new SimNode({ shards, ringWords, slabBytes, metadata, copyLimit })
+    this.node = new SimNode({ shards, ringWords, slabBytes, metadata, alarmCopiesMax })
     this.node.provision()
     this.connection = new SimConnection(this.node.startGateway().port, 'connection')
     this.node.settle()

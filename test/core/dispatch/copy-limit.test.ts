@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { Alarm, createNodeWords, NodeWord } from '../../../shared/bus/link.ts'
+import { Alarm, NodeWord } from '../../../shared/bus/link.ts'
 import type { FieldTable } from '../../../shared/message/value.ts'
 import { longField, textField } from '../../../shared/message/value.ts'
 import type { VhostRecord } from '../../../shared/topology/records.ts'
@@ -39,8 +39,7 @@ function passTime({ node, connection }: Client): void {
 
 /** A backlog that will go to several queues on `shard`, and a memory alarm. */
 function backlog(waiting: Waiting, shard: number, exchangeArguments: FieldTable) {
-  const nodeWords = createNodeWords()
-  const client = new Client(2, 4096, 64 * 1024, undefined, { nodeWords, alarmCopiesMax })
+  const client = new Client(2, 4096, 64 * 1024, undefined, alarmCopiesMax)
   const { node } = client
   const fanOut = client.exchange(shard, 'fanout', exchangeArguments)
   const targets = Array.from({ length: targetCount }, () => client.queue(shard))
@@ -54,12 +53,12 @@ function backlog(waiting: Waiting, shard: number, exchangeArguments: FieldTable)
     node.settle()
   }
   const setAlarm = (alarms: number): void => {
-    Atomics.store(new Int32Array(nodeWords), NodeWord.alarms, alarms)
+    Atomics.store(new Int32Array(node.nodeWords), NodeWord.alarms, alarms)
     node.settle()
   }
   fill(waiting(client, fanOut), messages)
   setAlarm(Alarm.memory)
-  return { client, node, nodeWords, fanOut, targets, fill, setAlarm }
+  return { client, node, fanOut, targets, fill, setAlarm }
 }
 
 describe.each([
@@ -108,7 +107,7 @@ test('deleting a queue frees the dead letters that are held back', () => {
 })
 
 test('far beyond the watermark, publishes to several queues are refused until consumers have made room', () => {
-  const { client, node, nodeWords, fanOut, targets } = backlog(inQueue, 0, [])
+  const { client, node, fanOut, targets } = backlog(inQueue, 0, [])
   const publishFails = (exchange: string, key: string): boolean => {
     const channel = new SimChannel(client.connection)
     channel.publish(exchange, key, Buffer.from('m'))
@@ -117,7 +116,7 @@ test('far beyond the watermark, publishes to several queues are refused until co
   }
   passTime(client)
   expect(publishFails(fanOut, '')).toBe(false)
-  Atomics.store(new Int32Array(nodeWords), NodeWord.criticalMemory, 1)
+  Atomics.store(new Int32Array(node.nodeWords), NodeWord.criticalMemory, 1)
   node.settle()
   expect([publishFails(fanOut, ''), publishFails('', targets[0] as string)]).toEqual([true, false])
   for (const target of targets) client.channel.consume(target, { noAck: true })

@@ -1,0 +1,46 @@
+// The memory alarm stops no declarations or subscriptions, and no setting limits the number of bindings or the size of
+// all arguments. When memory is about to run out, each user may therefore add only a little more. They cannot simply be
+// stopped, since the consumers that would free the memory may need to declare something.
+
+import { pack } from '../../shared/bus/control.ts'
+import { NodeWord } from '../../shared/bus/link.ts'
+import type { Refusal } from '../../shared/errors.ts'
+import { channelRefusal } from '../../shared/errors.ts'
+import type { ShardClock } from '../time/clock.ts'
+import { RecentMap } from './recent-map.ts'
+
+/** Additions count with their packed size, which is about 200 bytes for a plain queue. In memory they take far more. */
+const allowanceBytes = 256 * 1024
+/** The allowance comes back slowly, so that an application which has restarted often is not shut out for good. */
+const bytesPerMs = 0.1
+const usersMax = 10_000
+
+const usedUp = channelRefusal(
+  'limit',
+  'PRECONDITION_FAILED',
+  'the broker is far beyond its memory watermark, so this user may declare or subscribe to nothing more for now',
+)
+
+export class MemoryAllowance {
+  private readonly nodeWords: Int32Array
+  private readonly clock: ShardClock
+  /** For each user, when the whole allowance is there again. */
+  private readonly restoredAt: RecentMap<number> = new RecentMap(usersMax)
+
+  constructor(nodeWords: Int32Array, clock: ShardClock) {
+    this.nodeWords = nodeWords
+    this.clock = clock
+  }
+
+  /** Takes `added` from the allowance of the user, or refuses it. Up to `freeBytes`, it costs nothing. */
+  charge(user: string, added: object, freeBytes = 0): Refusal | undefined {
+    if (Atomics.load(this.nodeWords, NodeWord.criticalMemory) === 0) return undefined
+    const bytes = pack(added).length
+    if (bytes <= freeBytes) return undefined
+    const { now } = this.clock
+    const until = Math.max(now, this.restoredAt.get(user) ?? 0) + bytes / bytesPerMs
+    if (until - now > allowanceBytes / bytesPerMs) return usedUp
+    this.restoredAt.set(user, until)
+    return undefined
+  }
+}
