@@ -54,6 +54,7 @@ export class DelayedRefusals {
   private readonly reportedAt = {
     kept: new WeakMap<DelayedMessages, number>(),
     dropped: new WeakMap<DelayedMessages, number>(),
+    costly: new WeakMap<DelayedMessages, number>(),
   }
   private readonly words: Int32Array = new Int32Array(entryWords + extentsMax * extentWords)
 
@@ -82,6 +83,12 @@ export class DelayedRefusals {
       messages.postpone(row, position, steps)
     else if (awaited.length === 0) messages.end(row, position)
     else this.uncopied.set(release, awaited)
+  }
+
+  /** A message whose route takes too long to find counts as refused, since its bindings may change. */
+  addCostly(release: Release): void {
+    this.report(release, 'costly')
+    this.add(release)
   }
 
   /** Makes copies as far as there is room, for about `stepsMax`. Returns what that has cost. */
@@ -127,4 +134,6 @@ export class DelayedRefusals {
 const reports = {
   kept: 'delayed messages that are due were refused, so the exchange keeps them until their queues have room',
   dropped: 'a queue has refused delayed messages when they were due, and will not get them',
+  costly:
+    'delayed messages take too long to route, so they count as refused: use fewer bindings, exchanges or headers',
 }

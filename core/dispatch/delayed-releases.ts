@@ -180,6 +180,7 @@ export class DelayedReleases {
     const flags = publishFlagsOf(state.messages, row) | moved
     const queue = messages.queueOf(row)
     const to = queue === undefined ? this.byRoute(release) : this.onlyTo(release, queue)
+    if (to === undefined) return this.refuseCostly(release)
     if (!this.deduplicated.hasRoom(to) || !this.dispatcher.hasRoom(to, words, flags, 0))
       return 'lacksRoom'
     this.stepsLeft -= release.steps
@@ -199,7 +200,15 @@ export class DelayedReleases {
     return 'heldBack'
   }
 
-  private byRoute(release: Release): Destinations {
+  private refuseCostly(release: Release): Attempt {
+    this.stepsLeft -= release.steps
+    release.messages.take()
+    this.refusals.addCostly(release)
+    return 'handled'
+  }
+
+  /** Undefined if the search for the route was given up. */
+  private byRoute(release: Release): Destinations | undefined {
     const { facts, route, state, words } = this
     const bytes = state.arena.slab(words[0] as number)
     const at = words[1] as number
@@ -209,7 +218,7 @@ export class DelayedReleases {
     state.router.routeReleased(release.exchange, bytes, at, extraAt, extraSize, facts, route)
     const to = this.deduplicated.destinationsOf(route, release)
     release.onRouted(to, route.steps)
-    return to
+    return route.isTooCostly ? undefined : to
   }
 
   /** There is no destination if the queue has been deleted. */

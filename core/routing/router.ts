@@ -288,9 +288,8 @@ export class Router {
     input.facts = noFacts
   }
 
-  /** A message that was delayed has been confirmed, and can no longer be refused. So it has no limit. */
   #isExhausted(): boolean {
-    return this.#input.steps > routeStepsMax && this.#releasedBy === undefined
+    return this.#input.steps > routeStepsMax
   }
 
   #giveUp(into: Route): void {

@@ -10,27 +10,44 @@ import {
   converseMany,
   converseOn,
   declare,
+  publish as publishWith,
   sendAsUser,
   times,
 } from './conversations.ts'
 import type { Attack, Target } from './target.ts'
 
+const wildcards = (i: number): string =>
+  [...i.toString(2).padStart(12, '0')].map((bit) => (bit === '0' ? '*' : 'a')).join('.')
+const bindWildcards = (): Buffer[] => times(4096, (i) => bind('amq.topic', `#.${wildcards(i)}.b`))
+
 export const costlyRoutes: Attack = async (target) => {
-  const wildcards = (i: number): string =>
-    [...i.toString(2).padStart(12, '0')].map((bit) => (bit === '0' ? '*' : 'a')).join('.')
   const publish = (exchange: string, i: number): Buffer =>
     encodePublish(1, { exchange, routingKey: `${'a.'.repeat(100)}${i}` }, Buffer.of(), {
       headers: { h: i },
     })
   const frames = [
     declare('q'),
-    ...times(4096, (i) => bind('amq.topic', `#.${wildcards(i)}.b`)),
+    ...bindWildcards(),
     ...times(20_000, (i) => bind('amq.headers', '', { 'x-match': 'any', [`h${i}`]: null })),
     ...times(300, (i) => publish('amq.topic', i)),
     ...times(5000, (i) => publish('amq.headers', i)),
   ]
   await sendAsUser(target, frames)
   return '300 keys of 100 words against 4096 bindings with 13 wildcards; 5000 messages against 20,000 bindings of headers'
+}
+
+export const costlyDelayedRoute: Attack = async (target) => {
+  const delaying = { exchange: 'later', type: 'fanout', arguments: { 'x-delayed-exchange': true } }
+  const keys = times(250, (i) => `${'a.'.repeat(120)}${i}`)
+  await sendAsUser(target, [
+    declare('q'),
+    ...bindWildcards(),
+    encodeMethod(1, 'exchange.declare', delaying),
+    encodeMethod(1, 'exchange.bind', { source: 'later', destination: 'amq.topic' }),
+    publishWith('later', '', { 'x-delay': 100, CC: keys }),
+  ])
+  await pause(3000)
+  return 'a delayed message with 250 keys of 120 words against 4096 bindings with 13 wildcards'
 }
 
 export const subscribeTo = (filters: readonly string[]): Buffer =>

@@ -19,6 +19,7 @@ import {
   headerReplays,
 } from './backlogs.ts'
 import {
+  costlyDelayedRoute,
   costlyRoutes,
   deepFilters,
   largeRetained,
@@ -105,6 +106,7 @@ const attacks: Readonly<Record<string, Attack>> = {
   decompression: decompressionBombs,
   patterns,
   routes: costlyRoutes,
+  'delayed-route': costlyDelayedRoute,
   filters: manyFilters,
   'deep-filters': deepFilters,
   'body-fan-out': bodiesToMany,

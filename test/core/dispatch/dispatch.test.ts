@@ -131,7 +131,7 @@ function chain(client: Client, length: number, type: string, args?: FieldTable):
   return queue
 }
 
-test('a message whose route takes too long is refused, but not if it was delayed and confirmed', () => {
+test('a message whose route takes too long is refused, also when its delay is over', () => {
   const client = new Client(1, 4096, 512 * 1024)
   const queue = chain(client, 600, 'headers', [])
   const delaying = client.exchange(0, 'fanout', [
@@ -148,10 +148,41 @@ test('a message whose route takes too long is refused, but not if it was delayed
   client.node.settle()
   client.node.pass(10)
   expect(client.channel.failed).toContain('takes too long to route')
-  expect([client.channel.confirmed, client.count(queue)]).toEqual([2, 2])
+  expect([client.channel.confirmed, client.count(queue)]).toEqual([2, 1])
 })
 
-test('the same holds for all passes over deduplicating exchanges together, which forget its id', () => {
+test.each([[[]], [deduplicating]])(
+  'a persistent delayed message is kept until its route is cheaper (%j)',
+  (args) => {
+    const client = new Client(1, 4096, 512 * 1024)
+    const { channel, node } = client
+    chain(client, 600, 'headers', [])
+    const [delaying, next, queue] = [
+      client.exchange(0, 'fanout', delays),
+      client.exchange(0, 'fanout', args),
+      client.queue(0),
+    ]
+    client.bindExchange(delaying, next)
+    client.bindExchange(next, 'amq.fanout')
+    client.bindQueue(next, queue)
+    channel.mode |= EntryFlag.persistent
+    client.publish(delaying, 'id', 'm', [...largeHeader, ...delay])
+    node.settle()
+    node.pass(10)
+    expect([client.count(queue), node.messageCount()]).toEqual([0, 1])
+    const unbind = { source: next, destination: 'amq.fanout', routingKey: '', arguments: [] }
+    client.connection.request(
+      0,
+      { op: 'exchangeUnbind', connection: client.connection.slot, ...unbind },
+      () => {},
+    )
+    node.settle()
+    node.pass(1000)
+    expect([client.count(queue), node.messageCount()]).toEqual([1, 1])
+  },
+)
+
+test('the limit holds for all passes over deduplicating exchanges together, which forget the id', () => {
   const client = new Client(1, 4096, 512 * 1024)
   const queue = chain(client, 50, 'fanout')
   client.publish('amq.fanout', 'a', 'refused', largeHeader)
