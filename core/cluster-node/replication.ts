@@ -181,7 +181,7 @@ export class Replication {
 
   private async copyUntilDone(): Promise<void> {
     const { directory, log } = this.parts
-    for (let pauseMs = noRoomMs; ; ) {
+    for (let pauseMs = noRoomMs, isFirst = true; ; isFirst = false) {
       try {
         return await this.copy()
       } catch (error) {
@@ -195,7 +195,8 @@ export class Replication {
           await delay(pauseMs)
           pauseMs = Math.min(2 * pauseMs, noRoomMaxMs)
         } else {
-          log.warn('the data cannot be copied yet', { reason })
+          // A node that has just started has not heard the leader yet, which is no cause for a warning.
+          log[isFirst ? 'info' : 'warn']('the data cannot be copied yet', { reason })
           await delay(retryMs)
         }
       }
