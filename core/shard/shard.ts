@@ -280,6 +280,7 @@ export class Shard {
       for (const queue of state.queues.loaded.values()) queue.used()
     }
     dispatcher.starved = false
+    state.copyLimit.look()
     this.fanOuts.beginTurn(this.wasBusy)
     // Timers come first, so that no message that has expired is delivered in this turn.
     let any = !this.finishing && state.timers.advance(now, timerBudget)
@@ -295,7 +296,6 @@ export class Shard {
     if (state.unwrittenIds.size > 0)
       for (const journal of state.unwrittenIds) if (journal.writeRest()) any = true
     if (this.requests.turn(this.publisher)) any = true
-    state.copyLimit.look()
     const { holdsMessages } = this.requests.recovery
     if (this.finishing && (now >= this.deadLettersUntil || !deadLetters.hasRejected))
       this.deadLettersUntil = 0

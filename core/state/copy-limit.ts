@@ -48,7 +48,7 @@ export class CopyLimit implements TimerOwner {
     this.copiesMax = copiesMax
   }
 
-  /** The shard calls this once in each turn. */
+  /** The shard calls this at the beginning of each turn. */
   look(): void {
     const { clock, messages, nodeWords: words, timers } = this.context
     const hasAlarm = (Atomics.load(words, NodeWord.alarms) & Alarm.memory) !== 0

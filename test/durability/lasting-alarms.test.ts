@@ -123,7 +123,7 @@ test.each([1, 2])(
 )
 
 test('a user can declare only a little more when memory is about to run out', async () => {
-  const broker = await startWithCriticalMemory()
+  const broker = await startWithCriticalMemory('shards=1')
   const clients = new Clients(broker)
   const api = new HttpApi(broker)
   const large = { padding: 'x'.repeat(25_000) }
