@@ -43,7 +43,7 @@ export class HeldDeaths {
   }
 
   has(queue: DyingQueue): boolean {
-    return this.lists.size > 0 && this.lists.has(queue)
+    return this.lists.has(queue)
   }
 
   add(death: Death): void {

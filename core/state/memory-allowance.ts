@@ -5,8 +5,8 @@
 import { pack } from '../../shared/bus/control.ts'
 import { NodeWord } from '../../shared/bus/link.ts'
 import type { Refusal } from '../../shared/errors.ts'
-import { channelRefusal } from '../../shared/errors.ts'
 import type { ShardClock } from '../time/clock.ts'
+import { limitReached } from '../topology/refusals.ts'
 import { RecentMap } from './recent-map.ts'
 
 /** Additions count with their packed size, which is about 200 bytes for a plain queue. In memory they take far more. */
@@ -15,9 +15,7 @@ const allowanceBytes = 256 * 1024
 const bytesPerMs = 0.1
 const usersMax = 10_000
 
-const usedUp = channelRefusal(
-  'limit',
-  'PRECONDITION_FAILED',
+const usedUp = limitReached(
   'the broker is far beyond its memory watermark, so this user may declare or subscribe to nothing more for now',
 )
 

@@ -19,9 +19,7 @@ export function routeTooCostly(name: string, vhost: string): Refusal {
 }
 
 /** Refuses a publish that a memory alarm has not stopped (see state/copy-limit.ts). */
-export const noMemoryForCopies: Refusal = channelRefusal(
-  'precondition',
-  'PRECONDITION_FAILED',
+export const noMemoryForCopies: Refusal = preconditionFailed(
   'the broker is far beyond its memory watermark, so it takes no message for several queues now',
 )
 
