@@ -141,14 +141,14 @@ export class DeadLetters implements DeathSink, TimerOwner {
     if (this.due.length > 0) return hasRetried
     this.stepsLeft = stepsPerTurn
     let count = 0
-    while (count < deathsPerTurn && this.stepsLeft > 0 && this.sendNext(version)) count++
+    while (count < deathsPerTurn && this.stepsLeft > 0 && this.sendNext()) count++
     return count > 0 || hasRetried
   }
 
   /** Returns false if no dead letter can be handled now. */
-  private sendNext(version: number): boolean {
+  private sendNext(): boolean {
     const { held, pending } = this
-    if (held.tryNext(version, this.publishFirstTime)) return true
+    if (held.tryNext(this.publishFirstTime)) return true
     const death = pending.first
     if (death === undefined) return false
     const isBehindHeld = death.redirect === undefined && held.has(death.queue)
@@ -196,7 +196,8 @@ export class DeadLetters implements DeathSink, TimerOwner {
       return 'handled'
     }
     if (to.local.length === 0 && to.remote.length === 0) return this.giveUp(death, open)
-    if (this.state.copyLimit.holdsBack(death.record, to)) return this.holdBack(death)
+    if (this.state.copyLimit.holdsBackDeadLetter(death.record, death.row, to))
+      return this.holdBack(death)
     return this.send(death, open, to) ? 'handled' : 'lacksRoom'
   }
 

@@ -53,10 +53,11 @@ export class HeldDeaths {
   }
 
   /** Tries the next dead letter that may be able to go on. Returns false if there is none, or no room for it. */
-  tryNext(version: number, send: (death: Death) => Attempt): boolean {
+  tryNext(send: (death: Death) => Attempt): boolean {
     const { lists } = this
     if (lists.size === 0) return false
-    if (this.untried.length === 0 && this.limit.mayRelease(this.triedVersion)) {
+    const { version } = this.limit
+    if (this.untried.length === 0 && version !== this.triedVersion) {
       this.untried = [...lists.keys()]
       this.triedVersion = version
     }

@@ -37,7 +37,7 @@ export class DelayedReleases {
   private woken: DelayedMessages[]
   /** The messages of exchanges that the CopyLimit holds back. They count as woken, so that nothing else wakes them. */
   private held: DelayedMessages[] = []
-  /** The version of the topology when the first of them was held back. */
+  /** The version of the CopyLimit when the first of them was held back. */
   private heldVersion = -1
   /** What releases may still cost in this turn. */
   private stepsLeft = 0
@@ -111,7 +111,7 @@ export class DelayedReleases {
   /** Publishes the messages whose delay is over, unless they have to wait. Returns whether it did anything. */
   turn(mustWait: boolean): boolean {
     const copySteps = this.refusals.copy(stepsPerTurn)
-    if (this.held.length > 0 && this.state.copyLimit.mayRelease(this.heldVersion)) {
+    if (this.held.length > 0 && this.state.copyLimit.version !== this.heldVersion) {
       this.woken = this.held.concat(this.woken)
       this.held = []
     }
@@ -184,7 +184,7 @@ export class DelayedReleases {
     if (!this.deduplicated.hasRoom(to) || !this.dispatcher.hasRoom(to, words, flags, 0))
       return 'lacksRoom'
     this.stepsLeft -= release.steps
-    if (this.state.copyLimit.holdsBack(release.exchange, to)) return this.holdBack(messages)
+    if (this.state.copyLimit.holdsBackDelayed(release.exchange, to)) return this.holdBack(messages)
     messages.take()
     const onAll = ({ refused }: CountedAnswers): void => {
       if (refused && !messages.deleted) this.refusals.add(release)
@@ -196,7 +196,7 @@ export class DelayedReleases {
 
   private holdBack(messages: DelayedMessages): Attempt {
     messages.woken = true
-    if (this.held.push(messages) === 1) this.heldVersion = this.state.topology.version
+    if (this.held.push(messages) === 1) this.heldVersion = this.state.copyLimit.version
     return 'heldBack'
   }
 

@@ -4,7 +4,7 @@
 
 import type { Arena } from '../../shared/bus/arena.ts'
 import type { SlabReclaimer } from '../../shared/bus/slab-reclaimer.ts'
-import { entryWords, extentWords } from '../../shared/bus/wire.ts'
+import { EntryFlag, entryWords, extentWords } from '../../shared/bus/wire.ts'
 import { readTimestamp } from '../../shared/message/timestamp.ts'
 
 const firstCapacity = 1024
@@ -29,6 +29,9 @@ export class MessageTable {
   count: number
   /** How many holders all rows have together. */
   holds = 0
+  /** The size of all messages, and of the dead letters among them. */
+  bytes = 0
+  deadBytes = 0
   /** For each slab, the bytes of messages that are still held. */
   readonly slabLiveBytes: Int32Array
   private holders: Int32Array
@@ -82,6 +85,7 @@ export class MessageTable {
     this.holders[row] = 1
     this.count++
     this.holds++
+    this.countBytes(row, this.entrySize(row))
     this.retain(slab, this.firstExtentSize(row))
     const count = words[e + 6] as number
     if (count !== 0) this.addExtents(row, words, e + entryWords, count)
@@ -101,6 +105,7 @@ export class MessageTable {
     this.holders[row] = left
     this.holds--
     if (left !== 0) return
+    this.countBytes(row, -this.entrySize(row))
     if (this.extents.size !== 0) this.dropExtents(row)
     const slab = this.slab[row] as number
     this.slabLiveBytes[slab] = (this.slabLiveBytes[slab] as number) - this.firstExtentSize(row)
@@ -168,6 +173,10 @@ export class MessageTable {
     return (this.holders[row] as number) > 0
   }
 
+  isShared(row: number): boolean {
+    return (this.holders[row] as number) > 1
+  }
+
   /**
    * The first extent of `row` was copied to offset `at` of `slab`, and is found there from now on.
    */
@@ -179,6 +188,11 @@ export class MessageTable {
     this.at[row] = at
     this.slabLiveBytes[old] = (this.slabLiveBytes[old] as number) - size
     this.reclaimer.release(old)
+  }
+
+  private countBytes(row: number, bytes: number): void {
+    this.bytes += bytes
+    if (((this.flags[row] as number) & EntryFlag.died) !== 0) this.deadBytes += bytes
   }
 
   private retain(slab: number, size: number): void {

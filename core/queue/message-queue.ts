@@ -215,8 +215,8 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
     this.refused = bounds.refuses(words[e + 5] as number)
     if (this.refused) {
       this.counts.published--
-      if (bounds.deadLettersRefused()) messages.dieAtOnce(words, e, flags, row, 'maxlen')
-      else this.counts.overflowed++
+      if (bounds.deadLettersRefused()) return messages.dieAtOnce(words, e, flags, row, 'maxlen')
+      this.counts.overflowed++
       return row
     }
     bounds.look(words, e, flags)
@@ -262,10 +262,8 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
   private expireAtOnce(words: Int32Array, e: number, flags: number, row: number): number {
     const { messages } = this
     const { bounds, ready, settings } = messages
-    if (settings.deadLetterExchange === undefined || !messages.logs(flags) || !ready.isEmpty()) {
-      messages.dieAtOnce(words, e, flags, row, 'expired')
-      return row
-    }
+    if (settings.deadLetterExchange === undefined || !messages.logs(flags) || !ready.isEmpty())
+      return messages.dieAtOnce(words, e, flags, row, 'expired')
     const kept = messages.keep(words, e, flags, row)
     const position = ready.pass(messages.levelFor(flags))
     this.logPosition = messages.append(flags, position, kept, bounds)

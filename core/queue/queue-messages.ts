@@ -380,10 +380,15 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
     if (this.settings.deadLetterExchange !== undefined) counts.deadLettered++
   }
 
-  /** Dead-letters a message that never entered the queue: it was refused, or its TTL is 0. */
-  dieAtOnce(words: Int32Array, e: number, flags: number, row: number, reason: DeathReason): void {
-    if (this.settings.deadLetterExchange === undefined) this.countDeath(reason)
-    else this.die(this.keep(words, e, flags, row), nowhere, reason)
+  /** Dead-letters a message that never entered the queue: it was refused, or its TTL is 0. Returns its row, or -1. */
+  dieAtOnce(words: Int32Array, e: number, flags: number, row: number, reason: DeathReason): number {
+    if (this.settings.deadLetterExchange === undefined) {
+      this.countDeath(reason)
+      return row
+    }
+    const kept = this.keep(words, e, flags, row)
+    this.die(kept, nowhere, reason)
+    return this.table.isAlive(kept) ? kept : -1
   }
 
   /** `die` for a message on disk only. It is read back only if it has to be dead-lettered. */

@@ -1,6 +1,7 @@
 // The memory alarm stops publishers, but not dead letters and delayed messages. If those go to several queues each,
 // they could fill the memory by themselves. Yet they must not simply stop, since consumers may get a backlog only that
-// way. So they go on until the queues have a certain number of messages more in memory than when the alarm began.
+// way. So they go on until the queues have a certain number of messages more in memory than when the alarm began, or
+// until dead letters have added a certain number of bytes.
 //
 // Nor does the alarm stop commits, the HTTP API, or publishes that were read already. These cannot wait, since their
 // connections could then not close. So they are refused instead, but only if the node would soon run out of memory.
@@ -29,37 +30,59 @@ export type Attempt = 'handled' | 'lacksRoom' | 'heldBack'
 const lookMs = 100
 /** Thousands of queues may be held back at once, so the log names only one in so many milliseconds. */
 const reportMs = 10_000
+const waitText = 'would be further copies of messages, so they wait until memory is free'
+/** Dead letters may add so many bytes for each copy that is allowed, which is about what such a copy takes. */
+const bytesPerCopy = 100
 
 export class CopyLimit implements TimerOwner {
-  private isReached = false
+  private areCopiesReached = false
+  private areBytesReached = false
   private isCritical = false
   private readonly context: CopyLimitContext
   /** How many copies of messages all shards together may add during a memory alarm. */
   private readonly copiesMax: number
-  /** Undefined while there is no alarm. */
-  private holdsAtAlarm: number | undefined = undefined
-  /** This shard's part of `NodeWord.alarmCopies`. */
-  private added = 0
+  private readonly copies: AlarmGrowth
+  private readonly kibibytes: AlarmGrowth
+  private readonly deadKibibytes: AlarmGrowth
+  private hadAlarm = false
+  /** How often one of the two limits has ceased to be reached. */
+  private reliefs = 0
   private hasTimer = false
   private nextReportAt = 0
 
   constructor(context: CopyLimitContext, copiesMax: number) {
     this.context = context
     this.copiesMax = copiesMax
+    this.copies = new AlarmGrowth(context.nodeWords, NodeWord.alarmCopies)
+    this.kibibytes = new AlarmGrowth(context.nodeWords, NodeWord.alarmKibibytes)
+    this.deadKibibytes = new AlarmGrowth(context.nodeWords, NodeWord.alarmDeadKibibytes)
+  }
+
+  /** Changes whenever messages that were held back may be able to go on. */
+  get version(): number {
+    return this.context.topology.version + this.reliefs
   }
 
   /** The shard calls this at the beginning of each turn. */
   look(): void {
     const { clock, messages, nodeWords: words, timers } = this.context
     const hasAlarm = (Atomics.load(words, NodeWord.alarms) & Alarm.memory) !== 0
-    if (!hasAlarm && this.holdsAtAlarm === undefined) return
-    this.holdsAtAlarm = hasAlarm ? (this.holdsAtAlarm ?? messages.holds) : undefined
-    const change = messages.holds - (this.holdsAtAlarm ?? messages.holds) - this.added
-    this.added += change
-    const copies = Atomics.add(words, NodeWord.alarmCopies, change) + change
-    this.isReached = hasAlarm && copies > this.copiesMax
-    this.isCritical = this.isReached && Atomics.load(words, NodeWord.criticalMemory) !== 0
-    if (!this.isReached || this.hasTimer) return
+    if (!hasAlarm && !this.hadAlarm) return
+    this.hadAlarm = hasAlarm
+    const copies = this.copies.look(hasAlarm, messages.holds)
+    // The first also grows by the last publishes, and the second by a backlog that only moves to another queue.
+    const kibibytes = Math.min(
+      this.kibibytes.look(hasAlarm, Math.floor(messages.bytes / 1024)),
+      this.deadKibibytes.look(hasAlarm, Math.floor(messages.deadBytes / 1024)),
+    )
+    const areCopiesReached = hasAlarm && copies > this.copiesMax
+    const areBytesReached = hasAlarm && kibibytes * 1024 > this.copiesMax * bytesPerCopy
+    if ((this.areCopiesReached && !areCopiesReached) || (this.areBytesReached && !areBytesReached))
+      this.reliefs++
+    this.areCopiesReached = areCopiesReached
+    this.areBytesReached = areBytesReached
+    this.isCritical = areCopiesReached && Atomics.load(words, NodeWord.criticalMemory) !== 0
+    if (!(areCopiesReached || areBytesReached) || this.hasTimer) return
     this.hasTimer = true
     timers.add(clock.now + lookMs, this, 0)
   }
@@ -70,13 +93,19 @@ export class CopyLimit implements TimerOwner {
     return 1
   }
 
-  /** Whether a dead letter or delayed message of `source` has to wait. */
-  holdsBack({ kind, name, vhost }: QueueRecord | ExchangeRecord, to: Destinations): boolean {
-    if (!this.isReached || !addsCopies(to)) return false
-    const messages = kind === 'queue' ? 'dead letters' : 'delayed messages'
-    const text = `its ${messages} go to several queues, so they wait until memory is free`
-    this.warn(`${kind} '${name}': ${text}`, vhost)
-    return true
+  /** A dead letter gets bytes of its own, which adds to the memory if other queues still have the message in `row`. */
+  holdsBackDeadLetter({ name, vhost }: QueueRecord, row: number, to: Destinations): boolean {
+    const isHeld = this.areBytesReached
+      ? this.context.messages.isShared(row) || addsCopies(to)
+      : this.areCopiesReached && addsCopies(to)
+    if (isHeld) this.warn(`queue '${name}': its dead letters ${waitText}`, vhost)
+    return isHeld
+  }
+
+  holdsBackDelayed({ name, vhost }: ExchangeRecord, to: Destinations): boolean {
+    const isHeld = this.areCopiesReached && addsCopies(to)
+    if (isHeld) this.warn(`exchange '${name}': its delayed messages ${waitText}`, vhost)
+    return isHeld
   }
 
   // HOT: once per publish
@@ -87,16 +116,34 @@ export class CopyLimit implements TimerOwner {
     return true
   }
 
-  /** Whether messages may be able to go on that were held back when the topology had this version. */
-  mayRelease(version: number): boolean {
-    return !this.isReached || version !== this.context.topology.version
-  }
-
   private warn(text: string, vhost: VhostRecord): void {
     const { clock, report } = this.context
     if (clock.now < this.nextReportAt) return
     this.nextReportAt = clock.now + reportMs
     report('warn', text, { code: 'memory_alarm', vhost: vhost.name })
+  }
+}
+
+/** By how much an amount has grown on all shards together since the memory alarm began. */
+class AlarmGrowth {
+  private readonly words: Int32Array
+  private readonly word: number
+  /** Undefined while there is no alarm. */
+  private atAlarm: number | undefined = undefined
+  /** This shard's part of the shared word. */
+  private added = 0
+
+  constructor(words: Int32Array, word: number) {
+    this.words = words
+    this.word = word
+  }
+
+  /** Takes the amount that this shard has now, and returns the growth on all shards. */
+  look(hasAlarm: boolean, amount: number): number {
+    this.atAlarm = hasAlarm ? (this.atAlarm ?? amount) : undefined
+    const change = amount - (this.atAlarm ?? amount) - this.added
+    this.added += change
+    return Atomics.add(this.words, this.word, change) + change
   }
 }
 

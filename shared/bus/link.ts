@@ -81,6 +81,9 @@ export const NodeWord = {
   alarmCopies: 4,
   /** 1 while the memory in use is far beyond the watermark. */
   criticalMemory: 5,
+  /** As `alarmCopies`, for the KiB of all messages, and of the dead letters among them. */
+  alarmKibibytes: 6,
+  alarmDeadKibibytes: 7,
 } as const
 /** What can run short. */
 export const Alarm = { memory: 1, disk: 2 } as const

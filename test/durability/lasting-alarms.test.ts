@@ -109,7 +109,7 @@ test.each([1, 2])(
     // The HTTP API publishes in spite of an alarm.
     const message = { routing_key: '', properties: {}, payload: 'x', payload_encoding: 'string' }
     await api.post('/exchanges/%2F/amq.direct/publish', message)
-    const warning = /queue 'at amq.direct \d+': its dead letters go to several queues, so they wait/
+    const warning = /queue 'at amq.direct \d+': its dead letters would be further copies/
     await eventually('the log names a queue', () => warning.test(broker.process?.output() ?? ''))
     const channel = await new Clients(broker).channel()
     const arrived = async (): Promise<number> =>
