@@ -38,6 +38,9 @@ export interface AlarmEvents {
 
 /** How often the node looks whether memory or disk run short. */
 const sampleMs = 250
+const sampleMsMin = 25
+/** About how fast a shard can copy messages into new memory. */
+const growthBytesPerMsMax = 2 * 1024 * 1024
 /** Garbage is collected each time that the memory was high in so many samples in a row. */
 const samplesPerCollection = 8
 
@@ -57,6 +60,7 @@ export class Alarms {
   /** The system was asked how much of the disk is free, and has not answered yet. */
   private lookingAtDisk = false
   private timer: NodeJS.Timeout | undefined
+  private earlyLook: NodeJS.Timeout | undefined
 
   constructor(
     options: AlarmOptions,
@@ -85,6 +89,7 @@ export class Alarms {
 
   stop(): void {
     clearInterval(this.timer)
+    clearTimeout(this.earlyLook)
     this.timer = undefined
   }
 
@@ -95,7 +100,8 @@ export class Alarms {
     this.set(Alarm.memory, isHigh || this.isMemoryHigh)
   }
 
-  private watchMemory(): void {
+  /** An early look ends no alarm, or one would begin and end many times a second near the watermark. */
+  private watchMemory(isEarly = false): void {
     const { memoryNeighbours } = this.options
     const sample = {
       residentBytes: residentBytes(readFileSync),
@@ -103,9 +109,10 @@ export class Alarms {
       slabsTouched: this.arena.slabsUpToHighestUsed(),
       idleElsewhere: memoryNeighbours?.idleSlabs() ?? 0,
     }
-    const change = this.memoryWatch.look(sample)
-    const isCritical = this.memoryWatch.usedBytes(sample) > this.criticalBytes
-    Atomics.store(this.words, NodeWord.criticalMemory, Number(isCritical))
+    const change = isEarly && this.isMemoryHigh ? undefined : this.memoryWatch.look(sample)
+    const usedBytes = this.memoryWatch.usedBytes(sample)
+    Atomics.store(this.words, NodeWord.criticalMemory, Number(usedBytes > this.criticalBytes))
+    this.planEarlyLook(usedBytes)
     this.isMemoryHigh = change ?? this.isMemoryHigh
     memoryNeighbours?.tell(this.memoryWatch.idleSlabs, this.isMemoryHigh)
     if (change === undefined) return
@@ -124,6 +131,15 @@ export class Alarms {
         code: 'memory_alarm',
       })
     else log.info(`memory alarm cleared: less than ${amount}`)
+  }
+
+  /** In a small container, all memory could be gone before the next regular look. */
+  private planEarlyLook(usedBytes: number): void {
+    clearTimeout(this.earlyLook)
+    const next = [this.options.watermarkBytes, this.criticalBytes].find((at) => at >= usedBytes)
+    const ms = next === undefined ? sampleMs : (next - usedBytes) / growthBytesPerMsMax
+    if (ms < sampleMs)
+      this.earlyLook = setTimeout(() => this.watchMemory(true), Math.max(sampleMsMin, ms))
   }
 
   private collectIfDue(): void {
