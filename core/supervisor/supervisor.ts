@@ -98,6 +98,7 @@ export class Supervisor {
   private readonly shards: Map<number, ShardSlot>
   private readonly logs: Map<number, LogSlot>
   private readonly readers: Thread[]
+  private readonly readerBells: Doorbell[] = []
   shardStarts: readonly ShardStart[]
   readonly alarms: Alarms
   private readonly watch: ThreadWatch
@@ -336,6 +337,7 @@ export class Supervisor {
       onReport: (report) => {
         if (report.report !== 'ready') return this.onCommonReport(report)
         isReady = true
+        this.readerBells.push(new Doorbell(start.streams.readerBell))
         this.watch.add(`reader ${shard}`, start.streams.readerBell, 'background')
       },
       onEnd: (cause) => {
@@ -634,6 +636,7 @@ export class Supervisor {
       this.tellShard(shard, mail)
       this.postLog(shard, mail)
     }
+    for (const bell of this.readerBells) bell.ringMail()
     this.tellGateways(mail)
     this.metadata?.thread.post(mail)
     this.options.onClusterReport?.({ about: 'collectGarbage' })

@@ -10,6 +10,7 @@ import { Lane } from '../../../shared/bus/lane.ts'
 import type { StreamReaderStart, ThreadReport } from '../../../shared/bus/mail.ts'
 import { RingReader, RingWriter } from '../../../shared/bus/ring.ts'
 import { openForConsumer } from '../../../shared/descriptor-budget.ts'
+import { collectForMemoryAlarm } from '../../../shared/garbage.ts'
 import { nodeDisk } from '../files/disk.ts'
 import { StreamReaders } from './stream-readers.ts'
 
@@ -69,6 +70,8 @@ work()
 function work(): void {
   do {
     const seen = bell.seen()
+    // The supervisor asks only this of a reader, so it rings without posting a message.
+    if (bell.takeMail()) collectForMemoryAlarm()
     const outcome = readers.turn()
     if (outcome !== 'busy') bell.sleep(seen, outcome === 'waiting' ? starvedMs : idleMs)
   } while (closingFiles === 0)

@@ -81,6 +81,8 @@ interface ReadStream {
   readonly id: number
   end: StreamEnd
   readonly cursors: Set<ReadCursor>
+  /** Its buffers grow to the size of the largest headers, so the cursors must not each have one. */
+  readonly form: StoredFormReader
 }
 
 /** The place of one consumer in a stream. */
@@ -89,7 +91,6 @@ class ReadCursor {
   readonly stream: ReadStream
   readonly folder: string
   readonly log: LogCursor
-  readonly form: StoredFormReader
   readonly matcher: BloomMatcher | undefined
   /** Where to go before the first read; undefined once there. */
   from: OffsetSpec | undefined
@@ -119,7 +120,6 @@ class ReadCursor {
     this.stream = stream
     this.folder = open.folder
     this.log = new LogCursor(files, open.folder)
-    this.form = new StoredFormReader(open.queue)
     const { filter, matchUnfiltered } = open
     const hashes = filter?.map((value) => hashText(value))
     this.matcher = hashes && new BloomMatcher(hashes, matchUnfiltered)
@@ -238,7 +238,8 @@ export class StreamReaders {
   private open(open: OpenCursor): void {
     let stream = this.streams.get(open.stream)
     if (stream === undefined) {
-      stream = { id: open.stream, end: open.end, cursors: new Set() }
+      const form = new StoredFormReader(open.queue)
+      stream = { id: open.stream, end: open.end, cursors: new Set(), form }
       this.streams.set(open.stream, stream)
     }
     stream.end = open.end
@@ -529,7 +530,7 @@ export class StreamReaders {
   // HOT: once per message read
   /** Sends one message as an entry. False when there is no room; nothing happened then. */
   private send(cursor: ReadCursor, bytes: Buffer, at: number, size: number): boolean {
-    const { form } = cursor
+    const { form } = cursor.stream
     const { slabs } = this
     const { arena, out } = this.parts
     form.prepare(bytes, at, size)
@@ -575,7 +576,7 @@ export class StreamReaders {
 
   // HOT: once per message read
   private announce(cursor: ReadCursor, slab: number, at: number): void {
-    const { form } = cursor
+    const { form } = cursor.stream
     const { out } = this.parts
     const { extents, slabs } = this
     const size = readerEntryAt + entryWords + extents.length
