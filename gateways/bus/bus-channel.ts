@@ -21,6 +21,7 @@ import type { Gradual } from '../../shared/gradual.ts'
 import { mixHash, registryShard } from '../../shared/placement.ts'
 import type { BusConnection, ConnectionPart, Unsent } from './bus-connection.ts'
 import { Wait } from './bus-connection.ts'
+import { chargeMemory, objectBytes } from './connection-allowance.ts'
 import { workInSteps } from './long-work.ts'
 import type { MessagePlace } from './message-place.ts'
 import { giveUpPlace, placeMessage } from './message-place.ts'
@@ -105,6 +106,7 @@ export class BusChannel implements ConnectionPart, Unsent {
     this.released = false
     connection.add(this)
     this.tellShards(options)
+    chargeMemory(connection, objectBytes)
   }
 
   /**
@@ -253,6 +255,7 @@ export class BusChannel implements ConnectionPart, Unsent {
     const slot = this.connection.port.consumers.add(events)
     if (this.consumers === undefined) this.consumers = [slot]
     else this.consumers.push(slot)
+    chargeMemory(this.connection, objectBytes)
     return slot
   }
 

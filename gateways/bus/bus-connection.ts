@@ -24,6 +24,7 @@ import type { ExternalLogin, LoginAnswer } from '../login/identity.ts'
 import { checkRenewal } from '../login/identity.ts'
 import { loginsOf } from '../login/logins.ts'
 import type { BusHost, ConnectionEvents } from './bus-host.ts'
+import { refundMemory } from './connection-allowance.ts'
 import { SettleBacklog } from './settle-backlog.ts'
 import { Window } from './window.ts'
 
@@ -516,6 +517,7 @@ export class BusConnection implements ConnectionListener, Describable {
     this.closed = true
     this.slot = 0
     this.abandonLogin?.()
+    refundMemory(this)
     for (const part of parts) part.shut()
     this.unsent = none
     this.backlog = undefined
@@ -574,7 +576,7 @@ export class BusConnection implements ConnectionListener, Describable {
   }
 
   /** For ConnectionListener: a shard has ended the connection. */
-  onClosed({ error }: Extract<ShardEvent, { event: 'connectionClosed' }>): void {
+  onClosed({ error }: { readonly error: Refusal }): void {
     if (!this.closed) this.guard(() => this.events.onForced(error))
   }
 

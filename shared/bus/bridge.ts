@@ -21,7 +21,7 @@ import { Doorbell } from './doorbell.ts'
 import { GatewayLink } from './gateway-link.ts'
 import { Lane } from './lane.ts'
 import type { LinkMemory } from './link.ts'
-import { Alarm, fewSlabsBit, NodeWord } from './link.ts'
+import { Alarm, criticalMemoryBit, fewSlabsBit, NodeWord } from './link.ts'
 import type { GatewayStart } from './mail.ts'
 import { KeptEntries } from './repeated-entries.ts'
 import { RingReader, RingWriter } from './ring.ts'
@@ -172,7 +172,10 @@ export class Bridge {
     const { arena, nodeWords } = this.ends
     if (nodeWords === undefined) return
     let alarms = Atomics.load(nodeWords, NodeWord.alarms)
-    if ((alarms & Alarm.memory) !== 0 && isNearlyFull(arena)) alarms |= fewSlabsBit
+    if ((alarms & Alarm.memory) !== 0) {
+      if (isNearlyFull(arena)) alarms |= fewSlabsBit
+      if (Atomics.load(nodeWords, NodeWord.criticalMemory) !== 0) alarms |= criticalMemoryBit
+    }
     if (alarms === this.alarms) return
     this.alarms = alarms
     this.sender.meta({ meta: 'alarms', alarms })

@@ -89,6 +89,8 @@ export const NodeWord = {
 export const Alarm = { memory: 1, disk: 2 } as const
 /** A bridge adds this to a memory alarm when its gateway has to hold back even the first large message of a connection. */
 export const fewSlabsBit = 4
+/** A bridge passes `NodeWord.criticalMemory` on as this bit of a memory alarm. */
+export const criticalMemoryBit = 8
 
 export function createNodeWords(): SharedArrayBuffer {
   return new SharedArrayBuffer(64)

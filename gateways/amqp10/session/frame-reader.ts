@@ -4,6 +4,7 @@
 import { FaultCode } from '../../../shared/amqp10/fault.ts'
 import { ValueReader } from '../../../shared/amqp10/value-reader.ts'
 import { DecodeError } from '../../../shared/bytes/decode-error.ts'
+import { chargeMemory, objectBytes } from '../../bus/connection-allowance.ts'
 import { asPerformative } from '../codec/composite.ts'
 import { FrameDecoder, FrameKind, FrameType } from '../codec/frame.ts'
 import type { Performative } from '../codec/spec.ts'
@@ -109,6 +110,8 @@ export class FrameReader {
       throw new DecodeError(FaultCode.notImplemented, 'unknown performative')
     }
     if (!values.done()) throw new DecodeError(0, 'bytes behind the performative')
+    if (found.kind === 'attach' && this.owner.running)
+      chargeMemory(this.client.bus, objectBytes + decoder.performativeEnd - decoder.performativeAt)
     this.owner.onPerformative(decoder.channel, found)
   }
 }

@@ -7,6 +7,7 @@
 
 import { connectionRefusal } from '../../../shared/errors.ts'
 import type { BusConnection } from '../../bus/bus-connection.ts'
+import { chargeMemory } from '../../bus/connection-allowance.ts'
 import { Heartbeat } from '../../host/heartbeat.ts'
 import type { Session, SessionHost } from '../../host/protocol.ts'
 import { Command, commandName } from '../codec/command.ts'
@@ -32,7 +33,7 @@ import type { LoginOwner } from './login.ts'
 import { connectedHeaders, logIn } from './login.ts'
 import { Publisher } from './publisher.ts'
 import { Subscriptions } from './subscriptions.ts'
-import { Transactions } from './transactions.ts'
+import { frameCost, Transactions } from './transactions.ts'
 
 type Phase = 'login' | 'running' | 'leaving' | 'ended'
 
@@ -292,6 +293,7 @@ export class StompConnection implements Session, LoginOwner {
    */
   private keepForCommit(frame: Frame): boolean {
     if (this.replay !== undefined || frame.find(Header.transaction) < 0) return false
+    chargeMemory(this.client.bus, frame.size + frameCost)
     const failure = this.transactions.keep(frame)
     if (failure !== undefined) this.refuse(failure, frame.text(Header.receipt))
     else if (frame.command !== Command.send) this.receipt(frame)

@@ -47,7 +47,6 @@ export class Transactions {
     const id = frame.text(Header.transaction) ?? ''
     const frames = this.open.get(id)
     if (frames === undefined) return badTransaction(id)
-    // In memory, a frame takes more than its own bytes.
     this.bytes += frame.size + frameCost
     if (this.bytes > transactionBytesMax) return transactionTooLarge(transactionBytesMax)
     // A real copy is needed here. `slice` would not do, since for a Buffer it is only another view.
@@ -69,4 +68,5 @@ export class Transactions {
   }
 }
 
-const frameCost = 128
+/** In memory, a frame takes so much more than its own bytes. */
+export const frameCost = 128

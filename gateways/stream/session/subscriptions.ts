@@ -3,6 +3,7 @@
 import type { Replies } from '../../../shared/bus/replies.ts'
 import type { LogFiles, OffsetSpec } from '../../../shared/stream/log-cursor.ts'
 import { readRetryMs } from '../../../shared/stream/log-cursor.ts'
+import { chargeMemory, objectBytes } from '../../bus/connection-allowance.ts'
 import type { Outbox } from '../../host/protocol.ts'
 import { Code, Key, OffsetType } from '../codec/commands.ts'
 import type { FieldReader } from '../codec/frame-reader.ts'
@@ -175,6 +176,7 @@ export class Subscriptions implements SubscriptionOwner {
     const { client } = this
     const { bus, host } = client
     const { files } = host
+    chargeMemory(bus, objectBytes + fields.end - fields.at)
     const options = readSubscribe(fields)
     const refuse = (code: number): void => client.respond(Key.subscribe, correlation, code).send()
     if (this.subscriptions.has(options.id)) return refuse(Code.subscriptionExists)

@@ -6,7 +6,7 @@ import type { BridgeMeta, BridgeStart } from '../../../shared/bus/bridge-wire.ts
 import { decodeBridgeStart, encodeBridgeStart } from '../../../shared/bus/bridge-wire.ts'
 import type { GatewayLink } from '../../../shared/bus/gateway-link.ts'
 import { GatewayPort } from '../../../shared/bus/gateway-port.ts'
-import { Alarm, NodeWord } from '../../../shared/bus/link.ts'
+import { Alarm, criticalMemoryBit, NodeWord } from '../../../shared/bus/link.ts'
 import { EntryFlag, Outcome, Record } from '../../../shared/bus/wire.ts'
 import { eventually } from '../../support/wait.ts'
 import type { Entry, Seen } from './fake-shard.ts'
@@ -241,13 +241,14 @@ describe('a bridge', () => {
     gateway.send({ meta: 'report', report: { report: 'ready' } })
     core.send({ meta: 'mail', mail: { mail: 'listen' } })
     Atomics.store(nodeWords, NodeWord.alarms, Alarm.memory)
+    Atomics.store(nodeWords, NodeWord.criticalMemory, 1)
     shards[0]?.gatewayRing()
     publishEntry(port, 0, 1, 0, small)
     await until(() => metas.length === 3 && seen[0]?.length === 2)
     expect(seen[0]).toEqual([published(1, 0, huge), published(1, 0, small)])
     expect(metas).toContainEqual({ meta: 'report', report: { report: 'ready' } })
     expect(metas).toContainEqual({ meta: 'mail', mail: { mail: 'listen' } })
-    expect(metas).toContainEqual({ meta: 'alarms', alarms: Alarm.memory })
+    expect(metas).toContainEqual({ meta: 'alarms', alarms: Alarm.memory | criticalMemoryBit })
   })
 
   test('stops reading rings while the socket is full, and loses nothing', async () => {
