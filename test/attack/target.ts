@@ -55,11 +55,12 @@ export class Target {
   }
 
   /** Limits and timeouts have their defaults, unless `settings` change them. */
-  static async start(settings: readonly string[]): Promise<Target> {
+  static async start(settings: readonly string[], execArgv: string[] = []): Promise<Target> {
     const folder = mkdtempSync(join(tmpdir(), 'warren-attack-'))
     writeSelfSigned([], { dir: folder, days: '365' })
     const broker = await startWarren({
       dataDir: join(folder, 'data'),
+      execArgv,
       listen: listeners.slice(1),
       settings: [
         `ssl_options.certfile=${folder}/server.pem`,
