@@ -113,7 +113,9 @@ class ConnectionAllowance {
       const heap = process.getBuiltinModule('node:v8').getHeapStatistics()
       this.bytesSinceHeapLook = 0
       this.heapBytesMax = heap.heap_size_limit
-      this.isHeapFull = heap.used_heap_size > heap.heap_size_limit * fullHeapShare
+      // Filters and the frames of transactions are kept in buffers, which are outside of the heap.
+      const usedBytes = heap.used_heap_size + heap.external_memory
+      this.isHeapFull = usedBytes > heap.heap_size_limit * fullHeapShare
     }
     return isCritical || this.isHeapFull
   }
