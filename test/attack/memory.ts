@@ -36,13 +36,16 @@ if (values.help) {
 }
 
 async function runAttack(name: string): Promise<void> {
-  const container = `data:text/javascript,process.constrainedMemory=()=>${available * 2 ** 20}`
-  const target = await Target.start(values.set, ['--import', container])
+  // The process of a gateway gets the heap that Node.js gives it in such a container.
+  const container = `process.constrainedMemory = () => ${available * 2 ** 20};
+    process.env.NODE_OPTIONS = '--max-old-space-size=${available / 2}'`
+  const target = await Target.start(values.set, ['--import', `data:text/javascript,${container}`])
   const cells = { done: '', peak: '', result: 'held' }
   const look = (): number => {
-    const peak = Math.max(...target.peakMegabytes())
-    if (peak === 0) throw new Error('the broker has crashed')
-    cells.peak = `${peak} MiB`
+    const peaks = target.peakMegabytes()
+    if (peaks.includes(0)) throw new Error('the broker has crashed')
+    cells.peak = `${peaks.join(', ')} MiB`
+    const peak = Math.max(...peaks)
     if (peak > available) throw new Error('the broker has run out of memory')
     return peak
   }
