@@ -40,6 +40,7 @@ import { churn, decompressionBombs, headerBombs, pathTricks, patterns } from './
 import {
   bodiesToMany,
   costlyFilters,
+  costlyPolicy,
   growingFrames,
   hashCollisions,
   headersAgainstBindings,
@@ -113,6 +114,7 @@ const attacks: Readonly<Record<string, Attack>> = {
   'header-fan-out': headersToMany,
   'header-bindings': headersAgainstBindings,
   policies: policiesOnMany,
+  'costly-policy': costlyPolicy,
   collisions: hashCollisions,
   'number-collisions': numberCollisions,
   'long-filters': longFilters,

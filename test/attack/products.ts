@@ -50,17 +50,30 @@ export const headersAgainstBindings: Attack = async (target) => {
   return 'a header that is repeated 8000 times against 5000 bindings, and a table of 8000 fields against 1000'
 }
 
+const longName = (): string => times(250, () => (Math.random() < 0.5 ? 'a' : 'b')).join('')
+/** With those names, this takes about the most that a pattern may. */
+const costlyPattern = '(?:[ab]?){100}a[ab]{40}[cd]'
+
+const putPolicy = ({ api }: Target, name: string, pattern: string) =>
+  api.put(`/policies/%2F/${name}`, { pattern, definition: { 'max-length': 1 } })
+
+export const costlyPolicy: Attack = async (target) => {
+  await sendAsUser(
+    target,
+    times(1000, () => declare(longName())),
+  )
+  assert((await putPolicy(target, 'costly', costlyPattern)).status < 500)
+  return 'a policy with a costly pattern for 1000 long names'
+}
+
 export const policiesOnMany: Attack = async (target) => {
-  const put = (name: string, pattern: string) =>
-    target.api.put(`/policies/%2F/${name}`, { pattern, definition: { 'max-length': 1 } })
-  const longName = (): string => times(250, () => (Math.random() < 0.5 ? 'a' : 'b')).join('')
+  const put = (name: string, pattern: string) => putPolicy(target, name, pattern)
   await sendAsUser(
     target,
     times(2000, (i) => declare(i < 30 ? longName() : `orders.${i}.eu`)),
   )
   for (let i = 0; i < 100; i++) assert.equal((await put(`p${i}`, `s\\.${i}\\.\\w+$`)).status, 201)
-  // The first is about the most that is allowed.
-  assert.equal((await put('evil', '(?:[ab]?){100}a[ab]{40}[cd]')).status, 201)
+  assert.equal((await put('evil', costlyPattern)).status, 201)
   assert((await put('evil', '(a?b?){1000}a[ab]{200}[cd]')).status < 500)
   return '100 policies for 2000 queues, and two with costly patterns for 30 long names'
 }
