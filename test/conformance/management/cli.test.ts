@@ -2,7 +2,7 @@
 
 import type { ChildProcess } from 'node:child_process'
 import { spawn } from 'node:child_process'
-import { mkdtempSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
@@ -114,7 +114,9 @@ describeBrokers(
 
     it('applies a definitions file after it has shown what would change', async () => {
       const name = use().name('q')
-      const file = join(mkdtempSync(join(tmpdir(), 'warren-apply-')), 'definitions.json')
+      const folder = mkdtempSync(join(tmpdir(), 'warren-apply-'))
+      onTestFinished(() => rmSync(folder, { recursive: true }))
+      const file = join(folder, 'definitions.json')
       const queue = { vhost: '/', name, durable: true, auto_delete: false, arguments: {} }
       writeFileSync(file, JSON.stringify({ queues: [queue] }))
       const change = `+ queue '${name}' in vhost '/'`
