@@ -88,10 +88,10 @@ const sharedBody =
   }
 
 const wideCommit: Attack = async (target) => {
-  await sendAsUser(target, fanOut('a', 1000))
+  await sendAsUser(target, fanOut('a', 3000))
   const commit = [...times(100_000, () => message('a', 1)), encodeMethod(1, 'tx.commit')]
   sendWithoutEnd(target, [encodeMethod(1, 'tx.select')], () => Buffer.concat(commit))
-  return 'commits of 100,000 messages to 1000 queues'
+  return 'commits of 100,000 messages to 3000 queues'
 }
 
 const largeBindings: Attack = async (target) => {
