@@ -19,7 +19,12 @@ const MIB = 1024 * 1024
 async function startWithCriticalMemory(...settings: string[]): Promise<Broker> {
   const broker = await startWarren({
     settings: ['vm_memory_high_watermark.absolute=1MiB', ...settings],
-    execArgv: ['--import', `data:text/javascript,process.constrainedMemory=()=>${200 * MIB}`],
+    execArgv: [
+      '--import',
+      `data:text/javascript,process.constrainedMemory=()=>${200 * MIB}`,
+      // The young generation counts as heap, and Node.js 24 makes it far larger on a large machine.
+      '--max-semi-space-size=16',
+    ],
     listen: ['http', 'mqtt', 'stomp', 'stream'],
   })
   onTestFinished(() => broker.stop())
