@@ -580,6 +580,12 @@ export class BusConnection implements ConnectionListener, Describable {
     if (!this.closed) this.guard(() => this.events.onForced(error))
   }
 
+  /** The protocol is in the middle of a frame, so it is told only after an answer of a shard. */
+  closeAfterFrame(error: Refusal): void {
+    const op = { op: 'sync', channel: 0, atOnce: true } as const
+    this.request(registryShard, op, () => this.onClosed({ error }))
+  }
+
   /**
    * For ConnectionListener: the client has published too fast, so nothing more is read for `ms`
    * milliseconds.

@@ -4,9 +4,18 @@
 
 import type { GatewayPort } from '../../shared/bus/gateway-port.ts'
 import { NodeWord } from '../../shared/bus/link.ts'
+import type { Refusal } from '../../shared/errors.ts'
 import { connectionRefusal } from '../../shared/errors.ts'
-import { registryShard } from '../../shared/placement.ts'
-import type { BusConnection } from './bus-connection.ts'
+import type { BusHost } from './bus-host.ts'
+
+/** What this file needs of a BusConnection. */
+interface Connection {
+  readonly closed: boolean
+  readonly host: BusHost
+  readonly port: GatewayPort
+  readonly user: string
+  closeAfterFrame(error: Refusal): void
+}
 
 /** What a channel, consumer or link counts for. It takes less on one thread, but each shard knows of a channel. */
 export const objectBytes = 4096
@@ -28,27 +37,23 @@ const usedUp = connectionRefusal(
 const allowances: WeakMap<GatewayPort, ConnectionAllowance> = new WeakMap()
 
 /** Counts something that the client makes the broker keep. If that is too much, nothing more of the client is read. */
-export function chargeMemory(connection: BusConnection, bytes: number): void {
+export function chargeMemory(connection: Connection, bytes: number): void {
   const { closed, host, port } = connection
   // Shovels and HTTP requests have no socket, and open only a few things.
   if (closed || host.peer === undefined) return
   const allowance = allowances.get(port) ?? new ConnectionAllowance(port.nodeWords)
   allowances.set(port, allowance)
-  if (allowance.take(connection, bytes)) return
-  // The protocol is in the middle of a frame, so it is told only after an answer of a shard.
-  connection.request(registryShard, { op: 'sync', channel: 0, atOnce: true }, () =>
-    connection.onClosed({ error: usedUp }),
-  )
+  if (!allowance.take(connection, bytes)) connection.closeAfterFrame(usedUp)
 }
 
-export function refundMemory(connection: BusConnection): void {
+export function refundMemory(connection: Connection): void {
   allowances.get(connection.port)?.onClosed(connection)
 }
 
 class ConnectionAllowance {
   private readonly nodeWords: Int32Array
   /** What open connections have added since memory became short. */
-  private readonly byConnection: Map<BusConnection, number> = new Map()
+  private readonly byConnection: Map<Connection, number> = new Map()
   /** The sums of those amounts, without the free part of each. */
   private readonly byUser: Map<string, number> = new Map()
   private readonly refunds: {
@@ -65,7 +70,7 @@ class ConnectionAllowance {
   }
 
   /** Returns false if the connection has to be closed. */
-  take(connection: BusConnection, bytes: number): boolean {
+  take(connection: Connection, bytes: number): boolean {
     if (!this.isMemoryShort(bytes)) {
       if (this.byConnection.size + this.byUser.size > 0) this.forgetAll()
       return true
@@ -78,7 +83,7 @@ class ConnectionAllowance {
     return this.addToUser(connection.user, added) <= this.heapBytesMax * userShare
   }
 
-  onClosed(connection: BusConnection): void {
+  onClosed(connection: Connection): void {
     const { host, user } = connection
     const bytes = (this.byConnection.get(connection) ?? 0) - freeBytes
     this.byConnection.delete(connection)
