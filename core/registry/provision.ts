@@ -33,6 +33,7 @@ export function registrySettings(
     queueCountMax: finite(config.cluster_queue_limit),
     exchangeCountMax: finite(config.cluster_exchange_limit),
     vhostCountMax: finite(config.vhost_max),
+    policyStepsPerName: finite(config.policy_steps_per_name),
     vhostDefaults: vhostDefaults(config),
     // RequestHandler answers the declaration of a reply queue before it comes to the registry.
     replyQueueExists: () => false,

@@ -70,6 +70,8 @@ export interface RegistrySettings {
   readonly exchangeCountMax: number | undefined
   /** The setting `vhost_max`; undefined: there is no limit. */
   readonly vhostCountMax?: number | undefined
+  /** The setting `policy_steps_per_name`; undefined: there is no limit. */
+  readonly policyStepsPerName?: number | undefined
   readonly vhostDefaults?: VhostDefaults
 }
 

@@ -12,6 +12,7 @@ import { exchangesLeftUnused } from './cascade.ts'
 import type { Decision, RegistryContext } from './decision.ts'
 import { decided, declarerFor, refused, unchanged } from './decision.ts'
 import { reservedName } from './names.ts'
+import { checkNameBudget } from './policy-budget.ts'
 import {
   defaultExchangeRefusal,
   limitReached,
@@ -117,6 +118,8 @@ function createExchange(
     const resource = resourceText('exchange', name, vhost.name)
     return refused(limitReached(`cannot declare ${resource}: exchange limit of ${max} is reached`))
   }
+  const tooCostly = checkNameBudget(context.settings, vhost, 'exchange', name)
+  if (tooCostly !== undefined) return refused(tooCostly)
   return decided([
     {
       change: 'exchangeDeclared',

@@ -14,6 +14,7 @@ import { checkPolicyValues, unknownKeys } from '../../shared/topology/policy-key
 import type { VhostRecord } from '../../shared/topology/records.ts'
 import type { Decision, RegistryContext } from './decision.ts'
 import { answered, decided, refused } from './decision.ts'
+import { checkPolicyBudget } from './policy-budget.ts'
 import { badRequest, noExchange, noQueue, noSuch } from './refusals.ts'
 
 type ListName = 'listPolicies' | 'listParameters' | 'listVhostLimits' | 'listUserLimits'
@@ -40,6 +41,8 @@ export function setPolicy(context: RegistryContext, op: CommandOf<'setPolicy'>):
     priority: Number(priority),
     definition: definition as PolicyDefinition,
   }
+  const tooCostly = checkPolicyBudget(context.settings, vhost, policiesOf(vhost, operator), policy)
+  if (tooCostly !== undefined) return refused(validationFailed([tooCostly]))
   return decided([{ change: 'policySet', vhost: vhost.id, operator, policy }])
 }
 

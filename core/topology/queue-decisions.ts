@@ -23,6 +23,7 @@ import type { Decision, QueueStats, RegistryContext } from './decision.ts'
 import { answered, decided, decidedWith, declarerFor, refused, unchanged } from './decision.ts'
 import { checkVhostQueues } from './limits.ts'
 import { DIRECT_REPLY_TO, generatedName, longQueueName, reservedName } from './names.ts'
+import { checkNameBudget } from './policy-budget.ts'
 import { locateQueue } from './queue-locator.ts'
 import {
   checkExclusive,
@@ -207,7 +208,8 @@ function createQueue(
     checkDeadLetterAccess(context, vhost, name, op.arguments, actor) ??
     checkQueueTypeArgument(name, vhost.name, op.arguments) ??
     checkQueueArguments(name, vhost.name, type, op.arguments) ??
-    checkFlags(context, vhost, name, type, op)
+    checkFlags(context, vhost, name, type, op) ??
+    checkNameBudget(context.settings, vhost, 'queue', name)
   if (refusal !== undefined) return refused(refusal)
   const durable = op.durable && !op.exclusive
   const change: TopologyChange = {

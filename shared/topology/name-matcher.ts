@@ -4,7 +4,7 @@
 
 import { RE2JS } from 're2js'
 import { TextMap } from '../text-map.ts'
-import { countSteps } from './match-cost.ts'
+import { countStepsAtMost, countStepsFor, requiredTexts } from './match-cost.ts'
 import { patternCost } from './pattern-cost.ts'
 
 // For how many names each pattern remembers the result. Then it forgets them all. One result takes about
@@ -34,8 +34,17 @@ const withLittleMemory: Search = (regex, name) => regex.matcher(name).find()
 
 export interface NameMatcher {
   test(name: string): boolean
-  /** See `countSteps`. Matchers that are always fast do not have this. */
+  /** About how much work `test` is for this name, in the steps of match-cost.ts. One takes 20 to 100 ns. */
+  stepsFor(name: string): number
+  /** See `countStepsAtMost`. Matchers that are always fast do not have this. */
   stepsUpTo?(limit: number): number
+}
+
+/** What it takes to compare a short text. Sums of such a fraction are exact. */
+const comparisonSteps = 0.25
+
+function byComparison(test: (name: string) => boolean): NameMatcher {
+  return { test, stepsFor: () => comparisonSteps }
 }
 
 /**
@@ -117,7 +126,7 @@ function compileLookAheads(
   // Look-aheads belong to the first alternative. It is disabled and not cut off, since its flags hold for the others.
   const others = rest.includes('|')
     ? compileChecked(impossibleStart + rest.slice(1), search)
-    : { test: () => false }
+    : byComparison(() => false)
   if ('problem' in others) return others
   // A name is matched against either `all` or `others`, and `all` is the costlier.
   const counted = [...looks.map(({ matcher }) => matcher), all]
@@ -126,6 +135,7 @@ function compileLookAheads(
       (looks.every(({ matcher, wanted }) => matcher.test(name) === wanted) ? all : others).test(
         name,
       ),
+    stepsFor: (name) => counted.reduce((sum, each) => sum + each.stepsFor(name), 0),
     stepsUpTo: (limit) =>
       counted.reduce((sum, each) => sum + (each.stepsUpTo?.(limit - sum) ?? 0), 0),
   }
@@ -160,13 +170,13 @@ function closingParenthesis(pattern: string, open: number): number {
 }
 
 function simplePattern(pattern: string): NameMatcher | undefined {
-  if (/^\^?(\.\*\$?)?$/.test(pattern)) return { test: () => true }
-  if (pattern === '^$') return { test: (name) => name === '' }
+  if (/^\^?(\.\*\$?)?$/.test(pattern)) return byComparison(() => true)
+  if (pattern === '^$') return byComparison((name) => name === '')
   const literal = /^\^([\w-]+)(\$|\.\*\$?)?$/.exec(pattern)
   if (literal === null) return undefined
   const text = literal[1] as string
-  if (literal[2] === '$') return { test: (name) => name === text }
-  return { test: (name) => name.startsWith(text) }
+  if (literal[2] === '$') return byComparison((name) => name === text)
+  return byComparison((name) => name.startsWith(text))
 }
 
 /** Alternatives without wildcards, as in `^a$|^b\.c$`, or with a group of them at the end, as in `\.(eu|us)$`. */
@@ -182,20 +192,28 @@ function listOfNames(pattern: string): NameMatcher | undefined {
   const plain = pattern.includes('(') ? pattern : pattern.replaceAll(/(?<!\\)\.\*(?=\||$)/g, '')
   if (!list.test(plain)) return undefined
   const regex = new RegExp(plain)
-  return { test: (name) => regex.test(name) }
+  const isAnchored = /^\^[^|(]*(?:\|\^[^|(]*)*(?:\(|$)/.test(plain)
+  return {
+    test: (name) => regex.test(name),
+    // In the time of one step, that engine compares about 500 characters.
+    stepsFor: (name) => Math.ceil((plain.length * (isAnchored ? 1 : name.length)) / 500),
+  }
 }
 
 class RegexMatcher implements NameMatcher {
   readonly #regex: RE2JS
   readonly #search: Search
+  readonly #required: readonly string[]
   readonly #memo: TextMap<boolean> = new TextMap()
 
   constructor(regex: RE2JS, search: Search) {
     this.#search = search
     this.#regex = regex
+    this.#required = requiredTexts(regex)
   }
 
   test(name: string): boolean {
+    if (this.#firstMissing(name) >= 0) return false
     const known = this.#memo.get(name)
     if (known !== undefined) return known
     if (this.#memo.size >= MEMO_MAX) this.#memo.clear()
@@ -204,7 +222,19 @@ class RegexMatcher implements NameMatcher {
     return answer
   }
 
+  stepsFor(name: string): number {
+    const perText = 1 + (name.length >> 5)
+    const missing = this.#firstMissing(name)
+    if (missing >= 0) return (missing + 1) * perText
+    return this.#required.length * perText + countStepsFor(this.#regex, name)
+  }
+
   stepsUpTo(limit: number): number {
-    return countSteps(this.#regex, limit)
+    return countStepsAtMost(this.#regex, limit)
+  }
+
+  /** Which required text the name lacks, or -1. If a vhost has many policies, this rules out most of them. */
+  #firstMissing(name: string): number {
+    return this.#required.findIndex((text) => !name.includes(text))
   }
 }

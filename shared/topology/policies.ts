@@ -4,6 +4,7 @@ import type { ApplyTo } from '../bus/commands.ts'
 import type { QueueTypeName } from '../queue-settings.ts'
 import type { NameMatcher } from './name-matcher.ts'
 import { compilePattern } from './name-matcher.ts'
+import { patternCost } from './pattern-cost.ts'
 import type { PolicyDefinition } from './policy-keys.ts'
 import { suitsQueueType } from './policy-keys.ts'
 
@@ -20,6 +21,8 @@ export interface Policy {
 interface Compiled {
   readonly policy: Policy
   readonly matcher: NameMatcher
+  /** See `stepsOfPattern`. */
+  steps: number
 }
 
 const applyToOfType: Readonly<Record<QueueTypeName, ApplyTo>> = {
@@ -31,20 +34,83 @@ const applyToOfType: Readonly<Record<QueueTypeName, ApplyTo>> = {
 /** All policies, or all operator policies, of one vhost. */
 export class PolicySet {
   readonly #byName: Map<string, Compiled> = new Map()
-  /** Sorted by priority, highest first. Equal ones are sorted by name; RabbitMQ has no rule for these. */
-  #sorted: readonly Compiled[] = []
+  /** Sorted by `comesBefore`. */
+  readonly #sorted: Compiled[] = []
+  /** The sum of `stepsOf` for all policies. */
+  steps = 0
+  /** The registry counts the steps of a pattern, and its shard then sets it. That should not count them twice. */
+  #counted: { readonly pattern: string; readonly steps: number } | undefined
 
-  /** Adds a policy, or replaces the one with the same name. The pattern was checked before. */
-  set(policy: Policy): void {
-    const matcher = compilePattern(policy.pattern)
+  /**
+   * Adds a policy, or replaces the one with the same name. The pattern was checked before. `names` are those of the
+   * queues and exchanges that the vhost has now.
+   */
+  set(policy: Policy, names: Iterable<string>): void {
+    const { name, pattern } = policy
+    const matcher = compilePattern(pattern)
     if ('problem' in matcher) return
-    this.#byName.set(policy.name, { policy, matcher })
-    this.#sort()
+    const isSame = this.get(name)?.pattern === pattern
+    const steps = isSame ? this.stepsOf(name) : this.stepsOfPattern(pattern, names)
+    const compiled = { policy, matcher, steps }
+    this.delete(name)
+    this.#byName.set(name, compiled)
+    const at = this.#sorted.findLastIndex((other) => comesBefore(other.policy, policy))
+    this.#sorted.splice(at + 1, 0, compiled)
+    this.steps += steps
   }
 
   delete(name: string): void {
+    const compiled = this.#byName.get(name)
+    if (compiled === undefined) return
     this.#byName.delete(name)
-    this.#sort()
+    this.#sorted.splice(this.#sorted.indexOf(compiled), 1)
+    this.steps -= compiled.steps
+  }
+
+  /** Keeps the steps up to date when the vhost gets (1) or loses (-1) a queue or exchange. */
+  countName(name: string, change: 1 | -1): void {
+    this.#counted = undefined
+    for (const compiled of this.#sorted) {
+      const steps = change * compiled.matcher.stepsFor(name)
+      compiled.steps += steps
+      this.steps += steps
+    }
+  }
+
+  /**
+   * The steps that it takes to compile a pattern and to match it against all `names` of the vhost. The count stops once
+   * it is above `limit`. Compiling counts for less than its time, since only a start compiles all patterns at once.
+   */
+  stepsOfPattern(
+    pattern: string,
+    names: Iterable<string>,
+    limit: number = Number.POSITIVE_INFINITY,
+  ): number {
+    if (pattern === this.#counted?.pattern) return this.#counted.steps
+    const matcher = compilePattern(pattern)
+    if ('problem' in matcher) return 0
+    let steps = 500 + 10 * patternCost(pattern)
+    for (const name of names) {
+      if (steps > limit) return steps
+      steps += matcher.stepsFor(name)
+    }
+    this.#counted = { pattern, steps }
+    return steps
+  }
+
+  /** The steps that the policy with this name takes for the whole vhost, or 0 if there is no such policy. */
+  stepsOf(policy: string): number {
+    return this.#byName.get(policy)?.steps ?? 0
+  }
+
+  /** The steps that all policies take for one queue or exchange. The count stops once it is above `limit`. */
+  stepsFor(name: string, limit: number): number {
+    let steps = 0
+    for (const { matcher } of this.#sorted) {
+      if (steps > limit) break
+      steps += matcher.stepsFor(name)
+    }
+    return steps
   }
 
   get(name: string): Policy | undefined {
@@ -65,7 +131,7 @@ export class PolicySet {
     for (const { policy, matcher } of this.#sorted) {
       const { applyTo, definition } = policy
       const kind = applyTo === 'all' || applyTo === 'queues' || applyTo === applyToOfType[type]
-      if (kind && suitsQueueType(definition, type) && matcher.test(name)) return policy
+      if (kind && matcher.test(name) && suitsQueueType(definition, type)) return policy
     }
     return undefined
   }
@@ -77,10 +143,9 @@ export class PolicySet {
     }
     return undefined
   }
+}
 
-  #sort(): void {
-    this.#sorted = [...this.#byName.values()].sort(
-      (a, b) => b.policy.priority - a.policy.priority || (a.policy.name < b.policy.name ? -1 : 1),
-    )
-  }
+/** The highest priority comes first. Equal ones are sorted by name; RabbitMQ has no rule for these. */
+function comesBefore(a: Policy, b: Policy): boolean {
+  return a.priority === b.priority ? a.name < b.name : a.priority > b.priority
 }

@@ -5,7 +5,22 @@ import type { DeduplicationSettings } from '../queue-settings.ts'
 import { deduplicationSettings, queueSettings } from './effective-settings.ts'
 import type { PolicyDefinition } from './policy-keys.ts'
 import { mergeDefinitions } from './policy-keys.ts'
-import type { ExchangeRecord, QueueRecord } from './records.ts'
+import type { ExchangeRecord, QueueRecord, VhostRecord } from './records.ts'
+
+/** The names that the policies of a vhost are matched against. */
+export function* namesIn({ exchanges, queues }: VhostRecord): Generator<string> {
+  yield* exchanges.keys()
+  yield* queues.keys()
+}
+
+/** Tells the policies of its vhost that a queue or exchange has been declared (1) or deleted (-1). */
+export function countForPolicies(
+  { name, vhost }: QueueRecord | ExchangeRecord,
+  change: 1 | -1,
+): void {
+  vhost.policies.countName(name, change)
+  vhost.operatorPolicies.countName(name, change)
+}
 
 /** Finds the policies that apply to a queue now. Returns true if its settings may have changed. */
 export function assignQueuePolicies(queue: QueueRecord): boolean {

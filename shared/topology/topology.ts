@@ -11,7 +11,12 @@ import { ArgumentCache } from './argument-cache.ts'
 import { passwordFieldsOf } from './passwords.ts'
 import { compilePermissions, compileTopicPermissions } from './permissions.ts'
 import { PolicySet } from './policies.ts'
-import { assignExchangePolicies, assignQueuePolicies } from './policy-assignment.ts'
+import {
+  assignExchangePolicies,
+  assignQueuePolicies,
+  countForPolicies,
+  namesIn,
+} from './policy-assignment.ts'
 import type { QueueDigests } from './queue-digests.ts'
 import type {
   BindingRecord,
@@ -164,7 +169,7 @@ export class Topology {
   #applyPolicy(change: PolicyChange): readonly TopologyEffect[] {
     const vhost = this.#vhost(change.vhost)
     const set = change.operator ? vhost.operatorPolicies : vhost.policies
-    if (change.change === 'policySet') set.set(change.policy)
+    if (change.change === 'policySet') set.set(change.policy, namesIn(vhost))
     else set.delete(change.name)
     const changed = change.change === 'policySet' ? change.policy.name : change.name
     // A vhost may have a policy for each of its queues, so not all of them are matched against all again.
@@ -309,6 +314,7 @@ export class Topology {
     // The exchange is deleted with its table, so only the destinations have to forget the bindings.
     for (const binding of exchange.outbound.values()) this.#removeInbound(binding)
     exchange.deleted = true
+    countForPolicies(exchange, -1)
     vhost.exchanges.delete(name)
     vhost.exchangesByBytes.delete(name)
     return [{ effect: 'exchangeDeleted', exchange }]
@@ -338,6 +344,7 @@ export class Topology {
       routeMark: 0,
     }
     assignQueuePolicies(queue)
+    countForPolicies(queue, 1)
     vhost.queues.set(queue.name, queue)
     if (this.#tables.routes) vhost.queuesByBytes.set(queue.name, queue)
     this.queuesById.set(queue.id, queue)
@@ -357,6 +364,7 @@ export class Topology {
     for (const binding of queue.inbound) removeOutbound(binding)
     queue.inbound.clear()
     queue.deleted = true
+    countForPolicies(queue, -1)
     vhost.queues.delete(name)
     vhost.queuesByBytes.delete(name)
     this.queuesById.delete(queue.id)
@@ -503,6 +511,7 @@ function addExchange(
     routeMark: 0,
   }
   assignExchangePolicies(exchange)
+  countForPolicies(exchange, 1)
   vhost.exchanges.set(name, exchange)
   vhost.exchangesByBytes.set(name, exchange)
   return exchange

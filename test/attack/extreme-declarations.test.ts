@@ -86,6 +86,26 @@ test('a pattern whose cost is beyond all numbers is refused', async () => {
   expect((await api.put('/policies/%2F/p', policy)).body?.reason).toContain('too complex')
 })
 
+test('a costly policy is refused, and so are the names that would make it costly', async () => {
+  const nameOf = (i: number): string => `${'a'.repeat(240)}${i}`
+  const policy = { pattern: '(?:[ab]?){100}a[ab]{40}[cd]', definition: { 'max-length': 1 } }
+  expect((await api.put('/vhosts/costly', {})).status).toBe(201)
+  onTestFinished(async () => void (await api.delete('/vhosts/costly')))
+  expect((await api.put('/policies/costly/slow', policy)).status).toBe(201)
+  const channel = await (await clients.connect({ vhost: 'costly' })).createChannel()
+  channel.on('error', () => {})
+  const declareMany = async (): Promise<void> => {
+    for (let i = 0; i < 200; i++) await channel.assertQueue(nameOf(i))
+  }
+  await expect(declareMany()).rejects.toThrow(/406 .*so far is policy 'slow'/)
+  const second = await api.put('/policies/costly/second', policy)
+  expect(second).toMatchObject({
+    status: 400,
+    body: { reason: expect.stringContaining('longer to match') },
+  })
+  expect((await api.put('/queues/costly/short', {})).status).toBe(201)
+})
+
 test('half of a surrogate pair is refused', async () => {
   for (const value of ['\ud800', { '\udc00': 1 }]) {
     expect((await api.put('/global-parameters/p', { value })).status).toBe(400)

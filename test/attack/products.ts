@@ -62,8 +62,10 @@ export const costlyPolicy: Attack = async (target) => {
     target,
     times(1000, () => declare(longName())),
   )
-  assert((await putPolicy(target, 'costly', costlyPattern)).status < 500)
-  return 'a policy with a costly pattern for 1000 long names'
+  assert.equal((await putPolicy(target, 'costly', costlyPattern)).status, 400)
+  let count = 0
+  while ((await putPolicy(target, `p${count}`, '[ab]{20}[cd]')).status === 201) assert(++count < 10)
+  return `a costly pattern for 1000 long names, which is refused, and ${count} that use up the budget`
 }
 
 export const policiesOnMany: Attack = async (target) => {

@@ -13,7 +13,7 @@ export interface ListQuery {
   /** Undefined: the whole list. */
   readonly page: Page | undefined
   /** Which names a page is made of; undefined: all. */
-  readonly name: NameMatcher | undefined
+  readonly name: Pick<NameMatcher, 'test'> | undefined
 }
 
 export interface Page {
@@ -66,7 +66,7 @@ function readPage(query: Readonly<Record<string, unknown>>): Page | undefined {
   return { number, size }
 }
 
-function matcherOf(name: string, isRegex: boolean): NameMatcher {
+function matcherOf(name: string, isRegex: boolean): ListQuery['name'] {
   if (!isRegex) {
     const part = name.toLowerCase()
     return { test: (text) => text.toLowerCase().includes(part) }

@@ -53,6 +53,49 @@ test('lists of names match as RE2 says', () => {
   )
 })
 
+test('no name is ruled out by the texts that a pattern seems to require', () => {
+  const units = [
+    'a',
+    'ab',
+    'B',
+    '🥕',
+    '\\w',
+    '(a|bc)',
+    '(ab)?',
+    '(ab)+',
+    'c{0}',
+    'c*',
+    '|',
+    '(?i)',
+    '^',
+  ]
+  const pattern = fc.string({ unit: fc.constantFrom(...units), maxLength: 6 })
+  const name = fc.string({ unit: fc.constantFrom('a', 'b', 'c', 'A', 'B', '🥕'), maxLength: 8 })
+  fc.assert(
+    fc.property(pattern, name, (text, subject) => {
+      const matcher = compilePattern(text)
+      expect('test' in matcher && matcher.test(subject)).toBe(RE2JS.compile(text).test(subject))
+    }),
+    { numRuns: 1000 },
+  )
+})
+
+test('the steps of a name depend on its characters', () => {
+  const stepsOf = (pattern: string, name: string): number => {
+    const matcher = compilePattern(pattern)
+    return 'problem' in matcher ? Number.NaN : matcher.stepsFor(name)
+  }
+  const [suiting, other] = ['a'.repeat(250), 'x'.repeat(250)]
+  for (const pattern of ['[ab]{200}[cd]', '^(?!.*[ab]{200}[cd])']) {
+    expect(stepsOf(pattern, suiting)).toBeGreaterThan(25_000)
+    expect(stepsOf(pattern, other)).toBeLessThan(1500)
+  }
+  expect(stepsOf('[ab]{200}c', suiting)).toBeLessThan(10)
+  const list = Array.from({ length: 50 }, (_, i) => `${'a'.repeat(50 + i)}c`)
+  expect(stepsOf(list.join('|'), suiting)).toBeGreaterThan(1000)
+  expect(stepsOf(`^(${list.join('|')})`, suiting)).toBeLessThan(10)
+})
+
 test('thousands of wildcards are not taken for a list of names', () => {
   const matcher = compilePattern('.'.repeat(9900))
   expect('test' in matcher && matcher.test('€')).toBe(false)
