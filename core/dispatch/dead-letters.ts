@@ -96,7 +96,7 @@ export class DeadLetters implements DeathSink, TimerOwner {
     this.route = newRoute()
     this.facts = new DecodedFacts()
     this.words = new Int32Array(entryWords + extentsMax * extentWords)
-    this.held = new HeldDeaths(state.copyLimit)
+    this.held = new HeldDeaths(state.copyLimit, state.messages)
     this.undelivered = []
     this.timer = -1
     this.retriedVersion = -1

@@ -1,5 +1,6 @@
 // Messages that wait to be dead-lettered, in the order in which they have died.
 
+import type { MessageTable } from '../message/message-table.ts'
 import type { DyingQueue } from '../queue/death.ts'
 import type { Attempt, CopyLimit } from '../state/copy-limit.ts'
 import type { Death } from './open-death.ts'
@@ -33,13 +34,18 @@ export class DeathList {
 /** The dead letters that the CopyLimit holds back. Each queue has a list of its own, so that the others go on. */
 export class HeldDeaths {
   private readonly limit: CopyLimit
+  private readonly messages: MessageTable
   private readonly lists: Map<DyingQueue, DeathList> = new Map()
   /** The queues whose dead letters are to be tried again. The last one is next. */
   private untried: DyingQueue[] = []
   private triedVersion = -1
+  /** The queues whose first dead letter was held back while another queue had its message, with its row. */
+  private readonly sharing: Map<DyingQueue, number> = new Map()
+  private checkedTick = -1
 
-  constructor(limit: CopyLimit) {
+  constructor(limit: CopyLimit, messages: MessageTable) {
     this.limit = limit
+    this.messages = messages
   }
 
   has(queue: DyingQueue): boolean {
@@ -49,6 +55,7 @@ export class HeldDeaths {
   add(death: Death): void {
     const list = this.lists.get(death.queue) ?? new DeathList()
     this.lists.set(death.queue, list)
+    if (list.first === undefined) this.noteSharing(death)
     list.push(death)
   }
 
@@ -56,18 +63,33 @@ export class HeldDeaths {
   tryNext(send: (death: Death) => Attempt): boolean {
     const { lists } = this
     if (lists.size === 0) return false
-    const { version } = this.limit
-    if (this.untried.length === 0 && version !== this.triedVersion) {
-      this.untried = [...lists.keys()]
-      this.triedVersion = version
-    }
+    if (this.untried.length === 0) this.findUntried()
     const queue = this.untried.at(-1)
     if (queue === undefined) return false
     const list = lists.get(queue) as DeathList
-    const attempt = send(list.first as Death)
+    const death = list.first as Death
+    const attempt = send(death)
+    this.sharing.delete(queue)
+    if (attempt === 'heldBack') this.noteSharing(death)
     if (attempt === 'handled') list.removeFirst()
     if (list.first === undefined) lists.delete(queue)
     if (list.first === undefined || attempt === 'heldBack') this.untried.pop()
     return attempt !== 'lacksRoom'
+  }
+
+  private noteSharing({ queue, row }: Death): void {
+    if (this.messages.isShared(row)) this.sharing.set(queue, row)
+  }
+
+  /** An attempt has to find the route again, so it is made only if something has changed for the dead letter. */
+  private findUntried(): void {
+    const { ticks, version } = this.limit
+    if (version !== this.triedVersion) this.untried = [...this.lists.keys()]
+    else if (ticks !== this.checkedTick) {
+      for (const [queue, row] of this.sharing)
+        if (!this.messages.isShared(row)) this.untried.push(queue)
+    }
+    this.triedVersion = version
+    this.checkedTick = ticks
   }
 }

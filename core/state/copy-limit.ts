@@ -35,6 +35,8 @@ const waitText = 'would be further copies of messages, so they wait until memory
 const bytesPerCopy = 100
 
 export class CopyLimit implements TimerOwner {
+  /** Goes up every `lookMs` while a limit is reached. */
+  ticks = 0
   private areCopiesReached = false
   private areBytesReached = false
   private isCritical = false
@@ -87,8 +89,9 @@ export class CopyLimit implements TimerOwner {
     timers.add(clock.now + lookMs, this, 0)
   }
 
-  /** Implements TimerOwner. The turn itself is all that is needed. */
+  /** Implements TimerOwner. The turn that follows does the work. */
   onTimer(): number {
+    this.ticks++
     this.hasTimer = false
     return 1
   }

@@ -106,6 +106,34 @@ test('deleting a queue frees the dead letters that are held back', () => {
   expect([before, node.messageCount()]).toEqual([messages, client.count(targets[0] as string)])
 })
 
+test('dead letters that wait for another queue go on when that lets go of their messages', () => {
+  const client = new Client(2, 4096, 64 * 1024, undefined, alarmCopiesMax)
+  const { node } = client
+  const exchangeTo = (...queues: string[]): string => {
+    const exchange = client.exchange(0, 'fanout', [])
+    for (const queue of queues) client.bindQueue(exchange, queue)
+    return exchange
+  }
+  const fill = (exchange: string): void => {
+    for (let i = 0; i < 1000; i++) {
+      client.publish(exchange, undefined, 'x'.repeat(300))
+      node.settle()
+    }
+  }
+  const [dead, other] = [client.queue(0), client.queue(0)]
+  client.channel.ingress = 0
+  fill(exchangeTo(client.queue(0, expiringTo(exchangeTo(dead))), other))
+  Atomics.store(new Int32Array(node.nodeWords), NodeWord.alarms, Alarm.memory)
+  node.settle()
+  // These keep the limit on bytes reached, whatever the other queue frees.
+  fill(exchangeTo(client.queue(0)))
+  passTime(client)
+  expect(client.count(dead)).toBeLessThan(1000)
+  client.channel.consume(other, { noAck: true })
+  passTime(client)
+  expect(client.count(dead)).toBe(1000)
+})
+
 test('far beyond the watermark, publishes to several queues are refused until consumers have made room', () => {
   const { client, node, fanOut, targets } = backlog(inQueue, 0, [])
   const publishFails = (exchange: string, key: string): boolean => {
