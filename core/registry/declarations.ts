@@ -329,9 +329,13 @@ export class Declarations {
   }
 
   private withinAllowance<R>(decision: Decision<R>, actor: Actor | undefined): Decision<R> {
-    if (decision.kind !== 'decided' || actor === undefined || !decision.changes.some(isAddition))
-      return decision
-    const error = this.context.state.allowance.charge(actor.user, decision.changes)
+    if (decision.kind !== 'decided') return decision
+    const { allowance } = this.context.state
+    const { changes } = decision
+    const error =
+      actor !== undefined && changes.some(isAddition)
+        ? allowance.charge(actor.user, changes)
+        : allowance.chargeSetting(changes[0])
     return error === undefined ? decision : refused(error)
   }
 

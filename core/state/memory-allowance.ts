@@ -5,6 +5,7 @@
 import { pack } from '../../shared/bus/control.ts'
 import { NodeWord } from '../../shared/bus/link.ts'
 import type { Refusal } from '../../shared/errors.ts'
+import type { TopologyChange } from '../../shared/topology/topology-change.ts'
 import type { ShardClock } from '../time/clock.ts'
 import { limitReached } from '../topology/refusals.ts'
 import { RecentMap } from './recent-map.ts'
@@ -14,6 +15,9 @@ const allowanceBytes = 256 * 1024
 /** The allowance comes back slowly, so that an application which has restarted often is not shut out for good. */
 const bytesPerMs = 0.1
 const usersMax = 10_000
+/** The registry is not told who sets a policy or a parameter, so these share one allowance. */
+const policymakers = '\0policymakers'
+const ordinarySettingBytesMax = 1024
 
 const usedUp = limitReached(
   'the broker is far beyond its memory watermark, so this user may declare or subscribe to nothing more for now',
@@ -40,5 +44,15 @@ export class MemoryAllowance {
     if (until - now > allowanceBytes / bytesPerMs) return usedUp
     this.restoredAt.set(user, until)
     return undefined
+  }
+
+  /** Charges a policy or a runtime parameter. Small ones of a vhost are free, since their number has a limit. */
+  chargeSetting(change: TopologyChange | undefined): Refusal | undefined {
+    if (change?.change !== 'policySet' && change?.change !== 'parameterSet') return undefined
+    return this.charge(
+      policymakers,
+      change,
+      change.vhost === undefined ? 0 : ordinarySettingBytesMax,
+    )
   }
 }

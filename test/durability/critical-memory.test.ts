@@ -115,6 +115,21 @@ test('a user can declare only a little more when memory is about to run out', as
   await (await clients.channel()).deleteQueue('q')
 })
 
+test('only a few large parameters can be set when memory is about to run out', async () => {
+  const api = new HttpApi(await startWithCriticalMemory('shards=1'))
+  const setUpstreams = (name: string, count: number) =>
+    api.put(`/parameters/federation-upstream-set/%2F/${name}`, {
+      value: Array.from({ length: count }, (_, i) => ({ upstream: `${i}`.padStart(100) })),
+    })
+  expect((await setUpstreams('first', 2000)).status).toBe(201)
+  expect((await setUpstreams('second', 2000)).body.reason).toContain('far beyond its memory')
+  const global = await api.put('/global-parameters/large', { value: 'x'.repeat(200_000) })
+  expect(global.body.reason).toContain('far beyond its memory')
+  // An operator may need a policy or a shovel to get rid of a backlog.
+  for (let i = 0; i < 100; i++) expect((await setUpstreams(`small${i}`, 8)).status).toBe(201)
+  expect((await api.delete('/parameters/federation-upstream-set/%2F/first')).status).toBe(204)
+})
+
 test.each([1, 2])(
   'the dead letters of one large message do not fill the memory during an alarm (%i shards)',
   async (shards) => {
