@@ -33,9 +33,15 @@ const subjects: readonly (readonly [title: string, keys: RegExp])[] = [
     /^(default_(?!queue)|loopback_users|anonymous_login|auth_mechanisms|vhost_max)/,
   ],
   ['Definitions at the start', /^(load_)?definitions/],
-  ['Queues and exchanges', /^(consumer_timeout|default_queue_type|queue_leader|cluster_\w+_limit)/],
+  [
+    'Queues and exchanges',
+    /^(consumer_timeout|default_queue_type|queue_leader|policy_steps|cluster_\w+_limit)/,
+  ],
   ['Threads and processes', /^(shards$|shard_thread$|thread_timeout$|gateways\.)/],
-  ['Security', /^(login_throttle|allowed_addresses|max_connections_per_address|core_dumps)/],
+  [
+    'Security',
+    /^(login_throttle|allowed_addresses|max_connections_per_address|core_dumps|links\.max)/,
+  ],
   ['Log', /^log\./],
   ['What clients are told, and what is deprecated', /^(cluster_(name|tags)|product|deprecated)/],
   ['AMQP', /^/],

@@ -34,6 +34,7 @@ export function registrySettings(
     exchangeCountMax: finite(config.cluster_exchange_limit),
     vhostCountMax: finite(config.vhost_max),
     policyStepsPerName: finite(config.policy_steps_per_name),
+    parameterCountMax: finite(config['links.max_per_vhost']),
     vhostDefaults: vhostDefaults(config),
     // RequestHandler answers the declaration of a reply queue before it comes to the registry.
     replyQueueExists: () => false,

@@ -72,6 +72,8 @@ export interface RegistrySettings {
   readonly vhostCountMax?: number | undefined
   /** The setting `policy_steps_per_name`; undefined: there is no limit. */
   readonly policyStepsPerName?: number | undefined
+  /** The setting `links.max_per_vhost`; undefined: there is no limit. */
+  readonly parameterCountMax?: number | undefined
   readonly vhostDefaults?: VhostDefaults
 }
 

@@ -109,9 +109,23 @@ export function setParameter(context: RegistryContext, op: CommandOf<'setParamet
       replace: true,
     })
   }
-  const { problem } = checkLinkParameter(component, value, vhost.name)
+  const problem =
+    checkLinkParameter(component, value, vhost.name).problem ??
+    checkParameterCount(context, vhost, op)
   if (problem !== undefined) return refused(validationFailed([problem]))
   return decided([{ change: 'parameterSet', vhost: vhost.id, component, name, value }])
+}
+
+function checkParameterCount(
+  { settings }: RegistryContext,
+  { parameters }: VhostRecord,
+  { component, name }: CommandOf<'setParameter'>,
+): string | undefined {
+  const max = settings.parameterCountMax
+  if (max === undefined || parameters.get(component)?.has(name)) return undefined
+  const count = [...parameters.values()].reduce((sum, { size }) => sum + size, 0)
+  if (count < max) return undefined
+  return `the vhost has ${count} runtime parameters, and the setting links.max_per_vhost allows no more`
 }
 
 export function clearParameter(

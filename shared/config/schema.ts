@@ -280,7 +280,7 @@ const ownSettings = {
     default: 2000,
     min: 100,
     max: 1000000000,
-    doc: 'How much work the patterns of the policies of a virtual host may take for each of its queues and exchanges, on average. A policy or a declaration that would go beyond this is refused. An ordinary pattern takes 1 to 300 steps, and 2000 take about 0.1 ms.',
+    doc: 'How much work the patterns of the policies of a virtual host may take for each of its queues and exchanges, on average. A policy or a declaration that would go beyond this is refused. An ordinary pattern takes at most a few hundred steps.',
   },
   default_user: {
     type: 'string',

@@ -150,6 +150,13 @@ export const securitySettings = {
     default: [],
     doc: 'Addresses or ranges, as `10.0.0.0/8`, that shovels, federation, bridges and webhooks may connect to. Without it they reach all but the metadata services of clouds, and only administrators may define webhooks.',
   },
+  'links.max_per_vhost': {
+    type: 'integer',
+    default: 5000,
+    min: 0,
+    max: 1000000000,
+    doc: 'How many shovels, bridges, upstreams and other runtime parameters a virtual host may have together, and how many federation links run in it. Each exchange or queue has one such link for each of its upstreams.',
+  },
   'log.audit.file': {
     type: 'string',
     default: '',

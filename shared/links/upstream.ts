@@ -34,11 +34,24 @@ export interface UpstreamDefinition {
   readonly keepsQueue: boolean
 }
 
+// Each of the thousands of links that an upstream may have keeps its own copy of the URIs.
+const urisMax = 16
+const uriCharactersMax = 16_384
+
+function readUpstreamUris(keys: Keys): LinkUri[] {
+  const texts = keys.texts('uri')
+  if (texts.length <= urisMax && texts.join('').length <= uriCharactersMax)
+    return readUris(keys, 'uri')
+  throw new DefinitionError(
+    `uri may have at most ${urisMax} URIs, with ${uriCharactersMax} characters in all`,
+  )
+}
+
 /** Throws DefinitionError. */
 export function readUpstream(json: unknown): UpstreamDefinition {
   const keys = new Keys(json)
   const upstream: UpstreamDefinition = {
-    uris: readUris(keys, 'uri'),
+    uris: readUpstreamUris(keys),
     prefetch: keys.integer('prefetch-count', 0, prefetchMax) ?? defaultPrefetch,
     reconnectDelayMs: readReconnectDelay(keys),
     ackMode: readAckMode(keys),

@@ -72,8 +72,12 @@ const queryRules: readonly (readonly [name: string, pattern: RegExp, expected: s
   ['sasl', /^(plain|external|anon|none)$/, 'plain, external, anon or none'],
 ]
 
+const queryParametersMax = 32
+
 function readQuery(text: string, key: string): URLSearchParams {
   const query = new URLSearchParams(text)
+  if (query.size > queryParametersMax)
+    throw new DefinitionError(`${key} may have at most ${queryParametersMax} query parameters`)
   for (const [name, pattern, expected] of queryRules) {
     if (query.getAll(name).every((value) => pattern.test(value))) continue
     throw new DefinitionError(`${key}: the query parameter ${name} must be ${expected}`)

@@ -78,7 +78,7 @@ const keys: Readonly<Record<string, PolicyKey>> = {
   'message-deduplication': key(isBool, 'a valid message-deduplication value'),
 }
 
-const federationKeys = [
+export const federationKeys: readonly string[] = [
   'federation-upstream',
   'federation-upstream-set',
   'federation-upstream-pattern',

@@ -178,6 +178,41 @@ const stompTransactions: Attack = async (target) => {
   return '50 STOMP connections with an open transaction of 60 MiB each'
 }
 
+/** Sets parameters until one is refused, and returns how many there are then. */
+async function setParameters(
+  { api }: Target,
+  path: string,
+  value: unknown,
+  most: number,
+): Promise<number> {
+  let count = 0
+  while (count < most && (await api.put(`${path}${count}`, { value })).status === 201) count++
+  return count
+}
+
+const nowhere = 'amqp://127.0.0.1:1'
+
+const federationLinks: Attack = async (target) => {
+  const query = times(32, (i) => `${i}=${'%20'.repeat(9)}`).join('&')
+  const uri = times(16, () => `${nowhere}?${query}`)
+  const count = await setParameters(target, '/parameters/federation-upstream/%2F/', { uri }, 1000)
+  await sendAsUser(target, fanOut('a', 3000))
+  const definition = { 'federation-upstream-set': 'all' }
+  await target.api.put('/policies/%2F/all', { pattern: '', definition })
+  return `3000 queues are federated from ${count} upstreams with the largest URIs`
+}
+
+const shovels: Attack = async (target) => {
+  const value = { 'src-uri': 'amqp://', 'src-queue': 'q', 'dest-uri': nowhere }
+  return `${await setParameters(target, '/parameters/shovel/%2F/', value, 100_000)} shovels that cannot connect`
+}
+
+const largeParameters: Attack = async (target) => {
+  const value = times(120_000, (i) => ({ upstream: `${i}` }))
+  const count = await setParameters(target, '/parameters/federation-upstream-set/%2F/', value, 1000)
+  return `${count} sets of 120,000 upstreams`
+}
+
 export const exhaustingAttacks: Readonly<Record<string, Attack>> = {
   'small-publishes': publishers(1),
   'large-publishes': publishers(MIB),
@@ -196,4 +231,7 @@ export const exhaustingAttacks: Readonly<Record<string, Attack>> = {
   'stream-subscriptions': streamSubscriptions,
   'stomp-subscriptions': stompSubscriptions,
   'stomp-transactions': stompTransactions,
+  'federation-links': federationLinks,
+  shovels,
+  parameters: largeParameters,
 }

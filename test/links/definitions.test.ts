@@ -38,6 +38,16 @@ it.each([
   expect(problem).not.toContain('s3cret')
 })
 
+it.each([
+  [Array.from({ length: 17 }, () => 'amqp://h'), 'at most 16 URIs'],
+  [`amqp://u:${'p'.repeat(20_000)}@h`, '16384 characters'],
+  [`amqp://h?${'a&'.repeat(33)}`, 'at most 32 query parameters'],
+])('refuses URIs that would be too large for thousands of federation links (%#)', (uri, text) => {
+  expect(checkLinkParameter('federation-upstream', { uri }, '/').problem).toContain(text)
+  const set = [{ upstream: 'hub', uri }]
+  expect(checkLinkParameter('federation-upstream-set', set, '/').problem).toContain(text)
+})
+
 it('takes the keys of earlier versions of RabbitMQ', () => {
   const old = { 'prefetch-count': 7, 'delete-after': 3, 'add-forward-headers': true }
   expect(readShovel({ ...shovel, ...old })).toMatchObject({

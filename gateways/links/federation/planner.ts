@@ -1,10 +1,9 @@
 // Which federation links are defined: one for each upstream that the policy of an exchange or queue names.
 
 import type { SetMember } from '../../../shared/links/upstream.ts'
-import { membersOf, readUpstream } from '../../../shared/links/upstream.ts'
+import { readUpstream } from '../../../shared/links/upstream.ts'
 import type { JsonObject } from '../../../shared/message/json-table.ts'
 import { fieldOf } from '../../../shared/message/value.ts'
-import { compilePattern } from '../../../shared/topology/name-matcher.ts'
 import type { Policy } from '../../../shared/topology/policies.ts'
 import type { RouteTarget, VhostRecord } from '../../../shared/topology/records.ts'
 import type { Topology } from '../../../shared/topology/topology.ts'
@@ -17,34 +16,50 @@ import { DemandWatch } from './demand-watch.ts'
 import { exchangeLink } from './exchange-link.ts'
 import { queueLink } from './queue-link.ts'
 import { purposeArgument } from './upstream-resources.ts'
+import { namesUpstreams, UpstreamSearch } from './upstream-search.ts'
 
 export class FederationPlanner implements LinkPlanner {
   private readonly bindings: BindingWatch = new BindingWatch()
   private readonly demand: DemandWatch
   /** The names of all that has links, in any vhost. The deletion of anything else changes no plan. */
   private readonly federated: Set<string> = new Set()
-  /** The policies that name an upstream, with those upstreams. */
-  private readonly policies: Map<Policy | undefined, readonly SetMember[]> = new Map()
+  /** The upstreams of the policies that apply to something. */
+  private readonly upstreams: Map<Policy, readonly SetMember[]> = new Map()
+  private readonly linksMax: number
 
   constructor(host: LinkHost) {
     this.demand = new DemandWatch(host)
+    this.linksMax = host.settings['links.max_per_vhost']
   }
 
   *plans({ vhosts }: Topology): Iterable<LinkPlan> {
     this.federated.clear()
-    this.policies.clear()
+    this.upstreams.clear()
     for (const vhost of vhosts.values()) {
-      const before = this.policies.size
-      for (const policy of vhost.policies.list()) {
-        const members = upstreamsOf(vhost, policy)
-        if (members.length > 0) this.policies.set(policy, members)
+      if (vhost.policies.list().some(namesUpstreams)) yield* this.plansIn(vhost)
+    }
+  }
+
+  /** The oldest exchanges and queues come first, so that a new one never takes the place of their links. */
+  private *plansIn(vhost: VhostRecord): Iterable<LinkPlan> {
+    const resources = [...vhost.exchanges.values(), ...vhost.queues.values()].filter(isFederated)
+    const search = new UpstreamSearch(vhost)
+    let count = 0
+    for (const resource of resources.sort((a, b) => a.id - b.id)) {
+      const policy = resource.policy as Policy
+      const members = this.upstreams.get(policy) ?? search.upstreamsOf(policy)
+      if (members?.length !== 0) this.federated.add(resource.name)
+      if (members === undefined) {
+        const reason = `finding the upstreams of policy '${policy.name}' and of those before it takes too long`
+        return yield this.lastPlan(resource, { name: '', overrides: {} }, reason)
       }
-      if (this.policies.size === before) continue
-      for (const resource of [...vhost.exchanges.values(), ...vhost.queues.values()]) {
-        const members = this.policies.get(resource.policy)
-        if (members === undefined || !canBeFederated(resource)) continue
-        this.federated.add(resource.name)
-        for (const member of members) yield this.planOf(resource, member)
+      this.upstreams.set(policy, members)
+      for (const member of members) {
+        if (++count > this.linksMax) {
+          const reason = `the vhost has the ${this.linksMax} federation links that links.max_per_vhost allows`
+          return yield this.lastPlan(resource, member, reason)
+        }
+        yield this.planOf(resource, member)
       }
     }
   }
@@ -57,9 +72,16 @@ export class FederationPlanner implements LinkPlanner {
       return this.federated.has(change.name)
     } else if (change.change === 'queueDeclared' || change.change === 'exchangeDeclared') {
       const kind = change.change === 'queueDeclared' ? 'queues' : 'exchanges'
-      return this.policies.has(vhostsById.get(change.vhost)?.[kind].get(change.name)?.policy)
+      const declared = vhostsById.get(change.vhost)?.[kind].get(change.name)
+      if (declared === undefined || !isFederated(declared)) return false
+      return this.upstreams.get(declared.policy as Policy)?.length !== 0
     }
     return change.change === 'policySet' || change.change === 'policyCleared'
+  }
+
+  private lastPlan(resource: RouteTarget, member: SetMember, reason: string): LinkPlan {
+    const limitReached = `${reason}, so this link and the later ones do not run`
+    return { ...this.planOf(resource, member), limitReached }
   }
 
   private planOf(resource: RouteTarget, { name: upstream, overrides }: SetMember): LinkPlan {
@@ -83,23 +105,8 @@ export class FederationPlanner implements LinkPlanner {
 }
 
 /** What federation itself has declared is never federated, or a policy for all names would not end. */
-function canBeFederated(resource: RouteTarget): boolean {
+function isFederated(resource: RouteTarget): boolean {
+  if (resource.policy === undefined || !namesUpstreams(resource.policy)) return false
   if (fieldOf(resource.arguments, purposeArgument) !== undefined) return false
   return resource.kind === 'exchange' ? !resource.internal : resource.type !== 'stream'
-}
-
-function upstreamsOf({ parameters }: VhostRecord, { definition }: Policy): SetMember[] {
-  const names = [...(parameters.get('federation-upstream')?.keys() ?? [])]
-  const set = definition['federation-upstream-set']
-  if (typeof set === 'string' && set !== 'all') {
-    const members = membersOf(parameters.get('federation-upstream-set')?.get(set)) ?? []
-    return members.filter(({ name }) => names.includes(name))
-  }
-  const pattern = definition['federation-upstream-pattern']
-  const matcher = typeof pattern === 'string' ? compilePattern(pattern) : undefined
-  const isNamed = (name: string): boolean =>
-    matcher !== undefined && 'test' in matcher
-      ? matcher.test(name)
-      : set === 'all' || name === definition['federation-upstream']
-  return names.filter(isNamed).map((name) => ({ name, overrides: {} }))
 }

@@ -17,6 +17,8 @@ export interface LinkPlan {
   readonly identity: JsonObject
   /** JSON. When it changes, the link is replaced. */
   readonly definition: unknown
+  /** Why this link does not run, nor the later ones of its kind and vhost, which have no plans. */
+  readonly limitReached?: string
   /** Throws if the definition is wrong. */
   createTask(): LinkTask
 }
@@ -68,7 +70,8 @@ export class Link {
     this.plan = plan
     this.since = host.wall()
     try {
-      this.task = plan.createTask()
+      if (plan.limitReached === undefined) this.task = plan.createTask()
+      else this.onFailure(plan.limitReached)
     } catch (error) {
       this.onFailure(`its definition is invalid: ${messageOf(error)}`)
     }
@@ -82,6 +85,7 @@ export class Link {
   adopt(plan: LinkPlan): boolean {
     const isSame = this.state === 'finished' ? Object.is : isDeepStrictEqual
     if (!isSame(plan.definition, this.plan.definition)) return false
+    if (plan.limitReached !== this.plan.limitReached) return false
     this.plan = plan
     return true
   }

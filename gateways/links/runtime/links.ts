@@ -105,15 +105,19 @@ export class Links {
     this.timer = undefined
     if (this.isStopped || !this.mirror.isWhole) return
     const plans = new Map<string, LinkPlan>()
+    const limited = new Set<string>()
     for (const planner of this.planners) {
       for (const plan of planner.plans(this.mirror.topology)) {
         plans.set(JSON.stringify([plan.kind, plan.vhost, plan.identity]), plan)
+        if (plan.limitReached !== undefined) limited.add(groupOf(plan))
       }
     }
     for (const [key, link] of this.running) {
       const plan = plans.get(key)
-      if (plan === undefined) this.close(key, link, 'removed')
-      else if (!this.runsHere(key, plan) || !link.adopt(plan)) this.close(key, link, 'stopped')
+      // A link that a limit has left out may still be defined, so the messages that wait for it have to stay.
+      if (plan === undefined && !limited.has(groupOf(link.plan))) this.close(key, link, 'removed')
+      else if (plan === undefined || !this.runsHere(key, plan) || !link.adopt(plan))
+        this.close(key, link, 'stopped')
     }
     for (const [key, plan] of plans) {
       if (this.running.has(key) || !this.runsHere(key, plan)) continue
@@ -145,4 +149,8 @@ export class Links {
     links.find(({ id }) => id === restart)?.restart()
     return links.map((link) => link.status())
   }
+}
+
+function groupOf({ kind, vhost }: LinkPlan): string {
+  return JSON.stringify([kind, vhost])
 }
