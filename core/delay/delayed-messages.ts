@@ -306,8 +306,10 @@ export class DelayedMessages implements MessageTarget, BacklogOwner, TimerOwner 
   /** A message that was taken has reached its targets. */
   end(row: number, position: number): void {
     const { context, log } = this
-    if (log !== undefined && !this.deleted && this.isLogged(row))
+    if (log !== undefined && !this.deleted && this.isLogged(row)) {
+      context.log.noteMove(log, position)
       context.log.settle(log, position, 1)
+    }
     context.messages.release(row)
     this.pace.onProgress()
   }

@@ -9,7 +9,7 @@ import { entryWords, extentsMax, extentWords } from '../../shared/bus/wire.ts'
 import type { Destinations } from '../state/destinations.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import type { CountedAnswers } from './counted-answers.ts'
-import { needsParts, partsByAnswer, partsOf } from './destinations.ts'
+import { isLogged, needsParts, partsByAnswer, partsOf } from './destinations.ts'
 import type { Dispatcher } from './dispatch.ts'
 
 interface SplitMessage {
@@ -44,6 +44,7 @@ export class SplittingDispatcher {
   /** As `Dispatcher.hasRoom`, for the message at the beginning of `words`. */
   hasRoom(to: Destinations, words: Int32Array, flags: number, moreExtents: number): boolean {
     if (this.split !== undefined) return false
+    if (isLogged(to, flags) && this.state.log.holdsBackCopies()) return false
     return needsParts(to) || this.dispatcher.hasRoom(to, words, 0, flags, moreExtents)
   }
 

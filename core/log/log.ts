@@ -120,6 +120,11 @@ export interface Log {
    */
   hasRoom(extents: number, queues: number): boolean
   /**
+   * Whether the messages that the broker sends by itself, such as dead letters, have to wait since the disk refuses.
+   * No alarm stops them, so they would use up the room that clients need. The doorbell is rung as for `hasRoom`.
+   */
+  holdsBackCopies(): boolean
+  /**
    * Logs that a message was added to a durable queue at `position`. `expiry` is the wall-clock time
    * at which it expires, 0: never. Returns the log position at which it is safe.
    */
@@ -141,6 +146,8 @@ export interface Log {
    * be empty.
    */
   settle(log: QueueLog, from: number, count: number): void
+  /** The message at `position` is about to be settled since it has moved on, so its file must outlast that record. */
+  noteMove(log: QueueLog, position: number): void
   /**
    * Logs the delivery history of a message (core/log/delivery-history.ts), which is kept until the
    * message is settled.
@@ -275,6 +282,12 @@ export class MemoryLog implements Log {
   hasRoom(_extents: number, _queues: number): boolean {
     return true
   }
+
+  holdsBackCopies(): boolean {
+    return false
+  }
+
+  noteMove(): void {}
 
   beginFanOut(): void {}
 

@@ -274,7 +274,8 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
     const { table } = this
     const extents = table.extentsOf(row)
     const count = extents === undefined ? 0 : extents.length / extentWords
-    if (this.log !== undefined && !this.context.log.hasRoom(count, 1)) return false
+    const { log } = this.context
+    if (this.log !== undefined && (log.holdsBackCopies() || !log.hasRoom(count, 1))) return false
     table.hold(row)
     this.bytes += table.bodySize[row] as number
     const next = this.ready.push(row, levelOf(position))
@@ -523,6 +524,8 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
     if (this.deleted) this.table.release(row)
     else {
       this.levels.at(position)?.forget(position)
+      const log = position === nowhere ? undefined : this.levels.logOf(position)
+      if (log !== undefined) this.context.log.noteMove(log, position)
       this.bytes += this.table.bodySize[row] as number
       this.drop(row, position)
     }

@@ -14,12 +14,13 @@ import type { Disk } from './files/disk.ts'
 import { batchRemovals } from './files/disk.ts'
 import { asideFolder, segmentFolder, walFolder } from './files/layout.ts'
 import { EntryKeeper, keepNothing } from './format/entry-keeper.ts'
+import { settledMarkSuffix } from './format/wal-format.ts'
 import { queueOfKey } from './format/wal-queue.ts'
 import type { RecoveryPlace, WalEnd } from './recovery/recovery.ts'
 import { WalRecovery } from './recovery/recovery.ts'
 import { Replay } from './recovery/replay.ts'
 import type { ReplayQueue } from './recovery/replay-queue.ts'
-import { isUnfinished, missingSegments } from './recovery/segment-state.ts'
+import { isUnfinished, missingSegments, needlesslyMarked } from './recovery/segment-state.ts'
 import type { OnExpiries, SegmentListing, StoredSegment } from './segments/segment-reader.ts'
 import { listSegments, salvageSegment } from './segments/segment-reader.ts'
 import { ShardStreams } from './streams/shard-streams.ts'
@@ -129,9 +130,8 @@ export class ShardStore implements ShardStorage {
     const ids = [...log.queues.keys(), ...(unloaded?.durableIds() ?? [])]
     const keeper = new EntryKeeper(memory.arena, memory.slabs, memory.messages)
     const replay = new Replay(keeper, ids)
-    const { segments, broken } = this.listSegments(ids, (times, queue) =>
-      replay.addExpiries(queue, times),
-    )
+    const listing = this.listSegments(ids, (times, queue) => replay.addExpiries(queue, times))
+    const { segments } = listing
     for (const { runs } of segments) for (const run of runs) replay.addStored(run)
     const end = new WalRecovery(this.place(asideFolder(folder)), replay).run()
     for (const key of replay.queues.keys()) {
@@ -153,7 +153,9 @@ export class ShardStore implements ShardStorage {
     }
     // The next generation that is retired must not get the number of an existing segment.
     log.start({ ...end, generation: Math.max(end.generation, last + 2) }, replay.isTracked)
-    for (const name of missingSegments({ segments, broken }, replay)) {
+    for (const name of needlesslyMarked(listing, replay))
+      disk.remove(join(segmentFolder(folder), name + settledMarkSuffix))
+    for (const name of missingSegments(listing, replay)) {
       this.parts.onReport('error', 'a segment is missing: its messages are lost', {
         code: 'data_missing',
         name,
@@ -179,8 +181,9 @@ export class ShardStore implements ShardStorage {
    */
   private listSegments(ids: readonly number[], onExpiries: OnExpiries): SegmentListing {
     const { disk, folder, salt, onReport } = this.parts
-    const { segments, broken } = listSegments(disk, segmentFolder(folder), salt, onExpiries)
-    if (broken.length === 0) return { segments, broken }
+    const listing = listSegments(disk, segmentFolder(folder), salt, onExpiries)
+    const { segments, broken } = listing
+    if (broken.length === 0) return listing
     // A segment without a valid footer is either unfinished or damaged. The log tells which, so
     // read it first.
     const replay = new Replay(keepNothing, ids)
@@ -211,7 +214,7 @@ export class ShardStore implements ShardStorage {
       })
       all.push(salvaged)
     }
-    return { segments: all.sort(byAge), broken }
+    return { ...listing, segments: all.sort(byAge) }
   }
 
   /**

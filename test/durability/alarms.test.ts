@@ -1,7 +1,7 @@
 // Alarms that come and go while clients are connected: publishers are blocked, consumers go on,
 // publishers are unblocked.
 
-import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -140,8 +140,8 @@ describe('disk alarm', () => {
   let broker: Broker
   let clients: Clients
 
-  /** What the disk is like from now on. */
-  function disk(how: 'roomy' | 'low' | 'refusing'): void {
+  /** What the disk is like from now on (see small-disk.js). */
+  function disk(how: string): void {
     writeFileSync(`${state}.new`, how)
     renameSync(`${state}.new`, state)
   }
@@ -151,6 +151,7 @@ describe('disk alarm', () => {
     const preload = pathToFileURL(join(import.meta.dirname, 'small-disk.js'))
     broker = await startWarren({
       settings: ['disk_free_limit.absolute=100MB', 'shards=1'],
+      dataDir: join(folder, 'data'),
       env: { NODE_OPTIONS: `--import ${preload.href}`, WARREN_SMALL_DISK: state },
     })
     clients = new Clients(broker)
@@ -210,4 +211,37 @@ describe('disk alarm', () => {
     const consumer = await consume(await clients.channel(), queue)
     expect(await consumer.bodies(3)).toEqual(['before', 'during', 'blocked'])
   }, 300_000)
+
+  test.each([
+    ['classic', 'segments', 'purgeQueue'],
+    ['stream', 'streams', 'deleteQueue'],
+  ] as const)(
+    'a client can log in and make room on a full disk (%s)',
+    async (type, files, remove) => {
+      const { channel } = await publisher(clients)
+      const [backlog, later] = [clients.name('backlog'), clients.name('later')]
+      await channel.assertQueue(backlog, { arguments: { 'x-queue-type': type } })
+      await channel.assertQueue(later)
+      const body = Buffer.alloc(12_000_000)
+      for (let i = 0; i < 8; i++) channel.sendToQueue(backlog, body, { persistent: true })
+      await channel.waitForConfirms()
+      const path = join(folder, 'data', 'shard-0', files)
+      // A segment is finished when the next one is there.
+      const least = type === 'stream' ? 1 : 2
+      await eventually('the backlog has files', () => readdirSync(path).length >= least)
+      disk(join(path, readdirSync(path).sort()[0] as string))
+      // Each connection may send one message in spite of the alarm. Together, they are more than the log usually takes.
+      const publishers = await Promise.all(Array.from({ length: 5 }, () => publisher(clients)))
+      for (const each of publishers) each.channel.sendToQueue(later, body, { persistent: true })
+      const operator = await clients.channel(await clients.connect())
+      const waiting = async () => (await operator.checkQueue(later)).messageCount
+      await expect.poll(waiting).toBe(publishers.length)
+      await (await clients.channel(await clients.connect()))[remove](backlog)
+      await Promise.all(publishers.map((each) => each.channel.waitForConfirms()))
+      await eventually(
+        'the alarm has ended',
+        () => !/disk alarm:(?!.*disk alarm cleared)/s.test(broker.process?.output() ?? ''),
+      )
+    },
+  )
 })

@@ -1,9 +1,10 @@
 // Preloaded into a broker (node --import): the disk is as the file WARREN_SMALL_DISK says: 'roomy'
-// (what it is), 'low' (1 MB is free), or 'refusing' (the files of shards take no writes, as beyond a
-// quota, which does not show in what is free).
+// (what it is), 'low' (1 MB is free), 'refusing' (the files of shards take no writes, as beyond a
+// quota, which does not show in what is free), or a path (they take none until that is removed).
 
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
+import { isAbsolute } from 'node:path'
 
 const state = process.env.WARREN_SMALL_DISK
 const real = { ...fs, statfs: fs.promises.statfs }
@@ -11,6 +12,10 @@ const shardFiles = new Set()
 
 function how() {
   return real.readFileSync(state, 'utf8')
+}
+
+function isRefusing(mode) {
+  return mode === 'refusing' || (isAbsolute(mode) && real.existsSync(mode))
 }
 
 function refuse() {
@@ -30,7 +35,7 @@ function openSync(path, flags, mode) {
 }
 
 function writeSync(fd, ...rest) {
-  if (shardFiles.has(fd) && how() === 'refusing') refuse()
+  if (shardFiles.has(fd) && isRefusing(how())) refuse()
   return real.writeSync(fd, ...rest)
 }
 

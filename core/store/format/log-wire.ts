@@ -88,14 +88,25 @@ export const LogRequest = {
    */
   read: 1,
   /**
-   * The segment is not needed any more. [1] generation [2] number [3] 1: it is damaged, keep it
-   * aside
+   * The segment is not needed any more. [1] generation [2] number [3] a SegmentDrop
    */
   drop: 2,
   /**
    * Little in the segment is alive: it may be rewritten without the rest. [1] generation [2] number
    */
   compact: 3,
+  /** [1..] a copy of a StreamRecord `open` or `deleted`, which is behind a commit that fails */
+  streamRecord: 4,
+} as const
+
+export const SegmentDrop = {
+  remove: 0,
+  /** It is damaged, so it is kept in another folder. */
+  aside: 1,
+  /** The log still says that it is needed, so a mark takes its place (see early-removals.ts). */
+  early: 2,
+  /** The log no longer needs a segment that was removed early, so its mark can go too. */
+  withMark: 3,
 } as const
 
 /** Log thread -> shard. */

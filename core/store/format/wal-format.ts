@@ -207,6 +207,9 @@ export function segmentName(generation: number, number: number): string {
   return `${String(generation).padStart(10, '0')}-${number}.seg`
 }
 
+/** An empty file with this after the name of a segment says that it was removed since all in it was settled. */
+export const settledMarkSuffix = '.settled'
+
 /** The reverse of `segmentName`. */
 export function segmentId(name: string): { generation: number; number: number } | undefined {
   const found = /^(\d{10})-(\d+)\.seg$/.exec(name)

@@ -74,6 +74,9 @@ export class WalQueue implements QueueLog {
   deleted: boolean
   /** Messages below this position may have been delivered at a time when the log did not track that. */
   trackedFrom: number
+  /** Until the log is committed up to `movedAt`, messages below `movedTo` may have no durable copy elsewhere. */
+  movedAt = 0
+  movedTo = 0
 
   constructor(queue: number, owner: BacklogOwner, level: number) {
     this.queue = queue

@@ -169,15 +169,22 @@ export class Replay {
     }
   }
 
+  /** The segment of a message may have been removed early. A new message at its position would get its history. */
+  private queueWith(id: number, position: number): ReplayQueue | undefined {
+    const queue = this.queueAt(id, position)
+    if (queue !== undefined) queue.next = Math.max(queue.next, position + 1)
+    return queue
+  }
+
   private mark(words: Int32Array, w: number): void {
     const position = joinWords(words[w + 2] as number, words[w + 3] as number)
     const word = words[w + 4] as number
-    this.queueAt(words[w + 1] as number, position)?.history.set(position, word)
+    this.queueWith(words[w + 1] as number, position)?.history.set(position, word)
   }
 
   private annotate(words: Int32Array, w: number): void {
     const position = joinWords(words[w + 2] as number, words[w + 3] as number)
-    this.queueAt(words[w + 1] as number, position)?.annotations.set(
+    this.queueWith(words[w + 1] as number, position)?.annotations.set(
       position,
       annotationAt(words, w),
     )

@@ -26,8 +26,19 @@ export function isUnfinished(
   return generation >= end.firstGeneration || replay.segmentGenerations.has(generation)
 }
 
-/** Names of segments that the log says are needed, and that are not in the folder. */
-export function missingSegments({ segments, broken }: SegmentListing, replay: Replay): string[] {
+/** Names of segments that the log says are needed, and that are not in the folder for no known reason. */
+export function missingSegments(listing: SegmentListing, replay: Replay): string[] {
+  const settled = new Set(listing.settled)
+  return absentSegments(listing, replay).filter((name) => !settled.has(name))
+}
+
+/** Names of the segments whose marks have nothing to explain any more. */
+export function needlesslyMarked(listing: SegmentListing, replay: Replay): string[] {
+  const absent = new Set(absentSegments(listing, replay))
+  return listing.settled.filter((name) => !absent.has(name))
+}
+
+function absentSegments({ segments, broken }: SegmentListing, replay: Replay): string[] {
   const there = new Set(
     [...segments, ...broken].map(({ generation, number }) => segmentName(generation, number)),
   )

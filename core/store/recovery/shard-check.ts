@@ -37,7 +37,7 @@ export function checkShard(
   }
   const listing: SegmentListing = existsSync(segmentFolder(folder))
     ? listSegments(disk, segmentFolder(folder), salt)
-    : { segments: [], broken: [] }
+    : { segments: [], broken: [], settled: [] }
   const replay = new Replay(keepNothing, queues.keys())
   for (const { runs } of listing.segments) {
     for (const run of runs) replay.addStored(run)

@@ -2,7 +2,7 @@
 // read, so this is fast however large they are. A segment without a valid footer can be read block
 // by block.
 
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { joinWords } from '../../../shared/bytes/words.ts'
 import type { Disk } from '../files/disk.ts'
@@ -18,6 +18,7 @@ import {
   paddedSize,
   segmentBlockBytes,
   segmentId,
+  settledMarkSuffix,
   shortRunWords,
   targetCountOf,
   targetWordsOf,
@@ -50,6 +51,8 @@ export interface SegmentListing {
   readonly segments: readonly StoredSegment[]
   /** Files whose footer or index is missing or damaged. */
   readonly broken: readonly BrokenSegment[]
+  /** The names of the segments that have a mark (see `settledMarkSuffix`). */
+  readonly settled: readonly string[]
 }
 
 export interface BrokenSegment {
@@ -67,7 +70,8 @@ export function listSegments(
 ): SegmentListing {
   const segments: StoredSegment[] = []
   const broken: BrokenSegment[] = []
-  for (const name of disk.list(folder).sort(byNumbers)) {
+  const names = disk.list(folder)
+  for (const name of names.filter((name) => segmentId(name) !== undefined).sort(byNumbers)) {
     const id = segmentId(name)
     if (id === undefined) continue
     const path = join(folder, name)
@@ -76,7 +80,8 @@ export function listSegments(
     else segments.push({ ...id, path, size: found.size, runs: found.runs })
     if (onExpiries !== undefined) found?.expiries.forEach(onExpiries)
   }
-  return { segments, broken }
+  const marks = names.filter((name) => name.endsWith(settledMarkSuffix))
+  return { segments, broken, settled: marks.map((name) => basename(name, settledMarkSuffix)) }
 }
 
 function byNumbers(a: string, b: string): number {

@@ -14,17 +14,18 @@ import { levelOf } from '../../log/log.ts'
 import type { MessageTable } from '../../message/message-table.ts'
 import type { ReadSlabs } from '../../message/read-slabs.ts'
 import {
-  dropRequestWords,
   LogReply,
   LogRequest,
   ReadFailure,
   readRequestWords,
+  SegmentDrop,
 } from '../format/log-wire.ts'
 import { RunIndex } from '../format/run-index.ts'
 import { segmentBlockBytes } from '../format/wal-format.ts'
 import type { StoredRun } from '../format/wal-queue.ts'
 import { levelKey, WalQueue } from '../format/wal-queue.ts'
 import { ChunkReader } from './chunk-reader.ts'
+import { requestDrop } from './segment-drops.ts'
 import { readFactorMax } from './segment-layout.ts'
 import { SingleReads } from './single-reads.ts'
 import type { Segment } from './sparse-segments.ts'
@@ -133,6 +134,7 @@ export class Segments {
       firstAlive: 0,
       deadAt: 0,
       damaged: false,
+      isRemoved: false,
     })
     this.bytes += size
   }
@@ -245,17 +247,8 @@ export class Segments {
         segment.deadAt = this.parts.onDead(segment.generation, segment.number)
       }
       const done = segment.deadAt !== 0 && segment.deadAt <= committed
-      if (!done || !requests.hasRoom(dropRequestWords)) {
-        this.segments[kept++] = segment
-        continue
-      }
-      const index = requests.reserve(dropRequestWords)
-      requests.words[index] = (dropRequestWords << 8) | LogRequest.drop
-      requests.words[index + 1] = segment.generation
-      requests.words[index + 2] = segment.number
-      requests.words[index + 3] = segment.damaged ? 1 : 0
-      requests.commit(dropRequestWords)
-      this.bytes -= segment.size
+      if (done && requestDrop(requests, segment, finalDrop(segment))) this.bytes -= segment.size
+      else this.segments[kept++] = segment
     }
     this.segments.length = kept
     this.send()
@@ -416,6 +409,11 @@ export class Segments {
   private send(): void {
     if (this.parts.requests.publish()) this.parts.bell.ring()
   }
+}
+
+function finalDrop({ damaged, isRemoved }: Segment): number {
+  if (isRemoved) return SegmentDrop.withMark
+  return damaged ? SegmentDrop.aside : SegmentDrop.remove
 }
 
 /** Moves a run to the message at `position`, as far as its index knows the way. */

@@ -28,6 +28,8 @@ export interface Segment extends RunSegment {
    * needed.
    */
   deadAt: number
+  /** The log thread was asked to remove it before the log could say so. */
+  isRemoved: boolean
 }
 
 /**

@@ -167,6 +167,15 @@ export class StreamWriters {
     this.dirty = []
   }
 
+  /** Deletes a stream or changes its limits between two commits, ahead of the records that it still has. */
+  takeEarly(words: Int32Array, i: number): void {
+    try {
+      if (this.streams.has(words[i + 1] as number)) this.take(words, i, words[i] as number)
+    } catch {
+      // The next start removes the files of streams that are gone.
+    }
+  }
+
   /** Deletes all segments that are beyond the limits of their stream. */
   retain(): void {
     while (this.retainSome());

@@ -16,11 +16,14 @@ import {
   ReadFailure,
   readReplyWords,
   retiredReplyWords,
+  SegmentDrop,
   segmentReplyWords,
 } from '../format/log-wire.ts'
 import { runWords, segmentName, walFileName } from '../format/wal-format.ts'
 import type { FinishedSegment, StoreFolders } from '../segments/log-compaction.ts'
 import { LogCompaction } from '../segments/log-compaction.ts'
+import { dropSegment } from '../segments/segment-drops.ts'
+import type { StreamWriters } from '../streams/stream-writers.ts'
 import type { WalFiles } from './wal-files.ts'
 
 /** Bytes of old files that are processed between two commits. It takes about a millisecond. */
@@ -120,9 +123,9 @@ export class LogBackground {
     this.waiting = { generation, dead, empty: empty && (this.waiting?.empty ?? true) }
   }
 
-  /** Handles the requests of the shard. True if there was anything to do. */
-  serve(): boolean {
-    const { requests } = this.parts
+  /** Handles the requests of the shard. It gets `streams` only if a commit has just failed. True if there were any. */
+  serve(streams?: StreamWriters): boolean {
+    const { disk, requests } = this.parts
     if (!requests.look()) return this.send()
     const { words } = requests
     let drops = 0
@@ -131,7 +134,9 @@ export class LogBackground {
       if (type === LogRequest.read) this.read(words, i)
       else if (type === LogRequest.compact) {
         this.sparse.push({ generation: words[i + 1] as number, number: words[i + 2] as number })
-      } else this.drop(words[i + 1] as number, words[i + 2] as number, words[i + 3] === 1)
+      } else if (type === LogRequest.drop) {
+        this.drop(words[i + 1] as number, words[i + 2] as number, words[i + 3] as number)
+      } else if (disk.keepsOrder !== true) streams?.takeEarly(words, i + 1)
       if (type === LogRequest.drop && ++drops === dropsPerTurn) break
     }
     requests.release()
@@ -292,17 +297,14 @@ export class LogBackground {
     this.outbox.push((readReplyWords << 8) | LogReply.read, words[i + 1] as number, size)
   }
 
-  /** Removes a segment; a damaged one is moved aside. */
-  private drop(generation: number, number: number, damaged: boolean): void {
+  /** `how` is a SegmentDrop. In a cluster, a removal could not overtake the writes that fail. */
+  private drop(generation: number, number: number, how: number): void {
     const { disk, folders } = this.parts
+    if (how === SegmentDrop.early && disk.keepsOrder === true) return
     const name = segmentName(generation, number)
-    const path = join(folders.segments, name)
     this.close(name)
     try {
-      if (damaged) {
-        disk.makeFolder(folders.aside)
-        disk.rename(path, join(folders.aside, name))
-      } else disk.remove(path)
+      dropSegment(disk, folders, name, how)
     } catch {
       // The file stays. The next start finds again that nothing in it is needed.
     }

@@ -168,7 +168,7 @@ export class LogThread {
       }
     } catch (error) {
       this.recoverFrom(error)
-      background.serve()
+      background.serve(streams)
       // On a full disk, retention may free the space that the commit needs.
       if (this.wal !== undefined) streams.retain()
       streams.announce()

@@ -26,9 +26,14 @@ export class RingOverflow {
     const { ring, words } = this
     words.push((size << 8) | (record[0] as number))
     for (let i = 1; i < size; i++) words.push(record[i] as number)
-    this.end = ring.totalAfter(this.isEmpty ? ring.total : this.end, size)
+    this.end = ring.totalAfter(this.position(), size)
     this.isEmpty = false
     return this.end
+  }
+
+  /** The log position behind the last record, be it here or in the ring. */
+  position(): number {
+    return this.isEmpty ? this.ring.total : this.end
   }
 
   /** Moves as many records to the ring as fit. Returns whether any did. */

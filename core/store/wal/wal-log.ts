@@ -44,6 +44,7 @@ import { levelKey, WalQueue } from '../format/wal-queue.ts'
 import { Segments } from '../segments/segments.ts'
 import type { ShardStreams, StreamAppender } from '../streams/shard-streams.ts'
 import { Checkpoint } from './checkpoint.ts'
+import { EarlyRemovals } from './early-removals.ts'
 import { RingOverflow } from './ring-overflow.ts'
 
 export interface WalLogParts {
@@ -104,6 +105,7 @@ export class WalLog implements Log, StreamAppender {
   private readonly messages: MessageTable
   private readonly lastReference: Float64Array
   private readonly overflow: RingOverflow
+  private readonly earlyRemovals: EarlyRemovals
   private isInFanOut = false
   private atomicDepth = 0
   /** Segments may still hold records of deleted journals below this position. */
@@ -187,6 +189,7 @@ export class WalLog implements Log, StreamAppender {
     this.collectedAt = 0
     this.flushes = 0
     this.overflow = new RingOverflow(ring)
+    this.earlyRemovals = new EarlyRemovals(parts.requests)
     this.generation = 0
     this.generationSize = 0
     this.generationBytes = parts.generationBytes
@@ -272,8 +275,15 @@ export class WalLog implements Log, StreamAppender {
     // The commit that has woken the shard is otherwise seen only at the end of this turn.
     if (this.unsynced.bytes > unsyncedBytesMax) this.unsynced.release(this.ring.releasedTotal())
     const has = this.drained() && this.unsynced.bytes <= unsyncedBytesMax && this.hasWords(wanted)
-    if (!has) this.refusedRoom = true
-    return has
+    if (has || (this.isFailing() && this.unsynced.bytes <= failingBytesMax)) return true
+    this.refusedRoom = true
+    return false
+  }
+
+  holdsBackCopies(): boolean {
+    const isFailing = this.isFailing()
+    this.refusedRoom ||= isFailing
+    return isFailing
   }
 
   rest(isAwaited: boolean): boolean {
@@ -346,6 +356,7 @@ export class WalLog implements Log, StreamAppender {
   settle(log: QueueLog, from: number, count: number): void {
     const { alive } = log as WalQueue
     this.settles++
+    if (this.atomicDepth > 0) this.noteMove(log, from + count - 1)
     if (count === 1) {
       // A message that is not in the log needs no record that it was settled.
       if (!alive.remove(from)) return
@@ -363,6 +374,12 @@ export class WalLog implements Log, StreamAppender {
       return
     }
     this.openNewSettle(log.queue, from, count)
+  }
+
+  noteMove(log: QueueLog, position: number): void {
+    const queue = log as WalQueue
+    queue.movedTo = Math.max(position + 1, queue.movedAt > this.committedUpTo ? queue.movedTo : 0)
+    queue.movedAt = this.overflow.position() + 1
   }
 
   openStream(queue: number, name: string, settings: StreamSettings, owner: StreamOwner): StreamLog {
@@ -396,6 +413,7 @@ export class WalLog implements Log, StreamAppender {
 
   putRecord(words: readonly number[]): void {
     this.put(words, words.length)
+    this.earlyRemovals.onRecord(words, this.overflow.position(), this.committedUpTo)
   }
 
   logHistory(log: QueueLog, position: number, word: number): void {
@@ -503,9 +521,12 @@ export class WalLog implements Log, StreamAppender {
 
   private collect(): void {
     this.flushes = 0
-    if (this.settles === this.collected && this.committedUpTo === this.collectedAt) return
+    const isFailing = this.isFailing()
+    if (!isFailing && this.settles === this.collected && this.committedUpTo === this.collectedAt)
+      return
     this.collected = this.settles
     this.collectedAt = this.committedUpTo
+    if (isFailing) this.earlyRemovals.request(this.segments.needed(), this.committedUpTo)
     this.segments.collect(this.committedUpTo)
   }
 
@@ -655,5 +676,10 @@ const quietSettlesMax = 200
  * much in a fifth of a second.
  */
 const unsyncedBytesMax: number = 32 * 1024 * 1024
+/**
+ * While the disk refuses, the log takes the messages that were on their way when the alarm began, up to this many bytes.
+ * They would otherwise hold up all that is behind them: logins, acknowledgements, and the purge that makes room.
+ */
+const failingBytesMax: number = 256 * 1024 * 1024
 /** A busy shard looks for segments to delete only once in this many flushes. */
 const flushesPerCollect = 256

@@ -1,0 +1,192 @@
+// A disk that is so full that the log cannot even say which messages are gone.
+
+import { existsSync, readdirSync } from 'node:fs'
+import { afterEach, describe, expect, test } from 'vitest'
+import type { StreamLog } from '../../../core/log/stream-log.ts'
+import type { Disk } from '../../../core/store/files/disk.ts'
+import { nodeDisk } from '../../../core/store/files/disk.ts'
+import { segmentFolder, streamFolder } from '../../../core/store/files/layout.ts'
+import { Outcome } from '../../../shared/bus/wire.ts'
+import type { StoreOptions } from './store-bench.ts'
+import { newFolder, removeFolders, StoreBench } from './store-bench.ts'
+
+afterEach(removeFolders)
+
+const small = { queueMemoryBudget: 0, generationBytes: 64 * 1024 }
+const count = 3000
+const bodyOf = (i: number): string => `${i}`.padStart(100)
+/** One commit takes only a part of so many bytes, so the log thread does not get to the records behind them. */
+const megabyte = 'x'.repeat(2 ** 20)
+
+function fillable(): { disk: Disk; state: { isFull: boolean } } {
+  const state = { isFull: false }
+  const write: Disk['write'] = (...args) => {
+    if (state.isFull) throw Object.assign(new Error('full'), { code: 'ENOSPC' })
+    nodeDisk.write(...args)
+  }
+  return { disk: { ...nodeDisk, write }, state }
+}
+
+/** Queue 1 has a backlog in segments, and the disk refuses a message for queue 2. */
+function withBacklog(options: StoreOptions = {}) {
+  const folder = newFolder()
+  const { disk, state } = fillable()
+  const store = new StoreBench(folder, [1, 2], { ...small, ...options, disk })
+  for (let i = 0; i < count; i++) {
+    store.publish(1, bodyOf(i))
+    if (i % 100 === 99) store.commit()
+  }
+  const files = (suffix: string): number =>
+    readdirSync(segmentFolder(folder)).filter((name) => name.endsWith(suffix)).length
+  expect(files('.seg')).toBeGreaterThan(3)
+  const fill = (): void => {
+    state.isFull = true
+    store.publish(2, 'waits')
+    expect(store.commit()).toBe('failed')
+  }
+  const restart = (): StoreBench => {
+    const next = new StoreBench(folder, [1, 2], { ...small, ...options })
+    expect(next.reports.filter(({ level }) => level === 'error')).toEqual([])
+    return next
+  }
+  return { store, state, files, fill, restart }
+}
+
+/** The shard looks for files to remove when it has nothing else to do, and the next attempt of the log removes them. */
+function retry(store: StoreBench): void {
+  for (let i = 0; i < 2; i++) expect(store.commit()).toBe('failed')
+}
+
+function take(store: StoreBench, messages: number, outcome: number = Outcome.complete): void {
+  for (let i = 0; i < messages; i++) {
+    store.get(1)
+    store.settle(outcome)
+  }
+}
+
+describe('segments', () => {
+  test.each([
+    ['consuming', (store: StoreBench) => take(store, count)],
+    ['a purge', (store: StoreBench) => store.queue(1).purge()],
+    ['a deletion', (store: StoreBench) => store.log.deleteQueue(store.log.queues.get(1) as never)],
+  ])('%s removes them, and nothing is left of them when the disk has room again', (_, remove) => {
+    const { store, state, files, fill, restart } = withBacklog()
+    fill()
+    remove(store)
+    retry(store)
+    expect(files('.seg')).toBe(0)
+    state.isFull = false
+    for (let i = 0; i < 3; i++) store.commit()
+    expect(files('')).toBe(0)
+    const next = restart()
+    expect([next.drain(1), next.drain(2)]).toEqual([[], ['waits']])
+  })
+
+  test('a crash then loses no message that was not settled, and reports no loss', () => {
+    const { store, files, fill, restart } = withBacklog()
+    fill()
+    const before = files('.seg')
+    take(store, count / 2)
+    retry(store)
+    expect(files('.seg')).toBeLessThan(before)
+    const bodies = restart().drain(1)
+    expect(bodies.length).toBeLessThan(count)
+    const unsettled = Array.from({ length: count / 2 }, (_, i) => bodyOf(count / 2 + i))
+    expect(bodies.slice(-unsettled.length)).toEqual(unsettled)
+    restart()
+    expect(files('.settled')).toBe(0)
+  })
+
+  test('they stay while the dead letters of their messages are not durable', () => {
+    const { store, state, files, fill, restart } = withBacklog({
+      settings: { deadLetterExchange: 'x' },
+    })
+    const before = files('.seg')
+    state.isFull = true
+    take(store, count, Outcome.discard)
+    fill()
+    retry(store)
+    expect(files('.seg')).toBe(before)
+    expect(restart().drain(1)).toHaveLength(count)
+  })
+
+  test('they stay if their messages have left together with another change', () => {
+    const { store, files, fill } = withBacklog()
+    const before = files('.seg')
+    fill()
+    store.log.beginAtomic()
+    take(store, count)
+    store.log.endAtomic()
+    retry(store)
+    expect(files('.seg')).toBe(before)
+  })
+
+  test('dead letters that are durable keep no later segment', () => {
+    const { store, files, fill } = withBacklog({ settings: { deadLetterExchange: 'x' } })
+    take(store, 1, Outcome.discard)
+    store.commit()
+    fill()
+    store.queue(1).purge()
+    retry(store)
+    expect(files('.seg')).toBe(0)
+  })
+})
+
+describe('a stream', () => {
+  const settings = {
+    bytesMax: undefined,
+    ageMaxMs: undefined,
+    segmentBytesMax: 1000,
+    filterBytes: 16,
+  }
+
+  function withStream() {
+    const folder = newFolder()
+    const { disk, state } = fillable()
+    const store = new StoreBench(folder, [1], { disk, settings: { segmentBytesMax: 1000 } })
+    store.declareStream(2)
+    for (let i = 0; i < 10; i++) {
+      store.publish(2, 'x'.repeat(2000))
+      store.commit()
+    }
+    state.isFull = true
+    for (let i = 0; i < 10; i++) store.publish([1, 2], megabyte)
+    expect(store.commit()).toBe('failed')
+    const stream = (store.state.queues.get(2) as unknown as { log: StreamLog }).log
+    return { store, state, stream, path: streamFolder(folder, 2) }
+  }
+
+  test('is deleted although other messages wait before that', () => {
+    const { store, state, stream, path } = withStream()
+    stream.delete()
+    retry(store)
+    expect(existsSync(path)).toBe(false)
+    state.isFull = false
+    expect(store.commit()).toBe('idle')
+    expect([existsSync(path), store.drain(1).length]).toEqual([false, 10])
+  })
+
+  test('gets a lower limit although other messages wait before that', () => {
+    const { store, stream, path } = withStream()
+    const before = readdirSync(path).length
+    stream.configure({ ...settings, bytesMax: 1 })
+    retry(store)
+    expect(readdirSync(path).length).toBeLessThan(before / 2)
+  })
+})
+
+test('the log takes the messages that are on their way, but no dead letters, and keeps them all', () => {
+  const folder = newFolder()
+  const { disk, state } = fillable()
+  const store = new StoreBench(folder, [1], { disk })
+  state.isFull = true
+  for (let i = 0; i < 40; i++) store.publish(1, megabyte)
+  // These are more than the ring to the log thread can hold.
+  const tiny = 100_000
+  for (let i = 0; i < tiny; i++) store.publish(1, '')
+  expect([store.log.hasRoom(0, 1), store.log.holdsBackCopies()]).toEqual([true, true])
+  state.isFull = false
+  store.commit()
+  expect(store.log.holdsBackCopies()).toBe(false)
+  expect(new StoreBench(folder, [1]).queue(1).readyCount()).toBe(40 + tiny)
+})
