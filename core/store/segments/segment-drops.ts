@@ -1,6 +1,6 @@
 // How the shard asks its log thread to remove a segment, and what that thread does.
 
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import type { RingWriter } from '../../../shared/bus/ring.ts'
 import type { Disk } from '../files/disk.ts'
 import { placeMark } from '../files/disk.ts'
@@ -21,8 +21,19 @@ export function requestDrop(requests: RingWriter, segment: RunSegment, how: numb
   return true
 }
 
+export interface DropPlace {
+  readonly disk: Disk
+  readonly folders: StoreFolders
+  /** Whether a backup is reading the files, which must then not be cut. */
+  readonly isBackedUp?: () => boolean
+}
+
 /** Throws on disk errors. */
-export function dropSegment(disk: Disk, folders: StoreFolders, name: string, how: number): void {
+export function dropSegment(
+  { disk, folders, isBackedUp }: DropPlace,
+  name: string,
+  how: number,
+): void {
   const path = join(folders.segments, name)
   const mark = path + settledMarkSuffix
   if (how === SegmentDrop.aside) {
@@ -30,8 +41,25 @@ export function dropSegment(disk: Disk, folders: StoreFolders, name: string, how
     disk.rename(path, join(folders.aside, name))
     return
   }
-  // If the disk has no room even for the mark, a crash would report a loss that is none. Room matters more.
-  if (how === SegmentDrop.early) placeMark(disk, mark)
+  if (how === SegmentDrop.early && !placeMark(disk, mark) && isBackedUp?.() !== true)
+    turnIntoMark(disk, path, mark)
   disk.remove(path)
   if (how === SegmentDrop.withMark) disk.remove(mark)
+}
+
+/** A full XFS has no room even for an empty file, but renames and cuts those that it has. */
+function turnIntoMark(disk: Disk, path: string, mark: string): void {
+  try {
+    disk.rename(path, mark)
+  } catch {
+    // Without a mark, a crash would report a loss that is none. Room matters more.
+    return
+  }
+  disk.syncFolder(dirname(mark))
+  const fd = disk.open(mark, false)
+  try {
+    disk.truncate(fd, 0)
+  } finally {
+    disk.close(fd)
+  }
 }

@@ -6,7 +6,6 @@ import { join } from 'node:path'
 import type { Arena } from '../../../shared/bus/arena.ts'
 import type { RingReader, RingWriter } from '../../../shared/bus/ring.ts'
 import { highWord, joinWords, lowWord } from '../../../shared/bytes/words.ts'
-import type { Disk } from '../files/disk.ts'
 import type { DeadPositions } from '../format/dead-positions.ts'
 import {
   compactedReplyWords,
@@ -20,8 +19,9 @@ import {
   segmentReplyWords,
 } from '../format/log-wire.ts'
 import { runWords, segmentName, walFileName } from '../format/wal-format.ts'
-import type { FinishedSegment, StoreFolders } from '../segments/log-compaction.ts'
+import type { FinishedSegment } from '../segments/log-compaction.ts'
 import { LogCompaction } from '../segments/log-compaction.ts'
+import type { DropPlace } from '../segments/segment-drops.ts'
 import { dropSegment } from '../segments/segment-drops.ts'
 import type { StreamWriters } from '../streams/stream-writers.ts'
 import type { WalFiles } from './wal-files.ts'
@@ -42,13 +42,11 @@ const openMax = 16
 /** A purge may free thousands of segments, and commits should not wait for all of them. */
 const dropsPerTurn = 16
 
-export interface BackgroundParts {
+export interface BackgroundParts extends DropPlace {
   readonly requests: RingReader
   readonly replies: RingWriter
   readonly arena: Arena
-  readonly disk: Disk
   readonly salt: number
-  readonly folders: StoreFolders
   /**
    * Old files had `bytes` that could not be read. If messages in them still wait, they are in
    * memory at best, and no longer on disk.
@@ -78,6 +76,11 @@ export class LogBackground {
    * well.
    */
   failure: Error | undefined
+  /**
+   * From a failed retirement until one is finished, these are the ops that the log has committed since the last attempt
+   * began. What they settle needs no room in a segment. Otherwise this is undefined.
+   */
+  laterOps: Int32Array[] | undefined = undefined
   private retryAt: number
   private retirement: LogCompaction | undefined
   /** The next retirement, which begins when the current one is done. */
@@ -115,11 +118,17 @@ export class LogBackground {
     this.open = new Map()
   }
 
+  /** Whether some work has failed, and is not done yet. */
+  get isBehind(): boolean {
+    return this.failure !== undefined || this.laterOps !== undefined
+  }
+
   /**
    * Asks to retire the generations up to `generation`. `dead` tells which messages in them are
    * settled. `empty`: all of them are, so there is nothing to copy.
    */
   retire(generation: number, dead: DeadPositions, empty: boolean): void {
+    this.laterOps?.splice(0)
     this.waiting = { generation, dead, empty: empty && (this.waiting?.empty ?? true) }
   }
 
@@ -178,6 +187,7 @@ export class LogBackground {
     this.outbox.push((retiredReplyWords << 8) | LogReply.retired, retirement.generation)
     this.toRecycle = retirement.generation
     this.retirement = undefined
+    this.laterOps = undefined
     this.send()
     this.recycle(wal)
     return this.waiting !== undefined || this.sparse.length > 0
@@ -238,6 +248,7 @@ export class LogBackground {
     if (retirement === undefined || dead === undefined) return
     this.giveUp(retirement)
     this.retirement = undefined
+    this.laterOps ??= []
     const { generation } = retirement
     this.waiting = { generation, dead, ...this.waiting, empty: false }
   }
@@ -260,6 +271,7 @@ export class LogBackground {
     const { waiting } = this
     if (waiting === undefined) return undefined
     const { generation, dead, empty } = waiting
+    for (const op of this.laterOps?.splice(0) ?? []) dead.note(op, 0)
     const sources = (empty ? [] : wal.filesUpTo(generation)).map((file) => ({
       path: join(this.parts.folders.wal, walFileName(file)),
       file,
@@ -299,12 +311,16 @@ export class LogBackground {
 
   /** `how` is a SegmentDrop. In a cluster, a removal could not overtake the writes that fail. */
   private drop(generation: number, number: number, how: number): void {
-    const { disk, folders } = this.parts
-    if (how === SegmentDrop.early && disk.keepsOrder === true) return
+    const isReplicated = this.parts.disk.keepsOrder === true
+    if (isReplicated && how === SegmentDrop.early) return
     const name = segmentName(generation, number)
     this.close(name)
     try {
-      dropSegment(disk, folders, name, how)
+      dropSegment(
+        this.parts,
+        name,
+        isReplicated && how === SegmentDrop.withMark ? SegmentDrop.remove : how,
+      )
     } catch {
       // The file stays. The next start finds again that nothing in it is needed.
     }

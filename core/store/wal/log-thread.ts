@@ -124,6 +124,8 @@ export class LogThread {
    */
   private deadBefore: DeadPositions | undefined
   private retireBefore: number
+  /** The ops of this commit that the background wants to know (see `laterOps`). */
+  private readonly takenOps: Int32Array[] = []
   private written: number
   private troubled: boolean
   /** Since when a few settles have been waiting for a message to be synced with, or -1. */
@@ -179,9 +181,10 @@ export class LogThread {
     if (background.serve()) any = true
     if (this.wal !== undefined) streams.retainSome()
     if (streams.announce()) any = true
+    const wasBehind = background.isBehind
     if (this.wal !== undefined && background.step(this.wal, this.written)) any = true
     if (background.failure !== undefined) this.tell(background.failure)
-    else if ((any || committed) && this.troubled) {
+    else if (this.troubled && !background.isBehind && (any || committed || wasBehind)) {
       this.troubled = false
       this.parts.onRelief()
     }
@@ -234,6 +237,8 @@ export class LogThread {
     this.wal?.sync()
     this.parts.streams.commit()
     const announced = this.parts.streams.announce()
+    if (this.takenOps.length > 0)
+      for (const op of this.takenOps.splice(0)) this.parts.background.laterOps?.push(op)
     this.startRetiring(false)
     this.deadBefore = this.dead
     this.retireBefore = this.toRetire
@@ -296,6 +301,7 @@ export class LogThread {
   private recoverFrom(error: unknown): void {
     this.ring.rewind()
     this.block.clear()
+    this.takenOps.length = 0
     this.openOp = -1
     this.toRetire = this.retireBefore
     this.dead = this.deadBefore
@@ -372,6 +378,7 @@ export class LogThread {
     block.at += size
     this.openOp = -1
     this.dead?.note(words, i)
+    if (this.parts.background.laterOps !== undefined) this.takenOps.push(words.slice(i, i + size))
   }
 
   // HOT: once per persistent message

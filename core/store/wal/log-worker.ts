@@ -83,6 +83,7 @@ const log = new LogThread({
     arena,
     disk,
     salt: memory.salt,
+    isBackedUp,
     onDamage: (generation, bytes) =>
       report('error', 'a part of the log was damaged while it waited: messages in it may be lost', {
         code: 'data_damaged',

@@ -1,6 +1,7 @@
 // A disk that is so full that the log cannot even say which messages are gone.
 
-import { existsSync, readdirSync } from 'node:fs'
+import { existsSync, readdirSync, statSync } from 'node:fs'
+import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
 import type { StreamLog } from '../../../core/log/stream-log.ts'
 import type { Disk } from '../../../core/store/files/disk.ts'
@@ -8,7 +9,7 @@ import { nodeDisk } from '../../../core/store/files/disk.ts'
 import { segmentFolder, streamFolder } from '../../../core/store/files/layout.ts'
 import { Outcome } from '../../../shared/bus/wire.ts'
 import type { StoreOptions } from './store-bench.ts'
-import { newFolder, removeFolders, StoreBench } from './store-bench.ts'
+import { newFolder, removeFolders, StoreBench, walFiles } from './store-bench.ts'
 
 afterEach(removeFolders)
 
@@ -18,10 +19,14 @@ const bodyOf = (i: number): string => `${i}`.padStart(100)
 /** One commit takes only a part of so many bytes, so the log thread does not get to the records behind them. */
 const megabyte = 'x'.repeat(2 ** 20)
 
+function refuse(): never {
+  throw Object.assign(new Error('full'), { code: 'ENOSPC' })
+}
+
 function fillable(): { disk: Disk; state: { isFull: boolean } } {
   const state = { isFull: false }
   const write: Disk['write'] = (...args) => {
-    if (state.isFull) throw Object.assign(new Error('full'), { code: 'ENOSPC' })
+    if (state.isFull) refuse()
     nodeDisk.write(...args)
   }
   return { disk: { ...nodeDisk, write }, state }
@@ -49,7 +54,7 @@ function withBacklog(options: StoreOptions = {}) {
     expect(next.reports.filter(({ level }) => level === 'error')).toEqual([])
     return next
   }
-  return { store, state, files, fill, restart }
+  return { store, disk, state, files, fill, restart }
 }
 
 /** The shard looks for files to remove when it has nothing else to do, and the next attempt of the log removes them. */
@@ -130,6 +135,39 @@ describe('segments', () => {
     retry(store)
     expect(files('.seg')).toBe(0)
   })
+})
+
+test('a segment becomes its own mark if the disk has no room for another file', () => {
+  const { store, disk, files, fill, restart } = withBacklog()
+  fill()
+  disk.open = (path, create) => (create ? refuse() : nodeDisk.open(path))
+  store.queue(1).purge()
+  retry(store)
+  const folder = segmentFolder(store.folder)
+  expect(readdirSync(folder).filter((name) => statSync(join(folder, name)).size > 0)).toEqual([])
+  expect(files('.settled')).toBeGreaterThan(3)
+  restart()
+})
+
+test('old files of the log that have no room in segments go when their messages are settled', async () => {
+  const folder = newFolder()
+  const open: Disk['open'] = (path, create) =>
+    path.endsWith('.seg') ? refuse() : nodeDisk.open(path, create)
+  const store = new StoreBench(folder, [1, 2], { ...small, disk: { ...nodeDisk, open } })
+  for (let i = 0; i < count; i++) {
+    store.publish(1, bodyOf(i))
+    if (i % 100 === 99) store.commit()
+  }
+  store.publish(2, 'stays')
+  take(store, count)
+  expect(store.trouble).toHaveLength(1)
+  await expect
+    .poll(() => {
+      store.commit()
+      return [store.trouble, walFiles(folder).length]
+    })
+    .toEqual([[], 1])
+  expect(new StoreBench(folder, [1, 2]).drain(2)).toEqual(['stays'])
 })
 
 describe('a stream', () => {
