@@ -1,6 +1,6 @@
 // Files are usually removed once the log says durably that they are not needed. But on a full disk the log cannot say
-// anything, so consuming, purging, deleting or lowering a limit would never make room. While the log fails, the shard therefore asks for
-// these removals at once. A crash then keeps the settlements that it would otherwise undo.
+// anything, so consuming, purging, deleting or lowering a limit would never make room. While the log fails, the shard
+// therefore asks for these removals at once. A crash then keeps some settlements that it would otherwise undo.
 
 import type { RingWriter } from '../../../shared/bus/ring.ts'
 import { LogRequest, SegmentDrop, StreamRecord } from '../format/log-wire.ts'

@@ -275,9 +275,11 @@ export class WalLog implements Log, StreamAppender {
     // The commit that has woken the shard is otherwise seen only at the end of this turn.
     if (this.unsynced.bytes > unsyncedBytesMax) this.unsynced.release(this.ring.releasedTotal())
     const has = this.drained() && this.unsynced.bytes <= unsyncedBytesMax && this.hasWords(wanted)
-    if (has || (this.isFailing() && this.unsynced.bytes <= failingBytesMax)) return true
-    this.refusedRoom = true
-    return false
+    if (has) return true
+    const isTaken = this.isFailing() && this.unsynced.bytes <= failingBytesMax
+    if (isTaken) this.overflow.keepsAtomic = true
+    else this.refusedRoom = true
+    return isTaken
   }
 
   holdsBackCopies(): boolean {
@@ -482,7 +484,7 @@ export class WalLog implements Log, StreamAppender {
     this.streams?.flush()
     this.openRow = -1
     this.openSettle = -1
-    this.drained()
+    if (this.drained()) this.overflow.keepsAtomic = false
     if (this.generationSize >= this.generationBytes && this.checkpoint === undefined) this.roll()
     if (this.checkpoint !== undefined) this.stepCheckpoint(this.checkpoint)
     const busy = this.ring.publish()

@@ -1,13 +1,13 @@
 // A disk that is so full that the log cannot even say which messages are gone.
 
-import { existsSync, readdirSync, statSync } from 'node:fs'
+import { cpSync, existsSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
 import type { StreamLog } from '../../../core/log/stream-log.ts'
 import type { Disk } from '../../../core/store/files/disk.ts'
 import { nodeDisk } from '../../../core/store/files/disk.ts'
 import { segmentFolder, streamFolder } from '../../../core/store/files/layout.ts'
-import { Outcome } from '../../../shared/bus/wire.ts'
+import { EntryFlag, Outcome } from '../../../shared/bus/wire.ts'
 import type { StoreOptions } from './store-bench.ts'
 import { newFolder, removeFolders, StoreBench, walFiles } from './store-bench.ts'
 
@@ -227,4 +227,32 @@ test('the log takes the messages that are on their way, but no dead letters, and
   store.commit()
   expect(store.log.holdsBackCopies()).toBe(false)
   expect(new StoreBench(folder, [1]).queue(1).readyCount()).toBe(40 + tiny)
+})
+
+test('changes that belong together stay together when they have had to wait for the ring', () => {
+  const folder = newFolder()
+  const { disk, state } = fillable()
+  const ids = Array.from({ length: 20 }, (_, i) => i + 1)
+  const store = new StoreBench(folder, ids, { disk })
+  state.isFull = true
+  store.publish(ids, 'fails')
+  store.commit()
+  const groups = 6000
+  for (let i = 0; i < groups; i++) store.publish(ids, '', true, 0, EntryFlag.once)
+  state.isFull = false
+  const countsAfterCrash = (): number[] => {
+    const copy = newFolder()
+    cpSync(folder, copy, { recursive: true })
+    const next = new StoreBench(copy, ids)
+    return ids.map((id) => next.queue(id).readyCount())
+  }
+  for (let commits = 0; commits < 3; commits++) {
+    store.log.flush()
+    store.thread.turn()
+    const [first = 0, ...others] = countsAfterCrash()
+    expect(first).toBeLessThan(groups)
+    expect(others).toEqual(others.map(() => first))
+  }
+  store.commit()
+  expect(countsAfterCrash()).toEqual(ids.map(() => groups + 1))
 })
