@@ -22,7 +22,7 @@ import { Replay } from './recovery/replay.ts'
 import type { ReplayQueue } from './recovery/replay-queue.ts'
 import { isUnfinished, missingSegments, needlesslyMarked } from './recovery/segment-state.ts'
 import type { OnExpiries, SegmentListing, StoredSegment } from './segments/segment-reader.ts'
-import { listSegments, salvageSegment } from './segments/segment-reader.ts'
+import { byAge, listSegments, salvageSegment } from './segments/segment-reader.ts'
 import { ShardStreams } from './streams/shard-streams.ts'
 import { recoverStreams } from './streams/stream-recovery.ts'
 import { WalLog } from './wal/wal-log.ts'
@@ -356,7 +356,3 @@ const damageTexts = {
   missing: 'a part of the log is missing',
   gone: 'the log of this shard is gone, and what was only in it',
 } as const
-
-function byAge(a: StoredSegment, b: StoredSegment): number {
-  return a.generation - b.generation || a.number - b.number
-}

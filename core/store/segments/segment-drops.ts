@@ -41,6 +41,11 @@ export function dropSegment(
     disk.rename(path, join(folders.aside, name))
     return
   }
+  // In a cluster, a removal could not overtake the writes that fail.
+  if (disk.keepsOrder === true) {
+    if (how !== SegmentDrop.early) disk.remove(path)
+    return
+  }
   if (how === SegmentDrop.early && !placeMark(disk, mark) && isBackedUp?.() !== true)
     turnIntoMark(disk, path, mark)
   disk.remove(path)

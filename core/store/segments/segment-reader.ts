@@ -71,24 +71,24 @@ export function listSegments(
   const segments: StoredSegment[] = []
   const broken: BrokenSegment[] = []
   const names = disk.list(folder)
-  for (const name of names.filter((name) => segmentId(name) !== undefined).sort(byNumbers)) {
+  const files = names.flatMap((name) => {
     const id = segmentId(name)
-    if (id === undefined) continue
-    const path = join(folder, name)
-    const found = readSegment(disk, path, id.generation, salt)
-    if (found === undefined) broken.push({ ...id, path })
-    else segments.push({ ...id, path, size: found.size, runs: found.runs })
+    return id === undefined ? [] : [{ ...id, path: join(folder, name) }]
+  })
+  for (const file of files.sort(byAge)) {
+    const found = readSegment(disk, file.path, file.generation, salt)
+    if (found === undefined) broken.push(file)
+    else segments.push({ ...file, size: found.size, runs: found.runs })
     if (onExpiries !== undefined) found?.expiries.forEach(onExpiries)
   }
   const marks = names.filter((name) => name.endsWith(settledMarkSuffix))
   return { segments, broken, settled: marks.map((name) => basename(name, settledMarkSuffix)) }
 }
 
-function byNumbers(a: string, b: string): number {
-  const first = segmentId(a)
-  const second = segmentId(b)
-  if (first === undefined || second === undefined) return 0
-  return first.generation - second.generation || first.number - second.number
+type Numbered = Pick<StoredSegment, 'generation' | 'number'>
+
+export function byAge(a: Numbered, b: Numbered): number {
+  return a.generation - b.generation || a.number - b.number
 }
 
 function readSegment(

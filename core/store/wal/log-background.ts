@@ -15,7 +15,6 @@ import {
   ReadFailure,
   readReplyWords,
   retiredReplyWords,
-  SegmentDrop,
   segmentReplyWords,
 } from '../format/log-wire.ts'
 import { runWords, segmentName, walFileName } from '../format/wal-format.ts'
@@ -309,18 +308,12 @@ export class LogBackground {
     this.outbox.push((readReplyWords << 8) | LogReply.read, words[i + 1] as number, size)
   }
 
-  /** `how` is a SegmentDrop. In a cluster, a removal could not overtake the writes that fail. */
+  /** `how` is a SegmentDrop. */
   private drop(generation: number, number: number, how: number): void {
-    const isReplicated = this.parts.disk.keepsOrder === true
-    if (isReplicated && how === SegmentDrop.early) return
     const name = segmentName(generation, number)
     this.close(name)
     try {
-      dropSegment(
-        this.parts,
-        name,
-        isReplicated && how === SegmentDrop.withMark ? SegmentDrop.remove : how,
-      )
+      dropSegment(this.parts, name, how)
     } catch {
       // The file stays. The next start finds again that nothing in it is needed.
     }
