@@ -33,8 +33,8 @@ export function registrySettings(
     queueCountMax: finite(config.cluster_queue_limit),
     exchangeCountMax: finite(config.cluster_exchange_limit),
     vhostCountMax: finite(config.vhost_max),
-    policyStepsPerName: finite(config.policy_steps_per_name),
-    parameterCountMax: finite(config['links.max_per_vhost']),
+    policyStepsPerName: config.policy_steps_per_name,
+    parameterCountMax: config['links.max_per_vhost'],
     vhostDefaults: vhostDefaults(config),
     // RequestHandler answers the declaration of a reply queue before it comes to the registry.
     replyQueueExists: () => false,
