@@ -14,7 +14,7 @@ export const Awaited = {
   unrouted: 4,
   /** The user has no permission to publish to this topic. */
   refused: 8,
-  /** A queue has rejected the message, for example since it is full. */
+  /** The broker has not taken the message, for example since a queue is full. */
   rejected: 16,
   /** The message is also to be retained, and is not on disk for that yet. */
   storing: 32,

@@ -292,8 +292,11 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     if (this.phase === 'open') this.parts?.inbound.mark(sequence, Awaited.unrouted)
   }
 
-  onRefused({ sequence }: { readonly sequence: number }): void {
-    if (sequence >= 0) this.inbound?.mark(sequence, Awaited.refused)
+  /** MQTT 3 acknowledges a message that was not allowed. One that is refused for another reason has to be sent again. */
+  onRefused({ sequence, error }: { readonly sequence: number; readonly error: Refusal }): void {
+    const isForbidden = codeOf(error) === Reason.notAuthorized
+    if (sequence >= 0)
+      this.inbound?.mark(sequence, isForbidden ? Awaited.refused : Awaited.rejected)
   }
 
   onError({ error }: { readonly error: Refusal }): void {
