@@ -14,6 +14,8 @@ export interface ClusterMember {
   readonly inService: boolean
   /** It has less free space than its `disk_free_limit`. */
   readonly isDiskLow: boolean
+  /** A `DiskShortage` (see core/supervisor/disk-watch.ts). */
+  readonly diskShortage?: number
   /** A leader on it has a memory alarm. */
   readonly isMemoryHigh?: boolean
   /** Why the node could not take over now. */
@@ -68,6 +70,13 @@ export const clusterSize = { min: 3, max: 5 } as const
 export function lowFollowers(members: readonly ClusterMember[]): string[] {
   const inSync = members.filter(({ role, problem }) => role === 'follower' && !problem)
   return inSync.filter(({ isDiskLow }) => isDiskLow).map(({ name }) => name)
+}
+
+/** The least `diskShortage` that a majority of the nodes does not exceed. The cluster needs no more nodes than those. */
+export function shortageOfMajority(members: readonly ClusterMember[]): number {
+  const heard = members.filter(({ role }) => role !== 'down')
+  const shortages = heard.map(({ diskShortage = 0 }) => diskShortage).sort()
+  return shortages.slice(0, (members.length >> 1) + 1).at(-1) ?? 0
 }
 
 /** What an operator can make a node do. `spread` is about all nodes, and evens out how many groups they lead. */

@@ -72,7 +72,7 @@ export type Reason =
   | 'precondition'
   /** Queues or exchanges of this type cannot do it, there is no such type, or it is switched off. */
   | 'notSupported'
-  /** The disk takes no declarations now. */
+  /** The disk takes no declarations now, or those of a cluster no messages. */
   | 'diskFull'
   /** The connection or channel is closed, or has to be since its user or vhost is deleted. */
   | 'ended'

@@ -11,7 +11,7 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { MessageChannel, parentPort, setEnvironmentData, workerData } from 'node:worker_threads'
 import { assert } from '../../shared/assert.ts'
-import { loopbackKeyMs, lowFollowers } from '../../shared/cluster.ts'
+import { loopbackKeyMs, lowFollowers, shortageOfMajority } from '../../shared/cluster.ts'
 import { createLog } from '../../shared/log.ts'
 import { registryGroup } from '../../shared/placement.ts'
 import type { MemberList } from '../cluster/member-list.ts'
@@ -207,6 +207,7 @@ function onMail(mail: BrokerMail, supervisor: Supervisor): void {
   else if (mail.mail === 'members') {
     const { alarms } = supervisor
     alarms.lowNodes = lowFollowers(mail.members)
+    alarms.setDiskShortageInCluster(shortageOfMajority(mail.members))
     // The gateway of each node hears the alarms of all leaders, but those beside the registry do not.
     if (group === registryGroup)
       alarms.setMemoryHighInCluster(mail.members.some((member) => member.isMemoryHigh))

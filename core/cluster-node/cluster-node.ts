@@ -409,6 +409,7 @@ export class ClusterNode {
       timeoutMs: plan.timeoutMs,
       isServerCurrent: this.server.isCurrent,
       isDiskLow: this.freeSpace.isLow,
+      diskShortage: this.freeSpace.shortage,
       isStopping: this.stopping,
       isMemoryHigh: this.memory.isHigh,
       process: {

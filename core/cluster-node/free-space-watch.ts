@@ -4,24 +4,30 @@ import { totalmem } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Config } from '../../shared/config/schema.ts'
 import { freeBytes } from '../store/files/free-space.ts'
-import { diskLimitBytes } from '../supervisor/disk-watch.ts'
+import { DiskShortage, diskLimitBytes, diskShortage } from '../supervisor/disk-watch.ts'
 
 const lookMs = 250
+const lookWhileLowMs = 50
 /** With less than this, a write may have failed since the last look. */
 const fullBytes = 4 * 1024 * 1024
+/** After a full disk, nats-server is started again with this much, so that consumers can free the rest of the limit. */
+const restartBytes = 200e6
 
 export class FreeSpaceWatch {
   freeBytes: number | undefined
   limitBytes = 0
   /** Less than `disk_free_limit` is free. */
   isLow = false
+  shortage: number = DiskShortage.none
+  /** A nats-server that has failed on a full disk would probably fail again. */
+  lacksRoom = false
   /** How often the disk has become full. */
   timesFull = 0
 
   async watch(folder: string, config: Config): Promise<never> {
     this.limitBytes = diskLimitBytes(config, totalmem())
     let wasFull = false
-    for (; ; await delay(lookMs)) {
+    for (; ; await delay(this.isLow ? lookWhileLowMs : lookMs)) {
       const free = await freeBytes(folder)
       if (free === undefined) continue
       const isFull = free < fullBytes
@@ -29,6 +35,8 @@ export class FreeSpaceWatch {
       wasFull = isFull
       this.freeBytes = free
       this.isLow = free < this.limitBytes
+      this.lacksRoom = this.isLow && free < restartBytes
+      this.shortage = diskShortage(free, this.limitBytes)
     }
   }
 }

@@ -1,6 +1,7 @@
 // Decides when this node takes the lead of a group of shards and when it gives it up, and runs the broker in between.
 
 import type { ClusterMember } from '../../shared/cluster.ts'
+import { lowFollowers } from '../../shared/cluster.ts'
 import { registryGroup } from '../../shared/placement.ts'
 import type { Membership, NodeStatus } from '../cluster/membership.ts'
 import type { BlockId } from '../store/format/feed-record.ts'
@@ -301,6 +302,7 @@ export class Leadership {
         each.inService,
         each.problem,
         each.isDiskLow,
+        each.diskShortage,
         each.isMemoryHigh,
         each.groups,
         each.waiting,
@@ -316,7 +318,9 @@ export class Leadership {
     if (!isDue || !this.parts.membership.hasLease(now)) return
     this.maintainedAt = now
     const bytesMax = feedBytesMax(inGroup, loaded.config['cluster.feed_max'])
-    void replication.maintain(streamServers(successors, this.fitNodes(now), own.name), bytesMax)
+    const hasDiskAlarm = own.isDiskLow === true || lowFollowers(members).length > 0
+    const servers = streamServers(successors, this.fitNodes(now), own.name)
+    void replication.maintain(servers, bytesMax, hasDiskAlarm)
     onMaintenance(now)
   }
 }

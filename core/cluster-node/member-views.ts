@@ -42,6 +42,7 @@ export function describeMember(
     drained,
     inService,
     isDiskLow,
+    diskShortage: status.diskShortage ?? 0,
     isMemoryHigh,
     problem,
     lag,

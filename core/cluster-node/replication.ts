@@ -25,6 +25,7 @@ import type { BlockId } from '../store/format/feed-record.ts'
 import { restoredEpoch } from '../store/format/feed-record.ts'
 import type { ClusterDirectory } from './cluster-directory.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
+import { ConditionTimer } from './condition-timer.ts'
 import { CopyProgress } from './copy-progress.ts'
 import { readFrame, writeFrame } from './frames.ts'
 
@@ -52,6 +53,10 @@ const noRoomMaxMs = 300_000
 /** That is two seconds. Each purge makes nats-server read and write megabytes again, however little it removes. */
 const syncsPerPurge = 8
 const snapshotStallMs = 60_000
+/** During a disk alarm, the feed is not kept for a member that has taken nothing of it for so long. */
+const memberStallMs = 20_000
+/** A feed of this size is no reason for an alarm, and spares a node that restarts a copy of the data. */
+const smallFeedBytes: number = 32 * 1024 * 1024
 
 export class Replication {
   /** Undefined until the feed is open, and while a snapshot is received. */
@@ -62,6 +67,9 @@ export class Replication {
   private replica: Replica
   /** How the copy of the data from the leader stands, while one is needed. */
   private copying: { readonly status: string } | undefined
+  private snapshotsUnderWay = 0
+  private syncedByAll = 0
+  private readonly stall: ConditionTimer = new ConditionTimer(2000)
 
   constructor(parts: ReplicationParts) {
     this.parts = parts
@@ -108,9 +116,23 @@ export class Replication {
    * The leader calls this now and then. It keeps the feed below `bytesMax`, and has its streams led by
    * `servers`, so that the death of this machine does not cost an election in JetStream too.
    */
-  async maintain(servers: readonly string[], bytesMax: number): Promise<void> {
+  async maintain(
+    servers: readonly string[],
+    bytesMax: number,
+    hasDiskAlarm = false,
+  ): Promise<void> {
+    // Consumers cannot free the space of the feed, so it would block the publishers until that member is back.
+    const isKeptInVain = this.isMemberStalled() && hasDiskAlarm
     const bytes = (await this.feed?.placeLeaders(servers)) ?? 0
-    if (bytes > bytesMax) this.member?.purgeForMajority()
+    if (bytes > bytesMax || (isKeptInVain && bytes > smallFeedBytes))
+      this.member?.purgeForMajority()
+  }
+
+  private isMemberStalled(): boolean {
+    const synced = this.member?.syncedByAll ?? 0
+    const isStill = synced === this.syncedByAll && this.snapshotsUnderWay === 0
+    this.syncedByAll = synced
+    return this.stall.observe(isStill, performance.now()) > memberStallMs
   }
 
   /** Takes a step towards one replica of the feed on each member. Returns what is missing, if anything. */
@@ -125,7 +147,12 @@ export class Replication {
     closeIfStalled(socket)
     const send = (part: SnapshotPart) => writeFrame(socket, part)
     const ask = (part: SnapshotPart) => send(part).then(() => readFrame(socket))
-    await sendSnapshot(replica, this.replica, scratch, send, mayAsk ? ask : undefined)
+    this.snapshotsUnderWay++
+    try {
+      await sendSnapshot(replica, this.replica, scratch, send, mayAsk ? ask : undefined)
+    } finally {
+      this.snapshotsUnderWay--
+    }
     socket.destroySoon()
   }
 

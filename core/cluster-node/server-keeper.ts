@@ -54,7 +54,7 @@ export class ServerKeeper {
         state,
         shouldBeHeard: feeds.every(({ isConnected }) => isConnected) && membership.hasMajority(now),
         isOtherCurrent: membership.alive(now).some((other) => other.isServerCurrent),
-        isDiskLow: freeSpace.isLow,
+        lacksRoom: freeSpace.lacksRoom,
         timesDiskFull: freeSpace.timesFull,
       }
       if (this.server.look(sample, now)) {

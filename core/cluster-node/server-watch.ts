@@ -9,7 +9,7 @@ export interface ServerSample {
   /** This node is connected to its server and hears a majority, so silence has no other explanation. */
   readonly shouldBeHeard: boolean
   readonly isOtherCurrent: boolean
-  readonly isDiskLow: boolean
+  readonly lacksRoom: boolean
   readonly timesDiskFull: number
 }
 
@@ -30,7 +30,7 @@ export class ServerWatch {
   private readonly silent: ConditionTimer = new ConditionTimer(gapMs)
   private readonly alone: ConditionTimer = new ConditionTimer(gapMs)
   private readonly overtaken: ConditionTimer = new ConditionTimer(gapMs)
-  private wasDiskLow = false
+  private lackedRoom = false
   /** How often the disk had been full when the server was last started again. */
   private timesDiskFull = 0
 
@@ -49,25 +49,25 @@ export class ServerWatch {
     const overtakenMs = this.overtaken.observe(!this.isCurrent && sample.isOtherCurrent, now)
     this.isLeftBehind =
       !this.isCurrent && (this.isLeftBehind || mayHaveFailed || overtakenMs > 2 * gapMs)
-    if (!isSilent && (!mayHaveFailed || sample.isDiskLow)) return false
-    if (!sample.isDiskLow) this.timesDiskFull = sample.timesDiskFull
+    if (!isSilent && (!mayHaveFailed || sample.lacksRoom)) return false
+    if (!sample.lacksRoom) this.timesDiskFull = sample.timesDiskFull
     for (const timer of [this.silent, this.alone]) timer.observe(false, now)
-    this.wasDiskLow = false
+    this.lackedRoom = false
     return true
   }
 
   private isSilentTooLong(
-    { state, shouldBeHeard, isOtherCurrent, isDiskLow }: ServerSample,
+    { state, shouldBeHeard, isOtherCurrent, lacksRoom }: ServerSample,
     now: number,
   ): boolean {
     // One bad answer means little: the leader of a stream may just be moving.
     if (this.behind.observe(state !== 'current', now) > 0) this.isCurrent = false
     else if (state === 'current') this.isCurrent = true
-    if (isDiskLow || state === 'current') this.wasDiskLow = isDiskLow
+    if (lacksRoom || state === 'current') this.lackedRoom = lacksRoom
     const isSilent = state === 'silent' && shouldBeHeard
     const silentMs = this.silent.observe(isSilent, now)
     const aloneMs = this.alone.observe(isSilent && isOtherCurrent, now)
-    const aloneMaxMs = this.wasDiskLow && !isDiskLow ? afterFullDiskMs : silenceMs
+    const aloneMaxMs = this.lackedRoom && !lacksRoom ? afterFullDiskMs : silenceMs
     return silentMs > this.allSilentMs || aloneMs > aloneMaxMs
   }
 }

@@ -33,6 +33,7 @@ import type { ClusterNodeParts } from './cluster-node.ts'
 import { ClusterNode } from './cluster-node.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
 import { bindHostOf, deriveKey, readSeeds } from './cluster-plan.ts'
+import { chooseDiskLimit } from './disk-limit.ts'
 import { refuseIfDiverged } from './divergence.ts'
 import { Formation } from './formation.ts'
 import { writeFrame } from './frames.ts'
@@ -99,9 +100,14 @@ async function start(asked: LoadedConfig): Promise<RunningNode> {
       'cluster.nodes does not name the members, which only `warren cluster join` and `leave` change',
     )
   }
+  const shards = readClusterFacts(directory.replica)?.shards ?? shardsOfNewCluster(config)
   const loaded = {
     ...asked,
-    config: { ...config, cluster_name: clusterName(asked, plan) },
+    config: {
+      ...config,
+      cluster_name: clusterName(asked, plan),
+      'disk_free_limit.absolute': await chooseDiskLimit(asked, directory.path, shards, log),
+    },
     warnings: [],
   }
   running = createMember({ loaded, plan, directory, links, log, audit, certificates }, listeners)

@@ -116,6 +116,11 @@ export class Member {
     if (this.candidate !== undefined) this.hearOf(this.candidate.epoch + 1)
   }
 
+  /** Grows whenever the slowest member of a stream has synced more of it. */
+  get syncedByAll(): number {
+    return this.purged.reduce((sum, _, index) => sum + Math.min(...this.syncedOf(index)), 0)
+  }
+
   /** Removes what the leader and a majority have. The other members are left behind. */
   purgeForMajority(): void {
     const { members, number } = this.parts
@@ -195,12 +200,15 @@ export class Member {
     }
   }
 
+  private syncedOf(stream: number): number[] {
+    return this.parts.members().map((each) => this.synced.get(each)?.[stream] ?? 0)
+  }
+
   /** `choose` gets how far each member has synced a stream, and says how much of it goes. */
   private purge(choose: (synced: number[]) => number): void {
     if (this.leader === undefined) return
     for (const [index, stream] of this.parts.feed.streams.entries()) {
-      const all = this.parts.members().map((each) => this.synced.get(each)?.[index] ?? 0)
-      const least = choose(all)
+      const least = choose(this.syncedOf(index))
       if (least <= (this.purged[index] as number)) continue
       void stream.purge(least).then((isDone) => {
         if (isDone) this.purged[index] = least

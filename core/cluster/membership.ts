@@ -20,8 +20,9 @@ export interface NodeFacts {
   readonly timeoutMs: number
   /** Its nats-server has what is committed. */
   readonly isServerCurrent: boolean
-  /** It has less free space than its `disk_free_limit`. Older versions do not tell this and the next three. */
+  /** It has less free space than its `disk_free_limit`. Older versions do not tell this and the next four. */
   readonly isDiskLow?: boolean
+  readonly diskShortage?: number
   readonly isMemoryHigh?: boolean
   readonly isStopping?: boolean
   /** How many groups it leads, or is about to. */

@@ -36,12 +36,7 @@ import { RouteCache } from '../state/route-cache.ts'
 import { smallBody } from '../state/shard-counters.ts'
 import type { ShardState } from '../state/shard-state.ts'
 import { SharedRoutes } from '../state/shared-routes.ts'
-import {
-  internalExchange,
-  noExchange,
-  noMemoryForCopies,
-  routeTooCostly,
-} from '../topology/refusals.ts'
+import { internalExchange, noExchange, routeTooCostly } from '../topology/refusals.ts'
 import type { BackendQuestions } from './backend-questions.ts'
 import type { DeduplicatedMessages } from './deduplicated-messages.ts'
 import { addQueue, destinationsOf, durableHere, partsOf, queuesPerPart } from './destinations.ts'
@@ -180,7 +175,7 @@ export class Publisher {
   ): boolean {
     if (route.refusal === undecided) return false
     if ((flags & EntryFlag.transactional) !== 0) return this.hold(channel, route, words, e, flags)
-    const refusal = this.refusalNow(channel, route)
+    const refusal = this.refusalNow(channel, route, flags)
     if (refusal !== undefined) {
       if ((flags & EntryFlag.lenient) === 0) this.context.failChannel(channel, refusal)
       else this.refuse(channel, words, e, flags, refusal)
@@ -198,10 +193,15 @@ export class Publisher {
   }
 
   // HOT: once per publish
-  /** A message that some of its queues have already is not refused for lack of memory. */
-  private refusalNow(channel: ShardChannel, { refusal, to }: PublishRoute): Refusal | undefined {
-    const isRefused = this.context.copyLimit.refuses(to, channel.connection.vhost)
-    return isRefused && !this.splits.has(channel) ? noMemoryForCopies : refusal
+  /** A message that some of its queues have already is not refused for lack of memory or disk space. */
+  private refusalNow(
+    channel: ShardChannel,
+    { refusal, to }: PublishRoute,
+    flags: number,
+  ): Refusal | undefined {
+    const shortage = this.context.copyLimit.refusalOf(to, channel.connection.vhost)
+    if (shortage === undefined) return refusal
+    return (flags & EntryFlag.here) !== 0 || this.splits.has(channel) ? refusal : shortage
   }
 
   /**
@@ -217,7 +217,7 @@ export class Publisher {
       messages.writeEntry(row, this.heldWords, 0)
       this.searchCopies = 0
       const route = this.resolve(channel, this.heldWords, 0)
-      if (this.refusalNow(channel, route) === undefined) {
+      if (this.refusalNow(channel, route, flags) === undefined) {
         const asked = flags | EntryFlag.confirm
         if (!this.dispatchTraced(channel, route, this.heldWords, 0, asked, row)) break
         this.count(route, flags, this.heldWords[5] as number)

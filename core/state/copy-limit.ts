@@ -5,13 +5,17 @@
 //
 // Nor does the alarm stop commits, the HTTP API, or publishes that were read already. These cannot wait, since their
 // connections could then not close. So they are refused instead, but only if the node would soon run out of memory.
+//
+// The disk alarm does not stop all this either. So the same is done to any message if the free space goes on falling.
 
 import { Alarm, NodeWord } from '../../shared/bus/link.ts'
+import type { Refusal } from '../../shared/errors.ts'
 import type { WriteLog } from '../../shared/log.ts'
 import type { ExchangeRecord, QueueRecord, VhostRecord } from '../../shared/topology/records.ts'
 import type { MessageTable } from '../message/message-table.ts'
 import type { ShardClock } from '../time/clock.ts'
 import type { TimerOwner, TimerWheel } from '../time/timer-wheel.ts'
+import { noDiskSpace, noMemoryForCopies } from '../topology/refusals.ts'
 import type { Destinations } from './destinations.ts'
 
 interface CopyLimitContext {
@@ -30,7 +34,18 @@ export type Attempt = 'handled' | 'lacksRoom' | 'heldBack'
 const lookMs = 100
 /** Thousands of queues may be held back at once, so the log names only one in so many milliseconds. */
 const reportMs = 10_000
-const waitText = 'would be further copies of messages, so they wait until memory is free'
+const shortages = {
+  memory_alarm: {
+    waitText: 'would be further copies of messages, so they wait until memory is free',
+    refusalText: 'memory is about to run out, so publishes to several queues are refused',
+    refusal: noMemoryForCopies,
+  },
+  disk_alarm: {
+    waitText: 'could fill the disk, so they wait until more space is free',
+    refusalText: 'the disks of the cluster are nearly full, so publishes are refused',
+    refusal: noDiskSpace,
+  },
+} as const
 /** Dead letters may add so many bytes for each copy that is allowed, which is about what such a copy takes. */
 const bytesPerCopy = 100
 
@@ -39,7 +54,9 @@ export class CopyLimit implements TimerOwner {
   ticks = 0
   private areCopiesReached = false
   private areBytesReached = false
-  private isCritical = false
+  private isMemoryCritical = false
+  private isDiskSevere = false
+  private isDiskCritical = false
   private readonly context: CopyLimitContext
   /** How many copies of messages all shards together may add during a memory alarm. */
   private readonly copiesMax: number
@@ -47,10 +64,10 @@ export class CopyLimit implements TimerOwner {
   private readonly kibibytes: AlarmGrowth
   private readonly deadKibibytes: AlarmGrowth
   private hadAlarm = false
-  /** How often one of the two limits has ceased to be reached. */
+  /** How often one of the limits has ceased to be reached. */
   private reliefs = 0
   private hasTimer = false
-  private nextReportAt = 0
+  private readonly nextReportAt = { wait: 0, refusal: 0 }
 
   constructor(context: CopyLimitContext, copiesMax: number) {
     this.context = context
@@ -67,10 +84,28 @@ export class CopyLimit implements TimerOwner {
 
   /** The shard calls this at the beginning of each turn. */
   look(): void {
-    const { clock, messages, nodeWords: words, timers } = this.context
-    const hasAlarm = (Atomics.load(words, NodeWord.alarms) & Alarm.memory) !== 0
-    if (!hasAlarm && !this.hadAlarm) return
-    this.hadAlarm = hasAlarm
+    const { clock, nodeWords, timers } = this.context
+    const alarms = Atomics.load(nodeWords, NodeWord.alarms)
+    if (alarms === 0 && !this.hadAlarm) return
+    this.hadAlarm = alarms !== 0
+    this.lookAtMemory((alarms & Alarm.memory) !== 0)
+    this.lookAtDisk((alarms & Alarm.disk) !== 0)
+    if (!(this.areCopiesReached || this.areBytesReached || this.isDiskCritical) || this.hasTimer)
+      return
+    this.hasTimer = true
+    timers.add(clock.now + lookMs, this, 0)
+  }
+
+  private lookAtDisk(hasAlarm: boolean): void {
+    const { nodeWords: words } = this.context
+    const isCritical = hasAlarm && Atomics.load(words, NodeWord.criticalDisk) !== 0
+    if (this.isDiskCritical && !isCritical) this.reliefs++
+    this.isDiskCritical = isCritical
+    this.isDiskSevere = hasAlarm && Atomics.load(words, NodeWord.severeDisk) !== 0
+  }
+
+  private lookAtMemory(hasAlarm: boolean): void {
+    const { messages, nodeWords: words } = this.context
     const copies = this.copies.look(hasAlarm, messages.holds)
     // The first also grows by the last publishes, and the second by a backlog that only moves to another queue.
     const kibibytes = Math.min(
@@ -83,10 +118,7 @@ export class CopyLimit implements TimerOwner {
       this.reliefs++
     this.areCopiesReached = areCopiesReached
     this.areBytesReached = areBytesReached
-    this.isCritical = areCopiesReached && Atomics.load(words, NodeWord.criticalMemory) !== 0
-    if (!(areCopiesReached || areBytesReached) || this.hasTimer) return
-    this.hasTimer = true
-    timers.add(clock.now + lookMs, this, 0)
+    this.isMemoryCritical = areCopiesReached && Atomics.load(words, NodeWord.criticalMemory) !== 0
   }
 
   /** Implements TimerOwner. The turn that follows does the work. */
@@ -101,29 +133,41 @@ export class CopyLimit implements TimerOwner {
     const isHeld = this.areBytesReached
       ? this.context.messages.isShared(row) || addsCopies(to)
       : this.areCopiesReached && addsCopies(to)
-    if (isHeld) this.warn(`queue '${name}': its dead letters ${waitText}`, vhost)
-    return isHeld
+    if (!isHeld && !this.isDiskCritical) return false
+    this.warnOfWait(`queue '${name}': its dead letters`, vhost)
+    return true
   }
 
   holdsBackDelayed({ name, vhost }: ExchangeRecord, to: Destinations): boolean {
-    const isHeld = this.areCopiesReached && addsCopies(to)
-    if (isHeld) this.warn(`exchange '${name}': its delayed messages ${waitText}`, vhost)
+    const isHeld = this.isDiskCritical || (this.areCopiesReached && addsCopies(to))
+    if (isHeld) this.warnOfWait(`exchange '${name}': its delayed messages`, vhost)
     return isHeld
   }
 
   // HOT: once per publish
-  /** Whether a publish to these destinations has to be refused. */
-  refuses(to: Destinations, vhost: VhostRecord): boolean {
-    if (!this.isCritical || !addsCopies(to)) return false
-    this.warn('memory is about to run out, so publishes to several queues are refused', vhost)
-    return true
+  /** Why a publish to these destinations has to be refused, if it has to. */
+  refusalOf(to: Destinations, vhost: VhostRecord): Refusal | undefined {
+    if (!this.isDiskSevere && !(this.isMemoryCritical && addsCopies(to))) return undefined
+    const code = this.isDiskSevere ? 'disk_alarm' : 'memory_alarm'
+    this.warn('refusal', shortages[code].refusalText, code, vhost)
+    return shortages[code].refusal
   }
 
-  private warn(text: string, vhost: VhostRecord): void {
+  private warnOfWait(subject: string, vhost: VhostRecord): void {
+    const code = this.isDiskCritical ? 'disk_alarm' : 'memory_alarm'
+    this.warn('wait', `${subject} ${shortages[code].waitText}`, code, vhost)
+  }
+
+  private warn(
+    kind: 'wait' | 'refusal',
+    text: string,
+    code: keyof typeof shortages,
+    vhost: VhostRecord,
+  ): void {
     const { clock, report } = this.context
-    if (clock.now < this.nextReportAt) return
-    this.nextReportAt = clock.now + reportMs
-    report('warn', text, { code: 'memory_alarm', vhost: vhost.name })
+    if (clock.now < this.nextReportAt[kind]) return
+    this.nextReportAt[kind] = clock.now + reportMs
+    report('warn', text, { code, vhost: vhost.name })
   }
 }
 

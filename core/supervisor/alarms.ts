@@ -9,7 +9,7 @@ import type { Log } from '../../shared/log.ts'
 import { residentBytes } from '../../shared/resident-bytes.ts'
 import { freeBytes } from '../store/files/free-space.ts'
 import type { DiskSample } from './disk-watch.ts'
-import { DiskWatch } from './disk-watch.ts'
+import { DiskShortage, DiskWatch, diskShortage } from './disk-watch.ts'
 import { availableBytes, criticalBytes } from './memory-plan.ts'
 import { MemoryWatch } from './memory-watch.ts'
 
@@ -50,6 +50,7 @@ export class Alarms {
   private isMemoryHigh = false
   private highSamples = 0
   private isMemoryHighInCluster = false
+  private diskShortageInCluster: number | undefined
   private readonly options: AlarmOptions
   private readonly arena: Arena
   private readonly words: Int32Array
@@ -100,6 +101,13 @@ export class Alarms {
     this.set(Alarm.memory, isHigh || this.isMemoryHigh)
   }
 
+  /** In a cluster, the `DiskShortage` of a majority of the nodes counts instead of that of this one. */
+  setDiskShortageInCluster(shortage: number): void {
+    this.diskShortageInCluster = shortage
+    this.setFlag(NodeWord.severeDisk, shortage >= DiskShortage.severe)
+    this.setFlag(NodeWord.criticalDisk, shortage === DiskShortage.critical)
+  }
+
   /** An early look ends no alarm, or one would begin and end many times a second near the watermark. */
   private watchMemory(isEarly = false): void {
     const { memoryNeighbours } = this.options
@@ -111,7 +119,7 @@ export class Alarms {
     }
     const change = isEarly && this.isMemoryHigh ? undefined : this.memoryWatch.look(sample)
     const usedBytes = this.memoryWatch.usedBytes(sample)
-    Atomics.store(this.words, NodeWord.criticalMemory, Number(usedBytes > this.criticalBytes))
+    this.setFlag(NodeWord.criticalMemory, usedBytes > this.criticalBytes)
     this.planEarlyLook(usedBytes)
     this.isMemoryHigh = change ?? this.isMemoryHigh
     memoryNeighbours?.tell(this.memoryWatch.idleSlabs, this.isMemoryHigh)
@@ -161,6 +169,10 @@ export class Alarms {
   }
 
   private onDiskSample(sample: DiskSample): void {
+    if (this.diskShortageInCluster === undefined && sample.freeBytes !== undefined) {
+      const shortage = diskShortage(sample.freeBytes, this.diskWatch.limitBytes)
+      this.setFlag(NodeWord.criticalDisk, shortage === DiskShortage.critical)
+    }
     const change = this.diskWatch.look(sample)
     if (change === undefined) return
     const { log, config } = this.options
@@ -173,6 +185,10 @@ export class Alarms {
       const text = `too little free space on ${this.lowNodes.join(', ')}`
       log.warn(`disk alarm: ${text}, publishers are blocked`, { code: 'disk_alarm' })
     } else log.warn(`disk alarm: less than ${limit} free, publishers are blocked`, fields)
+  }
+
+  private setFlag(word: number, isSet: boolean): void {
+    Atomics.store(this.words, word, Number(isSet))
   }
 
   private set(alarm: number, raised: boolean): void {

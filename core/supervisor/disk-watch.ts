@@ -19,6 +19,22 @@ export function diskLimitBytes(config: Config, machineMemory: number): number {
   return relative > 0 ? Math.floor(relative * machineMemory) : config['disk_free_limit.absolute']
 }
 
+/**
+ * How far the free space has fallen although the alarm blocks publishers. When it is severe, a cluster refuses the
+ * publishes that still arrive. When it is critical, dead letters and delayed messages wait.
+ */
+export const DiskShortage = { none: 0, severe: 1, critical: 2 } as const
+
+/** A limit beyond this is an early warning, and says nothing about how soon the disk will be full. */
+const reserveBytesMax = 4e9
+
+/** Each measure takes a moment to have an effect, so the alarm and the two shortages have a third of the space each. */
+export function diskShortage(freeBytes: number, limitBytes: number): number {
+  const reserve = Math.min(limitBytes, reserveBytesMax)
+  if (freeBytes < reserve / 3) return DiskShortage.critical
+  return freeBytes < (2 * reserve) / 3 ? DiskShortage.severe : DiskShortage.none
+}
+
 export class DiskWatch {
   readonly limitBytes: number
   private raised: boolean

@@ -23,6 +23,13 @@ export const noMemoryForCopies: Refusal = preconditionFailed(
   'the broker is far beyond its memory watermark, so it takes no message for several queues now',
 )
 
+/** The same for a disk alarm in a cluster. */
+export const noDiskSpace: Refusal = channelRefusal(
+  'diskFull',
+  'PRECONDITION_FAILED',
+  'the disks of the cluster are nearly full, so it takes no messages now',
+)
+
 /** Refuses a publish, since only other exchanges can send messages to an internal exchange. */
 export function internalExchange(name: string, vhost: string): Refusal {
   return channelRefusal(

@@ -84,6 +84,9 @@ export const NodeWord = {
   /** As `alarmCopies`, for the KiB of all messages, and of the dead letters among them. */
   alarmKibibytes: 6,
   alarmDeadKibibytes: 7,
+  /** Each is 1 at that `DiskShortage` or beyond (see core/supervisor/disk-watch.ts). Only a cluster sets the first. */
+  severeDisk: 8,
+  criticalDisk: 9,
 } as const
 /** What can run short. */
 export const Alarm = { memory: 1, disk: 2 } as const

@@ -221,7 +221,7 @@ const ownSettings = {
     default: 50000000,
     min: 0,
     max: 9007199254740991,
-    doc: 'Publishers are blocked while less than this is free where `data_dir` is; 0 never blocks them.',
+    doc: 'Publishers are blocked while less than this is free where `data_dir` is; 0 never blocks them. In a cluster, the default is [much larger](../cluster/DEPLOYMENT.md#disk-space).',
   },
   'disk_free_limit.relative': {
     type: 'ratio',

@@ -1,12 +1,13 @@
 // A node comes back after it has missed too much, and its disk has no room for a second copy of its data.
 
-import { execFileSync, spawnSync } from 'node:child_process'
-import { mkdirSync, rmSync, statfsSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { rmSync, statfsSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
 import type { TestNode } from './cluster.ts'
 import { CLUSTER_PATIENCE_MS, TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
 import { showLogsOnFailure } from './logs-of-failure.ts'
+import { createMemoryDisk, unmountDisk } from './machines.ts'
 import { connectAmqp } from './publishers.ts'
 
 const bodyOf = (number: number): Buffer => Buffer.alloc(500_000, `${number} `)
@@ -17,17 +18,21 @@ test.runIf(process.env['CLUSTER_MACHINES'])(
   async () => {
     const cluster = new TestCluster()
     await cluster.plan({
-      settings: ['cluster.feed_max=1MiB', 'cluster.failure_timeout=5s', 'shards=1'],
+      settings: [
+        'cluster.feed_max=1MiB',
+        'cluster.failure_timeout=5s',
+        'shards=1',
+        'disk_free_limit.absolute=50MB',
+      ],
     })
     const [other, , away] = cluster.nodes as [TestNode, TestNode, TestNode]
     showLogsOnFailure(cluster)
     onTestFinished(async () => {
       await away.killMachine()
-      spawnSync('umount', ['--lazy', away.dataDir])
+      unmountDisk(away)
       await cluster.remove()
     })
-    mkdirSync(away.dataDir)
-    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=1100m,mode=700', 'none', away.dataDir])
+    createMemoryDisk(away, 1100)
     await cluster.start()
     const channel = await (await connectAmqp(other.url, lifeOfTest())).createConfirmChannel()
     const stream = { 'x-queue-type': 'stream', 'x-stream-max-segment-size-bytes': 20e6 }

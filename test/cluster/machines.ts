@@ -76,6 +76,12 @@ export function createDisk(node: TestNode): void {
   run(`mount -o loop ${imageOf(node)} ${node.dataDir}`)
 }
 
+/** A small disk that needs no machines, only `unshare --mount`. */
+export function createMemoryDisk({ dataDir }: TestNode, mebibytes: number): void {
+  mkdirSync(dataDir)
+  run(`mount -t tmpfs -o size=${mebibytes}m,mode=700 none ${dataDir}`)
+}
+
 export function unmountDisk({ dataDir }: TestNode): void {
   run(`umount --lazy ${dataDir}`)
 }

@@ -1,6 +1,6 @@
 // Preloaded into a broker (node --import): the disk is as the file WARREN_SMALL_DISK says: 'roomy'
-// (what it is), 'low' (1 MB is free), 'refusing' (the files of shards take no writes, as beyond a
-// quota, which does not show in what is free), or a path (they take none until that is removed).
+// (what it is), 'low' (1 MB is free), a number of free bytes, 'refusing' (the files of shards take no writes, as
+// beyond a quota, which does not show in what is free), or a path (they take none until that is removed).
 
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
@@ -24,7 +24,9 @@ function refuse() {
 
 async function statfs(path, options) {
   const found = await real.statfs(path, options)
-  return how() === 'low' ? { ...found, bavail: Math.floor(1e6 / found.bsize) } : found
+  const mode = how()
+  const free = mode === 'low' ? 1e6 : Number(mode)
+  return free > 0 ? { ...found, bavail: Math.floor(free / found.bsize) } : found
 }
 
 function openSync(path, flags, mode) {

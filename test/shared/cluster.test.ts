@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { ClusterMember } from '../../shared/cluster.ts'
-import { actionRefusal, lowFollowers } from '../../shared/cluster.ts'
+import { actionRefusal, lowFollowers, shortageOfMajority } from '../../shared/cluster.ts'
 
 const states = {
   leader: { role: 'leader', waiting: ['new'] },
@@ -39,4 +39,19 @@ test('only followers that are in sync block publishers by their low disks', () =
     ...state,
   }))
   expect(lowFollowers(members as ClusterMember[])).toEqual(['up'])
+})
+
+test.each([
+  ['2 0 0', 0],
+  ['0 2 1', 1],
+  ['0 down 0', 0],
+  ['0 down 2', 2],
+  ['0 0 2 2', 2],
+  ['2 0 2 0 0', 0],
+  ['1 0 down 2 0', 1],
+])('with the disk shortages %s, that of the cluster is %i', (nodes, expected) => {
+  const members = nodes
+    .split(' ')
+    .map((each) => (each === 'down' ? states.down : { ...states.up, diskShortage: Number(each) }))
+  expect(shortageOfMajority(members as ClusterMember[])).toBe(expected)
 })

@@ -34,3 +34,31 @@ test('a copy that finds no room is tried less and less often, and the log says w
   expect(seconds).toEqual([10, 1, 20, 40, 80, 160, 300, 300])
   expect(log.warn.mock.lastCall?.[0]).toMatch(/make room, or .* remove .*replica/)
 })
+
+test('during a disk alarm, a large feed is not kept for a member that takes nothing of it', async () => {
+  const scratch = mkdtempSync(join(tmpdir(), 'warren-replication-'))
+  let now = 0
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => now)
+  onTestFinished(() => {
+    clock.mockRestore()
+    rmSync(scratch, { recursive: true })
+  })
+  const replication = new Replication({
+    plan: { own: { name: 'a' }, members: { nodes: [] } },
+    directory: { scratch, replica: join(scratch, 'replica') },
+  } as unknown as ReplicationParts)
+  const member = { syncedByAll: 1, purgeForMajority: vi.fn() }
+  const purgesWithin = async (seconds: number, bytes: number, hasAlarm: boolean) => {
+    Object.assign(replication, { member, feed: { placeLeaders: async () => bytes } })
+    member.purgeForMajority.mockClear()
+    for (const end = now + seconds * 1000; now < end; now += 1000)
+      await replication.maintain([], 1e9, hasAlarm)
+    return member.purgeForMajority.mock.calls.length > 0
+  }
+  expect(await purgesWithin(30, 500e6, false)).toBe(false)
+  expect(await purgesWithin(30, 10e6, true)).toBe(false)
+  expect(await purgesWithin(1, 500e6, true)).toBe(true)
+  member.syncedByAll++
+  expect(await purgesWithin(15, 500e6, true)).toBe(false)
+  expect(await purgesWithin(15, 500e6, true)).toBe(true)
+})

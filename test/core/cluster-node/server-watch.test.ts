@@ -9,7 +9,7 @@ function restarts(sampleAt: (second: number) => Partial<ServerSample>): number[]
     state: 'silent',
     shouldBeHeard: true,
     isOtherCurrent: true,
-    isDiskLow: false,
+    lacksRoom: false,
     timesDiskFull: 0,
   } as const
   return [...Array(60).keys()].filter((at) => watch.look({ ...silent, ...sampleAt(at) }, at * 1000))
@@ -23,9 +23,9 @@ test('a silent server is started again after two elections, and later if all are
 })
 
 test('one that fell silent on a full disk is started again as soon as there is room', () => {
-  expect(restarts((at) => ({ isDiskLow: at < 5 }))).toEqual([5, 25, 45])
+  expect(restarts((at) => ({ lacksRoom: at < 5 }))).toEqual([5, 25, 45])
   const survives = (at: number) => ({
-    isDiskLow: at < 5,
+    lacksRoom: at < 5,
     ...(at < 10 && { state: 'current' as const }),
   })
   expect(restarts(survives)).toEqual([29, 49])
@@ -33,7 +33,7 @@ test('one that fell silent on a full disk is started again as soon as there is r
 
 test('one whose disk was full is not trusted, and is started again once, even if it seems to be in sync', () => {
   const sampleAt = (at: number) =>
-    ({ state: 'current', isDiskLow: at < 5, timesDiskFull: at < 30 ? 1 : 2 }) as const
+    ({ state: 'current', lacksRoom: at < 5, timesDiskFull: at < 30 ? 1 : 2 }) as const
   expect(restarts(sampleAt)).toEqual([5, 30])
   const watch = new ServerWatch(1)
   watch.look({ ...sampleAt(0), shouldBeHeard: true, isOtherCurrent: true }, 0)
@@ -43,7 +43,7 @@ test('one whose disk was full is not trusted, and is started again once, even if
 test('a server is left behind by another one, but not by an election that the nodes notice one after the other', () => {
   const isLeftBehind = (otherUntil: number): boolean => {
     const watch = new ServerWatch(1)
-    const sample = { shouldBeHeard: true, isDiskLow: true, timesDiskFull: 0 }
+    const sample = { shouldBeHeard: true, lacksRoom: true, timesDiskFull: 0 }
     for (let at = 0; at < 10; at++)
       watch.look(
         { ...sample, state: at === 0 ? 'current' : 'silent', isOtherCurrent: at < otherUntil },

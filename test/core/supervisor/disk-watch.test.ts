@@ -1,6 +1,11 @@
 import { expect, test } from 'vitest'
 import { loadConfig } from '../../../core/config/load.ts'
-import { DiskWatch, diskLimitBytes } from '../../../core/supervisor/disk-watch.ts'
+import {
+  DiskShortage,
+  DiskWatch,
+  diskLimitBytes,
+  diskShortage,
+} from '../../../core/supervisor/disk-watch.ts'
 
 function limit(...set: readonly string[]): number {
   return diskLimitBytes(loadConfig({ env: {}, set }).config, 1000)
@@ -35,4 +40,12 @@ test('an unknown free space neither raises nor clears it', () => {
   expect(watch.look({ freeBytes: 10, refused: 0 })).toBe(true)
   expect(watch.look({ freeBytes: undefined, refused: 0 })).toBeUndefined()
   expect(watch.look({ freeBytes: 100, refused: 0 })).toBe(false)
+})
+
+test('a shortage is severe below two thirds of the limit, and critical below one', () => {
+  const { none, severe, critical } = DiskShortage
+  const shortages = [200, 199, 100, 99].map((free) => diskShortage(free, 300))
+  expect(shortages).toEqual([none, severe, severe, critical])
+  expect(diskShortage(0, 0)).toBe(none)
+  expect(diskShortage(3e9, 100e9)).toBe(none)
 })

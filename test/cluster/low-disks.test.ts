@@ -1,0 +1,78 @@
+// What a cluster does as its disks run low. The free space is made up here; full-disks.test.ts fills real ones.
+
+import { once } from 'node:events'
+import { renameSync, writeFileSync } from 'node:fs'
+import { expect, onTestFinished, test } from 'vitest'
+import { busyMachineSettings, CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
+import { lifeOfTest } from './life-of-test.ts'
+import { showLogsOnFailure } from './logs-of-failure.ts'
+import { connectAmqp, connectMqtt } from './publishers.ts'
+
+const preload = new URL('../durability/small-disk.js', import.meta.url)
+
+test.runIf(hasNatsServer())(
+  'far below the limit, publishes are refused, and then dead letters wait',
+  { timeout: 3 * CLUSTER_PATIENCE_MS },
+  async () => {
+    const cluster = new TestCluster()
+    onTestFinished(() => cluster.remove())
+    showLogsOnFailure(cluster)
+    const settings = ['disk_free_limit.absolute=900MB', 'mqtt.disconnect_on_unauthorized=false']
+    await cluster.plan({ settings: [...busyMachineSettings, ...settings, 'shards=1'] })
+    const state = `${cluster.folder}/free`
+    const setFree = (bytes: number): void => {
+      writeFileSync(`${state}.new`, String(bytes))
+      renameSync(`${state}.new`, state)
+    }
+    setFree(1000e6)
+    for (const node of cluster.nodes)
+      node.env = { NODE_OPTIONS: `--import ${preload.href}`, WARREN_SMALL_DISK: state }
+    await cluster.start()
+    const [leader, node] = await cluster.healthy()
+    const openChannel = async () =>
+      (await (await connectAmqp(node.url, lifeOfTest())).createConfirmChannel()).on(
+        'error',
+        () => {},
+      )
+    const channel = await openChannel()
+    await channel.assertQueue('dead')
+    await channel.assertQueue('jobs', { deadLetterExchange: '', deadLetterRoutingKey: 'dead' })
+    await channel.bindQueue('jobs', 'amq.topic', 'jobs')
+    for (let i = 0; i < 1000; i++)
+      channel.sendToQueue('jobs', Buffer.from('x'), { persistent: true })
+    await channel.waitForConfirms()
+
+    setFree(500e6)
+    const error = await cluster.until('a first publish is refused', async () => {
+      const publisher = await openChannel()
+      const failed = once(publisher, 'error').then(([each]) => each)
+      publisher.publish('amq.fanout', '', Buffer.from('x'))
+      return publisher.waitForConfirms().then(
+        () => undefined,
+        () => failed,
+      )
+    })
+    expect(error.message).toMatch(/PRECONDITION_FAILED - the disks of the cluster are nearly full/)
+    const device = await connectMqtt(node, lifeOfTest(), { protocolVersion: 5 })
+    await expect(device.publishAsync('jobs', 'x', { qos: 1 })).rejects.toThrow('Quota exceeded')
+
+    let rejected = 0
+    const reject = async (): Promise<void> => {
+      const message = await channel.get('jobs')
+      if (message === false) throw new Error('the queue is empty')
+      channel.reject(message, false)
+      rejected++
+    }
+    const countDead = async () => (await channel.checkQueue('dead')).messageCount
+    await reject()
+    await cluster.until('a dead letter goes on', async () => (await countDead()) === 1)
+    setFree(250e6)
+    await cluster.until('a dead letter waits', async () => {
+      await reject()
+      return leader.output.includes("queue 'jobs': its dead letters could fill the disk")
+    })
+    expect(await countDead()).toBeLessThan(rejected)
+    setFree(500e6)
+    await cluster.until('all dead letters arrive', async () => (await countDead()) === rejected)
+  },
+)

@@ -1,0 +1,26 @@
+import { statfsSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { expect, test, vi } from 'vitest'
+import { chooseDiskLimit, safeDiskLimit } from '../../../core/cluster-node/disk-limit.ts'
+import { loadConfig } from '../../../core/config/load.ts'
+import type { Log } from '../../../shared/log.ts'
+
+async function choose(...set: readonly string[]) {
+  const warn = vi.fn()
+  const log = { warn } as unknown as Log
+  const limit = await chooseDiskLimit(loadConfig({ env: {}, set }), tmpdir(), 2, log)
+  return { limit, hasWarned: warn.mock.calls.length > 0 }
+}
+
+test('the safe limit grows with the shards, up to a third of the volume', () => {
+  expect([1, 8].map((shards) => safeDiskLimit(30e9, shards))).toEqual([1.25e9, 3e9])
+  expect(safeDiskLimit(1e9, 1)).toBe(333e6)
+})
+
+test('it is the default in a cluster, and a lower setting holds with a warning', async () => {
+  const { blocks, bsize } = statfsSync(tmpdir())
+  expect(await choose()).toEqual({ limit: safeDiskLimit(blocks * bsize, 2), hasWarned: false })
+  expect(await choose('disk_free_limit.absolute=50MB')).toEqual({ limit: 50e6, hasWarned: true })
+  expect(await choose('disk_free_limit.absolute=2GB')).toEqual({ limit: 2e9, hasWarned: false })
+  expect((await choose('disk_free_limit.relative=1000')).hasWarned).toBe(false)
+})
