@@ -172,6 +172,19 @@ export const machineFaults: Readonly<Record<string, Fault>> = {
   },
   fullDisk: (scene) => fillDisk(scene),
   killNatsOnFullDisk: (scene) => fillDisk(scene, () => scene.victim.signalNats('SIGKILL')),
+  fullDiskOfAll: async ({ cluster }) => {
+    const fill = (): void => {
+      for (const node of cluster.nodes) setDiskFull(node, true)
+    }
+    fill()
+    const refill = setInterval(fill, 200)
+    await pause(10_000)
+    clearInterval(refill)
+    for (const node of cluster.nodes) {
+      setDiskFull(node, false)
+      if (!node.isRunning) node.start()
+    }
+  },
 }
 
 async function stallDisk({ load, victim, others }: Scene): Promise<void> {
