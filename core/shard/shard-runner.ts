@@ -9,6 +9,7 @@ import { assert } from '../../shared/assert.ts'
 import type { CommandName, OperatorCommand } from '../../shared/bus/commands.ts'
 import { unpack } from '../../shared/bus/control.ts'
 import { Doorbell } from '../../shared/bus/doorbell.ts'
+import { NodeWord } from '../../shared/bus/link.ts'
 import type { ShardMail, ShardStart, ThreadReport } from '../../shared/bus/mail.ts'
 import { wallNow } from '../../shared/bus/wall-clock.ts'
 import { monotonicNow } from '../../shared/clock.ts'
@@ -62,12 +63,14 @@ export class ShardRunner {
     this.port = port
     this.config = config
     const { disk, cluster } = openThreadStorage()
+    const nodeWords = new Int32Array(start.nodeWords)
     this.storage = new ShardStore({
       disk,
       tracksDeliveries: cluster !== undefined,
       folder: shardFolder(config.data_dir, start.shard),
       ...start.log,
       generationBytes,
+      staysSmall: () => Atomics.load(nodeWords, NodeWord.smallLogs) !== 0,
       stoppedCleanly: start.stoppedCleanly,
       memoryBudget: start.memoryBudget,
       queueMemoryBudget: config.queue_memory_budget,

@@ -44,6 +44,8 @@ export interface ShardStoreParts {
   readonly stoppedCleanly: boolean
   /** See Log. */
   readonly tracksDeliveries?: boolean
+  /** See WalLogParts. */
+  readonly staysSmall?: () => boolean
   readonly queueMemoryBudget: number
   /** While the node uses more bytes of slabs than this, waiting messages are kept on disk only. */
   readonly memoryBudget: number
@@ -82,6 +84,7 @@ export class ShardStore implements ShardStorage {
     const { ring, requests, replies, bell, onReport } = this.parts
     this.log = new WalLog({
       generationBytes: this.parts.generationBytes,
+      staysSmall: this.parts.staysSmall,
       salt: this.parts.salt,
       tracksDeliveries: this.parts.tracksDeliveries === true,
       memoryBudget: this.parts.memoryBudget,

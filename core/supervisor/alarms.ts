@@ -9,7 +9,7 @@ import type { Log } from '../../shared/log.ts'
 import { residentBytes } from '../../shared/resident-bytes.ts'
 import { freeBytes } from '../store/files/free-space.ts'
 import type { DiskSample } from './disk-watch.ts'
-import { DiskShortage, DiskWatch, diskShortage } from './disk-watch.ts'
+import { DiskShortage, DiskWatch, diskShortage, needsSmallLogs } from './disk-watch.ts'
 import { availableBytes, criticalBytes } from './memory-plan.ts'
 import { MemoryWatch } from './memory-watch.ts'
 
@@ -169,10 +169,7 @@ export class Alarms {
   }
 
   private onDiskSample(sample: DiskSample): void {
-    if (this.diskShortageInCluster === undefined && sample.freeBytes !== undefined) {
-      const shortage = diskShortage(sample.freeBytes, this.diskWatch.limitBytes)
-      this.setFlag(NodeWord.criticalDisk, shortage === DiskShortage.critical)
-    }
+    if (sample.freeBytes !== undefined) this.saveSpace(sample.freeBytes)
     const change = this.diskWatch.look(sample)
     if (change === undefined) return
     const { log, config } = this.options
@@ -185,6 +182,17 @@ export class Alarms {
       const text = `too little free space on ${this.lowNodes.join(', ')}`
       log.warn(`disk alarm: ${text}, publishers are blocked`, { code: 'disk_alarm' })
     } else log.warn(`disk alarm: less than ${limit} free, publishers are blocked`, fields)
+  }
+
+  private saveSpace(free: number): void {
+    const { limitBytes } = this.diskWatch
+    if (this.diskShortageInCluster === undefined)
+      this.setFlag(NodeWord.criticalDisk, diskShortage(free, limitBytes) === DiskShortage.critical)
+    const wereSmall = Atomics.load(this.words, NodeWord.smallLogs) !== 0
+    const room = this.lowNodes.length > 0 ? 0 : free - limitBytes
+    const areSmall = needsSmallLogs(room, this.options.config.shards, wereSmall)
+    this.setFlag(NodeWord.smallLogs, areSmall)
+    if (areSmall && !wereSmall) this.events.onChange()
   }
 
   private setFlag(word: number, isSet: boolean): void {

@@ -35,6 +35,21 @@ export function diskShortage(freeBytes: number, limitBytes: number): number {
   return freeBytes < (2 * reserve) / 3 ? DiskShortage.severe : DiskShortage.none
 }
 
+/** The files of a busy log take about this much, even if all queues are empty. */
+const logBytes = 110e6
+
+/**
+ * Whether the logs have to keep their files small, although that slows them down. No consumer can free those files, so
+ * they must not raise the alarm. Once they are small, they stay so until there is room for them to grow again.
+ */
+export function needsSmallLogs(
+  bytesAboveLimit: number,
+  shards: number,
+  areSmall: boolean,
+): boolean {
+  return bytesAboveLimit < shards * logBytes * (areSmall ? 2 : 1)
+}
+
 export class DiskWatch {
   readonly limitBytes: number
   private raised: boolean

@@ -87,6 +87,8 @@ export const NodeWord = {
   /** Each is 1 at that `DiskShortage` or beyond (see core/supervisor/disk-watch.ts). Only a cluster sets the first. */
   severeDisk: 8,
   criticalDisk: 9,
+  /** 1 while the logs have to keep their files small. */
+  smallLogs: 10,
 } as const
 /** What can run short. */
 export const Alarm = { memory: 1, disk: 2 } as const

@@ -1,12 +1,13 @@
 // Alarms that come and go while clients are connected: publishers are blocked, consumers go on,
 // publishers are unblocked.
 
-import { mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { ChannelModel, ConfirmChannel } from 'amqplib'
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { shardFolder, walFolder } from '../../core/store/files/layout.ts'
 import type { Broker } from '../support/broker.ts'
 import { startWarren } from '../support/broker.ts'
 import { Clients, consume } from '../support/clients.ts'
@@ -183,6 +184,33 @@ describe('disk alarm', () => {
     await unblocked
     await channel.waitForConfirms()
     expect(await consumer.bodies(2)).toEqual(['before', 'during'])
+  }, 300_000)
+
+  test('is not kept up by the files of the log, which shrink when space is short', async () => {
+    const wal = walFolder(shardFolder(join(folder, 'data'), 0))
+    const logMegabytes = (): number =>
+      readdirSync(wal).reduce(
+        (sum, name) =>
+          sum + (statSync(join(wal, name), { throwIfNoEntry: false })?.size ?? 0) / 1e6,
+        0,
+      )
+    const { channel } = await publisher(clients)
+    const queue = clients.name('busy')
+    await channel.assertQueue(queue, { durable: true, maxLength: 3 })
+    const publish = async (count: number): Promise<void> => {
+      for (let i = 0; i < count; i++) {
+        channel.sendToQueue(queue, Buffer.alloc(1e6, i), { persistent: true })
+        await channel.waitForConfirms()
+      }
+    }
+    await publish(72)
+    expect(logMegabytes()).toBeGreaterThan(60)
+    disk('150000000')
+    await eventually('the log is small', () => logMegabytes() < 10)
+    await publish(20)
+    await eventually('it stays small', () => logMegabytes() < 10)
+    expect(await channel.get(queue)).toMatchObject({ content: { 0: 17, 999999: 17 } })
+    disk('roomy')
   }, 300_000)
 
   test('a disk that takes no writes confirms nothing, and everything once it does', async () => {

@@ -162,6 +162,7 @@ export class LogThread {
     let any = false
     let committed = false
     let waits = false
+    this.wal?.shrink()
     try {
       if (this.ring.look()) {
         waits = mayWait && this.canWait()

@@ -113,6 +113,7 @@ const log = new LogThread({
       spares,
       isBackedUp,
       isReplicated: cluster !== undefined,
+      staysSmall: () => Atomics.load(nodeWords, NodeWord.smallLogs) !== 0,
     })
     return wal
   },

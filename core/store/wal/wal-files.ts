@@ -42,6 +42,8 @@ export interface WalStart {
   readonly isBackedUp?: () => boolean
   /** In a cluster, renaming a spare file makes all nodes sync. So a log takes one only when it is busy. */
   readonly isReplicated?: boolean
+  /** Whether the disk has no room for spare files now. */
+  readonly staysSmall?: (() => boolean) | undefined
 }
 
 /** Whether the log in `folder` (see walFolder) was ever written. */
@@ -77,6 +79,7 @@ export class WalFiles {
   private readonly spares: string[]
   private readonly isBackedUp: (() => boolean) | undefined
   private readonly isReplicated: boolean
+  private readonly staysSmall: () => boolean
   private readonly zeros: Buffer
   private number: number
   private sequence: number
@@ -112,6 +115,7 @@ export class WalFiles {
     this.spares = [...start.spares]
     this.isBackedUp = start.isBackedUp
     this.isReplicated = start.isReplicated === true
+    this.staysSmall = start.staysSmall ?? (() => false)
     this.zeros = Buffer.from(createMappedMemory(growthBytes), 0, growthBytes)
     this.number = start.file - 1
     this.sequence = start.sequence
@@ -217,35 +221,54 @@ export class WalFiles {
    * so that a new log soon overwrites files instead of growing them. True if it did something.
    */
   prepare(): boolean {
-    if (this.spares.length > 0 || this.at < usedBytes) return false
+    if (this.spares.length > 0 || this.at < usedBytes || this.staysSmall()) return false
     try {
       this.zeroSpare()
       return true
     } catch {
-      // This does no harm: a file that is missing or too short grows when it is written.
+      // This does no harm: a file that is too short grows when it is written.
       this.stopPreparing()
       return false
     }
   }
 
   private zeroSpare(): void {
-    const path = join(this.folder, `${sparePrefix}${walFileName(0)}`)
     if (this.spareFd < 0) {
-      this.spareFd = this.disk.open(path, true)
+      this.spareFd = this.disk.open(this.sparePath(0), true)
       this.spareSize = this.disk.size(this.spareFd)
     }
     this.disk.write(this.spareFd, this.zeros, prepareBytes, this.spareSize)
     this.spareSize += prepareBytes
     if (this.spareSize % growthBytes === 0) this.disk.sync(this.spareFd)
-    if (this.spareSize < preparedBytes) return
-    this.stopPreparing()
-    this.spares.push(path)
+    if (this.spareSize >= preparedBytes) this.stopPreparing()
+  }
+
+  private sparePath(number: number): string {
+    return join(this.folder, `${sparePrefix}${walFileName(number)}`)
   }
 
   private stopPreparing(): void {
     const { spareFd } = this
     this.spareFd = -1
-    if (spareFd >= 0) this.disk.close(spareFd)
+    if (spareFd < 0) return
+    this.spares.push(this.sparePath(0))
+    this.disk.close(spareFd)
+  }
+
+  /** If space is short, gives back the spare files, and the unused end of a file that was recycled. */
+  shrink(): void {
+    if (!this.staysSmall()) return
+    try {
+      this.stopPreparing()
+      for (let spare = this.spares.pop(); spare !== undefined; spare = this.spares.pop())
+        this.disk.remove(spare)
+      const needed = Math.ceil((this.at + blockAlign) / growthBytes) * growthBytes
+      if (this.fd < 0 || this.size <= needed) return
+      this.size = needed
+      this.disk.truncate(this.fd, needed)
+    } catch {
+      // That only costs space, until the file is retired or the next start finds it.
+    }
   }
 
   /** The number of files of earlier generations. */
@@ -268,8 +291,8 @@ export class WalFiles {
     for (let file = this.files[0]; file !== undefined; file = this.files[0]) {
       if (file.generation > generation || (file.number === this.number && this.fd >= 0)) return
       const path = join(this.folder, walFileName(file.number))
-      if (this.spares.length < sparesMax && this.isBackedUp?.() !== true) {
-        const spare = join(this.folder, `${sparePrefix}${walFileName(file.number)}`)
+      if (this.spares.length < sparesMax && this.isBackedUp?.() !== true && !this.staysSmall()) {
+        const spare = this.sparePath(file.number)
         this.disk.rename(path, spare)
         this.spares.push(spare)
       } else this.disk.remove(path)

@@ -60,6 +60,8 @@ export interface WalLogParts {
   readonly messages: MessageTable
   readonly reclaimer: SlabReclaimer
   readonly generationBytes: number
+  /** Whether space is short, so that generations have to be much smaller. */
+  readonly staysSmall?: (() => boolean) | undefined
   readonly salt: number
   readonly tracksDeliveries: boolean
   /** While the node uses more bytes of slabs than this, waiting messages are kept on disk only. */
@@ -115,6 +117,7 @@ export class WalLog implements Log, StreamAppender {
   private generation: number
   private generationSize: number
   private readonly generationBytes: number
+  private readonly staysSmall: WalLogParts['staysSmall']
   private readonly unsynced: BytesAhead
   /** Tells gateways how far the log is synced (see CommitProgress). */
   private readonly progress: Int32Array
@@ -193,6 +196,7 @@ export class WalLog implements Log, StreamAppender {
     this.generation = 0
     this.generationSize = 0
     this.generationBytes = parts.generationBytes
+    this.staysSmall = parts.staysSmall
     this.checkpoint = undefined
     this.committedUpTo = 0
     this.openRow = -1
@@ -485,7 +489,8 @@ export class WalLog implements Log, StreamAppender {
     this.openRow = -1
     this.openSettle = -1
     if (this.drained()) this.overflow.keepsAtomic = false
-    if (this.generationSize >= this.generationBytes && this.checkpoint === undefined) this.roll()
+    const sizeMax = this.generationBytes / (this.staysSmall?.() === true ? 8 : 1)
+    if (this.generationSize >= sizeMax && this.checkpoint === undefined) this.roll()
     if (this.checkpoint !== undefined) this.stepCheckpoint(this.checkpoint)
     const busy = this.ring.publish()
     // No client waits for an acknowledgement to be durable. So a few settles don't wake the log

@@ -117,10 +117,13 @@ class Model {
     this.largeShare = largeShare
     this.ownTtlShare = settings.messageTtlMs !== undefined && random.chance(0.5) ? 0.5 : 0
     const generationBytes = random.between(4000, 64_000) * (largeShare > 0 ? 64 : 1)
+    let looks = 0
     this.options = {
       disk: this.faults.disk,
       settings,
       generationBytes,
+      // In half of the runs, space is short from time to time.
+      staysSmall: () => generationBytes % 2 === 1 && looks++ % 400 >= 300,
       queueMemoryBudget: random.chance(0.5) ? 0 : generationBytes / 2,
       // Without memory to spare, segments are read in small pieces.
       memoryBudget: random.chance(0.5) ? 0 : 1 << 30,

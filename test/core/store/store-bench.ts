@@ -69,6 +69,7 @@ export interface StoreOptions {
   readonly queueMemoryBudget?: number
   readonly memoryBudget?: number
   readonly generationBytes?: number
+  readonly staysSmall?: () => boolean
   readonly settleWaitMs?: number
   readonly retireWaitMs?: number
   readonly oldWaitMs?: number
@@ -141,6 +142,7 @@ export class StoreBench {
       queueMemoryBudget = 1 << 30,
       memoryBudget = 1 << 30,
       generationBytes = 1 << 30,
+      staysSmall = () => false,
       settleWaitMs = 0,
       retireWaitMs = 0,
       oldWaitMs = 0,
@@ -173,6 +175,7 @@ export class StoreBench {
       queueMemoryBudget,
       memoryBudget,
       generationBytes,
+      staysSmall,
       salt,
       stoppedCleanly,
       tracksDeliveries,
@@ -233,7 +236,7 @@ export class StoreBench {
       openWal: (place) => {
         const wal = walFolder(folder)
         const { files: oldFiles, spares } = listWal(disk, wal)
-        return new WalFiles(disk, wal, salt, { ...place, oldFiles, spares })
+        return new WalFiles(disk, wal, salt, { ...place, oldFiles, spares, staysSmall })
       },
       onTrouble: (cause) => this.trouble.push(cause),
       onRelief: () => this.trouble.splice(0),

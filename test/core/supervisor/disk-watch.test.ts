@@ -5,6 +5,7 @@ import {
   DiskWatch,
   diskLimitBytes,
   diskShortage,
+  needsSmallLogs,
 } from '../../../core/supervisor/disk-watch.ts'
 
 function limit(...set: readonly string[]): number {
@@ -48,4 +49,9 @@ test('a shortage is severe below two thirds of the limit, and critical below one
   expect(shortages).toEqual([none, severe, severe, critical])
   expect(diskShortage(0, 0)).toBe(none)
   expect(diskShortage(3e9, 100e9)).toBe(none)
+})
+
+test('the logs become small before they can raise the alarm, and stay so until they have room again', () => {
+  expect([500e6, 400e6].map((room) => needsSmallLogs(room, 4, false))).toEqual([false, true])
+  expect([900e6, 800e6].map((room) => needsSmallLogs(room, 4, true))).toEqual([false, true])
 })
