@@ -39,7 +39,7 @@ export interface AlarmEvents {
 /** How often the node looks whether memory or disk run short. */
 const sampleMs = 250
 const sampleMsMin = 25
-/** About how fast a shard can copy messages into new memory. */
+/** About how fast a shard can copy messages into new memory, or the logs can fill a fast disk. */
 const growthBytesPerMsMax = 2 * 1024 * 1024
 /** Garbage is collected each time that the memory was high in so many samples in a row. */
 const samplesPerCollection = 8
@@ -62,6 +62,7 @@ export class Alarms {
   private lookingAtDisk = false
   private timer: NodeJS.Timeout | undefined
   private earlyLook: NodeJS.Timeout | undefined
+  private earlyDiskLook: NodeJS.Timeout | undefined
 
   constructor(
     options: AlarmOptions,
@@ -91,6 +92,7 @@ export class Alarms {
   stop(): void {
     clearInterval(this.timer)
     clearTimeout(this.earlyLook)
+    clearTimeout(this.earlyDiskLook)
     this.timer = undefined
   }
 
@@ -192,7 +194,13 @@ export class Alarms {
     const room = this.lowNodes.length > 0 ? 0 : free - limitBytes
     const areSmall = needsSmallLogs(room, this.options.config.shards, wereSmall)
     this.setFlag(NodeWord.smallLogs, areSmall)
-    if (areSmall && !wereSmall) this.events.onChange()
+    // An idle shard looks for space to free only when it is woken.
+    if (areSmall) this.events.onChange()
+    // The default limit is less than what is written between two regular looks.
+    clearTimeout(this.earlyDiskLook)
+    const ms = room / growthBytesPerMsMax
+    if (room > 0 && ms < sampleMs)
+      this.earlyDiskLook = setTimeout(() => this.watchDisk(), Math.max(sampleMsMin, ms))
   }
 
   private setFlag(word: number, isSet: boolean): void {

@@ -254,6 +254,13 @@ export class Segments {
     this.send()
   }
 
+  /** See `SparseSegments.hurry`. */
+  wantsRetirement(settles: number): boolean {
+    const wants = this.sparse.hurry(this.segments, settles)
+    if (wants) this.send()
+    return wants
+  }
+
   private onStep(type: number, words: Int32Array, i: number): void {
     if (type === LogReply.compacting) {
       this.sparse.begin(this.segments, words[i + 1] as number, words[i + 2] as number)

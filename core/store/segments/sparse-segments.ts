@@ -39,6 +39,8 @@ export interface Segment extends RunSegment {
 const aliveShare = 0.2
 /** Number of segments that are examined after a retirement. */
 const looksMax = 64
+/** While space is short, they are also examined once in so many milliseconds. */
+const hurriedLookMs = 200
 
 export class SparseSegments {
   private readonly requests: RingWriter
@@ -48,6 +50,12 @@ export class SparseSegments {
   /** The segment that is being replaced. `replacements` has the new run of each queue in it. */
   private old: Segment | undefined
   private readonly replacements: Map<WalQueue, StoredRun>
+  /** The log thread has been asked for something that it does only after the next retirement. */
+  private hasAsked = false
+  /** How many segments `hurry` has yet to examine since the log had counted `settles`. */
+  private unexamined = 0
+  private settles = -1
+  private hurriesAt = 0
 
   constructor(requests: RingWriter, bytesMin: number) {
     this.requests = requests
@@ -69,12 +77,30 @@ export class SparseSegments {
       const segment = segments[this.next]
       if (segment === undefined || !this.isSparse(segment)) continue
       segment.compacting = true
+      this.hasAsked = true
       const index = requests.reserve(compactRequestWords)
       requests.words[index] = (compactRequestWords << 8) | LogRequest.compact
       requests.words[index + 1] = segment.generation
       requests.words[index + 2] = segment.number
       requests.commit(compactRequestWords)
     }
+  }
+
+  /**
+   * Looks without waiting for a retirement, since there is none while a disk alarm blocks the publishers. `settles`
+   * changes when messages are settled. If this returns true, the caller has to end the generation.
+   */
+  hurry(segments: readonly Segment[], settles: number): boolean {
+    const now = performance.now()
+    if (now < this.hurriesAt) return false
+    this.hurriesAt = now + hurriedLookMs
+    if (settles !== this.settles) this.unexamined = segments.length
+    this.settles = settles
+    if (this.unexamined > 0) this.look(segments)
+    this.unexamined -= looksMax
+    const { hasAsked } = this
+    this.hasAsked = false
+    return hasAsked
   }
 
   isReplacing(): boolean {
@@ -100,6 +126,9 @@ export class SparseSegments {
   end(segments: readonly Segment[], done: boolean): Segment[] {
     const { old, replacements } = this
     this.old = undefined
+    // The disk may only have been full, or the log thread may not have known of the latest settles.
+    this.settles = -1
+    if (old !== undefined && !done) old.compacting = false
     if (old === undefined || !done) return [...segments]
     const made = new Set<RunSegment>([...replacements.values()].map(({ segment }) => segment))
     for (const { queue } of old.runs) {

@@ -489,8 +489,7 @@ export class WalLog implements Log, StreamAppender {
     this.openRow = -1
     this.openSettle = -1
     if (this.drained()) this.overflow.keepsAtomic = false
-    const sizeMax = this.generationBytes / (this.staysSmall?.() === true ? 8 : 1)
-    if (this.generationSize >= sizeMax && this.checkpoint === undefined) this.roll()
+    if (this.checkpoint === undefined && this.isRollDue()) this.roll()
     if (this.checkpoint !== undefined) this.stepCheckpoint(this.checkpoint)
     const busy = this.ring.publish()
     // No client waits for an acknowledgement to be durable. So a few settles don't wake the log
@@ -625,6 +624,12 @@ export class WalLog implements Log, StreamAppender {
     // Whoever is refused tries again after the next commit, for which the log thread wakes the
     // shard (see `rest`). So there is no need to ask the ring for a wake-up.
     return this.ring.hasRoom(words)
+  }
+
+  private isRollDue(): boolean {
+    if (this.staysSmall?.() !== true) return this.generationSize >= this.generationBytes
+    if (this.generationSize >= this.generationBytes / 8) return true
+    return !this.isFailing() && this.segments.wantsRetirement(this.settles)
   }
 
   private roll(): void {

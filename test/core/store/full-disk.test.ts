@@ -2,7 +2,7 @@
 
 import { cpSync, existsSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, describe, expect, test } from 'vitest'
+import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { StreamLog } from '../../../core/log/stream-log.ts'
 import type { Disk } from '../../../core/store/files/disk.ts'
 import { nodeDisk } from '../../../core/store/files/disk.ts'
@@ -255,4 +255,62 @@ test('changes that belong together stay together when they have had to wait for 
   }
   store.commit()
   expect(countsAfterCrash()).toEqual(ids.map(() => groups + 1))
+})
+
+describe('segments in which only a few messages wait', () => {
+  function withFewWaiting() {
+    const folder = newFolder()
+    const state = { isShort: false, refusesSegments: false }
+    const open: Disk['open'] = (path, mayCreate) => {
+      if (mayCreate && state.refusesSegments && path.endsWith('.seg')) refuse()
+      return nodeDisk.open(path, mayCreate)
+    }
+    const options = { ...small, disk: { ...nodeDisk, open }, staysSmall: () => state.isShort }
+    const store = new StoreBench(folder, [1, 2], options)
+    let now = 0
+    const clock = vi.spyOn(performance, 'now').mockImplementation(() => now)
+    onTestFinished(() => clock.mockRestore())
+    const segmentBytesAfter = (seconds: number): number => {
+      for (const end = now + seconds * 1000; now < end; now += 250) store.commit()
+      const paths = readdirSync(segmentFolder(folder)).map((name) =>
+        join(segmentFolder(folder), name),
+      )
+      return paths.reduce((sum, path) => sum + statSync(path).size, 0)
+    }
+    const waiting: string[] = []
+    // That makes more segments than are examined at a time.
+    for (let i = 0; i < 6000; i++) {
+      store.publish(1, bodyOf(i).padEnd(1000))
+      if (i % 20 !== 19) continue
+      waiting.push(bodyOf(i))
+      store.publish(2, bodyOf(i))
+      store.commit()
+    }
+    // This ends the generation, so that later retirements write no segments.
+    state.isShort = true
+    store.publish(1, 'x'.repeat(10_000))
+    segmentBytesAfter(1)
+    state.isShort = false
+    store.queue(1).purge()
+    return { folder, state, waiting, segmentBytesAfter }
+  }
+
+  test('are rewritten without any publish, but only if space is short', () => {
+    const { folder, state, waiting, segmentBytesAfter } = withFewWaiting()
+    expect(segmentBytesAfter(5)).toBeGreaterThan(5e6)
+    state.isShort = true
+    expect(segmentBytesAfter(5)).toBeLessThan(1e6)
+    const files = walFiles(folder)
+    segmentBytesAfter(5)
+    expect(walFiles(folder)).toEqual(files)
+    expect(new StoreBench(folder, [1, 2], small).drain(2)).toEqual(waiting)
+  })
+
+  test('are tried again if the disk had no room for that', () => {
+    const { state, segmentBytesAfter } = withFewWaiting()
+    Object.assign(state, { isShort: true, refusesSegments: true })
+    expect(segmentBytesAfter(5)).toBeGreaterThan(5e6)
+    state.refusesSegments = false
+    expect(segmentBytesAfter(5)).toBeLessThan(1e6)
+  })
 })
