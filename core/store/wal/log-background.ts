@@ -217,7 +217,7 @@ export class LogBackground {
     this.compaction = undefined
     const { generation } = retirement
     this.outbox.push((compactingReplyWords << 8) | LogReply.compacting, generation, number)
-    if (done) for (const segment of retirement.finished) this.announce(segment)
+    if (done) for (const segment of retirement.finished) this.announce(countedOnce(segment, dead))
     this.outbox.push((compactedReplyWords << 8) | LogReply.compacted, done ? 1 : 0)
     this.send()
     return true
@@ -355,6 +355,15 @@ export class LogBackground {
     this.outbox = outbox.slice(from)
     return replies.publish()
   }
+}
+
+/** Failed commits can leave several copies of a message. If they counted, a segment would be rewritten again and again. */
+function countedOnce(segment: FinishedSegment, dead: DeadPositions): FinishedSegment {
+  const runs = segment.runs.map((run) => ({
+    ...run,
+    count: Math.min(run.count, dead.countAlive(run.queue, run.from, run.to)),
+  }))
+  return { ...segment, runs }
 }
 
 function isMissing(error: unknown): boolean {
