@@ -21,7 +21,7 @@ import { replaceFile } from '../replica/replicated-disk.ts'
 import { openReplicatedDisk } from '../replica/replicated-storage.ts'
 import { StartSignal } from '../replica/start-signal.ts'
 import { lockDirectory } from '../store/files/directory-lock.ts'
-import { nodeDisk, placeMark } from '../store/files/disk.ts'
+import { isNoSpace, nodeDisk, placeMark } from '../store/files/disk.ts'
 import { replicaFiles, rowsFile, shardFolder } from '../store/files/layout.ts'
 import type { DataDirectory } from '../store/files/node-directory.ts'
 import { cleanStop, newFacts } from '../store/files/node-directory.ts'
@@ -51,6 +51,7 @@ import { ShardStandIns } from './remote-shards.ts'
 
 /** Loading the HTTP API takes a processor for a tenth of a second, which the takeover needs first. */
 const apiDelayMs = 1000
+const noRoomMs = 1000
 
 assert(parentPort !== null, 'the broker of a leader runs in a worker thread')
 const main = parentPort
@@ -252,9 +253,21 @@ function directoryWith(facts: ClusterFacts): DataDirectory {
 
 /** The main thread has the lock of the data directory, so backups reach this one by that of its scratch folder. */
 async function serveBackups(onClient: (socket: Socket) => void): Promise<void> {
-  nodeDisk.makeFolder(replication.scratch)
+  // A full disk is no reason to end the node, which goes on by itself when there is room again.
+  while (!makeScratchFolder()) await delay(noRoomMs)
   const lock = await lockDirectory(replication.scratch)
   if (lock.kind === 'locked') lock.serve(onClient)
+}
+
+/** False if the disk has no room for it. */
+function makeScratchFolder(): boolean {
+  try {
+    nodeDisk.makeFolder(replication.scratch)
+    return true
+  } catch (error) {
+    if (isNoSpace(error)) return false
+    throw error
+  }
 }
 
 function report(what: BrokerReport): void {
