@@ -25,7 +25,7 @@ import type { MemberList, NodeAddress } from '../cluster/member-list.ts'
 import { findNode, namesOf } from '../cluster/member-list.ts'
 import type { NodeFacts, NodeStatus } from '../cluster/membership.ts'
 import type { LoadedConfig } from '../config/load.ts'
-import type { NatsServerParts } from '../feed/nats-server.ts'
+import type { NatsServer, NatsServerParts } from '../feed/nats-server.ts'
 import { replicaFolder } from '../store/files/layout.ts'
 import { availableBytes, highWatermarkBytes } from '../supervisor/memory-plan.ts'
 import { until } from '../supervisor/until.ts'
@@ -54,7 +54,7 @@ export interface ClusterNodeParts {
   readonly plan: ClusterPlan
   readonly directory: ClusterDirectory
   readonly nats: NatsServerParts
-  readonly isDiskStalled: () => boolean
+  readonly natsServer: NatsServer
   readonly log: Log
   readonly audit: Audit
   readonly certificates: CertificateWatch
@@ -187,8 +187,8 @@ export class ClusterNode {
     this.pings.start()
     void this.freeSpace.watch(this.parts.directory.path, this.parts.loaded.config)
     setInterval(() => this.update(), updateMs)
-    await Promise.all(this.groups.map(({ replication }) => replication.start()))
     void this.server.watch()
+    await Promise.all(this.groups.map(({ replication }) => replication.start()))
   }
 
   /** Resolves when nats-server may start. With the data of another cluster, it could overwrite that of this one. */
@@ -439,7 +439,7 @@ export class ClusterNode {
       const leader = lower.unheardLeader(now)
       if (leader !== undefined) return `it does not hear ${leader}, which leads other shards`
     }
-    return this.parts.isDiskStalled() ? 'its disk has stalled' : this.server.problem()
+    return this.parts.natsServer.isDiskStalled ? 'its disk has stalled' : this.server.problem()
   }
 
   private whyPaused(): string {

@@ -5,7 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { Log } from '../../shared/log.ts'
 import { findNode } from '../cluster/member-list.ts'
 import type { Membership } from '../cluster/membership.ts'
-import type { NatsServerParts } from '../feed/nats-server.ts'
+import type { NatsServer, NatsServerParts } from '../feed/nats-server.ts'
 import { signalNatsServer } from '../feed/nats-server.ts'
 import { worstState } from '../feed/server-state.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
@@ -16,6 +16,7 @@ import { ServerWatch } from './server-watch.ts'
 export interface KeeperParts {
   readonly plan: ClusterPlan
   readonly nats: NatsServerParts
+  readonly natsServer: NatsServer
   readonly log: Log
   readonly replications: readonly Replication[]
   readonly membership: Membership
@@ -43,16 +44,19 @@ export class ServerKeeper {
     return isFull ? 'its disk is nearly full, and its nats-server is not in sync' : undefined
   }
 
-  /** To be called when all feeds are open. */
   async watch(): Promise<void> {
-    const { nats, log, membership, freeSpace, replications } = this.parts
-    const feeds = replications.flatMap(({ feed }) => feed ?? [])
+    const { nats, natsServer, log, membership, freeSpace, replications } = this.parts
     for (;;) {
-      const state = worstState(await Promise.all(feeds.map((feed) => feed.stateOf(nats.name))))
+      const feeds = replications.map(({ feed }) => feed)
+      const states = await Promise.all(
+        feeds.map(async (feed) => (await feed?.stateOf(nats.name)) ?? 'silent'),
+      )
       const now = performance.now()
       const sample = {
-        state,
-        shouldBeHeard: feeds.every(({ isConnected }) => isConnected) && membership.hasMajority(now),
+        state: worstState(states),
+        isConnected: feeds.every((feed) => feed?.isConnected),
+        hasMajority: membership.hasMajority(now),
+        isAdopted: natsServer.isAdopted,
         isOtherCurrent: membership.alive(now).some((other) => other.isServerCurrent),
         lacksRoom: freeSpace.lacksRoom,
         timesDiskFull: freeSpace.timesFull,

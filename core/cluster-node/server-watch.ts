@@ -6,8 +6,10 @@ import { ConditionTimer } from './condition-timer.ts'
 
 export interface ServerSample {
   readonly state: ServerState
-  /** This node is connected to its server and hears a majority, so silence has no other explanation. */
-  readonly shouldBeHeard: boolean
+  /** This node has opened the feeds, and is connected to its server. */
+  readonly isConnected: boolean
+  readonly hasMajority: boolean
+  readonly isAdopted: boolean
   readonly isOtherCurrent: boolean
   readonly lacksRoom: boolean
   readonly timesDiskFull: number
@@ -17,7 +19,9 @@ export interface ServerSample {
 const gapMs = 2000
 /** Twice as long as an election in JetStream may take. */
 const silenceMs = 18_000
-/** The same for a server that has probably failed on a full disk, once there is room again. */
+/** An adopted server that is not heard for one election is started again. That happens only once, so it may be in vain. */
+const adoptedSilenceMs = 9000
+/** Instead of `silenceMs`, for a server that has probably failed on a full disk, once there is room again. */
 const afterFullDiskMs = 1000
 
 export class ServerWatch {
@@ -31,6 +35,7 @@ export class ServerWatch {
   private readonly alone: ConditionTimer = new ConditionTimer(gapMs)
   private readonly overtaken: ConditionTimer = new ConditionTimer(gapMs)
   private lackedRoom = false
+  private wasHeard = false
   /** How often the disk had been full when the server was last started again. */
   private timesDiskFull = 0
 
@@ -56,18 +61,19 @@ export class ServerWatch {
     return true
   }
 
-  private isSilentTooLong(
-    { state, shouldBeHeard, isOtherCurrent, lacksRoom }: ServerSample,
-    now: number,
-  ): boolean {
+  private isSilentTooLong(sample: ServerSample, now: number): boolean {
+    const { state, isOtherCurrent, lacksRoom } = sample
     // One bad answer means little: the leader of a stream may just be moving.
     if (this.behind.observe(state !== 'current', now) > 0) this.isCurrent = false
     else if (state === 'current') this.isCurrent = true
     if (lacksRoom || state === 'current') this.lackedRoom = lacksRoom
-    const isSilent = state === 'silent' && shouldBeHeard
+    this.wasHeard ||= state !== 'silent'
+    // An adopted server has had its time to start. It may have failed on a full disk, or hang in its shutdown.
+    const isSuspect = sample.isAdopted && !this.wasHeard
+    const isSilent = state === 'silent' && sample.hasMajority && (sample.isConnected || isSuspect)
     const silentMs = this.silent.observe(isSilent, now)
     const aloneMs = this.alone.observe(isSilent && isOtherCurrent, now)
     const aloneMaxMs = this.lackedRoom && !lacksRoom ? afterFullDiskMs : silenceMs
-    return silentMs > this.allSilentMs || aloneMs > aloneMaxMs
+    return silentMs > (isSuspect ? adoptedSilenceMs : this.allSilentMs) || aloneMs > aloneMaxMs
   }
 }

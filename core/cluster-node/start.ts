@@ -172,7 +172,7 @@ function createMember(
     ...parts,
     nats,
     clock,
-    isDiskStalled: () => server.isDiskStalled,
+    natsServer: server,
     onMembers: () => {
       if (findNode(plan.members, plan.own.name) !== undefined) server.reload()
       else void stop('it was removed from the cluster')

@@ -85,6 +85,8 @@ export function checkNatsServer(binary: string): void {
 export class NatsServer {
   /** The server is paused, since its disk does not answer. */
   isDiskStalled = false
+  /** The server was started by an earlier broker, so nobody knows what it has been through. */
+  isAdopted = false
   private readonly parts: NatsServerParts
   private readonly log: Log
   private readonly configFile: string
@@ -155,7 +157,8 @@ export class NatsServer {
     while (!this.stopping) {
       const startedAt = performance.now()
       const timer = setTimeout(() => this.endUnlessListening(), this.listenMs)
-      const cause = findServer(folder) === 'none' ? await this.run() : await this.awaitEnd()
+      this.isAdopted = findServer(folder) !== 'none'
+      const cause = await (this.isAdopted ? this.awaitEnd() : this.run())
       clearTimeout(timer)
       if (this.stopping) return
       const lastLine = readText(logFileIn(folder)).trimEnd().split('\n').at(-1)
