@@ -148,7 +148,8 @@ export class StreamClients {
     const e = i + streamPublishEntryAt
     if (!state.log.hasRoom(words[e + 6] as number, 1)) return false
     const { stream, reference } = publisher
-    if (stream.refused && !publisher.isRefused) {
+    const isRefused = stream.refused || state.copyLimit.refusesBatch(channel.connection.vhost)
+    if (isRefused && !publisher.isRefused) {
       publisher.isRefused = true
       state.event(channel.outlet, { event: 'publisherEnded', channel: channel.id })
     }

@@ -153,6 +153,13 @@ export class CopyLimit implements TimerOwner {
     return shortages[code].refusal
   }
 
+  /** The same for a publish of the stream protocol, which adds no copies. */
+  refusesBatch(vhost: VhostRecord): boolean {
+    if (this.isDiskSevere)
+      this.warn('refusal', shortages.disk_alarm.refusalText, 'disk_alarm', vhost)
+    return this.isDiskSevere
+  }
+
   private warnOfWait(subject: string, vhost: VhostRecord): void {
     const code = this.isDiskCritical ? 'disk_alarm' : 'memory_alarm'
     this.warn('wait', `${subject} ${shortages[code].waitText}`, code, vhost)

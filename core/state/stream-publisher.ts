@@ -10,7 +10,7 @@ export interface StreamPublisher {
   readonly reference: string
   /** The version of the topology at which the permission to publish was checked last; -1: it is gone. */
   accessVersion: number
-  /** Its stream has refused a batch. If a later one were taken, the retry would count as a duplicate. */
+  /** One of its batches was refused. If a later one were taken, the retry would count as a duplicate. */
   isRefused: boolean
   /** The rate limits that count its messages, as of the version `ratesVersion` of the topology. */
   rates: readonly RateLimit[] | undefined

@@ -3,10 +3,11 @@
 import { once } from 'node:events'
 import { renameSync, writeFileSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
+import { Command, oneMessage, text, u8 } from '../support/stream-peer.ts'
 import { busyMachineSettings, CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
 import { showLogsOnFailure } from './logs-of-failure.ts'
-import { connectAmqp, connectMqtt } from './publishers.ts'
+import { connectAmqp, connectMqtt, connectStream } from './publishers.ts'
 
 const preload = new URL('../durability/small-disk.js', import.meta.url)
 
@@ -35,6 +36,7 @@ test.runIf(hasNatsServer())(
         () => {},
       )
     const channel = await openChannel()
+    await channel.assertQueue('log', { arguments: { 'x-queue-type': 'stream' } })
     await channel.assertQueue('dead')
     await channel.assertQueue('jobs', { deadLetterExchange: '', deadLetterRoutingKey: 'dead' })
     await channel.bindQueue('jobs', 'amq.topic', 'jobs')
@@ -55,6 +57,11 @@ test.runIf(hasNatsServer())(
     expect(error.message).toMatch(/PRECONDITION_FAILED - the disks of the cluster are nearly full/)
     const device = await connectMqtt(node, lifeOfTest(), { protocolVersion: 5 })
     await expect(device.publishAsync('jobs', 'x', { qos: 1 })).rejects.toThrow('Quota exceeded')
+    const streamClient = await connectStream(node, lifeOfTest())
+    await streamClient.call(Command.declarePublisher, u8(1), text('named'), text('log'))
+    streamClient.send(Command.publish, oneMessage(1, 1, 'x'))
+    await streamClient.next(Command.metadataUpdate)
+    expect((await channel.checkQueue('log')).messageCount).toBe(0)
 
     let rejected = 0
     const reject = async (): Promise<void> => {
