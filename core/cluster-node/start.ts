@@ -12,6 +12,8 @@ import { Authority } from '../config/x509.ts'
 import type { NatsServerParts } from '../feed/nats-server.ts'
 import { checkNatsServer, NatsServer } from '../feed/nats-server.ts'
 import { checkDefaults } from '../registry/configured-defaults.ts'
+import { isNoSpace } from '../store/files/disk.ts'
+import { unusableDirectory } from '../store/files/node-directory.ts'
 import { createConsoleLog } from '../supervisor/console-log.ts'
 import { hardenProcess } from '../supervisor/hardening.ts'
 import type { RunningNode } from '../supervisor/node.ts'
@@ -41,7 +43,9 @@ import { NodeLinks } from './node-links.ts'
 
 /** Runs the node until the process ends. */
 export function runClusterNode(loaded: LoadedConfig): Promise<RunningNode> {
-  return start(loaded).catch(({ message }: Error) => fail(message))
+  return start(loaded).catch((error: Error) =>
+    fail((isNoSpace(error) ? unusableDirectory(loaded.config.data_dir, error) : error).message),
+  )
 }
 
 async function start(asked: LoadedConfig): Promise<RunningNode> {

@@ -25,7 +25,7 @@ import { dirname, join, resolve } from 'node:path'
 import { warrenVersion } from '../../../shared/version.ts'
 import type { ServeClients } from './directory-lock.ts'
 import { lockDirectory } from './directory-lock.ts'
-import { makeFolder, syncFolder } from './disk.ts'
+import { isNoSpace, makeFolder, syncFolder } from './disk.ts'
 import { clusterFile, metadataFolder, replicaFolder } from './layout.ts'
 
 /** Increased whenever older versions of Warren could not read what this one writes. */
@@ -215,6 +215,8 @@ function causeOf(path: string, error: unknown): string {
   const found = code === 'ENOENT' ? refusalIn(nearestFolder(path)) : code
   if (found === 'EROFS') return 'its file system is read-only'
   if (found === 'EACCES') return 'it may not be written to by this user'
+  if (isNoSpace(error))
+    return 'its disk is full, so enlarge the volume or remove other files from it'
   if (code === 'ENOENT') return `no folder can be made in ${nearestFolder(path)}`
   return textOf(error)
 }
