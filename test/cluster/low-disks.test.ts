@@ -7,7 +7,7 @@ import { Command, oneMessage, text, u8 } from '../support/stream-peer.ts'
 import { busyMachineSettings, CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
 import { showLogsOnFailure } from './logs-of-failure.ts'
-import { connectAmqp, connectMqtt, connectStream } from './publishers.ts'
+import { connectAmqp, connectAmqp10, connectMqtt, connectStream } from './publishers.ts'
 
 const preload = new URL('../durability/small-disk.js', import.meta.url)
 
@@ -43,6 +43,9 @@ test.runIf(hasNatsServer())(
     for (let i = 0; i < 1000; i++)
       channel.sendToQueue('jobs', Buffer.from('x'), { persistent: true })
     await channel.waitForConfirms()
+    // A link gets no credit during an alarm.
+    const sender = connectAmqp10(node, lifeOfTest()).open_sender('/queues/jobs')
+    await once(sender, 'sendable')
 
     setFree(500e6)
     const error = await cluster.until('a first publish is refused', async () => {
@@ -57,6 +60,10 @@ test.runIf(hasNatsServer())(
     expect(error.message).toMatch(/PRECONDITION_FAILED - the disks of the cluster are nearly full/)
     const device = await connectMqtt(node, lifeOfTest(), { protocolVersion: 5 })
     await expect(device.publishAsync('jobs', 'x', { qos: 1 })).rejects.toThrow('Quota exceeded')
+    const detached = once(sender, 'sender_error')
+    sender.send({ body: 'x' })
+    await Promise.all([detached, once(sender, 'released')])
+    expect(sender.error).toMatchObject({ description: expect.stringContaining('nearly full') })
     const streamClient = await connectStream(node, lifeOfTest())
     await streamClient.call(Command.declarePublisher, u8(1), text('named'), text('log'))
     streamClient.send(Command.publish, oneMessage(1, 1, 'x'))

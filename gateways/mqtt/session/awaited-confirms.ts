@@ -12,7 +12,7 @@ export const Awaited = {
   confirmed: 2,
   /** The message matched no queue. */
   unrouted: 4,
-  /** The user has no permission to publish to this topic. */
+  /** The message was not routed. Unless it is `rejected` too, the user has no permission for its topic. */
   refused: 8,
   /** The broker has not taken the message, for example since a queue is full. */
   rejected: 16,

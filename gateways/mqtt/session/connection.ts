@@ -294,9 +294,8 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
 
   /** MQTT 3 acknowledges a message that was not allowed. One that is refused for another reason has to be sent again. */
   onRefused({ sequence, error }: { readonly sequence: number; readonly error: Refusal }): void {
-    const isForbidden = codeOf(error) === Reason.notAuthorized
-    if (sequence >= 0)
-      this.inbound?.mark(sequence, isForbidden ? Awaited.refused : Awaited.rejected)
+    const rejected = codeOf(error) === Reason.notAuthorized ? 0 : Awaited.rejected
+    if (sequence >= 0) this.inbound?.mark(sequence, Awaited.refused | rejected)
   }
 
   onError({ error }: { readonly error: Refusal }): void {

@@ -302,8 +302,8 @@ export class Inbound {
   private acknowledge(packetId: number, bits: number): void {
     const { client } = this
     let reason: number = Reason.success
-    if ((bits & Awaited.refused) !== 0) reason = Reason.notAuthorized
-    else if ((bits & Awaited.rejected) !== 0) reason = Reason.quotaExceeded
+    if ((bits & Awaited.rejected) !== 0) reason = Reason.quotaExceeded
+    else if ((bits & Awaited.refused) !== 0) reason = Reason.notAuthorized
     else if ((bits & Awaited.unrouted) !== 0) reason = Reason.noMatchingSubscribers
     // Before MQTT 5 an acknowledgement cannot say that a message was rejected. Without an answer,
     // the client sends it again.
@@ -312,8 +312,7 @@ export class Inbound {
       if (!silent) client.ack(PacketType.puback, packetId, reason)
       return
     }
-    if (reason >= Reason.unspecified)
-      this.received.forget(packetId, reason === Reason.quotaExceeded)
+    if (reason >= Reason.unspecified) this.received.forget(packetId, (bits & Awaited.refused) === 0)
     else this.received.confirm(packetId)
     if (!silent) client.ack(PacketType.pubrec, packetId, reason)
   }
