@@ -17,6 +17,7 @@ import {
   setDiskFull,
   setDiskStalled,
 } from './machines.ts'
+import { overlapFaults } from './overlapping-faults.ts'
 
 interface Scene {
   readonly cluster: TestCluster
@@ -172,19 +173,17 @@ export const machineFaults: Readonly<Record<string, Fault>> = {
   },
   fullDisk: (scene) => fillDisk(scene),
   killNatsOnFullDisk: (scene) => fillDisk(scene, () => scene.victim.signalNats('SIGKILL')),
-  fullDiskOfAll: async ({ cluster }) => {
-    const fill = (): void => {
-      for (const node of cluster.nodes) setDiskFull(node, true)
-    }
-    fill()
-    const refill = setInterval(fill, 200)
-    await pause(10_000)
-    clearInterval(refill)
-    for (const node of cluster.nodes) {
-      setDiskFull(node, false)
-      if (!node.isRunning) node.start()
-    }
+  fullDiskOfAll: ({ cluster }) => whileFull(cluster.nodes, () => pause(10_000)),
+  killAllOnFullDisks: async ({ cluster, victim }) => {
+    await whileFull(cluster.nodes, async () => {
+      await pause(3000 + Math.random() * 5000)
+      await Promise.all(cluster.nodes.map((node) => node.end('SIGKILL')))
+      // A node that cannot go on does this before it ends.
+      victim.signalNats('SIGINT')
+    })
+    for (const node of cluster.nodes) node.start()
   },
+  overlapping: ({ cluster }) => overlapFaults(cluster.nodes),
 }
 
 async function stallDisk({ load, victim, others }: Scene): Promise<void> {
@@ -192,15 +191,23 @@ async function stallDisk({ load, victim, others }: Scene): Promise<void> {
   await load.flows(others).finally(() => setDiskStalled(victim, false))
 }
 
-async function fillDisk({ load, victim, others }: Scene, meanwhile?: () => void): Promise<void> {
-  setDiskFull(victim, true)
-  meanwhile?.()
-  // If a little space stayed free, the node would stay in sync, and its disk alarm would block all publishers.
-  const refill = setInterval(() => setDiskFull(victim, true), 200)
-  await pause(3000)
-  await load.flows(others).finally(() => clearInterval(refill))
-  setDiskFull(victim, false)
-  if (!victim.isRunning) victim.start()
+function fillDisk({ load, victim, others }: Scene, meanwhile?: () => void): Promise<void> {
+  return whileFull([victim], async () => {
+    meanwhile?.()
+    await pause(3000)
+    await load.flows(others)
+  })
+}
+
+async function whileFull(nodes: readonly TestNode[], work: () => Promise<unknown>): Promise<void> {
+  const fill = (): void => {
+    for (const node of nodes) setDiskFull(node, true)
+  }
+  fill()
+  // If a little space stayed free, a node would stay in sync, and its disk alarm would block all publishers.
+  const refill = setInterval(fill, 200)
+  await work().finally(() => clearInterval(refill))
+  for (const node of nodes) setDiskFull(node, false)
 }
 
 /** The victim hears nobody. It has to close its port, and must confirm nothing. */

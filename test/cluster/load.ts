@@ -51,6 +51,11 @@ export class Load {
    * takeover has made is left behind later messages. The queues without consumers show the true order.
    */
   private readonly excused: Set<string> = new Set()
+  /**
+   * The unconfirmed messages of AMQP 1.0. If one was refused on full disks, its link can still take later ones, while
+   * the other protocols close their channel at once.
+   */
+  private readonly perhapsRefused: Set<string> = new Set()
 
   constructor(cluster: TestCluster, pauseMs: number) {
     this.cluster = cluster
@@ -146,7 +151,7 @@ export class Load {
       await this.cluster.until('a list of exchanges', () => namesAt('/exchanges')),
     )
     return [
-      ...this.ledger.problems.filter((problem) => !this.excused.has(problem)),
+      ...this.ledger.problems.filter((problem) => !this.isExcused(problem)),
       ...this.histories
         .filter((history) => !isLinearizable(history))
         .map((history) => `not linearizable: ${JSON.stringify(history)}`),
@@ -157,6 +162,12 @@ export class Load {
         .filter((name) => exchanges.has(name))
         .map((name) => `${name} was deleted and came back`),
     ]
+  }
+
+  private isExcused(problem: string): boolean {
+    const [, leftOut = ''] = /(\S+) was left out$/.exec(problem) ?? []
+    if (!this.perhapsRefused.has(leftOut)) return this.excused.has(problem)
+    return this.cluster.nodes.some(({ output }) => output.includes('publishes are refused'))
   }
 
   private async checkQueue(queue: string): Promise<void> {
@@ -253,10 +264,12 @@ export class Load {
       const sentAt = performance.now()
       const id = `${name}:${place}`
       unconfirmed++
+      if (protocol === 'amqp10') this.perhapsRefused.add(id)
       for (const queue of targets) this.ledger.sent(queue, id)
       // Some are larger than a block of the feed.
       send(bodyOf(name, place++, Math.random() < 0.01 ? 400_000 : 500), () => {
         unconfirmed--
+        this.perhapsRefused.delete(id)
         this.confirmed++
         this.progress.set(`${protocol} on ${node.name}`, sentAt)
         for (const queue of targets) this.ledger.confirmed(queue, id)

@@ -5,6 +5,7 @@ import type { ChildProcess } from 'node:child_process'
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { mkdirSync, rmSync } from 'node:fs'
 import { networkInterfaces } from 'node:os'
+import { syncFolder } from '../../core/store/files/disk.ts'
 import { eventually } from '../support/wait.ts'
 import type { Machine, TestNode } from './cluster.ts'
 
@@ -105,7 +106,11 @@ export async function cutPower(nodes: readonly TestNode[]): Promise<void> {
 export function setDiskFull({ dataDir }: TestNode, isFull: boolean): void {
   // It fails when it has taken all that is free.
   if (isFull) spawnSync('fallocate', ['--length', '2g', `${dataDir}/filler`])
-  else rmSync(`${dataDir}/filler`)
+  else {
+    rmSync(`${dataDir}/filler`, { force: true })
+    // Otherwise a power loss could bring the file back.
+    syncFolder(dataDir)
+  }
 }
 
 /** All writes hang meanwhile. */

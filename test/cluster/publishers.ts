@@ -103,6 +103,7 @@ export const publishers: Readonly<Record<string, OpenPublisher>> = {
     const sender = connection.open_sender(`/exchanges/amq.topic/${routingKey}`)
     const waiting = new WeakMap<object, () => void>()
     sender.on('accepted', ({ delivery }) => waiting.get(delivery)?.())
+    sender.on('sender_error', () => life.abort())
     await once(sender, 'sendable', life)
     return (body, onConfirm) => {
       waiting.set(sender.send({ durable: true, body: rhea.message.data_section(body) }), onConfirm)
