@@ -175,7 +175,9 @@ export class Publisher {
   ): boolean {
     if (route.refusal === undecided) return false
     if ((flags & EntryFlag.transactional) !== 0) return this.hold(channel, route, words, e, flags)
-    const refusal = this.refusalNow(channel, route, flags)
+    const refusal = this.context.copyLimit.mayRefuse
+      ? this.refusalNow(channel, route, flags)
+      : route.refusal
     if (refusal !== undefined) {
       if ((flags & EntryFlag.lenient) === 0) this.context.failChannel(channel, refusal)
       else this.refuse(channel, words, e, flags, refusal)
@@ -192,7 +194,6 @@ export class Publisher {
     return true
   }
 
-  // HOT: once per publish
   /** A message that some of its queues have already is not refused for lack of memory or disk space. */
   private refusalNow(
     channel: ShardChannel,

@@ -52,6 +52,8 @@ const bytesPerCopy = 100
 export class CopyLimit implements TimerOwner {
   /** Goes up every `lookMs` while a limit is reached. */
   ticks = 0
+  /** While this is false, `refusalOf` need not be asked. */
+  mayRefuse = false
   private areCopiesReached = false
   private areBytesReached = false
   private isMemoryCritical = false
@@ -90,6 +92,7 @@ export class CopyLimit implements TimerOwner {
     this.hadAlarm = alarms !== 0
     this.lookAtMemory((alarms & Alarm.memory) !== 0)
     this.lookAtDisk((alarms & Alarm.disk) !== 0)
+    this.mayRefuse = this.isDiskSevere || this.isMemoryCritical
     if (!(this.areCopiesReached || this.areBytesReached || this.isDiskCritical) || this.hasTimer)
       return
     this.hasTimer = true
@@ -144,7 +147,6 @@ export class CopyLimit implements TimerOwner {
     return isHeld
   }
 
-  // HOT: once per publish
   /** Why a publish to these destinations has to be refused, if it has to. */
   refusalOf(to: Destinations, vhost: VhostRecord): Refusal | undefined {
     if (!this.isDiskSevere && !(this.isMemoryCritical && addsCopies(to))) return undefined
