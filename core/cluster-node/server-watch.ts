@@ -19,7 +19,7 @@ export interface ServerSample {
 const gapMs = 2000
 /** Twice as long as an election in JetStream may take. */
 const silenceMs = 18_000
-/** An adopted server that is not heard for one election is started again. That happens only once, so it may be in vain. */
+/** An adopted server gets only as long as one election. A needless restart does little harm, since it happens once. */
 const adoptedSilenceMs = 9000
 /** Instead of `silenceMs`, for a server that has probably failed on a full disk, once there is room again. */
 const afterFullDiskMs = 1000
