@@ -5,6 +5,7 @@ import { Reason } from '../../../../gateways/mqtt/codec/constants.ts'
 import { mqtt } from '../../../../gateways/mqtt/index.ts'
 import { sessionQueue, sharedQueue } from '../../../../gateways/mqtt/mapping/topic.ts'
 import { Record } from '../../../../shared/bus/wire.ts'
+import type { Refusal } from '../../../../shared/errors.ts'
 import { MqttRig } from './session-rig.ts'
 
 function deleted(rig: MqttRig): unknown[] {
@@ -135,6 +136,22 @@ test('the id of a rejected publish is removed before the close, even if it comes
   expect(rig.told).toEqual([])
 })
 
+function refuse(rig: MqttRig, sequence: number, reason: Refusal['reason']): void {
+  rig.shards[0]?.event({ event: 'publishRefused', channel: 1, sequence, error: { reason } })
+  rig.shards[0]?.writeWords(Record.confirm, [1, 1, 0])
+  rig.drain()
+  rig.settle()
+}
+
+test('the close does not wait for the id of a publish that was refused on full disks', () => {
+  const rig = new MqttRig().login(false)
+  rig.write(rig.publishBytes('somewhere', 'once', 2))
+  refuse(rig, 0, 'diskFull')
+  expect(rig.told).toMatchObject([{ reasonCode: Reason.quotaExceeded }])
+  rig.send({ cmd: 'disconnect' })
+  expect(rig.askedOf('closeConnection')).toHaveLength(1)
+})
+
 test('the close does not wait for a late id that came while a forbidden publish had its number', () => {
   const rig = new MqttRig().login(false)
   const packet = rig.publishBytes('somewhere', 'once', 2)
@@ -143,10 +160,7 @@ test('the close does not wait for a late id that came while a forbidden publish 
   rig.drain()
   rig.write(packet)
   for (const entry of rig.published().slice(0, 1)) rig.deliver(1, 1, entry)
-  rig.shards[0]?.event({ event: 'publishRefused', channel: 1, sequence: 1 })
-  rig.shards[0]?.writeWords(Record.confirm, [1, 1, 0])
-  rig.drain()
-  rig.settle()
+  refuse(rig, 1, 'access')
   expect(rig.told).toMatchObject([
     { reasonCode: Reason.quotaExceeded },
     { reasonCode: Reason.notAuthorized },
