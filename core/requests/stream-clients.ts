@@ -148,7 +148,7 @@ export class StreamClients {
     const e = i + streamPublishEntryAt
     if (!state.log.hasRoom(words[e + 6] as number, 1)) return false
     const { stream, reference } = publisher
-    const isRefused = stream.refused || state.copyLimit.refusesBatch(channel.connection.vhost)
+    const isRefused = stream.refused || state.copyLimit.refusesAll(channel.connection.vhost)
     if (isRefused && !publisher.isRefused) {
       publisher.isRefused = true
       state.event(channel.outlet, { event: 'publisherEnded', channel: channel.id })

@@ -38,12 +38,10 @@ const shortages = {
   memory_alarm: {
     waitText: 'would be further copies of messages, so they wait until memory is free',
     refusalText: 'memory is about to run out, so publishes to several queues are refused',
-    refusal: noMemoryForCopies,
   },
   disk_alarm: {
     waitText: 'could fill the disk, so they wait until more space is free',
     refusalText: 'the disks of the cluster are nearly full, so publishes are refused',
-    refusal: noDiskSpace,
   },
 } as const
 /** Dead letters may add so many bytes for each copy that is allowed, which is about what such a copy takes. */
@@ -149,14 +147,14 @@ export class CopyLimit implements TimerOwner {
 
   /** Why a publish to these destinations has to be refused, if it has to. */
   refusalOf(to: Destinations, vhost: VhostRecord): Refusal | undefined {
-    if (!this.isDiskSevere && !(this.isMemoryCritical && addsCopies(to))) return undefined
-    const code = this.isDiskSevere ? 'disk_alarm' : 'memory_alarm'
-    this.warn('refusal', shortages[code].refusalText, code, vhost)
-    return shortages[code].refusal
+    if (this.refusesAll(vhost)) return noDiskSpace
+    if (!this.isMemoryCritical || !addsCopies(to)) return undefined
+    this.warn('refusal', shortages.memory_alarm.refusalText, 'memory_alarm', vhost)
+    return noMemoryForCopies
   }
 
-  /** The same for a publish of the stream protocol, which adds no copies. */
-  refusesBatch(vhost: VhostRecord): boolean {
+  /** Whether even a publish that adds no copies has to be refused. */
+  refusesAll(vhost: VhostRecord): boolean {
     if (this.isDiskSevere)
       this.warn('refusal', shortages.disk_alarm.refusalText, 'disk_alarm', vhost)
     return this.isDiskSevere

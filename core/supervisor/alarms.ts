@@ -50,7 +50,7 @@ export class Alarms {
   private isMemoryHigh = false
   private highSamples = 0
   private isMemoryHighInCluster = false
-  private diskShortageInCluster: number | undefined
+  private isShortageSetByCluster = false
   private readonly options: AlarmOptions
   private readonly arena: Arena
   private readonly words: Int32Array
@@ -105,7 +105,7 @@ export class Alarms {
 
   /** In a cluster, the `DiskShortage` of a majority of the nodes counts instead of that of this one. */
   setDiskShortageInCluster(shortage: number): void {
-    this.diskShortageInCluster = shortage
+    this.isShortageSetByCluster = true
     this.setFlag(NodeWord.severeDisk, shortage >= DiskShortage.severe)
     this.setFlag(NodeWord.criticalDisk, shortage === DiskShortage.critical)
   }
@@ -188,7 +188,7 @@ export class Alarms {
 
   private saveSpace(free: number): void {
     const { limitBytes } = this.diskWatch
-    if (this.diskShortageInCluster === undefined)
+    if (!this.isShortageSetByCluster)
       this.setFlag(NodeWord.criticalDisk, diskShortage(free, limitBytes) === DiskShortage.critical)
     const wereSmall = Atomics.load(this.words, NodeWord.smallLogs) !== 0
     const room = this.lowNodes.length > 0 ? 0 : free - limitBytes
