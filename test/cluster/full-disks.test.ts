@@ -8,10 +8,9 @@ import type { ConfirmChannel } from 'amqplib'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import type { TestNode } from './cluster.ts'
 import { busyMachineSettings, CLUSTER_PATIENCE_MS, TestCluster } from './cluster.ts'
-import { lifeOfTest } from './life-of-test.ts'
 import { showLogsOnFailure } from './logs-of-failure.ts'
 import { createMemoryDisk, unmountDisk } from './machines.ts'
-import { connectAmqp } from './publishers.ts'
+import { openChannel } from './open-channel.ts'
 
 const shards = Number(process.env['CLUSTER_SHARDS'] ?? 2)
 const diskMebibytes = 750 * shards
@@ -20,10 +19,6 @@ const quorum = { arguments: { 'x-queue-type': 'quorum' } }
 function freeMegabytes({ dataDir }: TestNode): number {
   const { bavail, bsize } = statfsSync(dataDir)
   return Math.floor((bavail * bsize) / 1e6)
-}
-
-async function openChannel({ url }: TestNode, life = lifeOfTest()): Promise<ConfirmChannel> {
-  return (await (await connectAmqp(url, life)).createConfirmChannel()).on('error', () => {})
 }
 
 async function startCluster() {

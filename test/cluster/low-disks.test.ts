@@ -7,7 +7,8 @@ import { Command, oneMessage, text, u8 } from '../support/stream-peer.ts'
 import { busyMachineSettings, CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
 import { showLogsOnFailure } from './logs-of-failure.ts'
-import { connectAmqp, connectAmqp10, connectMqtt, connectStream } from './publishers.ts'
+import { openChannel } from './open-channel.ts'
+import { connectAmqp10, connectMqtt, connectStream } from './publishers.ts'
 
 const preload = new URL('../durability/small-disk.js', import.meta.url)
 
@@ -30,12 +31,7 @@ test.runIf(hasNatsServer())(
       node.env = { NODE_OPTIONS: `--import ${preload.href}`, WARREN_SMALL_DISK: state }
     await cluster.start()
     const [leader, node] = await cluster.healthy()
-    const openChannel = async () =>
-      (await (await connectAmqp(node.url, lifeOfTest())).createConfirmChannel()).on(
-        'error',
-        () => {},
-      )
-    const channel = await openChannel()
+    const channel = await openChannel(node)
     await channel.assertQueue('log', { arguments: { 'x-queue-type': 'stream' } })
     await channel.assertQueue('dead')
     await channel.assertQueue('jobs', { deadLetterExchange: '', deadLetterRoutingKey: 'dead' })
@@ -49,7 +45,7 @@ test.runIf(hasNatsServer())(
 
     setFree(500e6)
     const error = await cluster.until('a first publish is refused', async () => {
-      const publisher = await openChannel()
+      const publisher = await openChannel(node)
       const failed = once(publisher, 'error').then(([each]) => each)
       publisher.publish('amq.fanout', '', Buffer.from('x'))
       return publisher.waitForConfirms().then(
