@@ -1,5 +1,5 @@
 // A replicated file of rows (see RowLog). Batches are appended, and when the file has doubled it is written
-// anew with the latest value of each row.
+// anew with the latest value of each row, if the disk has room for that.
 
 import type { Disk } from '../store/files/disk.ts'
 import { isOutOfDescriptors } from '../store/files/disk.ts'
@@ -13,6 +13,9 @@ import { RowTail } from './row-tail.ts'
 
 /** A file that has grown by less is not worth compacting. */
 const growthMin = 1024 * 1024
+/** The new file is in the replication log too, and has to leave room for what else is written meanwhile. */
+const spaceFactor = 3
+const postponedGrowth = 1.1
 const fullRecordBytes = 8 * 1024 * 1024
 
 export class RowFile implements RowLog {
@@ -25,6 +28,8 @@ export class RowFile implements RowLog {
   /** Where the next batch goes. It is known once the file was read. */
   private end: number | undefined
   private compactedSize = 0
+  /** After there was no room to compact the file, that is tried again beyond this size. */
+  private postponedUntil = 0
 
   constructor(disk: Disk, path: string) {
     this.disk = disk
@@ -63,8 +68,21 @@ export class RowFile implements RowLog {
     disk.write(fd, record, record.length, end)
     disk.sync(fd)
     this.end = end + record.length
-    if (this.end > 2 * this.compactedSize + growthMin)
-      this.compact(allRows ?? (() => applyBatches([], this.read())))
+    if (this.end <= Math.max(2 * this.compactedSize + growthMin, this.postponedUntil)) return
+    const rows = allRows ?? (() => applyBatches([], this.read()))
+    if (this.hasRoomFor(rows, this.end)) this.compact(rows)
+    else this.postponedUntil = this.end * postponedGrowth
+  }
+
+  private hasRoomFor(allRows: () => Iterable<Row>, fileSize: number): boolean {
+    const bytesMax = this.disk.freeBytes(this.path) / spaceFactor
+    if (fileSize <= bytesMax) return true
+    let bytes = 0
+    for (const { key, value } of allRows()) {
+      bytes += key.length + value.length
+      if (bytes > bytesMax) return false
+    }
+    return true
   }
 
   private finishTail(): RecordMark {
@@ -105,6 +123,7 @@ export class RowFile implements RowLog {
     this.disk.close(old)
     this.end = this.disk.size(this.fd)
     this.compactedSize = this.end
+    this.postponedUntil = 0
   }
 }
 

@@ -361,6 +361,22 @@ test('the compaction of a file of rows waits until a file can be opened', () => 
   expect([put(2), put(3), put(4)]).toEqual([[1, 2], [3], [3, 4]])
 })
 
+test('a file of rows is compacted only if the disk has room for the rows that are left', () => {
+  const path = join(newFolder(), 'rows')
+  const rename = vi.fn(fastDisk.rename)
+  const file = new RowFile({ ...fastDisk, rename, freeBytes: () => 2_000_000 }, path)
+  const batch = new RowBatch()
+  const put = (key: number): void => {
+    batch.put(Buffer.of(key), Buffer.alloc(100_000))
+    file.append([batch.take()])
+  }
+  for (let key = 0; key < 20; key++) put(key)
+  expect(rename).not.toHaveBeenCalled()
+  for (let key = 1; key < 20; key++) batch.remove(Buffer.of(key))
+  for (let count = 0; count < 3; count++) put(0)
+  expect(statSync(path).size).toBeLessThan(400_000)
+})
+
 test('the rows of the key-value store are compacted from its table, with the latest write', async () => {
   const path = join(newFolder(), 'rows')
   const store = new KeyValueStore(newFolder(), new RowFile(fastDisk, path))
