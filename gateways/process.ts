@@ -8,7 +8,7 @@ import { createBridgedStart } from '../shared/bus/bridge-memory.ts'
 import type { BridgeMeta, BridgeStart } from '../shared/bus/bridge-wire.ts'
 import { decodeBridgeStart, silentNodeExitCode } from '../shared/bus/bridge-wire.ts'
 import { Doorbell } from '../shared/bus/doorbell.ts'
-import { criticalMemoryBit, NodeWord } from '../shared/bus/link.ts'
+import { criticalMemoryBit, NodeWord, severeDiskBit } from '../shared/bus/link.ts'
 import type { GatewayMail, GatewayStart, ThreadReport } from '../shared/bus/mail.ts'
 import { setWallOffset } from '../shared/bus/wall-clock.ts'
 import type { Config } from '../shared/config/schema.ts'
@@ -137,5 +137,6 @@ function setAlarms(local: GatewayStart, meta: Extract<BridgeMeta, { meta: 'alarm
   const words = new Int32Array(local.nodeWords)
   Atomics.store(words, NodeWord.alarms, meta.alarms)
   Atomics.store(words, NodeWord.criticalMemory, Number((meta.alarms & criticalMemoryBit) !== 0))
+  Atomics.store(words, NodeWord.severeDisk, Number((meta.alarms & severeDiskBit) !== 0))
   new Doorbell(local.bell).ring()
 }

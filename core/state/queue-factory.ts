@@ -15,6 +15,7 @@ import type { Latencies } from '../queue/latencies.ts'
 import { MessageQueue } from '../queue/message-queue.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { IdentifiedQueue, QueueContext } from '../queue/queue-context.ts'
+import { OffsetWriter } from '../stream/offset-writer.ts'
 import type { StreamContext } from '../stream/stream-queue.ts'
 import { StreamQueue } from '../stream/stream-queue.ts'
 import type { ShardClock } from '../time/clock.ts'
@@ -28,6 +29,7 @@ export class QueueFactory implements QueueContext, StreamContext, UnloadedQueues
   readonly log: Log
   readonly queueMemoryBudget: number
   readonly trackedNamesMax: number
+  readonly offsetWriter: OffsetWriter
   readonly clock: ShardClock
   readonly timers: TimerWheel
   readonly latencies: Latencies
@@ -52,6 +54,7 @@ export class QueueFactory implements QueueContext, StreamContext, UnloadedQueues
     this.log = state.log
     this.queueMemoryBudget = state.queueMemoryBudget
     this.trackedNamesMax = state.trackedNamesMax
+    this.offsetWriter = new OffsetWriter(state)
     this.clock = state.clock
     this.timers = state.timers
     this.latencies = state.latencies

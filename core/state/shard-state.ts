@@ -35,13 +35,13 @@ import { Router } from '../routing/router.ts'
 import type { StreamQueue } from '../stream/stream-queue.ts'
 import { ShardClock } from '../time/clock.ts'
 import { TimerWheel } from '../time/timer-wheel.ts'
+import { AdditionAllowance } from './addition-allowance.ts'
 import { ClientWatch } from './client-watch.ts'
 import { CommitWaits } from './commit-waits.ts'
 import type { GatewayEnd, ShardChannel, ShardConnection } from './connections.ts'
 import { CopyLimit } from './copy-limit.ts'
 import { LoginAttempts } from './login-attempts.ts'
 import { LoginGuard } from './login-guard.ts'
-import { MemoryAllowance } from './memory-allowance.ts'
 import { OpenCounts } from './open-counts.ts'
 import type { PeerLink } from './peer-link.ts'
 import { createRateMemory, PublishRates } from './publish-rates.ts'
@@ -152,7 +152,7 @@ export class ShardState implements ShardMemory {
   /** See NodeWord. */
   readonly nodeWords: Int32Array
   readonly copyLimit: CopyLimit
-  readonly allowance: MemoryAllowance
+  readonly allowance: AdditionAllowance
   private lastScope = 0
   private readonly scopes: RecentMap<number>
 
@@ -202,7 +202,7 @@ export class ShardState implements ShardMemory {
     this.latencies = new Latencies(this.clock, options.counters)
     this.nodeWords = new Int32Array(options.nodeWords ?? createNodeWords())
     this.copyLimit = new CopyLimit(this, options.alarmCopiesMax ?? Number.POSITIVE_INFINITY)
-    this.allowance = new MemoryAllowance(this.nodeWords, this.clock)
+    this.allowance = new AdditionAllowance(this.nodeWords, this.clock)
     this.scopes = new RecentMap(scopesKept)
   }
 

@@ -18,6 +18,7 @@ import type { GetOutcome, Queue } from '../queue/queue.ts'
 import { QueueCounts } from '../queue/queue-counts.ts'
 import { ActiveGroup } from './active-group.ts'
 import { intervalMs } from './offset-argument.ts'
+import type { OffsetWriter } from './offset-writer.ts'
 import { StoredOffsets } from './stored-offsets.ts'
 import type { ReaderContext, ReadOptions } from './stream-reader.ts'
 import { StreamReader } from './stream-reader.ts'
@@ -27,6 +28,7 @@ export interface StreamContext extends ReaderContext {
   readonly log: Log
   /** The setting `stream.max_tracked_names`. */
   readonly trackedNamesMax: number
+  readonly offsetWriter: OffsetWriter
   readonly onOffsetRefused: (stream: StreamQueue, name: string) => void
   /** Makes the shard call `pump` of the stream before its turn ends. */
   readonly wake: (queue: Queue) => void
@@ -293,7 +295,7 @@ export class StreamQueue implements Queue, StreamOwner {
     // A gateway of an earlier build passes on any name.
     if (!fitsShortstr(name)) return
     this.offsets.byName.set(name, offset)
-    if (!this.deleted) this.log.storeOffset(name, offset)
+    this.context.offsetWriter.write(this, name)
   }
 
   /** The offset that was stored for a consumer name; undefined: none was. */

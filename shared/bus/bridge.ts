@@ -21,7 +21,7 @@ import { Doorbell } from './doorbell.ts'
 import { GatewayLink } from './gateway-link.ts'
 import { Lane } from './lane.ts'
 import type { LinkMemory } from './link.ts'
-import { Alarm, criticalMemoryBit, fewSlabsBit, NodeWord } from './link.ts'
+import { Alarm, criticalMemoryBit, fewSlabsBit, NodeWord, severeDiskBit } from './link.ts'
 import type { GatewayStart } from './mail.ts'
 import { KeptEntries } from './repeated-entries.ts'
 import { RingReader, RingWriter } from './ring.ts'
@@ -176,6 +176,8 @@ export class Bridge {
       if (isNearlyFull(arena)) alarms |= fewSlabsBit
       if (Atomics.load(nodeWords, NodeWord.criticalMemory) !== 0) alarms |= criticalMemoryBit
     }
+    if ((alarms & Alarm.disk) !== 0 && Atomics.load(nodeWords, NodeWord.severeDisk) !== 0)
+      alarms |= severeDiskBit
     if (alarms === this.alarms) return
     this.alarms = alarms
     this.sender.meta({ meta: 'alarms', alarms })

@@ -96,6 +96,8 @@ export const Alarm = { memory: 1, disk: 2 } as const
 export const fewSlabsBit = 4
 /** A bridge passes `NodeWord.criticalMemory` on as this bit of a memory alarm. */
 export const criticalMemoryBit = 8
+/** The same for `NodeWord.severeDisk` and a disk alarm. */
+export const severeDiskBit = 16
 
 export function createNodeWords(): SharedArrayBuffer {
   return new SharedArrayBuffer(64)

@@ -5,59 +5,10 @@ import { spawnSync } from 'node:child_process'
 import { statfsSync, statSync, truncateSync } from 'node:fs'
 import { dirname } from 'node:path'
 import type { ConfirmChannel } from 'amqplib'
-import { describe, expect, onTestFinished, test } from 'vitest'
-import type { TestNode } from './cluster.ts'
-import { busyMachineSettings, CLUSTER_PATIENCE_MS, TestCluster } from './cluster.ts'
-import { showLogsOnFailure } from './logs-of-failure.ts'
-import { createMemoryDisk, unmountDisk } from './machines.ts'
+import { describe, expect, test } from 'vitest'
+import { CLUSTER_PATIENCE_MS } from './cluster.ts'
 import { openChannel } from './open-channel.ts'
-
-const shards = Number(process.env['CLUSTER_SHARDS'] ?? 2)
-const diskMebibytes = 750 * shards
-const quorum = { arguments: { 'x-queue-type': 'quorum' } }
-
-function freeMegabytes({ dataDir }: TestNode): number {
-  const { bavail, bsize } = statfsSync(dataDir)
-  return Math.floor((bavail * bsize) / 1e6)
-}
-
-async function startCluster() {
-  const cluster = new TestCluster()
-  await cluster.plan({ settings: [...busyMachineSettings, `shards=${shards}`] })
-  showLogsOnFailure(cluster)
-  for (const node of cluster.nodes) createMemoryDisk(node, diskMebibytes)
-  let leastFree = Number.POSITIVE_INFINITY
-  const watch = setInterval(() => {
-    leastFree = Math.min(leastFree, ...cluster.nodes.map(freeMegabytes))
-  }, 20)
-  onTestFinished(async () => {
-    clearInterval(watch)
-    for (const node of cluster.nodes) await node.killMachine().then(() => unmountDisk(node))
-    await cluster.remove()
-  })
-  await cluster.start()
-  const [, node, other] = await cluster.spreadLeaders()
-  const channel = await openChannel(node)
-  const logged = (text: string) => cluster.nodes.some(({ output }) => output.includes(text))
-  /** Resolves when the disk alarm has lasted for longer than a purge of the replication log takes to end it. */
-  const lastingAlarm = async (): Promise<void> => {
-    let since = performance.now()
-    await cluster.until('the alarm lasts', async () => {
-      if ((await node.api('/health/checks/alarms')).ok) since = performance.now()
-      return performance.now() - since > 8000
-    })
-  }
-  const expectRecovery = async (): Promise<void> => {
-    await cluster.until('the alarm ends', async () => (await node.api('/health/checks/alarms')).ok)
-    await channel.assertQueue('afterwards', quorum)
-    channel.sendToQueue('afterwards', Buffer.from('x'))
-    await channel.waitForConfirms()
-    console.log(`at least ${leastFree} MB stayed free`)
-    expect(leastFree).toBeGreaterThan(4)
-    expect(logged('is paused: its disk')).toBe(false)
-  }
-  return { cluster, node, other, channel, logged, lastingAlarm, expectRecovery }
-}
+import { diskMebibytes, quorum, startOnSmallDisks } from './small-disks.ts'
 
 /** Publishes numbered messages of `size` bytes as fast as they are confirmed, with 16 MB under way. */
 class Flood {
@@ -101,7 +52,8 @@ describe.runIf(process.env['CLUSTER_MACHINES'])(
   { timeout: 3 * CLUSTER_PATIENCE_MS },
   () => {
     test('by a publisher without a consumer, and it is only blocked', async () => {
-      const { cluster, other, channel, logged, lastingAlarm, expectRecovery } = await startCluster()
+      const { cluster, other, channel, logged, lastingAlarm, expectRecovery } =
+        await startOnSmallDisks()
       await channel.assertQueue('jobs', quorum)
       const flood = new Flood(await openChannel(other), '', 'jobs', 64_000)
       await lastingAlarm()
@@ -114,7 +66,7 @@ describe.runIf(process.env['CLUSTER_MACHINES'])(
     })
 
     test('by the one message that each new connection may send during the alarm', async () => {
-      const { cluster, other, channel, logged, expectRecovery } = await startCluster()
+      const { cluster, other, channel, logged, expectRecovery } = await startOnSmallDisks()
       await channel.assertQueue('jobs', quorum)
       const confirmed: number[] = []
       const publishOnce = async (number: number): Promise<void> => {
@@ -137,7 +89,7 @@ describe.runIf(process.env['CLUSTER_MACHINES'])(
     })
 
     test('by messages that are under way to many streams', async () => {
-      const { other, channel, lastingAlarm, expectRecovery } = await startCluster()
+      const { other, channel, lastingAlarm, expectRecovery } = await startOnSmallDisks()
       const streams = Array.from({ length: 40 }, (_, index) => `log-${index}`)
       for (const stream of streams) {
         await channel.assertQueue(stream, { arguments: { 'x-queue-type': 'stream' } })
@@ -151,7 +103,7 @@ describe.runIf(process.env['CLUSTER_MACHINES'])(
     })
 
     test('by dead letters that multiply', async () => {
-      const { cluster, channel, logged, lastingAlarm, expectRecovery } = await startCluster()
+      const { cluster, channel, logged, lastingAlarm, expectRecovery } = await startOnSmallDisks()
       const queues: string[] = []
       for (let step = 0; step <= 8; step++) {
         await channel.assertExchange(`step-${step}`, 'fanout')
@@ -170,7 +122,7 @@ describe.runIf(process.env['CLUSTER_MACHINES'])(
     })
 
     test('by the replication log that is kept for a dead node', async () => {
-      const { cluster, node, other, channel, expectRecovery } = await startCluster()
+      const { cluster, node, other, channel, expectRecovery } = await startOnSmallDisks()
       await other.killMachine()
       await cluster.healthy(cluster.nodes.filter((each) => each !== other))
       await channel.assertQueue('jobs', quorum)
@@ -190,7 +142,7 @@ test.runIf(process.env['CLUSTER_MACHINES'])(
   'after something else has filled all disks, a little room lets consumers free the rest',
   { timeout: 3 * CLUSTER_PATIENCE_MS },
   async () => {
-    const { cluster, node, channel, logged } = await startCluster()
+    const { cluster, node, channel, logged } = await startOnSmallDisks()
     await channel.assertQueue('jobs', quorum)
     const flood = new Flood(channel, '', 'jobs', 64_000)
     await cluster.until('there is a backlog', () => flood.confirmed * 0.064 > diskMebibytes / 4)

@@ -2,35 +2,41 @@
 
 import { once } from 'node:events'
 import { renameSync, writeFileSync } from 'node:fs'
+import type mqtt from 'mqtt'
 import { expect, onTestFinished, test } from 'vitest'
 import { Command, oneMessage, text, u8 } from '../support/stream-peer.ts'
 import { busyMachineSettings, CLUSTER_PATIENCE_MS, hasNatsServer, TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
 import { showLogsOnFailure } from './logs-of-failure.ts'
 import { openChannel } from './open-channel.ts'
-import { connectAmqp10, connectMqtt, connectStream } from './publishers.ts'
+import { connectAmqp10, connectMqtt, connectStream, storedSession } from './publishers.ts'
 
 const preload = new URL('../durability/small-disk.js', import.meta.url)
+
+async function startCluster() {
+  const cluster = new TestCluster()
+  onTestFinished(() => cluster.remove())
+  showLogsOnFailure(cluster)
+  const settings = ['disk_free_limit.absolute=900MB', 'mqtt.disconnect_on_unauthorized=false']
+  await cluster.plan({ settings: [...busyMachineSettings, ...settings, 'shards=1'] })
+  const state = `${cluster.folder}/free`
+  const setFree = (bytes: number): void => {
+    writeFileSync(`${state}.new`, String(bytes))
+    renameSync(`${state}.new`, state)
+  }
+  setFree(1000e6)
+  for (const node of cluster.nodes)
+    node.env = { NODE_OPTIONS: `--import ${preload.href}`, WARREN_SMALL_DISK: state }
+  await cluster.start()
+  const [leader, node] = await cluster.healthy()
+  return { cluster, leader, node, setFree }
+}
 
 test.runIf(hasNatsServer())(
   'far below the limit, publishes are refused, and then dead letters wait',
   { timeout: 3 * CLUSTER_PATIENCE_MS },
   async () => {
-    const cluster = new TestCluster()
-    onTestFinished(() => cluster.remove())
-    showLogsOnFailure(cluster)
-    const settings = ['disk_free_limit.absolute=900MB', 'mqtt.disconnect_on_unauthorized=false']
-    await cluster.plan({ settings: [...busyMachineSettings, ...settings, 'shards=1'] })
-    const state = `${cluster.folder}/free`
-    const setFree = (bytes: number): void => {
-      writeFileSync(`${state}.new`, String(bytes))
-      renameSync(`${state}.new`, state)
-    }
-    setFree(1000e6)
-    for (const node of cluster.nodes)
-      node.env = { NODE_OPTIONS: `--import ${preload.href}`, WARREN_SMALL_DISK: state }
-    await cluster.start()
-    const [leader, node] = await cluster.healthy()
+    const { cluster, leader, node, setFree } = await startCluster()
     const channel = await openChannel(node)
     await channel.assertQueue('log', { arguments: { 'x-queue-type': 'stream' } })
     await channel.assertQueue('dead')
@@ -84,5 +90,60 @@ test.runIf(hasNatsServer())(
     expect(await countDead()).toBeLessThan(rejected)
     setFree(500e6)
     await cluster.until('all dead letters arrive', async () => (await countDead()) === rejected)
+  },
+)
+
+test.runIf(hasNatsServer())(
+  'far below the limit, little else is stored, but sessions can be resumed and retained messages deleted',
+  { timeout: 3 * CLUSTER_PATIENCE_MS },
+  async () => {
+    const { cluster, node, setFree } = await startCluster()
+    const received: string[] = []
+    const connect = (options: mqtt.IClientOptions = {}, life = lifeOfTest()) =>
+      connectMqtt(node, life, { protocolVersion: 5, ...options }, (topic) => received.push(topic))
+    const retain = async (topic: string, payload: string) =>
+      (await connect()).publishAsync(topic, payload, { qos: 1, retain: true })
+    await retain('t/kept', 'x')
+    await retain('t/deleted', 'x')
+    await (await connect(storedSession('old'))).endAsync()
+    await (await connect(storedSession('talkative'))).endAsync()
+
+    setFree(500e6)
+    let sessions = 0
+    await cluster.until('a new session is refused', () =>
+      connect(storedSession(`new-${sessions++}`)).then(
+        () => false,
+        () => node.output.includes('so it stores no new sessions'),
+      ),
+    )
+    await expect(retain('t/refused', 'x')).rejects.toThrow('Quota exceeded')
+    // Subscribers get no such message now, so it is refused. But it has deleted the retained one.
+    await expect(retain('t/deleted', '')).rejects.toThrow('Quota exceeded')
+    for (const [options, willDelayInterval] of [
+      [{}, 0],
+      [storedSession('talkative'), 1],
+    ] as const) {
+      const [life, properties] = [lifeOfTest(), { willDelayInterval }]
+      const will = { topic: 't/will', payload: Buffer.alloc(2000), retain: true, properties }
+      await connect({ ...options, will }, life)
+      life.abort()
+    }
+    await cluster.until('a will is dropped', () => node.output.includes('delayed will is dropped'))
+    await (await connect(storedSession('old'))).subscribeAsync('t/#', { qos: 1 })
+
+    const channel = await openChannel(node)
+    await channel.assertQueue('jobs')
+    const bindMany = async (): Promise<void> => {
+      for (let key = 0; key < 10; key++)
+        await channel.bindQueue('jobs', 'amq.direct', `${key}`, { padding: 'x'.repeat(50_000) })
+    }
+    await expect(bindMany()).rejects.toThrow(/nearly full, so this user may declare/)
+    expect(received).toEqual([])
+
+    setFree(1000e6)
+    await cluster.until('the session gets the retained message', () => received.length > 0)
+    await retain('t/last', 'x')
+    await cluster.until('a new message arrives', () => received.includes('t/last'))
+    expect(received).toEqual(['t/kept', 't/last'])
   },
 )

@@ -56,6 +56,11 @@ export async function connectMqtt(
   return client
 }
 
+/** The options of an MQTT client whose session outlasts its connection. */
+export function storedSession(clientId: string): mqtt.IClientOptions {
+  return { protocolVersion: 5, clientId, clean: false, properties: { sessionExpiryInterval: 3600 } }
+}
+
 export function connectStomp(
   { host, ports }: { host: string; ports: { stomp: number } },
   life: AbortController,

@@ -15,6 +15,8 @@ export const Command = {
   subscribe: 7,
   deliver: 8,
   credit: 9,
+  storeOffset: 10,
+  queryOffset: 11,
   create: 13,
   delete: 14,
   metadata: 15,

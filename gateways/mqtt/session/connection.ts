@@ -419,7 +419,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     )
     const inbound = new Inbound(client, received, thread.retained)
     const outbound = new Outbound(client, view, rows)
-    const retained = new RetainedFeed(client, outbound, rows, thread.retained, thread.sys)
+    const retained = new RetainedFeed(client, outbound, rows, thread)
     const subscribing = new Subscribing(client, deliveries.in(vhost), outbound, retained, rows, {
       beforeQueue: (done) => this.changeRecord({ mayHaveQueue: true }, done),
       onQueue: (done) => this.changeRecord({ queue: true }, done),

@@ -291,7 +291,9 @@ export class Inbound {
   private keepRetained(sequence: number): void {
     const { client } = this
     if (!client.settings.retained) return
-    if (sequence >= 0) this.awaited.mark(sequence, Awaited.storing)
+    const isRefused = this.retained.refuses(publish)
+    if (sequence >= 0) this.awaited.mark(sequence, isRefused ? Awaited.rejected : Awaited.storing)
+    if (isRefused) return
     this.retained.keep(client.bus, this.publishing.head.text(), publish, () => {
       if (sequence < 0) return
       this.awaited.unmark(sequence, Awaited.storing)

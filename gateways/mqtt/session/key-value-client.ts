@@ -7,6 +7,7 @@ import { assert } from '../../../shared/assert.ts'
 import type { OpOf, TopicPublish } from '../../../shared/bus/control.ts'
 import { pack } from '../../../shared/bus/control.ts'
 import type { GatewayPort } from '../../../shared/bus/gateway-port.ts'
+import { NodeWord } from '../../../shared/bus/link.ts'
 import type { Answer, Replies } from '../../../shared/bus/replies.ts'
 import { registryShard } from '../../../shared/placement.ts'
 import type { BusConnection } from '../../bus/bus-connection.ts'
@@ -57,6 +58,11 @@ export class KeyValueClient {
   /** Whether so much is on its way to the disk that no more should be written now. */
   isBusy(): boolean {
     return this.bytes > busyBytes
+  }
+
+  /** Whether the disks of the cluster are nearly full. The store refuses nothing, so writers have to ask. */
+  lacksSpace(): boolean {
+    return Atomics.load(this.port.nodeWords, NodeWord.severeDisk) !== 0
   }
 
   /** For a writer that has found the store busy: calls `write` when that is over. */

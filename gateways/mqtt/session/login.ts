@@ -228,6 +228,10 @@ export class Login {
    */
   private accept(rows: SessionRows, resumed: SessionRecord | undefined): void {
     const { bus, durable, session, settings } = this.client
+    if (durable && resumed === undefined && this.context.store.lacksSpace()) {
+      const text = 'the disks of the cluster are nearly full, so it stores no new sessions now'
+      return this.owner.onLoginRefused(Reason.serverUnavailable, text, false)
+    }
     const op = { op: 'takeClientId', connection: bus.slot, name: session } as const
     const links = durable || resumed !== undefined ? bus.port.links : []
     forAll(

@@ -3,15 +3,25 @@
 import { mapKey } from '../../../shared/text-map.ts'
 import { isOwnTopic } from '../mapping/topic.ts'
 import type { Client } from './client.ts'
+import type { KeyValueClient } from './key-value-client.ts'
 import type { Outbound } from './outbound.ts'
 import type { RetainedPacket } from './retained-packet.ts'
 import { retainedPacket, writeAll } from './retained-packet.ts'
 import type { RetainedMessage, RetainedStore } from './retained-store.ts'
 import { readRetained } from './retained-store.ts'
+import type { Retries } from './retries.ts'
 import type { SentRetained } from './session-record.ts'
 import type { SessionRows } from './session-rows.ts'
 import type { Subscription } from './subscription.ts'
 import type { SysTopics } from './sys-topics.ts'
+
+/** What a gateway thread has for all its clients. */
+interface FeedContext {
+  readonly retained: RetainedStore
+  readonly retries: Retries
+  readonly store: KeyValueClient
+  readonly sys: SysTopics
+}
 
 interface Transfer {
   readonly subscription: Subscription
@@ -32,8 +42,7 @@ export class RetainedFeed {
   private readonly client: Client
   private readonly outbound: Outbound
   private readonly rows: SessionRows
-  private readonly store: RetainedStore
-  private readonly sys: SysTopics
+  private readonly thread: FeedContext
   private transfers: Transfer[]
   private asking: boolean
   /** Topics of the current page whose message may be older than one that the client was sent. */
@@ -41,16 +50,9 @@ export class RetainedFeed {
   /** Bytes written since the outbox was last given to the socket. */
   private unsentBytes: number
 
-  constructor(
-    client: Client,
-    outbound: Outbound,
-    rows: SessionRows,
-    store: RetainedStore,
-    sys: SysTopics,
-  ) {
+  constructor(client: Client, outbound: Outbound, rows: SessionRows, thread: FeedContext) {
     this.client = client
-    this.store = store
-    this.sys = sys
+    this.thread = thread
     this.rows = rows
     this.outbound = outbound
     this.transfers = []
@@ -62,7 +64,7 @@ export class RetainedFeed {
   add(subscription: Subscription): void {
     const { client } = this
     if (isOwnTopic(subscription.filter)) {
-      this.sys.sendCurrent(client, subscription)
+      this.thread.sys.sendCurrent(client, subscription)
       return
     }
     if (!client.settings.retained) return
@@ -146,7 +148,7 @@ export class RetainedFeed {
     this.asking = true
     if (transfer.after === null)
       return this.readPage(transfer, firstPageBytes, () => client.bus.guard(() => this.endWait()))
-    this.store.takeTurn((endTurn) => {
+    this.thread.retained.takeTurn((endTurn) => {
       const step = (): void => {
         endTurn()
         this.endWait()
@@ -164,7 +166,7 @@ export class RetainedFeed {
     client.onRetainedOvertaken = (topic) => {
       if (topics === undefined || topics.has(topic)) overtaken.add(topic)
     }
-    this.store.find(
+    this.thread.retained.find(
       client.bus.vhostId,
       transfer.subscription.filter,
       transfer.after,
@@ -183,7 +185,7 @@ export class RetainedFeed {
   private fetchAgain(transfer: Transfer, topic: string): void {
     const { bus } = this.client
     this.asking = true
-    this.store.find(bus.vhostId, topic, null, pageBytes, ([message]) => {
+    this.thread.retained.find(bus.vhostId, topic, null, pageBytes, ([message]) => {
       this.asking = false
       if (message === undefined || this.overtaken?.has(topic)) transfer.messages.shift()
       else transfer.messages[0] = message
@@ -191,16 +193,24 @@ export class RetainedFeed {
     })
   }
 
+  /** Begins to wait if the disk cannot take a copy of a message now. */
+  private waitsForDisk(): boolean {
+    const { client } = this
+    const { retries, store } = this.thread
+    const goOn = (): void => client.bus.guard(() => this.endWait())
+    if (store.isBusy()) store.whenFree(goOn)
+    else if (store.lacksSpace()) retries.when(() => !client.live || !store.lacksSpace(), goOn)
+    else return false
+    this.asking = true
+    return true
+  }
+
   /** False means that the client, or the disk, can take no more messages of QoS 1 and 2 now. */
   private send(subscription: Subscription, message: RetainedMessage): boolean {
     const { client } = this
     const qos = Math.min(subscription.qos, message.qos)
     const needsCopyOnDisk = qos > 0 && client.durable
-    if (needsCopyOnDisk && this.store.isBusy()) {
-      this.asking = true
-      this.store.whenFree(() => client.bus.guard(() => this.endWait()))
-      return false
-    }
+    if (needsCopyOnDisk && this.waitsForDisk()) return false
     let packetId = 0
     if (qos > 0) {
       packetId = this.outbound.takeId(qos)

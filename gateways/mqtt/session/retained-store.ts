@@ -47,8 +47,9 @@ export class RetainedStore {
     return this.store.isBusy()
   }
 
-  whenFree(write: () => void): void {
-    this.store.whenFree(write)
+  /** Whether the message has to be refused for lack of disk space. One that deletes another never is. */
+  refuses({ payloadSize }: Publish): boolean {
+    return payloadSize > 0 && this.store.lacksSpace()
   }
 
   /** A message without payload deletes the retained message of its topic. */

@@ -38,6 +38,8 @@ const findDueMs = 30_000
 const retryMs = 2000
 /** A node that comes back within so many times `cluster.failure_timeout` finds its sessions untouched. */
 const timeoutsUntilStale = 6
+/** A delayed will of up to this size is stored even when the disks are nearly full, since a session has only one. */
+const smallWillBytes = 1024
 
 interface Due extends AbsentName {
   readonly vhostId: number
@@ -103,7 +105,12 @@ export class SessionEnds {
 
   /** The will is published at `at` (ms since 1970), unless `cancel` comes first. */
   addWill(owner: SessionOwner, at: number, will: Will): void {
-    this.add(owner, at, 'will', will)
+    const { log, store } = this.context
+    const bytes = will.topic.length + will.properties.length + will.payload.length
+    if (bytes <= smallWillBytes || !store.lacksSpace()) return this.add(owner, at, 'will', will)
+    const text =
+      'MQTT: a large delayed will is dropped, since the disks of the cluster are nearly full'
+    log.warn(text, { code: 'disk_alarm', client_id: owner.session })
   }
 
   /**

@@ -56,7 +56,7 @@ function publishWill(
     payloadSize: payload.length,
   }
   if (!publishing.publish(packet)) return false
-  if (retain && source.settings.retained) {
+  if (retain && source.settings.retained && !retained.refuses(packet)) {
     const { clientId, user, vhost } = bus
     const { exchange } = source.settings
     const key = topicToRoutingKey(will.topic)

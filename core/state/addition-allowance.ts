@@ -1,6 +1,6 @@
-// The memory alarm stops no declarations or subscriptions, and no setting limits the number of bindings or the size of
-// all arguments. When memory is about to run out, each user may therefore add only a little more. They cannot simply be
-// stopped, since the consumers that would free the memory may need to declare something.
+// The alarms stop no declarations or subscriptions, and no setting limits the number of bindings or the size of all
+// arguments. When memory is about to run out, or the disks of a cluster are nearly full, each user may therefore add only
+// a little more. They cannot simply be stopped, since the consumers that would make room may need to declare something.
 
 import { pack } from '../../shared/bus/control.ts'
 import { NodeWord } from '../../shared/bus/link.ts'
@@ -19,11 +19,11 @@ const usersMax = 10_000
 const policymakers = '\0policymakers'
 const ordinarySettingBytesMax = 1024
 
-const usedUp = limitReached(
-  'the broker is far beyond its memory watermark, so this user may declare or subscribe to nothing more for now',
-)
+const consequence = 'so this user may declare or subscribe to nothing more for now'
+const noMemory = limitReached(`the broker is far beyond its memory watermark, ${consequence}`)
+const noDiskSpace = limitReached(`the disks of the cluster are nearly full, ${consequence}`)
 
-export class MemoryAllowance {
+export class AdditionAllowance {
   private readonly nodeWords: Int32Array
   private readonly clock: ShardClock
   /** For each user, when the whole allowance is there again. */
@@ -36,12 +36,13 @@ export class MemoryAllowance {
 
   /** Takes `added` from the allowance of the user, or refuses it. Up to `freeBytes`, it costs nothing. */
   charge(user: string, added: object, freeBytes = 0): Refusal | undefined {
-    if (Atomics.load(this.nodeWords, NodeWord.criticalMemory) === 0) return undefined
+    const lacksMemory = Atomics.load(this.nodeWords, NodeWord.criticalMemory) !== 0
+    if (!lacksMemory && Atomics.load(this.nodeWords, NodeWord.severeDisk) === 0) return undefined
     const bytes = pack(added).length
     if (bytes <= freeBytes) return undefined
     const { now } = this.clock
     const until = Math.max(now, this.restoredAt.get(user) ?? 0) + bytes / bytesPerMs
-    if (until - now > allowanceBytes / bytesPerMs) return usedUp
+    if (until - now > allowanceBytes / bytesPerMs) return lacksMemory ? noMemory : noDiskSpace
     this.restoredAt.set(user, until)
     return undefined
   }
