@@ -3,7 +3,7 @@
 
 import type { Disk } from '../store/files/disk.ts'
 import { isOutOfDescriptors } from '../store/files/disk.ts'
-import type { RowLog, RowNews } from '../store/files/thread-storage.ts'
+import type { AllRows, RowLog, RowNews } from '../store/files/thread-storage.ts'
 import type { Row } from '../store/metadata/row-batch.ts'
 import { applyBatches, RowBatch } from '../store/metadata/row-batch.ts'
 import { replaceAndOpen } from './replicated-disk.ts'
@@ -47,8 +47,8 @@ export class RowFile implements RowLog {
     return this.tail.peek()
   }
 
-  isEmpty(): boolean {
-    return this.disk.size(this.fd) === 0
+  size(): number {
+    return this.disk.size(this.fd)
   }
 
   read(): Uint8Array[] {
@@ -61,7 +61,7 @@ export class RowFile implements RowLog {
     return { batches: rest ?? this.read(), isFromStart: rest === undefined, hasMore: false }
   }
 
-  append(batches: readonly Uint8Array[], allRows?: () => Iterable<Row>): void {
+  append(batches: readonly Uint8Array[], allRows?: AllRows): void {
     if (this.end === undefined) this.read()
     const { disk, fd, end = 0 } = this
     const record = recordOf(Buffer.concat(batches))
@@ -69,14 +69,19 @@ export class RowFile implements RowLog {
     disk.sync(fd)
     this.end = end + record.length
     if (this.end <= Math.max(2 * this.compactedSize + growthMin, this.postponedUntil)) return
-    const rows = allRows ?? (() => applyBatches([], this.read()))
-    if (this.hasRoomFor(rows, this.end)) this.compact(rows)
-    else this.postponedUntil = this.end * postponedGrowth
+    if (!this.compact(allRows ?? (() => applyBatches([], this.read()))))
+      this.postponedUntil = this.end * postponedGrowth
   }
 
-  private hasRoomFor(allRows: () => Iterable<Row>, fileSize: number): boolean {
+  compact(allRows: AllRows): boolean {
+    const hasRoom = this.hasRoomFor(allRows)
+    if (hasRoom) this.rewrite(allRows)
+    return hasRoom
+  }
+
+  private hasRoomFor(allRows: AllRows): boolean {
     const bytesMax = this.disk.freeBytes(this.path) / spaceFactor
-    if (fileSize <= bytesMax) return true
+    if (this.size() <= bytesMax) return true
     let bytes = 0
     for (const { key, value } of allRows()) {
       bytes += key.length + value.length
@@ -109,7 +114,7 @@ export class RowFile implements RowLog {
     return batches
   }
 
-  private compact(allRows: () => Iterable<Row>): void {
+  private rewrite(allRows: AllRows): void {
     const old = this.fd
     // The rows are gathered only once the new file is open.
     const rows = { [Symbol.iterator]: () => allRows()[Symbol.iterator]() }

@@ -53,9 +53,11 @@ describe.runIf(process.env['CLUSTER_MACHINES'])(
   'the disks of a cluster do not become full',
   { timeout: 3 * CLUSTER_PATIENCE_MS },
   () => {
-    test('by the retained messages of one client', async () => {
-      const { cluster, other, lastingAlarm, expectRoom } = await startOnSmallDisks()
-      const device = await connectMqtt(other, lifeOfTest())
+    test('by retained messages, whose space comes back when their vhost is deleted', async () => {
+      const { cluster, other, lastingAlarm, expectRecovery } = await startOnSmallDisks()
+      await other.api('/vhosts/devices', 'PUT')
+      const life = lifeOfTest()
+      const device = await connectMqtt(other, life, { username: 'devices:guest' })
       let sent = 0
       const send = (): void => {
         const options = { qos: 1, retain: true } as const
@@ -63,8 +65,11 @@ describe.runIf(process.env['CLUSTER_MACHINES'])(
       }
       while (sent < 50) send()
       await lastingAlarm()
-      await cluster.healthy()
-      expectRoom()
+      life.abort()
+      await other.api('/vhosts/devices', 'DELETE')
+      const hasRoom = (node: TestNode) => freeMegabytes(node) > 2 * limitMegabytes
+      await expectRecovery()
+      await cluster.until('the space is back', () => cluster.nodes.every(hasRoom))
     })
 
     test('by the one retained message that each new connection may send', () =>

@@ -27,9 +27,7 @@ interface SmallDisks {
   logged(text: string): boolean
   /** Resolves when the disk alarm has lasted for longer than a purge of the replication log takes to end it. */
   lastingAlarm(): Promise<void>
-  /** Fails if a disk has been full at any time. */
-  expectRoom(): void
-  /** As `expectRoom`, after the alarm has ended and a message was confirmed. */
+  /** Waits until the alarm ends and a message is confirmed. It fails if a disk has been full at any time. */
   expectRecovery(): Promise<void>
 }
 
@@ -58,17 +56,14 @@ export async function startOnSmallDisks(): Promise<SmallDisks> {
       return performance.now() - since > 8000
     })
   }
-  const expectRoom = (): void => {
-    console.log(`at least ${leastFree} MB stayed free`)
-    expect(leastFree).toBeGreaterThan(4)
-    expect(logged('is paused: its disk')).toBe(false)
-  }
   const expectRecovery = async (): Promise<void> => {
     await cluster.until('the alarm ends', async () => (await node.api('/health/checks/alarms')).ok)
     await channel.assertQueue('afterwards', quorum)
     channel.sendToQueue('afterwards', Buffer.from('x'))
     await channel.waitForConfirms()
-    expectRoom()
+    console.log(`at least ${leastFree} MB stayed free`)
+    expect(leastFree).toBeGreaterThan(4)
+    expect(logged('is paused: its disk')).toBe(false)
   }
-  return { cluster, node, other, channel, logged, lastingAlarm, expectRecovery, expectRoom }
+  return { cluster, node, other, channel, logged, lastingAlarm, expectRecovery }
 }

@@ -30,13 +30,15 @@ export interface RowLog {
   readRest(): RowNews
   /** All batches so far (see RowBatch), oldest first. */
   read(): Uint8Array[]
-  isEmpty(): boolean
+  /** In bytes. */
+  size(): number
   /** Returns when a majority of the nodes has the batches. `allRows` spares a compaction from reading the log. */
-  append(
-    batches: readonly Uint8Array[],
-    allRows?: () => Iterable<{ readonly key: Uint8Array; readonly value: Uint8Array }>,
-  ): void
+  append(batches: readonly Uint8Array[], allRows?: AllRows): void
+  /** Replaces the batches by the latest value of each row. Returns false if the disk has no room for that. */
+  compact(allRows: AllRows): boolean
 }
+
+export type AllRows = () => Iterable<{ readonly key: Uint8Array; readonly value: Uint8Array }>
 
 export interface RowNews {
   readonly batches: readonly Uint8Array[]

@@ -6,26 +6,39 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { KeyValueOp, Receipt } from '../../../shared/bus/control.ts'
 import type { Answer } from '../../../shared/bus/replies.ts'
+import { nodeDisk } from '../files/disk.ts'
 import { keyValueFolder } from '../files/layout.ts'
-import type { RowLog } from '../files/thread-storage.ts'
+import type { RowLog, RowNews } from '../files/thread-storage.ts'
 import { collectTake, collectWrite, receiptTable, withoutChangedRows } from './key-value-changes.ts'
 import { tableKey } from './key-value-key.ts'
 import type { KeyValueRows } from './key-value-scan.ts'
 import { scanRows } from './key-value-scan.ts'
 import type { LmdbTable } from './lmdb-table.ts'
-import { openTable, writeTable } from './lmdb-table.ts'
+import { closeTable, openTable, writeTable } from './lmdb-table.ts'
+import type { Row } from './row-batch.ts'
 import { RowBatch } from './row-batch.ts'
+import {
+  fileBytesOf,
+  hasRoomForCopy,
+  isSparse,
+  removeTableCopy,
+  TableCopy,
+  usedBytesOf,
+} from './table-copy.ts'
 
 type Op<K extends KeyValueOp['op']> = Extract<KeyValueOp, { readonly op: K }>
 
 export class KeyValueStore {
-  /** The table is open and has all rows. Until then no request has changed anything. */
-  isComplete = false
+  /** The table has all rows. */
+  private isComplete = false
   private readonly folder: string
   private db: LmdbTable | undefined
   /** In a cluster, the rows are kept here, and the table is completed from them when it is first used. */
   private readonly replicated: RowLog | undefined
   private hasPreloadFailed = false
+  private copy: TableCopy | undefined
+  /** Why the last copy was given up, until `shrink` has reported that. */
+  private copyError: unknown
 
   constructor(dataDir: string, replicated?: RowLog) {
     this.replicated = replicated
@@ -33,12 +46,17 @@ export class KeyValueStore {
     this.db = undefined
   }
 
+  /** While this is false, a request has to open the table before it changes anything. */
+  get isOpen(): boolean {
+    return this.isComplete && this.db !== undefined
+  }
+
   /** A standby adds the next replicated rows to the table. Returns whether more are waiting. */
   preload(onFailure?: (error: unknown) => void): boolean {
     const news = this.hasPreloadFailed ? undefined : this.replicated?.peek()
     if (news === undefined) return false
     try {
-      writeTable(this.table(), news.batches, news.isFromStart)
+      this.takeIn(news)
     } catch (error) {
       // The disk may be full. The first use begins again, and reports the error if it is still there.
       this.hasPreloadFailed = true
@@ -50,7 +68,25 @@ export class KeyValueStore {
   /** Writes batches (see RowBatch) in one transaction; returns when it is on disk. */
   write(batches: readonly Uint8Array[]): void {
     writeTable(this.opened(), batches)
-    this.replicated?.append(batches, () => this.opened().getRange())
+    this.withCopy(() => this.copy?.write(batches))
+    this.replicated?.append(batches, this.allRows)
+  }
+
+  /**
+   * Gives the space of deleted rows back to the file system, a step at a time. Returns whether further steps have to
+   * follow. If one fails, the table stays as it is.
+   */
+  shrink(onFailure: (error: unknown) => void): boolean {
+    if (this.copy === undefined && this.copyError === undefined) this.beginCopy()
+    this.withCopy(() => {
+      if (!this.copy?.step()) return
+      this.db = undefined
+      this.copy.replaceOriginal()
+      this.endCopy()
+    })
+    if (this.copyError !== undefined) onFailure(this.copyError)
+    this.copyError = undefined
+    return this.copy !== undefined
   }
 
   /** Answers the first of `ops`, or the writes at their beginning, which then share one commit. */
@@ -102,7 +138,50 @@ export class KeyValueStore {
   }
 
   async close(): Promise<void> {
+    this.withCopy(() => this.endCopy())
     await this.db?.close()
+  }
+
+  private readonly allRows = (): Iterable<Row> => this.opened().getRange()
+
+  private beginCopy(): void {
+    if (!this.isComplete) return
+    const { folder, replicated } = this
+    const db = this.table()
+    const usedBytes = usedBytesOf(db)
+    if (!hasRoomForCopy(folder, usedBytes)) return
+    if (replicated !== undefined && isSparse(replicated.size(), usedBytes))
+      replicated.compact(this.allRows)
+    if (!isSparse(fileBytesOf(folder), usedBytes)) return
+    this.withCopy(() => {
+      this.copy = new TableCopy(folder, db, replicated !== undefined)
+    })
+  }
+
+  /** An error of the copy ends only the copy. */
+  private withCopy(work: () => void): void {
+    try {
+      work()
+    } catch (error) {
+      this.copyError ??= error
+      if (this.copy !== undefined) this.withCopy(() => this.endCopy())
+    }
+  }
+
+  private endCopy(): void {
+    const { copy } = this
+    this.copy = undefined
+    copy?.remove()
+  }
+
+  /** If earlier rows count no longer, the table gets a new file, since the old one would keep its size. */
+  private takeIn({ batches, isFromStart }: Pick<RowNews, 'batches' | 'isFromStart'>): void {
+    if (isFromStart) {
+      if (this.db !== undefined) closeTable(this.db)
+      this.db = undefined
+      nodeDisk.removeFolder(this.folder)
+    }
+    writeTable(this.table(), batches)
   }
 
   private writeOnce(writes: readonly Op<'keyValueWrite'>[]): void {
@@ -127,18 +206,18 @@ export class KeyValueStore {
   /** Whether nothing was ever written. Then a read need not create the file. */
   private isBlank(): boolean {
     if (this.db !== undefined) return false
-    return this.replicated?.isEmpty() ?? !existsSync(join(this.folder, 'data.mdb'))
+    if (this.replicated !== undefined) return this.replicated.size() === 0
+    return !existsSync(join(this.folder, 'data.mdb'))
   }
 
   private opened(): LmdbTable {
     const { replicated } = this
-    const table = this.table()
-    if (replicated !== undefined && !this.isComplete) {
-      const { batches, isFromStart } = this.hasPreloadFailed
-        ? { batches: replicated.read(), isFromStart: true }
-        : replicated.readRest()
-      writeTable(table, batches, isFromStart)
+    if (!this.isComplete) {
+      if (replicated === undefined) removeTableCopy(this.folder)
+      else if (this.hasPreloadFailed) this.takeIn({ batches: replicated.read(), isFromStart: true })
+      else this.takeIn(replicated.readRest())
     }
+    const table = this.table()
     this.isComplete = true
     return table
   }

@@ -67,14 +67,14 @@ export function openTable(folder: string, isScratch = false): LmdbTable {
   return table
 }
 
+/** The package returns a promise, but has closed the files by then, since all our transactions are synchronous. */
+export function closeTable(table: LmdbTable): void {
+  TransactionGate.current().run(() => void table.close())
+}
+
 /** Writes batches (see RowBatch) in one transaction, and returns when it is on disk. */
-export function writeTable(
-  table: LmdbTable,
-  batches: Iterable<Uint8Array>,
-  replacesAll = false,
-): void {
+export function writeTable(table: LmdbTable, batches: Iterable<Uint8Array>): void {
   const write = (): void => {
-    if (replacesAll) table.clearSync()
     for (const batch of batches) {
       eachRow(batch, (key, value) => {
         if (value === undefined) table.removeSync(Buffer.from(key))

@@ -38,6 +38,9 @@ const refusalText: RegExp = /no space left|quota exceeded|file too large|read-on
 const retryMs = 1000
 /** After so many milliseconds without a declaration, the metadata's journal is moved to its tables. */
 const quietMs = 500
+/** While disk space is short, the key-value store looks so often whether it can shrink, and less often after an error. */
+const shrinkMs = 2000
+const shrinkAfterErrorMs = 60_000
 
 assert(parentPort !== null, 'metadata is kept in a worker thread')
 const main = parentPort
@@ -59,6 +62,7 @@ const keyValues = new KeyValueStore(dataDir, cluster?.openRows('keyed'))
 const replicated = cluster && awaitLead(cluster.openRows('metadata'), cluster.openPreloading())
 let retry: NodeJS.Timeout | undefined
 let quiet: NodeJS.Timeout | undefined
+let shrinking: NodeJS.Timeout | undefined
 /** The disk has refused the last write, of the metadata or of the key-value store. */
 let refused = false
 /** The disk refuses the metadata. */
@@ -154,6 +158,24 @@ function serve(opened: KeptMetadata): void {
   })
   // What a broker that was killed has left in the journal.
   quiet = setTimeout(() => moveToTables(opened), quietMs)
+  shrinking = setTimeout(shrink, shrinkMs)
+}
+
+function shrink(hasBegun = false): void {
+  if (failed) return
+  let waitMs = shrinkMs
+  const onError = (error: unknown): void => {
+    waitMs = shrinkAfterErrorMs
+    const msg = 'the file of retained messages and MQTT sessions cannot be made smaller now'
+    report({ report: 'log', level: 'warn', msg, fields: { cause: textOf(error) } })
+  }
+  let hasMore = false
+  if (hasBegun || Atomics.load(new Int32Array(nodeWords), NodeWord.smallLogs) !== 0) {
+    attempt(keyValueFolder(dataDir), () => {
+      hasMore = keyValues.shrink(onError)
+    })
+  }
+  shrinking = setTimeout(shrink, hasMore ? 0 : waitMs, hasMore)
 }
 
 function take(request: MetadataRequest): void {
@@ -275,7 +297,7 @@ function onFailure(folder: string, error: unknown): void {
 function isRefusal(folder: string, error: unknown): boolean {
   const text = textOf(error)
   // A flood of connections may have taken all file descriptors when the key-value store is first used.
-  const isOpening = folder === keyValueFolder(dataDir) && !keyValues.isComplete
+  const isOpening = folder === keyValueFolder(dataDir) && !keyValues.isOpen
   if (isOpening && /too many open files/i.test(text)) return true
   return refusalText.test(text) || (/input\/output error/i.test(text) && !hasRoom(folder))
 }
@@ -305,6 +327,7 @@ async function stop(opened: KeptMetadata): Promise<void> {
   work(opened)
   clearTimeout(retry)
   clearTimeout(quiet)
+  clearTimeout(shrinking)
   port.close()
   await keyValues.close()
   await opened.close()

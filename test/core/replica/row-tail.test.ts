@@ -5,7 +5,6 @@ import { join } from 'node:path'
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
 import { replaceFile } from '../../../core/replica/replicated-disk.ts'
 import { RowFile, recordsOf } from '../../../core/replica/row-file.ts'
-import { keyValueFolder } from '../../../core/store/files/layout.ts'
 import type { RowNews } from '../../../core/store/files/thread-storage.ts'
 import { tableKey } from '../../../core/store/metadata/key-value-key.ts'
 import { KeyValueStore } from '../../../core/store/metadata/key-value-store.ts'
@@ -82,7 +81,7 @@ test.each([
   writeFileSync(path, records('a'))
   file.peek()
   change(path)
-  expect([file.isEmpty(), textOf(file.readRest())]).toEqual([false, rest])
+  expect([file.size() === 0, textOf(file.readRest())]).toEqual([false, rest])
 })
 
 function lettersIn(store: KeyValueStore): string {
@@ -105,12 +104,12 @@ test.each(endings)('a preloaded key-value table has the rows of a file that %s',
 
 test('a key-value table that a standby could not write is built at its first use', () => {
   const [[path, file], folder] = [newFile(), newFolder()]
-  const store = new KeyValueStore(folder, file)
-  writeFileSync(keyValueFolder(folder), 'This file is in the way of the folder.')
+  const store = new KeyValueStore(join(folder, 'scratch'), file)
+  writeFileSync(join(folder, 'scratch'), 'This file is in the way of the folder.')
   writeFileSync(path, records('a'))
   const onFailure = vi.fn()
   store.preload(onFailure)
-  rmSync(keyValueFolder(folder))
+  rmSync(join(folder, 'scratch'))
   appendFileSync(path, records('b'))
   store.preload(onFailure)
   expect(onFailure).toHaveBeenCalledOnce()
