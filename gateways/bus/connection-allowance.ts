@@ -1,6 +1,7 @@
-// The memory alarm stops publishers, but clients can also fill the memory with channels, consumers, links and open
-// STOMP transactions. When memory is about to run out, the connections of each user may therefore add only so much more,
-// and one that goes beyond that is closed. Each connection may open a few in any case, since consumers free the memory.
+// The memory alarm stops publishers, but clients can also fill the memory with channels, consumers, links, open STOMP
+// transactions and resumed MQTT sessions. When memory is about to run out, the connections of each user may therefore
+// add only so much more, and one that goes beyond that is closed. Each connection may open a few in any case, since
+// consumers free the memory.
 
 import type { GatewayPort } from '../../shared/bus/gateway-port.ts'
 import { NodeWord } from '../../shared/bus/link.ts'
@@ -31,19 +32,24 @@ const refundMs = 30_000
 const usedUp = connectionRefusal(
   'limit',
   'RESOURCE_ERROR',
-  'the broker is about to run out of memory, so this user may not add so many channels, consumers, links or frames of transactions',
+  'the broker is about to run out of memory, so this user may not add so many channels, consumers, links, sessions or frames of transactions',
 )
 
 const allowances: WeakMap<GatewayPort, ConnectionAllowance> = new WeakMap()
 
-/** Counts something that the client makes the broker keep. If that is too much, nothing more of the client is read. */
-export function chargeMemory(connection: Connection, bytes: number): void {
+/**
+ * Counts something that the client makes the broker keep. If that is too much, nothing more of the client is read, its
+ * connection is closed soon, and the result is false.
+ */
+export function chargeMemory(connection: Connection, bytes: number): boolean {
   const { closed, host, port } = connection
   // Shovels and HTTP requests have no socket, and open only a few things.
-  if (closed || host.peer === undefined) return
+  if (closed || host.peer === undefined) return true
   const allowance = allowances.get(port) ?? new ConnectionAllowance(port.nodeWords)
   allowances.set(port, allowance)
-  if (!allowance.take(connection, bytes)) connection.closeAfterFrame(usedUp)
+  const isAllowed = allowance.take(connection, bytes)
+  if (!isAllowed) connection.closeAfterFrame(usedUp)
+  return isAllowed
 }
 
 export function refundMemory(connection: Connection): void {

@@ -55,10 +55,10 @@ export const subscribeTo = (filters: readonly string[]): Buffer =>
     subscriptions: filters.map((topic) => ({ topic, qos: 0 })),
   })
 
-const connectAs = (clientId: string): Buffer =>
-  generate({ cmd: 'connect', clientId, username: user, password: Buffer.from(password) })
-const ping = generate({ cmd: 'pingreq' })
-const pong = '\xd0\0'
+export const connectAs = (clientId: string, clean = true): Buffer =>
+  generate({ cmd: 'connect', clientId, clean, username: user, password: Buffer.from(password) })
+export const ping: Buffer = generate({ cmd: 'pingreq' })
+export const pong = '\xd0\0'
 
 /** Sends the packets in a clean session, which waits for no disk, and leaves when they are answered. */
 export async function visit(target: Target, ...packets: Buffer[]): Promise<void> {

@@ -9,6 +9,7 @@ import { stream as streamDialect, subscribe } from '../fuzz/seeds/stream.ts'
 import type { FieldTable } from '../support/amqp-wire.ts'
 import { encodeMethod, encodePublish } from '../support/amqp-wire.ts'
 import { converseMany, numbered, sendAsUser, times } from './conversations.ts'
+import { resumedFilters, resumedMessages } from './mqtt-sessions.ts'
 import type { Attack, ListenerName, Target } from './target.ts'
 
 const MIB = 2 ** 20
@@ -231,6 +232,8 @@ export const exhaustingAttacks: Readonly<Record<string, Attack>> = {
   'stream-subscriptions': streamSubscriptions,
   'stomp-subscriptions': stompSubscriptions,
   'stomp-transactions': stompTransactions,
+  'resumed-filters': resumedFilters,
+  'resumed-messages': resumedMessages,
   'federation-links': federationLinks,
   shovels,
   parameters: largeParameters,

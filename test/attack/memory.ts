@@ -41,9 +41,12 @@ async function runAttack(name: string): Promise<void> {
     process.env.NODE_OPTIONS = '--max-old-space-size=${available / 2}'`
   const target = await Target.start(values.set, ['--import', `data:text/javascript,${container}`])
   const cells = { done: '', peak: '', result: 'held' }
+  let mapped: number[] = []
   const look = (): number => {
-    const peaks = target.peakMegabytes()
-    if (peaks.includes(0)) throw new Error('the broker has crashed')
+    const resident = target.peakMegabytes()
+    if (resident.includes(0)) throw new Error('the broker has crashed')
+    mapped = target.mappedMegabytes().map((now, index) => Math.max(now, mapped[index] ?? 0))
+    const peaks = resident.map((most, index) => most - (mapped[index] ?? 0))
     cells.peak = `${peaks.join(', ')} MiB`
     const peak = Math.max(...peaks)
     if (peak > available) throw new Error('the broker has run out of memory')

@@ -10,7 +10,12 @@ import { password, user } from '../fuzz/input.ts'
 import type { Broker } from '../support/broker.ts'
 import { leadersSetting, startWarren, throughCluster } from '../support/broker.ts'
 import { HttpApi } from '../support/http-api.ts'
-import { commandOf, gatewayProcessesOf, peakResidentBytes } from '../support/process-tree.ts'
+import {
+  commandOf,
+  gatewayProcessesOf,
+  mappedBytes,
+  peakResidentBytes,
+} from '../support/process-tree.ts'
 import { eventually } from '../support/wait.ts'
 
 /** Attacks, and says what it has done. Throws if the broker has allowed something that it should not. */
@@ -129,6 +134,11 @@ export class Target {
   /** The most memory that each process has had so far. */
   peakMegabytes(): number[] {
     return this.processes.map((pid) => Math.round(peakResidentBytes(pid) / 2 ** 20))
+  }
+
+  /** How much each process has now in mapped files beyond its programs, such as the table of retained messages. */
+  mappedMegabytes(): number[] {
+    return this.processes.map((pid) => Math.max(0, Math.round(mappedBytes(pid) / 2 ** 20) - 64))
   }
 
   takeovers(): number {

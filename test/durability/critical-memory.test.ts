@@ -1,11 +1,14 @@
 // The memory alarm stops only publishers. All else that takes memory needs limits of its own.
 
 import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import type { ChannelModel } from 'amqplib'
 import { connectAsync } from 'mqtt'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import type { Broker } from '../support/broker.ts'
-import { startWarren } from '../support/broker.ts'
+import type { Broker, StartOptions } from '../support/broker.ts'
+import { printed, startWarren } from '../support/broker.ts'
 import { Clients, connectionError, consume } from '../support/clients.ts'
 import { HttpApi } from '../support/http-api.ts'
 import { connectRhea, discardRhea } from '../support/rhea-client.ts'
@@ -16,8 +19,12 @@ import { eventually, within } from '../support/wait.ts'
 const MIB = 1024 * 1024
 
 /** The broker seems to be in a container so small that it is far beyond its watermark from the start. */
-async function startWithCriticalMemory(...settings: string[]): Promise<Broker> {
+async function startWithCriticalMemory({
+  settings = [],
+  ...options
+}: StartOptions = {}): Promise<Broker> {
   const broker = await startWarren({
+    ...options,
     settings: ['vm_memory_high_watermark.absolute=1MiB', ...settings],
     execArgv: [
       '--import',
@@ -34,7 +41,7 @@ async function startWithCriticalMemory(...settings: string[]): Promise<Broker> {
 test.each([1, 2])(
   'messages do not multiply without limit during an alarm (%i shards)',
   async (shards) => {
-    const broker = await startWithCriticalMemory(`shards=${shards}`)
+    const broker = await startWithCriticalMemory({ settings: [`shards=${shards}`] })
     const api = new HttpApi(broker)
     const queuesAt = (source: string, count: number, args = {}) =>
       Array.from({ length: count }, (_, i) => ({
@@ -85,7 +92,7 @@ test.each([1, 2])(
 )
 
 test('a user can declare only a little more when memory is about to run out', async () => {
-  const broker = await startWithCriticalMemory('shards=1')
+  const broker = await startWithCriticalMemory({ settings: ['shards=1'] })
   const clients = new Clients(broker)
   const api = new HttpApi(broker)
   const large = { padding: 'x'.repeat(25_000) }
@@ -116,7 +123,7 @@ test('a user can declare only a little more when memory is about to run out', as
 })
 
 test('only a few large parameters can be set when memory is about to run out', async () => {
-  const api = new HttpApi(await startWithCriticalMemory('shards=1'))
+  const api = new HttpApi(await startWithCriticalMemory({ settings: ['shards=1'] }))
   const setUpstreams = (name: string, count: number) =>
     api.put(`/parameters/federation-upstream-set/%2F/${name}`, {
       value: Array.from({ length: count }, (_, i) => ({ upstream: `${i}`.padStart(100) })),
@@ -133,7 +140,7 @@ test('only a few large parameters can be set when memory is about to run out', a
 test.each([1, 2])(
   'the dead letters of one large message do not fill the memory during an alarm (%i shards)',
   async (shards) => {
-    const broker = await startWithCriticalMemory(`shards=${shards}`)
+    const broker = await startWithCriticalMemory({ settings: [`shards=${shards}`] })
     const channel = await new Clients(broker).channel()
     await channel.assertQueue('dead')
     const dying = { messageTtl: 0, deadLetterExchange: '', deadLetterRoutingKey: 'dead' }
@@ -185,6 +192,31 @@ describe('when memory is about to run out', () => {
     await channel.assertQueue('q')
     const consumeOften = () => Promise.all(many.map(() => consume(channel, 'q')))
     expect((await connectionError(connection, consumeOften)).text).toContain(refusal)
+  })
+
+  test('a large MQTT session is not resumed, but a small one is', async () => {
+    const dataDir = mkdtempSync(join(tmpdir(), 'warren-sessions-'))
+    onTestFinished(() => rmSync(dataDir, { recursive: true }))
+    const connect = (broker: Broker, clientId: string) =>
+      connectAsync({ port: broker.portOf('mqtt'), clientId, clean: false, reconnectPeriod: 0 })
+    const roomy = await startWarren({ dataDir, listen: ['mqtt'] })
+    onTestFinished(() => roomy.stop())
+    const sessions = {
+      small: ['a/#', 'b/+'],
+      deep: many.slice(0, 50).map((i) => `${i}${'/a'.repeat(999)}`),
+      long: many.slice(0, 150).map((i) => `${i}`.padEnd(60_000)),
+    }
+    for (const [clientId, filters] of Object.entries(sessions)) {
+      const client = await connect(roomy, clientId)
+      await client.subscribeAsync(filters)
+      await client.endAsync()
+    }
+    await roomy.stop()
+    const broker = await startWithCriticalMemory({ dataDir })
+    await expect(connect(broker, 'deep')).rejects.toThrow('Server unavailable')
+    await expect(connect(broker, 'long')).rejects.toThrow('Server unavailable')
+    await (await connect(broker, 'small')).endAsync()
+    await printed(broker, refusal)
   })
 
   test('links of AMQP 1.0 count with their size', async () => {

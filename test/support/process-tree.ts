@@ -29,6 +29,11 @@ export function peakResidentBytes(pid: number): number {
   return bytesInStatus(pid, /^VmHWM:\s+(\d+) kB$/m)
 }
 
+/** The resident pages of mapped files, which the system can take back at any time. */
+export function mappedBytes(pid: number): number {
+  return bytesInStatus(pid, /^RssFile:\s+(\d+) kB$/m)
+}
+
 function bytesInStatus(pid: number, line: RegExp): number {
   return Number(line.exec(readOrEmpty(`/proc/${pid}/status`))?.[1] ?? '0') * 1024
 }

@@ -28,8 +28,9 @@ interface Question {
 }
 
 type Row = readonly [key: Uint8Array, value: Uint8Array | null]
+export type StoredRow = readonly [key: Uint8Array, value: Uint8Array]
 
-export type RowStore = Pick<KeyValueClient, 'get' | 'write' | 'scanAll'>
+export type RowStore = Pick<KeyValueClient, 'get' | 'write' | 'scanPages'>
 
 export class KeyValueClient {
   private readonly port: GatewayPort
@@ -181,7 +182,7 @@ export class KeyValueClient {
     filter: string | null,
     after: Uint8Array | null,
     bytesMax: number,
-    done: (rows: readonly (readonly [Uint8Array, Uint8Array])[], next: Uint8Array | null) => void,
+    done: (rows: readonly StoredRow[], next: Uint8Array | null) => void,
   ): void {
     const op = { op: 'keyValueScan', table, prefix, filter, after, bytesMax } as const
     const valueBytesMax = Math.max(largeValueBytes, bytesMax)
@@ -196,20 +197,17 @@ export class KeyValueClient {
     })
   }
 
-  /**
-   * Reads all rows whose keys begin with `prefix`. They have to fit into memory, so this is for the
-   * rows of a single session.
-   */
-  scanAll(
+  /** Reads all rows whose keys begin with `prefix`, page by page. If `onPage` returns false, nothing more is called. */
+  scanPages(
     table: string,
     prefix: Uint8Array,
-    done: (rows: readonly (readonly [Uint8Array, Uint8Array])[]) => void,
+    onPage: (rows: readonly StoredRow[]) => boolean,
+    done: () => void,
   ): void {
-    const all: (readonly [Uint8Array, Uint8Array])[] = []
     const goOn = (after: Uint8Array | null): void => {
       this.scan(table, prefix, null, after, scanBytes, (rows, next) => {
-        all.push(...rows)
-        if (next === null) done(all)
+        if (!onPage(rows)) return
+        if (next === null) done()
         else goOn(next)
       })
     }
@@ -265,8 +263,16 @@ export class GuardedStore implements RowStore {
     this.store.write(table, key, value, () => this.bus.guard(done), this.bus.slot)
   }
 
-  scanAll(...[table, prefix, done]: Parameters<RowStore['scanAll']>): void {
-    this.store.scanAll(table, prefix, (rows) => this.bus.guard(() => done(rows)))
+  scanPages(...[table, prefix, onPage, done]: Parameters<RowStore['scanPages']>): void {
+    const { bus } = this
+    const guarded = (rows: readonly StoredRow[]): boolean => {
+      let goesOn = false
+      bus.guard(() => {
+        goesOn = onPage(rows)
+      })
+      return goesOn
+    }
+    this.store.scanPages(table, prefix, guarded, () => bus.guard(done))
   }
 }
 

@@ -8,6 +8,7 @@ import { forAll } from '../../../shared/countdown.ts'
 import type { Refusal } from '../../../shared/errors.ts'
 import { groupOfShard, registryGroup } from '../../../shared/placement.ts'
 import { nodeUser } from '../../../shared/topology/permissions.ts'
+import { chargeMemory } from '../../bus/connection-allowance.ts'
 import type { Version } from '../codec/constants.ts'
 import { Reason, Version as Versions } from '../codec/constants.ts'
 import type { Connect } from '../codec/packets.ts'
@@ -199,7 +200,8 @@ export class Login {
   private findSession(): void {
     const { client, owner } = this
     const { bus, session } = client
-    const rows = new SessionRows(new GuardedStore(this.context.store, bus), bus.vhostId, session)
+    const store = new GuardedStore(this.context.store, bus)
+    const rows = new SessionRows(store, bus.vhostId, session, (bytes) => chargeMemory(bus, bytes))
     rows.load((record) => {
       if (!owner.wanted) return
       if (record === undefined) return this.accept(rows, undefined)

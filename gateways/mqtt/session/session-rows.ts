@@ -14,7 +14,7 @@
 import { Buffer } from 'node:buffer'
 import { createHash } from 'node:crypto'
 import { sharedParts } from '../mapping/topic.ts'
-import type { KeyValueClient, RowStore } from './key-value-client.ts'
+import type { KeyValueClient, RowStore, StoredRow } from './key-value-client.ts'
 import type {
   InflightStore,
   ReleasedMessage,
@@ -43,8 +43,16 @@ export class SessionRows implements InflightStore {
   private readonly prefix: Buffer
   private readonly vhostId: number
   private readonly session: string
+  private readonly mayKeep: (bytes: number) => boolean
 
-  constructor(store: RowStore, vhostId: number, session: string) {
+  /** If `mayKeep` refuses a page of the rows that are being loaded, that load ends without an answer. */
+  constructor(
+    store: RowStore,
+    vhostId: number,
+    session: string,
+    mayKeep: (bytes: number) => boolean = () => true,
+  ) {
+    this.mayKeep = mayKeep
     this.store = store
     this.vhostId = vhostId
     this.session = session
@@ -61,9 +69,7 @@ export class SessionRows implements InflightStore {
   }
 
   loadSubscriptions(done: (subscriptions: readonly Subscription[]) => void): void {
-    this.store.scanAll(filters, this.prefix, (rows) => {
-      done(rows.flatMap(([, value]) => readSubscription(value) ?? []))
-    })
+    this.loadAll(filters, (_, value) => readSubscription(value), done)
   }
 
   saveSubscription(subscription: Subscription, done: () => void): void {
@@ -88,9 +94,7 @@ export class SessionRows implements InflightStore {
   }
 
   loadReleased(done: (messages: readonly ReleasedMessage[]) => void): void {
-    this.store.scanAll(released, this.prefix, (rows) => {
-      done(rows.flatMap(([key, value]) => readReleased(key, value) ?? []))
-    })
+    this.loadAll(released, readReleased, done)
   }
 
   putReleased(packetId: number, position: number, done: () => void): void {
@@ -104,9 +108,7 @@ export class SessionRows implements InflightStore {
   }
 
   loadSent(done: (sent: readonly SentRetained[]) => void): void {
-    this.store.scanAll(sent, this.prefix, (rows) => {
-      done(rows.flatMap(([key, value]) => readSent(key, value) ?? []))
-    })
+    this.loadAll(sent, readSent, done)
   }
 
   putSent({ id, message, packetId, qos }: SentRetained, done: () => void): void {
@@ -137,14 +139,28 @@ export class SessionRows implements InflightStore {
     }
     for (const { name } of subscriptions) this.removeSubscription(name, onStepDone)
     for (const table of inflightTables) {
-      this.store.scanAll(table, this.prefix, (rows) => {
-        if (!isOurs()) return
+      const removePage = (rows: readonly StoredRow[]): boolean => {
+        if (!isOurs()) return false
         stepsLeft += rows.length
         for (const [key] of rows)
           this.store.write(table, Buffer.concat([this.prefix, key]), null, onStepDone)
-        onStepDone()
-      })
+        return true
+      }
+      this.store.scanPages(table, this.prefix, removePage, onStepDone)
     }
+  }
+
+  private loadAll<T>(
+    table: string,
+    read: (key: Uint8Array, value: Uint8Array) => T | undefined,
+    done: (all: readonly T[]) => void,
+  ): void {
+    const all: T[] = []
+    const onPage = (rows: readonly StoredRow[]): boolean => {
+      all.push(...rows.flatMap(([key, value]) => read(key, value) ?? []))
+      return this.mayKeep(rows.reduce((bytes, [, value]) => bytes + value.length, 0))
+    }
+    this.store.scanPages(table, this.prefix, onPage, () => done(all))
   }
 
   private writeMember(name: string, value: Uint8Array | null): void {

@@ -3,9 +3,11 @@
 // of a queue with several consumers.
 
 import type { AccessQuestion } from '../../../shared/bus/control.ts'
+import { forAll } from '../../../shared/countdown.ts'
 import type { Refusal } from '../../../shared/errors.ts'
 import { isFilter } from '../../../shared/message/mqtt-topic.ts'
 import { registryShard } from '../../../shared/placement.ts'
+import { chargeMemory } from '../../bus/connection-allowance.ts'
 import { Reason } from '../codec/constants.ts'
 import type { FilterPacket, RequestedFilter } from '../codec/filter-packet.ts'
 import { codeOf } from '../mapping/refusal-code.ts'
@@ -19,7 +21,7 @@ import { inBatches, inSequence } from './sequence.ts'
 import type { SessionRecord } from './session-record.ts'
 import type { SessionRows } from './session-rows.ts'
 import type { Subscription } from './subscription.ts'
-import { levelsMax } from './subscription.ts'
+import { levelsMax, memoryOf } from './subscription.ts'
 import { isDirect, questionsFor } from './subscription-access.ts'
 
 /** What the connection does when subscriptions change. */
@@ -147,15 +149,15 @@ export class Subscribing {
     const { client } = this
     this.hasQueue = record.queue
     this.mayHaveDurableQueue = record.mayHaveQueue === true
-    for (const each of subscriptions) client.subscriptions.add(each)
     const restore = (batch: readonly Subscription[], next: () => void): void => {
+      const bytes = batch.reduce((sum, each) => sum + memoryOf(each), 0)
       // Nothing would remove what is added after the connection's end.
-      if (this.isClosed) return
-      let left = batch.length
-      for (const each of batch) this.qos0.add(client, each, () => --left === 0 && next())
+      if (this.isClosed || !chargeMemory(client.bus, bytes)) return
+      for (const each of batch) client.subscriptions.add(each)
+      const direct = batch.filter(({ qos, shared }) => shared === undefined && qos === 0)
+      forAll(direct, (each, added) => this.qos0.add(client, each, added), next)
     }
-    const direct = subscriptions.filter(({ qos, shared }) => shared === undefined && qos === 0)
-    inBatches(client, direct, restore, done)
+    inBatches(client, subscriptions, restore, done)
   }
 
   /** Begins to consume the queues of the session, after its CONNACK. */

@@ -35,7 +35,9 @@ export interface Wish {
 
 /** Up to this number of filters, a loop over all is faster than a tree. */
 const loopMax = 8
-/** The filters of a session may have so many levels together. A level is two bytes, but takes 200 in the broker. */
+/** A level of a filter can be two bytes, but takes so many in the broker. */
+const levelBytes = 200
+/** The filters of a session may have so many levels together. */
 export const levelsMax = 500_000
 
 export class SubscriptionSet {
@@ -120,6 +122,11 @@ export class SubscriptionSet {
       if (each.shared === undefined) this.trie.add(each.filter, each)
     }
   }
+}
+
+/** About how much memory a subscription takes, beside the text of its filter. */
+export function memoryOf({ filter }: Subscription): number {
+  return levelBytes * (2 + levelsOf(filter))
 }
 
 function levelsOf(filter: string): number {
