@@ -32,6 +32,21 @@ function temporaryFilesInMemory(): Record<string, string> {
 
 const measured = ['test/bench/micro/**/*.test.ts']
 const simulated = ['test/{core/store,shared,sim}/**/*.test.ts']
+/** These exhaust a broker's memory or descriptors, or need further clusters. `npm run test:heavy` and CI run them. */
+const heavy = [
+  'test/attack/*.test.ts',
+  'test/cluster/{hung-leader,leaders,low-disks,open-files,standby}.test.ts',
+  'test/durability/{alarms,critical-memory,descriptor-budget,lasting-alarms}.test.ts',
+  'test/links/faults.test.ts',
+  'test/supervisor/stalled-consumers.test.ts',
+]
+
+const sharedProcesses = {
+  // A process for each file costs 0.3 s of CPU, and no file changes anything of the process.
+  isolate: false,
+  execArgv: [...v8Flags, '--expose-gc'],
+  setupFiles: ['test/support/collect-arenas.js'],
+}
 
 // The top level of the repository is fixed, so the configuration lives beside the tests.
 const config: ViteUserConfig = {
@@ -57,14 +72,12 @@ const config: ViteUserConfig = {
         test: {
           name: 'tests',
           include: ['test/**/*.test.ts'],
-          exclude: [...measured, ...simulated],
+          exclude: [...heavy, ...measured, ...simulated],
           globalSetup: ['test/support/broker-pool.ts', 'test/support/browser-pool.ts'],
-          // A process for each file costs 0.3 s of CPU, and no file changes anything of the process.
-          isolate: false,
-          execArgv: [...v8Flags, '--expose-gc'],
-          setupFiles: ['test/support/collect-arenas.js'],
+          ...sharedProcesses,
         },
       },
+      { extends: true, test: { name: 'heavy', include: heavy, ...sharedProcesses } },
       // These allocate large buffers, which causes many full garbage collections. In processes that have not
       // loaded any client library, each collection has a small heap to go through.
       {
