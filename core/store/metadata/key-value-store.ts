@@ -14,17 +14,10 @@ import { tableKey } from './key-value-key.ts'
 import type { KeyValueRows } from './key-value-scan.ts'
 import { scanRows } from './key-value-scan.ts'
 import type { LmdbTable } from './lmdb-table.ts'
-import { closeTable, openTable, writeTable } from './lmdb-table.ts'
+import { closeTable, fileBytesOf, openTable, writeTable } from './lmdb-table.ts'
 import type { Row } from './row-batch.ts'
 import { RowBatch } from './row-batch.ts'
-import {
-  fileBytesOf,
-  hasRoomForCopy,
-  isSparse,
-  removeTableCopy,
-  TableCopy,
-  usedBytesOf,
-} from './table-copy.ts'
+import { hasRoomForCopy, isSparse, removeTableCopy, TableCopy, usedBytesOf } from './table-copy.ts'
 
 type Op<K extends KeyValueOp['op']> = Extract<KeyValueOp, { readonly op: K }>
 

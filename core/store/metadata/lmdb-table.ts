@@ -29,6 +29,10 @@ export function requireRoom(folder: string, position: number, bytes: number): vo
   }
 }
 
+export function fileBytesOf(folder: string): number {
+  return statSync(join(folder, 'data.mdb')).size
+}
+
 function requireFileDescriptors(): void {
   const opened: number[] = []
   try {

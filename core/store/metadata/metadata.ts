@@ -1,14 +1,14 @@
 // The metadata (all that is declared) in LMDB, with a journal for the newest rows. It is read as a whole at
 // a start. Only one thread may use it.
 
-import { existsSync, statSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { nodeDisk } from '../files/disk.ts'
 import { journalFile, metadataFolder } from '../files/layout.ts'
 import type { RowLog } from '../files/thread-storage.ts'
 import { findDamagedPages } from './lmdb-pages.ts'
 import type { LmdbTable } from './lmdb-table.ts'
-import { openTable, requireRoom, writeTable } from './lmdb-table.ts'
+import { fileBytesOf, openTable, requireRoom, writeTable } from './lmdb-table.ts'
 import { MetadataJournal } from './metadata-journal.ts'
 import type { ChangeSink, Restoration } from './restoration.ts'
 import { restore } from './restoration.ts'
@@ -102,7 +102,7 @@ const roomBytes: number = 1024 * 1024
 /** Whether LMDB's file in `folder` could grow. */
 export function hasRoom(folder: string): boolean {
   try {
-    requireRoom(folder, statSync(join(folder, 'data.mdb')).size, roomBytes)
+    requireRoom(folder, fileBytesOf(folder), roomBytes)
     return true
   } catch {
     return false

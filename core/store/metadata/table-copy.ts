@@ -1,7 +1,6 @@
 // The file of an LMDB table never shrinks. So the rows of a table that is mostly empty are copied to a new file, which
 // then replaces it. That is done in steps, and the table is used meanwhile: its writes go to the copy too.
 
-import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { nodeDisk } from '../files/disk.ts'
 import type { LmdbTable } from './lmdb-table.ts'
@@ -37,10 +36,6 @@ export function isSparse(fileBytes: number, usedBytes: number): boolean {
 
 export function hasRoomForCopy(folder: string, usedBytes: number): boolean {
   return nodeDisk.freeBytes(folder) > spaceFactor * usedBytes + stepBytes
-}
-
-export function fileBytesOf(folder: string): number {
-  return statSync(join(folder, 'data.mdb')).size
 }
 
 /** Backups leave out names that begin with `spare-`. */

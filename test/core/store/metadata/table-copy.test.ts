@@ -9,8 +9,8 @@ import { nodeDisk } from '../../../../core/store/files/disk.ts'
 import { keyValueFolder } from '../../../../core/store/files/layout.ts'
 import { tableKey } from '../../../../core/store/metadata/key-value-key.ts'
 import { KeyValueStore } from '../../../../core/store/metadata/key-value-store.ts'
+import { fileBytesOf } from '../../../../core/store/metadata/lmdb-table.ts'
 import { RowBatch } from '../../../../core/store/metadata/row-batch.ts'
-import { fileBytesOf } from '../../../../core/store/metadata/table-copy.ts'
 
 const rowCount = 500
 const keys = Array.from({ length: rowCount }, (_, index) => Buffer.from(String(1000 + index)))
