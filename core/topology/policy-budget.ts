@@ -1,6 +1,6 @@
 // Each shard compiles all policies and matches them against all queues and exchanges when it starts, and a change of
 // one policy can take as much. Nothing else runs on it meanwhile. So the policies of a vhost have a budget of steps
-// (see shared/topology/match-cost.ts), which grows with its queues and exchanges.
+// (see shared/topology/regex-program.ts), which grows with its queues and exchanges.
 
 import type { Refusal } from '../../shared/errors.ts'
 import { resourceText } from '../../shared/errors.ts'

@@ -3,48 +3,29 @@
 // Expressions such as `.*`, `^prefix-.*` and lists of names, which most people use, are compared without it.
 
 import { RE2JS } from 're2js'
-import { TextMap } from '../text-map.ts'
-import { countStepsAtMost, countStepsFor, requiredTexts } from './match-cost.ts'
 import { patternCost } from './pattern-cost.ts'
-
-// For how many names each pattern remembers the result. Then it forgets them all. One result takes about
-// 100 bytes, so a pattern takes at most 100 KB.
-const MEMO_MAX = 1024
+import type { NameMatcher } from './regex-matcher.ts'
+import { RegexMatcher, RememberingMatcher } from './regex-matcher.ts'
 
 // Compiling a pattern of this length takes about 20 ms.
 const lengthMax = 10_000
 
-// So many steps take about 2 ms.
+// So many steps take less than a millisecond.
 const stepsPerNameMax = 65_536
 
 /** The registry checks a pattern, and its shard then applies it. That should not compile it twice. */
 let last:
   | {
       readonly pattern: string
-      readonly search: Search
+      readonly engine: Engine
       readonly compiled: ReturnType<typeof compileChecked>
     }
   | undefined
 
-type Search = (regex: RE2JS, name: string) => boolean
+type Engine = typeof RegexMatcher
 
-/** This is three times as fast, but takes up to 8 MB for a pattern. So it is for those that administrators write. */
-const withAutomaton: Search = (regex, name) => regex.test(name)
-const withLittleMemory: Search = (regex, name) => regex.matcher(name).find()
-
-export interface NameMatcher {
-  test(name: string): boolean
-  /** About how much work `test` is for this name, in the steps of match-cost.ts. One takes 20 to 100 ns. */
-  stepsFor(name: string): number
-  /** See `countStepsAtMost`. Matchers that are always fast do not have this. */
-  stepsUpTo?(limit: number): number
-}
-
-/** What it takes to compare a short text. Sums of such a fraction are exact. */
-const comparisonSteps = 0.25
-
-function byComparison(test: (name: string) => boolean): NameMatcher {
-  return { test, stepsFor: () => comparisonSteps }
+function byComparison(test: (name: string) => boolean, prefix = ''): NameMatcher {
+  return { prefix, test, stepsFor: () => 1 + (prefix.length >> 3) }
 }
 
 /**
@@ -53,7 +34,7 @@ function byComparison(test: (name: string) => boolean): NameMatcher {
  * is at the beginning. There it is compiled as a pattern of its own, and the name is matched against both.
  */
 export function compilePattern(pattern: string): NameMatcher | { readonly problem: string } {
-  return compileFor(pattern, withLittleMemory)
+  return compileFor(pattern, RegexMatcher)
 }
 
 /**
@@ -72,27 +53,27 @@ export function compileSearchPattern(pattern: string): NameMatcher | { readonly 
 
 /** In permissions, an empty pattern grants nothing. As in RabbitMQ, it matches only an empty name. */
 export function compileAccessPattern(pattern: string): NameMatcher | { readonly problem: string } {
-  return compileFor(pattern === '' ? '^$' : pattern, withAutomaton)
+  return compileFor(pattern === '' ? '^$' : pattern, RememberingMatcher)
 }
 
-function compileFor(pattern: string, search: Search): NameMatcher | { readonly problem: string } {
-  if (pattern === last?.pattern && search === last.search) return last.compiled
+function compileFor(pattern: string, engine: Engine): NameMatcher | { readonly problem: string } {
+  if (pattern === last?.pattern && engine === last.engine) return last.compiled
   if (pattern.length > lengthMax) return { problem: `it has more than ${lengthMax} characters` }
   if (patternCost(pattern) > lengthMax)
     return { problem: 'it is too complex: use fewer repetitions and Unicode ranges' }
-  last = { pattern, search, compiled: compileChecked(pattern, search) }
+  last = { pattern, engine, compiled: compileChecked(pattern, engine) }
   return last.compiled
 }
 
 function compileChecked(
   pattern: string,
-  search: Search,
+  engine: Engine,
 ): NameMatcher | { readonly problem: string } {
   const simple = simplePattern(pattern) ?? listOfNames(pattern)
   if (simple !== undefined) return simple
   return lookAheadEnd(pattern) > 0
-    ? compileLookAheads(pattern, search)
-    : compileRegex(pattern, search)
+    ? compileLookAheads(pattern, engine)
+    : compileRegex(pattern, engine)
 }
 
 /** Returns where the look-ahead at the beginning of a pattern ends, or -1 if there is none. */
@@ -107,43 +88,44 @@ const quantifiers = /^(?:[?*+]|\{\d+(?:,\d*)?\})+/
 
 function compileLookAheads(
   pattern: string,
-  search: Search,
+  engine: Engine,
 ): NameMatcher | { readonly problem: string } {
   const looks: { readonly matcher: NameMatcher; readonly wanted: boolean }[] = []
   let rest = pattern
   for (let end = lookAheadEnd(rest); end > 0; end = lookAheadEnd(rest)) {
-    const matcher = compileChecked(`^(?:${rest.slice(4, end)})`, search)
+    const matcher = compileChecked(`^(?:${rest.slice(4, end)})`, engine)
     if ('problem' in matcher) return matcher
     const times = quantifiers.exec(rest.slice(end + 1))?.[0] ?? ''
-    const checked = compileChecked(`^${times}`, search)
+    const checked = compileChecked(`^${times}`, engine)
     if ('problem' in checked) return checked
     // A look-ahead that may be left out demands nothing, and repeating one changes nothing.
     if (!/^(?:[?*]|\{0+[,}])/.test(times)) looks.push({ matcher, wanted: rest[3] === '=' })
     rest = `^${rest.slice(end + 1 + times.length)}`
   }
-  const all = compileChecked(rest, search)
+  const all = compileChecked(rest, engine)
   if ('problem' in all) return all
   // Look-aheads belong to the first alternative. It is disabled and not cut off, since its flags hold for the others.
   const others = rest.includes('|')
-    ? compileChecked(impossibleStart + rest.slice(1), search)
+    ? compileChecked(impossibleStart + rest.slice(1), engine)
     : byComparison(() => false)
   if ('problem' in others) return others
   // A name is matched against either `all` or `others`, and `all` is the costlier.
   const counted = [...looks.map(({ matcher }) => matcher), all]
   return {
+    prefix: '',
     test: (name) =>
       (looks.every(({ matcher, wanted }) => matcher.test(name) === wanted) ? all : others).test(
         name,
       ),
-    stepsFor: (name) => counted.reduce((sum, each) => sum + each.stepsFor(name), 0),
+    stepsFor: (name) => counted.reduce((sum, each) => sum + 1 + each.stepsFor(name), 0),
     stepsUpTo: (limit) =>
       counted.reduce((sum, each) => sum + (each.stepsUpTo?.(limit - sum) ?? 0), 0),
   }
 }
 
-function compileRegex(pattern: string, search: Search): NameMatcher | { readonly problem: string } {
+function compileRegex(pattern: string, engine: Engine): NameMatcher | { readonly problem: string } {
   try {
-    return new RegexMatcher(RE2JS.compile(pattern), search)
+    return new engine(RE2JS.compile(pattern))
   } catch (cause) {
     return { problem: cause instanceof Error ? cause.message : String(cause) }
   }
@@ -172,11 +154,11 @@ function closingParenthesis(pattern: string, open: number): number {
 function simplePattern(pattern: string): NameMatcher | undefined {
   if (/^\^?(\.\*\$?)?$/.test(pattern)) return byComparison(() => true)
   if (pattern === '^$') return byComparison((name) => name === '')
-  const literal = /^\^([\w-]+)(\$|\.\*\$?)?$/.exec(pattern)
+  const literal = /^\^((?:[\w-]|\\\.)+)(\$|\.\*\$?)?$/.exec(pattern)
   if (literal === null) return undefined
-  const text = literal[1] as string
-  if (literal[2] === '$') return byComparison((name) => name === text)
-  return byComparison((name) => name.startsWith(text))
+  const text = (literal[1] as string).replaceAll('\\', '')
+  if (literal[2] === '$') return byComparison((name) => name === text, text)
+  return byComparison((name) => name.startsWith(text), text)
 }
 
 /** Alternatives without wildcards, as in `^a$|^b\.c$`, or with a group of them at the end, as in `\.(eu|us)$`. */
@@ -190,51 +172,15 @@ const list = new RegExp(String.raw`^${alternatives}(?:\((?:\?:)?${alternatives}\
 function listOfNames(pattern: string): NameMatcher | undefined {
   // Outside of a group, `.*` at the end of an alternative changes nothing.
   const plain = pattern.includes('(') ? pattern : pattern.replaceAll(/(?<!\\)\.\*(?=\||$)/g, '')
-  if (!list.test(plain)) return undefined
+  // That engine is very slow with many anchors in the middle of alternatives.
+  if (!list.test(plain) || /[^|(:]\^|\$[^|)]/.test(plain)) return undefined
   const regex = new RegExp(plain)
   const isAnchored = /^\^[^|(]*(?:\|\^[^|(]*)*(?:\(|$)/.test(plain)
+  // In the time of one step, that engine compares about 300 characters, or tries 16 alternatives.
+  const stepsPerPosition = (30 + plain.length) / 300 + plain.split('|').length / 16
   return {
+    prefix: '',
     test: (name) => regex.test(name),
-    // In the time of one step, that engine compares about 500 characters.
-    stepsFor: (name) => Math.ceil((plain.length * (isAnchored ? 1 : name.length)) / 500),
-  }
-}
-
-class RegexMatcher implements NameMatcher {
-  readonly #regex: RE2JS
-  readonly #search: Search
-  readonly #required: readonly string[]
-  readonly #memo: TextMap<boolean> = new TextMap()
-
-  constructor(regex: RE2JS, search: Search) {
-    this.#search = search
-    this.#regex = regex
-    this.#required = requiredTexts(regex)
-  }
-
-  test(name: string): boolean {
-    if (this.#firstMissing(name) >= 0) return false
-    const known = this.#memo.get(name)
-    if (known !== undefined) return known
-    if (this.#memo.size >= MEMO_MAX) this.#memo.clear()
-    const answer = this.#search(this.#regex, name)
-    this.#memo.set(name, answer)
-    return answer
-  }
-
-  stepsFor(name: string): number {
-    const perText = 1 + (name.length >> 5)
-    const missing = this.#firstMissing(name)
-    if (missing >= 0) return (missing + 1) * perText
-    return this.#required.length * perText + countStepsFor(this.#regex, name)
-  }
-
-  stepsUpTo(limit: number): number {
-    return countStepsAtMost(this.#regex, limit)
-  }
-
-  /** Which required text the name lacks, or -1. If a vhost has many policies, this rules out most of them. */
-  #firstMissing(name: string): number {
-    return this.#required.findIndex((text) => !name.includes(text))
+    stepsFor: (name) => Math.ceil((isAnchored ? 1 : name.length) * stepsPerPosition),
   }
 }

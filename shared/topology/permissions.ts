@@ -3,7 +3,6 @@
 
 import type { Refusal } from '../errors.ts'
 import { channelRefusal, connectionRefusal, resourceText } from '../errors.ts'
-import type { NameMatcher } from './name-matcher.ts'
 import { compileAccessPattern, quotePattern } from './name-matcher.ts'
 import type {
   PermissionPatterns,
@@ -11,6 +10,7 @@ import type {
   TopicPermissionRecord,
   UserRecord,
 } from './records.ts'
+import type { NameMatcher } from './regex-matcher.ts'
 import type { Access, Permission, ResourceKind, Rights } from './rights.ts'
 
 /** Whose permissions are checked. Without `rights`, they are in the broker's own database. */

@@ -2,11 +2,12 @@
 
 import type { ApplyTo } from '../bus/commands.ts'
 import type { QueueTypeName } from '../queue-settings.ts'
-import type { NameMatcher } from './name-matcher.ts'
 import { compilePattern } from './name-matcher.ts'
 import { patternCost } from './pattern-cost.ts'
 import type { PolicyDefinition } from './policy-keys.ts'
 import { suitsQueueType } from './policy-keys.ts'
+import { PrefixTree } from './prefix-tree.ts'
+import type { NameMatcher } from './regex-matcher.ts'
 
 export interface Policy {
   readonly name: string
@@ -18,10 +19,15 @@ export interface Policy {
   readonly definition: PolicyDefinition
 }
 
+/** What a policy can apply to. */
+type Kind = QueueTypeName | 'exchange'
+
 interface Compiled {
   readonly policy: Policy
   readonly matcher: NameMatcher
-  /** See `stepsOfPattern`. */
+  /** The bits of `kindBits` for all that the policy can apply to. */
+  readonly kinds: number
+  /** The steps of `stepsOf`, except for the `baseSteps` of each name. */
   steps: number
 }
 
@@ -30,16 +36,29 @@ const applyToOfType: Readonly<Record<QueueTypeName, ApplyTo>> = {
   quorum: 'quorum_queues',
   stream: 'streams',
 }
+const kindBits: Readonly<Record<Kind, number>> = { classic: 1, quorum: 2, stream: 4, exchange: 8 }
+
+/** Each policy counts for this with every name of its vhost, which limits their number. Sums of it are exact. */
+const baseSteps = 0.25
+/** What it takes to try a policy, besides the steps of its matcher. */
+const trialSteps = 2
 
 /** All policies, or all operator policies, of one vhost. */
 export class PolicySet {
   readonly #byName: Map<string, Compiled> = new Map()
-  /** Sorted by `comesBefore`. */
-  readonly #sorted: Compiled[] = []
-  /** The sum of `stepsOf` for all policies. */
-  steps = 0
+  /** A name is tried only against the policies whose prefix it has. Each list is sorted by `comesBefore`. */
+  readonly #byPrefix: PrefixTree<Compiled[]> = new PrefixTree()
+  /** How many queues and exchanges the vhost has. */
+  #names = 0
+  /** The sum of `steps` in all compiled policies. */
+  #steps = 0
   /** The registry counts the steps of a pattern, and its shard then sets it. That should not count them twice. */
   #counted: { readonly pattern: string; readonly steps: number } | undefined
+
+  /** The sum of `stepsOf` for all policies. */
+  get steps(): number {
+    return this.#steps + this.#byName.size * this.#names * baseSteps
+  }
 
   /**
    * Adds a policy, or replaces the one with the same name. The pattern was checked before. `names` are those of the
@@ -50,30 +69,39 @@ export class PolicySet {
     const matcher = compilePattern(pattern)
     if ('problem' in matcher) return
     const isSame = this.get(name)?.pattern === pattern
-    const steps = isSame ? this.stepsOf(name) : this.stepsOfPattern(pattern, names)
-    const compiled = { policy, matcher, steps }
+    const all = isSame ? this.stepsOf(name) : this.stepsOfPattern(pattern, names)
+    const steps = all - this.#names * baseSteps
+    const compiled = { policy, matcher, kinds: kindsOf(policy), steps }
     this.delete(name)
     this.#byName.set(name, compiled)
-    const at = this.#sorted.findLastIndex((other) => comesBefore(other.policy, policy))
-    this.#sorted.splice(at + 1, 0, compiled)
-    this.steps += steps
+    const sorted = this.#byPrefix.get(matcher.prefix) ?? []
+    const at = sorted.findLastIndex((other) => comesBefore(other.policy, policy))
+    sorted.splice(at + 1, 0, compiled)
+    this.#byPrefix.set(matcher.prefix, sorted)
+    this.#steps += steps
   }
 
   delete(name: string): void {
     const compiled = this.#byName.get(name)
     if (compiled === undefined) return
     this.#byName.delete(name)
-    this.#sorted.splice(this.#sorted.indexOf(compiled), 1)
-    this.steps -= compiled.steps
+    const { prefix } = compiled.matcher
+    const sorted = this.#byPrefix.get(prefix) as Compiled[]
+    sorted.splice(sorted.indexOf(compiled), 1)
+    if (sorted.length === 0) this.#byPrefix.delete(prefix)
+    this.#steps -= compiled.steps
   }
 
   /** Keeps the steps up to date when the vhost gets (1) or loses (-1) a queue or exchange. */
   countName(name: string, change: 1 | -1): void {
     this.#counted = undefined
-    for (const compiled of this.#sorted) {
-      const steps = change * compiled.matcher.stepsFor(name)
-      compiled.steps += steps
-      this.steps += steps
+    this.#names += change
+    for (const sorted of this.#byPrefix.valuesAlong(name)) {
+      for (const compiled of sorted) {
+        const steps = change * stepsToTry(compiled.matcher, name)
+        compiled.steps += steps
+        this.#steps += steps
+      }
     }
   }
 
@@ -92,7 +120,7 @@ export class PolicySet {
     let steps = 500 + 10 * patternCost(pattern)
     for (const name of names) {
       if (steps > limit) return steps
-      steps += matcher.stepsFor(name)
+      steps += baseSteps + (name.startsWith(matcher.prefix) ? stepsToTry(matcher, name) : 0)
     }
     this.#counted = { pattern, steps }
     return steps
@@ -100,15 +128,18 @@ export class PolicySet {
 
   /** The steps that the policy with this name takes for the whole vhost, or 0 if there is no such policy. */
   stepsOf(policy: string): number {
-    return this.#byName.get(policy)?.steps ?? 0
+    const compiled = this.#byName.get(policy)
+    return compiled === undefined ? 0 : compiled.steps + this.#names * baseSteps
   }
 
   /** The steps that all policies take for one queue or exchange. The count stops once it is above `limit`. */
   stepsFor(name: string, limit: number): number {
-    let steps = 0
-    for (const { matcher } of this.#sorted) {
-      if (steps > limit) break
-      steps += matcher.stepsFor(name)
+    let steps = this.#byName.size * baseSteps
+    for (const sorted of this.#byPrefix.valuesAlong(name)) {
+      for (const { matcher } of sorted) {
+        if (steps > limit) return steps
+        steps += stepsToTry(matcher, name)
+      }
     }
     return steps
   }
@@ -124,25 +155,42 @@ export class PolicySet {
 
   /** Whether there is a policy called `policy` whose pattern matches `name`. */
   matches(policy: string, name: string): boolean {
-    return this.#byName.get(policy)?.matcher.test(name) === true
+    const matcher = this.#byName.get(policy)?.matcher
+    return matcher !== undefined && name.startsWith(matcher.prefix) && matcher.test(name)
   }
 
   forQueue(name: string, type: QueueTypeName): Policy | undefined {
-    for (const { policy, matcher } of this.#sorted) {
-      const { applyTo, definition } = policy
-      const kind = applyTo === 'all' || applyTo === 'queues' || applyTo === applyToOfType[type]
-      if (kind && matcher.test(name) && suitsQueueType(definition, type)) return policy
-    }
-    return undefined
+    return this.#first(name, kindBits[type])
   }
 
   forExchange(name: string): Policy | undefined {
-    for (const { policy, matcher } of this.#sorted) {
-      const kind = policy.applyTo === 'all' || policy.applyTo === 'exchanges'
-      if (kind && matcher.test(name)) return policy
-    }
-    return undefined
+    return this.#first(name, kindBits.exchange)
   }
+
+  #first(name: string, kind: number): Policy | undefined {
+    let first: Policy | undefined
+    for (const sorted of this.#byPrefix.valuesAlong(name)) {
+      for (const { policy, matcher, kinds } of sorted) {
+        if ((kinds & kind) === 0 || !matcher.test(name)) continue
+        if (first === undefined || comesBefore(policy, first)) first = policy
+        break
+      }
+    }
+    return first
+  }
+}
+
+function stepsToTry(matcher: NameMatcher, name: string): number {
+  return trialSteps + matcher.stepsFor(name)
+}
+
+function kindsOf({ applyTo, definition }: Policy): number {
+  let kinds = applyTo === 'all' || applyTo === 'exchanges' ? kindBits.exchange : 0
+  for (const type of Object.keys(applyToOfType) as QueueTypeName[]) {
+    const isMeant = applyTo === 'all' || applyTo === 'queues' || applyTo === applyToOfType[type]
+    if (isMeant && suitsQueueType(definition, type)) kinds |= kindBits[type]
+  }
+  return kinds
 }
 
 /** The highest priority comes first. Equal ones are sorted by name; RabbitMQ has no rule for these. */

@@ -5,9 +5,9 @@ import type { Limits } from '../bus/commands.ts'
 import type { ByteMap } from '../bytes/byte-map.ts'
 import type { FieldTable } from '../message/value.ts'
 import type { DeduplicationSettings, QueueSettings, QueueTypeName } from '../queue-settings.ts'
-import type { NameMatcher } from './name-matcher.ts'
 import type { UserPasswords } from './passwords.ts'
 import type { Policy, PolicySet } from './policies.ts'
+import type { NameMatcher } from './regex-matcher.ts'
 
 /** A virtual host, with everything that is declared in it. */
 export interface VhostRecord {

@@ -1,7 +1,7 @@
 // What a request says about the list that it wants: order, columns, and one page of it.
 
-import type { NameMatcher } from '../../../shared/topology/name-matcher.ts'
 import { compileSearchPattern } from '../../../shared/topology/name-matcher.ts'
+import type { NameMatcher } from '../../../shared/topology/regex-matcher.ts'
 import { ApiError, badRequest } from '../api-error.ts'
 
 export interface ListQuery {

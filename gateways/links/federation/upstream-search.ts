@@ -8,7 +8,7 @@ import type { Policy } from '../../../shared/topology/policies.ts'
 import { federationKeys } from '../../../shared/topology/policy-keys.ts'
 import type { VhostRecord } from '../../../shared/topology/records.ts'
 
-/** These are the steps of shared/topology/match-cost.ts. So many take at most about half a second. */
+/** These are the steps of shared/topology/regex-program.ts. So many take at most about half a second. */
 const stepsMax = 5_000_000
 const compileStepsPerCharacter = 50
 

@@ -132,3 +132,40 @@ test('the steps are those of a fresh count, whatever has been declared and delet
     }),
   )
 })
+
+test('a name takes steps only for the policies whose prefix it has', () => {
+  const node = newNode({ policyStepsPerName: 2000 })
+  for (let i = 0; i < 1000; i++) node.must(policy(`p${i}`, `^tenant-${i}\\.\\w+`))
+  const stepsFor = (name: string) => node.vhost.policies.stepsFor(name, Number.POSITIVE_INFINITY)
+  expect(stepsFor('other')).toBe(250)
+  expect(stepsFor('tenant-7.orders')).toBeGreaterThan(250)
+  expect(stepsFor('tenant-7.orders')).toBeLessThan(300)
+})
+
+test('policies that match all names count in full, even if they apply to none', () => {
+  const node = newNode({ policyStepsPerName: 2000 })
+  const definition = { 'delivery-limit': 1 }
+  for (let i = 0; i < 1000; i++) node.must({ ...policy(`p${i}`, '.*'), definition })
+  expect(node.vhost.policies.stepsFor('q', Number.POSITIVE_INFINITY)).toBeGreaterThan(3000)
+})
+
+test('the policy with the highest priority applies, whatever prefixes the patterns have', () => {
+  const names = ['a', 'ab', 'a.b', 'abc', 'b']
+  const pattern = fc.constantFrom('.*', '^a', '^ab', '^ab$', '^a\\.b$', '^a.', '^ab\\w', 'b')
+  const change = fc.record({ name: fc.constantFrom(...'pqrst'), pattern, priority: fc.nat(2) })
+  fc.assert(
+    fc.property(fc.array(fc.tuple(change, fc.boolean()), { maxLength: 15 }), (changes) => {
+      const node = newNode()
+      for (const name of names) node.must(queueDeclare(name))
+      for (const [{ name, pattern: text, priority }, isSet] of changes) {
+        if (isSet) node.must({ ...policy(name, text), priority })
+        else node.ask({ op: 'clearPolicy', vhost: '/', name })
+        const all = node.vhost.policies.list()
+        all.sort((a, b) => b.priority - a.priority || a.name.localeCompare(b.name))
+        expect(names.map((each) => queueNamed(node, each).policy)).toEqual(
+          names.map((each) => all.find((one) => new RegExp(one.pattern).test(each))),
+        )
+      }
+    }),
+  )
+})

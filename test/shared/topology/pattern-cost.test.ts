@@ -90,10 +90,10 @@ test('the steps of a name depend on its characters', () => {
     expect(stepsOf(pattern, suiting)).toBeGreaterThan(25_000)
     expect(stepsOf(pattern, other)).toBeLessThan(1500)
   }
-  expect(stepsOf('[ab]{200}c', suiting)).toBeLessThan(10)
+  expect(stepsOf('[ab]{200}c', suiting)).toBeLessThan(50)
   const list = Array.from({ length: 50 }, (_, i) => `${'a'.repeat(50 + i)}c`)
   expect(stepsOf(list.join('|'), suiting)).toBeGreaterThan(1000)
-  expect(stepsOf(`^(${list.join('|')})`, suiting)).toBeLessThan(10)
+  expect(stepsOf(`^(${list.join('|')})`, suiting)).toBeLessThan(50)
 })
 
 test('thousands of wildcards are not taken for a list of names', () => {

@@ -1,0 +1,98 @@
+// Matches names against an expression that re2js has compiled.
+
+import type { RE2JS } from 're2js'
+import { TextMap } from '../text-map.ts'
+import { RegexProgram } from './regex-program.ts'
+
+export interface NameMatcher {
+  /** Each name that matches begins with this. */
+  readonly prefix: string
+  test(name: string): boolean
+  /** About how much work `test` is for this name, in the steps of regex-program.ts. One takes about 10 ns, and at worst 70. */
+  stepsFor(name: string): number
+  /** See `RegexProgram.stepsAtMost`. Matchers that are always fast do not have this. */
+  stepsUpTo?(limit: number): number
+}
+
+/** What it takes to begin a run of a program. */
+const preparationSteps = 8
+
+// For how many names a pattern remembers the result. Then it forgets them all. One result takes about
+// 100 bytes, so a pattern takes at most 100 KB.
+const memoMax = 1024
+
+/** This takes little memory, and no more time than its steps say. So it suits patterns that anybody may write. */
+export class RegexMatcher implements NameMatcher {
+  readonly prefix: string
+  readonly #program: RegexProgram
+  readonly #required: readonly string[]
+
+  constructor(regex: RE2JS) {
+    this.#program = new RegexProgram(regex)
+    this.prefix = this.#program.prefix
+    this.#required = requiredTexts(regex)
+  }
+
+  test(name: string): boolean {
+    return this.#firstMissing(name) < 0 && this.search(name)
+  }
+
+  stepsFor(name: string): number {
+    const perText = Math.max(1, (name.length - 16) >> 3)
+    const missing = this.#firstMissing(name)
+    if (missing >= 0) return (missing + 1) * perText
+    return this.#required.length * perText + preparationSteps + this.#program.stepsFor(name)
+  }
+
+  stepsUpTo(limit: number): number {
+    return this.#program.stepsAtMost(limit)
+  }
+
+  protected search(name: string): boolean {
+    return this.#program.test(name)
+  }
+
+  /** Which required text the name lacks, or -1. If a vhost has many policies, this rules out most of them. */
+  #firstMissing(name: string): number {
+    return this.#required.findIndex((text) => !name.includes(text))
+  }
+}
+
+/**
+ * This is faster for names that come again and again, but the automaton of re2js takes up to 8 MB for a pattern. So it
+ * is for those that administrators write.
+ */
+export class RememberingMatcher extends RegexMatcher {
+  readonly #regex: RE2JS
+  readonly #memo: TextMap<boolean> = new TextMap()
+
+  constructor(regex: RE2JS) {
+    super(regex)
+    this.#regex = regex
+  }
+
+  protected override search(name: string): boolean {
+    const known = this.#memo.get(name)
+    if (known !== undefined) return known
+    if (this.#memo.size >= memoMax) this.#memo.clear()
+    const answer = this.#regex.test(name)
+    this.#memo.set(name, answer)
+    return answer
+  }
+}
+
+/** What re2js knows that a name has to contain: the text `str`, or all or any of `subs`. */
+interface Prefilter {
+  readonly type: number
+  readonly str: string
+  readonly subs: readonly Prefilter[]
+}
+const PrefilterType = { text: 1, all: 2 } as const
+
+/** The texts that each matching name contains. There are at most 32. */
+function requiredTexts(regex: RE2JS): string[] {
+  const filter: Prefilter | null = regex.re2().prefilter
+  if (filter === null) return []
+  const parts = filter.type === PrefilterType.all ? filter.subs : [filter]
+  return parts.filter(({ type }) => type === PrefilterType.text).map(({ str }) => str)
+}
