@@ -1,7 +1,8 @@
 /**
- * How long `warren start` takes with the default protocols. Its data directory is new, or has `--queues` empty queues:
+ * How long `warren start` takes with the default protocols. Its data directory is new, or has `--queues` empty queues,
+ * or `--users` users with patterns of their own:
  *
- *   node dist/bench/start.js [--rounds 21] [--queues N] [--set KEY=VALUE]... [--against-build FOLDER]
+ *   node dist/bench/start.js [--rounds 21] [--queues N] [--users N] [--set KEY=VALUE]... [--against-build FOLDER]
  */
 
 import { spawn } from 'node:child_process'
@@ -19,7 +20,8 @@ import { median, medianRatio } from './runner/statistics.ts'
 const { values } = parseArgs({
   options: {
     rounds: { type: 'string', default: '21' },
-    queues: { type: 'string' },
+    queues: { type: 'string', default: '0' },
+    users: { type: 'string', default: '0' },
     set: { type: 'string', multiple: true, default: [] },
     'against-build': { type: 'string' },
   },
@@ -44,15 +46,21 @@ interface Build {
   readonly rounds: number[][]
 }
 
-/** Returns the setting with which a start declares so many queues. */
-function writeDefinitions(length: number): string {
+const namesOf = (count: string, prefix: string): string[] =>
+  Array.from({ length: Number(count) }, (_, index) => `${prefix}${index}`)
+const [queueNames, userNames] = [namesOf(values.queues, 'q'), namesOf(values.users, 'device-')]
+const isEmpty = queueNames.length + userNames.length === 0
+
+/** Returns the setting with which a start declares the queues and users. */
+function writeDefinitions(): string {
   const file = join(scratch, 'definitions.json')
-  const queues = Array.from({ length }, (_, index) => ({
-    name: `q${index}`,
-    vhost: '/',
-    durable: true,
-  }))
-  writeFileSync(file, JSON.stringify({ vhosts: [{ name: '/' }], queues }))
+  const queues = queueNames.map((name) => ({ name, vhost: '/', durable: true }))
+  const users = userNames.map((name) => ({ name, password: name, tags: [] }))
+  const permissions = userNames.map((user) => {
+    const own = `^(amq\\.gen.*|amq\\.default|${user}\\..*)$`
+    return { user, vhost: '/', configure: own, write: own, read: own }
+  })
+  writeFileSync(file, JSON.stringify({ vhosts: [{ name: '/' }], queues, users, permissions }))
   return `load_definitions=${file}`
 }
 
@@ -76,7 +84,7 @@ async function timeStart(
   await sleep(runMs)
   child.kill()
   await ended
-  if (values.queues === undefined) rmSync(folder, { recursive: true, force: true })
+  if (isEmpty) rmSync(folder, { recursive: true, force: true })
   if (times.length < milestones.length) throw new Error(`${main} has ended before it was ready`)
   return times
 }
@@ -86,7 +94,7 @@ const mains = other === undefined ? [ownMain] : [ownMain, mainOfBuild(other)]
 const builds = mains.map(
   (main, index): Build => ({ main, folder: join(scratch, `${index}`), rounds: [] }),
 )
-const firstSettings = values.queues === undefined ? [] : [writeDefinitions(Number(values.queues))]
+const firstSettings = isEmpty ? [] : [writeDefinitions()]
 for (const build of builds) await timeStart(build, firstRunMs, firstSettings)
 for (let round = 0; round < Number(values.rounds); round++) {
   for (const build of round % 2 === 0 ? builds : builds.toReversed())

@@ -634,7 +634,7 @@ export class Publisher {
     if (exchange.type === 'topic' && hasTopicPermissions(users, who, vhost.name, name, 'write')) {
       this.dependsOnClient = clientId !== undefined
       for (const key of keys) {
-        const denied = checkTopicAccess(users, who, vhost.name, name, key, 'write', clientId)
+        const denied = checkTopicAccess(users, who, vhost.name, name, key, 'write')
         if (denied !== undefined) return denied
       }
     }

@@ -44,7 +44,7 @@ export function isPermitted({ topology: { users } }: ShardState, publish: TopicP
   const { clientId, exchange, key, user, vhost } = publish
   const refusal =
     checkAccess(users, { user }, vhost, 'exchange', exchange, 'write') ??
-    checkTopicAccess(users, { user }, vhost, exchange, key, 'write', clientId)
+    checkTopicAccess(users, { user, clientId }, vhost, exchange, key, 'write')
   return refusal === undefined
 }
 
@@ -54,7 +54,7 @@ function judge(
   question: AccessQuestion,
 ): Refusal | undefined {
   const { users } = state.topology
-  const { vhost, clientId } = connection
+  const { vhost } = connection
   const { kind } = question
   if (kind === 'every topic') {
     const limited = hasTopicPermissions(users, connection, vhost.name, question.exchange, 'write')
@@ -70,7 +70,7 @@ function judge(
     return there ? undefined : noExchange(name, vhost.name)
   }
   const { access, exchange, key } = question
-  const refused = checkTopicAccess(users, connection, vhost.name, exchange, key, access, clientId)
+  const refused = checkTopicAccess(users, connection, vhost.name, exchange, key, access)
   // MQTT asks this for each subscription that has no binding, and then keeps its filter in memory.
   return (
     refused ?? (access === 'read' ? state.allowance.charge(connection.user, question) : undefined)

@@ -10,7 +10,7 @@ import {
   passwordProblem,
   scryptAlgorithm,
 } from '../../shared/topology/passwords.ts'
-import { compilePermissions, compileTopicPermissions } from '../../shared/topology/permissions.ts'
+import { checkPermissionPatterns, checkTopicPatterns } from '../../shared/topology/permissions.ts'
 import type { TopologyChange } from '../../shared/topology/topology-change.ts'
 import type { Decision, RegistryContext } from './decision.ts'
 import { decided, refused, unchanged } from './decision.ts'
@@ -181,8 +181,8 @@ export function setPermissions(
 ): Decision {
   const missing = checkUserAndVhost(context, op)
   if (missing !== undefined) return refused(missing)
-  const compiled = compilePermissions(op)
-  if (typeof compiled === 'string') return refused(preconditionFailed(compiled))
+  const problem = checkPermissionPatterns(op)
+  if (problem !== undefined) return refused(preconditionFailed(problem))
   const { user, vhost, configure, write, read } = op
   return decided([{ change: 'permissionsSet', user, vhost, configure, write, read }])
 }
@@ -202,8 +202,8 @@ export function setTopicPermissions(
 ): Decision {
   const missing = checkUserAndVhost(context, op)
   if (missing !== undefined) return refused(missing)
-  const compiled = compileTopicPermissions(op.user, op.vhost, op)
-  if (typeof compiled === 'string') return refused(preconditionFailed(compiled))
+  const problem = checkTopicPatterns(op.user, op.vhost, op)
+  if (problem !== undefined) return refused(preconditionFailed(problem))
   const { user, vhost, exchange, write, read } = op
   return decided([{ change: 'topicPermissionsSet', user, vhost, exchange, write, read }])
 }

@@ -114,7 +114,7 @@ function checkPermitted(
   const unreadable = checkAccess(users, actor, vhost.name, 'exchange', source, 'read')
   if (unreadable !== undefined) return unreadable
   return isTopic(vhost.exchanges.get(source))
-    ? checkTopicAccess(users, actor, vhost.name, source, routingKey, 'read', actor.clientId)
+    ? checkTopicAccess(users, actor, vhost.name, source, routingKey, 'read')
     : undefined
 }
 

@@ -1,11 +1,11 @@
 // Matches names against the regular expressions of permissions and policies. A bad expression must not make
-// the broker slow, so they are compiled by re2js, whose time is linear in the length of expression and name.
+// the broker slow, so they are compiled by re2js, and matched in a time that is linear in expression and name.
 // Expressions such as `.*`, `^prefix-.*` and lists of names, which most people use, are compared without it.
 
 import { RE2JS } from 're2js'
 import { patternCost } from './pattern-cost.ts'
 import type { NameMatcher } from './regex-matcher.ts'
-import { RegexMatcher, RememberingMatcher } from './regex-matcher.ts'
+import { RegexMatcher } from './regex-matcher.ts'
 
 // Compiling a pattern of this length takes about 20 ms.
 const lengthMax = 10_000
@@ -13,35 +13,49 @@ const lengthMax = 10_000
 // So many steps take less than a millisecond.
 const stepsPerNameMax = 65_536
 
-/** The registry checks a pattern, and its shard then applies it. That should not compile it twice. */
-let last:
-  | {
-      readonly pattern: string
-      readonly engine: Engine
-      readonly compiled: ReturnType<typeof compileChecked>
-    }
-  | undefined
+type Compiled = NameMatcher | { readonly problem: string }
 
-type Engine = typeof RegexMatcher
+/**
+ * Many users and vhosts have the same patterns, and the registry checks a pattern before its shard applies it. All are
+ * forgotten when they count for more than `recentCostMax`, which is a few megabytes.
+ */
+const recent: Map<string, Compiled> = new Map()
+const recentCostMax = 50_000
+let recentCost = 0
 
 function byComparison(test: (name: string) => boolean, prefix = ''): NameMatcher {
   return { prefix, test, stepsFor: () => 1 + (prefix.length >> 3) }
 }
+
+export const noName: NameMatcher = byComparison(() => false)
 
 /**
  * Compiles a pattern. As in RabbitMQ, it can match any part of a name, so an empty pattern matches every
  * name. RE2 does not support look-ahead. But operators write patterns such as `^(?!amq\\.).*`, where it
  * is at the beginning. There it is compiled as a pattern of its own, and the name is matched against both.
  */
-export function compilePattern(pattern: string): NameMatcher | { readonly problem: string } {
-  return compileFor(pattern, RegexMatcher)
+export function compilePattern(pattern: string): Compiled {
+  if (pattern.length > lengthMax) return { problem: `it has more than ${lengthMax} characters` }
+  const known = recent.get(pattern)
+  if (known !== undefined) return known
+  const cost = patternCost(pattern)
+  if (cost > lengthMax)
+    return { problem: 'it is too complex: use fewer repetitions and Unicode ranges' }
+  if (recentCost > recentCostMax) {
+    recent.clear()
+    recentCost = 0
+  }
+  recentCost += 20 + Math.max(cost, pattern.length)
+  const compiled = compileChecked(pattern)
+  recent.set(pattern, compiled)
+  return compiled
 }
 
 /**
  * Compiles a pattern that somebody other than an administrator may have written, and that is to be matched against
  * the names of all queues. It is refused if that could stop the thread for long.
  */
-export function compileSearchPattern(pattern: string): NameMatcher | { readonly problem: string } {
+export function compileSearchPattern(pattern: string): Compiled {
   const matcher = compilePattern(pattern)
   if ('problem' in matcher || (matcher.stepsUpTo?.(stepsPerNameMax) ?? 0) <= stepsPerNameMax)
     return matcher
@@ -52,28 +66,14 @@ export function compileSearchPattern(pattern: string): NameMatcher | { readonly 
 }
 
 /** In permissions, an empty pattern grants nothing. As in RabbitMQ, it matches only an empty name. */
-export function compileAccessPattern(pattern: string): NameMatcher | { readonly problem: string } {
-  return compileFor(pattern === '' ? '^$' : pattern, RememberingMatcher)
+export function compileAccessPattern(pattern: string): Compiled {
+  return compilePattern(pattern === '' ? '^$' : pattern)
 }
 
-function compileFor(pattern: string, engine: Engine): NameMatcher | { readonly problem: string } {
-  if (pattern === last?.pattern && engine === last.engine) return last.compiled
-  if (pattern.length > lengthMax) return { problem: `it has more than ${lengthMax} characters` }
-  if (patternCost(pattern) > lengthMax)
-    return { problem: 'it is too complex: use fewer repetitions and Unicode ranges' }
-  last = { pattern, engine, compiled: compileChecked(pattern, engine) }
-  return last.compiled
-}
-
-function compileChecked(
-  pattern: string,
-  engine: Engine,
-): NameMatcher | { readonly problem: string } {
+function compileChecked(pattern: string): Compiled {
   const simple = simplePattern(pattern) ?? listOfNames(pattern)
   if (simple !== undefined) return simple
-  return lookAheadEnd(pattern) > 0
-    ? compileLookAheads(pattern, engine)
-    : compileRegex(pattern, engine)
+  return lookAheadEnd(pattern) > 0 ? compileLookAheads(pattern) : compileRegex(pattern)
 }
 
 /** Returns where the look-ahead at the beginning of a pattern ends, or -1 if there is none. */
@@ -86,28 +86,23 @@ const impossibleStart = '^a^a'
 
 const quantifiers = /^(?:[?*+]|\{\d+(?:,\d*)?\})+/
 
-function compileLookAheads(
-  pattern: string,
-  engine: Engine,
-): NameMatcher | { readonly problem: string } {
+function compileLookAheads(pattern: string): Compiled {
   const looks: { readonly matcher: NameMatcher; readonly wanted: boolean }[] = []
   let rest = pattern
   for (let end = lookAheadEnd(rest); end > 0; end = lookAheadEnd(rest)) {
-    const matcher = compileChecked(`^(?:${rest.slice(4, end)})`, engine)
+    const matcher = compileChecked(`^(?:${rest.slice(4, end)})`)
     if ('problem' in matcher) return matcher
     const times = quantifiers.exec(rest.slice(end + 1))?.[0] ?? ''
-    const checked = compileChecked(`^${times}`, engine)
+    const checked = compileChecked(`^${times}`)
     if ('problem' in checked) return checked
     // A look-ahead that may be left out demands nothing, and repeating one changes nothing.
     if (!/^(?:[?*]|\{0+[,}])/.test(times)) looks.push({ matcher, wanted: rest[3] === '=' })
     rest = `^${rest.slice(end + 1 + times.length)}`
   }
-  const all = compileChecked(rest, engine)
+  const all = compileChecked(rest)
   if ('problem' in all) return all
   // Look-aheads belong to the first alternative. It is disabled and not cut off, since its flags hold for the others.
-  const others = rest.includes('|')
-    ? compileChecked(impossibleStart + rest.slice(1), engine)
-    : byComparison(() => false)
+  const others = rest.includes('|') ? compileChecked(impossibleStart + rest.slice(1)) : noName
   if ('problem' in others) return others
   // A name is matched against either `all` or `others`, and `all` is the costlier.
   const counted = [...looks.map(({ matcher }) => matcher), all]
@@ -123,9 +118,9 @@ function compileLookAheads(
   }
 }
 
-function compileRegex(pattern: string, engine: Engine): NameMatcher | { readonly problem: string } {
+function compileRegex(pattern: string): Compiled {
   try {
-    return new engine(RE2JS.compile(pattern))
+    return new RegexMatcher(RE2JS.compile(pattern))
   } catch (cause) {
     return { problem: cause instanceof Error ? cause.message : String(cause) }
   }
@@ -154,11 +149,12 @@ function closingParenthesis(pattern: string, open: number): number {
 function simplePattern(pattern: string): NameMatcher | undefined {
   if (/^\^?(\.\*\$?)?$/.test(pattern)) return byComparison(() => true)
   if (pattern === '^$') return byComparison((name) => name === '')
-  const literal = /^\^((?:[\w-]|\\\.)+)(\$|\.\*\$?)?$/.exec(pattern)
+  const literal = /^\^((?:[\w:/@ -]|\\\.)+)(\$|\.\*\$?)?$/.exec(pattern)
   if (literal === null) return undefined
   const text = (literal[1] as string).replaceAll('\\', '')
   if (literal[2] === '$') return byComparison((name) => name === text, text)
-  return byComparison((name) => name.startsWith(text), text)
+  if (literal[2] !== '.*$') return byComparison((name) => name.startsWith(text), text)
+  return byComparison((name) => name.startsWith(text) && !name.includes('\n'), text)
 }
 
 /** Alternatives without wildcards, as in `^a$|^b\.c$`, or with a group of them at the end, as in `\.(eu|us)$`. */

@@ -3,21 +3,26 @@
 
 import type { Refusal } from '../errors.ts'
 import { channelRefusal, connectionRefusal, resourceText } from '../errors.ts'
-import { compileAccessPattern, quotePattern } from './name-matcher.ts'
+import { compileAccessPattern, noName, quotePattern } from './name-matcher.ts'
 import type {
   PermissionPatterns,
   PermissionRecord,
   TopicPermissionRecord,
   UserRecord,
 } from './records.ts'
-import type { NameMatcher } from './regex-matcher.ts'
+import type { NameTest } from './remembering-matcher.ts'
+import { RememberingMatcher } from './remembering-matcher.ts'
 import type { Access, Permission, ResourceKind, Rights } from './rights.ts'
 
 /** Whose permissions are checked. Without `rights`, they are in the broker's own database. */
 export interface Principal {
   readonly user: string
   readonly rights?: Rights | undefined
+  /** The client id of MQTT, which topic permissions can refer to. */
+  readonly clientId?: string | undefined
 }
+
+type TopicAccess = 'write' | 'read'
 
 export type UserDirectory = ReadonlyMap<string, UserRecord>
 
@@ -46,8 +51,8 @@ export function checkAccess(
   const permission = users.get(user)?.permissions.get(vhost)
   const isAllowed =
     rights?.allows(vhost, permissionFor(kind, name, access)) ??
-    permission?.matchers[access].test(checked)
-  if (isAllowed === true) return undefined
+    (permission !== undefined && matcherOf(permission, access).test(checked))
+  if (isAllowed) return undefined
   const resource = resourceText(kind, checked, vhost)
   return channelRefusal(
     'access',
@@ -79,17 +84,17 @@ export function checkAnyAccess(
  */
 export function checkTopicAccess(
   users: UserDirectory,
-  { rights, user }: Principal,
+  who: Principal,
   vhost: string,
   exchange: string,
   key: string,
-  access: 'write' | 'read',
-  clientId?: string,
+  access: TopicAccess,
 ): Refusal | undefined {
+  const { rights, user } = who
   const permission = users.get(user)?.topicPermissions.get(vhost)?.get(exchange)
   const isAllowed =
     rights?.allows(vhost, { kind: 'topic', name: exchange, access, key }) ??
-    (permission === undefined || matcherFor(permission, access, clientId).test(key))
+    (permission === undefined || topicMatcherOf(permission, access, who, vhost).test(key))
   if (isAllowed) return undefined
   return channelRefusal(
     'access',
@@ -99,31 +104,44 @@ export function checkTopicAccess(
   )
 }
 
-// In patterns, `{client_id}` means the id of the MQTT client that asks. So they are compiled for each client.
-function matcherFor(
+// Patterns are compiled when they are first needed, since a broker may have a user for each of its devices.
+function matcherOf(permission: PermissionRecord, access: Access): NameTest {
+  permission.matchers[access] ??= compileStored(permission[access])
+  return permission.matchers[access]
+}
+
+function topicMatcherOf(
   permission: TopicPermissionRecord,
-  access: 'write' | 'read',
-  clientId: string | undefined,
-): NameMatcher {
-  const { clients, matchers } = permission
-  if (clients === undefined || clientId === undefined) return matchers[access]
-  const known = clients.known.get(clientId)
-  if (known !== undefined) return known[access]
-  const write = compileAccessPattern(withClient(clients.write, clientId))
-  const read = compileAccessPattern(withClient(clients.read, clientId))
-  // This can't happen: the patterns were valid with another client id, and ids are escaped.
-  if ('problem' in write || 'problem' in read) return matchers[access]
-  if (clients.known.size >= clientsKnownMax) clients.known.clear()
-  clients.known.set(clientId, { write, read })
-  return access === 'write' ? write : read
+  access: TopicAccess,
+  who: Principal,
+  vhost: string,
+): NameTest {
+  let { matchers } = permission
+  if (who.clientId !== undefined && permission[access].includes(clientVariable)) {
+    permission.ofClients ??= new WeakMap()
+    matchers = permission.ofClients.get(who) ?? {}
+    permission.ofClients.set(who, matchers)
+  }
+  matchers[access] ??= compileStored(expandPattern(permission[access], who, vhost))
+  return matchers[access]
 }
 
-function withClient(pattern: string, clientId: string): string {
-  return pattern.replaceAll(clientVariable, () => quotePattern(clientId))
+/** A pattern that was valid when it was set can become too long by a client id. It then grants nothing. */
+function compileStored(pattern: string): NameTest {
+  const matcher = compileAccessPattern(pattern)
+  if ('problem' in matcher) return noName
+  const isAlwaysFast = matcher.stepsUpTo === undefined
+  return isAlwaysFast ? matcher : new RememberingMatcher(matcher)
 }
 
-/** For how many clients each permission keeps the compiled patterns. One takes a few hundred bytes. */
-const clientsKnownMax = 10_000
+/** Clients of other protocols than MQTT have no client id. For them, the text `{client_id}` matches itself. */
+function expandPattern(pattern: string, { user, clientId }: Principal, vhost: string): string {
+  return pattern.replaceAll(/\{(?:username|vhost|client_id)\}/g, (variable) => {
+    if (variable === clientVariable) return quotePattern(clientId ?? variable)
+    return quotePattern(variable === '{vhost}' ? vhost : user)
+  })
+}
+
 const clientVariable = '{client_id}'
 
 /** Whether a user has topic permissions for an exchange. Without any, `checkTopicAccess` allows every key. */
@@ -153,65 +171,43 @@ export function vhostAccessRefused(vhost: string, user: string): Refusal {
   return connectionRefusal('vhostAccess', 'NOT_ALLOWED', explanation)
 }
 
-/** Compiles the patterns of a permission. If one is invalid, returns a text that says why. */
-export function compilePermissions(patterns: PermissionPatterns): PermissionRecord | string {
-  const configure = compileAccessPattern(patterns.configure)
-  if ('problem' in configure) return badPattern('configure', patterns.configure, configure.problem)
-  const write = compileAccessPattern(patterns.write)
-  if ('problem' in write) return badPattern('write', patterns.write, write.problem)
-  const read = compileAccessPattern(patterns.read)
-  if ('problem' in read) return badPattern('read', patterns.read, read.problem)
-  return {
-    configure: patterns.configure,
-    write: patterns.write,
-    read: patterns.read,
-    matchers: { configure, write, read },
+/** If a pattern of a permission is invalid, returns a text that says why. */
+export function checkPermissionPatterns(patterns: PermissionPatterns): string | undefined {
+  for (const access of ACCESSES) {
+    const problem = checkPattern(access, patterns[access], patterns[access])
+    if (problem !== undefined) return problem
   }
+  return undefined
 }
 
 /**
- * Compiles the patterns of a topic permission. `{username}` and `{vhost}` are replaced by the names of user
- * and vhost, and `{client_id}` later by the id of the MQTT client that asks.
+ * The same for a topic permission. `{username}` and `{vhost}` stand for the names of user and vhost, and `{client_id}`
+ * for the id of the MQTT client that asks.
  */
-export function compileTopicPermissions(
+export function checkTopicPatterns(
   user: string,
   vhost: string,
-  patterns: { readonly write: string; readonly read: string },
-): TopicPermissionRecord | string {
-  const write = topicMatcher(patterns.write, user, vhost)
-  if ('problem' in write) return badPattern('write', patterns.write, write.problem)
-  const read = topicMatcher(patterns.read, user, vhost)
-  if ('problem' in read) return badPattern('read', patterns.read, read.problem)
-  const byClient = patterns.write.includes(clientVariable) || patterns.read.includes(clientVariable)
-  const clients = byClient
-    ? {
-        write: expandPattern(patterns.write, user, vhost),
-        read: expandPattern(patterns.read, user, vhost),
-        known: new Map<string, { readonly write: NameMatcher; readonly read: NameMatcher }>(),
-      }
+  patterns: Readonly<Record<TopicAccess, string>>,
+): string | undefined {
+  for (const access of ['write', 'read'] as const) {
+    for (const clientId of ['client', undefined]) {
+      const pattern = patterns[access]
+      const problem = checkPattern(
+        access,
+        pattern,
+        expandPattern(pattern, { user, clientId }, vhost),
+      )
+      if (problem !== undefined) return problem
+    }
+  }
+  return undefined
+}
+
+function checkPattern(access: Access, pattern: string, expanded: string): string | undefined {
+  const matcher = compileAccessPattern(expanded)
+  return 'problem' in matcher
+    ? `invalid ${access} pattern '${pattern}': ${matcher.problem}`
     : undefined
-  return { write: patterns.write, read: patterns.read, matchers: { write, read }, clients }
-}
-
-function topicMatcher(
-  pattern: string,
-  user: string,
-  vhost: string,
-): NameMatcher | { readonly problem: string } {
-  const expanded = expandPattern(pattern, user, vhost)
-  const sample = compileAccessPattern(withClient(expanded, 'client'))
-  // Clients of other protocols have no client id. For them, the text `{client_id}` matches itself.
-  return 'problem' in sample ? sample : compileAccessPattern(withClient(expanded, clientVariable))
-}
-
-function expandPattern(pattern: string, user: string, vhost: string): string {
-  return pattern
-    .replaceAll('{username}', () => quotePattern(user))
-    .replaceAll('{vhost}', () => quotePattern(vhost))
-}
-
-function badPattern(access: Access, pattern: string, problem: string): string {
-  return `invalid ${access} pattern '${pattern}': ${problem}`
 }
 
 /** The permission that `checkAccess` looks for. */

@@ -7,7 +7,7 @@ import type { FieldTable } from '../message/value.ts'
 import type { DeduplicationSettings, QueueSettings, QueueTypeName } from '../queue-settings.ts'
 import type { UserPasswords } from './passwords.ts'
 import type { Policy, PolicySet } from './policies.ts'
-import type { NameMatcher } from './regex-matcher.ts'
+import type { NameTest } from './remembering-matcher.ts'
 
 /** A virtual host, with everything that is declared in it. */
 export interface VhostRecord {
@@ -196,29 +196,19 @@ export interface PermissionPatterns {
   readonly read: string
 }
 
+/** The patterns of a permission that have been needed so far, compiled. */
+type Matchers = Partial<Record<keyof PermissionPatterns, NameTest>>
+
 export interface PermissionRecord extends PermissionPatterns {
-  readonly matchers: {
-    readonly configure: NameMatcher
-    readonly write: NameMatcher
-    readonly read: NameMatcher
-  }
+  readonly matchers: Matchers
 }
 
 export interface TopicPermissionRecord {
   readonly write: string
   readonly read: string
-  readonly matchers: { readonly write: NameMatcher; readonly read: NameMatcher }
-  /**
-   * Set if a pattern contains `{client_id}`. It has the patterns in which that is still to be replaced, and
-   * the compiled ones of the clients seen last.
-   */
-  readonly clients:
-    | {
-        readonly write: string
-        readonly read: string
-        readonly known: Map<string, { readonly write: NameMatcher; readonly read: NameMatcher }>
-      }
-    | undefined
+  readonly matchers: Matchers
+  /** Patterns with `{client_id}` are compiled for each connection, and are kept as long as that is. */
+  ofClients: WeakMap<object, Matchers> | undefined
 }
 
 /** False if the user that has logged in with `incarnation` was deleted since, even if another one has its name now. */

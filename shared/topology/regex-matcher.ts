@@ -1,7 +1,6 @@
 // Matches names against an expression that re2js has compiled.
 
 import type { RE2JS } from 're2js'
-import { TextMap } from '../text-map.ts'
 import { RegexProgram } from './regex-program.ts'
 
 export interface NameMatcher {
@@ -17,11 +16,6 @@ export interface NameMatcher {
 /** What it takes to begin a run of a program. */
 const preparationSteps = 8
 
-// For how many names a pattern remembers the result. Then it forgets them all. One result takes about
-// 100 bytes, so a pattern takes at most 100 KB.
-const memoMax = 1024
-
-/** This takes little memory, and no more time than its steps say. So it suits patterns that anybody may write. */
 export class RegexMatcher implements NameMatcher {
   readonly prefix: string
   readonly #program: RegexProgram
@@ -34,7 +28,7 @@ export class RegexMatcher implements NameMatcher {
   }
 
   test(name: string): boolean {
-    return this.#firstMissing(name) < 0 && this.search(name)
+    return this.#firstMissing(name) < 0 && this.#program.test(name)
   }
 
   stepsFor(name: string): number {
@@ -48,36 +42,9 @@ export class RegexMatcher implements NameMatcher {
     return this.#program.stepsAtMost(limit)
   }
 
-  protected search(name: string): boolean {
-    return this.#program.test(name)
-  }
-
   /** Which required text the name lacks, or -1. If a vhost has many policies, this rules out most of them. */
   #firstMissing(name: string): number {
     return this.#required.findIndex((text) => !name.includes(text))
-  }
-}
-
-/**
- * This is faster for names that come again and again, but the automaton of re2js takes up to 8 MB for a pattern. So it
- * is for those that administrators write.
- */
-export class RememberingMatcher extends RegexMatcher {
-  readonly #regex: RE2JS
-  readonly #memo: TextMap<boolean> = new TextMap()
-
-  constructor(regex: RE2JS) {
-    super(regex)
-    this.#regex = regex
-  }
-
-  protected override search(name: string): boolean {
-    const known = this.#memo.get(name)
-    if (known !== undefined) return known
-    if (this.#memo.size >= memoMax) this.#memo.clear()
-    const answer = this.#regex.test(name)
-    this.#memo.set(name, answer)
-    return answer
   }
 }
 

@@ -1,8 +1,8 @@
 // Runs the program that re2js has compiled from a regular expression, and counts the work. Each instruction is run at
 // most once at each position of a name, and that is one step.
 //
-// The budget for policies needs that count, which re2js does not give. Its own engines also either keep megabytes for
-// a pattern, or take many times as long, since they find out where the match is.
+// The budget for policies needs that count, which re2js does not give. Its own engines also keep from 20 KB to 8 MB for
+// a pattern, and a broker may have patterns for each of its devices. A program here takes about 2 KB.
 
 import type { RE2JS } from 're2js'
 
@@ -29,7 +29,7 @@ interface Instruction {
   matchRune(character: number): boolean
 }
 
-/** An instruction is packed into so many integers: `op`, `out`, `arg`, and a bit for each ASCII character it accepts. */
+/** An instruction is packed into so many integers: `op`, `out`, `arg`, and a bit for each ASCII character of a class. */
 const stride = 7
 const asciiEnd = 128
 /** It takes about so many further steps to look up a character beyond ASCII. */
@@ -47,9 +47,10 @@ export class RegexProgram {
   /** Each name that matches begins with this. */
   readonly prefix: string = ''
   readonly #isAnchored: boolean = false
-  readonly #instructions: readonly Instruction[]
   readonly #start: number
-  #packed: Int32Array | undefined
+  readonly #packed: Int32Array
+  /** The instructions that accept several characters, by their `arg`. The others would only take memory. */
+  readonly #classes: Instruction[] = []
   /** The steps of a name are asked for right before or after it is tested, so the last run is remembered. */
   #name: string | undefined
   #matches = false
@@ -57,16 +58,19 @@ export class RegexProgram {
 
   constructor(regex: RE2JS) {
     const { prog } = regex.re2()
-    this.#instructions = prog.inst
+    const instructions: readonly Instruction[] = prog.inst
     this.#start = prog.start
+    this.#packed = pack(instructions, this.#classes)
+    const prefix: number[] = []
     // Every match passes the instructions up to the first choice.
-    for (let at = this.#at(prog.start); ; at = this.#at(at.out)) {
-      if (at.op === Op.oneRune && this.#isAnchored)
-        this.prefix += String.fromCodePoint(at.runes[0] as number)
-      else if (at.op <= Op.altMatch || at.op === Op.fail || at.op === Op.match || at.op >= Op.rune)
-        break
-      this.#isAnchored ||= asksForBegin(at)
+    for (let index = this.#start; ; ) {
+      const { op, out, arg, runes } = instructions[index] as Instruction
+      if (op === Op.oneRune && this.#isAnchored) prefix.push(runes[0] as number)
+      else if (op <= Op.altMatch || op === Op.fail || op === Op.match || op >= Op.rune) break
+      this.#isAnchored ||= asksForBegin(op, arg)
+      index = out
     }
+    this.prefix = String.fromCodePoint(...prefix)
   }
 
   /** Whether the expression matches any part of the name. */
@@ -87,7 +91,8 @@ export class RegexProgram {
   stepsAtMost(limit: number): number {
     let steps = 0
     let next: number[] = []
-    const reachedAt = new Int32Array(this.#instructions.length).fill(-1)
+    const packed = this.#packed
+    const reachedAt = new Int32Array(packed.length / stride).fill(-1)
     for (let position = 0; position < nameLengthMax && steps <= limit; position++) {
       const pending = [...next, this.#start]
       next = []
@@ -95,26 +100,23 @@ export class RegexProgram {
         if (reachedAt[index] === position) continue
         reachedAt[index] = position
         steps++
-        const instruction = this.#at(index)
-        if (asksForBegin(instruction) && position > 0) continue
-        if (instruction.op < Op.rune) pending.push(instruction.out)
-        else next.push(instruction.out)
-        if (instruction.op <= Op.altMatch) pending.push(instruction.arg)
+        const op = packed[index * stride] as number
+        const out = packed[index * stride + 1] as number
+        const arg = packed[index * stride + 2] as number
+        if (asksForBegin(op, arg) && position > 0) continue
+        if (op < Op.rune) pending.push(out)
+        else next.push(out)
+        if (op <= Op.altMatch) pending.push(arg)
       }
     }
     return steps
   }
 
-  #at(index: number): Instruction {
-    return this.#instructions[index] as Instruction
-  }
-
   #runOnce(name: string): void {
     if (name === this.#name) return
-    this.#packed ??= pack(this.#instructions)
-    makeRoom(this.#instructions.length, name.length + 1)
+    makeRoom(this.#packed.length / stride, name.length + 1)
     this.#matches = this.#run(this.#packed, name)
-    this.#name = name
+    this.#name = name.length <= nameLengthMax ? name : undefined
   }
 
   #run(packed: Int32Array, name: string): boolean {
@@ -137,8 +139,7 @@ export class RegexProgram {
           const op = packed[at] as number
           if (op >= Op.rune) {
             if (character >= asciiEnd) steps += unicodeSteps
-            if (this.#accepts(packed, index, character))
-              next[nextCount++] = packed[at + 1] as number
+            if (this.#accepts(packed, at, character)) next[nextCount++] = packed[at + 1] as number
             break
           }
           const arg = packed[at + 2] as number
@@ -163,27 +164,31 @@ export class RegexProgram {
     return false
   }
 
-  #accepts(packed: Int32Array, index: number, character: number): boolean {
-    if (character >= asciiEnd) return this.#at(index).matchRune(character)
+  #accepts(packed: Int32Array, at: number, character: number): boolean {
+    const arg = packed[at + 2] as number
+    if (packed[at] === Op.oneRune) return character === arg
+    if (character >= asciiEnd) return (this.#classes[arg] as Instruction).matchRune(character)
     if (character === noCharacter) return false
-    return ((packed[index * stride + 3 + (character >> 5)] as number) & (1 << character)) !== 0
+    return ((packed[at + 3 + (character >> 5)] as number) & (1 << character)) !== 0
   }
 }
 
-function asksForBegin({ op, arg }: Instruction): boolean {
+function asksForBegin(op: number, arg: number): boolean {
   return op === Op.assertion && (arg & Assertion.beginOfText) !== 0
 }
 
-function pack(instructions: readonly Instruction[]): Int32Array {
+/** The `arg` of an instruction that reads becomes its only character, or its place in `classes`. */
+function pack(instructions: readonly Instruction[], classes: Instruction[]): Int32Array {
   const packed = new Int32Array(instructions.length * stride)
   for (const [index, instruction] of instructions.entries()) {
     const { op, out, arg, runes } = instruction
     const at = index * stride
-    packed.set([op, out, arg], at)
-    if (op < Op.rune) continue
-    const first = op === Op.oneRune ? (runes[0] as number) : 0
-    const end = op === Op.oneRune ? Math.min(first + 1, asciiEnd) : asciiEnd
-    for (let character = first; character < end; character++) {
+    packed[at] = op
+    packed[at + 1] = out
+    packed[at + 2] = op === Op.oneRune ? (runes[0] as number) : arg
+    if (op < Op.rune || op === Op.oneRune) continue
+    packed[at + 2] = classes.push(instruction) - 1
+    for (let character = 0; character < asciiEnd; character++) {
       const word = at + 3 + (character >> 5)
       if (instruction.matchRune(character))
         packed[word] = (packed[word] as number) | (1 << character)

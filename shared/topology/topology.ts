@@ -9,7 +9,6 @@ import { EMPTY_TABLE } from '../message/value.ts'
 import { mapKey } from '../text-map.ts'
 import { ArgumentCache } from './argument-cache.ts'
 import { passwordFieldsOf } from './passwords.ts'
-import { compilePermissions, compileTopicPermissions } from './permissions.ts'
 import { PolicySet } from './policies.ts'
 import {
   assignExchangePolicies,
@@ -436,19 +435,19 @@ export class Topology {
   }
 
   #setPermissions(change: Change<'permissionsSet'>): readonly TopologyEffect[] {
-    const compiled = compilePermissions(change)
-    assert(typeof compiled !== 'string', 'decided patterns compile')
-    this.users.get(change.user)?.permissions.set(change.vhost, compiled)
+    const { configure, read, write } = change
+    const permission = { configure, write, read, matchers: {} }
+    this.users.get(change.user)?.permissions.set(change.vhost, permission)
     return [{ effect: 'accessChanged', user: change.user }]
   }
 
   #setTopicPermissions(change: Change<'topicPermissionsSet'>): readonly TopologyEffect[] {
-    const compiled = compileTopicPermissions(change.user, change.vhost, change)
-    assert(typeof compiled !== 'string', 'decided patterns compile')
+    const { read, write } = change
+    const permission = { write, read, matchers: {}, ofClients: undefined }
     const ofUser = this.users.get(change.user)?.topicPermissions
     const ofVhost = ofUser?.get(change.vhost)
-    if (ofVhost !== undefined) ofVhost.set(change.exchange, compiled)
-    else ofUser?.set(change.vhost, new Map([[change.exchange, compiled]]))
+    if (ofVhost !== undefined) ofVhost.set(change.exchange, permission)
+    else ofUser?.set(change.vhost, new Map([[change.exchange, permission]]))
     return [{ effect: 'accessChanged', user: change.user }]
   }
 }

@@ -5,10 +5,6 @@ import { pack } from '../../../shared/bus/control.ts'
 import { lastImportParameter } from '../../../shared/definitions/last-import.ts'
 import { fieldOf } from '../../../shared/message/value.ts'
 import { compilePattern } from '../../../shared/topology/name-matcher.ts'
-import {
-  compilePermissions,
-  compileTopicPermissions,
-} from '../../../shared/topology/permissions.ts'
 import { delaysByItself } from '../../../shared/topology/policy-assignment.ts'
 import { isFixed } from '../../../shared/topology/topology-catch-up.ts'
 import type { TopologyChange } from '../../../shared/topology/topology-change.ts'
@@ -71,7 +67,7 @@ export class Restorer {
     damaged: [],
     dangling: [],
   }
-  private readonly known: Known = { vhosts: new Map(), users: new Set() }
+  private readonly known: Known = { vhosts: new Map(), vhostNames: new Set(), users: new Set() }
 
   add(key: Uint8Array, value: Uint8Array, sink: ChangeSink | undefined): void {
     const row = this.read(key, value)
@@ -93,9 +89,11 @@ export class Restorer {
   remove(key: Uint8Array, value: Uint8Array): TopologyChange | undefined {
     const row = this.read(key, value)
     if (row === undefined || !this.accepts(refer(this.found, this.known, row))) return undefined
-    const { users, vhosts } = this.known
-    if (row.change === 'vhostAdded') vhosts.delete(row.id)
-    else if (row.change === 'userSet') users.delete(row.name)
+    const { users, vhostNames, vhosts } = this.known
+    if (row.change === 'vhostAdded') {
+      vhosts.delete(row.id)
+      vhostNames.delete(row.name)
+    } else if (row.change === 'userSet') users.delete(row.name)
     else if (row.change === 'queueDeclared') vhosts.get(row.vhost)?.queue.delete(row.name)
     else if (row.change === 'exchangeDeclared') vhosts.get(row.vhost)?.exchange.delete(row.name)
     return row
@@ -134,6 +132,7 @@ export class Restorer {
 interface Known {
   /** By id. */
   readonly vhosts: Map<number, KnownVhost>
+  readonly vhostNames: Set<string>
   readonly users: Set<string>
 }
 
@@ -152,6 +151,7 @@ function refer(found: Restoration, known: Known, row: TopologyChange): string | 
   switch (row.change) {
     case 'vhostAdded':
       known.vhosts.set(row.id, { name: row.name, exchange: new Set(), queue: new Set() })
+      known.vhostNames.add(row.name)
       found.lastId = Math.max(found.lastId, row.id)
       return undefined
     case 'queuePaused':
@@ -241,11 +241,5 @@ type Access = Extract<TopologyChange, { readonly change: 'permissionsSet' | 'top
 function referAccess(known: Known, row: Access): string | undefined {
   const what = `permissions of user '${row.user}' in vhost '${row.vhost}'`
   if (!known.users.has(row.user)) return `${what}: the user is missing`
-  if (![...known.vhosts.values()].some(({ name }) => name === row.vhost))
-    return `${what}: the vhost is missing`
-  const compiled =
-    row.change === 'permissionsSet'
-      ? compilePermissions(row)
-      : compileTopicPermissions(row.user, row.vhost, row)
-  return typeof compiled === 'string' ? `${what}: ${compiled}` : undefined
+  return known.vhostNames.has(row.vhost) ? undefined : `${what}: the vhost is missing`
 }

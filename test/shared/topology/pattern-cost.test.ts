@@ -53,6 +53,23 @@ test('lists of names match as RE2 says', () => {
   )
 })
 
+test('a fixed beginning matches as RE2 says', () => {
+  const name = fc.string({ unit: fc.constantFrom(...'a-/:@ .\n🥕'), maxLength: 4 })
+  const ending = fc.constantFrom('', '$', '.*', '.*$')
+  fc.assert(
+    fc.property(name, ending, name, (head, end, tail) => {
+      const pattern = `^a${RE2JS.quote(head)}${end}`
+      const matcher = compilePattern(pattern)
+      for (const subject of [`a${head}${tail}`, `a${tail}`]) {
+        expect('test' in matcher && matcher.test(subject)).toBe(
+          RE2JS.compile(pattern).test(subject),
+        )
+      }
+    }),
+    { numRuns: 300 },
+  )
+})
+
 test('no name is ruled out by the texts that a pattern seems to require', () => {
   const units = [
     'a',
