@@ -20,6 +20,7 @@ import type {
   BindingRecord,
   ExchangeRecord,
   QueueRecord,
+  UserRecord,
   VhostRecord,
 } from '../../../shared/topology/records.ts'
 import { isStored } from '../../../shared/topology/records.ts'
@@ -186,9 +187,10 @@ function collectAccessRows(topology: Topology, change: AccessChange, batch: RowB
     case 'userDeleted': {
       batch.remove(key(Kind.user, change.name))
       batch.remove(key(Kind.user, change.name, 'limits'))
-      for (const vhost of topology.vhosts.values()) {
-        removeAccess(topology, change.name, vhost.name, batch)
-      }
+      const user = topology.users.get(change.name)
+      if (user === undefined) return
+      for (const vhost of new Set([...user.permissions.keys(), ...user.topicPermissions.keys()]))
+        removeAccess(user, vhost, batch)
       return
     }
     case 'permissionsSet':
@@ -203,24 +205,21 @@ function collectAccessRows(topology: Topology, change: AccessChange, batch: RowB
       )
     case 'topicPermissionsCleared': {
       const { user, vhost, exchange } = change
-      if (exchange === undefined) removeTopicAccess(topology, user, vhost, batch)
+      if (exchange === undefined) removeTopicAccess(topology.users.get(user), vhost, batch)
       else batch.remove(key(Kind.topicPermission, user, vhost, exchange))
     }
   }
 }
 
-function removeAccess(topology: Topology, user: string, vhost: string, batch: RowBatch): void {
-  if (topology.users.get(user)?.permissions.has(vhost) === true) {
-    batch.remove(key(Kind.permission, user, vhost))
-  }
-  removeTopicAccess(topology, user, vhost, batch)
+function removeAccess(user: UserRecord, vhost: string, batch: RowBatch): void {
+  if (user.permissions.has(vhost)) batch.remove(key(Kind.permission, user.name, vhost))
+  removeTopicAccess(user, vhost, batch)
 }
 
-function removeTopicAccess(topology: Topology, user: string, vhost: string, batch: RowBatch): void {
-  const exchanges = topology.users.get(user)?.topicPermissions.get(vhost)
-  for (const exchange of exchanges?.keys() ?? []) {
-    batch.remove(key(Kind.topicPermission, user, vhost, exchange))
-  }
+function removeTopicAccess(user: UserRecord | undefined, vhost: string, batch: RowBatch): void {
+  if (user === undefined) return
+  for (const exchange of user.topicPermissions.get(vhost)?.keys() ?? [])
+    batch.remove(key(Kind.topicPermission, user.name, vhost, exchange))
 }
 
 function removeVhost(topology: Topology, vhost: VhostRecord, batch: RowBatch): void {
@@ -235,7 +234,7 @@ function removeVhost(topology: Topology, vhost: VhostRecord, batch: RowBatch): v
       batch.remove(key(Kind.vhost, vhost.id, 'parameter', component, name))
     }
   }
-  for (const user of topology.users.keys()) removeAccess(topology, user, vhost.name, batch)
+  for (const user of topology.users.values()) removeAccess(user, vhost.name, batch)
   for (const exchange of vhost.exchanges.values()) removeExchange(exchange, batch)
   for (const queue of vhost.queues.values()) removeQueue(queue, batch)
 }
