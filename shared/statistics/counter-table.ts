@@ -3,7 +3,7 @@
 // operating system gives memory when a row is first written to.
 //
 //   row 0    [rows that were ever open]
-//   row 1    sums of the counters of rows that are closed
+//   row 1    [how often a row was opened, as a 32-bit integer], sums of the counters of rows that are closed
 //   others   [id, gauge, ..., counter, ...]; id 0: free
 
 import { createMappedMemory } from '../bytes/mapped-memory.ts'
@@ -35,8 +35,10 @@ export class CounterTable {
   private readonly width: number
   private readonly counters: number
   private readonly free: number[]
+  private readonly openings: Int32Array
 
   constructor({ counters, data, width }: CounterMemory) {
+    this.openings = new Int32Array(data, width * 8, 1)
     this.values = new Float64Array(data, 0, data.byteLength / 8)
     this.width = width
     this.counters = counters
@@ -54,6 +56,7 @@ export class CounterTable {
       values[0] = used + 1
     }
     values[row] = id
+    Atomics.add(this.openings, 0, 1)
     return row
   }
 
@@ -83,8 +86,11 @@ export class CounterReader {
   /** What `rows` was made from: the id of each row when it was looked at last. */
   private readonly ids: number[]
   private readonly rows: Map<number, number>
+  private readonly openings: Int32Array
+  private openingsSeen = 0
 
   constructor({ data, width }: CounterMemory) {
+    this.openings = new Int32Array(data, width * 8, 1)
     this.values = new Float64Array(data, 0, data.byteLength / 8)
     this.width = width
     this.ids = []
@@ -95,6 +101,8 @@ export class CounterReader {
   rowOf(id: number): number | undefined {
     const known = this.rows.get(id)
     if (known !== undefined && this.values[known] === id) return known
+    // A list may ask for thousands of ids that have no row, such as those of exchanges that were never used.
+    if (Atomics.load(this.openings, 0) === this.openingsSeen) return undefined
     this.lookAgain()
     return this.rows.get(id)
   }
@@ -125,6 +133,7 @@ export class CounterReader {
 
   private lookAgain(): void {
     const { ids, rows, values, width } = this
+    this.openingsSeen = Atomics.load(this.openings, 0)
     const end = this.end()
     for (let row = firstRow * width, i = 0; row < end; row += width, i++) {
       const id = values[row] as number

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import {
   CounterReader,
   CounterTable,
@@ -50,4 +50,16 @@ test('more rows than there are change no others', () => {
   for (const row of rows) table.close(row)
   expect(reader.columnSums()[2]).toBe(2)
   expect(reader.end()).toBe(4 * layout.width)
+})
+
+test('an id without a row costs no search, until a row is opened', () => {
+  const memory = createCounters(layout, 10)
+  const table = new CounterTable(memory)
+  const reader = new CounterReader(memory)
+  table.open(1)
+  const searches = vi.spyOn(reader, 'end')
+  for (const id of [7, 8, 9]) expect(reader.rowOf(id)).toBeUndefined()
+  expect(searches).toHaveBeenCalledTimes(1)
+  const row = table.open(8)
+  expect(reader.rowOf(8)).toBe(row)
 })
