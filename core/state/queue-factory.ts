@@ -19,12 +19,15 @@ import { OffsetWriter } from '../stream/offset-writer.ts'
 import type { StreamContext } from '../stream/stream-queue.ts'
 import { StreamQueue } from '../stream/stream-queue.ts'
 import type { ShardClock } from '../time/clock.ts'
-import type { TimerWheel } from '../time/timer-wheel.ts'
+import type { TimerOwner, TimerWheel } from '../time/timer-wheel.ts'
 import type { ShardChannel } from './connections.ts'
 import type { ShardState } from './shard-state.ts'
 import type { UnloadedQueues } from './storage.ts'
 
-export class QueueFactory implements QueueContext, StreamContext, UnloadedQueues {
+/** Loading a queue takes about as long as the expiry of so many messages. */
+const loadCost = 20
+
+export class QueueFactory implements QueueContext, StreamContext, TimerOwner, UnloadedQueues {
   readonly messages: MessageTable
   readonly log: Log
   readonly queueMemoryBudget: number
@@ -113,11 +116,20 @@ export class QueueFactory implements QueueContext, StreamContext, UnloadedQueues
 
   /** A policy has changed the settings of a queue. */
   configure({ id, settings }: QueueRecord): void {
-    const { queues } = this.state
-    const queue = mustBeLoaded(settings) ? queues.get(id) : queues.loaded.get(id)
-    if (queue === undefined) return
-    queue.configure(settings)
-    this.state.counters.onConfigured(queue)
+    const { counters, queues } = this.state
+    const queue = settings.deduplication === undefined ? queues.loaded.get(id) : queues.get(id)
+    if (queue !== undefined) {
+      queue.configure(settings)
+      counters.onConfigured(queue)
+    } else if (this.unloaded.has(id) && mustBeLoaded(settings)) {
+      // A policy can give thousands of queues an expiry, so these are loaded a few in each turn.
+      this.timers.add(this.clock.now, this, id)
+    }
+  }
+
+  /** See TimerOwner. */
+  onTimer(id: number): number {
+    return this.load(id) === undefined ? 1 : loadCost
   }
 
   /** Makes the queue of a gateway's own subscription. No client has declared it, and it is never durable. */
