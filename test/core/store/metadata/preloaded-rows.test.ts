@@ -14,7 +14,8 @@ import { nodeUser } from '../../../../shared/topology/permissions.ts'
 import { Topology } from '../../../../shared/topology/topology.ts'
 import type { TopologyChange } from '../../../../shared/topology/topology-change.ts'
 import { changesThatMake } from '../../../../shared/topology/topology-copy.ts'
-import { exchangeDeclare, newNode, queueDeclare } from '../../topology/fixture.ts'
+import { binding, deletion, opsOn } from '../../topology/every-op.ts'
+import { newNode, queueDeclare } from '../../topology/fixture.ts'
 
 class Leader {
   log: Uint8Array[] = []
@@ -89,43 +90,6 @@ function lines(topology: Topology): string[] {
     return 'exchange' in effect && [effect.exchange.id, effect.exchange.delayed]
   })
   return [...changesThatMake(topology), ...effects].map((each) => JSON.stringify(each)).sort()
-}
-
-const deletion = { op: 'queueDelete', ifUnused: false, ifEmpty: false } as const
-const binding = { routingKey: 'k', arguments: [] }
-
-function opsOn(vhost: string, name: string, other: string): RegistryOp[] {
-  const patterns = { configure: other, write: other, read: other }
-  const policy = { op: 'setPolicy', vhost, name, pattern: other } as const
-  return [
-    queueDeclare(name, { autoDelete: name === other }),
-    { ...deletion, queue: name },
-    exchangeDeclare(name, 'topic', { autoDelete: name === other }),
-    { op: 'exchangeDelete', exchange: name, ifUnused: false },
-    { op: 'queueBind', queue: name, exchange: 'amq.topic', ...binding },
-    { op: 'queueBind', queue: name, exchange: other, ...binding },
-    { op: 'queueUnbind', queue: name, exchange: other, ...binding },
-    { op: 'exchangeBind', destination: name, source: other, ...binding },
-    { op: 'pauseQueue', vhost, queue: name },
-    { op: 'resumeQueue', vhost, queue: name },
-    { op: 'addVhost', name: 'v' },
-    { op: 'changeVhost', name: vhost, description: name },
-    { op: 'deleteVhost', name: 'v' },
-    { op: 'setVhostLimits', vhost, limits: name === other ? {} : { 'max-queues': 9 } },
-    { op: 'addUser', name, passwordHash: '', tags: [] },
-    { op: 'setUserTags', name, tags: [other] },
-    { op: 'setUserLimits', user: name, limits: { 'max-channels': 9 } },
-    { op: 'deleteUser', name },
-    { op: 'setPermissions', user: name, vhost, ...patterns },
-    { op: 'clearPermissions', user: name, vhost },
-    { op: 'setTopicPermissions', user: name, vhost, exchange: other, ...patterns },
-    { op: 'clearTopicPermissions', user: name, vhost },
-    { ...policy, definition: { 'max-length': name.charCodeAt(0) } },
-    { ...policy, definition: { 'delayed-message': true } },
-    { op: 'clearPolicy', vhost, name },
-    { op: 'setGlobalParameter', name, value: other },
-    { op: 'clearGlobalParameter', name },
-  ]
 }
 
 test('follows any series of declarations and compactions', () => {
