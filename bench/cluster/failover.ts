@@ -24,6 +24,8 @@ export type Fault = {
   readonly subscribers?: number
   /** There are so many bindings, with a queue for every ten of them. */
   readonly bindings?: number
+  /** There are so many vhosts, each with a user, a policy and a queue. They stay afterwards. */
+  readonly tenants?: number
   /** There are so many retained MQTT messages, which stay afterwards. Each wait includes one more. */
   readonly retained?: number
   /** Streams that get so many messages of 16 KiB each. The first wait includes one more message for each. */
@@ -45,6 +47,7 @@ export async function measureFailover(
     backlog = 0,
     subscribers = 0,
     bindings = 0,
+    tenants = 0,
     retained = 0,
     streams,
   }: Fault,
@@ -52,6 +55,7 @@ export async function measureFailover(
   const [first, other, last] = (await cluster.leaderFirst()) as [Broker, Broker, Broker]
   const [leader, third] = otherLeader ? [last, first] : [first, last]
   await declareTopology(leader, bindings)
+  await declareTenants(leader, tenants)
   const clients = await subscribe([other, third], subscribers)
   const [device] = await subscribe([other], Math.min(1, retained))
   await retain(device, retained)
@@ -151,6 +155,21 @@ async function declareTopology(node: Broker, count: number): Promise<void> {
     const definitions = { vhosts: [{ name: vhost }], queues, bindings }
     await callOrThrow(node, '/definitions', 'POST', JSON.stringify(definitions))
   }
+}
+
+async function declareTenants(node: Broker, count: number): Promise<void> {
+  if (count === 0) return
+  const names = Array.from({ length: count }, (_, i) => `tenant-${i}`)
+  const all = { configure: '.*', write: '.*', read: '.*' }
+  const policy = { name: 'limit', pattern: '.*', definition: { 'max-length': 1000 } }
+  const definitions = {
+    vhosts: names.map((name) => ({ name })),
+    users: names.map((name) => ({ name, password_hash: '', tags: [] })),
+    permissions: names.map((name) => ({ user: name, vhost: name, ...all })),
+    policies: names.map((vhost) => ({ vhost, ...policy })),
+    queues: names.map((vhost) => ({ vhost, name: 'orders', durable: true, arguments: {} })),
+  }
+  await callOrThrow(node, '/definitions', 'POST', JSON.stringify(definitions))
 }
 
 /** Half of them subscribe with QoS 0, and half with QoS 1. */

@@ -181,6 +181,10 @@ const rows: Readonly<Record<string, (cluster: Cluster) => Promise<number>>> = {
       : Number.NaN,
   'drained with 100,000 bindings, ms': async (cluster) =>
     cluster.setDrained ? measureFailover(cluster, { bindings: 100_000 }) : Number.NaN,
+  'process killed with 10,000 vhosts and users, ms': async (cluster) =>
+    cluster.nodes[0]?.target.managementPort
+      ? measureFailover(cluster, { signal: 'SIGKILL', tenants: 10_000 })
+      : Number.NaN,
   // The nodes of RabbitMQ run without its plugin for MQTT here.
   'process killed beside 5000 MQTT subscribers, ms': async (cluster) =>
     cluster.nodes[0]?.target.mqttPort

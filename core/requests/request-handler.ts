@@ -12,7 +12,7 @@ import { NodeColumn } from '../../shared/statistics/columns.ts'
 import { noBindingTables } from '../../shared/topology/no-binding-tables.ts'
 import type { QueueRecord } from '../../shared/topology/records.ts'
 import { Topology } from '../../shared/topology/topology.ts'
-import { catchUp, describeTopology, queueDigests } from '../../shared/topology/topology-catch-up.ts'
+import { catchUp, describeTopology, summarize } from '../../shared/topology/topology-catch-up.ts'
 import type { TopologyChange } from '../../shared/topology/topology-change.ts'
 import type { Publisher } from '../dispatch/publisher.ts'
 import { runCommand, runHere } from '../operator/commands.ts'
@@ -329,9 +329,9 @@ export class RequestHandler {
       case 'awaitTakeover':
         return this.takeover.whenOver(() => answer({}))
       case 'digestTopology':
-        return answer({ peer: 'describeTopology', queueDigests: queueDigests(topology) })
+        return answer({ peer: 'describeTopology', ...summarize(topology) })
       case 'describeTopology': {
-        const description = describeTopology(topology, op.queueDigests)
+        const description = describeTopology(topology, op)
         const seals = this.declarations?.sealsOn(peer.shard) ?? []
         return answer({ peer: 'catchUp', ...description, lastId: topology.lastId, seals })
       }

@@ -18,7 +18,7 @@ import type { Config } from '../../shared/config/schema.ts'
 import { collectForMemoryAlarm } from '../../shared/garbage.ts'
 import { nodeNameOn } from '../../shared/node-name.ts'
 import { groupOfShard, registryShard, shardsOfGroup } from '../../shared/placement.ts'
-import { QueueDigests } from '../../shared/topology/queue-digests.ts'
+import { TopologyDigests } from '../../shared/topology/topology-digests.ts'
 import type { Declarations } from '../registry/declarations.ts'
 import type { LoadedMetadata } from '../registry/metadata-port.ts'
 import { MetadataPort } from '../registry/metadata-port.ts'
@@ -182,7 +182,7 @@ export class ShardRunner {
         : 'none',
       // The shard with the registry is ready only when all shards have read their messages (see onMetadata).
       onRecovered: this.metadata === undefined ? () => this.report({ report: 'ready' }) : undefined,
-      queueDigests: groups > 1 ? new QueueDigests(this.config['cluster.secret']) : undefined,
+      digests: groups > 1 ? new TopologyDigests(this.config['cluster.secret']) : undefined,
       rates: start.rates,
       nodeWords: start.nodeWords,
       alarmCopiesMax: start.alarmCopiesMax,

@@ -15,7 +15,7 @@ import type { Config } from '../../shared/config/schema.ts'
 import type { WriteLog } from '../../shared/log.ts'
 import { registryShard } from '../../shared/placement.ts'
 import { ProtocolColumn } from '../../shared/statistics/columns.ts'
-import type { QueueDigests } from '../../shared/topology/queue-digests.ts'
+import type { TopologyDigests } from '../../shared/topology/topology-digests.ts'
 import { Arrivals } from '../dispatch/arrivals.ts'
 import { BackendQuestions } from '../dispatch/backend-questions.ts'
 import { DeadLetters } from '../dispatch/dead-letters.ts'
@@ -88,7 +88,7 @@ export interface ShardOptions {
   readonly nodeWords?: SharedArrayBuffer | undefined
   readonly alarmCopiesMax?: number | undefined
   readonly replicatesTransient?: Config['cluster.replicate_transient']
-  readonly queueDigests?: QueueDigests | undefined
+  readonly digests?: TopologyDigests | undefined
   /** If it is given, the shard reads no other shard than the registry's until its messages are back, and calls it then. */
   readonly onRecovered?: (() => void) | undefined
 }

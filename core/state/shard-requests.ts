@@ -10,7 +10,10 @@ import { pack, unpack } from '../../shared/bus/control.ts'
 import { SlotTable } from '../../shared/bus/slot-table.ts'
 import { Record } from '../../shared/bus/wire.ts'
 import { forAll } from '../../shared/countdown.ts'
-import type { TopologyDescription } from '../../shared/topology/topology-catch-up.ts'
+import type {
+  TopologyDescription,
+  TopologySummary,
+} from '../../shared/topology/topology-catch-up.ts'
 import type { TopologyChange } from '../../shared/topology/topology-change.ts'
 import type { QueueSeal, QueueStats } from '../topology/decision.ts'
 import type { PeerLink } from './peer-link.ts'
@@ -47,7 +50,7 @@ export type PeerOp =
   /** To a shard whose link to the registry on another node is new. Reply: the op `describeTopology`. */
   | { readonly peer: 'digestTopology' }
   /** To the registry, when its link to a shard on another node is new. Reply: the op `catchUp` for that shard. */
-  | { readonly peer: 'describeTopology'; readonly queueDigests?: readonly string[] }
+  | (TopologySummary & { readonly peer: 'describeTopology' })
   /** The shard has to make its topology equal to this one, and to recover if it has not. Reply: `{}`. */
   | (TopologyDescription & {
       readonly peer: 'catchUp'

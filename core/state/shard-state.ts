@@ -16,10 +16,10 @@ import type { Config } from '../../shared/config/schema.ts'
 import type { Refusal } from '../../shared/errors.ts'
 import type { WriteLog } from '../../shared/log.ts'
 import type { ClientProtocol } from '../../shared/statistics/client-protocols.ts'
-import type { QueueDigests } from '../../shared/topology/queue-digests.ts'
 import type { Grant } from '../../shared/topology/rights.ts'
 import { rightsOf } from '../../shared/topology/rights.ts'
 import { Topology } from '../../shared/topology/topology.ts'
+import type { TopologyDigests } from '../../shared/topology/topology-digests.ts'
 import type { IdJournal } from '../dedup/id-journal.ts'
 import { UnreadIds } from '../dedup/id-journal.ts'
 import type { DelayedMessages } from '../delay/delayed-messages.ts'
@@ -62,7 +62,7 @@ export interface ShardStateOptions {
   readonly queueMemoryBudget: number
   /** The classic queues that treat every message as persistent. Without it, there are none. */
   readonly replicatesTransient?: Config['cluster.replicate_transient']
-  readonly queueDigests?: QueueDigests | undefined
+  readonly digests?: TopologyDigests | undefined
   /** The setting `stream.max_tracked_names`. Without it, there is no limit. */
   readonly trackedNamesMax?: number
   /** As the HTTP API tells it. */
@@ -174,7 +174,7 @@ export class ShardState implements ShardMemory {
     this.timers = new TimerWheel()
     this.copier = new EntryCopier(this.arena, this.slabs)
     this.delayed = new Map()
-    this.topology = new Topology(bindingTables, options.queueDigests)
+    this.topology = new Topology(bindingTables, options.digests)
     this.router = new Router(options.random)
     this.random = options.random
     this.report = options.report ?? (() => {})

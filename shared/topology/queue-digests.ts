@@ -12,9 +12,9 @@ export class QueueDigests {
   /** The exclusive or of the hashes of all bindings, so that their order does not matter. */
   readonly #ofBindings: WeakMap<RouteTarget, bigint> = new WeakMap()
 
-  /** All nodes need the same secret. A client that knew it could choose bindings whose hashes cancel each other. */
-  constructor(secret: string) {
-    this.#key = hash('sha256', `queue digests ${secret}`, 'base64')
+  /** A client that knew the key could choose bindings whose hashes cancel each other. */
+  constructor(key: string) {
+    this.#key = key
   }
 
   /** Takes a binding that was added or removed. */

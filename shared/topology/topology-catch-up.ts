@@ -17,23 +17,34 @@ export interface TopologyDescription {
   readonly bindings?: readonly BindingBatch[]
   /** The ids of the queues that are left out, since both have them with the same bindings. */
   readonly sameQueues?: readonly number[]
+  /** The buckets of users and vhosts that are left out, since they are the same in both. */
+  readonly sameBuckets?: readonly number[]
 }
 
-export function queueDigests({ digests, queuesById }: Topology): string[] {
-  return digests?.of(queuesById) ?? []
+/** What a topology has, in short. Older versions send less, and the oldest ones read only `changes` in the answer. */
+export interface TopologySummary {
+  readonly queueDigests?: readonly string[] | undefined
+  readonly bucketDigests?: Uint8Array | undefined
 }
 
-/** `digests` are the `queueDigests` of the other topology. An older version sends none, and reads only `changes`. */
+export function summarize({ digests, queuesById }: Topology): TopologySummary {
+  return {
+    queueDigests: digests?.queues.of(queuesById) ?? [],
+    bucketDigests: digests?.buckets.bytes.slice(),
+  }
+}
+
+/** Describes a topology for the one that has made this summary. */
 export function describeTopology(
   topology: Topology,
-  digests: readonly string[] | undefined,
+  { queueDigests, bucketDigests }: TopologySummary,
 ): TopologyDescription {
-  if (digests === undefined) return { changes: [...changesThatMake(topology)] }
-  const sameQueues = topology.digests?.matching(topology.queuesById, digests) ?? []
-  return {
-    ...batchBindings(changesThatMake(topology, { queues: new Set(sameQueues) })),
-    sameQueues,
-  }
+  if (queueDigests === undefined) return { changes: [...changesThatMake(topology)] }
+  const { digests, queuesById } = topology
+  const sameQueues = digests?.queues.matching(queuesById, queueDigests) ?? []
+  const sameBuckets = (bucketDigests && digests?.buckets.matching(bucketDigests)) ?? []
+  const omitted = { queues: new Set(sameQueues), buckets: new Set(sameBuckets) }
+  return { ...batchBindings(changesThatMake(topology, omitted)), sameQueues, sameBuckets }
 }
 
 /** `apply` has to change `topology` at once. */
@@ -43,7 +54,8 @@ export function catchUp(
   apply: (change: TopologyChange) => void,
 ): void {
   const sameQueues = new Set(wanted.sameQueues)
-  const own = () => byKey(changesThatMake(topology, { allBindings: true, queues: sameQueues }))
+  const omitted = { allBindings: true, queues: sameQueues, buckets: new Set(wanted.sameBuckets) }
+  const own = () => byKey(changesThatMake(topology, omitted))
   const wantedByKey = byKey(wanted.changes.filter(({ change }) => change !== 'bound'))
   // In reverse, queues go before their vhosts.
   for (const [key, change] of [...own()].reverse()) {

@@ -2,6 +2,7 @@
 // topology can change before the list is read to its end (see TopologyMirror), so each change is made from
 // what is declared at that moment.
 
+import { bucketOfUser, bucketOfVhost } from './bucket-digests.ts'
 import { passwordFieldsOf } from './passwords.ts'
 import type { PolicySet } from './policies.ts'
 import type {
@@ -18,6 +19,8 @@ export interface Omitted {
   readonly allBindings?: boolean
   /** The declarations of the queues with these ids, and the bindings that lead to them. */
   readonly queues?: ReadonlySet<number>
+  /** What the digests of these buckets stand for (see bucket-digests.ts). */
+  readonly buckets?: ReadonlySet<number>
 }
 
 /** Everything that is declared now, including what is not durable. `lastId` is not part of it. */
@@ -28,10 +31,12 @@ export function* changesThatMake(
   for (const [name, value] of topology.globalParameters) {
     yield { change: 'parameterSet', vhost: undefined, component: '', name, value }
   }
-  for (const vhost of topology.vhosts.values()) yield* vhostChanges(vhost)
-  for (const user of topology.users.values()) yield* userChanges(user)
+  const isOmitted = (vhost: VhostRecord) => omitted.buckets?.has(bucketOfVhost(vhost))
+  for (const vhost of topology.vhosts.values()) if (!isOmitted(vhost)) yield* vhostChanges(vhost)
+  for (const user of topology.users.values())
+    if (!omitted.buckets?.has(bucketOfUser(user))) yield* userChanges(user)
   for (const vhost of topology.vhosts.values()) {
-    for (const exchange of vhost.exchanges.values()) {
+    for (const exchange of isOmitted(vhost) ? [] : vhost.exchanges.values()) {
       // The default exchange is made together with its vhost.
       if (exchange.name !== '') yield exchangeDeclared(exchange)
     }
@@ -41,7 +46,8 @@ export function* changesThatMake(
         yield { change: 'queuePaused', vhost: vhost.id, name: queue.name, paused: true }
     }
     if (omitted.allBindings) continue
-    for (const exchange of vhost.exchanges.values()) yield* bindingChanges(exchange, omitted)
+    for (const exchange of vhost.exchanges.values())
+      if (exchange.outbound.size > 0) yield* bindingChanges(exchange, omitted)
   }
 }
 

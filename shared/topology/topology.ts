@@ -16,7 +16,6 @@ import {
   countForPolicies,
   namesIn,
 } from './policy-assignment.ts'
-import type { QueueDigests } from './queue-digests.ts'
 import type {
   BindingRecord,
   BindingTable,
@@ -34,6 +33,7 @@ import type {
   PolicyChange,
   TopologyChange,
 } from './topology-change.ts'
+import type { TopologyDigests } from './topology-digests.ts'
 
 /** What a shard has to do after a change was applied to its topology. */
 export type TopologyEffect =
@@ -95,11 +95,11 @@ export class Topology {
    */
   hadLinks = false
   /** Only the shards of a cluster with several leaders have them. */
-  readonly digests: QueueDigests | undefined
+  readonly digests: TopologyDigests | undefined
   readonly #tables: BindingTables
   readonly #arguments = new ArgumentCache()
 
-  constructor(tables: BindingTables, digests?: QueueDigests) {
+  constructor(tables: BindingTables, digests?: TopologyDigests) {
     this.digests = digests
     this.#tables = tables
   }
@@ -113,6 +113,7 @@ export class Topology {
     this.queuesByOwner.clear()
     this.users.clear()
     this.globalParameters.clear()
+    this.digests?.buckets.bytes.fill(0)
     for (const change of changes) this.apply(change)
     this.lastId = Math.max(lastId, this.lastId)
   }
@@ -127,7 +128,15 @@ export class Topology {
   /** Applies a change, and returns what the shard has to do about it. */
   apply(change: TopologyChange): readonly TopologyEffect[] {
     this.version++
-    if (!isOfQueue(change)) this.exchangesVersion++
+    if (isOfQueue(change)) return this.#apply(change)
+    this.exchangesVersion++
+    this.digests?.buckets.toggle(this, change)
+    const effects = this.#apply(change)
+    this.digests?.buckets.toggle(this, change)
+    return effects
+  }
+
+  #apply(change: TopologyChange): readonly TopologyEffect[] {
     switch (change.change) {
       case 'vhostAdded':
         return this.#addVhost(change)
@@ -398,7 +407,7 @@ export class Topology {
     }
     source.outbound.set(binding.identity, binding)
     destination.inbound.add(binding)
-    this.digests?.toggle(binding)
+    this.digests?.queues.toggle(binding)
     if (isForPacketIds(binding)) {
       source.packetIdTable ??= this.#tables.forExchange('direct', EMPTY_TABLE)
       source.packetIdTable.add(binding)
@@ -417,7 +426,7 @@ export class Topology {
 
   #removeInbound(binding: BindingRecord): void {
     binding.destination.inbound.delete(binding)
-    this.digests?.toggle(binding)
+    this.digests?.queues.toggle(binding)
   }
 
   #setUser(change: Change<'userSet'>): readonly TopologyEffect[] {

@@ -2,15 +2,11 @@
 
 import { expect, test } from 'vitest'
 import { bindingTables } from '../../../core/routing/binding-tables.ts'
-import { QueueDigests } from '../../../shared/topology/queue-digests.ts'
 import { Topology } from '../../../shared/topology/topology.ts'
-import {
-  catchUp,
-  describeTopology,
-  queueDigests,
-} from '../../../shared/topology/topology-catch-up.ts'
+import { catchUp, describeTopology, summarize } from '../../../shared/topology/topology-catch-up.ts'
 import type { TopologyChange } from '../../../shared/topology/topology-change.ts'
 import { changesThatMake } from '../../../shared/topology/topology-copy.ts'
+import { TopologyDigests } from '../../../shared/topology/topology-digests.ts'
 
 const x = { autoDelete: false, internal: false, arguments: [] }
 const q = { autoDelete: false, owner: undefined, arguments: [], shard: 1 }
@@ -96,7 +92,7 @@ test('is the same again, with everything that can be declared', () => {
 })
 
 function topologyOf(changes: readonly TopologyChange[], secret = 'secret'): Topology {
-  const topology = new Topology(bindingTables, new QueueDigests(secret))
+  const topology = new Topology(bindingTables, new TopologyDigests(secret))
   for (const change of changes) topology.apply(change)
   return topology
 }
@@ -104,14 +100,10 @@ function topologyOf(changes: readonly TopologyChange[], secret = 'secret'): Topo
 /** Returns the kinds of the changes that it has taken. */
 function caughtUp(behind: Topology, ahead: Topology, sendsDigests = true): string[] {
   const applied: string[] = []
-  catchUp(
-    behind,
-    describeTopology(ahead, sendsDigests ? queueDigests(behind) : undefined),
-    (change) => {
-      applied.push(change.change)
-      behind.apply(change)
-    },
-  )
+  catchUp(behind, describeTopology(ahead, sendsDigests ? summarize(behind) : {}), (change) => {
+    applied.push(change.change)
+    behind.apply(change)
+  })
   expect(lines(changesThatMake(behind))).toEqual(lines(changesThatMake(ahead)))
   return applied
 }
@@ -164,10 +156,7 @@ const toQ1 = { ...bound, destinationKind: 'queue', destination: 'q1' } as const
 test('leaves out the queues that both have, in whatever order they were bound', () => {
   const more = ['a', 'b'].map((routingKey) => ({ ...toQ1, routingKey }))
   const behind = topologyOf([...made, ...more])
-  const description = describeTopology(
-    topologyOf([...made, ...more.reverse()]),
-    queueDigests(behind),
-  )
+  const description = describeTopology(topologyOf([...made, ...more.reverse()]), summarize(behind))
   expect(description.sameQueues).toEqual([4, 5])
   expect(description.changes.map(({ change }) => change)).not.toContain('queueDeclared')
   expect(JSON.stringify(description.bindings)).not.toContain('q1')
@@ -216,11 +205,13 @@ test.each<TopologyChange>([
   { change: 'exchangeDeleted', vhost: 1, name: 'x' },
 ])('after $change, a queue has the digest of one that never had the binding', (change) => {
   const unbound = topologyOf(made.filter((each) => each.change !== 'bound'))
-  expect(queueDigests(topologyOf([...made, change]))).toEqual(queueDigests(unbound))
+  expect(summarize(topologyOf([...made, change])).queueDigests).toEqual(
+    summarize(unbound).queueDigests,
+  )
 })
 
 test('digests that were made with another secret only cost time', () => {
   const [behind, ahead] = [topologyOf(made, 'other'), topologyOf(made)]
-  expect(describeTopology(ahead, queueDigests(behind)).sameQueues).toEqual([5])
+  expect(describeTopology(ahead, summarize(behind)).sameQueues).toEqual([5])
   expect(caughtUp(behind, ahead)).toEqual([])
 })

@@ -19,7 +19,7 @@ import { createLink, createNodeWords } from '../../../shared/bus/link.ts'
 import type { ShardStart } from '../../../shared/bus/mail.ts'
 import { isRingEmpty } from '../../../shared/bus/ring.ts'
 import { groupOfShard, registryGroup, registryShard } from '../../../shared/placement.ts'
-import { QueueDigests } from '../../../shared/topology/queue-digests.ts'
+import { TopologyDigests } from '../../../shared/topology/topology-digests.ts'
 import { SteppedStorage } from '../../support/stepped-storage.ts'
 import { SimMetadata } from './metadata.ts'
 import { SimPeer } from './peer.ts'
@@ -218,7 +218,7 @@ export class SimLeader extends Process {
       },
       random: () => random.next(),
       replicatesTransient: config['cluster.replicate_transient'],
-      queueDigests: new QueueDigests('secret'),
+      digests: new TopologyDigests('secret'),
       onRecovered: index === registryShard ? undefined : () => this.readyShards++,
       report: (...[, text]) => {
         if (text.startsWith('the takeover goes on without'))
