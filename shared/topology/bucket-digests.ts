@@ -42,7 +42,8 @@ export class BucketDigests {
     else if (change.change === 'userLimitsSet') this.#toggleUser(declared, change.user, false)
     else if ('user' in change) {
       const user = declared.users.get(change.user)
-      if (user !== undefined) this.#toggleAccess(user, change.vhost, declared)
+      const exchange = 'exchange' in change ? change.exchange : undefined
+      if (user !== undefined) this.#toggleAccess(user, change.vhost, declared, exchange)
     } else {
       const id = 'vhost' in change ? change.vhost : change.id
       const vhost = id === undefined ? undefined : declared.vhostsById.get(id)
@@ -69,14 +70,20 @@ export class BucketDigests {
       this.#toggleAccess(user, vhost, declared)
   }
 
-  /** The entry has the id of the vhost, since permissions are deleted when another vhost takes its name. */
-  #toggleAccess(user: UserRecord, vhost: string, { vhosts }: Declared): void {
+  /**
+   * The entries have the id of the vhost, since permissions are deleted when another vhost takes its name. With
+   * `exchange`, the topic permissions for other exchanges are left alone.
+   */
+  #toggleAccess(user: UserRecord, vhost: string, { vhosts }: Declared, exchange?: string): void {
     const toggle = (...entry: readonly unknown[]): void =>
       this.#toggleEntry(bucketOfUser(user), [user.name, vhosts.get(vhost)?.id, ...entry])
     const permission = user.permissions.get(vhost)
     if (permission) toggle('permission', permission.configure, permission.write, permission.read)
-    for (const [exchange, { write, read }] of user.topicPermissions.get(vhost) ?? [])
-      toggle('topic', exchange, write, read)
+    const topics = user.topicPermissions.get(vhost)
+    for (const name of exchange === undefined ? (topics?.keys() ?? []) : [exchange]) {
+      const topic = topics?.get(name)
+      if (topic) toggle('topic', name, topic.write, topic.read)
+    }
   }
 
   #toggleInVhost(declared: Declared, vhost: VhostRecord, change: TopologyChange): void {
