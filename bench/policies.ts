@@ -7,6 +7,7 @@
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
+import { settings } from '../shared/config/schema.ts'
 import { noBindingTables } from '../shared/topology/no-binding-tables.ts'
 import type { PolicyDefinition } from '../shared/topology/policy-keys.ts'
 import { Topology } from '../shared/topology/topology.ts'
@@ -22,8 +23,7 @@ const { values } = parseArgs({
   },
 })
 
-/** The default of `policy_steps_per_name`. */
-const stepsPerName = 2000
+const stepsPerName = settings.policy_steps_per_name.default
 
 interface Case {
   readonly name: (index: number) => string
