@@ -13,6 +13,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { connectAsync } from 'mqtt'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { nodeDisk } from '../../core/store/files/disk.ts'
+import { journalFile } from '../../core/store/files/layout.ts'
+import { MetadataJournal } from '../../core/store/metadata/metadata-journal.ts'
+import { collectRows } from '../../core/store/metadata/metadata-rows.ts'
+import { RowBatch } from '../../core/store/metadata/row-batch.ts'
+import { noBindingTables } from '../../shared/topology/no-binding-tables.ts'
+import { Topology } from '../../shared/topology/topology.ts'
 import type { Broker } from '../support/broker.ts'
 import { runWarren, startWarren } from '../support/broker.ts'
 import { Clients } from '../support/clients.ts'
@@ -83,6 +90,26 @@ test('names each damaged row and what lacks it, and exits with 1', async () => {
   writeFileSync(file, sound)
   expect(output).toMatch(/PROBLEM: .*data\.mdb: the row 07\w+ is damaged/)
   expect(output).toMatch(/50 queues/)
+  expect(code).toBe(1)
+})
+
+test('names stored permissions whose patterns this version cannot compile', async () => {
+  const file = journalFile(dataDir)
+  const sound = readFileSync(file)
+  const patterns = { user: 'guest', vhost: '/', write: '.*', read: '(a)\\1' }
+  const batch = new RowBatch()
+  for (const change of [
+    { change: 'permissionsSet', ...patterns, configure: '' },
+    { change: 'topicPermissionsSet', ...patterns, exchange: 'amq.topic' },
+  ] as const)
+    collectRows(new Topology(noBindingTables), change, batch)
+  const journal = new MetadataJournal(nodeDisk, file)
+  journal.append(batch.take())
+  journal.close()
+  const { code, output } = await check()
+  writeFileSync(file, sound)
+  const problem = /PROBLEM: .* user 'guest' in vhost '\/' grants nothing: invalid read pattern/g
+  expect(output.match(problem)).toHaveLength(2)
   expect(code).toBe(1)
 })
 

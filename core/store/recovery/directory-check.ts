@@ -3,6 +3,11 @@
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import {
+  checkPermissionPatterns,
+  checkTopicPatterns,
+} from '../../../shared/topology/permissions.ts'
+import type { TopologyChange } from '../../../shared/topology/topology-change.ts'
 import { lockDirectory } from '../files/directory-lock.ts'
 import { journalFile, keyValueFolder, metadataFolder } from '../files/layout.ts'
 import { DataDirectoryError, hasCleanStop, readFacts } from '../files/node-directory.ts'
@@ -177,6 +182,19 @@ function checkMetadata(path: string, findings: Findings): ReadonlyMap<number, St
       `${count('exchangeDeclared')} exchanges, ${queues.size} queues, ${count('bound')} bindings`,
   )
   for (const text of [...damaged, ...dangling]) findings.problem(`${file}: ${text}`)
+  for (const text of changes.flatMap(invalidPermissions)) findings.problem(`${file}: ${text}`)
   if (!provisioned) findings.note('metadata: the first start has not ended')
   return new Map([...queues, ...inner])
+}
+
+/** An earlier version may have accepted a pattern that this one cannot compile. A start does not look for those. */
+function invalidPermissions(row: TopologyChange): string[] {
+  if (row.change !== 'permissionsSet' && row.change !== 'topicPermissionsSet') return []
+  const { user, vhost } = row
+  const problem =
+    row.change === 'permissionsSet'
+      ? checkPermissionPatterns(row)
+      : checkTopicPatterns(user, vhost, row)
+  if (problem === undefined) return []
+  return [`a permission of user '${user}' in vhost '${vhost}' grants nothing: ${problem}`]
 }
