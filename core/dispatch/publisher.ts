@@ -22,6 +22,7 @@ import {
   hasTopicPermissions,
   nodeUser,
   permissionFor,
+  topicsDependOnClient,
 } from '../../shared/topology/permissions.ts'
 import type { ExchangeRecord, QueueRecord, VhostRecord } from '../../shared/topology/records.ts'
 import type { Permission } from '../../shared/topology/rights.ts'
@@ -617,7 +618,7 @@ export class Publisher {
   ): Refusal | undefined {
     const { users } = this.context.topology
     const { connection } = channel
-    const { vhost, clientId } = connection
+    const { vhost } = connection
     this.dependsOnClient = false
     const who = this.isPermitted ? { user: nodeUser, rights: undefined } : connection
     if (
@@ -632,7 +633,7 @@ export class Publisher {
     if (exchange.internal) return internalExchange(name, vhost.name)
     if (this.route.isTooCostly) return routeTooCostly(name, vhost.name)
     if (exchange.type === 'topic' && hasTopicPermissions(users, who, vhost.name, name, 'write')) {
-      this.dependsOnClient = clientId !== undefined
+      this.dependsOnClient = topicsDependOnClient(users, who, vhost.name, name)
       for (const key of keys) {
         const denied = checkTopicAccess(users, who, vhost.name, name, key, 'write')
         if (denied !== undefined) return denied

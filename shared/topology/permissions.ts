@@ -156,6 +156,18 @@ export function hasTopicPermissions(
   return users.get(user)?.topicPermissions.get(vhost)?.has(exchange) === true
 }
 
+/** Whether the topics that a client may publish to can differ from those of another client of the same internal user. */
+export function topicsDependOnClient(
+  users: UserDirectory,
+  { clientId, rights, user }: Principal,
+  vhost: string,
+  exchange: string,
+): boolean {
+  if (clientId === undefined || rights !== undefined) return false
+  const permission = users.get(user)?.topicPermissions.get(vhost)?.get(exchange)
+  return permission?.write.includes(clientVariable) === true
+}
+
 /** Checks whether a user may connect to a vhost. The error is a 530. */
 export function checkVhostAccess(
   users: UserDirectory,
