@@ -63,8 +63,7 @@ export class BackendQuestions {
 
   /** The backend is asked again about everything that the connection does from now on. */
   forget(connection: ShardConnection): void {
-    const { rights, vhost } = connection
-    const vhosts = rights?.entersVhost(vhost.name) === true ? [vhost.name] : []
-    this.state.setGrant(connection, { kind: 'backend', vhosts })
+    const answers = connection.rights?.answers
+    if (answers !== undefined) this.state.setGrant(connection, answers.grant)
   }
 }

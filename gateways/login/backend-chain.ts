@@ -9,6 +9,7 @@ import {
   readBackendChain,
   usesBackend,
 } from '../../shared/config/auth-backends.ts'
+import { parseLdapQuery } from '../../shared/config/ldap-query.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { GatewayHost } from '../host/protocol.ts'
 import { UncheckedGuess } from './answer-cache.ts'
@@ -27,6 +28,7 @@ export class BackendChain {
   private readonly pairs: readonly BackendPair[]
   /** Tokens are not throttled, so they must not cost slow hashes or binds. A web service may check tokens of its own. */
   private readonly tokenPairs: readonly BackendPair[]
+  private readonly allowingEveryTopic: ReadonlySet<BackendPair>
   private readonly backends: Partial<Record<BackendName, Backend>> = {}
   /** By the backend whose answers each keeps. */
   private readonly caches: Partial<Record<BackendName, Backend>> = {}
@@ -40,6 +42,9 @@ export class BackendChain {
     this.tokenPairs = usesBackend(this.config, 'oauth2')
       ? this.pairs.filter(takesTokens)
       : this.pairs
+    this.allowingEveryTopic = new Set(
+      this.pairs.filter((pair) => allowsEveryTopic(this.config, pair)),
+    )
     this.threads = new LoginThreads(this.config, host.log)
     host.stopped.addEventListener('abort', () => this.threads.close())
   }
@@ -118,7 +123,11 @@ export class BackendChain {
         if (permissions === 'internal') return undefined
         if (permissions !== 'backend') return { kind: 'scopes', scopes: permissions }
         const allowed = await inBatches(vhosts, (vhost) => ask({ vhost }))
-        return { kind: 'backend', vhosts: vhosts.filter((_, i) => allowed[i]) }
+        return {
+          kind: 'backend',
+          vhosts: vhosts.filter((_, i) => allowed[i]),
+          allowsEveryTopic: this.allowingEveryTopic.has(pair),
+        }
       },
     }
     return { user, incarnation, tags, external }
@@ -157,6 +166,15 @@ export class BackendChain {
       reason,
     })
   }
+}
+
+/** Whether the settings of the backend that authorizes leave it nothing to decide about routing keys. */
+function allowsEveryTopic(config: Config, { authz }: BackendPair): boolean {
+  const name = backendBehind(config, authz, 'authz')
+  if (name === 'http') return config['auth_http.topic_path'] === ''
+  if (name !== 'ldap') return false
+  const query = parseLdapQuery(config['auth_ldap.queries.topic_access'])
+  return query.kind === 'constant' && query.value
 }
 
 /** One frame can name thousands of topics. They must not take all connections to the backend. */

@@ -29,10 +29,15 @@ export interface Scope {
 }
 
 /** Rights as plain data, in which form gateways send them to the shards. */
-export type Grant =
-  | { readonly kind: 'scopes'; readonly scopes: readonly Scope[] }
-  /** A backend has allowed these vhosts, and has to be asked about each permission. */
-  | { readonly kind: 'backend'; readonly vhosts: readonly string[] }
+export type Grant = { readonly kind: 'scopes'; readonly scopes: readonly Scope[] } | BackendGrant
+
+/** A backend has allowed these vhosts, and has to be asked about each permission. */
+interface BackendGrant {
+  readonly kind: 'backend'
+  readonly vhosts: readonly string[]
+  /** By its settings the backend allows every routing key, so it is not asked about topics. */
+  readonly allowsEveryTopic?: boolean
+}
 
 export interface Rights {
   entersVhost(vhost: string): boolean
@@ -44,7 +49,7 @@ export interface Rights {
 }
 
 export function rightsOf(grant: Grant): Rights {
-  return grant.kind === 'scopes' ? rightsOfScopes(grant.scopes) : rightsOfBackend(grant.vhosts)
+  return grant.kind === 'scopes' ? rightsOfScopes(grant.scopes) : rightsOfBackend(grant)
 }
 
 /** A regular expression for the names that a grant may allow. A backend may allow any. */
@@ -58,14 +63,20 @@ export function namePatternOf(grant: Grant, vhost: string, access: Access): stri
 
 /** What a backend has answered about one user in one vhost. What it was not asked is refused. */
 export class BackendAnswers {
+  readonly grant: BackendGrant
   private readonly allowed: Set<string> = new Set()
   private readonly refused: Set<string> = new Set()
+
+  constructor(grant: BackendGrant) {
+    this.grant = grant
+  }
 
   get size(): number {
     return this.allowed.size + this.refused.size
   }
 
   allows(permission: Permission): boolean {
+    if (permission.kind === 'topic' && this.grant.allowsEveryTopic === true) return true
     return this.allowed.has(keyOf(permission))
   }
 
@@ -89,13 +100,14 @@ function keyOf({ access, key = '', kind, name }: Permission): string {
   return mapKey(`${access} ${kind} ${name.length} ${name}${key}`)
 }
 
-function rightsOfBackend(vhosts: readonly string[]): Rights {
-  const answers = new BackendAnswers()
+function rightsOfBackend(grant: BackendGrant): Rights {
+  const { allowsEveryTopic = false, vhosts } = grant
+  const answers = new BackendAnswers(grant)
   return {
     answers,
     entersVhost: (vhost) => vhosts.includes(vhost),
     allows: (vhost, permission) => vhosts.includes(vhost) && answers.allows(permission),
-    allowsEveryTopic: () => false,
+    allowsEveryTopic: (vhost) => allowsEveryTopic && vhosts.includes(vhost),
   }
 }
 

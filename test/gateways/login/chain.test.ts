@@ -161,6 +161,29 @@ it('during an outage, a password counts as wrong while another one of its user i
   expect(await logIn('ann', 'secret')).toBe('unavailable')
 })
 
+it.each([
+  [true, 'http', 'ldap', 'auth_http.topic_path=http://a'],
+  [true, 'ldap', 'http', 'auth_ldap.queries.topic_access={constant, false}'],
+  [false, 'ldap', 'http', 'auth_http.topic_path=http://a'],
+  [false, 'http', 'ldap', 'auth_ldap.queries.topic_access={constant, false}'],
+  [false, 'http', 'ldap', 'auth_ldap.queries.topic_access={equals, "$routing_key", "a"}'],
+])(
+  'a grant allows every topic: %s, if %s authenticates and %s authorizes with %s',
+  async (allowsEveryTopic, authn, authz, setting) => {
+    const { logIn } = chainOf(
+      async () => ({ user: 'ann', tags: [], permissions: 'backend' }),
+      `auth_cache.cached_backend.authn=${authn}`,
+      `auth_cache.cached_backend.authz=${authz}`,
+      'auth_http.user_path=http://a',
+      'auth_http.vhost_path=http://a',
+      'auth_http.resource_path=http://a',
+      setting,
+    )
+    const { external } = (await logIn('ann', 'secret')) as Identity
+    expect(await external?.grantFor([])).toEqual({ kind: 'backend', vhosts: [], allowsEveryTopic })
+  },
+)
+
 it('the cache can have one backend that authenticates, and another that authorizes', async () => {
   const login = vi.fn(async (name: string) => ({ user: 'ann', tags: [name], permissions: [] }))
   const { logIn } = chainOf(
