@@ -14,7 +14,14 @@ import { tableKey } from './key-value-key.ts'
 import type { KeyValueRows } from './key-value-scan.ts'
 import { scanRows } from './key-value-scan.ts'
 import type { LmdbTable } from './lmdb-table.ts'
-import { closeTable, fileBytesOf, openTable, writeTable } from './lmdb-table.ts'
+import {
+  closeTable,
+  fileBytesOf,
+  inTransaction,
+  openTable,
+  putRows,
+  writeTable,
+} from './lmdb-table.ts'
 import type { Row } from './row-batch.ts'
 import { RowBatch } from './row-batch.ts'
 import { hasRoomForCopy, isSparse, removeTableCopy, TableCopy, usedBytesOf } from './table-copy.ts'
@@ -28,6 +35,9 @@ export class KeyValueStore {
   private db: LmdbTable | undefined
   /** In a cluster, the rows are kept here, and the table is completed from them when it is first used. */
   private readonly replicated: RowLog | undefined
+  /** The changes of the transaction that is open, if there is one. */
+  private uncommitted: Uint8Array[] | undefined
+  private unreplicated: Uint8Array[] = []
   private hasPreloadFailed = false
   private copy: TableCopy | undefined
   /** Why the last copy was given up, until `shrink` has reported that. */
@@ -58,11 +68,39 @@ export class KeyValueStore {
     return news.hasMore
   }
 
-  /** Writes batches (see RowBatch) in one transaction; returns when it is on disk. */
+  /** Writes batches (see RowBatch). Outside of `transact`, it returns when they are on disk and replicated. */
   write(batches: readonly Uint8Array[]): void {
-    writeTable(this.opened(), batches)
-    this.withCopy(() => this.copy?.write(batches))
-    this.replicated?.append(batches, this.allRows)
+    if (this.uncommitted === undefined) {
+      this.transact(() => this.write(batches))
+      this.replicate()
+    } else {
+      putRows(this.opened(), batches)
+      this.uncommitted.push(...batches)
+    }
+  }
+
+  /**
+   * Gives the changes of `work` one commit, and its reads see them. If this throws, none of them is stored. In a
+   * cluster they are safe only after `replicate`.
+   */
+  transact<T>(work: () => T): T {
+    const batches: Uint8Array[] = []
+    this.uncommitted = batches
+    try {
+      const result = inTransaction(this.opened(), work)
+      this.withCopy(() => this.copy?.write(batches))
+      if (this.replicated !== undefined) this.unreplicated = this.unreplicated.concat(batches)
+      return result
+    } finally {
+      this.uncommitted = undefined
+    }
+  }
+
+  /** Returns when a majority of the nodes has all changes. If this throws, the next call tries the same ones again. */
+  replicate(): void {
+    if (this.unreplicated.length === 0) return
+    this.replicated?.append(this.unreplicated, this.allRows)
+    this.unreplicated = []
   }
 
   /**
@@ -82,19 +120,12 @@ export class KeyValueStore {
     return this.copy !== undefined
   }
 
-  /** Answers the first of `ops`, or the writes at their beginning, which then share one commit. */
-  run(ops: Iterable<KeyValueOp>): Answer<KeyValueOp['op']>[] {
-    const writes: Op<'keyValueWrite'>[] = []
-    for (const op of ops) {
-      // A condition has to see the values that were written before it.
-      if ('ifHeads' in op && writes.length > 0 && writes.at(-1)?.ifHeads === undefined) break
-      if (op.op === 'keyValueWrite') writes.push(op)
-      else if (writes.length > 0) break
-      else if (op.op === 'keyValueGet') return [{ values: this.get(op) }]
-      else return [op.op === 'keyValueScan' ? this.scan(op) : { value: this.take(op) }]
-    }
-    this.writeOnce(writes)
-    return writes.map(() => ({}))
+  run(op: KeyValueOp): Answer<KeyValueOp['op']> {
+    if (op.op === 'keyValueGet') return { values: this.get(op) }
+    if (op.op === 'keyValueScan') return this.scan(op)
+    if (op.op === 'keyValueTake') return { value: this.take(op) }
+    this.writeOnce(op)
+    return {}
   }
 
   get({
@@ -113,7 +144,7 @@ export class KeyValueStore {
     })
   }
 
-  /** Returns a row and removes it. The removal is on disk when this returns. */
+  /** Returns a row and removes it. */
   take(op: Op<'keyValueTake'>): Buffer | null {
     const { table, key, receipt } = op
     const taken = this.findReceipt(receipt)
@@ -177,14 +208,13 @@ export class KeyValueStore {
     writeTable(this.table(), batches)
   }
 
-  private writeOnce(writes: readonly Op<'keyValueWrite'>[]): void {
-    const missing = writes.filter(({ receipt }) => this.findReceipt(receipt) === null)
+  private writeOnce(op: Op<'keyValueWrite'>): void {
+    if (this.findReceipt(op.receipt) !== null) return
     const batch = new RowBatch()
-    for (const op of missing)
-      collectWrite(
-        withoutChangedRows(op, (key) => this.find(op.table, key)),
-        batch,
-      )
+    collectWrite(
+      withoutChangedRows(op, (key) => this.find(op.table, key)),
+      batch,
+    )
     if (!batch.isEmpty()) this.write([batch.take()])
   }
 

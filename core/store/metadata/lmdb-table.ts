@@ -78,13 +78,20 @@ export function closeTable(table: LmdbTable): void {
 
 /** Writes batches (see RowBatch) in one transaction, and returns when it is on disk. */
 export function writeTable(table: LmdbTable, batches: Iterable<Uint8Array>): void {
-  const write = (): void => {
-    for (const batch of batches) {
-      eachRow(batch, (key, value) => {
-        if (value === undefined) table.removeSync(Buffer.from(key))
-        else table.putSync(Buffer.from(key), Buffer.from(value))
-      })
-    }
+  inTransaction(table, () => putRows(table, batches))
+}
+
+/** Returns when the changes of `work` are on disk. If it throws, none of them is stored. */
+export function inTransaction<T>(table: LmdbTable, work: () => T): T {
+  return TransactionGate.current().run(() => table.transactionSync(work))
+}
+
+/** This may be called only within `inTransaction`. */
+export function putRows(table: LmdbTable, batches: Iterable<Uint8Array>): void {
+  for (const batch of batches) {
+    eachRow(batch, (key, value) => {
+      if (value === undefined) table.removeSync(Buffer.from(key))
+      else table.putSync(Buffer.from(key), Buffer.from(value))
+    })
   }
-  TransactionGate.current().run(() => table.transactionSync(write))
 }

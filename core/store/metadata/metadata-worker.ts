@@ -4,8 +4,6 @@
 
 import { parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads'
 import { assert } from '../../../shared/assert.ts'
-import type { KeyValueOp } from '../../../shared/bus/control.ts'
-import { pack, unpack } from '../../../shared/bus/control.ts'
 import { Doorbell } from '../../../shared/bus/doorbell.ts'
 import { NodeWord } from '../../../shared/bus/link.ts'
 import type { CollectMail, PauseMail, ThreadReport } from '../../../shared/bus/mail.ts'
@@ -14,12 +12,11 @@ import { keyValueFolder, metadataFolder } from '../files/layout.ts'
 import type { Preloading, RowLog } from '../files/thread-storage.ts'
 import { openThreadStorage } from '../files/thread-storage.ts'
 import { WritePause } from '../files/write-pause.ts'
+import { KeyValueQueue } from './key-value-queue.ts'
 import { KeyValueStore } from './key-value-store.ts'
 import type { KeptMetadata } from './metadata.ts'
 import { hasRoom, Metadata, MetadataError, replicatedMetadata } from './metadata.ts'
 import type {
-  KeyValueRead,
-  KeyValueWrite,
   MetadataReport,
   MetadataRequest,
   MetadataStart,
@@ -56,9 +53,8 @@ const dataDir = cluster?.scratch ?? ownFolder
 const bell = new Doorbell(bellMemory)
 /** Batches of metadata that were handed over and are not on disk yet. */
 let waiting: MetadataWrite[] = []
-/** Requests to the key-value store, in order, so that a read sees the writes before it. */
-const keyedWaiting: (KeyValueWrite | KeyValueRead)[] = []
 const keyValues = new KeyValueStore(dataDir, cluster?.openRows('keyed'))
+const keyValueQueue = new KeyValueQueue(keyValues, tell, () => performance.now())
 const replicated = cluster && awaitLead(cluster.openRows('metadata'), cluster.openPreloading())
 let retry: NodeJS.Timeout | undefined
 let quiet: NodeJS.Timeout | undefined
@@ -179,7 +175,7 @@ function shrink(hasBegun = false): void {
 }
 
 function take(request: MetadataRequest): void {
-  if (!('position' in request)) keyedWaiting.push(request)
+  if (!('position' in request)) keyValueQueue.add(request)
   // A batch with an older count of refusals builds on decisions that were never stored, so it is
   // dropped.
   else if (request.refusals === refusals) waiting.push(request)
@@ -195,7 +191,7 @@ function work(opened: KeptMetadata): void {
     refusals++
     tell({ report: 'refused' })
   }
-  const keyedWorks = attempt(keyValueFolder(dataDir), workKeyed)
+  const keyedWorks = attempt(keyValueFolder(dataDir), () => keyValueQueue.work())
   if (refused && tablesWork && keyedWorks) onSpace()
 }
 
@@ -233,40 +229,6 @@ function moveToTables(opened: KeptMetadata): void {
   } catch (error) {
     // The rows are safe in the journal. They are moved after the next declaration, or at the next start.
     if (!isRefusal(metadataFolder(dataDir), error)) fail(error)
-  }
-}
-
-function workKeyed(): void {
-  while (keyedWaiting.length > 0) {
-    const first = keyedWaiting[0]
-    if (first === undefined) return
-    if ('op' in first) {
-      readKeyed()
-      continue
-    }
-    const writes: KeyValueWrite[] = []
-    for (const next of keyedWaiting) {
-      if ('op' in next) break
-      writes.push(next)
-    }
-    keyValues.write(writes.map(({ rows }) => rows))
-    keyedWaiting.splice(0, writes.length)
-    const last = writes.at(-1)
-    if (last !== undefined) tell({ report: 'keyValueDurable', position: last.keyValuePosition })
-  }
-}
-
-function readKeyed(): void {
-  for (const reply of keyValues.run(waitingReads())) {
-    const { request } = keyedWaiting.shift() as KeyValueRead
-    tell({ report: 'keyValueAnswer', request, reply: new Uint8Array(pack(reply)) })
-  }
-}
-
-function* waitingReads(): Generator<KeyValueOp> {
-  for (const next of keyedWaiting) {
-    if (!('op' in next)) return
-    yield unpack(next.op)
   }
 }
 

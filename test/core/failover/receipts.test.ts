@@ -3,7 +3,7 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { KeyValueRequests } from '../../../core/requests/key-value-requests.ts'
 import { KeyValueStore } from '../../../core/store/metadata/key-value-store.ts'
 import { NoMetadata } from '../../../core/store/metadata/metadata-store.ts'
@@ -26,7 +26,7 @@ async function withStore() {
     await rm(folder, { recursive: true })
   })
   const metadata = new NoMetadata()
-  metadata.readKeyed = (op, answer) => store.run([unpack(op)]).map(answer)
+  metadata.readKeyed = (op, answer) => answer(store.run(unpack(op)))
   metadata.writeKeyed = (rows) => {
     store.write([rows])
     return 0
@@ -49,7 +49,7 @@ async function withStore() {
     const last = takeOver().map(({ said = {} }) => said)
     return [...restored, ...last].filter((op) => 'table' in op).map(run)
   }
-  return { run, ask, repeat, leader, store }
+  return { run, ask, repeat, leader }
 }
 
 test.each([
@@ -98,13 +98,4 @@ test('the receipts of answered requests are removed', async () => {
     leader({ request: 5, said: run(ask(op)) })
   const all = { prefix: Buffer.alloc(0), filter: null, after: null, bytesMax: 1000 }
   expect(run({ op: 'keyValueScan', table: 'receipts', ...all })).toHaveProperty('rows.length', 1)
-})
-
-test('repeated writes share a commit, which ends before the next read', async () => {
-  const { ask, run, store } = await withStore()
-  const commits = vi.spyOn(store, 'write')
-  const ops = [write(older), write(newer), take, write(older)].map(ask) as KeyValueOp[]
-  expect(store.run(ops)).toEqual([{}, {}])
-  expect(commits).toHaveBeenCalledOnce()
-  expect(run(take)).toEqual({ value: newer })
 })
