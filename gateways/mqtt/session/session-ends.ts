@@ -6,6 +6,7 @@
 
 import { Buffer } from 'node:buffer'
 import type { GatewayPort } from '../../../shared/bus/gateway-port.ts'
+import { forAll } from '../../../shared/countdown.ts'
 import type { Refusal } from '../../../shared/errors.ts'
 import type { Log } from '../../../shared/log.ts'
 import { nodeUser } from '../../../shared/topology/permissions.ts'
@@ -72,6 +73,8 @@ export class SessionEnds {
   /** When the store is read next, on the clock of the host. */
   private nextAt: number
   private findingDue: boolean
+  /** The number of the latest page of due rows. Only that one leads to a next. */
+  private lastPage = 0
   /** When to look for sessions that were connected during a crash. */
   private staleAt = 0
   /** The number of the latest such search. An earlier one gives way to it. */
@@ -89,8 +92,7 @@ export class SessionEnds {
   }
 
   onDeadline(now: number): void {
-    this.nextAt = now + findDueMs
-    if (!this.findingDue) this.findDue(now)
+    if (!this.findingDue) this.findDue()
     if (now < this.staleAt) return
     this.staleAt = Number.POSITIVE_INFINITY
     this.findStale(++this.staleSearch, null)
@@ -194,31 +196,42 @@ export class SessionEnds {
     )
   }
 
-  private findDue(now: number): void {
-    const { store } = this.context
+  /**
+   * Acts on a page of rows that are due. The next page follows when that is done, or else at the next deadline,
+   * since a will may wait for the end of an alarm.
+   */
+  private findDue(): void {
+    const { clock, store } = this.context
+    const [now, wall] = [clock.now(), clock.wall()]
+    const page = ++this.lastPage
+    this.nextAt = now + findDueMs
     this.findingDue = true
-    const wall = this.context.clock.wall()
     store.scan(table, noBytes, null, null, pageBytes, (rows, more) => {
       this.findingDue = false
-      for (const [key] of rows) {
-        const at = Number(Buffer.from(key).readBigUInt64BE())
-        if (at > wall) {
-          this.nextAt = Math.min(this.nextAt, now + at - wall)
-          return
-        }
-        // Several gateways may find the same row. Only one of them can take it.
-        store.take(table, key, (value) => {
-          const due = value === undefined ? undefined : readDue(key, value)
-          if (due !== undefined) this.act(due)
-        })
-      }
-      if (more !== null) this.nextAt = now
+      const keys = rows.map(([key]) => key)
+      const later = keys.find((key) => timeOf(key) > wall)
+      const hasMoreDue = later === undefined && more !== null
+      if (hasMoreDue) this.nextAt = now
+      else if (later !== undefined) this.nextAt = Math.min(this.nextAt, now + timeOf(later) - wall)
+      forAll(
+        keys.filter((key) => timeOf(key) <= wall),
+        (key, done) => this.takeDue(key, done),
+        () => {
+          if (hasMoreDue && page === this.lastPage) this.findDue()
+        },
+      )
     })
   }
 
-  private act(due: Due): void {
-    if (due.kind === 'end') this.actFor(asNode(due), (client) => this.endIfExpired(client))
-    else if (due.will !== undefined) this.publishWill(due, due.will, () => undefined)
+  /** Several gateways may find the same row. Only one of them can take it. */
+  private takeDue(key: Uint8Array, done: () => void): void {
+    this.context.store.take(table, key, (value) => {
+      const due = value === undefined ? undefined : readDue(key, value)
+      if (due?.kind === 'end')
+        this.actFor(asNode(due), (client) => this.endIfExpired(client, done), done)
+      else if (due?.will !== undefined) this.publishWill(due, due.will, done)
+      else done()
+    })
   }
 
   private publishWill(due: Due, will: Will, done: () => void): void {
@@ -243,7 +256,7 @@ export class SessionEnds {
   private actFor(
     name: AbsentName,
     act: (client: AbsentClient) => void,
-    refused: (error: Refusal) => void = () => undefined,
+    refused: (error: Refusal) => void,
   ): void {
     const { clock, log, port, settings } = this.context
     const client = new AbsentClient(busHostOf(port, clock), settings, name)
@@ -261,7 +274,7 @@ export class SessionEnds {
    * Ends the session of a client that is gone, if its time has come. If nobody has seen the
    * connection end (after a crash), the time until the end begins now.
    */
-  private endIfExpired(client: AbsentClient, done: () => void = () => undefined): void {
+  private endIfExpired(client: AbsentClient, done: () => void): void {
     const { bus, session } = client
     const { clock, store } = this.context
     const owner = { ...client.name, connection: bus.slot, session, vhostId: bus.vhostId }
@@ -363,6 +376,10 @@ function keyOf(owner: SessionOwner, at: number, kind: Due['kind']): Buffer {
   const time = Buffer.alloc(timeBytes)
   time.writeBigUInt64BE(BigInt(Math.floor(at)))
   return Buffer.concat([time, Buffer.from(`${owner.vhostId}\0${owner.session}\0${kind}`)])
+}
+
+function timeOf(key: Uint8Array): number {
+  return Number(Buffer.from(key).readBigUInt64BE())
 }
 
 function readDue(key: Uint8Array, value: Uint8Array): Due | undefined {

@@ -15,6 +15,7 @@ class Disk {
   readonly queues = new Set<unknown>()
   /** After so many requests, no more are carried out. */
   requestsLeft = Number.POSITIVE_INFINITY
+  dueRowsPerPage = Number.POSITIVE_INFINITY
   private readonly operations: Record<string, (request: Request) => object> = {
     keyValueGet: ({ keys, table }) => ({
       values: (keys as unknown[]).map((key) => this.rows.get(rowName(table, key)) ?? null),
@@ -38,7 +39,8 @@ class Disk {
         Buffer.from(name.slice(start.length), 'latin1'),
         this.rows.get(name),
       ])
-      return { rows, next: null }
+      const page = table === 'mqtt.due' ? rows.slice(0, this.dueRowsPerPage) : rows
+      return { rows: page, next: page.length < rows.length ? page.at(-1)?.[0] : null }
     },
     queueDeclare: ({ queue }) => {
       this.queues.add(queue)
@@ -197,4 +199,47 @@ test.each([
   rig.answers.set('openConnection', () => ({ vhostId }))
   passTime(rig, 5000)
   expect(rig.records.length > 0).toBe(isPublished)
+})
+
+/** A gateway that has already looked for stale sessions, and a disk with five whose clients have left. */
+function withAbsentClients(): { disk: Disk; rig: MqttRig } {
+  const disk = new Disk()
+  disk.dueRowsPerPage = 2
+  for (const clientId of 'abcde') {
+    const client = disk.startGateway()
+    const login = { clientId, username: 'guest', password: Buffer.from('guest') }
+    const properties = { sessionExpiryInterval: expiryMs / 1000 }
+    client.send({ cmd: 'connect', protocolVersion: 5, clean: false, properties, ...login })
+    client.send({ cmd: 'disconnect' })
+  }
+  const rig = disk.startGateway()
+  passTime(rig, 0)
+  expect(disk.content()).toHaveLength(10)
+  return { disk, rig }
+}
+
+test('one deadline ends all sessions that are due, page after page', () => {
+  const { disk, rig } = withAbsentClients()
+  passTime(rig, expiryMs)
+  expect(disk.content()).toEqual([])
+})
+
+test('a page whose work is stuck holds up the next one only until the next deadline', () => {
+  const { rig } = withAbsentClients()
+  rig.answers.set('openConnection', () => undefined)
+  const taken = [expiryMs, 500, 500].map((ms) => {
+    passTime(rig, ms)
+    return rig.askedOf('keyValueTake').length
+  })
+  expect(taken).toEqual([2, 4, 5])
+})
+
+test('a deadline that comes while the due rows are being read stays due', () => {
+  const { rig } = withAbsentClients()
+  rig.answers.set('keyValueScan', () => undefined)
+  passTime(rig, expiryMs)
+  rig.port.onGatewayLost?.()
+  passTime(rig, 1)
+  const background = mqtt.startBackground?.(rig.port, rig.host.log, {}, rig.host)
+  expect(background?.deadline()).toBeLessThanOrEqual(rig.now)
 })
