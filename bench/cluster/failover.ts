@@ -4,12 +4,12 @@ import type { Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect } from 'amqplib'
 import type { MqttClient } from 'mqtt'
-import mqtt from 'mqtt'
 import { signalProcess } from '../../core/feed/nats-server.ts'
 import { declareStreams, fill } from '../load/housekeeping.ts'
 import type { Broker } from '../peers/broker.ts'
 import type { Cluster } from './clusters.ts'
 import { callOrThrow } from './clusters.ts'
+import { connectFleet } from './fleet.ts'
 
 export type Fault = {
   /** Without one, the node is drained. */
@@ -174,18 +174,11 @@ async function declareTenants(node: Broker, count: number): Promise<void> {
 
 /** Half of them subscribe with QoS 0, and half with QoS 1. */
 async function subscribe(nodes: readonly Broker[], count: number): Promise<MqttClient[]> {
-  const clients: MqttClient[] = []
-  const add = async (index: number): Promise<MqttClient> => {
-    const { host, mqttPort, user, password } = (nodes[index % nodes.length] as Broker).target
-    const options = { username: user, password, reconnectPeriod: 0 }
-    const client = await mqtt.connectAsync(`mqtt://${host}:${mqttPort}`, options)
-    await client.on('error', () => {}).subscribeAsync('all', { qos: index % 4 < 2 ? 1 : 0 })
-    return client
-  }
-  while (clients.length < count) {
-    const some = Array.from({ length: Math.min(100, count - clients.length) }, (_, i) => add(i))
-    clients.push(...(await Promise.all(some)))
-  }
+  const clients = await connectFleet(nodes, count, () => ({ protocolVersion: 4 }))
+  for (const client of clients) client.on('error', () => {})
+  await Promise.all(
+    clients.map((client, i) => client.subscribeAsync('all', { qos: i % 4 < 2 ? 1 : 0 })),
+  )
   return clients
 }
 

@@ -19,6 +19,7 @@ import { median, medianRatio } from '../runner/statistics.ts'
 import type { Cluster } from './clusters.ts'
 import { startRabbitmqCluster, startWarrenCluster } from './clusters.ts'
 import { measureFailover } from './failover.ts'
+import { measureReturn, measureWills } from './fleet.ts'
 import { measureManyStreams } from './many-streams.ts'
 
 const usage = `Measures three nodes of Warren beside three of RabbitMQ, if it is found (see bench/peers/rabbitmq.ts).
@@ -194,6 +195,10 @@ const rows: Readonly<Record<string, (cluster: Cluster) => Promise<number>>> = {
     cluster.nodes[0]?.target.mqttPort
       ? measureFailover(cluster, { signal: 'SIGKILL', retained: 500_000 })
       : Number.NaN,
+  'a fleet of 3000 MQTT devices resumes its sessions, ms': async (cluster) =>
+    cluster.nodes[0]?.target.mqttPort ? measureReturn(cluster, 3000) : Number.NaN,
+  'a fleet of 3000 MQTT devices vanishes, delay of the last will, ms': async (cluster) =>
+    cluster.nodes[0]?.target.mqttPort ? measureWills(cluster, 3000) : Number.NaN,
 }
 
 // Each node has handlers that end it with this process.
