@@ -1,6 +1,7 @@
 // Deletes the queue of a shared subscription when its last member has left. Members that are
 // connected consume the queue, and those that are away are found in the store (session-rows.ts).
 
+import { mapKey } from '../../../shared/text-map.ts'
 import type { BusConnection } from '../../bus/bus-connection.ts'
 import type { Clock } from '../../host/protocol.ts'
 import { sharedQueue } from '../mapping/topic.ts'
@@ -10,11 +11,15 @@ import { inSequence } from './sequence.ts'
 import { indexMembers, SessionRows, scanMembers } from './session-rows.ts'
 import type { Subscription } from './subscription.ts'
 
+type OnAnswer = (hasMember: boolean) => void
+
 export class SharedQueues {
   private readonly store: KeyValueClient
   private readonly clock: Clock
   /** Who waits for the index of the members, by vhost id. The list is empty once it is complete. */
   private readonly indexing: Map<number, (() => void)[]> = new Map()
+  /** For each subscription whose members are being searched, who waits for the next search. */
+  private readonly nextAskers: Map<string, OnAnswer[]> = new Map()
 
   constructor(store: KeyValueClient, clock: Clock) {
     this.store = store
@@ -30,7 +35,7 @@ export class SharedQueues {
         if (bus.closed) return
         bus.guard(hasMember ? next : () => deleteQueue(bus, sharedQueue(shared), true, next))
       }
-      this.whenIndexed(vhostId, () => this.findMember(vhostId, name, null, decide))
+      this.whenIndexed(vhostId, () => this.askForMember(vhostId, name, decide))
     }
     inSequence(left, step, done)
   }
@@ -48,11 +53,31 @@ export class SharedQueues {
     })
   }
 
+  /**
+   * Sessions that end together share a search, or each would go through all the others. One that has begun may have
+   * found the asker itself, so it takes the next.
+   */
+  private askForMember(vhostId: number, name: string, done: OnAnswer): void {
+    const key = mapKey(`${vhostId} ${name}`)
+    const search = (askers: readonly OnAnswer[]): void => {
+      const next: OnAnswer[] = []
+      this.nextAskers.set(key, next)
+      this.findMember(vhostId, name, null, (hasMember) => {
+        if (next.length > 0) search(next)
+        else this.nextAskers.delete(key)
+        for (const each of askers) each(hasMember)
+      })
+    }
+    const waiting = this.nextAskers.get(key)
+    if (waiting === undefined) search([done])
+    else waiting.push(done)
+  }
+
   private findMember(
     vhostId: number,
     name: string,
     after: Uint8Array | null,
-    done: (hasMember: boolean) => void,
+    done: OnAnswer,
   ): void {
     const { clock, store } = this
     scanMembers(store, vhostId, name, after, (sessions, more) => {

@@ -202,7 +202,7 @@ test.each([
 })
 
 /** A gateway that has already looked for stale sessions, and a disk with five whose clients have left. */
-function withAbsentClients(): { disk: Disk; rig: MqttRig } {
+function withAbsentClients(filter?: string): { disk: Disk; rig: MqttRig } {
   const disk = new Disk()
   disk.dueRowsPerPage = 2
   for (const clientId of 'abcde') {
@@ -210,11 +210,12 @@ function withAbsentClients(): { disk: Disk; rig: MqttRig } {
     const login = { clientId, username: 'guest', password: Buffer.from('guest') }
     const properties = { sessionExpiryInterval: expiryMs / 1000 }
     client.send({ cmd: 'connect', protocolVersion: 5, clean: false, properties, ...login })
+    if (filter !== undefined) client.subscribe(filter, 1)
     client.send({ cmd: 'disconnect' })
   }
   const rig = disk.startGateway()
   passTime(rig, 0)
-  expect(disk.content()).toHaveLength(10)
+  expect(disk.content().filter((name) => `${name}`.startsWith('mqtt.due'))).toHaveLength(5)
   return { disk, rig }
 }
 
@@ -242,4 +243,12 @@ test('a deadline that comes while the due rows are being read stays due', () => 
   passTime(rig, 1)
   const background = mqtt.startBackground?.(rig.port, rig.host.log, {}, rig.host)
   expect(background?.deadline()).toBeLessThanOrEqual(rig.now)
+})
+
+test('members of a shared subscription that expire together do not each search the others', () => {
+  const { disk, rig } = withAbsentClients('$share/group/q')
+  disk.dueRowsPerPage = 5
+  passTime(rig, expiryMs)
+  expect(disk.content()).toEqual([])
+  expect(rig.askedOf('keyValueScan').filter(({ table }) => table === 'mqtt.member')).toHaveLength(2)
 })
