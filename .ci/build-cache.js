@@ -39,8 +39,8 @@ export function writeFile(path, content) {
 
 /** Writes a static site, as gateways/http/static-site.ts reads it. */
 export function writeArchive(path, files) {
-  // Higher qualities take ten times as long.
-  const params = { [constants.BROTLI_PARAM_QUALITY]: 9 }
+  // The highest quality takes more than twice as long, and saves only 2 %.
+  const params = { [constants.BROTLI_PARAM_QUALITY]: 10 }
   writeFile(join(dist, path), brotliCompressSync(JSON.stringify(files), { params }))
 }
 
