@@ -368,7 +368,7 @@ export type KeyValueOp =
       readonly op: 'keyValueGet'
       readonly table: string
       readonly keys: readonly Uint8Array[]
-      /** The store may answer 'tooLarge' in place of a larger value. */
+      /** The store may answer 'tooLarge' in place of a larger value. It is at least `largeValueBytes`. */
       readonly valueBytesMax?: number
     }
   /**
@@ -384,7 +384,7 @@ export type KeyValueOp =
       readonly after: Uint8Array | null
       /** Bytes of rows after which an answer ends. */
       readonly bytesMax: number
-      /** The store may answer `isTooLarge` in place of rows of which one has a larger value. */
+      /** An answer ends before a larger value, or is `isTooLarge` if that comes first. It is at least `largeValueBytes`. */
       readonly valueBytesMax?: number
     }
 
@@ -483,6 +483,9 @@ export type ShardEvent =
     }
   /** An operator closes the connection, or its vhost went. */
   | { readonly event: 'connectionClosed'; readonly connection: number; readonly error: Refusal }
+
+/** A value in the key-value store counts as large if it has more bytes than this. */
+export const largeValueBytes: number = 16 * 1024
 
 /** Stands for the subscription in `awaitsWrites` if the shard asks about all deliveries. No slot has this number. */
 export const wholeGateway = 0

@@ -9,6 +9,11 @@ import type { Answered, Done } from './answered.ts'
 import type { CommandName, CommandReplies } from './commands.ts'
 import type { WireStreamEnd } from './stream-op.ts'
 
+interface LargeVersion {
+  /** While the key-value store answers with the same number, no large value has been written. */
+  readonly largeVersion?: number
+}
+
 /**
  * The answer to each op that has one, when it is not refused. Ops that are missing here are notices:
  * they can be sent, but nobody answers them.
@@ -81,12 +86,16 @@ export interface Replies {
   /** Comes when it is on disk that the row is gone. Null: there was none, or somebody else has got it. */
   readonly keyValueTake: { readonly value: Uint8Array | null }
   /** For each key its value, or null. */
-  readonly keyValueGet: { readonly values: readonly (Uint8Array | null | 'tooLarge')[] }
+  readonly keyValueGet: LargeVersion & {
+    readonly values: readonly (Uint8Array | null | 'tooLarge')[]
+  }
   /** `next`: what to give as `after` to go on; null when that was all. */
-  readonly keyValueScan: {
+  readonly keyValueScan: LargeVersion & {
     readonly rows: readonly (readonly [key: Uint8Array, value: Uint8Array])[]
     readonly next: Uint8Array | null
     readonly isTooLarge?: true
+    /** The key of the row that is too large, without the prefix. A node of an older version does not tell it. */
+    readonly largeKey?: Uint8Array
   }
   readonly checkTarget: Done
   readonly describeQueue: {

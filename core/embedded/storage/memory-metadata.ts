@@ -45,8 +45,12 @@ export class MemoryMetadata extends NoMetadata implements SortedRows {
     }
   }
 
-  getRange({ start, end }: { start: Buffer; end: Buffer }): Row[] {
-    return this.rows.slice(this.indexOf(start), this.indexOf(end))
+  getKeys({ start, end }: { start: Buffer; end: Buffer }): Buffer[] {
+    return this.rows.slice(this.indexOf(start), this.indexOf(end)).map(({ key }) => key)
+  }
+
+  getBinaryFast(key: Buffer): Buffer | undefined {
+    return this.get(key) ?? undefined
   }
 
   private get(key: Buffer): Buffer | null {

@@ -38,7 +38,11 @@ export class KeyValueQueue {
     const { store, waiting } = this
     for (;;) {
       store.replicate()
-      for (const report of this.untold) this.tell(report)
+      for (const [i, report] of this.untold.entries()) {
+        // The report of a write covers the writes before it.
+        if (report.report !== 'keyValueDurable' || this.untold[i + 1]?.report !== report.report)
+          this.tell(report)
+      }
       this.untold = []
       const [first] = waiting
       if (first === undefined) return
@@ -57,7 +61,7 @@ export class KeyValueQueue {
     let answerBytes = 0
     for (const next of this.waiting) {
       if ('rows' in next) {
-        this.store.write([next.rows])
+        this.store.write(next.rows)
         reports.push({ report: 'keyValueDurable', position: next.keyValuePosition })
         continue
       }

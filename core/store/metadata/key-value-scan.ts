@@ -1,12 +1,15 @@
 // Scans a table of the key-value store by prefix and topic filter, one part at a time.
 
+import { assert } from '../../../shared/assert.ts'
 import type { OpOf } from '../../../shared/bus/control.ts'
 import { behind, keyBytesMax, tableKey } from './key-value-key.ts'
 import { PathFilter } from './path-filter.ts'
 
-/** Rows in the order of their keys. */
+/** Rows in the order of their keys. The names are those of the package lmdb. */
 export interface SortedRows {
-  getRange(range: { start: Buffer; end: Buffer }): Iterable<{ key: Buffer; value: Buffer }>
+  getKeys(range: { start: Buffer; end: Buffer }): Iterable<Buffer>
+  /** Gives a view that the next read may overwrite, and whose `length` alone tells its size. */
+  getBinaryFast(key: Buffer): Uint8Array | undefined
 }
 
 /** A part of a scan. `next` is the key behind which the next part begins; null if there is none. */
@@ -14,6 +17,7 @@ export interface KeyValueRows {
   readonly rows: (readonly [key: Buffer, value: Buffer])[]
   readonly next: Buffer | null
   readonly isTooLarge?: true
+  readonly largeKey?: Buffer
 }
 
 /**
@@ -24,25 +28,27 @@ const stepsMax = 5000
 /** A seek takes about as long as reading this many keys in order. */
 const stepsPerSeek = 6
 
-export function scanRows(
+/** Copies a value only if it has at most `bytesMax` bytes, since thousands of clients may ask for one of megabytes. */
+export function readValue(
   db: SortedRows,
-  {
-    table,
-    prefix,
-    filter,
-    after,
-    bytesMax,
-    valueBytesMax = Number.POSITIVE_INFINITY,
-  }: OpOf<'keyValueScan'>,
-): KeyValueRows {
+  key: Buffer,
+  bytesMax: number = Number.POSITIVE_INFINITY,
+): Buffer | null | 'tooLarge' {
+  const view = db.getBinaryFast(key)
+  if (view === undefined) return null
+  return view.length > bytesMax ? 'tooLarge' : Buffer.from(view.subarray(0, view.length))
+}
+
+export function scanRows(db: SortedRows, op: OpOf<'keyValueScan'>): KeyValueRows {
+  const { after, filter, prefix, table } = op
   const from = tableKey(table, prefix)
   const path = filter === null ? undefined : new PathFilter(from, filter)
   const first = path?.start().subarray(0, keyBytesMax) ?? from
   const start = after === null ? first : Buffer.from(after)
-  const part = new Scan(db, from, path, start, after !== null, bytesMax).run()
-  const isTooLarge = part.rows.some(([, value]) => value.length > valueBytesMax)
-  return isTooLarge ? { rows: [], next: null, isTooLarge } : part
+  return new Scan(db, from, path, start, after !== null, op).run()
 }
+
+type Limits = Pick<OpOf<'keyValueScan'>, 'bytesMax' | 'valueBytesMax'>
 
 /** One part of a scan. */
 class Scan {
@@ -50,7 +56,7 @@ class Scan {
   private readonly prefix: Buffer
   private readonly path: PathFilter | undefined
   private readonly end: Buffer
-  private readonly bytesMax: number
+  private readonly limits: Limits
   private readonly rows: (readonly [Buffer, Buffer])[]
   private from: Buffer
   /** The row at `from` itself has been read. */
@@ -64,13 +70,13 @@ class Scan {
     path: PathFilter | undefined,
     start: Buffer,
     seen: boolean,
-    bytesMax: number,
+    limits: Limits,
   ) {
     this.db = db
     this.prefix = prefix
     this.path = path
     this.end = behind(prefix)
-    this.bytesMax = bytesMax
+    this.limits = limits
     this.rows = []
     this.from = start
     this.seen = seen
@@ -83,19 +89,27 @@ class Scan {
       const skipTo = this.walk()
       if (skipTo === 'end') return { rows: this.rows, next: null }
       if (skipTo === 'enough') return { rows: this.rows, next: this.from }
+      if (skipTo === 'tooLarge') return this.endAtLargeRow()
       this.from = skipTo
       this.seen = false
     }
+  }
+
+  private endAtLargeRow(): KeyValueRows {
+    const { from, prefix, rows } = this
+    const last = rows.at(-1)
+    if (last !== undefined) return { rows, next: Buffer.concat([prefix, last[0]]) }
+    return { rows, next: from, isTooLarge: true, largeKey: from.subarray(prefix.length) }
   }
 
   /**
    * Reads rows from `from` on, until the filter says that a seek gets to the next match faster.
    * Returns the key to seek.
    */
-  private walk(): Buffer | 'end' | 'enough' {
+  private walk(): Buffer | 'end' | 'enough' | 'tooLarge' {
     let skipTo: Buffer | undefined
     let passed = 0
-    for (const { key, value } of this.db.getRange({ start: this.from, end: this.end })) {
+    for (const key of this.db.getKeys({ start: this.from, end: this.end })) {
       if (this.seen && key.equals(this.from)) continue
       if (++this.steps > stepsMax) return 'enough'
       this.from = key
@@ -114,9 +128,12 @@ class Scan {
         if (skipTo.length > keyBytesMax) skipTo = undefined
         continue
       }
+      const value = readValue(this.db, key, this.limits.valueBytesMax)
+      assert(value !== null, 'nothing is written during a scan')
+      if (value === 'tooLarge') return value
       this.rows.push([key.subarray(this.prefix.length), value])
       this.bytes += key.length + value.length
-      if (this.bytes >= this.bytesMax) return 'enough'
+      if (this.bytes >= this.limits.bytesMax) return 'enough'
     }
     return 'end'
   }

@@ -4,7 +4,9 @@
 
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { assert } from '../../../shared/assert.ts'
 import type { KeyValueOp, Receipt } from '../../../shared/bus/control.ts'
+import { largeValueBytes } from '../../../shared/bus/control.ts'
 import type { Answer } from '../../../shared/bus/replies.ts'
 import { nodeDisk } from '../files/disk.ts'
 import { keyValueFolder } from '../files/layout.ts'
@@ -12,7 +14,7 @@ import type { RowLog, RowNews } from '../files/thread-storage.ts'
 import { collectTake, collectWrite, receiptTable, withoutChangedRows } from './key-value-changes.ts'
 import { tableKey } from './key-value-key.ts'
 import type { KeyValueRows } from './key-value-scan.ts'
-import { scanRows } from './key-value-scan.ts'
+import { readValue, scanRows } from './key-value-scan.ts'
 import type { LmdbTable } from './lmdb-table.ts'
 import {
   closeTable,
@@ -23,7 +25,7 @@ import {
   writeTable,
 } from './lmdb-table.ts'
 import type { Row } from './row-batch.ts'
-import { RowBatch } from './row-batch.ts'
+import { eachRow, RowBatch } from './row-batch.ts'
 import { hasRoomForCopy, isSparse, removeTableCopy, TableCopy, usedBytesOf } from './table-copy.ts'
 
 type Op<K extends KeyValueOp['op']> = Extract<KeyValueOp, { readonly op: K }>
@@ -39,6 +41,8 @@ export class KeyValueStore {
   private uncommitted: Uint8Array[] | undefined
   private unreplicated: Uint8Array[] = []
   private hasPreloadFailed = false
+  /** It is random, so that it differs from that of an earlier leader of a cluster. */
+  private largeVersion = Math.random()
   private copy: TableCopy | undefined
   /** Why the last copy was given up, until `shrink` has reported that. */
   private copyError: unknown
@@ -68,15 +72,12 @@ export class KeyValueStore {
     return news.hasMore
   }
 
-  /** Writes batches (see RowBatch). Outside of `transact`, it returns when they are on disk and replicated. */
-  write(batches: readonly Uint8Array[]): void {
-    if (this.uncommitted === undefined) {
-      this.transact(() => this.write(batches))
-      this.replicate()
-    } else {
-      putRows(this.opened(), batches)
-      this.uncommitted.push(...batches)
-    }
+  /** Writes a batch (see RowBatch) as part of `transact`. */
+  write(batch: Uint8Array): void {
+    assert(this.uncommitted !== undefined, 'rows are written in a transaction')
+    if (hasLargeValue(batch)) this.largeVersion = Math.random()
+    putRows(this.opened(), [batch])
+    this.uncommitted.push(batch)
   }
 
   /**
@@ -120,28 +121,19 @@ export class KeyValueStore {
     return this.copy !== undefined
   }
 
+  /** A request that changes rows has to be part of `transact`. */
   run(op: KeyValueOp): Answer<KeyValueOp['op']> {
-    if (op.op === 'keyValueGet') return { values: this.get(op) }
-    if (op.op === 'keyValueScan') return this.scan(op)
+    const { largeVersion } = this
+    if (op.op === 'keyValueGet') return { values: this.get(op), largeVersion }
+    if (op.op === 'keyValueScan') return { ...this.scan(op), largeVersion }
     if (op.op === 'keyValueTake') return { value: this.take(op) }
     this.writeOnce(op)
     return {}
   }
 
-  get({
-    table,
-    keys,
-    valueBytesMax = Number.POSITIVE_INFINITY,
-  }: Op<'keyValueGet'>): (Buffer | null | 'tooLarge')[] {
+  get({ table, keys, valueBytesMax }: Op<'keyValueGet'>): (Buffer | null | 'tooLarge')[] {
     if (this.isBlank()) return keys.map(() => null)
-    return keys.map((key) => {
-      // This gives a view that the next read overwrites, and whose `length` alone tells its size.
-      const value = this.opened().getBinaryFast(tableKey(table, key))
-      if (value === undefined) return null
-      return value.length > valueBytesMax
-        ? 'tooLarge'
-        : Buffer.from(value.subarray(0, value.length))
-    })
+    return keys.map((key) => readValue(this.opened(), tableKey(table, key), valueBytesMax))
   }
 
   /** Returns a row and removes it. */
@@ -153,7 +145,7 @@ export class KeyValueStore {
     if (value === null) return null
     const removal = new RowBatch()
     collectTake(op, value, removal)
-    this.write([removal.take()])
+    this.write(removal.take())
     return value
   }
 
@@ -215,7 +207,7 @@ export class KeyValueStore {
       withoutChangedRows(op, (key) => this.find(op.table, key)),
       batch,
     )
-    if (!batch.isEmpty()) this.write([batch.take()])
+    if (!batch.isEmpty()) this.write(batch.take())
   }
 
   private findReceipt(receipt: Receipt | undefined): Buffer | null {
@@ -249,4 +241,14 @@ export class KeyValueStore {
     this.db ??= openTable(this.folder, this.replicated !== undefined)
     return this.db
   }
+}
+
+function hasLargeValue(batch: Uint8Array): boolean {
+  let found = false
+  if (batch.length > largeValueBytes) {
+    eachRow(batch, (_key, value) => {
+      found ||= (value?.length ?? 0) > largeValueBytes
+    })
+  }
+  return found
 }

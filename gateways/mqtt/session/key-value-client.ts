@@ -5,13 +5,13 @@
 import { Buffer } from 'node:buffer'
 import { assert } from '../../../shared/assert.ts'
 import type { OpOf, TopicPublish } from '../../../shared/bus/control.ts'
-import { pack } from '../../../shared/bus/control.ts'
+import { largeValueBytes } from '../../../shared/bus/control.ts'
 import type { GatewayPort } from '../../../shared/bus/gateway-port.ts'
 import { NodeWord } from '../../../shared/bus/link.ts'
 import type { Answer, Replies } from '../../../shared/bus/replies.ts'
 import { registryShard } from '../../../shared/placement.ts'
 import type { BusConnection } from '../../bus/bus-connection.ts'
-import { LargeReads, largeValueBytes, SharedValues } from './large-reads.ts'
+import { LargeValues } from './large-values.ts'
 
 /**
  * When more bytes than this are on their way to the disk, whoever wants to write more has to wait.
@@ -43,8 +43,9 @@ export class KeyValueClient {
   private bytes: number
   private gatheredBytes: number
   private readonly waitingWriters: (() => void)[] = []
-  private readonly largeReads: LargeReads = new LargeReads()
-  private readonly values: SharedValues = new SharedValues()
+  private readonly largeValues: LargeValues = new LargeValues((table, key, done) =>
+    this.read<'keyValueGet'>({ op: 'keyValueGet', table, keys: [key] }, done),
+  )
 
   constructor(port: GatewayPort) {
     this.port = port
@@ -137,26 +138,17 @@ export class KeyValueClient {
     const keys = questions.map(({ key }) => key)
     this.read<'keyValueGet'>(
       { op: 'keyValueGet', table, keys, valueBytesMax: largeValueBytes },
-      ({ values }) => {
+      ({ largeVersion: version, values }) => {
         const next = this.waitingQuestions.get(table)?.splice(0, questionsMax) ?? []
         if (next.length > 0) this.ask(table, next)
         else this.waitingQuestions.delete(table)
-        for (const [i, question] of questions.entries()) {
+        for (const [i, { done, key }] of questions.entries()) {
           const value = values[i]
-          if (value === 'tooLarge') this.getLarge(table, question)
-          else question.done(value ?? undefined)
+          if (value === 'tooLarge') this.largeValues.get(table, key, { version, done })
+          else done(value ?? undefined)
         }
       },
     )
-  }
-
-  private getLarge(table: string, { done, key }: Question): void {
-    const op = { op: 'keyValueGet', table, keys: [key] } as const
-    const start = (onRead: Question['done']): void =>
-      this.read<'keyValueGet'>(op, ({ values: [value] }) =>
-        onRead(value instanceof Uint8Array ? this.values.share(value) : undefined),
-      )
-    this.largeReads.add(nameOf(op), start, done)
   }
 
   /** The gathered rows go first, so that the answer has them. */
@@ -186,14 +178,15 @@ export class KeyValueClient {
   ): void {
     const op = { op: 'keyValueScan', table, prefix, filter, after, bytesMax } as const
     const valueBytesMax = Math.max(largeValueBytes, bytesMax)
-    const onPage = ({ rows, next }: Replies['keyValueScan']): void => done(rows, next)
-    const startLarge = (onRead: typeof onPage): void =>
-      this.read<'keyValueScan'>(op, ({ rows, next }) =>
-        onRead({ rows: rows.map(([key, value]) => [key, this.values.share(value)]), next }),
-      )
     this.read<'keyValueScan'>({ ...op, valueBytesMax }, (page) => {
-      if (page.isTooLarge) this.largeReads.add(nameOf(op), startLarge, onPage)
-      else onPage(page)
+      const { isTooLarge, largeKey, largeVersion: version, next, rows } = page
+      if (largeKey !== undefined) {
+        this.largeValues.get(table, Buffer.concat([prefix, largeKey]), {
+          version,
+          done: (value) => done(value === undefined ? [] : [[largeKey, value]], next),
+        })
+      } else if (isTooLarge) this.read<'keyValueScan'>(op, (whole) => done(whole.rows, whole.next))
+      else done(rows, next)
     })
   }
 
@@ -277,10 +270,6 @@ export class GuardedStore implements RowStore {
 }
 
 const scanBytes = 64 * 1024
-
-function nameOf(op: OpOf<ReadName>): string {
-  return Buffer.from(pack(op)).toString('latin1')
-}
 
 /** The store never refuses a request. If the disk is full, the answer comes late. */
 function unrefused<K extends ReadName>(answer: Answer<K>): Replies[K] {

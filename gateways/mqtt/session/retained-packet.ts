@@ -2,11 +2,11 @@
 // gateway itself.
 
 import { Buffer } from 'node:buffer'
+import { largeValueBytes } from '../../../shared/bus/control.ts'
 import { copyOut } from '../../bus/message-output.ts'
 import type { Outbox } from '../../host/protocol.ts'
 import { PropertyId } from '../codec/constants.ts'
 import { publishHead, varintSize, writeU16, writeVarint } from '../codec/encoder.ts'
-import { largeValueBytes } from './large-reads.ts'
 
 export interface RetainedForm {
   readonly qos: number

@@ -9,6 +9,7 @@ import { KeyValueStore } from '../../../core/store/metadata/key-value-store.ts'
 import { NoMetadata } from '../../../core/store/metadata/metadata-store.ts'
 import type { KeyValueOp } from '../../../shared/bus/control.ts'
 import { unpack } from '../../../shared/bus/control.ts'
+import { commit } from '../store/metadata/commit.ts'
 import { itemsOf, rig } from './journal-rig.ts'
 
 const table = 't'
@@ -26,9 +27,9 @@ async function withStore() {
     await rm(folder, { recursive: true })
   })
   const metadata = new NoMetadata()
-  metadata.readKeyed = (op, answer) => answer(store.run(unpack(op)))
+  metadata.readKeyed = (op, answer) => answer(commit(store, () => store.run(unpack(op))))
   metadata.writeKeyed = (rows) => {
-    store.write([rows])
+    commit(store, () => store.write(rows))
     return 0
   }
   const requests = new KeyValueRequests(metadata)

@@ -20,6 +20,7 @@ import type { FeedBlock } from '../../../core/store/format/feed-record.ts'
 import { KeyValueStore } from '../../../core/store/metadata/key-value-store.ts'
 import { applyBatches, RowBatch } from '../../../core/store/metadata/row-batch.ts'
 import { Random } from '../../sim/random.ts'
+import { commit } from '../store/metadata/commit.ts'
 import { newFolder, removeFolders } from '../store/store-bench.ts'
 import { blockOf, blocksOfThree, contentOf, events, fastDisk } from './support.ts'
 
@@ -385,7 +386,7 @@ test('the rows of the key-value store are compacted from its table, with the lat
     const [batch, key] = [new RowBatch(), fill === 1 ? 'first' : `key ${fill % 3}`]
     batch.put(Buffer.from(key), Buffer.alloc(100_000, fill))
     store.get({ op: 'keyValueGet', table: 't', keys: [Buffer.from(key)] })
-    store.write([batch.take()])
+    commit(store, () => store.write(batch.take()))
     const rows = [...applyBatches([], new RowFile(fastDisk, path).read())]
     expect(new Map(rows.map((row) => [`${row.key}`, row.value[0]]))).toEqual(
       expected.set(key, fill),

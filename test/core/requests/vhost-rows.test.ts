@@ -22,6 +22,6 @@ test('a deleted vhost takes its rows along, and those that an earlier deletion h
     rows.put(key, Buffer.alloc(40_000))
   metadata.writeKeyed(rows.take())
   node.admin({ op: 'deleteVhost', name: 'now' })
-  const left = metadata.getRange({ start: Buffer.of(0), end: Buffer.of(255) })
-  expect(left.map(({ key }) => String(key))).toEqual(kept.map(String))
+  const left = metadata.getKeys({ start: Buffer.of(0), end: Buffer.of(255) })
+  expect(left.map((key) => String(key))).toEqual(kept.map(String))
 })

@@ -12,6 +12,7 @@ import { applyBatches, RowBatch } from '../../../../core/store/metadata/row-batc
 import type { KeyValueOp } from '../../../../shared/bus/control.ts'
 import { pack, unpack } from '../../../../shared/bus/control.ts'
 import { newFolder, removeFolders } from '../store-bench.ts'
+import { commit } from './commit.ts'
 
 afterAll(removeFolders)
 
@@ -25,6 +26,8 @@ const get = (key: string): KeyValueOp => ({ op: 'keyValueGet', table, keys: [Buf
 const take = (key: string): KeyValueOp => ({ op: 'keyValueTake', table, key: Buffer.from(key) })
 const all = { prefix: Buffer.of(), filter: null, after: null, bytesMax: 1000 }
 const scan: KeyValueOp = { op: 'keyValueScan', table, ...all }
+
+const withoutVersion = (answer: object): object => ({ ...answer, largeVersion: undefined })
 
 function openStore(file?: RowFile): KeyValueStore {
   const store = new KeyValueStore(newFolder(), file)
@@ -40,17 +43,22 @@ function openQueue(now = (): number => 0) {
   const told: unknown[] = []
   const queue = new KeyValueQueue(
     store,
-    (report) => told.push('reply' in report ? unpack(Buffer.from(report.reply)) : {}),
+    (report) => {
+      if ('reply' in report) told.push(withoutVersion(unpack(Buffer.from(report.reply))))
+      else if ('position' in report) while (told.length < report.position) told.push({})
+    },
     now,
   )
+  let position = 0
   const add = (...ops: readonly KeyValueOp[]): void => {
     for (const op of ops) {
+      position++
       if (op.op !== 'keyValueWrite' || op.isRepeated)
         queue.add({ request: 1, op: Buffer.from(pack(op)) })
       else {
         const batch = new RowBatch()
         collectWrite(op, batch)
-        queue.add({ keyValuePosition: 1, rows: batch.take() })
+        queue.add({ keyValuePosition: position, rows: batch.take() })
       }
     }
   }
@@ -116,7 +124,7 @@ test('the answers are those of one request after the other, wherever commits end
         }
       }
       const plain = openStore()
-      expect(told).toEqual(ops.map((each) => plain.run(each)))
+      expect(told).toEqual(ops.map((each) => withoutVersion(commit(plain, () => plain.run(each)))))
       const { rows } = plain.scan({ op: 'keyValueScan', table, ...all })
       expect(replicated().sort()).toEqual(rows.map(([, value]) => `${value}`).sort())
     },

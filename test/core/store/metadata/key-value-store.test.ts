@@ -9,6 +9,8 @@ import { tableKey } from '../../../../core/store/metadata/key-value-key.ts'
 import { KeyValueStore } from '../../../../core/store/metadata/key-value-store.ts'
 import { PathFilter } from '../../../../core/store/metadata/path-filter.ts'
 import { RowBatch } from '../../../../core/store/metadata/row-batch.ts'
+import { largeValueBytes } from '../../../../shared/bus/control.ts'
+import { commit } from './commit.ts'
 
 let folder: string
 let store: KeyValueStore
@@ -30,7 +32,13 @@ function pathKey(topic: string): Buffer {
 function put(...topics: readonly string[]): void {
   const batch = new RowBatch()
   for (const topic of topics) batch.put(tableKey('t', pathKey(topic)), Buffer.from(topic))
-  store.write([batch.take()])
+  commit(store, () => store.write(batch.take()))
+}
+
+function putBytes(topic: string, bytes: number): void {
+  const batch = new RowBatch()
+  batch.put(tableKey('t', pathKey(topic)), Buffer.alloc(bytes))
+  commit(store, () => store.write(batch.take()))
 }
 
 function scan(filter: string | null, bytesMax = 1 << 20): string[] {
@@ -69,7 +77,7 @@ describe('rows', () => {
     expect(other).toEqual([null, null, null])
     const batch = new RowBatch()
     batch.remove(tableKey('t', pathKey('a')))
-    store.write([batch.take()])
+    commit(store, () => store.write(batch.take()))
     expect(scan(null)).toEqual(['b/c'])
   })
 
@@ -88,7 +96,34 @@ describe('rows', () => {
       bytesMax: 99,
     } as const
     expect(store.scan({ ...op, filter: 'a' }).rows).toHaveLength(1)
-    expect(store.scan({ ...op, filter: '#' })).toEqual({ rows: [], next: null, isTooLarge: true })
+    const { next, rows } = store.scan({ ...op, filter: '#' })
+    expect(rows).toEqual([[Buffer.from('a'), Buffer.from('a')]])
+    const second = store.scan({ ...op, filter: '#', after: next })
+    expect(second).toMatchObject({ rows: [], isTooLarge: true, largeKey: Buffer.from('bb') })
+    expect(store.scan({ ...op, filter: '#', after: second.next })).toEqual({ rows: [], next: null })
+  })
+
+  test('of megabytes are not copied by a scan that leaves them out', () => {
+    putBytes('a/firmware', 20e6)
+    put('a/status')
+    const all = { prefix: Buffer.of(), after: null, bytesMax: 99, valueBytesMax: 99 }
+    const op = { op: 'keyValueScan', table: 't', ...all } as const
+    // LMDB keeps one buffer for the largest value that it has read.
+    store.get({ op: 'keyValueGet', table: 't', keys: [pathKey('a/firmware')], valueBytesMax: 99 })
+    const before = process.memoryUsage().arrayBuffers
+    expect(store.scan({ ...op, filter: '#' }).isTooLarge).toBe(true)
+    expect(store.scan({ ...op, filter: '+/status' }).rows).toHaveLength(1)
+    expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(10e6)
+  })
+
+  test('change the version of large values only if they are large', () => {
+    const versionAfter = (bytes: number): unknown => {
+      putBytes('a', bytes)
+      return Reflect.get(store.run({ op: 'keyValueGet', table: 't', keys: [] }), 'largeVersion')
+    }
+    const first = versionAfter(largeValueBytes + 1)
+    expect(versionAfter(largeValueBytes)).toBe(first)
+    expect(versionAfter(largeValueBytes + 1)).not.toBe(first)
   })
 
   test('with long keys are told apart', () => {

@@ -11,6 +11,7 @@ import { tableKey } from '../../../../core/store/metadata/key-value-key.ts'
 import { KeyValueStore } from '../../../../core/store/metadata/key-value-store.ts'
 import { fileBytesOf } from '../../../../core/store/metadata/lmdb-table.ts'
 import { RowBatch } from '../../../../core/store/metadata/row-batch.ts'
+import { commit } from './commit.ts'
 
 const rowCount = 500
 const keys = Array.from({ length: rowCount }, (_, index) => Buffer.from(String(1000 + index)))
@@ -48,7 +49,7 @@ function sparseStore(rows?: RowFile) {
       else if (fill !== undefined) batch.put(tableKey('t', key), Buffer.alloc(100_000, fill))
       fills[index] = fill ?? (fills[index] as number)
     }
-    store.write([batch.take()])
+    commit(store, () => store.write(batch.take()))
   }
   write(() => 1)
   expect(store.shrink(fail)).toBe(false)
