@@ -65,6 +65,8 @@ export type FrameKind = (typeof FrameKind)[keyof typeof FrameKind]
 export class FrameDecoder {
   /** The agreed frame_max, 0 for no limit. As in RabbitMQ, a frame may have 8 bytes more. */
   frameMax: number
+  /** This is appended to the error about a larger frame. */
+  frameMaxAdvice = ''
   /** The largest body that a content header may announce. */
   contentSizeMax: number
 
@@ -429,7 +431,7 @@ export class FrameDecoder {
       const most = this.frameMax - FRAME_OVERHEAD
       throw new DecodeError(
         ReplyCode.FRAME_ERROR,
-        `frame payload of ${size} bytes, at most ${most}`,
+        `frame payload of ${size} bytes, at most ${most}${this.frameMaxAdvice}`,
       )
     }
   }

@@ -3,6 +3,7 @@
 
 import { Outcome } from '../../../shared/bus/wire.ts'
 import { DecodeError } from '../../../shared/bytes/decode-error.ts'
+import { earlyFrameAdvice } from '../../../shared/early-frames.ts'
 import type { PeerError, ReplyName } from '../../../shared/errors.ts'
 import { connectionError, ReplyCode } from '../../../shared/errors.ts'
 import { Wait } from '../../bus/bus-connection.ts'
@@ -51,6 +52,7 @@ export class FrameReader {
     this.channels = channels
     this.owner = owner
     this.decoder = new FrameDecoder(client.settings.initialFrameMax)
+    this.decoder.frameMaxAdvice = earlyFrameAdvice('initial_frame_max')
     // A publish that is handled at once must fit into a slab, even with further routing keys and a
     // longer reply-to.
     this.wholeMax = Math.min(wholeContentMax, client.arena.slabBytes >> 2)
@@ -61,6 +63,7 @@ export class FrameReader {
   /** Sets the agreed frame_max, 0 for no limit. */
   setFrameMax(frameMax: number): void {
     this.decoder.frameMax = frameMax
+    this.decoder.frameMaxAdvice = ''
   }
 
   /** Takes the bytes of `chunk` from `from` on. The chunk before must be read completely. */

@@ -57,6 +57,8 @@ export const ABSENT = -1
 export class FrameDecoder {
   /** The largest frame that is accepted. */
   frameMax: number
+  /** This is appended to the error about a larger frame. */
+  frameMaxAdvice = ''
   /** The type that frames must have (FrameType). */
   frameType: number
   /** Whether a protocol header comes next instead of a frame. */
@@ -222,7 +224,9 @@ export class FrameDecoder {
     if (this.expectHeader) return
     if (size < 8) framing(`frame size (${size} bytes) < minimum frame size (8 bytes)`)
     if (size > this.frameMax) {
-      framing(`frame size (${size} bytes) > maximum frame size (${this.frameMax} bytes)`)
+      framing(
+        `frame size (${size} bytes) > maximum frame size (${this.frameMax} bytes)${this.frameMaxAdvice}`,
+      )
     }
     const doff = view.getUint8(at + 4)
     if (doff < 2) framing(`data offset (${doff}) < minimum data offset (2)`)

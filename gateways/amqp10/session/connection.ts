@@ -14,6 +14,7 @@ import { readTable } from '../../bus/kept-table.ts'
 import type { ProtocolFacts } from '../../host/client-facts.ts'
 import { Heartbeat } from '../../host/heartbeat.ts'
 import type { Session, SessionHost } from '../../host/protocol.ts'
+import { FrameType } from '../codec/frame.ts'
 import type { Composite, Performative } from '../codec/spec.ts'
 import type { AmqpError } from '../mapping/conditions.ts'
 import { amqpError, Condition, toComposite } from '../mapping/conditions.ts'
@@ -145,6 +146,7 @@ export class Amqp10Connection implements Session, HandshakeOwner, FrameOwner, Cl
     decoder.expectHeader = false
     decoder.frameType = type
     decoder.frameMax = max
+    if (type === FrameType.amqp) decoder.frameMaxAdvice = ''
   }
 
   /** For HandshakeOwner. */

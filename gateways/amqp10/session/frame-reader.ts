@@ -4,6 +4,7 @@
 import { FaultCode } from '../../../shared/amqp10/fault.ts'
 import { ValueReader } from '../../../shared/amqp10/value-reader.ts'
 import { DecodeError } from '../../../shared/bytes/decode-error.ts'
+import { earlyFrameAdvice } from '../../../shared/early-frames.ts'
 import { chargeMemory, objectBytes } from '../../bus/connection-allowance.ts'
 import { asPerformative } from '../codec/composite.ts'
 import { FrameDecoder, FrameKind, FrameType } from '../codec/frame.ts'
@@ -48,6 +49,7 @@ export class FrameReader {
     this.client = client
     this.owner = owner
     this.decoder = new FrameDecoder(client.settings.initialFrameMax, FrameType.sasl)
+    this.decoder.frameMaxAdvice = earlyFrameAdvice('initial_frame_max')
     this.decoder.expectHeader = true
   }
 

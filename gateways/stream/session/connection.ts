@@ -8,6 +8,7 @@
 
 import type { Buffer } from 'node:buffer'
 import { DecodeError } from '../../../shared/bytes/decode-error.ts'
+import { earlyFrameAdvice } from '../../../shared/early-frames.ts'
 import { Wait } from '../../bus/bus-connection.ts'
 import { afterOthers } from '../../bus/long-work.ts'
 import { Heartbeat } from '../../host/heartbeat.ts'
@@ -176,10 +177,7 @@ export class StreamConnection implements Session, HandshakeOwner {
   /** For HandshakeOwner: tells the client the reason, then ends. */
   close(code: number, reason: string): void {
     if (this.phase !== 'open') return
-    this.host.log.error(`closing stream connection ${this.host.peer.name}: ${reason}`, {
-      code: 'connection_error',
-      response_code: code,
-    })
+    this.logError(reason, code)
     this.client.writer.begin(Key.close).u32(0).u16(code).string(reason).send()
     this.phase = 'closing'
     this.giveUpAt = this.host.now() + closeMs
@@ -225,10 +223,21 @@ export class StreamConnection implements Session, HandshakeOwner {
     }
   }
 
+  private logError(reason: string, code: number): void {
+    this.host.log.error(`closing stream connection ${this.host.peer.name}: ${reason}`, {
+      code: 'connection_error',
+      response_code: code,
+    })
+  }
+
   private onLarge(): void {
-    if (this.phase === 'open') this.close(Code.frameTooLarge, 'frame too large')
-    else this.drop()
-    if (this.phase === 'closing') this.drop()
+    if (this.phase === 'handshake')
+      this.logError(
+        `frame of more than ${this.reader.frameMax} bytes${earlyFrameAdvice('stream.initial_frame_max')}`,
+        Code.frameTooLarge,
+      )
+    this.close(Code.frameTooLarge, 'frame too large')
+    this.drop()
   }
 
   // HOT: once per frame
