@@ -174,7 +174,7 @@ export class ShardState implements ShardMemory {
     this.timers = new TimerWheel()
     this.copier = new EntryCopier(this.arena, this.slabs)
     this.delayed = new Map()
-    this.topology = new Topology(bindingTables, options.digests)
+    this.topology = new Topology(bindingTables, { digests: options.digests, isCopy: true })
     this.router = new Router(options.random)
     this.random = options.random
     this.report = options.report ?? (() => {})

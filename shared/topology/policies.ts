@@ -54,6 +54,12 @@ export class PolicySet {
   #steps = 0
   /** The registry counts the steps of a pattern, and its shard then sets it. That should not count them twice. */
   #counted: { readonly pattern: string; readonly steps: number } | undefined
+  readonly #countsSteps: boolean
+
+  /** Counting takes as long as matching. A set that does not count says that its policies take no steps. */
+  constructor(countsSteps = true) {
+    this.#countsSteps = countsSteps
+  }
 
   /** The sum of `stepsOf` for all policies. */
   get steps(): number {
@@ -94,6 +100,7 @@ export class PolicySet {
 
   /** Keeps the steps up to date when the vhost gets (1) or loses (-1) a queue or exchange. */
   countName(name: string, change: 1 | -1): void {
+    if (!this.#countsSteps) return
     this.#counted = undefined
     this.#names += change
     for (const sorted of this.#byPrefix.valuesAlong(name)) {
@@ -114,6 +121,7 @@ export class PolicySet {
     names: Iterable<string>,
     limit: number = Number.POSITIVE_INFINITY,
   ): number {
+    if (!this.#countsSteps) return 0
     if (pattern === this.#counted?.pattern) return this.#counted.steps
     const matcher = compilePattern(pattern)
     if ('problem' in matcher) return 0

@@ -14,7 +14,7 @@ export class TopologyMirror {
   isWhole: boolean
 
   constructor() {
-    this.topology = new Topology(noBindingTables)
+    this.topology = new Topology(noBindingTables, { isCopy: true })
     this.isWhole = false
   }
 

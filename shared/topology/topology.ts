@@ -74,6 +74,12 @@ export function bindingIdentity(
   return mapKey(parts.join(':'))
 }
 
+interface TopologyOptions {
+  readonly digests?: TopologyDigests | undefined
+  /** A copy only follows the decisions of the registry, so it need not know what the policies cost. */
+  readonly isCopy?: boolean
+}
+
 export class Topology {
   /** Goes up with every change. Whatever was computed from an older version may be wrong. */
   version = 0
@@ -97,10 +103,12 @@ export class Topology {
   /** Only the shards of a cluster with several leaders have them. */
   readonly digests: TopologyDigests | undefined
   readonly #tables: BindingTables
+  readonly #isCopy: boolean
   readonly #arguments = new ArgumentCache()
 
-  constructor(tables: BindingTables, digests?: TopologyDigests) {
+  constructor(tables: BindingTables, { digests, isCopy = false }: TopologyOptions = {}) {
     this.digests = digests
+    this.#isCopy = isCopy
     this.#tables = tables
   }
 
@@ -258,8 +266,8 @@ export class Topology {
       isProtected: change.isProtected === true,
       traced: false,
       limits: {},
-      policies: new PolicySet(),
-      operatorPolicies: new PolicySet(),
+      policies: new PolicySet(!this.#isCopy),
+      operatorPolicies: new PolicySet(!this.#isCopy),
       parameters: new Map(),
       exchanges: new Map(),
       queues: new Map(),

@@ -17,7 +17,8 @@ describe.each([1, 3])('policies and limits with %i shards', (shards) => {
   let clients: Clients
 
   async function start(): Promise<void> {
-    broker = await startWarren({ settings: [`shards=${shards}`], admin: true, dataDir })
+    const settings = [`shards=${shards}`, 'policy_steps_per_name=100']
+    broker = await startWarren({ settings, admin: true, dataDir })
     clients = new Clients(broker)
   }
 
@@ -39,6 +40,16 @@ describe.each([1, 3])('policies and limits with %i shards', (shards) => {
     await channel.waitForConfirms()
     expect((await channel.deleteQueue('any name')).messageCount).toBe(1)
     await broker.must({ op: 'clearPolicy', ...policy })
+  })
+
+  test('a pattern that would take too long for the names of the vhost is refused', async () => {
+    const channel = await clients.channel()
+    const names = Array.from({ length: 5 }, (_, i) => `${'a'.repeat(250)}${i}`)
+    for (const name of names) await channel.assertExchange(name, 'direct', { durable: false })
+    const costly = { pattern: '(?:[ab]?){100}a[ab]{40}[cd]', definition: { 'max-length': 1 } }
+    const { error } = await broker.admin({ op: 'setPolicy', vhost: '/', name: 'costly', ...costly })
+    expect(error?.text).toContain('policy_steps_per_name')
+    for (const name of names) await channel.deleteExchange(name)
   })
 
   test('an alternate exchange by policy takes effect at once, and goes at once', async () => {

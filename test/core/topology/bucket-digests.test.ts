@@ -14,7 +14,7 @@ import { opsOn } from './every-op.ts'
 import { addUser, newNode } from './fixture.ts'
 
 function topologyOf(changes: Iterable<TopologyChange>): Topology {
-  const topology = new Topology(bindingTables, new TopologyDigests('secret'))
+  const topology = new Topology(bindingTables, { digests: new TopologyDigests('secret') })
   topology.become(changes)
   return topology
 }

@@ -133,6 +133,16 @@ test('the steps are those of a fresh count, whatever has been declared and delet
   )
 })
 
+test('a copy of the topology finds the same policies without counting their steps', () => {
+  const node = smallNode()
+  node.must(policy('p', '^a'))
+  declareLongNames(node, 1)
+  const copy = new Topology(bindingTables, { isCopy: true })
+  copy.become(changesThatMake(node.topology))
+  const vhost = copy.vhosts.get('/')
+  expect([vhost?.queues.get(longName(0))?.policy?.name, vhost?.policies.steps]).toEqual(['p', 0])
+})
+
 test('a name takes steps only for the policies whose prefix it has', () => {
   const node = newNode({ policyStepsPerName: 2000 })
   for (let i = 0; i < 1000; i++) node.must(policy(`p${i}`, `^tenant-${i}\\.\\w+`))

@@ -92,7 +92,7 @@ test('is the same again, with everything that can be declared', () => {
 })
 
 function topologyOf(changes: readonly TopologyChange[], secret = 'secret'): Topology {
-  const topology = new Topology(bindingTables, new TopologyDigests(secret))
+  const topology = new Topology(bindingTables, { digests: new TopologyDigests(secret) })
   for (const change of changes) topology.apply(change)
   return topology
 }
