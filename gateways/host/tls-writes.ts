@@ -8,6 +8,9 @@ export const partBytes: number = 256 * 1024
 /** Parts cost up to a quarter of the throughput, so a thread may have so many bytes in larger writes. */
 export const wholeBytesMax: number = 64 * 1024 * 1024
 let wholeBytes = 0
+/** Each of these encrypts the next part of a socket. */
+const waitingParts: (() => void)[] = []
+const roundMsMax = 2
 
 type Chunks = { chunk: Buffer | string; encoding: BufferEncoding }[]
 type Done = (error?: Error | null) => void
@@ -40,13 +43,28 @@ function writeMany(this: Socket, chunks: Chunks, done: Done): void {
 }
 
 function writeParts(socket: Socket, parts: Chunks[], done: Done): void {
-  const writeNext: Done = (error) => {
+  const writeNext = (): void => {
     // The memory of the chunks is used again as soon as the socket is closed.
-    const part = error || socket.destroyed ? undefined : parts.shift()
-    if (part === undefined) done(error)
-    else TLSSocket.prototype._writev?.call(socket, part, writeNext)
+    if (socket.destroyed) done()
+    else TLSSocket.prototype._writev?.call(socket, parts.shift() as Chunks, onWritten)
+  }
+  const onWritten: Done = (error) => {
+    if (error || parts.length === 0) done(error)
+    else if (waitingParts.push(writeNext) === 1) setImmediate(writeWaitingParts, performance.now())
   }
   writeNext()
+}
+
+/** The parts of hundreds of sockets are due together, so they get only as much time as the rest of the round took. */
+function writeWaitingParts(plannedAt: number): void {
+  const start = performance.now()
+  const until = start + Math.min(start - plannedAt, roundMsMax)
+  do {
+    // It leaves the list only afterwards, so that a write that ends at once plans no second round.
+    waitingParts[0]?.()
+    waitingParts.shift()
+  } while (waitingParts.length > 0 && performance.now() < until)
+  if (waitingParts.length > 0) setImmediate(writeWaitingParts, performance.now())
 }
 
 function partsOf(chunks: Chunks): Chunks[] {

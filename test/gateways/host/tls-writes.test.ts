@@ -65,3 +65,23 @@ test('nothing more is encrypted for a socket that is closed', async () => {
   })
   expect(writes).toHaveBeenCalledOnce()
 })
+
+test('the parts of many sockets are spread over rounds of the event loop', async () => {
+  await stallWholeWrite()
+  const sockets = await Promise.all(Array.from({ length: 4 }, open))
+  const writes = vi.spyOn(TLSSocket.prototype as Required<TLSSocket>, '_writev')
+  // With this clock, each part uses up the time of a round.
+  let now = 0
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => (now += 10))
+  onTestFinished(() => clock.mockRestore())
+  for (const { transport } of sockets) transport.write([Buffer.alloc(2 * partBytes)], () => {})
+  for (const { peer } of sockets) peer.resume()
+  for (
+    let written = sockets.length;
+    written < 2 * sockets.length;
+    written = writes.mock.calls.length
+  ) {
+    await new Promise(setImmediate)
+    expect(writes.mock.calls.length - written).toBeLessThanOrEqual(1)
+  }
+})
