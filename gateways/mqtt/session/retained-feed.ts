@@ -33,6 +33,8 @@ interface Transfer {
 
 /** The size of a page. The next one is read only when fewer bytes than this wait in the outbox. */
 const pageBytes = 64 * 1024
+/** Pages are smaller while another client waits for each of its answers. */
+const shortPageBytes = 4 * 1024
 /** Thousands of clients may subscribe at one moment, and each gets its first page at once. */
 const firstPageBytes = 1024
 /** So many transfers may wait, besides two for each subscription, before outdated ones are dropped. */
@@ -49,6 +51,7 @@ export class RetainedFeed {
   private overtaken: Set<string> | undefined = undefined
   /** Bytes written since the outbox was last given to the socket. */
   private unsentBytes: number
+  private nextPageBytes: number = shortPageBytes
 
   constructor(client: Client, outbound: Outbound, rows: SessionRows, thread: FeedContext) {
     this.client = client
@@ -149,11 +152,13 @@ export class RetainedFeed {
     if (transfer.after === null)
       return this.readPage(transfer, firstPageBytes, () => client.bus.guard(() => this.endWait()))
     this.thread.retained.takeTurn((endTurn) => {
-      const step = (): void => {
+      const step = (isShort: boolean): void => {
+        this.nextPageBytes = isShort ? shortPageBytes : pageBytes
         endTurn()
         this.endWait()
       }
-      if (client.live) this.readPage(transfer, pageBytes, () => client.host.deferReplay(step))
+      if (client.live)
+        this.readPage(transfer, this.nextPageBytes, () => client.host.deferReplay(step))
       else client.host.deferReplay(endTurn)
     })
   }
