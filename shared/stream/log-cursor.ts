@@ -130,12 +130,12 @@ export class LogCursor {
    * Reads what is at `position`, by way of `window`. At the end of a segment, it goes on to the
    * next one. If this throws, the cursor keeps its place.
    */
-  look(end: StreamEnd, window: ReadWindow): AtCursor {
+  look(end: StreamEnd, window: ReadWindow, bytesMin?: number): AtCursor {
     for (;;) {
       if (this.base < 0 && !this.begin(end)) return 'end'
       const last = this.base >= end.base
       if (last && this.position >= end.position) return 'end'
-      const at = window.find(this.fd, this.position, chunkHeaderBytes, this.limit(end))
+      const at = window.find(this.fd, this.position, chunkHeaderBytes, this.limit(end), bytesMin)
       if (at >= 0 && this.header.read(window.bytes, at)) {
         const isWhole = this.position + this.header.size() <= this.limit(end)
         return isWhole ? 'chunk' : 'damaged'

@@ -41,12 +41,19 @@ export class ReadWindow {
   // HOT: once per entry read
   /**
    * Reads `size` bytes at `position` of a file, and gives their index in `bytes`; -1 if there are
-   * not so many. Nothing from `limit` on is read, since it may still change.
+   * not so many. Nothing from `limit` on is read, since it may still change. A reader who expects to need less than
+   * usual gives its own `bytesMin`.
    */
-  find(fd: number, position: number, size: number, limit: number): number {
+  find(
+    fd: number,
+    position: number,
+    size: number,
+    limit: number,
+    bytesMin: number = this.bytesMin,
+  ): number {
     const at = position - this.position
     if (fd === this.fd && at >= 0 && at + size <= this.size) return at
-    return this.load(fd, position, size, limit)
+    return this.load(fd, position, size, Math.min(Math.max(size, bytesMin), limit - position))
   }
 
   /** How many bytes there are from that index on. */
@@ -59,8 +66,7 @@ export class ReadWindow {
     if (this.fd === fd) this.fd = -1
   }
 
-  private load(fd: number, position: number, size: number, limit: number): number {
-    const wanted = Math.min(Math.max(size, this.bytesMin), limit - position)
+  private load(fd: number, position: number, size: number, wanted: number): number {
     if (wanted < size) return -1
     const { length } = this.bytes
     if (wanted > length || length > Math.max(4 * wanted, keptBytesMax))

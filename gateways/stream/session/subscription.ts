@@ -21,7 +21,11 @@ import { stepCost } from './reader-scheduler.ts'
  * which the socket takes them without a copy.
  */
 const copyBytesMax: number = 32 * 1024
+/** This holds the header of a chunk and its filter. */
+const chunkHeadBytes = 512
 const unfilteredChunksPerStep = 4096
+/** What it costs to search the index for the start. That always waits for a step. */
+const attachCost: number = 32 * 1024
 
 /** What a subscription needs of its connection. */
 export interface SubscriptionOwner {
@@ -176,12 +180,19 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
     if (cursor === undefined || stream === undefined || streams === undefined) return
     const { scheduler } = owner
     if (scheduler.isWaiting(this)) return
+    // Finding the start, or only the next chunk, reads files, and a client can ask that of hundreds of readers at once.
+    const startCost = this.from === undefined ? 0 : attachCost
+    if ((startCost > 0 || this.credit > 0) && !scheduler.admits(startCost))
+      return scheduler.wait(this)
+    scheduler.charge(startCost)
     let hasToWait = false
     try {
       if (this.from !== undefined) cursor.attach(this.from, stream.end)
       this.from = undefined
       while (this.credit > 0) {
-        const found = cursor.look(stream.end, streams.window)
+        // After a large chunk, the next is likely to be large too, and the data of those is not taken from the window.
+        const bytesMin = cursor.header.dataSize > copyBytesMax ? chunkHeadBytes : undefined
+        const found = cursor.look(stream.end, streams.window, bytesMin)
         if (found === 'end') break
         hasToWait = !scheduler.admits(
           this.lookCost + (found === 'chunk' ? cursor.header.dataSize : 0),
