@@ -368,7 +368,7 @@ export type KeyValueOp =
       readonly op: 'keyValueGet'
       readonly table: string
       readonly keys: readonly Uint8Array[]
-      /** The store may answer 'tooLarge' in place of a larger value. It is at least `largeValueBytes`. */
+      /** The store may answer 'tooLarge' in place of a larger value. This limit may not be below `largeValueBytes`. */
       readonly valueBytesMax?: number
     }
   /**
@@ -384,7 +384,7 @@ export type KeyValueOp =
       readonly after: Uint8Array | null
       /** Bytes of rows after which an answer ends. */
       readonly bytesMax: number
-      /** An answer ends before a larger value, or is `isTooLarge` if that comes first. It is at least `largeValueBytes`. */
+      /** An answer ends before a larger value, or is `isTooLarge` if that comes first. The same minimum holds as above. */
       readonly valueBytesMax?: number
     }
 

@@ -58,6 +58,8 @@ export function fixedStart(
       return { kind: 'offset', value: next }
     case 'fromEnd':
       return { kind: 'offset', value: Math.max(0, next - spec.value) }
+    case 'offset':
+      return { kind: 'offset', value: Math.min(spec.value, next) }
     default:
       return { kind: spec.kind, value: spec.value }
   }

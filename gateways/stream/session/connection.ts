@@ -231,11 +231,10 @@ export class StreamConnection implements Session, HandshakeOwner {
   }
 
   private onLarge(): void {
-    if (this.phase === 'handshake')
-      this.logError(
-        `frame of more than ${this.reader.frameMax} bytes${earlyFrameAdvice('stream.initial_frame_max')}`,
-        Code.frameTooLarge,
-      )
+    if (this.phase === 'handshake') {
+      const advice = earlyFrameAdvice('stream.initial_frame_max')
+      this.logError(`frame of more than ${this.reader.frameMax} bytes${advice}`, Code.frameTooLarge)
+    }
     this.close(Code.frameTooLarge, 'frame too large')
     this.drop()
   }

@@ -24,7 +24,7 @@ const copyBytesMax: number = 32 * 1024
 /** This holds the header of a chunk and its filter. */
 const chunkHeadBytes = 512
 const unfilteredChunksPerStep = 4096
-/** What it costs to search the index for the start. That always waits for a step. */
+/** What it costs to search the index for an offset. That always waits for a step. */
 const attachCost: number = 32 * 1024
 
 /** What a subscription needs of its connection. */
@@ -181,9 +181,10 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
     const { scheduler } = owner
     if (scheduler.isWaiting(this)) return
     // Finding the start, or only the next chunk, reads files, and a client can ask that of hundreds of readers at once.
-    const startCost = this.from === undefined ? 0 : attachCost
-    if ((startCost > 0 || this.credit > 0) && !scheduler.admits(startCost))
-      return scheduler.wait(this)
+    // A time is looked up at once, since one in the future stands for the present end of the stream.
+    const startCost = this.from?.kind === 'offset' ? attachCost : 0
+    const mayWait = this.from === undefined ? this.credit > 0 : startCost > 0
+    if (mayWait && !scheduler.admits(startCost)) return scheduler.wait(this)
     scheduler.charge(startCost)
     let hasToWait = false
     try {

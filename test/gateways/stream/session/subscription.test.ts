@@ -10,7 +10,7 @@ import {
   fileHeaderBytes,
   segmentBaseName,
 } from '../../../../shared/stream/chunk.ts'
-import type { LogFiles } from '../../../../shared/stream/log-cursor.ts'
+import type { LogFiles, OffsetSpec } from '../../../../shared/stream/log-cursor.ts'
 
 const chunks = 20
 
@@ -29,21 +29,22 @@ function setUp(dataSize: number) {
   const streams = new FollowedStreams(port as never, files)
   const steps: ((isShort: boolean) => void)[] = []
   const scheduler = new ReaderScheduler({ deferReplay: (step) => void steps.push(step) })
-  const subscribe = (credit: number): Subscription => {
+  const end = { next: 1, lastChunk: 0, base: 0, position: segment.length }
+  const subscribe = (credit: number, from: OffsetSpec = { kind: 'first' }): Subscription => {
     const reader = new Subscription(
       { credit } as never,
       { port, add() {} } as never,
       { scheduler } as never,
     )
-    const end = { next: 1, lastChunk: 0, base: 0, position: segment.length }
     reader.follow(streams, streams.follow(1, 'folder', end, reader))
-    reader.start({ kind: 'first' })
+    reader.start(from)
     return reader
   }
   const runSteps = (count = Number.POSITIVE_INFINITY): void => {
     for (let i = 0; i < count && steps.length > 0; i++) steps.shift()?.(true)
   }
-  return { list, read, runSteps, subscribe }
+  const advance = (): void => port.streams.get(1).onAdvanced(2, 1, 0, segment.length)
+  return { advance, list, read, runSteps, subscribe }
 }
 
 test('many readers find their start a few at a time, even without credit', () => {
@@ -53,6 +54,14 @@ test('many readers find their start a few at a time, even without credit', () =>
   expect(list.mock.calls.length).toBeLessThan(10)
   runSteps()
   expect(list).toHaveBeenCalledTimes(100)
+})
+
+test('a start beyond the end stands for the end at the time of the subscription', () => {
+  const { advance, read, runSteps, subscribe } = setUp(10)
+  subscribe(1, { kind: 'offset', value: 1000 })
+  advance()
+  runSteps()
+  expect(read).toHaveBeenCalled()
 })
 
 test('small chunks are read together', () => {
