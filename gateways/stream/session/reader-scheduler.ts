@@ -14,16 +14,19 @@ export const immediateCostMax: number = 16 * 1024
 /** A step takes about a millisecond, and less beside an interactive client. */
 export const stepCost: number = 1024 * 1024
 export const shortStepCost: number = 128 * 1024
+const searchCost: number = 32 * 1024
+
+type Host = Pick<SessionHost, 'deferReplay' | 'hasInteractiveClient'>
 
 export class ReaderScheduler {
-  private readonly host: Pick<SessionHost, 'deferReplay'>
+  private readonly host: Host
   /** The first of these reads next. */
   private readonly waiting = new Set<Follower>()
   private unflushed = 0
   private budget: number = immediateCostMax
   private state: 'idle' | 'planned' | 'running' = 'idle'
 
-  constructor(host: Pick<SessionHost, 'deferReplay'>) {
+  constructor(host: Host) {
     this.host = host
   }
 
@@ -32,6 +35,13 @@ export class ReaderScheduler {
     if (this.unflushed >= unflushedMax) return false
     if (this.state === 'running') return this.budget > 0
     return this.state === 'idle' && cost <= this.budget
+  }
+
+  /** Whether a reader may search the index for its start now. Beside an interactive client, that takes a step. */
+  takeSearch(): boolean {
+    if (this.state !== 'running') return this.host.hasInteractiveClient?.() !== true
+    this.charge(searchCost)
+    return true
   }
 
   charge(cost: number): void {

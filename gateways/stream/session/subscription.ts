@@ -24,8 +24,6 @@ const copyBytesMax: number = 32 * 1024
 /** This holds the header of a chunk and its filter. */
 const chunkHeadBytes = 512
 const unfilteredChunksPerStep = 4096
-/** What it costs to search the index for an offset. That always waits for a step. */
-const attachCost: number = 32 * 1024
 
 /** What a subscription needs of its connection. */
 export interface SubscriptionOwner {
@@ -180,12 +178,8 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
     if (cursor === undefined || stream === undefined || streams === undefined) return
     const { scheduler } = owner
     if (scheduler.isWaiting(this)) return
-    // Finding the start, or only the next chunk, reads files, and a client can ask that of hundreds of readers at once.
     // A time is looked up at once, since one in the future stands for the present end of the stream.
-    const startCost = this.from?.kind === 'offset' ? attachCost : 0
-    const mayWait = this.from === undefined ? this.credit > 0 : startCost > 0
-    if (mayWait && !scheduler.admits(startCost)) return scheduler.wait(this)
-    scheduler.charge(startCost)
+    if (this.from?.kind === 'offset' && !scheduler.takeSearch()) return scheduler.wait(this)
     let hasToWait = false
     try {
       if (this.from !== undefined) cursor.attach(this.from, stream.end)

@@ -28,7 +28,10 @@ function setUp(dataSize: number) {
   const files = { list, read, open: () => 1, close() {}, size: () => 0 }
   const streams = new FollowedStreams(port as never, files)
   const steps: ((isShort: boolean) => void)[] = []
-  const scheduler = new ReaderScheduler({ deferReplay: (step) => void steps.push(step) })
+  const scheduler = new ReaderScheduler({
+    deferReplay: (step) => void steps.push(step),
+    hasInteractiveClient: () => true,
+  })
   const end = { next: 1, lastChunk: 0, base: 0, position: segment.length }
   const subscribe = (credit: number, from: OffsetSpec = { kind: 'first' }): Subscription => {
     const reader = new Subscription(
@@ -47,7 +50,7 @@ function setUp(dataSize: number) {
   return { advance, list, read, runSteps, subscribe }
 }
 
-test('many readers find their start a few at a time, even without credit', () => {
+test('beside an interactive client, many readers find their start a few at a time, even without credit', () => {
   const { list, runSteps, subscribe } = setUp(10)
   for (let i = 0; i < 100; i++) subscribe(0)
   runSteps(1)
