@@ -33,6 +33,11 @@ export function isMissing(error: unknown): boolean {
   return error instanceof Error && 'code' in error && error.code === 'ENOENT'
 }
 
+/** Whether the operating system has refused a call. Any other error means damage or a bug. */
+export function isSystemError(error: unknown): error is Error {
+  return error instanceof Error && 'syscall' in error
+}
+
 /** Milliseconds until a reader tries again after the system has refused to open or read a file. */
 export const readRetryMs = 1000
 

@@ -24,7 +24,12 @@ import {
   chunkHeaderBytes,
 } from '../../../shared/stream/chunk.ts'
 import type { OffsetSpec } from '../../../shared/stream/log-cursor.ts'
-import { isMissing, LogCursor, readRetryMs } from '../../../shared/stream/log-cursor.ts'
+import {
+  isMissing,
+  isSystemError,
+  LogCursor,
+  readRetryMs,
+} from '../../../shared/stream/log-cursor.ts'
 import { ReadWindow } from '../../../shared/stream/read-window.ts'
 import { SharedFiles } from '../../../shared/stream/shared-files.ts'
 import type { Disk } from '../files/disk.ts'
@@ -326,7 +331,7 @@ export class StreamReaders {
    */
   private onTrouble(cursor: ReadCursor, error: unknown): Step {
     if (isMissing(error)) cursor.from ??= { kind: 'first' }
-    else if (error instanceof Error && 'syscall' in error) {
+    else if (isSystemError(error)) {
       if (cursor.retryAt < 0) this.parts.onRefused?.(cursor.folder, error.message)
       cursor.retryAt = performance.now() + readRetryMs
     } else {

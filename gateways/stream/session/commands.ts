@@ -7,7 +7,7 @@ import { registryShard } from '../../../shared/placement.ts'
 import type { BloomMatcher } from '../../../shared/stream/bloom.ts'
 import { ChunkType, chunkHeaderBytes } from '../../../shared/stream/chunk.ts'
 import type { OffsetSpec } from '../../../shared/stream/log-cursor.ts'
-import { LogCursor } from '../../../shared/stream/log-cursor.ts'
+import { isMissing, isSystemError, LogCursor } from '../../../shared/stream/log-cursor.ts'
 import { stripLineBreaks } from '../../../shared/topology/line-breaks.ts'
 import { afterOthers, workInSteps } from '../../bus/long-work.ts'
 import { streamArguments } from '../../bus/stream-declarations.ts'
@@ -26,6 +26,11 @@ import { readOffset } from './subscriptions.ts'
 const noReference = 0xffff
 /** A frame can name 300,000 streams, and a shard serves nobody else while it looks up those of one request. */
 const streamsPerRequest = 128
+
+interface ResolvedOffset {
+  readonly code: number
+  readonly offset?: number
+}
 
 export class Commands {
   private readonly client: StreamClient
@@ -196,16 +201,16 @@ export class Commands {
     const { matcher } = readReaderProperties(fields)
     const op = { op: 'streamStats', connection: client.bus.slot, stream } as const
     client.bus.request(client.bus.shardOfStream(stream), op, (reply) => {
-      const answer = (offset: number): void => {
+      const answer = ({ code, offset = 0 }: ResolvedOffset): void => {
         client
-          .respond(Key.resolveOffsetSpec, correlation, codeOf(reply.error))
+          .respond(Key.resolveOffsetSpec, correlation, code)
           .u16(OffsetType.offset)
           .u64(offset)
           .send()
       }
-      if (reply.error !== undefined) return answer(0)
+      if (reply.error !== undefined) return answer({ code: codeOf(reply.error) })
       // Even the first step reads files, and many clients may ask at one moment.
-      const search = this.offsetOf(reply, from, matcher)
+      const search = withResponseCode(this.offsetOf(reply, from, matcher))
       afterOthers(client.bus, () => workInSteps(client.bus, search, answer))
     })
   }
@@ -248,5 +253,15 @@ export class Commands {
       const { error } = answer
       next((error === undefined ? answer.refused : streams.map(() => error)).map(codeOf))
     })
+  }
+}
+
+/** The stream may be deleted between the steps of a search, and the system may have no file descriptor left. */
+function* withResponseCode(search: Gradual<number>): Gradual<ResolvedOffset> {
+  try {
+    return { code: Code.ok, offset: yield* search }
+  } catch (error) {
+    if (!isSystemError(error)) throw error
+    return { code: isMissing(error) ? Code.noStream : Code.streamUnavailable }
   }
 }

@@ -2,7 +2,7 @@
 
 import type { Replies } from '../../../shared/bus/replies.ts'
 import type { LogFiles, OffsetSpec } from '../../../shared/stream/log-cursor.ts'
-import { readRetryMs } from '../../../shared/stream/log-cursor.ts'
+import { isMissing, readRetryMs } from '../../../shared/stream/log-cursor.ts'
 import { chargeMemory, objectBytes } from '../../bus/connection-allowance.ts'
 import type { Outbox } from '../../host/protocol.ts'
 import { Code, Key, OffsetType } from '../codec/commands.ts'
@@ -36,6 +36,7 @@ export class Subscriptions implements SubscriptionOwner {
   private readonly subscriptions: Map<number, Subscription>
   private readonly updates: Map<number, OpenUpdate>
   private lastCorrelation: number
+  private hasLoggedRefusal = false
 
   /** `onStreamGone` is called when a stream that has a subscription is deleted. */
   constructor(client: StreamClient, onStreamGone: (stream: string) => void) {
@@ -137,12 +138,16 @@ export class Subscriptions implements SubscriptionOwner {
 
   onRefused({ options }: Subscription, error: unknown): void {
     const { host } = this.client
-    if (this.retryAt === Number.POSITIVE_INFINITY) {
+    const isFirst = this.retryAt === Number.POSITIVE_INFINITY
+    if (!isFirst && this.retryAt > host.now()) return
+    // The files of a deleted stream can be gone before this thread has heard of the deletion.
+    if (!this.hasLoggedRefusal && !(isFirst && isMissing(error))) {
+      this.hasLoggedRefusal = true
       host.log.error(`stream '${options.stream}' cannot be read now: its consumer waits`, {
         code: 'disk_read_failed',
         cause: error instanceof Error ? error.message : String(error),
       })
-    } else if (this.retryAt > host.now()) return
+    }
     this.retryAt = host.now() + readRetryMs
   }
 
@@ -150,7 +155,9 @@ export class Subscriptions implements SubscriptionOwner {
   retry(): void {
     const { retryAt } = this
     for (const subscription of this.subscriptions.values()) subscription.sendChunks()
-    if (this.retryAt === retryAt) this.retryAt = Number.POSITIVE_INFINITY
+    if (this.retryAt !== retryAt) return
+    this.retryAt = Number.POSITIVE_INFINITY
+    this.hasLoggedRefusal = false
   }
 
   /** When the oldest consumer update without an answer is overdue. */

@@ -1,7 +1,8 @@
 // What a session of the stream protocol does with input that client libraries do not produce.
 
 import { expect, test } from 'vitest'
-import { Key, OffsetType } from '../../../../gateways/stream/codec/commands.ts'
+import { Code, Key, OffsetType } from '../../../../gateways/stream/codec/commands.ts'
+import { readRetryMs } from '../../../../shared/stream/log-cursor.ts'
 import { text, u8, u16, u32 } from '../../../support/stream-peer.ts'
 import { frame, StreamRig } from './session-rig.ts'
 
@@ -97,4 +98,38 @@ test('a long command waits for its step, and so does the command behind it', () 
   steps.shift()?.(true)
   rig.settle()
   expect(rig.asked.map((each) => each['streams'])).toEqual(names.map((name) => [name]))
+})
+
+/** A session whose only stream has a segment, but whose folder cannot be listed. */
+function withUnreadableFolder(code: string): StreamRig {
+  const rig = new StreamRig().login()
+  const list = (): never => {
+    throw Object.assign(new Error(code), { code, syscall: 'scandir' })
+  }
+  Object.assign(rig.host, { files: { list, read: list } })
+  const found = { id: 1, folder: 'f', end: { next: 1, lastChunk: 0, base: 0, position: 100 } }
+  for (const op of ['streamStats', 'streamSubscribe']) rig.answers.set(op, () => found)
+  return rig
+}
+
+test.each([
+  ['ENOENT', Code.noStream],
+  ['EMFILE', Code.streamUnavailable],
+])('the search for an offset answers with a response code after %s', (error, code) => {
+  const rig = withUnreadableFolder(error)
+  rig.send(Key.resolveOffsetSpec, u32(4), text('q'), u16(OffsetType.first), u32(0))
+  expect(rig.output().readUInt16BE(12)).toBe(code)
+})
+
+test.each([
+  ['ENOENT', [0, 1, 1]],
+  ['EMFILE', [1, 1, 1]],
+])('%s is logged once, and missing files only if they are still missing later', (error, counts) => {
+  const rig = withUnreadableFolder(error)
+  rig.send(Key.subscribe, u32(4), u8(1), text('q'), u16(OffsetType.first), u16(1), u32(0))
+  for (const count of counts) {
+    expect(rig.lines.filter((line) => line.includes('cannot be read'))).toHaveLength(count)
+    rig.now += readRetryMs
+    rig.session.onDeadline(rig.now)
+  }
 })
