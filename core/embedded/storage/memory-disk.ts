@@ -88,7 +88,7 @@ export class MemoryDisk implements Disk, LogFiles {
   private find(path: string): MemoryFile {
     const file = this.byPath.get(normalize(path))
     if (file === undefined)
-      throw Object.assign(new Error(`no such file: ${path}`), { code: 'ENOENT' })
+      throw Object.assign(new Error(`no such file: ${path}`), { code: 'ENOENT', syscall: 'open' })
     return file
   }
 

@@ -5,7 +5,7 @@ import type { DeliveryEvents, SlotKind } from '../../../shared/bus/gateway-port.
 import { viewOf } from '../../../shared/bytes/view.ts'
 import { ChunkType, chunkHeaderBytes, writeU64 } from '../../../shared/stream/chunk.ts'
 import type { OffsetSpec } from '../../../shared/stream/log-cursor.ts'
-import { fixedStart, LogCursor } from '../../../shared/stream/log-cursor.ts'
+import { fixedStart, isSystemError, LogCursor } from '../../../shared/stream/log-cursor.ts'
 import type { BusConnection, ConnectionPart } from '../../bus/bus-connection.ts'
 import type { ClientFilter, Describable, SubscriptionFacts } from '../../host/client-facts.ts'
 import type { Outbox } from '../../host/protocol.ts'
@@ -35,7 +35,7 @@ export interface SubscriptionOwner {
   onActive(subscription: Subscription, active: boolean): void
   onDamage(subscription: Subscription, reason: string): void
   /** A file cannot be read now, so `sendChunks` must be called again later. */
-  onRefused(subscription: Subscription, error: unknown): void
+  onRefused(subscription: Subscription, error: Error): void
 }
 
 /** What a client asks for. */
@@ -199,7 +199,8 @@ export class Subscription implements DeliveryEvents, Follower, ConnectionPart, D
         if (!cursor.skipDamage(stream.end)) break
       }
     } catch (error) {
-      owner.onRefused(this, error)
+      if (isSystemError(error)) owner.onRefused(this, error)
+      else this.bus.onFault(error)
     }
     if (hasToWait) scheduler.wait(this)
   }

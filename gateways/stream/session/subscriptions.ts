@@ -136,7 +136,7 @@ export class Subscriptions implements SubscriptionOwner {
     })
   }
 
-  onRefused({ options }: Subscription, error: unknown): void {
+  onRefused({ options }: Subscription, error: Error): void {
     const { host } = this.client
     const isFirst = this.retryAt === Number.POSITIVE_INFINITY
     if (!isFirst && this.retryAt > host.now()) return
@@ -145,7 +145,7 @@ export class Subscriptions implements SubscriptionOwner {
       this.hasLoggedRefusal = true
       host.log.error(`stream '${options.stream}' cannot be read now: its consumer waits`, {
         code: 'disk_read_failed',
-        cause: error instanceof Error ? error.message : String(error),
+        cause: error.message,
       })
     }
     this.retryAt = host.now() + readRetryMs
