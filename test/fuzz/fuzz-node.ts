@@ -25,7 +25,8 @@ import { createLog } from '../../shared/log.ts'
 import { Random } from '../sim/random.ts'
 import { SteppedGateway } from '../support/stepped-gateway.ts'
 import { SteppedStorage } from '../support/stepped-storage.ts'
-import { password, user } from './input.ts'
+import type { FuzzSocket } from './fuzz-socket.ts'
+import { fullSocketsBit, interactiveBit, password, user } from './input.ts'
 
 const arenaBytes = 128 * 1024 * 1024
 const epoch = 1_700_000_000_000
@@ -35,12 +36,15 @@ export class FuzzNode {
   readonly gateway: SteppedGateway
   /** What sessions have logged as warnings and errors since the last `reset`. */
   readonly complaints: string[] = []
-  /** The exceptions that have cost a connection. */
+  /** The exceptions that have cost a connection, and false alarms. */
   readonly faults: string[] = []
-  /** A bit for each thread that gets no turns: three for each shard with its log and reader, and then the gateway. */
-  stalled = 0
+  readonly sockets: Set<FuzzSocket> = new Set()
+  /** A bit for each thread that gets no turns: three for each shard with its log and reader, then the gateway, and then its deferred steps. */
+  private stalled = 0
   private readonly log: Log = createLog((level, msg, fields) => {
     if (fields?.['code'] === 'internal_error') this.faults.push(String(fields['reason']))
+    // No file of the fuzzer fails, so this would be a false alarm.
+    if (fields?.['code'] === 'disk_read_failed') this.faults.push(msg)
     if (level === 'warn' || level === 'error')
       this.complaints.push(`${msg} ${JSON.stringify(fields)}`)
   })
@@ -73,11 +77,22 @@ export class FuzzNode {
     const memory = { arena, nodeWords, bell, shardBells: starts[0]?.bells ?? [], links }
     const about = { gateway: 1, name: 'fuzz', protocols: [], settings: config }
     this.gateway = new SteppedGateway({ ...memory, ...about }, clock, this.log)
-    this.threads.push(() => this.gatewayTurn())
+    this.threads.push(
+      () => this.gatewayTurn(),
+      () => this.gateway.runDeferred(),
+      () => this.flushSockets(),
+    )
     this.registry.requests.recover(() => {})
     this.settle()
     answerQuestions(this.gateway.loop.port)
     this.addVhost()
+  }
+
+  /** Takes the bits of `stalled`, and those of input.ts. */
+  stall(bits: number): void {
+    this.stalled = bits
+    this.gateway.hasInteractiveClient = (bits & interactiveBit) !== 0
+    this.flushSockets()
   }
 
   /** Gives turns to all parts until none has anything to do. */
@@ -110,7 +125,8 @@ export class FuzzNode {
 
   /** Closes all connections and deletes all that they have declared. Throws if anything stays behind. */
   reset(): void {
-    this.stalled = 0
+    this.sockets.clear()
+    this.stall(0)
     for (const connection of this.gateway.connections) connection.onClose()
     this.settle()
     if (this.registry.state.topology.vhosts.has('/')) this.command({ op: 'deleteVhost', name: '/' })
@@ -154,6 +170,11 @@ export class FuzzNode {
     })
     this.settle()
     if (!isDone) throw new Error(`the node does not carry out ${op.op}`)
+  }
+
+  private flushSockets(): boolean {
+    const areFull = (this.stalled & fullSocketsBit) !== 0
+    return [...this.sockets].map((socket) => socket.flush(areFull)).includes(true)
   }
 
   private gatewayTurn(): boolean {

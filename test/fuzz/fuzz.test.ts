@@ -13,7 +13,7 @@ afterAll(() => player.close())
 test('the seeds are valid conversations, so the fuzzer gets past the login and to consumers', () => {
   for (const [name, input] of seeds()) {
     const { complaints, received } = player.play(input)
-    if (!/login|refused|pipelined/.test(name)) expect(complaints, name).toEqual([])
+    if (!/login|refused|pipelined|unread/.test(name)) expect(complaints, name).toEqual([])
     expect(complaints.join(), name).not.toContain(password)
     const consumer = name.split('-to-')[1] as keyof typeof Client | undefined
     // Clients of MQTT cannot read a stream.

@@ -11,12 +11,16 @@ export const password = 'fuzz-password'
 export const Client = { amqp091: 0, amqp10: 1, mqtt3: 2, mqtt5: 3, stomp: 4, stream: 5 } as const
 /** In place of a client: time passes, 2 to the power of the next byte in milliseconds. */
 export const clock = 6
-/** In place of a client: the socket of the client that the next byte names is closed. */
+/** In place of a client: the socket of the client that the next byte names is closed, or only half if a 1 follows. */
 export const hangUp = 7
 /** In place of the client that hangs up: the further bytes choose the command of an operator (see operator.ts). */
 export const operator = 7
 /** In place of the client that hangs up: two further bytes say which threads stand still until the next such step. */
 export const stall = 6
+/** A bit in those two bytes: the gateway works in steps, as it does beside a client that waits for each answer. */
+export const interactiveBit = 0x8000
+/** Another bit in them: the clients read nothing. */
+export const fullSocketsBit = 0x4000
 
 export const Flag = {
   /** The bytes are sent as they are. Otherwise the frame is repaired (see `Dialect`). */

@@ -5,6 +5,7 @@ import type { Connection } from '../../gateways/host/connection.ts'
 import type { Protocol } from '../../gateways/host/protocol.ts'
 import { planServices } from '../../gateways/services.ts'
 import { FuzzNode } from './fuzz-node.ts'
+import { FuzzSocket } from './fuzz-socket.ts'
 import type { Dialect, Step } from './input.ts'
 import { clock, decodeSteps, Flag, hangUp, operator, stall } from './input.ts'
 import { listClients, operate } from './operator.ts'
@@ -19,12 +20,19 @@ export interface Outcome {
 /** A session has thrown an exception, and the node has survived it. */
 export class SessionFault extends Error {}
 
+interface Peer {
+  readonly connection: Connection
+  readonly socket: FuzzSocket
+  isHalfClosed: boolean
+}
+
+/** Limits of rates and wrong logins hold up a client on purpose, but not for longer than this. */
+const pausedSecondsMax = 300
+
 export class Player {
   private readonly node: FuzzNode
   private readonly protocols: readonly Protocol[]
-  private readonly clients = new Map<number, Connection>()
-  /** Clients whose sockets the broker has closed. */
-  private readonly ended = new Set<number>()
+  private readonly clients = new Map<number, Peer>()
   private readonly unsent: Buffer[] = []
   private received: string[] = []
 
@@ -47,16 +55,16 @@ export class Player {
   /** Throws if the node crashes, hangs or leaks. The player cannot be used after that. */
   play(input: Buffer, inspect: (node: FuzzNode) => unknown = listClients): Outcome {
     this.clients.clear()
-    this.ended.clear()
     this.received = dialects.map(() => '')
     const steps = [...decodeSteps(input)]
     for (const [index, step] of steps.entries()) {
       this.take(step, steps[index + 1])
       if ((step.control & Flag.pipelined) === 0) this.node.settle()
-      for (const client of this.ended) this.disconnect(client)
+      this.disconnectEnded()
     }
     inspect(this.node)
     const complaints = [...this.node.complaints]
+    this.checkProgress()
     this.node.reset()
     const [fault] = this.node.faults.splice(0)
     if (fault !== undefined) throw new SessionFault(fault)
@@ -72,7 +80,8 @@ export class Player {
     if (client === clock) return this.node.pass(2 ** ((bytes[0] ?? 0) % 22))
     if (client === hangUp) return this.interrupt(bytes)
     const { repair, login } = dialects[client] as Dialect
-    const connection =
+    if (this.clients.get(client)?.isHalfClosed) this.disconnect(client)
+    const { connection } =
       this.clients.get(client) ?? this.connect(client, control & Flag.noLogin ? [] : login)
     const frame = control & Flag.raw ? bytes : repair(bytes, this.received[client] ?? '')
     const isJoined =
@@ -86,31 +95,57 @@ export class Player {
   private interrupt(bytes: Buffer): void {
     const [what = 0, low = 0, high = 0] = bytes
     if (what === operator) operate(this.node, bytes.subarray(1))
-    else if (what === stall) this.node.stalled = low | (high << 8)
+    else if (what === stall) this.node.stall(low | (high << 8))
+    else if (low === 1) this.closeHalf(what & 7)
     else this.disconnect(what & 7)
   }
 
-  private connect(client: number, login: readonly Buffer[]): Connection {
+  /** When nothing stands still any more, the broker has to get through all that its clients have sent. */
+  private checkProgress(): void {
+    this.node.stall(0)
+    this.node.settle()
+    const isHeldUp = ({ connection, socket }: Peer): boolean =>
+      !socket.isEnded && (socket.isPaused || connection['session'].blocked)
+    for (let seconds = 0; [...this.clients.values()].some(isHeldUp); seconds++) {
+      if (seconds === pausedSecondsMax) throw new Error('a client is never read again')
+      this.node.pass(1000)
+    }
+  }
+
+  private connect(client: number, login: readonly Buffer[]): Peer {
     const protocol = this.protocols[client] as Protocol
-    const connection = this.node.gateway.accept(protocol, {
-      write: (pieces) => {
-        this.received[client] += Buffer.concat(pieces).toString('latin1')
-      },
-      end: () => void this.ended.add(client),
-      destroyed: () => this.ended.has(client),
+    const socket = new FuzzSocket((bytes) => {
+      this.received[client] += bytes.toString('latin1')
     })
-    this.clients.set(client, connection)
+    const connection = this.node.gateway.accept(protocol, socket)
+    const peer = { connection, socket, isHalfClosed: false }
+    this.clients.set(client, peer)
+    this.node.sockets.add(socket)
     for (const frame of login) {
       send(connection, Buffer.from(frame))
       this.node.settle()
     }
-    return connection
+    return peer
+  }
+
+  private closeHalf(client: number): void {
+    const peer = this.clients.get(client)
+    if (peer === undefined || peer.isHalfClosed) return
+    peer.isHalfClosed = true
+    peer.connection.onEnd()
+  }
+
+  private disconnectEnded(): void {
+    for (const [client, { socket }] of this.clients) if (socket.isEnded) this.disconnect(client)
   }
 
   private disconnect(client: number): void {
-    this.clients.get(client)?.onClose()
+    const peer = this.clients.get(client)
+    if (peer === undefined) return
     this.clients.delete(client)
-    this.ended.delete(client)
+    this.node.sockets.delete(peer.socket)
+    peer.socket.end()
+    peer.connection.onClose()
   }
 }
 

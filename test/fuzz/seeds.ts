@@ -2,7 +2,16 @@
 // protocol to each other one.
 
 import type { Dialect, Step } from './input.ts'
-import { Client, clock, encodeSteps, Flag, hangUp } from './input.ts'
+import {
+  Client,
+  clock,
+  encodeSteps,
+  Flag,
+  fullSocketsBit,
+  hangUp,
+  interactiveBit,
+  stall,
+} from './input.ts'
 import { amqp10 } from './seeds/amqp10.ts'
 import { amqp091, declarations } from './seeds/amqp091.ts'
 import { mqtt } from './seeds/mqtt.ts'
@@ -17,6 +26,7 @@ export const declare: readonly Step[] = steps(Client.amqp091, declarations)
 /** The same, but no client is connected afterwards. */
 const prepared = [...declare, ...steps(hangUp, [Buffer.of(Client.amqp091)])]
 const wait = steps(clock, [Buffer.of(11)])
+const besideInteractive = stallStep(interactiveBit)
 
 export function seeds(): Map<string, Buffer> {
   const all = new Map<string, Buffer>()
@@ -31,11 +41,17 @@ export function seeds(): Map<string, Buffer> {
       const hurried = steps(client | Flag.pipelined | Flag.split, frames)
       all.set(`${name}-${topic}`, encodeSteps([...declare, ...steps(client, frames), ...wait]))
       all.set(`${name}-${topic}-pipelined`, encodeSteps([...declare, ...hurried, ...wait]))
+      const sliced = [...declare, besideInteractive, ...hurried, ...wait]
+      all.set(`${name}-${topic}-pipelined-in-steps`, encodeSteps(sliced))
     }
     for (const [other, consumer] of Object.entries(Client)) {
       const consume = steps(consumer, (dialects[consumer] as Dialect).consume)
       const input = encodeSteps([...declare, ...consume, ...steps(client, publish), ...wait])
       all.set(`${name}-to-${other}`, input)
+      if (other !== name) continue
+      const unread = [...consume, stallStep(fullSocketsBit), ...steps(client, publish), ...wait]
+      const halfClose = steps(hangUp, [Buffer.of(client, 1)])
+      all.set(`${name}-unread`, encodeSteps([...declare, ...unread, ...halfClose]))
     }
   }
   return all
@@ -70,6 +86,10 @@ export function* variedSeeds(kind: 'fields' | 'bytes'): Generator<Buffer> {
     yield* vary([...declare, ...consumers], client, publish, [])
     for (const frames of Object.values(conversations)) yield* vary(declare, client, frames, [])
   }
+}
+
+export function stallStep(bits: number): Step {
+  return { control: hangUp, bytes: Buffer.of(stall, bits & 255, bits >> 8) }
 }
 
 export function steps(control: number, frames: readonly Buffer[]): Step[] {

@@ -42,6 +42,10 @@ export class SteppedGateway implements ConnectionOwner {
   readonly files: LogFiles
   readonly host: GatewayHost
   readonly connections: Set<Connection> = new Set()
+  /** While this is set, the thread divides its work into steps, as it does for a client that waits for each answer. */
+  hasInteractiveClient = false
+  /** The steps that a real thread leaves to the event loop, by their kind. Those of one kind keep their order. */
+  private readonly deferred = new Map<string, (() => void)[]>()
   private readonly background: BackgroundWork[] = []
   private readonly timers = new Set<{ readonly at: number; call(): void }>()
 
@@ -53,6 +57,7 @@ export class SteppedGateway implements ConnectionOwner {
     this.files = files
     this.settings = start.settings as Config
     this.loop = new TurnLoop(port, time)
+    this.replaceEventLoop()
     this.host = {
       ...time,
       port,
@@ -94,6 +99,18 @@ export class SteppedGateway implements ConnectionOwner {
     this.connections.delete(connection)
   }
 
+  /** Runs one deferred step, and returns false if there is none. `choose` picks its kind among `count` kinds. */
+  runDeferred(choose: (count: number) => number = () => 0): boolean {
+    if (this.deferred.size === 0) return false
+    const [kind, steps] = [...this.deferred][choose(this.deferred.size)] as [string, (() => void)[]]
+    const step = steps.shift()
+    // This moves the kind to the end, so that the kinds take turns.
+    this.deferred.delete(kind)
+    if (steps.length > 0) this.deferred.set(kind, steps)
+    step?.()
+    return true
+  }
+
   /** Does what is due, now that time has passed. */
   tick(): void {
     const now = this.host.now()
@@ -103,5 +120,17 @@ export class SteppedGateway implements ConnectionOwner {
     for (const connection of this.connections) connection.onTick(now, 500)
     for (const work of this.background) if (work.deadline() <= now) work.onDeadline(now)
     this.loop.end()
+  }
+
+  private replaceEventLoop(): void {
+    const { deferred, loop } = this
+    const defer = (kind: string, step: () => void): void => {
+      deferred.set(kind, [...(deferred.get(kind) ?? []), step])
+    }
+    loop.slices.add = defer
+    loop.yieldToOthers = (member) => defer('yield', () => member.onOthersServed())
+    loop.slices.isSlicing = () => this.hasInteractiveClient
+    loop.slices.hadInteractiveClient = () => this.hasInteractiveClient
+    loop.slices.admitsHandshake = () => !this.hasInteractiveClient
   }
 }

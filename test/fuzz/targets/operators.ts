@@ -4,11 +4,20 @@
 import { Random } from '../../sim/random.ts'
 import type { FuzzNode } from '../fuzz-node.ts'
 import type { Dialect, FuzzTarget, Step } from '../input.ts'
-import { Client, clock, encodeSteps, Flag, hangUp, operator, stall } from '../input.ts'
+import {
+  Client,
+  clock,
+  encodeSteps,
+  Flag,
+  fullSocketsBit,
+  hangUp,
+  interactiveBit,
+  operator,
+} from '../input.ts'
 import { listClients } from '../operator.ts'
 import { Player } from '../player.ts'
 import { workload } from '../seeds/workload.ts'
-import { declare, dialects, steps } from '../seeds.ts'
+import { declare, dialects, stallStep, steps } from '../seeds.ts'
 
 const seedCount = 200
 const sweepCount = 30_000
@@ -43,7 +52,7 @@ export const operators: FuzzTarget = {
 
 /** Each publish has to be answered once all threads run again. A limit of its rate may hold it up for a while. */
 function checkConfirms(node: FuzzNode): void {
-  node.stalled = 0
+  node.stall(0)
   node.settle()
   for (
     let seconds = 0;
@@ -94,11 +103,12 @@ function visit(client: number, random: Random): Step[] {
 
 function interruption(random: Random, commands: readonly number[]): Step {
   if (random.chance(0.3)) {
-    const threads = random.chance(0.5) ? 0 : 1 << random.below(10)
-    return { control: hangUp, bytes: Buffer.of(stall, threads & 255, threads >> 8) }
+    const threads = random.chance(0.5) ? 0 : 1 << random.below(11)
+    const interactive = random.chance(0.5) ? interactiveBit : 0
+    return stallStep(threads | interactive | (random.chance(0.3) ? fullSocketsBit : 0))
   }
   if (random.chance(0.02))
-    return { control: hangUp, bytes: Buffer.of(random.below(dialects.length)) }
+    return { control: hangUp, bytes: Buffer.of(random.below(dialects.length), random.below(2)) }
   if (random.chance(0.25)) return { control: clock, bytes: Buffer.of(random.below(14)) }
   return {
     control: hangUp,

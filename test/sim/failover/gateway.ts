@@ -4,7 +4,6 @@
 import type { GroupJournal } from '../../../core/failover/group-journal.ts'
 import { SessionJournal } from '../../../core/failover/session-journal.ts'
 import type { Protocol } from '../../../gateways/host/protocol.ts'
-import type { TurnMember } from '../../../gateways/host/turn-loop.ts'
 import { mqtt } from '../../../gateways/mqtt/index.ts'
 import { Bridge } from '../../../shared/bus/bridge.ts'
 import { createBridgedStart } from '../../../shared/bus/bridge-memory.ts'
@@ -59,8 +58,6 @@ export class SimGateway extends Process {
       if (level !== 'info') scheduler.note(`${name}: ${text} ${fields?.['client_id'] ?? ''}`)
     })
     this.thread = new SteppedGateway(start, scheduler, log, world.disk)
-    // The real one waits for the event loop, which does not run during a simulation.
-    this.thread.loop.port.afterWrites = (step) => step()
     this.thread.startBackground(mqtt)
     const { other } = this.toThread
     runBridge(
@@ -74,13 +71,8 @@ export class SimGateway extends Process {
       ),
       other,
     )
-    // A run never returns to the event loop, where connections wait that have read much at once.
-    const yielding: TurnMember[] = []
-    this.thread.loop.yieldToOthers = (member) => yielding.push(member)
-    scheduler.repeat(this, () => {
-      for (const member of yielding.splice(0)) member.onOthersServed()
-      this.thread.loop.retryWaiting()
-    })
+    scheduler.repeat(this, () => this.thread.loop.retryWaiting())
+    scheduler.repeat(this, () => this.thread.runDeferred((count) => scheduler.random.below(count)))
     scheduler.start(this, this.tick())
     scheduler.start(
       this,
@@ -132,6 +124,8 @@ export class SimGateway extends Process {
 
   private *tick(): Task {
     for (; ; yield* this.world.scheduler.sleep(50)) {
+      if (this.world.scheduler.random.chance(0.1))
+        this.thread.hasInteractiveClient = !this.thread.hasInteractiveClient
       this.thread.tick()
       this.flush()
     }
