@@ -104,6 +104,9 @@ export class Player {
   private checkProgress(): void {
     this.node.stall(0)
     this.node.settle()
+    for (const queue of this.node.queueNames())
+      this.node.begin({ op: 'resumeQueue', vhost: '/', queue })
+    this.node.settle()
     const isHeldUp = ({ connection, socket }: Peer): boolean =>
       !socket.isEnded && (socket.isPaused || connection['session'].blocked)
     for (let seconds = 0; [...this.clients.values()].some(isHeldUp); seconds++) {
