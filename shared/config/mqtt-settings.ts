@@ -32,7 +32,7 @@ export const mqttSettings = {
     default: 10000,
     min: 1,
     max: 3600000,
-    doc: 'How long a new MQTT connection may take until its CONNECT is there.',
+    doc: 'How long a new MQTT connection may take until its CONNECT is there, and how long a resumed session waits for a queue that does not deliver its packet ids of QoS 2.',
   },
   'mqtt.max_packet_size_unauthenticated': {
     type: 'bytes',

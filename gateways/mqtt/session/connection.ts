@@ -463,12 +463,16 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     rows.save(this.record, () => sessionEnds.cancel(ownerOf(client), 0, resumed.endAt))
     subscribing.resume(subscriptions, resumed, () => {
       if (!this.wanted) return
-      if (resumed.received) received.resume(() => this.loadInflight(parts))
-      else this.loadInflight(parts)
+      if (!resumed.received) return this.loadInflight(parts)
+      const limitWait = (): void => {
+        if (this.wanted) this.giveUpAt = this.host.now() + client.settings.loginTimeoutMs
+      }
+      received.resume(() => this.loadInflight(parts), limitWait)
     })
   }
 
   private loadInflight(parts: Parts): void {
+    if (this.wanted) this.giveUpAt = forEverMs
     parts.rows.loadReleased((releasedMessages) => {
       parts.rows.loadSent((sent) => this.continueSession(parts, releasedMessages, sent))
     })
@@ -590,12 +594,16 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
   }
 
   /**
-   * The deadline before the end of the login has come: a refused client gets its answer now, and
-   * one that has sent no CONNECT is cut off.
+   * The deadline before the end of the login has come: a refused client gets its answer now, one
+   * whose ids of QoS 2 are missing is refused, and one that has sent no CONNECT is cut off.
    */
   private onLoginDeadline(): void {
     const { client, host, phase } = this
     this.giveUpAt = forEverMs
+    if (phase === 'login') {
+      const text = 'the queues with its ids of QoS 2 do not deliver them, and one may be paused'
+      return this.onLoginRefused(Reason.serverUnavailable, text, false)
+    }
     if (phase === 'refused') {
       client.send(connectRefusal(client.version, this.refusal))
       this.enter('ended')

@@ -146,14 +146,20 @@ export class ReceivedIds {
     return this.lateIds > 0
   }
 
-  /** Reads the ids of an earlier connection. `done` is called when all are known. */
-  resume(done: () => void): void {
+  /**
+   * Reads the ids of an earlier connection. `done` is called when all are known. `onMissing` is called if the queues
+   * have not delivered all at once. They never will if somebody has removed ids since they were counted.
+   */
+  resume(done: () => void, onMissing: () => void): void {
     const { client } = this
     this.whenComplete = done
     // Messages that the last connection has published may still be on their way between shards.
     const op = { op: 'fence', channel: client.busChannel().slot } as const
     client.bus.requestMeanwhile(client.ingress().shard, op, () => {
-      this.open(() => this.completeIfAll())
+      this.open(() => {
+        this.completeIfAll()
+        if (this.whenComplete !== undefined) onMissing()
+      })
     })
   }
 
