@@ -47,8 +47,8 @@ function requireFileDescriptors(): void {
 
 /** Opens the table in `folder`, or creates it. One that is scratch is thrown away after a crash, so it is not synced. */
 export function openTable(folder: string, isScratch = false): LmdbTable {
-  // The package lmdb (3.5.6) ends the process with SIGBUS or SIGSEGV if it cannot open its files or write their
-  // first pages.
+  // The package lmdb (3.5.9) ends the process with SIGBUS if it cannot write the first pages of its files. Version 3.5.6
+  // also crashed if it could not open them.
   requireFileDescriptors()
   nodeDisk.makeFolder(folder)
   const isNew = (name: string): boolean =>
