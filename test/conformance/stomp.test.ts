@@ -140,6 +140,14 @@ describe.each(external === undefined ? profiles : profiles.slice(0, 1))(
     })
 
     describe('messages', () => {
+      it('reach a queue whose name was written with a line break', async () => {
+        const client = await login()
+        const destination = queue()
+        await client.done('SEND', { destination: `${destination}\n` })
+        client.send('SUBSCRIBE', { id: '0', destination })
+        expect((await client.expect('MESSAGE')).headers['destination']).toBe(destination)
+      })
+
       it('go from SEND to SUBSCRIBE with their headers', async () => {
         const client = await login()
         const destination = queue()

@@ -33,6 +33,11 @@ const texts = [
   '__proto__',
   '%',
   '../\0\n',
+  // Names of queues and exchanges lose their line breaks. The last two are escapes of STOMP.
+  '\n',
+  'q\r\n',
+  '\\n',
+  'q\\n',
   '-1',
   '9'.repeat(20),
   '~~',

@@ -1,5 +1,6 @@
 // Translates destinations to exchanges, routing keys and queues, and back.
 
+import { stripLineBreaks } from '../../../shared/topology/line-breaks.ts'
 import type { Failure } from './failure.ts'
 import { blankDestination, invalidDestination, unknownDestination } from './failure.ts'
 
@@ -22,7 +23,7 @@ export interface Route {
 export function parseDestination(text: string): Destination | Failure {
   if (text === '') return blankDestination()
   const [first = '', type, ...rest] = text.split('/')
-  if (type === undefined) return { kind: 'queue', name: decodePart(first) }
+  if (type === undefined) return parseNamed('queue', [first])
   if (first !== '') return unknownDestination(text)
   if (type === 'exchange') return parseExchange(rest)
   if (type === 'amq' && rest[0] === 'queue') return parseNamed('amq-queue', rest.slice(1))
@@ -75,7 +76,9 @@ function parseNamed(
   kind: 'queue' | 'topic' | 'temp-queue' | 'amq-queue',
   rest: readonly string[],
 ): Destination | Failure {
-  const [name = ''] = rest
+  const [written = ''] = rest
+  // The queue is declared without line breaks, so it has to be looked for without them too.
+  const name = kind === 'queue' ? stripLineBreaks(written) : written
   if (name === '' || rest.length > 1) return invalidDestination(joined(rest), typeNames[kind])
   if (kind === 'topic') return { kind, key: decodePart(name) }
   return { kind, name: decodePart(name) }

@@ -11,6 +11,8 @@ describe('a destination', () => {
   test.each([
     ['/queue/a', { kind: 'queue', name: 'a' }],
     ['/queue/a%2Fb%20c', { kind: 'queue', name: 'a/b%20c' }],
+    ['/queue/a\r\n', { kind: 'queue', name: 'a' }],
+    ['bare\n', { kind: 'queue', name: 'bare' }],
     ['bare', { kind: 'queue', name: 'bare' }],
     ['/amq/queue/a', { kind: 'amq-queue', name: 'a' }],
     ['/topic/a.*.#', { kind: 'topic', key: 'a.*.#' }],
@@ -27,6 +29,8 @@ describe('a destination', () => {
     '/',
     '/queue',
     '/queue/',
+    '/queue/\n',
+    '\n',
     '/queue/a/b',
     '/exchange',
     '/exchange//k',
