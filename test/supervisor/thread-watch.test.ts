@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { connect } from 'amqplib'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { ThreadWatch } from '../../core/supervisor/thread-watch.ts'
 import { createDoorbell, Doorbell } from '../../shared/bus/doorbell.ts'
@@ -9,6 +10,7 @@ import { createLog } from '../../shared/log.ts'
 import { startNode } from '../support/broker.ts'
 import { HttpApi } from '../support/http-api.ts'
 import { allowHangs, hang } from '../support/hung-thread.ts'
+import { pause } from '../support/wait.ts'
 
 test('a vital thread is reported once, and only after a whole timeout without an answer', () => {
   vi.useFakeTimers()
@@ -62,4 +64,18 @@ test('a node names the threads that hang, and is out of service while a shard do
   for (const release of releases) release()
   await expect.poll(hungThreads).toEqual([])
   await expect.poll(health).toEqual({ status: 'ok' })
+})
+
+test('the metadata thread does not count as hung while it keeps committing to a slow disk', async () => {
+  const env = { NODE_OPTIONS: `--require "${import.meta.dirname}/../support/slow-syncs.cjs"` }
+  const broker = await startNode({ env, settings: ['shards=1', 'thread_timeout=3s'] })
+  onTestFinished(() => broker.stop())
+  const connection = await connect(`amqp://127.0.0.1:${broker.port}`, { noDelay: true })
+  connection.on('error', () => {})
+  // New requests arrive during each commit, for longer than the timeout.
+  const declared: Promise<unknown>[] = []
+  for (let i = 0; i < 100; i++, await pause(50))
+    declared.push((await connection.createChannel()).assertExchange(`e${i}`, 'direct'))
+  await Promise.all(declared)
+  expect(broker.process?.output()).not.toContain("'metadata' has not answered")
 })

@@ -33,6 +33,8 @@ import { PreloadedRows } from './preloaded-rows.ts'
 const refusalText: RegExp = /no space left|quota exceeded|file too large|read-only file system/i
 /** Milliseconds until a write is tried again that the disk has refused. */
 const retryMs = 1000
+/** After a commit of so many milliseconds, the next one waits for a round of the event loop. */
+const slowCommitMs = 2
 /** After so many milliseconds without a declaration, the metadata's journal is moved to its tables. */
 const quietMs = 500
 /** While disk space is short, the key-value store looks so often whether it can shrink, and less often after an error. */
@@ -56,6 +58,7 @@ let waiting: MetadataWrite[] = []
 const keyValues = new KeyValueStore(dataDir, cluster?.openRows('keyed'))
 const keyValueQueue = new KeyValueQueue(keyValues, tell, () => performance.now())
 const replicated = cluster && awaitLead(cluster.openRows('metadata'), cluster.openPreloading())
+let planned: NodeJS.Immediate | undefined
 let retry: NodeJS.Timeout | undefined
 let quiet: NodeJS.Timeout | undefined
 let shrinking: NodeJS.Timeout | undefined
@@ -136,6 +139,13 @@ function answerProbes(own: Doorbell): void {
 
 function serve(opened: KeptMetadata): void {
   answerProbes(new Doorbell(ownBell))
+  let wasSlow = false
+  const commit = (): void => {
+    const start = performance.now()
+    planned = undefined
+    if (retry === undefined) work(opened)
+    wasSlow = performance.now() - start > slowCommitMs
+  }
   port.on('message', (request: MetadataRequest) => {
     take(request)
     for (
@@ -145,7 +155,10 @@ function serve(opened: KeptMetadata): void {
     ) {
       take(got.message as MetadataRequest)
     }
-    if (retry === undefined) work(opened)
+    // Node.js calls this listener up to 1,000 times in a row while requests keep coming. If it waited for slow commits
+    // itself, probes, timers and mail from the main thread would wait for minutes.
+    if (wasSlow) planned ??= setImmediate(commit)
+    else commit()
   })
   main.on('message', (mail: CollectMail | PauseMail | { readonly mail: 'stop' }) => {
     if (mail.mail === 'pause') new WritePause(mail.memory).wait()
@@ -285,6 +298,7 @@ function onSpace(): void {
  * files.
  */
 async function stop(opened: KeptMetadata): Promise<void> {
+  clearImmediate(planned)
   clearTimeout(retry)
   work(opened)
   clearTimeout(retry)
