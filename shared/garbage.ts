@@ -11,7 +11,6 @@ const heapLookMs = 500
 type Collect = (options?: { readonly type: 'minor' | 'major'; readonly flavor?: string }) => void
 
 let collect: Collect | undefined
-let restsUntil = 0
 
 export function collectYoungObjects(): void {
   collector()({ type: 'minor' })
@@ -27,12 +26,18 @@ export function collectAllObjects(): void {
  * V8 collects when a thread allocates, which it hardly does while publishers are blocked. Without this, the memory
  * alarm would go on after its cause has been deleted.
  */
-export function collectForMemoryAlarm(): void {
-  const since = performance.now()
-  if (since < restsUntil) return
-  collectAllObjects()
-  const now = performance.now()
-  restsUntil = now + Math.min(restFactor * (now - since), restMsMax)
+export const collectForMemoryAlarm: () => void = withRests(collectAllObjects)
+
+/** The returned function does nothing while it rests from its last `work`. */
+export function withRests(work: () => void): () => void {
+  let restsUntil = 0
+  return () => {
+    const since = performance.now()
+    if (since < restsUntil) return
+    work()
+    const now = performance.now()
+    restsUntil = now + Math.min(restFactor * (now - since), restMsMax)
+  }
 }
 
 /**

@@ -29,6 +29,7 @@ import { cleanStop, hasCleanStop } from '../store/files/node-directory.ts'
 import type { BlockId } from '../store/format/feed-record.ts'
 import { feedStart } from '../store/format/feed-record.ts'
 import { TransactionGate } from '../store/metadata/transaction-gate.ts'
+import { trimForMemoryAlarm } from '../supervisor/malloc-trim.ts'
 import type {
   BrokerMail,
   BrokerPurpose,
@@ -323,8 +324,10 @@ export class LeaderBroker {
     else if (report.about === 'action') this.parts.onAction(report.action, report.node)
     else if (report.about === 'members') this.parts.onCommittedMembers(report.list)
     else if (report.about === 'reloadTls') this.parts.onReloadTls()
-    else if (report.about === 'collectGarbage') collectForMemoryAlarm()
-    else if (report.about === 'hung') this.parts.onHung(report.thread)
+    else if (report.about === 'collectGarbage') {
+      collectForMemoryAlarm()
+      trimForMemoryAlarm()
+    } else if (report.about === 'hung') this.parts.onHung(report.thread)
     else if (report.about === 'stopped') this.parts.onExit(0)
     else if (report.about === 'gateway')
       void this.awaitOthers().then((others) => others?.addGateway(report.gateway, report.name))

@@ -32,6 +32,7 @@ import { Alarms } from './alarms.ts'
 import { Backoff } from './backoff.ts'
 import type { GatewayPlan } from './gateway-plan.ts'
 import { linksPlan, planGateways, showsNode } from './gateway-plan.ts'
+import { trimForMemoryAlarm } from './malloc-trim.ts'
 import { shardStarts } from './shard-starts.ts'
 import type { SupervisorOptions } from './supervisor-options.ts'
 import type { Thread, ThreadEvents } from './thread.ts'
@@ -641,6 +642,7 @@ export class Supervisor {
     this.metadata?.thread.post(mail)
     this.options.onClusterReport?.({ about: 'collectGarbage' })
     collectForMemoryAlarm()
+    trimForMemoryAlarm()
   }
 
   private postShard(slot: ShardSlot, mail: ShardMail): void {
