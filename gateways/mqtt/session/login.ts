@@ -201,7 +201,8 @@ export class Login {
     const { client, owner } = this
     const { bus, session } = client
     const store = new GuardedStore(this.context.store, bus)
-    const rows = new SessionRows(store, bus.vhostId, session, (bytes) => chargeMemory(bus, bytes))
+    // The rows outlive the login. An arrow function would keep it in memory, and with it the whole CONNECT.
+    const rows = new SessionRows(store, bus.vhostId, session, chargeMemory.bind(undefined, bus))
     rows.load((record) => {
       if (!owner.wanted) return
       if (record === undefined) return this.accept(rows, undefined)

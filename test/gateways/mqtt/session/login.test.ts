@@ -1,0 +1,25 @@
+import { expect, onTestFinished, test } from 'vitest'
+import { Login } from '../../../../gateways/mqtt/session/login.ts'
+import { MqttRig } from './session-rig.ts'
+
+test.each([true, false])(
+  'a connection does not keep its login, which has the password (clean: %s)',
+  async (clean) => {
+    // A spy would keep the object itself.
+    const logins: WeakRef<Login>[] = []
+    const { start } = Login.prototype
+    Login.prototype.start = function (this: Login): void {
+      logins.push(new WeakRef(this))
+      start.call(this)
+    }
+    onTestFinished(() => {
+      Login.prototype.start = start
+    })
+    const rig = new MqttRig()
+    rig.enter(clean)
+    await new Promise(setImmediate)
+    globalThis.gc?.()
+    expect(logins.map((login) => login.deref() !== undefined)).toEqual([false])
+    expect(rig.told).toMatchObject([{ cmd: 'connack', reasonCode: 0 }])
+  },
+)
