@@ -387,7 +387,10 @@ export class BusChannel implements ConnectionPart, Unsent {
   /** For Unsent: sends the messages that found the ring full. */
   retry(): boolean {
     for (let next = this.unsent[0]; next !== undefined; next = this.unsent[0]) {
-      if (!this.send(next)) return false
+      if (!this.send(next)) {
+        this.waitIfSlabsAreFew()
+        return false
+      }
       this.unsent = this.unsent.slice(1)
     }
     return true
@@ -512,6 +515,11 @@ export class BusChannel implements ConnectionPart, Unsent {
   private keep(publish: UnsentPublish): void {
     this.unsent = [...this.unsent, publish]
     this.connection.retryLater(this)
+    this.waitIfSlabsAreFew()
+  }
+
+  /** A message that is held back then may wait as long as the alarm lasts, so its client has to be told. */
+  private waitIfSlabsAreFew(): void {
     const alarms = this.connection.port.nodeWords[NodeWord.alarms] as number
     if ((alarms & fewSlabsBit) !== 0) this.waitForAlarm()
   }

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { BusChannel } from '../../../gateways/bus/bus-channel.ts'
 import { Wait } from '../../../gateways/bus/bus-connection.ts'
 import { UnackedTags } from '../../../gateways/bus/unacked-tags.ts'
-import { Alarm, NodeWord } from '../../../shared/bus/link.ts'
+import { Alarm, fewSlabsBit, NodeWord } from '../../../shared/bus/link.ts'
 import type { Answer } from '../../../shared/bus/replies.ts'
 import { Outcome, Record } from '../../../shared/bus/wire.ts'
 import { shortstrBytes } from '../../../shared/bytes/utf8.ts'
@@ -170,6 +170,22 @@ describe('a channel', () => {
     publish(channel, 'q')
     expect(alarms).toBe(1)
     expect(bus.waits).toBe(0)
+  })
+
+  test('tells of an alarm that holds back a message which was waiting already', () => {
+    const { bus, port } = new BusRig({ isBridged: true }).open()
+    let isTold = false
+    const onAlarm = (): void => {
+      isTold = true
+    }
+    const channel = new BusChannel(bus, { ...events, onAlarm })
+    // The shard does not answer, so the window becomes full.
+    while (bus.waits === 0) publish(channel, 'q', 'x'.repeat(100_000))
+    bus.resume()
+    expect(isTold).toBe(false)
+    Atomics.store(port.nodeWords, NodeWord.alarms, Alarm.memory | fewSlabsBit)
+    bus.resume()
+    expect(isTold).toBe(true)
   })
 
   test('settles a range by one record for each shard', () => {
