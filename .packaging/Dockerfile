@@ -4,7 +4,7 @@
 ARG BUILD_IMAGE=docker.io/library/node:24.24.0-bookworm-slim
 
 FROM ${BUILD_IMAGE} AS build
-RUN apt-get update && apt-get install --yes --no-install-recommends binutils busybox
+RUN apt-get update && apt-get install --yes --no-install-recommends binutils busybox gcc libc6-dev
 WORKDIR /source
 COPY package.json package-lock.json .npmrc ./
 RUN npm ci --ignore-scripts

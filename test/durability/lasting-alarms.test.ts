@@ -8,8 +8,8 @@ import type { Broker, StartOptions } from '../support/broker.ts'
 import { startWarren } from '../support/broker.ts'
 import { Clients } from '../support/clients.ts'
 import { HttpApi } from '../support/http-api.ts'
+import { expectAlarmToEndAfterAborts, lowWatermark } from '../support/kept-memory.ts'
 import { canInspectProcesses, ownResidentBytes } from '../support/process-tree.ts'
-import { StompClient } from '../support/stomp-client.ts'
 import { eventually } from '../support/wait.ts'
 
 const MIB = 1024 * 1024
@@ -61,31 +61,11 @@ test.runIf(canInspectProcesses && statfsSync(tmpdir()).type !== tmpfsType)(
   },
 )
 
-// glibc keeps a free block if one behind it is still in use, such as the frame of the last client.
 test.runIf(canInspectProcesses)(
   'an alarm ends when the STOMP transactions that raised it are aborted',
   async () => {
-    const settings = ['vm_memory_high_watermark.absolute=400MiB']
-    const broker = await start({ settings, listen: ['stomp', 'http'] })
-    const hasAlarm = async (): Promise<boolean> =>
-      (await new HttpApi(broker).get('/health/checks/alarms')).status !== 200
-    const openTransaction = async (frames: number): Promise<StompClient> => {
-      const client = await StompClient.login(broker.portOf('stomp'))
-      onTestFinished(() => client.destroy())
-      client.send('BEGIN', { transaction: 't' })
-      for (let i = 0; i < frames; i++)
-        client.send('SEND', { transaction: 't', destination: '/topic/t' }, Buffer.alloc(MIB / 4, 1))
-      // A SEND gets its receipt only with the commit.
-      await client.done('BEGIN', { transaction: 'empty' })
-      return client
-    }
-    const clients: StompClient[] = []
-    for (let i = 0; i < 8; i++) clients.push(await openTransaction(200))
-    await openTransaction(20)
-    await eventually('the alarm begins', hasAlarm)
-
-    for (const client of clients) await client.done('ABORT', { transaction: 't' })
-    await eventually('the alarm ends', async () => !(await hasAlarm()), 150_000)
+    const broker = await start({ settings: [lowWatermark], listen: ['stomp', 'http'] })
+    await expectAlarmToEndAfterAborts(broker)
   },
   200_000,
 )

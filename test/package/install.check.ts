@@ -15,6 +15,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { expectAlarmToEndAfterAborts, lowWatermark } from '../support/kept-memory.ts'
 import { amqpOnly, announcedPorts, freeListener } from '../support/listeners.ts'
 import type { Program } from '../support/program.ts'
 import { runProgram } from '../support/program.ts'
@@ -175,7 +176,9 @@ test.runIf(isDebian).concurrent('the Debian package has a broker that starts', a
 // No container engine is needed for this. `container.sh` tests the image itself.
 const canChroot =
   isDebian &&
-  succeeds('command -v busybox && unshare --mount-proc chroot --userspec 999:999 / true')
+  succeeds(
+    'command -v busybox && command -v gcc && unshare --mount-proc chroot --userspec 999:999 / true',
+  )
 
 test.runIf(canChroot).concurrent("the image's file system runs a broker by itself", async () => {
   const folder = new Folder('24')
@@ -185,7 +188,8 @@ test.runIf(canChroot).concurrent("the image's file system runs a broker by itsel
   expect(size).toBeLessThan(120e6)
   const inside =
     'unshare --mount-proc=image/proc chroot --userspec 999:999 image /bin/env PATH=/usr/bin:/bin XDG_STATE_HOME=/var/lib'
-  const { ports } = await folder.start(`${inside} entrypoint`)
+  const settingsForAlarm = `--set ${lowWatermark} --set ${freeListener('stomp')}`
+  const { ports } = await folder.start(`${inside} entrypoint ${settingsForAlarm}`)
   await folder.run(`${inside} rabbitmq-diagnostics ping --port ${ports.get('http')}`)
   // A second command does not inherit what the entry point has set for the broker.
   writeFileSync(join(folder.path, 'image/etc/rabbitmq/rabbitmq.conf'), 'channel_max = 77\n')
@@ -193,4 +197,5 @@ test.runIf(canChroot).concurrent("the image's file system runs a broker by itsel
   expect(settings).toMatch(/^channel_max += 77/m)
   expect(settings).toContain('WARREN_LOOPBACK_USERS_GUEST')
   await useLateParts(folder, `${inside} warren`, ports, 'image')
+  await expectAlarmToEndAfterAborts({ host: '127.0.0.1', portOf: (each) => ports.get(each) ?? 0 })
 })

@@ -13,7 +13,7 @@ fi
 
 if [ "$$" -ne 1 ]; then
   nats=$(command -v "${NATS_SERVER:-nats-server}" || echo nats-server)
-  for program in "$nats" busybox strip ip iptables podman catatonit docker-compose containerd runc crun etcd coredns \
+  for program in "$nats" busybox gcc strip ip iptables podman catatonit docker-compose containerd runc crun etcd coredns \
     kube-apiserver kube-controller-manager kube-scheduler kube-proxy kubelet kubectl; do
     command -v "$program" >/dev/null || { echo "$program is not installed: see $here/README.md." >&2; exit 2; }
   done
