@@ -15,7 +15,7 @@ interface Build {
 export function brokenBuild(): Build {
   return changedBuild(
     'core/store/wal/log-worker.code',
-    /this\.wal\?\.sync\(\);(\s+this\.parts\.streams\.sync\(\))/,
+    /this\.wal\?\.sync\(\);(\s+this\.parts\.streams\.commit\(\))/,
     'this.ring.release(); this.parts.durable.advance(this.ring.releasedPosition());' +
       'this.parts.shardBell.ring(); this.wal?.sync();$1',
   )
