@@ -118,9 +118,10 @@ async function startFilling(
 ): Promise<Filling> {
   await client.ask(LogKey.declarePublisher, [u8(1), text(''), text(stream)])
   const frame = publishFrame(FRAME_MESSAGES, options.size)
-  const frames = Math.max(1, Math.floor((64 * 1024) / frame.length))
-  const block = Buffer.concat(Array.from({ length: frames }, () => frame))
   const window = options.confirm || WINDOW
+  const framesMax = Math.min((64 * 1024) / frame.length, window / FRAME_MESSAGES)
+  const frames = Math.max(1, Math.floor(framesMax))
+  const block = Buffer.concat(Array.from({ length: frames }, () => frame))
   const { scanner, socket } = client
   let published = 0
   let running = true
