@@ -12,6 +12,7 @@ export const entries = [
   'core/cluster-node/commands',
   'core/feed/disk-stall-worker',
   'core/replica/replicated-storage',
+  'core/store/files/sync-worker',
   'core/store/metadata/metadata-worker',
   'core/store/streams/stream-reader-worker',
   'core/store/wal/log-worker',

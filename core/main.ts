@@ -12,6 +12,8 @@ if (major < 20 || (major === 20 && minor < 19)) {
   const isStart = process.argv[2] === 'start'
   // Until the broker reloads on them, the first would end it, and the second would open Node's debugger.
   if (isStart) for (const signal of ['SIGHUP', 'SIGUSR1']) process.on(signal, () => {})
+  // Streams are synced in the thread pool, which has four threads by default. Node.js 20 has started it by now.
+  if (isStart && major > 20) process.env['UV_THREADPOOL_SIZE'] ??= '16'
   const early = isStart ? startGatewayThread() : undefined
   const { runCli } = await import('./cli/cli.ts')
   await runCli(process.argv, async () => {

@@ -1,5 +1,5 @@
-// Looks up host names so that one whose name server is silent does not block the others. Node.js does only two
-// lookups at a time in the whole process, cannot cancel one, and the system gives up after 10 s or more.
+// Looks up host names so that one whose name server is silent does not block the others. Node.js gives lookups half
+// of its thread pool, which may be only two at a time. It cannot cancel one, and the system gives up after 10 s or more.
 
 interface Found {
   address: string

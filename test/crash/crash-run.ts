@@ -3,7 +3,6 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { fileURLToPath, pathToFileURL } from 'node:url'
 import type { ChannelModel, ConsumeMessage } from 'amqplib'
 import { connect } from 'amqplib'
 import type { Broker } from '../support/broker.ts'
@@ -11,7 +10,7 @@ import { startWarren } from '../support/broker.ts'
 import { eventually, pause } from '../support/wait.ts'
 import { Ledger } from './ledger.ts'
 import { idOf, Load, queues } from './load.ts'
-import { keepEverything, losePower } from './power-loss.ts'
+import { keepEverything, losePower, tornDisk } from './power-loss.ts'
 
 /** How a round ends: the process is killed; the same, and what was not synced is torn; or SIGTERM. */
 export type Ending = 'kill' | 'power' | 'stop'
@@ -118,17 +117,11 @@ class CrashRun {
   }
 
   private start(syncMs: number): Promise<Broker> {
-    const preload = pathToFileURL(fileURLToPath(new URL('./torn-disk.js', import.meta.url)))
     return startWarren({
       dataDir: this.dataDir,
       settings: this.options.settings ?? [],
       ...(this.options.main === undefined ? {} : { main: this.options.main }),
-      env: {
-        NODE_OPTIONS: `--import ${preload.href}`,
-        WARREN_TORN_DISK: this.journals,
-        WARREN_SYNC_MS: String(syncMs),
-        WARREN_LYING_DISK: this.options.lyingDisk === true ? '1' : '',
-      },
+      env: tornDisk(this.journals, syncMs, this.options.lyingDisk === true ? '1' : ''),
     })
   }
 

@@ -27,6 +27,16 @@ export interface PowerLoss {
   readonly folderOps: number
 }
 
+/** The environment of a broker that leaves notes in `folder`. torn-disk.js explains the other two. */
+export function tornDisk(folder: string, syncMs: number, lying: string): Record<string, string> {
+  return {
+    NODE_OPTIONS: `--import ${new URL('./torn-disk.js', import.meta.url).href}`,
+    WARREN_TORN_DISK: folder,
+    WARREN_SYNC_MS: String(syncMs),
+    WARREN_LYING_DISK: lying,
+  }
+}
+
 /** The broker was only killed: what it has written stays. Removes the notes. */
 export function keepEverything(folder: string): void {
   for (const name of readdirSync(folder)) rmSync(join(folder, name))

@@ -5,7 +5,7 @@
 //   WARREN_TORN_DISK     the folder for the notes
 //   WARREN_SYNC_MS       how long a sync takes at most
 //   WARREN_LYING_DISK=1  makes every sync return without being one, which is what a broker that
-//                        confirms before the sync amounts to
+//                        confirms before the sync amounts to. `pool` does so only in the thread pool.
 //
 // Notes on a file, one per descriptor: path size (u32) | path, then per write:
 //   position (f64) | size of the write (u32) | size of what was there (u32) | what was there
@@ -15,19 +15,28 @@ import { Buffer } from 'node:buffer'
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { join } from 'node:path'
-import { threadId } from 'node:worker_threads'
+import { getEnvironmentData, setEnvironmentData, threadId } from 'node:worker_threads'
 
 const folder = process.env.WARREN_TORN_DISK
 const lying = process.env.WARREN_LYING_DISK === '1'
+const lyingInPool = lying || process.env.WARREN_LYING_DISK === 'pool'
 const syncMs = Number(process.env.WARREN_SYNC_MS ?? 0)
 const real = { ...fs }
 const pause = new Int32Array(new SharedArrayBuffer(4))
-/** Notes by descriptor of the file they belong to. */
-const notes = new Map()
+/**
+ * For the descriptor of each file, that of its notes and the size of their head. All threads share this, since one may
+ * sync what another has written.
+ */
+const notes = getEnvironmentData('notes') ?? new Int32Array(new SharedArrayBuffer(8 * 65_536))
+setEnvironmentData('notes', notes)
 /** Paths of the folders that are open, by descriptor. */
 const folders = new Map()
 let counter = 0
 let folderNotes
+
+function noteOf(fd) {
+  return notes[2 * fd] > 0 ? { file: notes[2 * fd], headSize: notes[2 * fd + 1] } : undefined
+}
 
 function unique(kind) {
   counter += 1
@@ -53,13 +62,13 @@ function openSync(path, flags, mode) {
     const head = Buffer.from(`....${path}`)
     head.writeUInt32LE(head.length - 4)
     real.writeSync(file, head)
-    notes.set(fd, { file, headSize: head.length })
+    notes.set([file, head.length], 2 * fd)
   } else if (flags === 'r') folders.set(fd, String(path))
   return fd
 }
 
 function writeSync(fd, bytes, offset, length, position) {
-  const note = notes.get(fd)
+  const note = noteOf(fd)
   if (note !== undefined) {
     const record = Buffer.alloc(16 + length)
     const before = real.readSync(fd, record, 16, length, position)
@@ -72,15 +81,26 @@ function writeSync(fd, bytes, offset, length, position) {
 }
 
 function fdatasyncSync(fd) {
-  const note = notes.get(fd)
-  if (note !== undefined && syncMs > 0) Atomics.wait(pause, 0, 0, Math.random() * syncMs)
-  if (lying) return
+  if (noteOf(fd) !== undefined && syncMs > 0) Atomics.wait(pause, 0, 0, Math.random() * syncMs)
+  if (!lying) syncAndForget(fd)
+}
+
+function fdatasync(fd, done) {
+  real.writeFileSync(join(folder, 'pool-was-used'), '')
+  setTimeout(() => {
+    if (!lyingInPool) syncAndForget(fd)
+    done(null)
+  }, Math.random() * syncMs)
+}
+
+function syncAndForget(fd) {
+  const note = noteOf(fd)
   real.fdatasyncSync(fd)
   if (note !== undefined) real.ftruncateSync(note.file, note.headSize)
 }
 
 function fsyncSync(fd) {
-  if (notes.has(fd)) fdatasyncSync(fd)
+  if (noteOf(fd) !== undefined) fdatasyncSync(fd)
   else if (!lying) {
     real.fsyncSync(fd)
     if (folders.has(fd)) noteFolder('synced', folders.get(fd))
@@ -88,8 +108,8 @@ function fsyncSync(fd) {
 }
 
 function closeSync(fd) {
-  const note = notes.get(fd)
-  notes.delete(fd)
+  const note = noteOf(fd)
+  notes[2 * fd] = 0
   folders.delete(fd)
   // What a closed file has not synced can still be lost: its notes stay.
   if (note !== undefined) real.closeSync(note.file)
@@ -112,6 +132,6 @@ function rmSync(path, options) {
 
 if (folder !== undefined) {
   const torn = { openSync, writeSync, fdatasyncSync, fsyncSync, closeSync, renameSync, rmSync }
-  Object.assign(fs, torn)
+  Object.assign(fs, torn, { fdatasync })
   syncBuiltinESMExports()
 }

@@ -58,6 +58,14 @@ export interface Disk {
   readonly keepsOrder?: boolean
   /** See `batchRemovals`. */
   batchRemovals?<T>(work: () => T): T
+  /** See `syncAll`. It gets at least two files. */
+  syncAll?(fds: readonly number[]): void
+}
+
+/** Syncs files in any order, or at the same time. If this throws, any of them may be unsynced. */
+export function syncAll(disk: Disk, fds: readonly number[]): void {
+  if (fds.length > 1 && disk.syncAll !== undefined) disk.syncAll(fds)
+  else for (const fd of fds) disk.sync(fd)
 }
 
 /** In a cluster, the removals of `work` share round trips. Other threads may see those files until it has returned. */

@@ -16,6 +16,7 @@ import {
 } from '../../../shared/stream/chunk.ts'
 import type { StreamSettings } from '../../log/stream-log.ts'
 import type { Disk } from '../files/disk.ts'
+import { syncAll } from '../files/disk.ts'
 import { checksum } from '../format/checksum.ts'
 import {
   fileHeader,
@@ -183,23 +184,38 @@ export class StreamWriter {
     this.writeTracking(ChunkType.trackingDelta, changes, now)
   }
 
-  /** To be called after `prepare` and before anything is appended in a commit, when all earlier chunks are synced. */
-  snapshotIfDue(now: number): void {
+  /**
+   * Writes the snapshots of tracking that are due. To be called after `prepare` and before anything is appended in a
+   * commit, when all earlier chunks are synced.
+   */
+  static snapshotWhereDue(disk: Disk, writers: readonly StreamWriter[], now: number): void {
+    const due = writers.filter((writer) => writer.isSnapshotDue(now))
+    const indexes = due.map(({ indexFd }) => indexFd)
+    syncAll(disk, indexes)
+    for (const writer of due) {
+      const { position } = writer
+      const snapshot = writer.tracking.completeSnapshot()
+      writer.writeTracking(ChunkType.trackingSnapshot, snapshot, now)
+      writer.lastSnapshot = { position, size: snapshot.length, time: now }
+    }
+  }
+
+  private isSnapshotDue(now: number): boolean {
     const { position, lastSnapshot: last } = this
     const isRecent = Math.abs(now - last.time) < snapshotPauseMs
     const distance = isRecent ? snapshotDistanceMax : snapshotDistanceMin
-    if (position - last.position < Math.max(distance, last.size / snapshotShareMax)) return
-    this.disk.sync(this.indexFd)
-    const snapshot = this.tracking.completeSnapshot()
-    this.writeTracking(ChunkType.trackingSnapshot, snapshot, now)
-    this.lastSnapshot = { position, size: snapshot.length, time: now }
+    return position - last.position >= Math.max(distance, last.size / snapshotShareMax)
   }
 
-  /** Syncs everything that was appended. */
+  /** Syncs everything that was appended to these streams. */
+  static syncTogether(disk: Disk, writers: readonly StreamWriter[]): void {
+    const segments = writers.filter((writer) => writer.unsynced).map(({ fd }) => fd)
+    syncAll(disk, segments)
+    for (const writer of writers) writer.unsynced = false
+  }
+
   sync(): void {
-    if (!this.unsynced) return
-    this.disk.sync(this.fd)
-    this.unsynced = false
+    StreamWriter.syncTogether(this.disk, [this])
   }
 
   /**

@@ -124,10 +124,14 @@ export class StreamWriters {
     // Each step is taken for all streams before the next, so that in a cluster they share its round trip.
     for (const { id, writer } of group)
       if (writer === undefined) disk.makeFolder(streamFolder(folder, id))
-    for (const stream of group) this.writerOf(stream).prepare()
+    const writers = group.map((stream) => {
+      const writer = this.writerOf(stream)
+      writer.prepare()
+      return writer
+    })
+    StreamWriter.snapshotWhereDue(disk, writers, now)
     for (const stream of group) {
       const writer = this.writerOf(stream)
-      writer.snapshotIfDue(now)
       this.builder.begin(writer, now)
       const changes: Buffer[] = []
       for (const i of stream.records) this.add(stream, writer, words, i, changes)
@@ -139,7 +143,9 @@ export class StreamWriters {
 
   /** Syncs what was written. Throws on disk errors: then call `fail`. */
   sync(): void {
-    for (const { writer } of this.dirty) writer?.sync()
+    if (this.dirty.length === 0) return
+    const writers = this.dirty.map(({ writer }) => writer).filter((writer) => writer !== undefined)
+    StreamWriter.syncTogether(this.parts.disk, writers)
   }
 
   /** Commits what is synced in all streams. */

@@ -1,6 +1,7 @@
 // Thread entry of a log: writes what its shard appends, until the process ends.
 
 import { setPriority } from 'node:os'
+import { extname } from 'node:path'
 import { parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads'
 import { assert } from '../../../shared/assert.ts'
 import { Arena } from '../../../shared/bus/arena.ts'
@@ -10,6 +11,7 @@ import type { LogMail, LogStart, ThreadReport } from '../../../shared/bus/mail.t
 import { RingReader, RingWriter } from '../../../shared/bus/ring.ts'
 import { wallNow } from '../../../shared/bus/wall-clock.ts'
 import { collectForMemoryAlarm } from '../../../shared/garbage.ts'
+import { syncConcurrency, withConcurrentSyncs } from '../files/concurrent-syncs.ts'
 import { batchRemovals } from '../files/disk.ts'
 import { asideFolder, segmentFolder, walFolder } from '../files/layout.ts'
 import { openThreadStorage } from '../files/thread-storage.ts'
@@ -52,7 +54,12 @@ const nodeWords = new Int32Array(start.nodeWords)
 const pause = new Int32Array(new SharedArrayBuffer(4))
 const { log: memory } = start
 const bell = new Doorbell(memory.bell)
-const { disk: threadDisk, cluster } = openThreadStorage()
+const { disk: storageDisk, cluster } = openThreadStorage()
+const syncWorker = new URL(`../files/sync-worker${extname(import.meta.url)}`, import.meta.url)
+// In a cluster, one round trip syncs all files.
+const concurrency =
+  cluster === undefined ? syncConcurrency(start.shards, process.env['UV_THREADPOOL_SIZE']) : 0
+const threadDisk = withConcurrentSyncs(storageDisk, syncWorker, concurrency)
 const disk =
   start.trash === undefined
     ? threadDisk

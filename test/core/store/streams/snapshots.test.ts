@@ -32,7 +32,7 @@ function write({
   if (readers > 0) writer.appendTracking(Buffer.concat(offsets), 0)
   const bytes = Buffer.alloc(chunkHeaderBytes + size, 1)
   for (let i = 0; i < messages; i++) {
-    writer.snapshotIfDue(i * stepMs)
+    StreamWriter.snapshotWhereDue(fastDisk, [writer], i * stepMs)
     writer.append(bytes, chunkHeaderBytes, size, 1, 1, 0, 0, i * stepMs)
     writer.commit(i * stepMs)
   }
