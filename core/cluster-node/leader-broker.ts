@@ -259,6 +259,11 @@ export class LeaderBroker {
     await others.accept(request, link)
   }
 
+  /** Leaves expiry and delayed messages to the next leader. This cannot be undone, so `stop` has to follow. */
+  pauseTimers(): void {
+    this.gateways?.pauseTimers()
+  }
+
   /** Stops a broker that is serving in order. `onExit` follows. */
   stop(reason: string): void {
     this.state = 'stopping'

@@ -36,6 +36,11 @@ const backoffMs = 3000
  * prepares. Docker kills after 10 s.
  */
 const successorWaitMs = 6000
+/**
+ * A leader pauses expiry and delayed messages this long before the gateways leave, and serves its clients meanwhile.
+ * Messages that are under way have to reach their consumers first, or a queue with a TTL of 0 would drop them.
+ */
+const timerPauseMs = 100
 /** A leader that is only slow must not make this node start threads again and again. */
 const suspicionPauseMs = 10_000
 /** A node starts its standby when it has followed for so long. By then, the memory of its last broker is free. */
@@ -68,7 +73,9 @@ export class Leadership {
   private successors: readonly string[] = []
   private chosen: { readonly name: string | undefined; readonly at: number } | undefined
   /** Defined from the decision to hand over until the broker has ended. */
-  private leaving: { readonly reason: string; readonly since: number } | undefined
+  private leaving:
+    | { readonly reason: string; readonly since: number; pausedAt?: number }
+    | undefined
 
   constructor(parts: LeadershipParts) {
     this.parts = parts
@@ -172,6 +179,9 @@ export class Leadership {
         : fit.some((each) => each.name === name && each.isPrepared === false)
     this.chosen = { name, at: now }
     if (isTooEarly && now - leaving.since < successorWaitMs) return
+    if (leaving.pausedAt === undefined) broker.pauseTimers()
+    leaving.pausedAt ??= now
+    if (now - leaving.pausedAt < timerPauseMs) return
     broker.stop(leaving.reason)
     parts.onChange()
   }

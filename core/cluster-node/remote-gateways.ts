@@ -47,6 +47,12 @@ export class RemoteGateways {
     this.parts = parts
   }
 
+  pauseTimers(): void {
+    const { shards, tellShard } = this.parts
+    for (const shard of (shards[0] as ShardMemory).bells.keys())
+      tellShard(shard, { mail: 'consumersLeave' })
+  }
+
   /** Returns the names of the gateways that were cut off before they had all their answers. */
   async close(): Promise<string[]> {
     this.isHandingOver = true

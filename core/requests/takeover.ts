@@ -118,10 +118,14 @@ export class Takeover implements TimerOwner {
     else work()
   }
 
-  /** The gateway has left for the next leader. */
-  onMoving(end: GatewayEnd): void {
+  onConsumersLeave(): void {
     this.isHandingOver = true
     this.state.areConsumersAway = true
+  }
+
+  /** The gateway has left for the next leader. */
+  onMoving(end: GatewayEnd): void {
+    this.onConsumersLeave()
     for (const consumer of end.consumers) {
       if (consumer === undefined || consumer.ended) continue
       const { id } = consumer.queue as Queue

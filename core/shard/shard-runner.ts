@@ -254,6 +254,7 @@ export class ShardRunner {
       else if (mail.mail === 'collectGarbage') collectForMemoryAlarm()
       else if (mail.mail === 'admin') this.answer(mail.request, mail.command)
       else if (mail.mail === 'gateway') shard.addGateway(mail.link, mail.bell, mail.name)
+      else if (mail.mail === 'consumersLeave') shard.requests.takeover.onConsumersLeave()
       else shard.loseGateway(mail.link, mail.isMoving)
     }
     return true

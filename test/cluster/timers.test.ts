@@ -14,16 +14,17 @@ const isLongForm = process.env['CLUSTER_LONG'] !== undefined
 
 /** Lets delayed messages, dead letters and a shovel feed the exchange for some seconds. Returns the bodies. */
 async function feed(node: TestNode, channel: ConfirmChannel): Promise<string[]> {
-  const count = 80
+  // They are so close that some are under way at the moment of a hand-over.
+  const [count, stepMs] = [500, 8]
   await channel.assertQueue('dying', { deadLetterExchange: 'later' })
   await channel.assertQueue('shovelled')
   const persistent = true
   for (let i = 1; i <= count; i++) {
     channel.publish('later', '', Buffer.from(`delayed ${i}`), {
       persistent,
-      headers: { 'x-delay': i * 50 },
+      headers: { 'x-delay': i * stepMs },
     })
-    channel.sendToQueue('dying', Buffer.from(`dead ${i}`), { persistent, expiration: i * 50 })
+    channel.sendToQueue('dying', Buffer.from(`dead ${i}`), { persistent, expiration: i * stepMs })
     channel.sendToQueue('shovelled', Buffer.from(`shovelled ${i}`), { persistent })
   }
   await channel.waitForConfirms()
@@ -33,7 +34,7 @@ async function feed(node: TestNode, channel: ConfirmChannel): Promise<string[]> 
     'dest-uri': 'amqp://',
     'dest-exchange': 'later',
   }
-  await node.api('/parameters/shovel/%2F/feed', 'PUT', { value: { ...ends, 'max-rate': 20 } })
+  await node.api('/parameters/shovel/%2F/feed', 'PUT', { value: { ...ends, 'max-rate': 125 } })
   return ['delayed', 'dead', 'shovelled'].flatMap((kind) =>
     Array.from({ length: count }, (_, i) => `${kind} ${i + 1}`),
   )

@@ -11,8 +11,9 @@ import { createLog } from '../../../shared/log.ts'
 function nodeOf(own: string, config: object = {}, changes: Partial<NodeStatus> = {}, group = 0) {
   const memory = { memoryUsed: 10, memoryLimit: 100 }
   const membership = new Membership(own, ['a', 'b', 'c'], 1500)
-  const [maintain, stop, terminate] = [vi.fn(), vi.fn(), vi.fn()]
-  const broker = { state: 'serving', post: () => {}, updateTlsFiles: () => {}, stop, terminate }
+  const [maintain, pauseTimers, stop, terminate] = [vi.fn(), vi.fn(), vi.fn(), vi.fn()]
+  const calls = { pauseTimers, stop, terminate }
+  const broker = { state: 'serving', post: () => {}, updateTlsFiles: () => {}, ...calls }
   const activate = vi.fn(function (this: { isActivated: boolean }) {
     this.isActivated = true
   })
@@ -51,7 +52,7 @@ function nodeOf(own: string, config: object = {}, changes: Partial<NodeStatus> =
   const follow = (from: number, to: number): void => {
     for (let ms = from; ms <= to; ms += 200) at(ms, 'ac')
   }
-  return { leadership, at, follow, activate, createBroker, maintain, memory, stop, terminate }
+  return { leadership, at, follow, activate, createBroker, maintain, memory, ...calls }
 }
 
 test.each([
@@ -208,11 +209,15 @@ test.each([
   ['it is prepared', 4100, true],
   ['the time is up', 60_000, false],
 ])('a leader serves for a slow successor until %s', (_, ms, isPrepared) => {
-  const { at, leadership, stop } = nodeOf('a')
+  const { at, leadership, pauseTimers, stop } = nodeOf('a')
   leadership.handOver('drained', 'b')
   expect(at(4000, 'bc')).toBe('b')
+  expect(pauseTimers).not.toHaveBeenCalled()
+  // What timers have set going gets a moment to reach its consumers.
+  for (const later of [0, 50]) at(ms + later, 'bc', isPrepared)
   expect(stop).not.toHaveBeenCalled()
-  at(ms, 'bc', isPrepared)
+  at(ms + 150, 'bc', isPrepared)
+  expect(pauseTimers).toHaveBeenCalledOnce()
   expect(stop).toHaveBeenCalledOnce()
 })
 
