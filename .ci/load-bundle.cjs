@@ -15,10 +15,13 @@ const warmUpMs = 2000
 /** A cache file has a checksum, a byte that says whether the file is final, and V8's data, which it wants aligned. */
 const finalAt = 4
 const dataAt = 8
-/** V8 rejects a cache that was made with other flags, so each set of them has its own files. */
+/**
+ * V8 rejects a cache that was made with other flags, so each set of them has its own files. It does not mind the one
+ * that core/supervisor/gateway-process.ts adds.
+ */
 const flags = [process.env.NODE_OPTIONS, ...process.execArgv]
   .join(' ')
-  .replace(/--(import|require)[ =]\S+|\s/g, '')
+  .replace(/--(import|require)[ =]\S+|--max-semi-space-size=\d+|\s/g, '')
 const cacheFolder = join(dist, 'code-cache', `${process.version}-${process.arch}-${crc32(flags)}`)
 
 /**

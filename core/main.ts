@@ -27,10 +27,13 @@ function startGatewayThread(): EarlyThread {
   const { Worker } = process.getBuiltinModule('node:worker_threads')
   const ending = import.meta.url.endsWith('.ts') ? '.ts' : '.cjs'
   const url = new URL(`../gateways/worker${ending}`, import.meta.url)
-  // This is heapMebibytesMax of supervisor/memory-plan.ts, which is not loaded yet.
+  // This is heapLimits of supervisor/memory-plan.ts, which is not loaded yet.
   const machine = process.getBuiltinModule('node:os').totalmem()
-  const available = Math.min(machine, process.constrainedMemory() || machine)
-  const resourceLimits = { maxOldGenerationSizeMb: (0.75 * available) / 2 ** 20 }
+  const mebibytes = Math.min(machine, process.constrainedMemory() || machine) / 2 ** 20
+  const resourceLimits = {
+    maxOldGenerationSizeMb: 0.75 * mebibytes,
+    maxYoungGenerationSizeMb: Math.min(48, (3 * mebibytes) / 256),
+  }
   // If it fails, the supervisor starts another one, and reports why that fails too.
   const worker = new Worker(url, { name: 'gateway', resourceLimits }).on('error', () => {})
   worker.unref()

@@ -13,12 +13,16 @@ export function availableBytes(): number {
   return limit > 0 && limit < machine ? limit : machine
 }
 
-/**
- * How large the heap of one thread may grow; core/main.ts repeats this. The limit of Node.js is at most half of the
- * memory, and at most 4 GB, so a full heap would end the node before the default watermark could block publishers.
- */
-export function heapMebibytesMax(): number {
-  return (0.75 * availableBytes()) / 2 ** 20
+/** How large the heap of one thread may grow; core/main.ts repeats this. */
+export function heapLimits(): { maxOldGenerationSizeMb: number; maxYoungGenerationSizeMb: number } {
+  const mebibytes = availableBytes() / 2 ** 20
+  return {
+    // The limit of Node.js is at most half of the memory, and at most 4 GB, so a full heap would end the node before
+    // the default watermark could block publishers.
+    maxOldGenerationSizeMb: 0.75 * mebibytes,
+    // This is about what Node.js 20 allows. Node.js 24 allows four times as much, which a burst of connections fills.
+    maxYoungGenerationSizeMb: Math.min(48, (3 * mebibytes) / 256),
+  }
 }
 
 /** The memory watermark: how many bytes the node may use before publishers are blocked. */

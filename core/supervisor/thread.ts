@@ -4,7 +4,7 @@
 import type { MessagePort } from 'node:worker_threads'
 import { Worker } from 'node:worker_threads'
 import type { ThreadReport } from '../../shared/bus/mail.ts'
-import { heapMebibytesMax } from './memory-plan.ts'
+import { heapLimits } from './memory-plan.ts'
 
 /** What the supervisor hears from a thread. */
 export interface ThreadEvents {
@@ -46,7 +46,7 @@ export function startThread(
   events: ThreadEvents,
   ports: readonly MessagePort[] = [],
 ): Thread {
-  const resourceLimits = { maxOldGenerationSizeMb: heapMebibytesMax() }
+  const resourceLimits = heapLimits()
   const worker =
     takeEarlyThread(url, workerData, ports) ??
     new Worker(url, { name, workerData, resourceLimits, transferList: [...ports] })

@@ -88,6 +88,30 @@ async function useLateParts(
   }
 }
 
+/** A gateway process gets a flag for its heap from some versions of Node.js on, which must not cost it the code cache. */
+async function checkGatewayProcess(folder: Folder): Promise<void> {
+  const probe = `const { getHeapStatistics, cachedDataVersionTag } = require('node:v8')
+    const heap = { young: getHeapStatistics().heap_size_limit / 2 ** 20 - 1000, tag: cachedDataVersionTag() }
+    if (require('node:worker_threads').isMainThread)
+      require('node:fs').writeFileSync(require('node:path').basename(process.argv[1]) + '.json', JSON.stringify(heap))`
+  writeFileSync(join(folder.path, 'probe.cjs'), probe)
+  const caches = 'node_modules/warren-broker/dist/code-cache'
+  await folder.run(`rm -r ${caches}`)
+  const { broker } = await folder.start(
+    "env NODE_OPTIONS='--max-old-space-size=1000 --require ./probe.cjs' node_modules/.bin/warren start --set gateways.amqp.isolation=process",
+  )
+  const node = JSON.parse(await folder.run('cat warren.json'))
+  const gateway = JSON.parse(await folder.run('cat process.cjs.json'))
+  expect(gateway.young).toBeLessThanOrEqual(48)
+  expect(gateway.tag).toBe(node.tag)
+  const cacheFiles = (): Promise<string> => folder.run(`find ${caches} -type f || true`)
+  await eventually('the gateway writes its cache', async () =>
+    (await cacheFiles()).includes('gateways-protocols'),
+  )
+  expect(readdirSync(join(folder.path, caches))).toHaveLength(1)
+  await broker.stop()
+}
+
 /** Packs a copy of the sources, because packing replaces dist/. */
 async function pack(): Promise<void> {
   const copy = new Folder()
@@ -144,6 +168,7 @@ test.concurrent.each(majors)('Node.js %s installs it and runs the first example'
 
   await broker.stop()
   expect(existsSync(join(folder.path, 'warren/clean-stop'))).toBe(true)
+  await checkGatewayProcess(folder)
 
   writeFileSync(join(folder.path, 'first.mjs'), firstExample('core/embedded/README.md'))
   expect(await folder.run('node --test-reporter tap first.mjs')).toMatch(/^# pass [1-9]/m)

@@ -1,11 +1,19 @@
 import { expect, onTestFinished, test } from 'vitest'
-import { heapMebibytesMax } from '../../../core/supervisor/memory-plan.ts'
+import { heapLimits } from '../../../core/supervisor/memory-plan.ts'
 import { startWarren } from '../../support/broker.ts'
 
-test('all threads get the same limit for their heap, also the one that starts early', async () => {
-  const execArgv = ['--require', `${import.meta.dirname}/fixtures/print-heap-limit.cjs`]
-  const broker = await startWarren({ execArgv })
-  onTestFinished(() => broker.stop())
-  const limits = broker.process?.output().match(/(?<=heap limit: )\S+/g)
-  expect([...new Set(limits)]).toEqual([String(heapMebibytesMax())])
-})
+const printer = ['--require', `${import.meta.dirname}/fixtures/print-heap-limit.cjs`]
+const container = ['--import', 'data:text/javascript,process.constrainedMemory = () => 2 ** 30']
+
+test.each([
+  ['this machine', printer, Object.values(heapLimits())],
+  ['a container of 1 GiB', [...printer, ...container], [768, 12]],
+])(
+  'all threads get the same limits for their heap, also the one that starts early: %s',
+  async (_, execArgv, expected) => {
+    const broker = await startWarren({ execArgv })
+    onTestFinished(() => broker.stop())
+    const limits = broker.process?.output().match(/(?<=heap limits: ).+/g)
+    expect([...new Set(limits)]).toEqual([expected.join(' ')])
+  },
+)
