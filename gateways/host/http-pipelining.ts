@@ -6,8 +6,8 @@ import type { Socket } from 'node:net'
 
 /** A connection is closed when more of its requests than this wait behind an unanswered one. */
 export const pipelinedRequestsMax = 100
-/** The same for all connections of a listener together. A request takes about 4 KB. */
-const allRequestsMax = 10_000
+/** The same for all connections of a listener together. A request takes about 4 KB, and 256 clients may have 16 each. */
+const allRequestsMax = 4000
 
 /** Gives `listener` the requests of each connection one after the other. */
 export function oneByOne(listener: RequestListener): RequestListener {
