@@ -3,8 +3,9 @@
 
 import { parentPort, workerData } from 'node:worker_threads'
 import type { LocalShardModule } from '../shared/bus/local-shard.ts'
-import type { GatewayStart } from '../shared/bus/mail.ts'
+import type { GatewayMail, GatewayStart } from '../shared/bus/mail.ts'
 import type { Config } from '../shared/config/schema.ts'
+import { limitHeapGrowth } from '../shared/garbage.ts'
 import { runGatewayThread } from './gateway-thread.ts'
 import { planServices } from './services.ts'
 
@@ -20,4 +21,8 @@ async function run(start: GatewayStart): Promise<void> {
     start,
     localShard && loaded?.startLocalShard(localShard),
   )
+  // The recovery of the shards comes before this, and would only be slowed by more collections.
+  parentPort?.on('message', ({ mail }: GatewayMail) => {
+    if (mail === 'listen') limitHeapGrowth()
+  })
 }

@@ -41,15 +41,16 @@ export function withRests(work: () => void): () => void {
 }
 
 /**
- * For a process whose memory no alarm watches. V8 lets a heap grow to four times what is alive in it, and this makes
- * that twice. It waits until the heap is large, since code that is loaded after a change of flags cannot use its cache.
+ * For gateways, where clients that no alarm holds back leave much garbage. V8 lets a heap grow to four times what is
+ * alive in it, and this makes that one and a half times, for all threads of the process. It waits until the heap is
+ * large, since code that is loaded after a change of flags cannot use its cache.
  */
 export function limitHeapGrowth(): void {
   const timer = setInterval(() => {
     const { getHeapStatistics, setFlagsFromString } = process.getBuiltinModule('node:v8')
     if (getHeapStatistics().used_heap_size < largeHeapBytes) return
     clearInterval(timer)
-    setFlagsFromString('--heap-growing-percent=100')
+    setFlagsFromString('--heap-growing-percent=50')
   }, heapLookMs).unref()
 }
 
