@@ -15,14 +15,8 @@ const warmUpMs = 2000
 /** A cache file has a checksum, a byte that says whether the file is final, and V8's data, which it wants aligned. */
 const finalAt = 4
 const dataAt = 8
-/**
- * V8 rejects a cache that was made with other flags, so each set of them has its own files. It does not mind the one
- * that core/supervisor/gateway-process.ts adds.
- */
-const flags = [process.env.NODE_OPTIONS, ...process.execArgv]
-  .join(' ')
-  .replace(/--(import|require)[ =]\S+|--max-semi-space-size=\d+|\s/g, '')
-const cacheFolder = join(dist, 'code-cache', `${process.version}-${process.arch}-${crc32(flags)}`)
+/** V8's data begins with its version and a hash of its flags. */
+const versionAndFlagsBytes = 16
 
 /**
  * These get all their functions compiled ahead. No start could complete their caches: the threads of shards and logs
@@ -76,11 +70,7 @@ function compile(filename, createScript = (code, options) => new Script(code, op
   // The container image has its bundles compressed.
   const source = filename.endsWith('.br') ? brotliDecompressSync(stored) : stored
   const sourceSum = crc32(stored)
-  const path = join(
-    cacheFolder,
-    relative(dist, filename).replaceAll(sep, '-').replace(/\w+$/, 'bin'),
-  )
-  const cache = readCache(path, sourceSum)
+  const cache = readCache(cachePathOf(filename), sourceSum)
   const script = createScript(
     `(function (exports, require, module, __filename, __dirname) {${source}\n})`,
     { filename, cachedData: cache?.subarray(dataAt) },
@@ -88,8 +78,18 @@ function compile(filename, createScript = (code, options) => new Script(code, op
   return {
     script,
     isFinal: cache?.[finalAt] === 1 && !script.cachedDataRejected,
-    save: (isFinal) => writeCache(path, sourceSum, script, isFinal),
+    save: (isFinal) => writeCache(cachePathOf(filename), sourceSum, script, isFinal),
   }
+}
+
+/**
+ * V8 rejects a cache that was made with other flags, so each set of them has its own folder. V8 is asked each time,
+ * since a busy broker changes a flag while it runs (see shared/garbage.ts).
+ */
+function cachePathOf(filename) {
+  const flags = crc32(new Script('').createCachedData().subarray(0, versionAndFlagsBytes))
+  const name = relative(dist, filename).replaceAll(sep, '-').replace(/\w+$/, 'bin')
+  return join(dist, 'code-cache', `${process.version}-${process.arch}-${flags}`, name)
 }
 
 /** V8 compares only the length of the source, and crashes on damaged data. So the checksum covers both. */
@@ -115,7 +115,7 @@ function writeCache(path, sourceSum, script, isFinal) {
     const cache = Buffer.concat([Buffer.alloc(dataAt), script.createCachedData()])
     cache[finalAt] = isFinal ? 1 : 0
     cache.writeUInt32LE(checksumOf(cache, sourceSum))
-    fs.mkdirSync(cacheFolder, { recursive: true, mode: 0o755 })
+    fs.mkdirSync(dirname(path), { recursive: true, mode: 0o755 })
     fs.writeFileSync(path, cache, { mode: 0o644 })
   } catch {
     // On a full or read-only disk, the next start is only as fast as this one.

@@ -55,6 +55,24 @@ it('a cache that cannot be written is no error', () => {
   expect(start()).toEqual(['old', true])
 })
 
+it('a broker that changes a flag of V8 while it runs does not spoil the cache for the next start', () => {
+  const load = "require('./shared/load-bundle.cjs').load('bundle.cjs')"
+  const changeFlag = "require('node:v8').setFlagsFromString('--heap-growing-percent=50')"
+  const writesCache = (...steps: string[]): boolean => {
+    const script = `let save
+      setTimeout = (callback, _, ...values) => ({ unref: () => (save = () => callback(...values)) })
+      ${steps.join('\n')}
+      save?.()
+      console.log(save !== undefined)`
+    writeFileSync(join(dist, 'main.cjs'), script)
+    return execFileSync(process.execPath, [join(dist, 'main.cjs')]).includes('true')
+  }
+  expect(writesCache(load, changeFlag)).toBe(true)
+  expect(writesCache(load)).toBe(true)
+  expect(writesCache(changeFlag, load)).toBe(false)
+  expect(writesCache(load)).toBe(false)
+})
+
 it('the build leaves a shard nothing to compile, while other bundles wait for their first start', () => {
   writeFileSync(join(dist, 'bundle.cjs'), 'module.exports = function takeOver() { return 1 }')
   cpSync(join(dist, 'bundle.cjs'), join(dist, 'core/shard/bundle.cjs'))
