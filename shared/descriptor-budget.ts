@@ -48,7 +48,7 @@ export function budgetFor(limit: number): DescriptorBudget {
     waitingForwardsMax: Math.min(4096, Math.ceil(limit / 8)),
     turnedAwayMax: Math.min(512, Math.ceil(limit / 64)),
     unacceptedForwardsMax: Math.min(2048, Math.ceil(limit / 16)),
-    forwardedStrangersMax: Math.min(2048, Math.ceil(limit / 8)),
+    forwardedStrangersMax: Math.min(1024, Math.ceil(limit / 8)),
     replicaFilesMax: Math.min(256, limit / 16),
   }
 }

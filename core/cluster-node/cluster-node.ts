@@ -44,7 +44,7 @@ import { joinViews } from './member-views.ts'
 import type { LinkRequest, NodeLinks } from './node-links.ts'
 import type { PeerLeaders } from './other-leaders.ts'
 import { Pings } from './pings.ts'
-import { relay } from './relay.ts'
+import { relayHttp } from './relay.ts'
 import { ServerKeeper } from './server-keeper.ts'
 import { digestSettings } from './setting-digests.ts'
 import { leaderWaitMs, ShardGroup } from './shard-group.ts'
@@ -285,7 +285,7 @@ export class ClusterNode {
       if (link === undefined) continue
       // A client that never closes its side must not keep a link that the leader has ended.
       link.once('end', () => link.destroy())
-      return relay(client, link)
+      return relayHttp(client, link)
     } while (!client.destroyed && performance.now() < deadline)
     throw new Error(`node ${clusterNode} cannot reach the leader`)
   }

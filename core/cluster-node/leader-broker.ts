@@ -46,7 +46,7 @@ import type { PeerRequest } from './node-links.ts'
 import type { PeerLeaders } from './other-leaders.ts'
 import { OtherLeaders } from './other-leaders.ts'
 import type { SocketLike } from './relay.ts'
-import { relay } from './relay.ts'
+import { relayHttp } from './relay.ts'
 import { RemoteGateways } from './remote-gateways.ts'
 import { introduceClient } from './unaccepted-clients.ts'
 
@@ -224,7 +224,7 @@ export class LeaderBroker {
     const socket = this.connect(target.port)
     await introduceClient(socket, target.key, origin, this.parts.log)
     // A leader that was frozen or cut off must not deliver what its successor delivers too.
-    relay(client, socket, this.parts.hasLease)
+    relayHttp(client, socket, this.parts.hasLease)
   }
 
   /** Sends a mail with a port, and resolves to the answer that comes on it. */

@@ -3,6 +3,7 @@
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { countPassedBytes } from './buffer-garbage.ts'
+import { RoundBudget } from './round-budget.ts'
 
 /** A socket, or a ShardStream in its place. */
 export type SocketLike = Duplex & Pick<Socket, 'destroySoon'>
@@ -14,44 +15,64 @@ const retryMs = 10
 export const queuedBytesMax: number = 512 * 1024
 export const heldBytesMax: number = 16 * 1024 * 1024
 
+const httpBudget = new RoundBudget()
+
+/** Like `relay`, but all HTTP clients together get only a few steps in each round of the event loop. */
+export function relayHttp(client: Socket, broker: Socket, maySend: () => boolean = always): void {
+  relay(client, broker, maySend, httpBudget)
+}
+
 /** Nothing is sent to the client while `maySend` returns false. */
 export function relay(
   client: SocketLike,
   broker: SocketLike,
-  maySend: () => boolean = always,
+  maySend: () => boolean,
+  budget?: RoundBudget,
 ): void {
-  copy(client, broker, always)
-  copy(broker, client, maySend)
+  copy(client, broker, always, budget)
+  copy(broker, client, maySend, budget)
   // A client may close its side and still read. When the broker has closed its side, the connection is over.
   broker.once('end', () => closeLater(client))
 }
 
-function copy(from: SocketLike, to: SocketLike, maySend: () => boolean): void {
-  const onClose = (): void => {
+function copy(
+  from: SocketLike,
+  to: SocketLike,
+  maySend: () => boolean,
+  budget?: RoundBudget,
+): void {
+  const inTurn = (step: () => void) => () => (budget === undefined ? step() : budget.run(step))
+  const onEnd = inTurn(() => to.end())
+  const onClose = inTurn(() => {
     to.destroySoon()
     closeLater(to)
-  }
+  })
   if (from.destroyed) onClose()
   from.on('error', () => {}).once('close', onClose)
-  if (from.readableEnded) to.end()
-  from.once('end', () => to.end())
+  if (from.readableEnded) onEnd()
+  from.once('end', onEnd)
   to.on('drain', () => from.resume())
-  readWhile(from, maySend, (chunk) => {
+  const onChunk = (chunk: Buffer): void => {
     if (!to.write(chunk)) from.pause()
-  })
+  }
+  readWhile(from, maySend, onChunk, budget)
 }
 
-/** Reads a socket, and pauses whenever `mayRead` returns false. */
+/** Reads a socket, and pauses whenever `mayRead` returns false or the `budget` is used up. */
 export function readWhile(
   socket: SocketLike,
   mayRead: () => boolean,
   onChunk: (chunk: Buffer) => void,
+  budget?: RoundBudget,
 ): void {
+  const resume = (): unknown => socket.destroyed || socket.resume()
   socket.on('data', (chunk: Buffer) => {
     countPassedBytes(chunk.length)
-    if (mayRead()) return onChunk(chunk)
+    const isAllowed = mayRead()
+    if (isAllowed && budget?.take() !== false) return onChunk(chunk)
     socket.pause().unshift(chunk)
-    setTimeout(() => socket.destroyed || socket.resume(), retryMs)
+    if (isAllowed) budget?.wait(resume)
+    else setTimeout(resume, retryMs)
   })
   // After a frame was read from it, a socket can flow only from the next tick on.
   process.nextTick(() => socket.resume())
