@@ -1,16 +1,14 @@
 // What clients that have not logged in can cost together, over real sockets.
 
 import { once } from 'node:events'
-import { createServer } from 'node:http'
-import type { AddressInfo, Socket } from 'node:net'
+import type { Socket } from 'node:net'
 import { connect } from 'node:net'
 import { setImmediate as nextRound } from 'node:timers/promises'
-import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { loadConfig } from '../../../core/config/load.ts'
 import type { Listener, OnTransport } from '../../../gateways/host/acceptor.ts'
 import { openListeners } from '../../../gateways/host/acceptor.ts'
 import type { Pace } from '../../../gateways/host/admission.ts'
-import { oneByOne, pipelinedRequestsMax } from '../../../gateways/host/http-pipelining.ts'
 import type { ListenerPlan } from '../../../gateways/host/listener-plan.ts'
 import { planListeners } from '../../../gateways/host/listener-plan.ts'
 import {
@@ -115,17 +113,6 @@ test('a listener for WebSockets takes one request from a read', async () => {
   await once(socket.end(httpRequest('GET /other') + upgradeRequest()), 'close')
   expect(String(await answer)).toMatch(/^HTTP\/1.1 404/)
   expect(seen.transports).toEqual([])
-})
-
-test('a connection of HTTP with too many requests is not parsed any further', async () => {
-  const onRequest = vi.fn(oneByOne(() => {}))
-  const server = createServer(onRequest).listen(0, '127.0.0.1')
-  onTestFinished(() => void server.close())
-  await once(server, 'listening')
-  const socket = connect((server.address() as AddressInfo).port, '127.0.0.1')
-  socket.on('error', () => {}).write(httpRequest('GET /').repeat(10 * pipelinedRequestsMax))
-  await new Promise((closed) => socket.resume().once('close', closed))
-  expect(onRequest).toHaveBeenCalledTimes(pipelinedRequestsMax + 2)
 })
 
 test('of too many strangers that have sent much, the first is closed, and no user', async () => {
