@@ -73,7 +73,7 @@ import {
   skippedChunks,
 } from './streams.ts'
 import type { Attack } from './target.ts'
-import { Target } from './target.ts'
+import { attackMs, Target } from './target.ts'
 import { keptDeadLetters, manyExchanges, massRemovals, randomExchanges } from './topologies.ts'
 import {
   bindingLists,
@@ -167,8 +167,6 @@ const settingsFor: Readonly<Record<string, readonly string[]>> = {
 const growthMegabytesMax = 300
 const slowdownMax = 2
 const neverLogged = [password, guessPrefix, forgedLine, 'PRIVATE KEY', 'crashed', 'internal_error']
-/** In a cluster, each declaration is replicated, and some attacks make 20,000 of them in a row. */
-const attackMs = throughCluster ? 400_000 : 120_000
 
 const { positionals, values } = parseArgs({
   allowPositionals: true,

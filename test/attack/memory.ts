@@ -7,11 +7,11 @@ import { HttpApi } from '../support/http-api.ts'
 import { pause, within } from '../support/wait.ts'
 import { exhaustingAttacks } from './exhaustion.ts'
 import type { Attack } from './target.ts'
-import { Target } from './target.ts'
+import { attackMs, Target } from './target.ts'
 
 /** An attack has done what it can if the broker has not grown for so many milliseconds. */
 const steadyMs = 8000
-const attackMs = 120_000
+const lookMs = 50
 const alarmMs = 60_000
 
 const { positionals, values } = parseArgs({
@@ -42,10 +42,15 @@ async function runAttack(name: string): Promise<void> {
   const target = await Target.start(values.set, ['--import', `data:text/javascript,${container}`])
   const cells = { done: '', peak: '', result: 'held' }
   let mapped: number[] = []
+  const lookAtMapped = (): void => {
+    mapped = target.mappedMegabytes().map((now, index) => Math.max(now, mapped[index] ?? 0))
+  }
+  // The system may take mapped pages back before a long attack is set up, while they stay in the peak of the process.
+  const timer = setInterval(lookAtMapped, lookMs)
   const look = (): number => {
     const resident = target.peakMegabytes()
     if (resident.includes(0)) throw new Error('the broker has crashed')
-    mapped = target.mappedMegabytes().map((now, index) => Math.max(now, mapped[index] ?? 0))
+    lookAtMapped()
     const peaks = resident.map((most, index) => most - (mapped[index] ?? 0))
     cells.peak = `${peaks.join(', ')} MiB`
     const peak = Math.max(...peaks)
@@ -67,6 +72,7 @@ async function runAttack(name: string): Promise<void> {
     process.exitCode = 1
     writeFileSync(new URL(`${name}.log`, import.meta.url), target.logs())
   } finally {
+    clearInterval(timer)
     target.broker.process?.kill('SIGKILL')
     await target.stop()
   }
@@ -80,7 +86,7 @@ async function untilSteady(peakMebibytes: () => number): Promise<void> {
     if (grownAt - start > attackMs) throw new Error('the broker still grows')
     const peak = peakMebibytes()
     if (peak > level + 4) [level, grownAt] = [peak, performance.now()]
-    await pause(50)
+    await pause(lookMs)
   }
 }
 

@@ -18,6 +18,9 @@ import {
 } from '../support/process-tree.ts'
 import { eventually } from '../support/wait.ts'
 
+/** In a cluster, everything is replicated, and some attacks make 20,000 declarations or store gigabytes. */
+export const attackMs: number = throughCluster ? 400_000 : 120_000
+
 /** Attacks, and says what it has done. Throws if the broker has allowed something that it should not. */
 export type Attack = (target: Target) => Promise<string>
 
