@@ -86,13 +86,21 @@ async function openAmqp10(broker: Broker): Promise<Amqp10Peer> {
   return peer
 }
 
-async function publishByAmqp10(broker: Broker, message: Buffer): Promise<void> {
-  const peer = await openAmqp10(broker)
-  await peer.attachSender(0, '/exchanges/amq.fanout/key')
-  await peer.expect('flow')
-  peer.transfer(0, 0, message)
-  await eventually('it is answered', () => peer.frames.length > 0)
-  peer.destroy()
+/** All log in first. On a busy machine, the last logins would wait behind the costly messages until they time out. */
+async function publishByAmqp10(broker: Broker, messages: readonly Buffer[]): Promise<void> {
+  const senders = await Promise.all(
+    messages.map(async (message) => {
+      const peer = await openAmqp10(broker)
+      await peer.attachSender(0, '/exchanges/amq.fanout/key')
+      await peer.expect('flow')
+      return { peer, message }
+    }),
+  )
+  for (const { peer, message } of senders) peer.transfer(0, 0, message)
+  for (const { peer } of senders) {
+    await eventually('it is answered', () => peer.frames.length > 0)
+    peer.destroy()
+  }
 }
 
 async function publishByAmqp091(broker: Broker): Promise<void> {
@@ -175,7 +183,7 @@ test('extreme values hurt no queue, stream, link or consumer', { timeout: 120_00
   await declare(api, broker)
   const counts = await startReaders(broker)
   const messages = [...cases.flatMap(asAmqp10), ...crafted]
-  await Promise.all(messages.map((message) => publishByAmqp10(broker, message)))
+  await publishByAmqp10(broker, messages)
   await publishByAmqp091(broker)
   await Promise.all(cases.map((entries) => modify(broker, entries.slice(0, 5))))
   await publishByStream(broker, [...messages, Buffer.from(last)])
