@@ -13,6 +13,8 @@ import { soak, soakBurst } from './soak.ts'
 import { stomp } from './stomp.ts'
 import { stream } from './stream.ts'
 
+const progressEveryMs = 30_000
+
 const cyclic = { ...amqp091, ...amqp10, ...mqtt, ...stomp, ...stream, ...management }
 const scenarios: Record<string, (options: SoakOptions) => Promise<SoakResult>> = {}
 for (const [name, each] of Object.entries(cyclic))
@@ -40,19 +42,26 @@ if (values.snapshots !== undefined) mkdirSync(values.snapshots, { recursive: tru
 for (const [name, run] of Object.entries(scenarios)) {
   if (positionals.length > 0 && !positionals.includes(name)) continue
   const since = performance.now()
+  const describe = (verdict: string, { cycles, growing }: SoakResult): string =>
+    [
+      `${name}: ${verdict} after ${cycles} cycles in ${Math.round((performance.now() - since) / 1000)} s`,
+      ...[...growing].map(([thread, bytes]) => `  ${thread}: ${bytes} bytes for each cycle`),
+    ].join('\n')
+  let progressAt = since
   try {
-    const { cycles, growing } = await run({
+    const result = await run({
       cyclesPerRound: Number(values.cycles),
       roundsMax: Number(values.rounds),
       settings: values.set,
       snapshots: values.snapshots && resolve(values.snapshots, name),
+      onRound: (soFar) => {
+        if (soFar.growing.size === 0 || performance.now() < progressAt + progressEveryMs) return
+        progressAt = performance.now()
+        console.error(describe('not steady yet', soFar))
+      },
     })
-    const seconds = Math.round((performance.now() - since) / 1000)
-    console.log(
-      `${name}: ${growing.size > 0 ? 'GROWS' : 'steady'} after ${cycles} cycles in ${seconds} s`,
-    )
-    for (const [thread, bytes] of growing) console.log(`  ${thread}: ${bytes} bytes for each cycle`)
-    if (growing.size > 0) process.exitCode = 1
+    console.log(describe(result.growing.size > 0 ? 'GROWS' : 'steady', result))
+    if (result.growing.size > 0) process.exitCode = 1
   } catch (error) {
     console.log(`${name}: FAILED: ${(error as Error).message}`)
     process.exitCode = 1

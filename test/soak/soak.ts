@@ -16,6 +16,8 @@ export interface SoakOptions {
   readonly settings: readonly string[]
   /** The beginning of the paths for heap snapshots of the threads that grow. */
   readonly snapshots?: string | undefined
+  /** Is told the result so far after each round. */
+  readonly onRound: (result: SoakResult) => void
 }
 
 export interface SoakResult {
@@ -109,7 +111,7 @@ async function withBroker(
 async function repeat(
   cycles: readonly Cycle[],
   heaps: Heaps,
-  { cyclesPerRound, roundsMax }: SoakOptions,
+  { cyclesPerRound, roundsMax, onRound }: SoakOptions,
 ): Promise<SoakResult> {
   const rounds: Map<string, number>[] = []
   const steady = new Set<string>()
@@ -130,6 +132,7 @@ async function repeat(
       if (growth <= bytesPerCycleMax) steady.add(thread)
       if (!steady.has(thread)) growing.set(thread, Math.round(growth))
     }
+    onRound({ cycles: done, growing })
   }
   return { cycles: done, growing }
 }
