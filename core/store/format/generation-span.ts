@@ -10,8 +10,11 @@ interface Span {
   to: number
 }
 
+/** With messages of more queues than this, counting what is alive would take too long. */
+const queuesMax = 64
+
 export class GenerationSpan {
-  /** By `levelKey`. */
+  /** By `levelKey`. It stops growing at one more than `queuesMax`, since nothing is counted then. */
   private readonly queues: Map<number, Span>
   /** The `levelKey` noted last, and its span: the next message is often for the same queue. */
   private key: number
@@ -32,12 +35,9 @@ export class GenerationSpan {
     else if (position < span.from) span.from = position
   }
 
-  /**
-   * How many messages of the generation are alive (not settled), at most. Infinity if it has more
-   * than `limit` queues, since counting would take too long.
-   */
-  aliveMax(dead: DeadPositions, limit: number): number {
-    if (this.queues.size > limit) return Number.POSITIVE_INFINITY
+  /** How many messages of the generation are alive (not settled), at most. Infinity if it has too many queues. */
+  aliveMax(dead: DeadPositions): number {
+    if (this.queues.size > queuesMax) return Number.POSITIVE_INFINITY
     let alive = 0
     for (const [key, { from, to }] of this.queues) {
       alive += dead.countAlive(queueOfKey(key), from, to)
@@ -58,6 +58,7 @@ export class GenerationSpan {
   }
 
   private turnTo(key: number, position: number): void {
+    if (this.queues.size > queuesMax) return
     let span = this.queues.get(key)
     if (span === undefined) {
       span = { from: position, to: position }

@@ -72,11 +72,6 @@ const commitBytesMax: number = 8 * 1024 * 1024
  * moment. They may soon be settled, and then nothing has to be copied to a segment.
  */
 const aliveFew = 10_000
-/**
- * A generation with messages of more queues than this is retired without counting what is alive,
- * since counting would take too long.
- */
-const queuesFew = 64
 
 /** From this number of settle records on, a sync for them alone is worth its cost. */
 const fewSettles = 200
@@ -289,7 +284,7 @@ export class LogThread {
   private aliveMax(generation: number, dead: DeadPositions): number {
     let alive = this.hasOld ? Number.POSITIVE_INFINITY : 0
     for (const [each, span] of this.spans) {
-      if (each <= generation) alive += span.aliveMax(dead, queuesFew)
+      if (each <= generation) alive += span.aliveMax(dead)
     }
     return alive
   }
