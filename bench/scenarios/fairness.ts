@@ -1,6 +1,7 @@
-/** Who slows whom: a client that waits for each message beside heavy loads, and a consumer beside its publisher. */
+/** Who slows whom: clients that wait for each message or connect beside heavy loads, and a consumer beside its publisher. */
 
 import type { LoadOptions } from '../load/options.ts'
+import type { LoadResult } from '../load/result.ts'
 import { tenPairs } from './many-queues.ts'
 import type { Scenario } from './scenario.ts'
 import { cost } from './scenario.ts'
@@ -8,6 +9,13 @@ import { cost } from './scenario.ts'
 const acks = { ack: '100', prefetch: 1000 } as const
 const wide = { exchange: 'fanout', queues: 10_000, confirm: 100 } as const
 const purge = { mode: 'scale-purge', messages: 1_000_000 } as const
+
+const rateOfLoad = {
+  id: 'rate',
+  title: '  rate of the load',
+  unit: 'msg/s',
+  better: 'more',
+} as const
 
 type HeavyLoad = readonly [name: string, what: string, options: Partial<LoadOptions>, tls?: boolean]
 
@@ -90,7 +98,44 @@ export const fairnessScenarios: readonly Scenario[] = [
     },
   },
   ...heavyLoads.flatMap(beside),
+  ...heavyLoads.flatMap((load) =>
+    isTask(load[2]) ? [] : [connecting(load, 1), connecting(load, 200)],
+  ),
 ]
+
+/** So many clients keep opening a connection with a channel, and closing it. */
+function connecting([name, what, options, tls = false]: HeavyLoad, clients: number): Scenario {
+  return {
+    name: `connecting-${clients}-${name}`,
+    ...(tls ? { variants: [{ label: 'Warren', args: [], tls }] } : {}),
+    onDemand: true,
+    metrics: [
+      {
+        id: 'connections',
+        title: `connections, ${clients} at a time, beside ${what}`,
+        unit: 'rounds/s',
+        better: 'more',
+      },
+      rateOfLoad,
+    ],
+    run: async ({ load }) => {
+      const [result, { roundsPerS }] = await Promise.all([
+        load(options),
+        load({ mode: 'connection-churn', concurrency: clients }),
+      ])
+      return { connections: roundsPerS, rate: rateOf(result) }
+    },
+  }
+}
+
+/** Such a load ends when its work is done, and has no rate. */
+function isTask({ mode }: Partial<LoadOptions>): boolean {
+  return mode?.startsWith('scale') === true
+}
+
+function rateOf(result: LoadResult): number {
+  return result.deliveredPerS || result.roundsPerS || result.publishedPerS
+}
 
 /**
  * `apart-NAME` is the control of `beside-NAME`: the bystander has a second broker to itself, so it shares
@@ -108,9 +153,7 @@ function beside([name, what, options, tls = false]: HeavyLoad): Scenario[] {
       cost('p99', '  p99', 'us'),
       cost('p99Alone', '  p99 alone', 'us'),
       cost('max', '  longest', 'us'),
-      options.mode?.startsWith('scale')
-        ? cost('seconds', '  the load took', 's')
-        : { id: 'rate', title: '  rate of the load', unit: 'msg/s', better: 'more' },
+      isTask(options) ? cost('seconds', '  the load took', 's') : rateOfLoad,
     ],
     run: async ({ withBystander }) => {
       const { alone, beside, result } = await withBystander(options, apart)
@@ -120,7 +163,7 @@ function beside([name, what, options, tls = false]: HeavyLoad): Scenario[] {
         p99Alone: alone.p99,
         max: beside.max,
         seconds: result.seconds,
-        rate: result.deliveredPerS || result.roundsPerS || result.publishedPerS,
+        rate: rateOf(result),
       }
     },
   }))

@@ -108,8 +108,8 @@ export interface SessionHost extends Clock {
   wakeAt(at: number): void
   /** Runs a step of sending stored messages when the thread has time for it. It has to be short beside an interactive client. */
   deferReplay(step: (isShort: boolean) => void): void
-  /** Whether a client of this thread waits for each of its answers. Hosts in tests may not tell. */
-  hasInteractiveClient?(): boolean
+  /** Whether long work has to be divided into steps now, for the sake of other clients. Hosts in tests may not tell. */
+  isSlicing?(): boolean
   /**
    * The session waits for its login, which can take seconds, so `resume` is not called in each turn.
    * It has to end this while it is still `blocked`. Hosts in tests may not offer it.

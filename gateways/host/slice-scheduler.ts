@@ -4,12 +4,16 @@
 // That work waits here as small steps. Each round of the event loop runs one time slice of them, so an
 // interactive client waits for one slice at most. But a client that sends its next request as soon as it
 // has an answer would wait for a slice every time, so slices are followed by a pause for such eager clients.
+//
+// Bulk work is sliced while connections open, too. libuv accepts one connection in each round, so rounds that a
+// few full-speed publishers have made long would let only some dozen clients in each second.
 
 import type { TimeSource } from './time-source.ts'
 
 /**
- * These kinds take turns. A `sweep` goes over many connections, to write to them or to check their
- * deadlines. A `handshake` opens or closes one. A `replay` sends chunks of streams or retained messages to one.
+ * These kinds take turns by slices, since their steps differ much in length. A `sweep` goes over many connections,
+ * to write to them or to check their deadlines. A `handshake` opens or closes one. A `replay` sends chunks of
+ * streams or retained messages to one.
  */
 const turns = ['read', 'sweep', 'handshake', 'replay'] as const
 /**
@@ -21,7 +25,7 @@ export type StepKind = (typeof turns)[number] | 'hello' | 'accept'
 /** A slice begins no further step after this time, in milliseconds, unless the thread is busy anyway. */
 const sliceMs = 0.2
 const sliceMsMax = 2
-/** While no client is interactive, readers of streams may have so many milliseconds of a round. */
+/** While no client is interactive or connects, readers of streams may have so many milliseconds of a round. */
 export const replayMsMax = 50
 /** Beside an eager client, rounds with a slice get this share of the time. */
 const timeShare = 0.4
@@ -38,7 +42,7 @@ const backoffMs = 500
 const ownRoundMs = 0.4
 /**
  * Each interactive read buys so many milliseconds of slicing, up to a limit. So a client that sends now
- * and then costs bulk traffic little.
+ * and then costs bulk traffic little. Slicing also goes on for so long after the last step of a handshake.
  */
 const slicingMs = 5
 const slicingMsMax = 100
@@ -69,6 +73,7 @@ export class SliceScheduler {
   private immediateCount = 0
   private lastRoundMs = 0
   private slicingUntil = Number.NEGATIVE_INFINITY
+  private handshakesUntil = Number.NEGATIVE_INFINITY
   /** Until this time, steps have had more than their share. */
   private overdrawnUntil = 0
   private interactiveAt = Number.NEGATIVE_INFINITY
@@ -117,7 +122,7 @@ export class SliceScheduler {
 
   /** Whether traffic in bulk has to be divided into steps. */
   isSlicing(now: number): boolean {
-    return now < this.slicingUntil
+    return now < this.slicingUntil || now < this.handshakesUntil
   }
 
   hadInteractiveClient(now: number): boolean {
@@ -127,7 +132,8 @@ export class SliceScheduler {
   /** Whether a step of a handshake may run right now. If not, it has to be given to `add`. */
   admitsHandshake(now: number): boolean {
     if (!this.isEnabled) return true
-    if (this.isSlicing(now) || this.stepCount > 0) return false
+    this.handshakesUntil = Number.POSITIVE_INFINITY
+    if (now < this.slicingUntil || this.stepCount > 0) return false
     if (this.state === 'idle') this.plan(now)
     return this.immediateCount++ < immediateSteps
   }
@@ -193,18 +199,27 @@ export class SliceScheduler {
       // An accept or a hello ends the slice, since most of its cost comes after the step.
       const { accept, hello } = this.steps
       const waiting = accept.length + hello.length
+      this.turn = (this.turn + 1) % turns.length
       do this.takeStep()()
       while (this.stepCount > 0 && accept.length + hello.length === waiting && time.now() < until)
-      if (!this.hadInteractiveClient(start)) this.runReplays(start + replayMsMax)
+      if (!this.hadInteractiveClient(start) && !this.isSlicing(start))
+        this.runReplays(start + replayMsMax)
       this.finishTurn()
     }
     const end = time.now()
+    if (!this.hasHandshakes())
+      this.handshakesUntil = Math.min(this.handshakesUntil, end + slicingMs)
     // The round counts too: steps cause reads, further turns of the shard, and work of other threads.
     const usedMs = end - this.plannedAt - Math.max(0, usualMs - ownRoundMs)
     const from = Math.max(this.overdrawnUntil, this.plannedAt)
     this.overdrawnUntil = Math.min(from + usedMs / timeShare, end + pauseMsMax)
     this.state = 'idle'
     if (this.stepCount > 0) this.plan(end)
+  }
+
+  private hasHandshakes(): boolean {
+    const { accept, handshake, hello } = this.steps
+    return accept.length + handshake.length + hello.length > 0
   }
 
   /** Readers of streams do not slow their publishers, so they fall behind unless each has a step in each round. */
@@ -216,10 +231,10 @@ export class SliceScheduler {
     }
   }
 
+  /** The turn passes on within a slice only if its kind has no more steps. */
   private takeStep(): () => void {
     this.stepCount--
-    for (;;) {
-      this.turn = (this.turn + 1) % turns.length
+    for (; ; this.turn = (this.turn + 1) % turns.length) {
       const kind = turns[this.turn] as StepKind
       let step = this.steps[kind].shift()
       if (kind === 'handshake') step ??= this.steps.hello.shift() ?? this.steps.accept.shift()

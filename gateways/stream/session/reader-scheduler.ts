@@ -16,7 +16,7 @@ export const stepCost: number = 1024 * 1024
 export const shortStepCost: number = 128 * 1024
 const searchCost: number = 32 * 1024
 
-type Host = Pick<SessionHost, 'deferReplay' | 'hasInteractiveClient'>
+type Host = Pick<SessionHost, 'deferReplay' | 'isSlicing'>
 
 export class ReaderScheduler {
   private readonly host: Host
@@ -37,9 +37,9 @@ export class ReaderScheduler {
     return this.state === 'idle' && cost <= this.budget
   }
 
-  /** Whether a reader may search the index for its start now. Beside an interactive client, that takes a step. */
+  /** Whether a reader may search the index for its start now. While the thread is slicing, that takes a step. */
   takeSearch(): boolean {
-    if (this.state !== 'running') return this.host.hasInteractiveClient?.() !== true
+    if (this.state !== 'running') return this.host.isSlicing?.() !== true
     this.charge(searchCost)
     return true
   }

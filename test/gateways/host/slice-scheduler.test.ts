@@ -47,6 +47,29 @@ describe('steps', () => {
     expect(done.join(' ')).toBe('sweep handshake read handshake read accept')
   })
 
+  test('that are short get as much time as long ones', async () => {
+    const { clock, slices, done, step } = newThread()
+    for (let i = 0; i < 20; i++) {
+      slices.add('read', step('read'))
+      slices.add('handshake', () => {
+        done.push('handshake')
+        clock.now += 0.0625
+      })
+    }
+    for (let round = 1; round <= 4; round++) await nextRound()
+    expect(done.filter((kind) => kind === 'read')).toHaveLength(2)
+    expect(done).toHaveLength(10)
+  })
+
+  test('are asked of bulk traffic while handshakes wait, and for a moment afterwards', async () => {
+    const { clock, slices, done, step } = newThread()
+    expect(slices.isSlicing(clock.now)).toBe(false)
+    for (let i = 0; i < 5; i++) slices.pace('accept', step(''))
+    expect(slices.isSlicing(clock.now + 1000)).toBe(true)
+    while (done.length < 5) await nextRound()
+    expect([4, 6].map((ms) => slices.isSlicing(clock.now + ms))).toEqual([true, false])
+  })
+
   test('of a few handshakes run at once, and those of many get a share of a busy thread', async () => {
     const { clock, slices, done, step } = newThread()
     for (let i = 0; i < 20; i++) slices.pace('handshake', step(''))

@@ -30,7 +30,7 @@ function setUp(dataSize: number) {
   const steps: ((isShort: boolean) => void)[] = []
   const scheduler = new ReaderScheduler({
     deferReplay: (step) => void steps.push(step),
-    hasInteractiveClient: () => true,
+    isSlicing: () => true,
   })
   const end = { next: 1, lastChunk: 0, base: 0, position: segment.length }
   const subscribe = (credit: number, from: OffsetSpec = { kind: 'first' }): Subscription => {
