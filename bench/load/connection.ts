@@ -95,7 +95,7 @@ export class LoadConnection {
       },
     }
     this.socket = target.tlsPort
-      ? connectTls({ ...options, port: target.tlsPort, rejectUnauthorized: false })
+      ? connectTls({ ...options, port: target.tlsPort, rejectUnauthorized: false }).setNoDelay()
       : connect(options)
     this.socket.on('error', (error) => this.#fail(error))
     this.socket.on('close', () => {
