@@ -24,14 +24,7 @@ type Task = (
 /** Counts rounds, with their times in microseconds where one is waited for. */
 export async function runLibrary(options: LoadOptions, onWarm?: () => void): Promise<LoadResult> {
   const startedAt = performance.now()
-  const { host, password, port, user, vhost } = options
-  const connection = await connect({
-    hostname: host,
-    port,
-    username: user,
-    password,
-    vhost,
-  })
+  const connection = await open(options)
   connection.on('error', () => {})
   const work: Work = { running: true, rounds: 0, times: new Histogram() }
   const task = tasks[options.mode]
@@ -53,9 +46,21 @@ export async function runLibrary(options: LoadOptions, onWarm?: () => void): Pro
   return times.count === 0 ? result : { ...result, latencyUs: times.summary() }
 }
 
+function open({ host, password, port, user, vhost }: LoadOptions): Promise<ChannelModel> {
+  return connect({ hostname: host, port, username: user, password, vhost })
+}
+
 function finished(work: Work, startedAt: number): void {
   work.rounds++
   work.times.record((performance.now() - startedAt) * 1000)
+}
+
+const connectAndClose: Task = async (options, _, work) => async () => {
+  while (work.running) {
+    const startedAt = performance.now()
+    await (await open(options)).close()
+    finished(work, startedAt)
+  }
 }
 
 const askForReplies: Task = async (options, connection, work) => {
@@ -195,6 +200,7 @@ async function overChannels(
 
 const tasks: Readonly<Record<string, Task>> = {
   'library-reply': askForReplies,
+  'library-connect': connectAndClose,
   'library-confirm': awaitConfirms,
   'library-consume': consumeBacklog,
   'library-pace': publishAtPace,

@@ -113,6 +113,7 @@ export const loadModes = [
   'library-reply',
   'library-confirm',
   'library-consume',
+  'library-connect',
   'library-pace',
   'library-declare',
   'library-bind',

@@ -23,6 +23,14 @@ export const libraryScenarios: readonly Scenario[] = [
     { mode: 'library-confirm' },
     { target: { of: 'ratio', atMost: 0.5 } },
   ),
+  // amqplib writes such a message in two parts, and Nagle's algorithm holds the second one back.
+  waiting(
+    'library-confirm-5kb',
+    'amqplib, publish of 5 KB until confirm',
+    { mode: 'library-confirm', size: 5000 },
+    {},
+  ),
+  waiting('library-connect', 'amqplib, connect and close', { mode: 'library-connect' }, {}),
   waiting(
     'library-confirm-persistent',
     'amqplib, publish until confirm, persistent',

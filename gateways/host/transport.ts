@@ -8,6 +8,7 @@ import type { AcceptedSocket } from './read-buffer.ts'
 import { adoptSocket } from './read-buffer.ts'
 import type { Strangers } from './strangers.ts'
 import { onLoggedIn, strangersOf } from './strangers.ts'
+import { sendTcpAck } from './tcp-acks.ts'
 import { tlsFactsOf } from './tls-facts.ts'
 import { encryptInParts } from './tls-writes.ts'
 
@@ -41,6 +42,8 @@ export interface Transport {
    * was. The rest has to be given to `write`.
    */
   writeAtOnce?(bytes: Uint8Array): number
+  /** Makes TCP acknowledge now what was read. */
+  sendTcpAck?(): void
   /** How many bytes the kernel has not taken yet. */
   queued(): number
   /** Whether nothing more can be sent. `write` must not be called then, since its callback could overtake earlier ones. */
@@ -133,6 +136,10 @@ export class SocketTransport implements Transport {
       // The socket is full or broken. `write` finds that too, and waits for it or reports it.
       return 0
     }
+  }
+
+  sendTcpAck(): void {
+    sendTcpAck(descriptorOf(this.socket))
   }
 
   queued(): number {

@@ -4,6 +4,8 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 
 /** Whether this system can tell. */
 export const canInspectProcesses: boolean = existsSync('/proc/self/task')
+export const usesGlibc: boolean =
+  canInspectProcesses && readFileSync('/proc/self/maps').includes('/libc.so.6')
 
 /** Process ids of the direct children. */
 export function childrenOf(pid: number): number[] {
