@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { brotliCompressSync, constants } from 'node:zlib'
+import { brotliCompressSync } from 'node:zlib'
 
 export const root = fileURLToPath(new URL('..', import.meta.url))
 export const dist = join(root, 'dist')
@@ -39,9 +39,7 @@ export function writeFile(path, content) {
 
 /** Writes a static site, as gateways/http/static-site.ts reads it. */
 export function writeArchive(path, files) {
-  // The highest quality takes more than twice as long, and saves only 2 %.
-  const params = { [constants.BROTLI_PARAM_QUALITY]: 10 }
-  writeFile(join(dist, path), brotliCompressSync(JSON.stringify(files), { params }))
+  writeFile(join(dist, path), brotliCompressSync(JSON.stringify(files)))
 }
 
 function fingerprintOf(output, inputs) {
