@@ -79,6 +79,8 @@ export class PropertyScan {
   persistent = false
   /** -1 if absent. */
   priority = -1
+  /** Position of the text, behind its length byte. It ends at `replyToSlotAt`. */
+  correlationIdAt = -1
   /** Position of the text, behind its length byte. */
   replyToAt = -1
   replyToSize = 0
@@ -120,7 +122,10 @@ export class PropertyScan {
         this.priority = view.getUint8(to)
         to += 1
       }
-      if ((flags & PropertyFlag.correlationId) !== 0) to = skipShortstr(view, to, end)
+      if ((flags & PropertyFlag.correlationId) !== 0) {
+        this.correlationIdAt = to + 1
+        to = skipShortstr(view, to, end)
+      }
       this.replyToSlotAt = to
       if ((flags & 0x03fc) !== 0) to = this.scanTail(flags, view, to, end)
     }
@@ -196,6 +201,7 @@ export class PropertyScan {
     this.deliveryMode = 0
     this.persistent = false
     this.priority = -1
+    this.correlationIdAt = -1
     this.replyToAt = -1
     this.replyToSize = 0
     this.expirationAt = -1

@@ -77,18 +77,24 @@ describeExtremes('rabbitmq-client', (use) => {
     expect(returned[0]).toMatchObject({ replyCode: 312, replyText: 'NO_ROUTE', body: 'x' })
   })
 
-  it('asks and answers', async () => {
+  // The library drops a reply that comes before the confirm of its request.
+  it.each([
+    ['a transient queue', {}],
+    ['a quorum queue', { durable: true, arguments: { 'x-queue-type': 'quorum' as const } }],
+  ])('asks and answers through %s', async (_, queueOptions) => {
     const connection = await connected()
     const queue = use().name('rc')
-    const server = connection.createConsumer({ queue }, async (request, reply) => {
+    const server = connection.createConsumer({ queue, queueOptions }, async (request, reply) => {
       await reply(`you said ${request.body}`)
     })
     cleanups.push(() => server.close())
     await new Promise<void>((resolve) => server.once('ready', resolve))
-    const client = connection.createRPCClient({ confirm: true })
+    const client = connection.createRPCClient({ confirm: true, timeout: 8000 })
     cleanups.push(() => client.close())
-    const answers = await Promise.all(['one', 'two'].map((word) => client.send(queue, word)))
-    expect(answers.map((answer) => answer.body)).toEqual(['you said one', 'you said two'])
+    for (let round = 0; round < 100; round++) {
+      const answers = await Promise.all(['one', 'two'].map((word) => client.send(queue, word)))
+      expect(answers.map((answer) => answer.body)).toEqual(['you said one', 'you said two'])
+    }
   })
 
   it('declares, binds, gets, purges and deletes', async () => {

@@ -6,6 +6,7 @@ import type { GatewayLink } from '../../../shared/bus/gateway-link.ts'
 import type { Answer, RequestName } from '../../../shared/bus/replies.ts'
 import { EntryFlag } from '../../../shared/bus/wire.ts'
 import type { PeerError } from '../../../shared/errors.ts'
+import type { PropertyScan } from '../../../shared/message/properties.ts'
 import type { ChannelEvents } from '../../bus/bus-channel.ts'
 import { BusChannel } from '../../bus/bus-channel.ts'
 import { UnackedTags } from '../../bus/unacked-tags.ts'
@@ -23,6 +24,7 @@ import type { PublishingChannel } from './content.ts'
 import { ContentAssembly } from './content.ts'
 import { writeReturn } from './delivery.ts'
 import { GlobalPrefetch } from './global-prefetch.ts'
+import type { ReplyOrder } from './reply-order.ts'
 import { Transaction } from './transaction.ts'
 
 /** What the channel tells its connection. */
@@ -56,6 +58,7 @@ export class Channel
   /** The most recently declared queue. */
   lastQueue: string | undefined
   replyTo: string | undefined
+  replyOrder: ReplyOrder | undefined
   readonly tally: ChannelTally
   /** How many publishes were confirmed or refused so far. */
   answeredPublishes: number
@@ -84,6 +87,7 @@ export class Channel
     this.prefetch = 0
     this.lastQueue = undefined
     this.replyTo = undefined
+    this.replyOrder = undefined
     this.tally = new ChannelTally()
     this.answeredPublishes = 0
     this.endedConsumers = []
@@ -109,6 +113,12 @@ export class Channel
     })
   }
 
+  /** For PublishFacts. */
+  onRequest(props: Uint8Array, scan: PropertyScan): void {
+    if ((this.publishFlags & EntryFlag.confirm) === 0) return
+    this.replyOrder?.onRequest(props, scan, this.bus.published - this.tally.beforeConfirms + 1)
+  }
+
   // HOT: once per batch of confirms
   onConfirm(count: number, nack: boolean): void {
     this.answeredPublishes += count
@@ -123,6 +133,7 @@ export class Channel
       ? encodeNack(out.bytes, out.at, this.number, this.answeredPublishes, multiple)
       : encodeAck(out.bytes, out.at, this.number, this.answeredPublishes, multiple)
     out.touch()
+    this.replyOrder?.onAnswered(this.answeredPublishes)
   }
 
   onReturn(link: GatewayLink, at: number, code: number): void {
@@ -155,11 +166,11 @@ export class Channel
     if (!this.open || this.consumers.get(consumer.tag) !== consumer) return
     // A cancel request that is on its way still names the consumer. Its answer removes it, and tells the client.
     if (consumer.cancelling) return
+    this.removeConsumer(consumer)
     this.endedConsumers.push(consumer.tag)
     // As in RabbitMQ, a client that deletes a queue gets that answer first, and is told afterwards
     // that its consumers have ended.
     if (!this.bus.isAwaiting()) this.tellEnded()
-    this.removeConsumer(consumer)
   }
 
   /** Tells the client which of its consumers have ended by themselves. */
@@ -173,7 +184,11 @@ export class Channel
   /** Removes a consumer. No delivery can come for it any more. */
   removeConsumer(consumer: Consumer): void {
     if (this.consumers.get(consumer.tag) === consumer) this.consumers.delete(consumer.tag)
-    if (consumer.isForReplies) this.replyTo = undefined
+    if (consumer.replyOrder !== undefined) {
+      consumer.replyOrder.end()
+      this.replyTo = undefined
+      this.replyOrder = undefined
+    }
     this.bus.removeConsumer(consumer.slot)
   }
 
@@ -225,6 +240,7 @@ export class Channel
   close(onClosed: () => void): void {
     this.content.abort()
     this.bus.close(onClosed)
+    this.replyOrder?.end()
   }
 }
 

@@ -39,6 +39,8 @@ export class AmqpClient {
   /** What the unfinished messages of all channels claim of slabs, and what they take on the heap (content.ts). */
   claimedBytes = 0
   gatheredBytes = 0
+  /** What all channels keep so that replies do not overtake confirms (reply-order.ts). */
+  replyOrderBytes = 0
   /** How the client has logged in. */
   mechanism: string
   /** What it has said about itself. */

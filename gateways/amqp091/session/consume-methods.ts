@@ -54,7 +54,10 @@ export function consume(
       if (error !== undefined) failMethod(channel, 'basic.consume', error)
       return
     }
-    if (isForReplies) channel.replyTo = reply.replyTo
+    if (isForReplies) {
+      channel.replyTo = reply.replyTo
+      channel.replyOrder = consumer.replyOrder
+    }
     // The answer has to go out now, since the next record on the bus may be the first delivery.
     if (!method.noWait) {
       client.send(channel.number, { kind: 'basic.consume-ok', consumerTag: tag })
@@ -140,7 +143,7 @@ function checkConsume(
   if (!isForReplies) return undefined
   if (!method.noAck) return replyConsumerAcknowledges()
   for (const consumer of consumers.values()) {
-    if (consumer.isForReplies) return secondReplyConsumer()
+    if (consumer.replyOrder !== undefined) return secondReplyConsumer()
   }
   return undefined
 }

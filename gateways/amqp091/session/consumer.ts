@@ -11,8 +11,10 @@ import { hasCounts } from '../../bus/delivery-counts.ts'
 import type { UnackedTags } from '../../bus/unacked-tags.ts'
 import type { ChannelTally } from './channel-tally.ts'
 import type { AmqpClient } from './client.ts'
-import { writeCountedDelivery, writeDelivery } from './delivery.ts'
+import type { CopiedMessage } from './delivery.ts'
+import { writeCopiedDelivery, writeCountedDelivery, writeDelivery } from './delivery.ts'
 import type { GlobalPrefetch } from './global-prefetch.ts'
+import { ReplyOrder } from './reply-order.ts'
 
 /** What a consumer needs of its channel. */
 export interface DeliveringChannel {
@@ -34,8 +36,8 @@ export class Consumer implements DeliveryEvents {
   readonly slot: number
   /** A cancel request is on its way. Its answer frees the consumer's number. */
   cancelling: boolean
-  /** Whether it gets the replies to the client's requests (direct reply-to). */
-  readonly isForReplies: boolean
+  /** Only the consumer that gets the replies to the client's requests has one (direct reply-to). */
+  readonly replyOrder: ReplyOrder | undefined
   private readonly client: AmqpClient
   private readonly channel: DeliveringChannel
   private readonly tagView: ByteView
@@ -51,7 +53,9 @@ export class Consumer implements DeliveryEvents {
     this.channel = channel
     this.tag = tag
     this.shard = shard
-    this.isForReplies = isForReplies
+    this.replyOrder = isForReplies
+      ? new ReplyOrder(client, (reply) => this.sendHeld(reply))
+      : undefined
     this.tagView = viewOf(shortstrBytes(tag))
     this.slot = channel.bus.addConsumer(this)
     this.cancelling = false
@@ -61,8 +65,8 @@ export class Consumer implements DeliveryEvents {
   onDeliver(link: GatewayLink, at: number, deliveryId: number, flags: number): void {
     const { client, channel } = this
     client.bus.countDelivery(link.shard, link.words, at)
-    // The client does not get deliveries that come after its channel was closed.
-    if (!channel.bus.open) {
+    // The client does not get deliveries that come after its channel was closed, and it gets early replies later.
+    if (!channel.bus.open || this.replyOrder?.hold(link, at) === true) {
       client.out.touch()
       return
     }
@@ -83,5 +87,18 @@ export class Consumer implements DeliveryEvents {
 
   onCancelled(): void {
     this.channel.onConsumerCancelled(this)
+  }
+
+  private sendHeld(reply: CopiedMessage): void {
+    const { client, channel } = this
+    if (!channel.bus.open) return
+    channel.tally.deliveredNoAck++
+    writeCopiedDelivery(
+      client,
+      channel.number,
+      this.tagView.bytes,
+      channel.nextDeliveryTag++,
+      reply,
+    )
   }
 }

@@ -1,13 +1,20 @@
 // Writes messages from their slabs as basic.deliver, basic.get-ok or basic.return, with their
 // content. Nothing is decoded: names, properties and body are copied or sent as they are.
 
+import { Buffer } from 'node:buffer'
 import type { GatewayLink } from '../../../shared/bus/gateway-link.ts'
 import { EntryFlag, entryWords, extentWords } from '../../../shared/bus/wire.ts'
 import { shortstrBytes } from '../../../shared/bytes/utf8.ts'
 import type { ByteView } from '../../../shared/bytes/view.ts'
 import { withHeaders } from '../../../shared/message/properties.ts'
 import { countHeaders, hasCounts } from '../../bus/delivery-counts.ts'
-import { copyOut, furtherBytes, inlineMax, writeFromSlab } from '../../bus/message-output.ts'
+import {
+  copyBody,
+  copyOut,
+  furtherBytes,
+  inlineMax,
+  writeFromSlab,
+} from '../../bus/message-output.ts'
 import { FRAME_OVERHEAD } from '../codec/constants.ts'
 import {
   deliverFrameSize,
@@ -106,6 +113,63 @@ export function writeCountedDelivery(
   )
   writeContent(client, channel, link, at, withCounts(client, link, at, flags))
   client.out.touch()
+}
+
+/** A message that no longer depends on its slab. */
+export interface CopiedMessage {
+  /** Exchange and routing key, each as a shortstr. */
+  readonly names: Uint8Array
+  readonly props: Uint8Array
+  readonly body: Uint8Array
+}
+
+export function copyMessage(
+  { arena }: AmqpClient,
+  { words }: GatewayLink,
+  at: number,
+): CopiedMessage {
+  const slab = arena.slab(words[at] as number)
+  const namesAt = words[at + 1] as number
+  const namesEnd = namesAt + (words[at + 2] as number)
+  const propsAt = namesEnd + (words[at + 3] as number)
+  return {
+    names: Buffer.from(slab.subarray(namesAt, namesEnd)),
+    props: Buffer.from(slab.subarray(propsAt, propsAt + (words[at + 4] as number))),
+    body: copyBody(arena, words, at, Number.POSITIVE_INFINITY),
+  }
+}
+
+/** Writes the first delivery of a message that was copied. */
+export function writeCopiedDelivery(
+  client: AmqpClient,
+  channel: number,
+  consumerTag: Uint8Array,
+  deliveryTag: number,
+  { names, props, body }: CopiedMessage,
+): void {
+  const { out, bodyFrameMax } = client
+  out.reserve(deliverFrameSize(consumerTag.length, names.length))
+  out.at = encodeDeliver(
+    out.bytes,
+    out.at,
+    channel,
+    consumerTag,
+    deliveryTag,
+    false,
+    names,
+    0,
+    names.length,
+  )
+  writeHeader(client, channel, body.length, props, 0, props.length)
+  for (let at = 0; at < body.length; at += bodyFrameMax) {
+    const size = Math.min(body.length - at, bodyFrameMax)
+    out.reserve(FRAME_OVERHEAD)
+    out.at = encodeBodyHead(out.bytes, out.at, channel, size)
+    copyOut(out, body, at, size)
+    out.reserve(1)
+    out.at = encodeFrameEnd(out.bytes, out.at)
+  }
+  out.touch()
 }
 
 /** Writes the answer to basic.get. `flags` are those of the record. */

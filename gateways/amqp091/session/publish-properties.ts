@@ -28,6 +28,8 @@ export interface PublishFacts {
    * channel does not consume replies.
    */
   readonly replyTo: string | undefined
+  /** The next publish asks for a reply to `replyTo`. `scan` has scanned `props`. */
+  onRequest(props: Uint8Array, scan: PropertyScan): void
 }
 
 /** The properties to store, as they came or rewritten, and further routing keys. */
@@ -90,6 +92,7 @@ export function checkProperties(
   const { replyToAt, replyToSize } = scan
   if (replyToAt >= 0 && isText(props, replyToAt, replyToSize, replyToName)) {
     if (channel.replyTo === undefined) return noReplyConsumer()
+    channel.onRequest(props, scan)
     const { props: bytes, propsAt, propsSize } = stored
     const rewritten = withReplyTo(bytes, propsAt, propsSize, channel.replyTo)
     stored.replace(rewritten, 0, rewritten.length)
