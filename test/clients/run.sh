@@ -192,8 +192,19 @@ debian() {
     { apt-get update --quiet && apt-get install --yes --quiet "$@"; } >"$work/apt.log" 2>&1
 }
 
+# People log in to the management page with a real browser.
+browser_ready() {
+  local each
+  for each in "${WARREN_TEST_CHROMIUM:-}" chromium-headless-shell chromium chromium-browser google-chrome; do
+    if command -v "$each" >/dev/null; then return; fi
+  done
+  echo "needs Chromium (Debian: apt-get install chromium-headless-shell)"
+  DEBIAN_FRONTEND=noninteractive debian chromium-headless-shell
+}
+
 # The tests of logins, with OpenLDAP and oidc-provider in place of the stand-ins.
 logins() {
+  browser_ready || return 1
   if [ ! -x /usr/sbin/slapd ]; then
     echo "needs OpenLDAP (Debian: apt-get install slapd)"
     DEBIAN_FRONTEND=noninteractive debian slapd || return 1
@@ -204,7 +215,7 @@ logins() {
     npx vitest run --config test/vitest.config.ts test/gateways/login test/conformance/logins)
 }
 
-keycloak() { "$here/login-servers.sh" keycloak "$work/keycloak"; }
+keycloak() { browser_ready && "$here/login-servers.sh" keycloak "$work/keycloak"; }
 
 active_directory() {
   if ! command -v samba-tool >/dev/null; then

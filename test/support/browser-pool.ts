@@ -60,6 +60,8 @@ const lessWork = ['--js-flags=--no-maglev --no-turbofan --single-threaded-gc', '
 
 /** In a test file: the browser. Closing it ends only what was opened by this connection. */
 export async function connectBrowser(): Promise<Browser> {
+  if (chromiumPath === undefined)
+    throw new Error('this test needs Chromium: install it, or set WARREN_TEST_CHROMIUM')
   const socket = connect(inject('browserPoolPort'), '127.0.0.1')
   let endpoint = ''
   for await (const chunk of socket) endpoint += String(chunk)

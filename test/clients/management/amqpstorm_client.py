@@ -21,7 +21,7 @@ def eventually(what, condition):
 
 assert api.whoami()["name"] == "guest"
 assert api.aliveness_test("/")["status"] == "ok"
-assert api.overview()["node"] == api.nodes()[0]["name"]
+assert api.overview()["node"] in [node["name"] for node in api.nodes()]
 assert api.node(api.nodes()[0]["name"])["running"] is True
 
 api.virtual_host.create("market")
