@@ -101,6 +101,9 @@ export const pipelinedLogins: Attack = async (target) => {
   const send99 = (): Promise<string> =>
     target.exchange('http', guess().repeat(98) + guess('Connection: close'))
   await paced(2000, 1000, send99)
-  assert.equal((await send99()).split('HTTP/1.1 ').length - 1, 99, 'pipelining works no longer')
+  // The requests that were dropped count against the listener's limit for another second.
+  const areAllAnswered = async (): Promise<boolean> =>
+    (await send99()).split('HTTP/1.1 ').length - 1 === 99
+  await eventually('pipelining works again', areAllAnswered, 3000)
   return 'HTTP requests that wait for no answer: without end on one connection, and 99 on each of 2000'
 }
