@@ -38,6 +38,6 @@ test('the requests of closed connections count against the listener for a moment
     for (let sent = 0; sent < allRequestsMax; sent += pipelinedRequestsMax)
       expect(await flood()).toBe(pipelinedRequestsMax + 2)
     expect(await flood()).toBe(2)
-    vi.runAllTimers()
+    vi.runOnlyPendingTimers()
   }
 })
