@@ -140,7 +140,9 @@ function otherBundles(name) {
   const handler = (specifier, importer, { kind }) => {
     // A package may depend on another version of a library than we do.
     if (!importer?.startsWith(dist)) return undefined
-    if (libraries.includes(specifier)) return external(bundleOfLibrary(specifier))
+    // A bundle that uses nothing of a library does not load it.
+    if (libraries.includes(specifier))
+      return { ...external(bundleOfLibrary(specifier)), moduleSideEffects: false }
     const other = pathFrom(dist, join(dirname(importer), specifier)).replace(/\.js$/, '')
     return kind === 'dynamic-import' && ours.includes(other) ? external(other) : undefined
   }
