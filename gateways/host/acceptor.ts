@@ -35,6 +35,7 @@ import type { Transport } from './transport.ts'
 import { SocketTransport } from './transport.ts'
 import { closeOnTrustChange } from './trust-changes.ts'
 import { closeIfUnread } from './unread-answers.ts'
+import { serveWebSockets } from './websocket-server.ts'
 
 /** A listening socket. */
 export interface Listener {
@@ -260,7 +261,6 @@ function socketServer(
     : tls.serve((secure) => createTlsServer({ ...options, ...secure }, accept))
 }
 
-// The code for WebSockets is loaded only if there is such a listener.
 async function websocketServer(
   server: HttpServer,
   web: WebPlan,
@@ -268,8 +268,7 @@ async function websocketServer(
   peerFor: PeerFor,
   onTransport: OnTransport,
 ): Promise<Server> {
-  const { serveWebSockets } = await import('./websocket-server.ts')
-  serveWebSockets(server, web, pace, (transport, socket, facts) => {
+  await serveWebSockets(server, web, pace, (transport, socket, facts) => {
     const peer = peerFor(socket, facts)
     if (peer !== undefined) onTransport(transport, peer)
   })

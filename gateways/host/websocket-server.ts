@@ -4,7 +4,6 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { Server as TlsServer } from 'node:tls'
-import { WebSocketServer } from 'ws'
 import type { Pace } from './admission.ts'
 import { stopAfterNextHead } from './http-pipelining.ts'
 import type { WebPlan } from './listener-plan.ts'
@@ -16,12 +15,14 @@ import { WebSocketTransport } from './websocket.ts'
 export type OnWebSocket = (transport: WebSocketTransport, socket: Socket, facts: WebFacts) => void
 
 /** Lets `server` open WebSockets as `plan` says. It refuses everything else. */
-export function serveWebSockets(
+export async function serveWebSockets(
   server: Server,
   plan: WebPlan,
   pace: Pace,
   onWebSocket: OnWebSocket,
-): void {
+): Promise<void> {
+  // Only the threads that have such a listener load the library.
+  const { WebSocketServer } = await import('ws')
   const sockets = new WebSocketServer({
     noServer: true,
     maxPayload: plan.payloadBytesMax,
