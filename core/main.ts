@@ -5,15 +5,15 @@
 import type { EarlyThread } from './supervisor/thread.ts'
 
 const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
-if (major < 20 || (major === 20 && minor < 19)) {
-  process.stderr.write(`warren: needs Node.js 20.19 or newer, this is ${process.versions.node}\n`)
+if (major < 26 || (major === 26 && minor < 9)) {
+  process.stderr.write(`warren: needs Node.js 26.9 or newer, this is ${process.versions.node}\n`)
   process.exitCode = 1
 } else {
   const isStart = process.argv[2] === 'start'
   // Until the broker reloads on them, the first would end it, and the second would open Node's debugger.
   if (isStart) for (const signal of ['SIGHUP', 'SIGUSR1']) process.on(signal, () => {})
-  // Streams are synced in the thread pool, which has four threads by default. Node.js 20 has started it by now.
-  if (isStart && major > 20) process.env['UV_THREADPOOL_SIZE'] ??= '16'
+  // Streams are synced in the thread pool, which has four threads by default.
+  if (isStart) process.env['UV_THREADPOOL_SIZE'] ??= '16'
   const early = isStart ? startGatewayThread() : undefined
   const { runCli } = await import('./cli/cli.ts')
   await runCli(process.argv, async () => {

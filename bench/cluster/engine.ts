@@ -47,7 +47,7 @@ export async function openEngine(
   return async (seconds, isRemote) => {
     const stream = isRemote ? far : near
     const times: number[] = []
-    for (const until = performance.now() + seconds * 1000; performance.now() < until; ) {
+    for (const until = performance.now() + seconds * 1000; performance.now() < until;) {
       const since = performance.now()
       const { outcome } = await stream.append(record, undefined)
       if (outcome === 'taken') times.push(1000 * (performance.now() - since))

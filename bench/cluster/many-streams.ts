@@ -45,7 +45,7 @@ export async function measureManyStreams(cluster: Cluster, count: number): Promi
   // The first message of a stream creates its files.
   while (sent < count) await retried(publish)
   let longest = 0
-  for (const until = performance.now() + durationMs; performance.now() < until; ) {
+  for (const until = performance.now() + durationMs; performance.now() < until;) {
     const since = performance.now()
     await retried(publish)
     longest = Math.max(longest, performance.now() - since)

@@ -114,7 +114,7 @@ async function publishAll(
   }
   const leadMs = expiryLead(options.messages) * 1000
   const startedAt = performance.now()
-  for (let sent = 0; sent < options.messages; ) {
+  for (let sent = 0; sent < options.messages;) {
     const elapsed = performance.now() - startedAt
     const due = Math.floor((elapsed / 1000) * PUBLISHED_PER_S) - sent
     const n = Math.min(due, count, options.messages - sent, window.room())

@@ -145,7 +145,7 @@ const publishAtPace: Task = async (options, connection, work) => {
   const producer = await connection.createChannel()
   return async () => {
     const startedAt = performance.now()
-    for (let sent = 0; work.running; ) {
+    for (let sent = 0; work.running;) {
       const due = ((performance.now() - startedAt) / 1000) * options.rate
       for (; sent < due; sent++) {
         const body = Buffer.alloc(Math.max(8, options.size))

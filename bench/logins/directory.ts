@@ -44,7 +44,7 @@ export async function startDirectory(entries: Entries): Promise<Directory> {
     else socket.end()
   }
   const server = createServer({ noDelay: true }, (socket) =>
-    socket.on('data', (chunk) => serve(socket, chunk)),
+    socket.on('data', (chunk: Buffer) => serve(socket, chunk)),
   )
   const directory: Directory = { ...(await listen(server)), requestCount: 0 }
   return directory

@@ -53,8 +53,7 @@ export function formatWritten(value: string): string {
 }
 
 type Written =
-  | { readonly text: string; readonly problem?: undefined }
-  | { readonly problem: string }
+  { readonly text: string; readonly problem?: undefined } | { readonly problem: string }
 
 /** Takes the lines up to the closing triple quotes. */
 function takeLines(lines: Iterator<[number, string]>): Written {

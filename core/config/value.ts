@@ -11,8 +11,7 @@ import type {
 
 /** The value; or what was expected instead, as a text that follows the word "expected". */
 export type Parsed<T> =
-  | { readonly value: T; readonly expected?: undefined }
-  | { readonly expected: string }
+  { readonly value: T; readonly expected?: undefined } | { readonly expected: string }
 
 /** Reads the value of a setting that has a single one. */
 export function parseScalar(

@@ -42,7 +42,7 @@ export async function idle(node: EmbeddedNode): Promise<void> {
 export async function advance(node: EmbeddedNode, ms: number): Promise<void> {
   const { clock, gateways } = node
   await idle(node)
-  for (let left = ms; left > 0 && !node.isStopped; ) {
+  for (let left = ms; left > 0 && !node.isStopped;) {
     const step = Math.min(left, node.dueInMs())
     const { traffic } = gateways
     left -= step

@@ -178,7 +178,7 @@ export class PeerOutbox {
   /** Passes on the peer's answer for so many messages, with the refusals that belong between and behind them. */
   private answerForwards(count: number, refused: number): void {
     const { unanswered, toShard } = this
-    for (let left = count; unanswered.length > 0; ) {
+    for (let left = count; unanswered.length > 0;) {
       const isLost = unanswered[0] === undefined
       const most = Math.min(isLost ? unanswered.length : left, unanswered.length)
       let run = 0

@@ -111,7 +111,7 @@ export class AliveSet {
   /** How many positions in [from, to) are in the set. */
   countIn(from: number, to: number): number {
     let found = 0
-    for (let at = from; at < to; ) {
+    for (let at = from; at < to;) {
       const page = this.find(at)
       const end = Math.min(to, at - (at % pagePositions) + pagePositions)
       if (page !== undefined) {

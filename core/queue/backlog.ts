@@ -190,7 +190,7 @@ export class Backlog implements BacklogOwner {
   dropStored(): void {
     const { diskFrom, to } = this.list.stored
     if (this.list.stored.drop() === 0 || this.log === undefined) return
-    for (let at = diskFrom; at < to; ) {
+    for (let at = diskFrom; at < to;) {
       const end = Math.min(to, this.inTransit?.firstAlive(at) ?? to)
       if (end > at) this.context.log.settle(this.log, at, end - at)
       at = end + 1

@@ -17,7 +17,7 @@ export class SingleActive {
   add(consumer: Consumer): void {
     const { line } = this
     let low = 0
-    for (let high = line.length; low < high; ) {
+    for (let high = line.length; low < high;) {
       const middle = (low + high) >> 1
       if ((line[middle] as Consumer).priority >= consumer.priority) low = middle + 1
       else high = middle

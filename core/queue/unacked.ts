@@ -111,7 +111,7 @@ export class Unacked {
   /** How many of the slots in use have ids before `id`. */
   private search(id: number): number {
     let low = 0
-    for (let high = this.used; low < high; ) {
+    for (let high = this.used; low < high;) {
       const middle = (low + high) >> 1
       if (((id - this.idBehind(middle)) | 0) > 0) low = middle + 1
       else high = middle

@@ -228,7 +228,7 @@ export class WaitingDeaths implements SomeSink, TimerOwner {
     this.emptyPasses = 0
     const { stored } = this
     const { log } = this.level
-    for (let at = stored.firstAlive(0); log !== undefined && at < Number.POSITIVE_INFINITY; ) {
+    for (let at = stored.firstAlive(0); log !== undefined && at < Number.POSITIVE_INFINITY;) {
       stored.remove(at)
       this.overLength.remove(at)
       this.level.forget(at)

@@ -105,12 +105,7 @@ export interface OpenConnection {
 
 /** What clients declare. To decide it, the registry needs to know the connection (Actor). */
 export type DeclareOp =
-  | ExchangeDeclare
-  | ExchangeDelete
-  | ExchangeBinding
-  | QueueDeclare
-  | QueueBinding
-  | QueueDelete
+  ExchangeDeclare | ExchangeDelete | ExchangeBinding | QueueDeclare | QueueBinding | QueueDelete
 
 /** Requests of the node itself, which need no permission. */
 export type NodeOp =
@@ -170,12 +165,7 @@ export interface OpenChannel {
 }
 
 export type RegistryOp =
-  | DeclareOp
-  | Authenticate
-  | OpenConnection
-  | OpenChannel
-  | NodeOp
-  | RegistryCommand
+  DeclareOp | Authenticate | OpenConnection | OpenChannel | NodeOp | RegistryCommand
 
 export type RegistryOpName = RegistryOp['op']
 

@@ -38,7 +38,7 @@ export class FrameSplitter {
   }
 
   *split(chunk: Buffer): Generator<FramePiece> {
-    for (let rest = chunk; rest.length > 0; ) {
+    for (let rest = chunk; rest.length > 0;) {
       const isFirst = this.left === 0
       if (isFirst && !this.begin(rest)) {
         yield { name: undefined, bytes: rest, isFirst: false, isLast: false }

@@ -94,12 +94,7 @@ export type UserCommand =
 
 /** What a policy holds for. */
 export type ApplyTo =
-  | 'all'
-  | 'queues'
-  | 'classic_queues'
-  | 'quorum_queues'
-  | 'streams'
-  | 'exchanges'
+  'all' | 'queues' | 'classic_queues' | 'quorum_queues' | 'streams' | 'exchanges'
 
 /** With `operator`, operator policies are meant. JSON values come as the operator gave them. */
 export type PolicyCommand =

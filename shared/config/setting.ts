@@ -146,11 +146,7 @@ export type ScalarSetting =
 
 /** Settings with members, each on a line of its own. */
 export type MemberSetting =
-  | ListenersSetting
-  | ListSetting
-  | FlagsSetting
-  | MapSetting
-  | RecordsSetting
+  ListenersSetting | ListSetting | FlagsSetting | MapSetting | RecordsSetting
 
 export type Setting = ScalarSetting | MemberSetting
 

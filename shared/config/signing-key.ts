@@ -1,6 +1,6 @@
 // Reads the content of a file of `auth_oauth2.signing_keys`.
 
-import type { JsonWebKey, KeyObject } from 'node:crypto'
+import type { KeyObject, webcrypto } from 'node:crypto'
 import { createPublicKey, createSecretKey } from 'node:crypto'
 
 /** Whoever has one token could find a shorter secret by trying (RFC 7518, section 3.2). */
@@ -19,7 +19,7 @@ export function parseSigningKey(file: string, text: string): KeyObject {
   return key
 }
 
-function fromJson(key: JsonWebKey): KeyObject {
+function fromJson(key: webcrypto.JsonWebKey): KeyObject {
   return key.kty === 'oct'
     ? createSecretKey(key.k ?? '', 'base64url')
     : createPublicKey({ key, format: 'jwk' })

@@ -28,7 +28,7 @@ export class ConversionCache<T> {
     const source = bytes.subarray(at, at + size)
     const { conversions } = this
     let low = 0
-    for (let high = conversions.length; low < high; ) {
+    for (let high = conversions.length; low < high;) {
       const middle = (low + high) >> 1
       const known = conversions[middle] as Conversion<T>
       const order = known.variant - variant || known.source.compare(source)

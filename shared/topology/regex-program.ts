@@ -63,7 +63,7 @@ export class RegexProgram {
     this.#packed = pack(instructions, this.#classes)
     const prefix: number[] = []
     // Every match passes the instructions up to the first choice.
-    for (let index = this.#start; ; ) {
+    for (let index = this.#start; ;) {
       const { op, out, arg, runes } = instructions[index] as Instruction
       if (op === Op.oneRune && this.#isAnchored) prefix.push(runes[0] as number)
       else if (op <= Op.altMatch || op === Op.fail || op === Op.match || op >= Op.rune) break
@@ -125,14 +125,14 @@ export class RegexProgram {
     let next = stacks[1]
     let count = 0
     let steps = 0
-    for (let position = 0, previous = noCharacter; position <= name.length; ) {
+    for (let position = 0, previous = noCharacter; position <= name.length;) {
       if (position === 0 || !this.#isAnchored) pending[count++] = this.#start
       else if (count === 0) break
       const character = name.codePointAt(position) ?? noCharacter
       const now = ++visit
       let nextCount = 0
       while (count > 0) {
-        for (let index = pending[--count] as number; visits[index] !== now; ) {
+        for (let index = pending[--count] as number; visits[index] !== now;) {
           visits[index] = now
           steps++
           const at = index * stride

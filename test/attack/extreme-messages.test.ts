@@ -190,7 +190,7 @@ test('extreme values hurt no queue, stream, link or consumer', { timeout: 120_00
   await expect
     .poll(() => counts, { timeout: 30_000 })
     .toEqual({ direct: 1, amqp10: 3, stream: 3, stomp: 3, mqtt: 3 })
-  for (let seen = 0; seen < 3; ) {
+  for (let seen = 0; seen < 3;) {
     const { body } = await api.post('/queues/%2F/http/get', {
       count: 100,
       ackmode: 'ack_requeue_false',

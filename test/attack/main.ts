@@ -177,7 +177,7 @@ if (values.help) {
   console.log(`Without a name, all attacks run: ${Object.keys(attacks).join(', ')}`)
 } else if (process.send !== undefined) {
   await runAttack(positionals[0] ?? '')
-  process.disconnect()
+  process.disconnect?.()
 } else {
   const names = Object.keys(attacks)
   if (positionals.some((name) => !names.includes(name)))

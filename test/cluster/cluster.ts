@@ -291,7 +291,7 @@ export class TestCluster {
 
   /** As `eventually`, with the logs of the nodes in its error. */
   async until<T>(what: string, condition: () => T | Promise<T>): Promise<NonNullable<T>> {
-    for (let waitedMs = 0; waitedMs < CLUSTER_PATIENCE_MS; ) {
+    for (let waitedMs = 0; waitedMs < CLUSTER_PATIENCE_MS;) {
       const since = performance.now()
       const result = await condition()
       if (result) return result

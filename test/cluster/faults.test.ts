@@ -54,7 +54,7 @@ test.skipIf(count === 0)('nothing that was confirmed is lost', { timeout: 0 }, a
   await cluster.start()
   const delays = monitorEventLoopDelay({ resolution: 100 })
   delays.enable()
-  for (let done = 0; done < count; ) {
+  for (let done = 0; done < count;) {
     await load.start()
     let nodes = await cluster.healthy()
     do {

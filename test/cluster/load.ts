@@ -319,7 +319,7 @@ export class Load {
     const connection = await connectAmqp(node.url, life)
     while (!life.signal.aborted) {
       const channel = (await connection.createChannel()).on('error', () => {})
-      for (let ok = true; ok; ) {
+      for (let ok = true; ok;) {
         // All clients ask at the same moment.
         await pause(pauseMs - (performance.now() % pauseMs))
         if (histories.at(-1)?.length === operationsPerExchange) histories.push([])

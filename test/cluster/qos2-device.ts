@@ -33,7 +33,7 @@ export class Qos2Device {
       const { host, ports, name } = nodes[randomInt(nodes.length)] as TestNode
       const socket = connect({ host, port: ports.mqtt, noDelay: true })
       const packets = parser().on('packet', (packet) => socket === this.socket && this.take(packet))
-      this.socket = socket.on('data', (bytes) => packets.parse(bytes)).on('error', () => {})
+      this.socket = socket.on('data', (bytes: Buffer) => packets.parse(bytes)).on('error', () => {})
       this.note(`connects to ${name}`)
       const login = { username: 'guest', password: Buffer.from('guest') }
       this.send({ cmd: 'connect', clientId: this.name, clean: false, ...login })

@@ -43,7 +43,7 @@ describeBrokers('filters of AMQP 1.0 on streams', (use) => {
   }
 
   async function settled(peer: Amqp10Peer, count: number): Promise<void> {
-    for (let left = count; left > 0; ) {
+    for (let left = count; left > 0;) {
       const { performative } = await peer.expect('disposition')
       left -= (performative.last ?? performative.first) - performative.first + 1
     }

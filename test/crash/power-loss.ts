@@ -86,7 +86,7 @@ function undoWrites(
       const before = Buffer.alloc(size)
       notes.copy(before, 0, at + 16, at + 16 + notes.readUInt32LE(at + 12))
       const end = Math.min(position + size, fileSize)
-      for (let from = position; from < end; ) {
+      for (let from = position; from < end;) {
         const to = Math.min(end, (Math.floor(from / sectorBytes) + 1) * sectorBytes)
         if (lost()) {
           writeSync(file, before, from - position, to - from, from)

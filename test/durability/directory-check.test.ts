@@ -81,7 +81,7 @@ test('names each damaged row and what lacks it, and exits with 1', async () => {
   const sound = readFileSync(file)
   const spoilt = Buffer.from(sound)
   // The last copy is the one in use: pages are never written over while they are.
-  for (let at = spoilt.indexOf('\xa8queue-37', 0, 'latin1'); at >= 0; ) {
+  for (let at = spoilt.indexOf('\xa8queue-37', 0, 'latin1'); at >= 0;) {
     spoilt[at + 3] = 0
     at = spoilt.indexOf('\xa8queue-37', at + 1, 'latin1')
   }

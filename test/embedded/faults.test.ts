@@ -126,7 +126,7 @@ describe('a connection is cut', () => {
     for (let size = 1; size <= bytes.length; size++) {
       const splitter = new FrameSplitter(framingOf(protocol))
       const found: string[] = []
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         for (const piece of splitter.split(bytes.subarray(at, at + size))) {
           at += piece.bytes.length
           if (piece.isLast && piece.name !== undefined) found.push(`${piece.name} ${at}`)

@@ -66,7 +66,7 @@ export function encodeSteps(steps: readonly Step[]): Buffer {
 }
 
 export function* decodeSteps(input: Buffer): Generator<Step> {
-  for (let at = 0; at < input.length; ) {
+  for (let at = 0; at < input.length;) {
     const found = input.indexOf(separator, at)
     const end = found < 0 ? input.length : found
     if (end > at) {

@@ -1,6 +1,6 @@
 // The forwarder between ends that do all that their contract allows, in any order.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { ConfirmOrder } from '../../gateways/links/runtime/confirm-order.ts'
 import type { Settlement } from '../../gateways/links/runtime/ends.ts'
@@ -75,14 +75,14 @@ function rigWith(count: number, options: Partial<ForwardOptions> = {}, size = 1)
   return { forwarder, state, settled, taken, unanswered, deliver, answer, setRoom }
 }
 
-it('acknowledges each message once, and only when the destination has it or it was dropped', () => {
+it('acknowledges each message once, and only when the destination has it or it was dropped', async () => {
   const actions = ['deliver', 'accepted', 'refused', 'room', 'time'] as const
   const steps = fc.array(fc.tuple(fc.constantFrom(...actions), fc.nat(7)), {
     minLength: 40,
     maxLength: 80,
   })
   const isKept = (number: number): boolean => number % 5 < 3
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (list) => {
       const rig = rigWith(30, { transforms: [(message) => isKept(numberOf(message))] })
       for (const [action, n] of list) {

@@ -1,5 +1,5 @@
 import { BlockList } from 'node:net'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { AddressRange } from '../../shared/addresses.ts'
 import { isInRanges, parseRange, sourceOf } from '../../shared/addresses.ts'
@@ -10,7 +10,7 @@ const isIn = (address: string, range: string): boolean =>
 test.each([
   ['ipv4', fc.ipV4(), 32],
   ['ipv6', fc.ipV6(), 128],
-] as const)('ranges of %s hold what those of Node.js hold', (family, addresses, bitsMax) => {
+] as const)('ranges of %s hold what those of Node.js hold', async (family, addresses, bitsMax) => {
   const agrees = fc.property(addresses, addresses, fc.nat(bitsMax), (network, other, bits) => {
     const list = new BlockList()
     list.addSubnet(network, bits, family)
@@ -18,7 +18,7 @@ test.each([
       expect(isIn(address, `${network}/${bits}`)).toBe(list.check(address, family))
     }
   })
-  fc.assert(agrees, { seed: 1 })
+  await fc.assert(agrees, { seed: 1 })
 })
 
 test('a range holds nothing of the other family, and nothing that is no address', () => {

@@ -1,12 +1,12 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { hashBytes, hashText, placeQueue } from '../../shared/placement.ts'
 
-test('the hash of a text is the hash of its UTF-8, FNV-1a', () => {
+test('the hash of a text is the hash of its UTF-8, FNV-1a', async () => {
   expect(hashText('')).toBe(0x811c9dc5)
   expect(hashText('a')).toBe(0xe40c292c)
   expect(hashText('foobar')).toBe(0xbf9cf968)
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), (text) => {
       const bytes = new TextEncoder().encode(text)
       expect(hashText(text)).toBe(hashBytes(bytes, 0, bytes.length))

@@ -1,7 +1,7 @@
 // Any Unicode code point but the surrogates. For its own unit 'binary', fast-check fills a map with all of them,
 // which takes a second and slows down every later garbage collection of the process.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 export const codePoint: fc.Arbitrary<string> = fc
   .nat(0x10ffff - 0x800)

@@ -28,7 +28,7 @@ export function textOf091({ fields, properties = {}, body }: Incoming): MessageT
 export function textOf10(bytes: Uint8Array): MessageText {
   const parts: Record<string, string> = {}
   const values = new ValueReader(bytes)
-  for (let bodies = 0; !values.done(); ) {
+  for (let bodies = 0; !values.done();) {
     const { descriptor, value } = values.read() as AmqpValue & { readonly type: 'described' }
     const code = Number(descriptor.value)
     const names = lists[code]

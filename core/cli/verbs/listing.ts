@@ -8,8 +8,7 @@ import type { Argument, Call, Options, Verb } from '../verb.ts'
 
 /** The path of a field, such as `queue.name`, and optionally how its value is shown. */
 export type Column =
-  | string
-  | { readonly reads: string; readonly shown: (value: unknown) => unknown }
+  string | { readonly reads: string; readonly shown: (value: unknown) => unknown }
 
 export interface ListVerb {
   readonly name: string

@@ -25,7 +25,7 @@ export const queueControlVerbs: readonly Verb[] = [
       const count = countOf(option('count') ?? '10')
       const rows: Item[] = []
       // A page ends early if its messages are large.
-      for (let next: unknown = from; next !== undefined && rows.length < count; ) {
+      for (let next: unknown = from; next !== undefined && rows.length < count;) {
         const query = `from=${encodeURIComponent(String(next))}&count=${count - rows.length}`
         const page = await api.item(`${path`/queues/${vhost}/${name}/peek`}?${query}`)
         rows.push(...itemsOf(page['items']))

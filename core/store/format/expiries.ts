@@ -24,7 +24,7 @@ export function writeExpiries(
   block: BlockBuilder,
   flush: () => void,
 ): void {
-  for (let from = 0; from < positions.length; ) {
+  for (let from = 0; from < positions.length;) {
     if (block.room() < expiriesHeadWords + 2 * pairsMax) flush()
     const [position, time] = [positions[from] as number, times[from] as number]
     const { words, at } = block

@@ -9,8 +9,7 @@ import { behind, keptBytes } from './key-value-key.ts'
  * doesn't match, `skipTo` is the next key that can; undefined if there is none.
  */
 export type PathVerdict =
-  | { readonly matches: true }
-  | { readonly matches: false; readonly skipTo: Buffer | undefined }
+  { readonly matches: true } | { readonly matches: false; readonly skipTo: Buffer | undefined }
 
 const separator = 0
 const dollar = 0x24

@@ -260,7 +260,7 @@ export class WalRecovery {
    */
   private cut(): void {
     const pieces = this.doubtful
-    for (let i = 0; i < pieces.length; ) {
+    for (let i = 0; i < pieces.length;) {
       const { file, at } = pieces[i] as Piece
       let end = at
       for (; pieces[i]?.file === file; i++) {

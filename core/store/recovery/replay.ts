@@ -66,7 +66,7 @@ export class Replay {
 
   /** Applies the ops in `words[from, to)`; `bytes` are the same memory. */
   apply(words: Int32Array, bytes: Buffer, from: number, to: number): void {
-    for (let w = from; w < to; ) {
+    for (let w = from; w < to;) {
       const head = words[w] as number
       const type = head & 255
       if (type === Op.enqueue) this.enqueue(words, bytes, w)

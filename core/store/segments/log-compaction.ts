@@ -243,7 +243,7 @@ export class LogCompaction {
     this.sequence = reader.sequence()
     const { words } = reader
     const end = reader.opsTo()
-    for (let w = reader.opsFrom(); w < end; ) {
+    for (let w = reader.opsFrom(); w < end;) {
       const size = (words[w] as number) >>> 8
       const type = (words[w] as number) & 255
       if (type === Op.enqueue) this.readEnqueue(reader, w, size)

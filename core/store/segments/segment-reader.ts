@@ -217,7 +217,7 @@ export function eachBlock(
   try {
     const size = disk.size(fd)
     const end = size - footer
-    for (let at = 0; at < end; ) {
+    for (let at = 0; at < end;) {
       const read = Math.min(disk.read(fd, memory, 0, windowBytes, at), end - at)
       const reader = new BlockReader(memory, read, generation, salt)
       let next = 0

@@ -129,7 +129,7 @@ export class SegmentWriter {
 
   /** Copies a part of a large message. The enqueue op of that message must follow. */
   private addPart(bytes: Buffer, from: number, size: number): void {
-    for (let done = 0; done < size; ) {
+    for (let done = 0; done < size;) {
       if (this.block.room() <= partHeadWords) this.flush()
       const { block } = this
       if (this.partsOffset < 0) this.partsOffset = this.at

@@ -96,7 +96,7 @@ class Output {
 // The snappy framing format: type u8, size u24, then a checksum u32 before data.
 function unpackSnappy(bytes: Buffer, plainSize: number): Buffer {
   const out = new Output(plainSize)
-  for (let at = 0; at + 4 <= bytes.length; ) {
+  for (let at = 0; at + 4 <= bytes.length;) {
     const type = bytes[at]
     const end = at + 4 + bytes.readUIntLE(at + 1, 3)
     if (end > bytes.length) throw new RangeError('a frame is cut short')

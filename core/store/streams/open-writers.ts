@@ -64,7 +64,7 @@ export class OpenWriters {
     if (this.shortage !== undefined && Math.abs(now - this.shortage.at) >= shortageMs)
       this.shortage = undefined
     const stepMax = limits.stepMax()
-    for (let at = 0; at < streams.length; ) {
+    for (let at = 0; at < streams.length;) {
       const countMax = this.shortage?.countMax ?? limits.openMax()
       const [from, before] = [at, open.size]
       while (at < streams.length && at - from < countMax && open.size - before < stepMax)

@@ -298,7 +298,7 @@ export class StreamReaders {
     if (cursor.from !== undefined) this.attach(cursor)
     const share = Math.floor(bytesOutMax / Math.max(1, this.cursors.size))
     const bytesMax = Math.min(cursorBytesMax, Math.max(cursorBytesMin, share))
-    for (let count = 0; count < entriesPerStep && cursor.allowed > 0; ) {
+    for (let count = 0; count < entriesPerStep && cursor.allowed > 0;) {
       if (cursor.bytesOut >= bytesMax || cursor.permit === 'wanted') return 'end'
       if (!cursor.inChunk) {
         const found = this.nextChunk(cursor)
@@ -369,7 +369,7 @@ export class StreamReaders {
     const dataFrom = log.position + chunkHeaderBytes + header.bloomSize
     const limit = log.limit(stream.end)
     let crc = 0
-    for (let done = 0; done < header.dataSize; ) {
+    for (let done = 0; done < header.dataSize;) {
       const size = Math.min(windowBytes, header.dataSize - done)
       const at = window.find(log.fd, dataFrom + done, size, limit)
       if (at < 0) return false
@@ -477,7 +477,7 @@ export class StreamReaders {
     let sent = 0
     if (data === undefined) this.parts.onPacked(cursor.folder, batchFrom, records, codec)
     else {
-      for (; cursor.batchDone < records && cursor.batchAt + 4 <= data.length; ) {
+      for (; cursor.batchDone < records && cursor.batchAt + 4 <= data.length;) {
         if (sent >= countMax || cursor.bytesOut >= bytesMax) return sent
         const from = cursor.batchAt + 4
         const end = from + data.readUInt32BE(cursor.batchAt)

@@ -164,7 +164,7 @@ function addKeys(
 ): PeerError | undefined {
   reader.take(1)
   const arraySize = reader.u32()
-  for (const end = reader.at + arraySize; reader.at < end; ) {
+  for (const end = reader.at + arraySize; reader.at < end;) {
     const value = readValue(reader)
     if (value.type !== 'S') continue
     // A routing key is a shortstr everywhere else, and the bus has one byte for the number of keys.

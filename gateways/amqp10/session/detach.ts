@@ -52,7 +52,7 @@ export function dropLink(session: SessionState, link: OpenLink): void {
   session.transfers.drop(link, session.requeue)
   link.dropBacklog()
   const { unsettled } = session
-  for (let place = unsettled.firstPlace(unsettled.oldest()); place >= 0; ) {
+  for (let place = unsettled.firstPlace(unsettled.oldest()); place >= 0;) {
     const next = unsettled.nextPlace(place)
     if (unsettled.handleAt(place) === link.handle) {
       session.requeue(unsettled.shardAt(place), unsettled.busIdAt(place))

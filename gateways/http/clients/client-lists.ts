@@ -85,7 +85,7 @@ export class ClientLists {
     const all = await Promise.all(
       first.map(async (page) => {
         const pages = [page]
-        for (let { next } = page.answer; next !== undefined; ) {
+        for (let { next } = page.answer; next !== undefined;) {
           const [more] = await this.ask({ ...question, from: next }, page.gateway)
           // A gateway that has ended has no clients any more.
           if (more === undefined) return []

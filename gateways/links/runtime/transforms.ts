@@ -118,7 +118,7 @@ export class HeaderAppender {
     scan.scanView(view, at, size)
     const { headersSize, headersSlotAt } = scan
     const headersEnd = headersSlotAt + headersSize
-    for (let name = headersSlotAt + 4; name < headersEnd; ) {
+    for (let name = headersSlotAt + 4; name < headersEnd;) {
       if (this.isNameAt(view, name)) return false
       name = skipValue(view, name + 1 + view.getUint8(name), headersEnd, ReplyCode.FRAME_ERROR, 1)
     }

@@ -153,7 +153,7 @@ export class DirectoryConnection {
   }
 
   private limited(socket: Socket): Socket {
-    return socket.on('data', (chunk) => {
+    return socket.on('data', (chunk: Buffer) => {
       if (this.answerBytes < headBytes) this.answerHead.push(chunk)
       this.answerBytes += chunk.length
       if (this.answerBytes > answerBytesMax) this.close()

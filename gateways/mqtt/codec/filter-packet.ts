@@ -39,7 +39,7 @@ export function parseFilterPacket(
 }
 
 function* readFilters(bytes: Buffer, haveOptions: boolean): Generator<RequestedFilter> {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const from = at + 2
     at = from + bytes.readUInt16BE(at)
     const name = bytes.toString('utf8', from, at)

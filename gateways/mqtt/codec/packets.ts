@@ -27,11 +27,7 @@ export type DisconnectPacket = IDisconnectPacket
 type OtherPacket = Exclude<Packet, Pick<FilterPacket, 'cmd'>>
 /** The rare packets that a server sends. */
 export type ServerPacket =
-  | IConnackPacket
-  | ISubackPacket
-  | IUnsubackPacket
-  | IDisconnectPacket
-  | IPingrespPacket
+  IConnackPacket | ISubackPacket | IUnsubackPacket | IDisconnectPacket | IPingrespPacket
 
 /** A CONNECT, and the bytes of its will's properties. */
 export interface Connect {

@@ -257,7 +257,7 @@ export class Publisher implements ChannelEvents, Unsent, Describable {
     const view = viewOf(bytes)
     const { ids } = this
     let at = bodyAt
-    for (let i = from; i < to; ) {
+    for (let i = from; i < to;) {
       ids.push(view, i)
       const entryAt = filters ? i + 10 + Math.max(0, view.getInt16(i + 8)) : i + 8
       const size = messageSize(view, entryAt, to)
@@ -285,7 +285,7 @@ export class Publisher implements ChannelEvents, Unsent, Describable {
     let idAt = at + 4
     let filterAt = hasReference ? idAt + 8 * entries : idAt
     into.setUint32(at, filterAt - idAt)
-    for (let i = from; i < to; ) {
+    for (let i = from; i < to;) {
       if (hasReference) {
         copyBytes(bytes, i, target, idAt, 8)
         idAt += 8

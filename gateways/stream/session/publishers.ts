@@ -225,7 +225,7 @@ export class Publishers implements PublisherOwner {
   ): void {
     const view = viewOf(bytes)
     const ids: Buffer[] = []
-    for (let i = at; i + 12 <= end; ) {
+    for (let i = at; i + 12 <= end;) {
       ids.push(bytes.subarray(i, i + 8))
       const entryAt = messageAt(view, i, end, filters)
       const size = entryAt < 0 ? -1 : messageSize(view, entryAt, end)

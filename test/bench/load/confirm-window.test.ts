@@ -1,10 +1,10 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { ConfirmWindow } from '../../../bench/load/confirm-window.ts'
 
-test('counts every publish once, whatever mix of single and multiple confirms comes', () => {
+test('counts every publish once, whatever mix of single and multiple confirms comes', async () => {
   const step = fc.record({ pick: fc.nat(), multiple: fc.boolean(), sends: fc.nat(20) })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
       const window = new ConfirmWindow(13)
       const open = new Set<number>()

@@ -1,10 +1,10 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Histogram } from '../../../bench/load/histogram.ts'
 
-test('a percentile is exact below 256 and at most 1/128 too high above', () => {
+test('a percentile is exact below 256 and at most 1/128 too high above', async () => {
   const values = fc.array(fc.integer({ min: 0, max: 0x7fffffff }), { minLength: 1 })
-  fc.assert(
+  await fc.assert(
     fc.property(values, fc.constantFrom(0.5, 0.9, 0.99, 1), (recorded, share) => {
       const histogram = new Histogram()
       for (const value of recorded) histogram.record(value)

@@ -19,7 +19,7 @@ test('a block is whole publishes of equal length, with the routing keys in turn'
 test('a body larger than a frame is cut so that no frame exceeds frame-max', () => {
   const block = buildPublishBlock({ ...shape, bodySize: 10_000, frameMax: 4096 })
   const sizes: number[] = []
-  for (let at = 0; at < block.messageSize; ) {
+  for (let at = 0; at < block.messageSize;) {
     const size = block.bytes.readUInt32BE(at + 3) + 8
     if (block.bytes[at] === 3) sizes.push(size)
     expect(block.bytes[at + size - 1]).toBe(0xce)

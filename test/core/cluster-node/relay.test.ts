@@ -43,7 +43,7 @@ async function relayedCrowd() {
 test('a crowd that sends at one moment is relayed over several rounds', async () => {
   const { clients, toBroker } = await relayedCrowd()
   for (const client of clients) client.write('request')
-  for (let relayed = 0; relayed < crowd; ) {
+  for (let relayed = 0; relayed < crowd;) {
     await nextRound()
     const total = toBroker.filter(({ bytesWritten }) => bytesWritten > 0).length
     // This function may run just before the budget is renewed in one round, and just after that in the next.

@@ -1,6 +1,6 @@
 // Confirms in publish order: runs of one kind, none before its answers and its place in the log.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { ConfirmTracker } from '../../../core/confirm/confirm-tracker.ts'
 
@@ -116,46 +116,49 @@ describe('a publish waits', () => {
   })
 })
 
-test.each([0, 2 ** 31 - 40])('from number %i it does what a list of publishes does', (first) => {
-  const command = fc.oneof(
-    fc.record({ push: fc.nat({ max: 100 }), answers: fc.nat({ max: 2 }), ahead: fc.nat(3) }),
-    fc.record({ answer: fc.nat(), nack: fc.boolean() }),
-    fc.record({ commit: fc.nat({ max: 300 }) }),
-  )
-  fc.assert(
-    fc.property(fc.array(command, { maxLength: 60 }), (commands) => {
-      // Nobody waits for two thousand million publishes to see the numbers wrap.
-      const tracker = new ConfirmTracker()
-      Object.assign<object, object>(tracker, { base: first, next: first })
-      const model: { sequence: number; waits: number; position: number; nack: boolean }[] = []
-      let position = 0
-      let committed = 0
-      for (const each of commands) {
-        if ('push' in each) {
-          for (let i = 0; i < each.push; i++) {
-            position += each.ahead
-            const sequence = tracker.push(each.answers, position)
-            model.push({ sequence, waits: each.answers, position, nack: false })
+test.each([0, 2 ** 31 - 40])(
+  'from number %i it does what a list of publishes does',
+  async (first) => {
+    const command = fc.oneof(
+      fc.record({ push: fc.nat({ max: 100 }), answers: fc.nat({ max: 2 }), ahead: fc.nat(3) }),
+      fc.record({ answer: fc.nat(), nack: fc.boolean() }),
+      fc.record({ commit: fc.nat({ max: 300 }) }),
+    )
+    await fc.assert(
+      fc.property(fc.array(command, { maxLength: 60 }), (commands) => {
+        // Nobody waits for two thousand million publishes to see the numbers wrap.
+        const tracker = new ConfirmTracker()
+        Object.assign<object, object>(tracker, { base: first, next: first })
+        const model: { sequence: number; waits: number; position: number; nack: boolean }[] = []
+        let position = 0
+        let committed = 0
+        for (const each of commands) {
+          if ('push' in each) {
+            for (let i = 0; i < each.push; i++) {
+              position += each.ahead
+              const sequence = tracker.push(each.answers, position)
+              model.push({ sequence, waits: each.answers, position, nack: false })
+            }
+          } else if ('answer' in each) {
+            const waiting = model.filter(({ waits }) => waits > 0)
+            const chosen = waiting[each.answer % waiting.length]
+            if (chosen === undefined) continue
+            tracker.answer(chosen.sequence, each.nack)
+            chosen.waits--
+            chosen.nack ||= each.nack
+          } else {
+            committed = Math.min(position, committed + each.commit)
+            const left = model.findIndex((one) => one.waits > 0 || one.position > committed)
+            const done = model.splice(0, left < 0 ? model.length : left)
+            const kinds = runs(tracker, committed).flatMap((run) =>
+              Array.from({ length: Math.abs(run) }, () => run < 0),
+            )
+            expect(kinds).toEqual(done.map(({ nack }) => nack))
           }
-        } else if ('answer' in each) {
-          const waiting = model.filter(({ waits }) => waits > 0)
-          const chosen = waiting[each.answer % waiting.length]
-          if (chosen === undefined) continue
-          tracker.answer(chosen.sequence, each.nack)
-          chosen.waits--
-          chosen.nack ||= each.nack
-        } else {
-          committed = Math.min(position, committed + each.commit)
-          const left = model.findIndex((one) => one.waits > 0 || one.position > committed)
-          const done = model.splice(0, left < 0 ? model.length : left)
-          const kinds = runs(tracker, committed).flatMap((run) =>
-            Array.from({ length: Math.abs(run) }, () => run < 0),
-          )
-          expect(kinds).toEqual(done.map(({ nack }) => nack))
+          expect(tracker.outstanding()).toBe(model.length)
         }
-        expect(tracker.outstanding()).toBe(model.length)
-      }
-    }),
-    { numRuns: 60 },
-  )
-})
+      }),
+      { numRuns: 60 },
+    )
+  },
+)

@@ -18,7 +18,7 @@ function read(text: string, step: number): unknown[] {
     onLine: (line) => found.push(line),
   })
   const bytes = Buffer.from(text)
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const size = bytes.copy(reader.room(), 0, at, at + step)
     if (!reader.onRead(size)) return [...found, 'refused']
     at += size

@@ -1,6 +1,6 @@
 // The sparse table of what a queue remembers of single messages, against a Map.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   acquiredOf,
@@ -13,14 +13,14 @@ import {
 } from '../../../core/log/delivery-history.ts'
 
 describe('the delivery history', () => {
-  test('hold what a Map would hold', () => {
+  test('hold what a Map would hold', async () => {
     const position = fc.oneof(fc.nat(40), fc.maxSafeNat())
     const step = fc.record({
       position,
       word: fc.integer({ min: 1, max: 0x7fffffff }),
       set: fc.boolean(),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
         const history = new DeliveryHistory()
         const model = new Map<number, number>()

@@ -1,7 +1,7 @@
 // Copies of entries between slabs: the same bytes whatever the extents, and nothing left when the
 // arena is exhausted.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { EntryCopier } from '../../../core/message/entry-copier.ts'
 import { Arena, createArena } from '../../../shared/bus/arena.ts'
@@ -68,10 +68,10 @@ function read(arena: Arena, words: Int32Array, e: number): Buffer {
 }
 
 describe('a copy', () => {
-  test('has the same bytes and sizes, wherever slabs end on either side', () => {
+  test('has the same bytes and sizes, wherever slabs end on either side', async () => {
     const size = fc.oneof(fc.nat({ max: 300 }), fc.nat({ max: 4 * slabSize }))
     const gap = fc.nat({ max: slabSize })
-    fc.assert(
+    await fc.assert(
       fc.property(size, fc.nat({ max: 40 }), gap, gap, (body, extra, gapFrom, gapTo) => {
         const made = rig(32)
         made.from.take(gapFrom)

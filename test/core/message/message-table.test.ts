@@ -1,6 +1,6 @@
 // Rows of kept messages: alive as long as somebody holds them, counted in every slab they lie in.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { MessageTable } from '../../../core/message/message-table.ts'
 import { Arena, createArena } from '../../../shared/bus/arena.ts'
@@ -112,13 +112,13 @@ describe('slabs', () => {
   })
 })
 
-test('the table does what a map does, over growth', () => {
+test('the table does what a map does, over growth', async () => {
   const command = fc.record({
     what: fc.constantFrom('add', 'add', 'hold', 'release'),
     n: fc.nat(),
     times: fc.integer({ min: 1, max: 300 }),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(command, { maxLength: 40 }), (commands) => {
       const { messages, reclaimer } = rig()
       const holders = new Map<number, number>()

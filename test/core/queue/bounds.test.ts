@@ -1,6 +1,6 @@
 // Random programs on one queue with times, limits and priorities, against a plain model.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { MemoryLog } from '../../../core/log/log.ts'
 import { MessageTable } from '../../../core/message/message-table.ts'
@@ -272,8 +272,8 @@ function sizeOf(messages: readonly { readonly size: number }[]): number {
   return messages.reduce((sum, { size }) => sum + size, 0)
 }
 
-test('a queue with times, limits and priorities does what the model does', () => {
-  fc.assert(
+test('a queue with times, limits and priorities does what the model does', async () => {
+  await fc.assert(
     fc.property(
       settingsOf,
       fc.option(fc.integer({ min: 0, max: 6 }), { nil: undefined }),

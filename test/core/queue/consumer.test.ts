@@ -1,6 +1,6 @@
 // Whose turn it is: round robin within a priority, higher priorities first, nobody who is blocked.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { ConsumerChannel } from '../../../core/queue/consumer.ts'
 import { Block, Consumer, ConsumerRing } from '../../../core/queue/consumer.ts'
@@ -106,14 +106,14 @@ describe('reasons not to serve', () => {
   })
 })
 
-test('the ring does what one list per priority does', () => {
+test('the ring does what one list per priority does', async () => {
   const reasons = Object.values(Block)
   const command = fc.tuple(
     fc.constantFrom('add', 'remove', 'block', 'unblock', 'serve'),
     fc.nat(),
     fc.constantFrom(...reasons),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(command, { maxLength: 120 }), (commands) => {
       const ring = new ConsumerRing()
       // Who can be served, highest priority first, next in turn first.

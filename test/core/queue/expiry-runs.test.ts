@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { ExpiryRuns } from '../../../core/queue/expiry-runs.ts'
 
@@ -17,8 +17,8 @@ function isDue(runs: ExpiryRuns, position: number, now: number): boolean {
   return runs.isDue(position)
 }
 
-test('knows the time of each message that came in order, and of no other', () => {
-  fc.assert(
+test('knows the time of each message that came in order, and of no other', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 120 }), (program) => {
       const runs = new ExpiryRuns(clock)
       runs.start()

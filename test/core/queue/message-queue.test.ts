@@ -1,6 +1,6 @@
 // One queue with real rings to its consumers, against a plain list of messages.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { MemoryLog } from '../../../core/log/log.ts'
 import { MessageTable } from '../../../core/message/message-table.ts'
@@ -309,13 +309,13 @@ describe('a classic queue', () => {
     expect(bench.messages.count).toBe(0)
   })
 
-  test('does what a list does, whatever the order of things', () => {
+  test('does what a list does, whatever the order of things', async () => {
     const step = fc.oneof(
       { weight: 4, arbitrary: fc.constant('publish' as const) },
       { weight: 4, arbitrary: fc.nat({ max: 999 }) },
       { weight: 1, arbitrary: fc.constant('purge' as const) },
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 200 }), fc.nat({ max: 3 }), (steps, prefetch) => {
         const bench = new Bench()
         const holder = bench.consumer({ prefetch })

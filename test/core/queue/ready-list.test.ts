@@ -1,6 +1,6 @@
 // The ready list against a sorted array: order of positions, whatever comes back when.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
 import { browse, takeOut } from '../../../core/queue/browse.ts'
 import { PositionHeap } from '../../../core/queue/position-heap.ts'
@@ -68,14 +68,14 @@ test('positions beyond 2^32 are kept apart', () => {
   expect(order).toEqual([0, 1, far, far + 1])
 })
 
-test('the list does what a sorted array does', () => {
+test('the list does what a sorted array does', async () => {
   const command = fc.oneof(
     { weight: 4, arbitrary: fc.constant('push' as const) },
     { weight: 4, arbitrary: fc.constant('take' as const) },
     { weight: 2, arbitrary: fc.record({ remove: fc.nat() }) },
     { weight: 3, arbitrary: fc.nat() },
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(command, { maxLength: 400, size: 'max' }), (commands) => {
       const list = new ReadyList()
       const waiting: Place[] = []

@@ -1,6 +1,6 @@
 // Deliveries by id: found until settled, over growth, gaps and the wrap of ids at 2^31.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { Unacked } from '../../../core/queue/unacked.ts'
 
@@ -50,12 +50,12 @@ test('the base waits for the oldest delivery and then passes all settled ones', 
 })
 
 describe.each([1, 2 ** 31 - 40, -40])('from id %i', (start) => {
-  test('the table does what a map does', () => {
+  test('the table does what a map does', async () => {
     const command = fc.oneof(
       fc.record({ push: fc.nat({ max: 200 }) }),
       fc.record({ settle: fc.nat(), count: fc.nat({ max: 100 }) }),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(command, { maxLength: 30 }), (commands) => {
         const unacked = startingAt(start)
         const model = new Map<number, readonly [number, number, number]>()

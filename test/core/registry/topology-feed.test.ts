@@ -1,6 +1,6 @@
 // A mirror is read part by part while everything changes, and is the same as the topology in the end.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { TopologyFeed } from '../../../core/registry/topology-feed.ts'
 import type { RegistryOp } from '../../../core/topology/registry-op.ts'
@@ -49,10 +49,10 @@ function lines(topology: Topology): string[] {
     .sort()
 }
 
-test('a mirror that is read while things change ends up the same', () => {
+test('a mirror that is read while things change ends up the same', async () => {
   const step = fc.tuple(fc.nat(15), fc.nat(2), fc.nat(2))
   const steps = fc.array(step, { minLength: 20, maxLength: 120 })
-  fc.assert(
+  await fc.assert(
     fc.property(steps, fc.nat(60), fc.integer({ min: 1, max: 7 }), (all, before, partSize) => {
       const node = new SimNode({ shards: 2 })
       const { port } = node.startGateway()

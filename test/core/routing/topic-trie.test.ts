@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { TargetList } from '../../../core/routing/target-list.ts'
 import { countHashWords, TopicTrie } from '../../../core/routing/topic-trie.ts'
@@ -101,7 +101,7 @@ const keys = fc
   )
   .map((words) => words.join('.'))
 
-test('the trie finds exactly what the definition says, also after removals', () => {
+test('the trie finds exactly what the definition says, also after removals', async () => {
   const property = fc.property(
     fc.array(fc.tuple(patterns, fc.boolean()), { maxLength: 40 }),
     fc.array(keys, { minLength: 1, maxLength: 10 }),
@@ -124,7 +124,7 @@ test('the trie finds exactly what the definition says, also after removals', () 
       }
     },
   )
-  fc.assert(property, { numRuns: 500 })
+  await fc.assert(property, { numRuns: 500 })
 })
 
 test('what was added and removed leaves no node behind', () => {

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { dropsMax } from '../../../core/queue/bounds.ts'
 import { pauseMs } from '../../../core/queue/expiry-index.ts'
@@ -518,8 +518,8 @@ describe('random programs', () => {
     ])
   })
 
-  test('end the same in memory, on disk and over restarts', { timeout: 120_000 }, () => {
-    fc.assert(
+  test('end the same in memory, on disk and over restarts', { timeout: 120_000 }, async () => {
+    await fc.assert(
       fc.property(
         fc.option(fc.integer({ min: 1, max: 4 }), { nil: undefined, freq: 2 }),
         fc.option(fc.integer({ min: 50, max: 500 }), { nil: undefined, freq: 2 }),

@@ -335,7 +335,7 @@ class Model {
 
   /** A consumer dies. What it had leaves memory, as it would after a second that the clock cannot pass. */
   private giveBack(): void {
-    for (let left = this.random.below(3); this.unsettled.length > left; ) {
+    for (let left = this.random.below(3); this.unsettled.length > left;) {
       const { tag, queue, message } = this.takeAny(this.unsettled) as Delivery
       this.store.settleTag(tag, Outcome.requeue)
       this.add(queue, message)

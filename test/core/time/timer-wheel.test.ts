@@ -1,6 +1,6 @@
 // The wheel against a sorted list.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { TimerWheel } from '../../../core/time/timer-wheel.ts'
 
@@ -28,9 +28,9 @@ const steps = fc.oneof(
 )
 
 describe('the timer wheel', () => {
-  test('fires what a sorted list says, never early and in order, and says when to look again', () => {
+  test('fires what a sorted list says, never early and in order, and says when to look again', async () => {
     const program = fc.array(steps, { maxLength: 120 })
-    fc.assert(
+    await fc.assert(
       fc.property(program, fc.double({ min: 0, max: 2 ** 32, noNaN: true }), (list, start) => {
         const wheel = new TimerWheel()
         let timers: Timer[] = []

@@ -1,6 +1,6 @@
 // If two digests were the same by mistake, a shard would go on with permissions that have been taken away.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { bindingTables } from '../../../core/routing/binding-tables.ts'
 import type { RegistryOp } from '../../../core/topology/registry-op.ts'
@@ -46,11 +46,11 @@ function moreOpsOn(vhost: string, name: string, other: string): RegistryOp[] {
   ]
 }
 
-test('a topology catches up after each change, and after any series of them', () => {
+test('a topology catches up after each change, and after any series of them', async () => {
   const name = fc.constantFrom('a', 'b')
   const step = fc.tuple(fc.nat(), fc.constantFrom('/', 'v'), name, name, fc.nat(19))
   const seen = new Set<string>()
-  fc.assert(
+  await fc.assert(
     fc.property(fc.noBias(fc.array(step, { minLength: 100, maxLength: 200 })), (steps) => {
       const node = newNode()
       const copy = () => topologyOf(changesThatMake(node.topology))

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { bindingTables } from '../../../core/routing/binding-tables.ts'
 import type { CommandOf } from '../../../shared/bus/commands.ts'
@@ -106,7 +106,7 @@ test('hundreds of ordinary policies take less than a name adds to the default bu
   expect(node.vhost.policies.stepsFor(name, Number.POSITIVE_INFINITY)).toBeLessThan(2000)
 })
 
-test('the steps are those of a fresh count, whatever has been declared and deleted', () => {
+test('the steps are those of a fresh count, whatever has been declared and deleted', async () => {
   const name = fc.constantFrom('a', 'ab', 'b.a', 'aab'.repeat(20), '🥕a')
   const pattern = fc.constantFrom('^a', 'a|b', '^(?!b).*b', 'a+b\\w', '[^b]a$', '(?i)A.')
   const op = fc.oneof(
@@ -117,7 +117,7 @@ test('the steps are those of a fresh count, whatever has been declared and delet
     fc.tuple(name, pattern).map(([each, text]) => policy(each, text)),
     name.map((each) => ({ op: 'clearPolicy', vhost: '/', name: each }) as const),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(op, { maxLength: 40, size: 'max' }), (ops) => {
       const node = smallNode()
       for (const each of ops) node.ask(each)
@@ -159,11 +159,11 @@ test('policies that match all names count in full, even if they apply to none', 
   expect(node.vhost.policies.stepsFor('q', Number.POSITIVE_INFINITY)).toBeGreaterThan(3000)
 })
 
-test('the policy with the highest priority applies, whatever prefixes the patterns have', () => {
+test('the policy with the highest priority applies, whatever prefixes the patterns have', async () => {
   const names = ['a', 'ab', 'a.b', 'abc', 'b']
   const pattern = fc.constantFrom('.*', '^a', '^ab', '^ab$', '^a\\.b$', '^a.', '^ab\\w', 'b')
   const change = fc.record({ name: fc.constantFrom(...'pqrst'), pattern, priority: fc.nat(2) })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(change, fc.boolean()), { maxLength: 15 }), (changes) => {
       const node = newNode()
       for (const name of names) node.must(queueDeclare(name))

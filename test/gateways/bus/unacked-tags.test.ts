@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { UnackedTags } from '../../../gateways/bus/unacked-tags.ts'
 
@@ -26,8 +26,8 @@ const step = fc.oneof(
 )
 
 describe('unacknowledged tags', () => {
-  test('behave as a sorted map, whatever is settled in whatever order', () => {
-    fc.assert(
+  test('behave as a sorted map, whatever is settled in whatever order', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 300 }), (steps) => {
         const table = new UnackedTags()
         const model = new Model()

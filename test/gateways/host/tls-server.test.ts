@@ -104,7 +104,7 @@ async function listen(...set: string[]): Promise<void> {
 }
 
 const dial = (): Socket => connect(listener.port, '127.0.0.1')
-const dialTls = (options: ConnectionOptions & { requestOCSP?: boolean } = {}): TLSSocket =>
+const dialTls = (options: ConnectionOptions = {}): TLSSocket =>
   connectTls({ port: listener.port, host: '127.0.0.1', ca, ...options })
 
 function ask(socket: Socket, text = 'hi'): Promise<string> {

@@ -1,5 +1,5 @@
 import { setImmediate as immediate } from 'node:timers/promises'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { inTurns } from '../../../gateways/http/turns.ts'
 import { sortGradually } from '../../../shared/gradual.ts'
@@ -7,7 +7,7 @@ import { sortGradually } from '../../../shared/gradual.ts'
 test('steps sort as toSorted does, and keep equal items in their order', async () => {
   const items = fc.array(fc.nat(50), { maxLength: 2000, size: 'max' })
   await fc.assert(
-    fc.asyncProperty(items, async (keys) => {
+    fc.property(items, async (keys) => {
       const numbered = keys.map((key, at) => ({ key, at }))
       const byKey = (a: { key: number }, b: { key: number }): number => a.key - b.key
       expect(await inTurns(sortGradually(numbered, byKey))).toEqual(numbered.toSorted(byKey))

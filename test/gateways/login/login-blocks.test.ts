@@ -1,6 +1,6 @@
 // A gateway refuses floods of throttled logins by itself. The real LoginGuard plays the registry here.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { beforeEach, expect, test, vi } from 'vitest'
 import { LoginGuard } from '../../../core/state/login-guard.ts'
 import { loginRefused } from '../../../core/topology/logins.ts'
@@ -126,7 +126,7 @@ test('a block ends soon after an operator has cleared the limits', () => {
   expect(node.login('ada', { password: 'right' })).toBe('ok')
 })
 
-test('a gateway refuses only what the registry would refuse at that moment', () => {
+test('a gateway refuses only what the registry would refuse at that moment', async () => {
   const step = fc.record({
     address: fc.constantFrom('10.0.0.1', '2001:db8::1', '2001:db8::2', '::1', '::2'),
     user: fc.nat(24),
@@ -154,6 +154,6 @@ test('a gateway refuses only what the registry would refuse at that moment', () 
       node.login(`u${user}`, { address, password: 'right' })
     }
   })
-  fc.assert(run, { numRuns: 30 })
+  await fc.assert(run, { numRuns: 30 })
   expect(blocked).toBeGreaterThan(100)
 })

@@ -1,7 +1,7 @@
 // Any message, by AMQP 1.0 or 0-9-1: what is converted in place is what a plain reading of its values
 // says, and a stream gives the same message as a queue.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { EntryToSections } from '../../../shared/amqp10/entry-to-sections.ts'
 import { fromAmqp10 } from '../../../shared/amqp10/fields.ts'
@@ -255,14 +255,14 @@ function putId(
   }
 }
 
-test('any message of 1.0 has the properties that a plain reading gives', () => {
+test('any message of 1.0 has the properties that a plain reading gives', async () => {
   const property = fc.property(message10, (message) => {
     expect(propertiesOf(fromClient(encode(message)))).toEqual(plainProperties(message))
   })
-  fc.assert(property, { numRuns: 300 })
+  await fc.assert(property, { numRuns: 300 })
 })
 
-test('any message of 1.0 is the same from a stream', () => {
+test('any message of 1.0 is the same from a stream', async () => {
   const property = fc.property(message10, (message) => {
     const entry = fromClient(encode(message))
     const again = throughStream(entry)
@@ -272,7 +272,7 @@ test('any message of 1.0 is the same from a stream', () => {
     const { headers: expected = [], ...before } = propertiesOf(entry)
     expect({ ...others, headers: kept }).toEqual({ deliveryMode: 1, ...before, headers: expected })
   })
-  fc.assert(property, { numRuns: 300 })
+  await fc.assert(property, { numRuns: 300 })
 })
 
 // ---- messages of 0-9-1
@@ -320,11 +320,11 @@ const properties091 = fc.record(
   { requiredKeys: [] },
 )
 
-test('any message of 0-9-1 is the same to clients of 1.0 from a stream', () => {
+test('any message of 0-9-1 is the same to clients of 1.0 from a stream', async () => {
   const property = fc.property(properties091, bytes, (properties, body) => {
     const props = Buffer.from(encodeProperties(properties))
     const entry = { exchangeAndKey, extra: Buffer.alloc(0), props, body: Buffer.from(body) }
     expect(sectionsOf(throughStream(entry))).toEqual(sectionsOf(entry))
   })
-  fc.assert(property, { numRuns: 300 })
+  await fc.assert(property, { numRuns: 300 })
 })

@@ -1,7 +1,7 @@
 // Stream clients may publish any bytes. These are messages with a few bytes changed, on their way out of a stream and
 // into another. FUZZ_RUNS=1000000 gives the long form.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { StoredFormReader, StoredFormWriter } from '../../../shared/amqp10/stored-form.ts'
 import { EntryFlag } from '../../../shared/bus/wire.ts'
@@ -42,7 +42,7 @@ function convert(message: Buffer, filler: number, flags: number): string {
 
 test('a damaged message is converted without an exception, and takes in no other bytes', {
   timeout: 0,
-}, () => {
+}, async () => {
   const property = fc.property(
     fc.oneof(fc.constantFrom(...short), fc.constantFrom(...long)),
     fc.array(change, { maxLength: 4 }),
@@ -53,5 +53,5 @@ test('a damaged message is converted without an exception, and takes in no other
       expect(convert(message, 0x40, flags)).toBe(convert(message, 1, flags))
     },
   )
-  fc.assert(property, { numRuns: Number(process.env['FUZZ_RUNS'] ?? 3000) })
+  await fc.assert(property, { numRuns: Number(process.env['FUZZ_RUNS'] ?? 3000) })
 })

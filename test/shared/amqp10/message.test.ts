@@ -1,6 +1,6 @@
 // Messages in every direction: 1.0 to 0-9-1, 0-9-1 to 1.0, and 1.0 to 1.0, property by property.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { EntryToSections, joinDataSections } from '../../../shared/amqp10/entry-to-sections.ts'
 import { BodyLayout, bodyLayoutOf, forEachData } from '../../../shared/amqp10/native-form.ts'
@@ -478,7 +478,7 @@ describe('bodies', () => {
   })
 })
 
-test('any message cut short, or with a byte changed, ends in a message or a DecodeError', () => {
+test('any message cut short, or with a byte changed, ends in a message or a DecodeError', async () => {
   const message = Buffer.concat([
     section(0x70, list([bool(true), { type: 'ubyte', value: 3 }, uint(5)])),
     section(
@@ -506,7 +506,7 @@ test('any message cut short, or with a byte changed, ends in a message or a Deco
     }
   }
   for (let size = 0; size <= message.length; size++) attempt(message.subarray(0, size))
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.nat(message.length - 1),
       fc.nat(255),

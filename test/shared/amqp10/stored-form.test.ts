@@ -1,7 +1,7 @@
 // 0-9-1 messages as sections of AMQP 1.0, and back.
 
 import { Buffer } from 'node:buffer'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test, vi } from 'vitest'
 import { EntryToSections } from '../../../shared/amqp10/entry-to-sections.ts'
 import { SectionsToEntry } from '../../../shared/amqp10/sections-to-entry.ts'
@@ -97,7 +97,7 @@ describe('the stored form of a message', () => {
     expect(sorted).toEqual([...headers].sort(([a], [b]) => a.localeCompare(b)))
   })
 
-  test('is found again by what comes before the body, and only then', () => {
+  test('is found again by what comes before the body, and only then', async () => {
     const property = fc.property(
       fc.array(
         fc.record({
@@ -118,7 +118,7 @@ describe('the stored form of a message', () => {
         }
       },
     )
-    fc.assert(property, { numRuns: 100 })
+    await fc.assert(property, { numRuns: 100 })
   })
 
   test('puts several data sections together, and leaves values encoded', () => {
@@ -138,7 +138,7 @@ describe('the stored form of a message', () => {
     expect(encode('', 'k', { type: 'amqp-1.0' }, value).subarray(-value.length)).toEqual(value)
   })
 
-  test('keeps a body whose type promises sections that are not there', () => {
+  test('keeps a body whose type promises sections that are not there', async () => {
     const value = Buffer.from([0, 0x53, 0x77, 0xa1, 2, 0x68, 0x69])
     const property = fc.property(fc.uint8Array({ maxLength: 20 }), (bytes) => {
       // The same head each time: what is remembered of it must not decide.
@@ -148,7 +148,7 @@ describe('the stored form of a message', () => {
         expect(read).toMatchObject({ key: 'k', properties: { type: 'amqp-1.0' } })
       }
     })
-    fc.assert(property, { numRuns: 200 })
+    await fc.assert(property, { numRuns: 200 })
   })
 
   test('takes sections in front of the body in any order', () => {
@@ -222,11 +222,11 @@ describe('the stored form of a message', () => {
     expect(decode(message).key).toBe('')
   })
 
-  test('takes any bytes for a body where there are no sections', () => {
+  test('takes any bytes for a body where there are no sections', async () => {
     const any = fc.property(fc.uint8Array({ minLength: 1, maxLength: 60 }), (bytes) => {
       decode(Buffer.from(bytes))
     })
-    fc.assert(any, { numRuns: 2000 })
+    await fc.assert(any, { numRuns: 2000 })
     expect(decode(Buffer.from('plain'))).toMatchObject({ key: 'the queue', body: 'plain' })
   })
 })

@@ -1,6 +1,6 @@
 // Values of every type there and back, and bytes that are none.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { AmqpValue } from '../../../shared/amqp10/value.ts'
 import { bool, list, map, NULL, symbol, uint, ulong, utf8 } from '../../../shared/amqp10/value.ts'
@@ -117,8 +117,8 @@ describe('bombs', () => {
   })
 })
 
-test('any bytes end in a value or a DecodeError', () => {
-  fc.assert(
+test('any bytes end in a value or a DecodeError', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (input) => {
       try {
         decodeValue(input)

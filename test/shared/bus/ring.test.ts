@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   createRing,
@@ -150,14 +150,14 @@ describe('a ring', () => {
     }
   })
 
-  test('behaves as a bounded queue under any schedule', () => {
+  test('behaves as a bounded queue under any schedule', async () => {
     const step = fc.oneof(
       fc.record({ do: fc.constant('write' as const), count: fc.integer({ min: 2, max: 16 }) }),
       fc.constant({ do: 'publish' as const, count: 0 }),
       fc.constant({ do: 'read' as const, count: 0 }),
       fc.constant({ do: 'release' as const, count: 0 }),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 300 }), (steps) => {
         const { writer, reader } = makeRing()
         const written: [number, number][] = []

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { Arena, createArena, slabBytes, spareSlabs } from '../../../shared/bus/arena.ts'
 import { contiguousMax, SlabWriter } from '../../../shared/bus/slab-writer.ts'
@@ -90,12 +90,12 @@ describe('the slab writer', () => {
     expect(writer.slab).toBe(3)
   })
 
-  test('never hands out the same bytes twice while they are open', () => {
+  test('never hands out the same bytes twice while they are open', async () => {
     const sizes = fc.array(
       fc.tuple(fc.integer({ min: 1, max: 3000 }), fc.integer({ min: 0, max: 300_000 })),
       { maxLength: 60 },
     )
-    fc.assert(
+    await fc.assert(
       fc.property(sizes, (entries) => {
         const writer = new SlabWriter(makeArena(64), 1, 0, () => {})
         const taken = new Map<number, [number, number][]>()

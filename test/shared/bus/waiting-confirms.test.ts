@@ -1,7 +1,7 @@
 // Confirms that a gateway holds until the log of the shard is there: none too early, none lost, those
 // of a channel in order, and none for a channel that only has the number of one that went.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { DurableMark } from '../../../core/store/format/durable-mark.ts'
 import { Arena } from '../../../shared/bus/arena.ts'
@@ -43,7 +43,7 @@ class Taken {
 }
 
 describe.each([0, 2 ** 31 - 40, 2 ** 32 - 40])('with the log at %d', (first) => {
-  test('each leaves when the log is there, in the order of its channel', () => {
+  test('each leaves when the log is there, in the order of its channel', async () => {
     const command = fc.oneof(
       fc.record({
         channel: fc.integer({ min: 1, max: 3 }),
@@ -54,7 +54,7 @@ describe.each([0, 2 ** 31 - 40, 2 ** 32 - 40])('with the log at %d', (first) => 
       fc.record({ commit: fc.nat({ max: 40 }) }),
       fc.record({ forget: fc.integer({ min: 1, max: 3 }) }),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(command, { maxLength: 80 }), (commands) => {
         const gate = createGate(first | 0)
         const mark = new DurableMark(gate.durable)

@@ -1,14 +1,14 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { ByteIndex } from '../../../shared/bytes/byte-index.ts'
 import { ByteMap } from '../../../shared/bytes/byte-map.ts'
 
 const encoder = new TextEncoder()
 
-test('a byte map answers as a Map does, whatever comes and goes', () => {
+test('a byte map answers as a Map does, whatever comes and goes', async () => {
   const name = fc.string({ maxLength: 4, unit: fc.constantFrom('a', 'b', 'é', '.', '') })
   const step = fc.tuple(fc.constantFrom('set', 'delete'), name, fc.nat())
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 400 }), (steps) => {
       const map = new ByteMap<number>()
       const model = new Map<string, number>()

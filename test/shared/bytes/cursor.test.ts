@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { DecodeError } from '../../../shared/bytes/decode-error.ts'
 import { Reader } from '../../../shared/bytes/reader.ts'
@@ -8,8 +8,8 @@ const u64 = fc.bigInt({ min: 0n, max: 0xffff_ffff_ffff_ffffn })
 const i64 = fc.bigInt({ min: -0x8000_0000_0000_0000n, max: 0x7fff_ffff_ffff_ffffn })
 
 describe('Reader and Writer', () => {
-  test('read back every integer they wrote', () => {
-    fc.assert(
+  test('read back every integer they wrote', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: -0x80, max: 0x7f }),
         fc.integer({ min: -0x8000, max: 0x7fff }),
@@ -38,8 +38,8 @@ describe('Reader and Writer', () => {
     )
   })
 
-  test('64-bit integers are numbers where exact and bigints elsewhere', () => {
-    fc.assert(
+  test('64-bit integers are numbers where exact and bigints elsewhere', async () => {
+    await fc.assert(
       fc.property(u64, i64, (a, b) => {
         const writer = new Writer()
         writer.u64(a)
@@ -63,8 +63,8 @@ describe('Reader and Writer', () => {
     ])
   })
 
-  test('floats and texts survive, whatever alignment', () => {
-    fc.assert(
+  test('floats and texts survive, whatever alignment', async () => {
+    await fc.assert(
       fc.property(
         fc.double({ noNaN: true }),
         fc.float({ noNaN: true }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   decodeUtf8,
@@ -20,12 +20,12 @@ function judge(bytes: Uint8Array): boolean {
 }
 
 describe('UTF-8', () => {
-  test('accepts exactly what is well-formed', () => {
+  test('accepts exactly what is well-formed', async () => {
     const byte = fc.oneof(
       fc.constantFrom(0x41, 0x80, 0xbf, 0xc1, 0xc2, 0xdf, 0xe0, 0xed, 0xef, 0xf0, 0xf4, 0xf5),
       fc.integer({ min: 0, max: 255 }),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(byte, { maxLength: 6 }), (list) => {
         const bytes = Uint8Array.from(list)
         expect(isUtf8(bytes, 0, bytes.length)).toBe(judge(bytes))
@@ -41,8 +41,8 @@ describe('UTF-8', () => {
     for (const hex of bad) expect(judgeBoth(hex)).toEqual([false, false])
   })
 
-  test('decodes what was encoded, on shared memory too', () => {
-    fc.assert(
+  test('decodes what was encoded, on shared memory too', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'grapheme' }), (text) => {
         const encoded = encodeUtf8(text)
         const shared = new Uint8Array(new SharedArrayBuffer(encoded.length + 3))
@@ -55,9 +55,9 @@ describe('UTF-8', () => {
     expect(decodeUtf8(Uint8Array.of(0xff), 0, 1)).toBeUndefined()
   })
 
-  test('decodes short texts as Node.js does, also with one byte that is not ASCII', () => {
+  test('decodes short texts as Node.js does, also with one byte that is not ASCII', async () => {
     const ascii = fc.uint8Array({ maxLength: 24, max: 0x7f, size: 'max' })
-    fc.assert(
+    await fc.assert(
       fc.property(ascii, fc.nat(48), fc.integer({ min: 0x80, max: 0xff }), (bytes, at, byte) => {
         const text = Buffer.concat([Buffer.of(0xff), bytes, Buffer.of(0x41)])
         text[at] = byte

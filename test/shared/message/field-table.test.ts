@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { DecodeError } from '../../../shared/bytes/decode-error.ts'
 import { Reader } from '../../../shared/bytes/reader.ts'
@@ -36,8 +36,8 @@ function outcome<T>(run: () => T): T | string {
 }
 
 describe('field tables', () => {
-  test('come back as they were written, types and order included', () => {
-    fc.assert(
+  test('come back as they were written, types and order included', async () => {
+    await fc.assert(
       fc.property(fieldTable, (table) => {
         const bytes = encode(table)
         expect(decode(bytes)).toEqual(table)
@@ -84,8 +84,8 @@ describe('field tables', () => {
     expect(outcome(() => skipTable(bad, 0, bad.length, 501))).toBe('DecodeError 501')
   })
 
-  test('cut short anywhere are a DecodeError', () => {
-    fc.assert(
+  test('cut short anywhere are a DecodeError', async () => {
+    await fc.assert(
       fc.property(fieldTable, (table) => {
         const bytes = encode(table)
         for (let size = 0; size < bytes.length; size++) {
@@ -98,8 +98,8 @@ describe('field tables', () => {
     )
   })
 
-  test('any change of a byte is taken or refused by reading and skipping alike', () => {
-    fc.assert(
+  test('any change of a byte is taken or refused by reading and skipping alike', async () => {
+    await fc.assert(
       fc.property(fieldTable, fc.nat(), fc.nat(255), (table, position, byte) => {
         const bytes = encode(table)
         bytes[position % bytes.length] = byte

@@ -1,6 +1,6 @@
 // Arbitrary field values for property tests.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { FieldTable, FieldValue } from '../../../shared/message/value.ts'
 
 const i64 = fc

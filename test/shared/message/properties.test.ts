@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { DecodeError } from '../../../shared/bytes/decode-error.ts'
 import { Reader } from '../../../shared/bytes/reader.ts'
@@ -66,8 +66,8 @@ function slice(bytes: Uint8Array, at: number, size: number): string | undefined 
 }
 
 describe('basic properties', () => {
-  test('come back as they were encoded', () => {
-    fc.assert(
+  test('come back as they were encoded', async () => {
+    await fc.assert(
       fc.property(properties, (given) => {
         expect(decodeProperties(...placed(encodeProperties(given)))).toEqual(given)
       }),
@@ -87,9 +87,9 @@ describe('basic properties', () => {
 })
 
 describe('PropertyScan', () => {
-  test('finds what decoding finds', () => {
+  test('finds what decoding finds', async () => {
     const scan = new PropertyScan()
-    fc.assert(
+    await fc.assert(
       fc.property(properties, (given) => {
         const [bytes, at, size] = placed(encodeProperties(given))
         scan.scan(bytes, at, size)
@@ -113,8 +113,8 @@ describe('PropertyScan', () => {
     )
   })
 
-  test('properties cut short, too long or with reserved flags are a DecodeError', () => {
-    fc.assert(
+  test('properties cut short, too long or with reserved flags are a DecodeError', async () => {
+    await fc.assert(
       fc.property(properties, (given) => {
         const bytes = encodeProperties(given)
         for (let size = 0; size < bytes.length; size++) {
@@ -137,8 +137,8 @@ describe('PropertyScan', () => {
     expect(outcome(() => scanned(Uint8Array.of(0, 2)))).toBe('DecodeError 501')
   })
 
-  test('any change of a byte is taken or refused by scanning and decoding alike', () => {
-    fc.assert(
+  test('any change of a byte is taken or refused by scanning and decoding alike', async () => {
+    await fc.assert(
       fc.property(properties, fc.nat(), octet, (given, position, byte) => {
         const bytes = encodeProperties(given)
         bytes[position % bytes.length] = byte
@@ -152,8 +152,8 @@ describe('PropertyScan', () => {
 })
 
 describe('rewriting properties', () => {
-  test('withoutHeader takes one header out and leaves all else', () => {
-    fc.assert(
+  test('withoutHeader takes one header out and leaves all else', async () => {
+    await fc.assert(
       fc.property(properties, (given) => {
         const out = withoutHeader(...placed(encodeProperties(given)), 'BCC')
         const headers = given.headers?.filter(([key]) => key !== 'BCC')
@@ -163,12 +163,12 @@ describe('rewriting properties', () => {
     )
   })
 
-  test('withHeaders adds and replaces headers, with or without a table before', () => {
+  test('withHeaders adds and replaces headers, with or without a table before', async () => {
     const added: FieldTable = [
       ['x-death', longField(3)],
       ['new', textField('value')],
     ]
-    fc.assert(
+    await fc.assert(
       fc.property(properties, (given) => {
         const out = withHeaders(...placed(encodeProperties(given)), added, ['CC'])
         const kept = (given.headers ?? []).filter(
@@ -181,8 +181,8 @@ describe('rewriting properties', () => {
     )
   })
 
-  test('withHeaders drops headers at any place', () => {
-    fc.assert(
+  test('withHeaders drops headers at any place', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.constantFrom('a', 'CC', 'bb')), (keys) => {
         const headers: FieldTable = keys.map((key, index) => [key, longField(index)])
         const out = withHeaders(...placed(encodeProperties({ headers })), [], ['CC'])
@@ -197,8 +197,8 @@ describe('rewriting properties', () => {
     expect(decodeHeaders(bytes, 0, bytes.length)).toEqual([])
   })
 
-  test('withReplyTo sets or replaces reply-to alone', () => {
-    fc.assert(
+  test('withReplyTo sets or replaces reply-to alone', async () => {
+    await fc.assert(
       fc.property(properties, text, (given, replyTo) => {
         const out = withReplyTo(...placed(encodeProperties(given)), replyTo)
         expect(decodeProperties(out, 0, out.length)).toEqual({ ...given, replyTo })

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { RE2JS } from 're2js'
 import { expect, test } from 'vitest'
 import { compilePattern, compileSearchPattern } from '../../../shared/topology/name-matcher.ts'
@@ -36,11 +36,11 @@ test.each([
   },
 )
 
-test('lists of names match as RE2 says', () => {
+test('lists of names match as RE2 says', async () => {
   const text = (...units: string[]) => fc.string({ unit: fc.constantFrom(...units), maxLength: 5 })
   const part = text('a', '-', '/', '.', '\\.', '^', '$', '|', '.*|', '\\.*|')
   const name = text('a', '-', '.', '\n', '\r', '🥕')
-  fc.assert(
+  await fc.assert(
     fc.property(part, part, name, (head, group, subject) => {
       for (const pattern of [head, `${head}(${group})`, `${head}(?:${group})$`]) {
         const matcher = compilePattern(pattern)
@@ -53,10 +53,10 @@ test('lists of names match as RE2 says', () => {
   )
 })
 
-test('a fixed beginning matches as RE2 says', () => {
+test('a fixed beginning matches as RE2 says', async () => {
   const name = fc.string({ unit: fc.constantFrom(...'a-/:@ .\n🥕'), maxLength: 4 })
   const ending = fc.constantFrom('', '$', '.*', '.*$')
-  fc.assert(
+  await fc.assert(
     fc.property(name, ending, name, (head, end, tail) => {
       const pattern = `^a${RE2JS.quote(head)}${end}`
       const matcher = compilePattern(pattern)
@@ -70,7 +70,7 @@ test('a fixed beginning matches as RE2 says', () => {
   )
 })
 
-test('no name is ruled out by the texts that a pattern seems to require', () => {
+test('no name is ruled out by the texts that a pattern seems to require', async () => {
   const units = [
     'a',
     'ab',
@@ -88,7 +88,7 @@ test('no name is ruled out by the texts that a pattern seems to require', () => 
   ]
   const pattern = fc.string({ unit: fc.constantFrom(...units), maxLength: 6 })
   const name = fc.string({ unit: fc.constantFrom('a', 'b', 'c', 'A', 'B', '🥕'), maxLength: 8 })
-  fc.assert(
+  await fc.assert(
     fc.property(pattern, name, (text, subject) => {
       const matcher = compilePattern(text)
       expect('test' in matcher && matcher.test(subject)).toBe(RE2JS.compile(text).test(subject))

@@ -1,11 +1,11 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { PrefixTree } from '../../../shared/topology/prefix-tree.ts'
 
-test('a tree finds what a search through all keys finds, whatever has been set and deleted', () => {
+test('a tree finds what a search through all keys finds, whatever has been set and deleted', async () => {
   const text = fc.string({ unit: fc.constantFrom('a', 'b', 'ab', '🥕', '🥦'), maxLength: 5 })
   const changes = fc.array(fc.tuple(text, fc.boolean()), { maxLength: 60, size: 'max' })
-  fc.assert(
+  await fc.assert(
     fc.property(changes, (all) => {
       const tree = new PrefixTree<string>()
       const keys = new Set<string>()

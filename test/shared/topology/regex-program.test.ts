@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { RE2JS } from 're2js'
 import { expect, test } from 'vitest'
 import { RegexProgram } from '../../../shared/topology/regex-program.ts'
@@ -25,9 +25,9 @@ const { pattern } = fc.letrec<{ pattern: string; part: string }>((tie) => ({
   ),
 }))
 
-test('a program matches the names that re2js matches, and all of them have its prefix', () => {
+test('a program matches the names that re2js matches, and all of them have its prefix', async () => {
   const name = fc.string({ unit: fc.constantFrom(...characters, ...'aaab'), maxLength: 5 })
-  fc.assert(
+  await fc.assert(
     fc.property(pattern, fc.array(name, { minLength: 20 }), (text, names) => {
       const regex = RE2JS.compile(text)
       const program = new RegexProgram(regex)

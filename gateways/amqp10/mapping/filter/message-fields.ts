@@ -108,7 +108,7 @@ export class MessageFields implements FilteredMessage {
     this.propertiesAt = -1
     this.applicationAt = -1
     const view = viewOf(bytes)
-    for (let to = at; to < end; ) {
+    for (let to = at; to < end;) {
       // The properties are a list, and the application properties are a map.
       const valueAt = skipValue(view, to + 1, end)
       const code = view.getUint8(valueAt)

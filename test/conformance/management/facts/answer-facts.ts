@@ -13,12 +13,7 @@ export interface Facts {
 }
 
 export type Json =
-  | null
-  | boolean
-  | number
-  | string
-  | readonly Json[]
-  | { readonly [key: string]: Json }
+  null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json }
 
 /** Something that two answers to the same request have not in common. */
 export interface Difference {

@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import {
   bytesBeforeLibrary,
@@ -9,12 +9,12 @@ import {
 
 const almostEnough = Buffer.alloc(bytesBeforeLibrary - 1, 'abc')
 
-test('the library gives the checksums of Node.js, also for a range of shared memory', () => {
+test('the library gives the checksums of Node.js, also for a range of shared memory', async () => {
   const library = loadLibrary()
   const memory = Buffer.from(new SharedArrayBuffer(70_000))
   for (let i = 0; i < memory.length; i++) memory[i] = Math.imul(i, 2654435761) >>> 24
   const offsets = fc.nat(memory.length)
-  fc.assert(
+  await fc.assert(
     fc.property(offsets, offsets, fc.nat(2 ** 32 - 1), (from, size, salt) => {
       const bytes = memory.subarray(from, from + size)
       expect(library(bytes, salt)).toBe(crc32(bytes, salt))

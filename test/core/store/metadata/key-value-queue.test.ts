@@ -1,7 +1,7 @@
 // Requests to the key-value store that share a commit.
 
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
 import { RowFile } from '../../../../core/replica/row-file.ts'
 import { nodeDisk } from '../../../../core/store/files/disk.ts'
@@ -86,7 +86,7 @@ test('writes, takes and repeated writes share one commit with the reads between 
   expect(append).toHaveBeenCalledOnce()
 })
 
-test('the answers are those of one request after the other, wherever commits end or fail', () => {
+test('the answers are those of one request after the other, wherever commits end or fail', async () => {
   const key = fc.constantFrom('a', 'b', 'c')
   const op = fc.oneof(
     fc.tuple(key, fc.option(fc.string({ minLength: 1 }))).map((row) => write(...row)),
@@ -129,7 +129,7 @@ test('the answers are those of one request after the other, wherever commits end
       expect(replicated().sort()).toEqual(rows.map(([, value]) => `${value}`).sort())
     },
   )
-  fc.assert(property, { numRuns: 30 })
+  await fc.assert(property, { numRuns: 30 })
 })
 
 test('nobody hears of a change before it is replicated, but earlier reads are answered', () => {

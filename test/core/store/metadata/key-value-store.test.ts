@@ -3,7 +3,7 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { tableKey } from '../../../../core/store/metadata/key-value-key.ts'
 import { KeyValueStore } from '../../../../core/store/metadata/key-value-store.ts'
@@ -174,7 +174,7 @@ describe('a topic filter', () => {
     expect(scan(filter, 1).sort()).toEqual([...found].sort())
   })
 
-  test('finds what the definition says, and skips only forwards', () => {
+  test('finds what the definition says, and skips only forwards', async () => {
     const level = fc.constantFrom('', 'a', 'b', 'ab', 'b!', '$a', '\u{1f600}')
     const topic = fc.array(level, { minLength: 1, maxLength: 4 }).map((levels) => levels.join('/'))
     const wanted = fc.constantFrom('', 'a', 'b', '+', 'ab', '$a')
@@ -183,7 +183,7 @@ describe('a topic filter', () => {
       .map(([levels, open]) => [...levels, ...(open ? ['#'] : [])])
       .filter((levels) => levels.length > 0)
       .map((levels) => levels.join('/'))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uniqueArray(topic, { maxLength: 30 }), filter, (all, text) => {
         const prefix = tableKey('t', Buffer.alloc(0))
         const path = new PathFilter(prefix, text)

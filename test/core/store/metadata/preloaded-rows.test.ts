@@ -1,6 +1,6 @@
 // Whenever a standby looks at the log, its topology must become what a start from that log gives.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { bindingTables } from '../../../../core/routing/binding-tables.ts'
 import type { ChangesPart } from '../../../../core/store/metadata/metadata-mail.ts'
@@ -92,12 +92,12 @@ function lines(topology: Topology): string[] {
   return [...changesThatMake(topology), ...effects].map((each) => JSON.stringify(each)).sort()
 }
 
-test('follows any series of declarations and compactions', () => {
+test('follows any series of declarations and compactions', async () => {
   const name = fc.constantFrom('a', 'b')
   const step = fc.tuple(fc.nat(), fc.constantFrom('/', 'v'), name, name, fc.nat(99))
   const steps = fc.noBias(fc.array(step, { minLength: 100, maxLength: 300 }))
   const seen = new Set<string>()
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (all) => {
       const [leader, standby] = [new Leader(), new Standby()]
       for (const [kind, vhost, first, second, chance] of all) {

@@ -66,7 +66,7 @@ test('a table shrinks while it is written, and a crash at any step loses nothing
     expect(readdirSync(keyValueFolder(crashed)).sort()).toEqual(['data.mdb', 'lock.mdb'])
   }
   let steps = 0
-  for (let hasMore = true; hasMore; ) {
+  for (let hasMore = true; hasMore;) {
     hasMore = store.shrink(fail)
     steps++
     // One row is changed, one deleted and one added, both before and behind the place of the copy.

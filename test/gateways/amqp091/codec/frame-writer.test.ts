@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { FRAME_OVERHEAD } from '../../../../gateways/amqp091/codec/constants.ts'
 import {
@@ -54,8 +54,8 @@ function deliver(
 }
 
 describe('frame writer', () => {
-  test('writes a whole delivery from an entry, on plain and on shared memory', () => {
-    fc.assert(
+  test('writes a whole delivery from an entry, on plain and on shared memory', async () => {
+    await fc.assert(
       fc.property(
         fc.tuple(channelNumber, name, tagNumber, fc.boolean(), name, name),
         fc.tuple(someBytes, someBytes, fc.nat(40), fc.boolean()),
@@ -103,8 +103,8 @@ describe('frame writer', () => {
     )
   })
 
-  test('writes deliver, get-ok and return with names from a slab', () => {
-    fc.assert(
+  test('writes deliver, get-ok and return with names from a slab', async () => {
+    await fc.assert(
       fc.property(
         fc.tuple(channelNumber, tagNumber, fc.boolean(), name, name),
         fc.nat(0xffff_ffff),
@@ -164,8 +164,8 @@ describe('frame writer', () => {
     }
   })
 
-  test('writes acks, nacks and heartbeats', () => {
-    fc.assert(
+  test('writes acks, nacks and heartbeats', async () => {
+    await fc.assert(
       fc.property(channelNumber, tagNumber, fc.boolean(), (channel, tag, multiple) => {
         const bits = multiple ? 1 : 0
         same(

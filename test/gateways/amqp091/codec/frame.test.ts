@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { FrameDecoder, FrameKind } from '../../../../gateways/amqp091/codec/frame.ts'
 import { DecodeError } from '../../../../shared/bytes/decode-error.ts'
@@ -147,8 +147,8 @@ describe('FrameDecoder', () => {
     expect(decodeAll(bytes)).toEqual(expected)
   })
 
-  test('gives the same frames for any split', () => {
-    fc.assert(
+  test('gives the same frames for any split', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 400 }), { maxLength: 40 }), (sizes) => {
         const chunks: Uint8Array[] = []
         let at = 0
@@ -340,7 +340,7 @@ describe('bytes that are no frames', () => {
     }
   })
 
-  test('any bytes end in frames or a DecodeError', () => {
+  test('any bytes end in frames or a DecodeError', async () => {
     const piece = fc.oneof(
       fc.uint8Array({ maxLength: 40 }),
       fc.constantFrom<Uint8Array>(...[heartbeat, publish(1, 'a', 'b'), settle(1, 80, 1n, 0)]),
@@ -349,7 +349,7 @@ describe('bytes that are no frames', () => {
         .map(([type, payload]) => frame(type, 1, payload)),
       fc.uint8Array({ maxLength: 60 }).map((args) => method(1, 60, 40, args)),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(piece, { maxLength: 8 }), fc.integer({ min: 1, max: 50 }), (all, n) => {
         const bytes = Buffer.concat(all)
         const chunks: Uint8Array[] = []

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { FrameDecoder, FrameKind } from '../../../../gateways/amqp091/codec/frame.ts'
 import type { Method, MethodKind } from '../../../../gateways/amqp091/codec/method.ts'
@@ -65,8 +65,8 @@ function outcome(run: () => unknown): unknown {
 }
 
 describe('methods', () => {
-  test.each(kinds)('%s comes back as it was encoded', (kind) => {
-    fc.assert(
+  test.each(kinds)('%s comes back as it was encoded', async (kind) => {
+    await fc.assert(
       fc.property(arbitraryMethod(kind), (method) => {
         expect(decodeArgs(encode(method))).toEqual(method)
       }),
@@ -106,8 +106,8 @@ describe('methods', () => {
     expect(method).toEqual({ kind: 'connection.open', virtualHost: '/' })
   })
 
-  test('cut short or too long are a 501', () => {
-    fc.assert(
+  test('cut short or too long are a 501', async () => {
+    await fc.assert(
       fc.property(anyMethod, (method) => {
         const frame = encode(method)
         const size = frame.length - 12
@@ -121,12 +121,12 @@ describe('methods', () => {
     )
   })
 
-  test('of any ids with any arguments end in a method or a DecodeError', () => {
+  test('of any ids with any arguments end in a method or a DecodeError', async () => {
     const ids = fc.oneof(
       fc.constantFrom(...kinds.map((kind) => METHODS[kind].id)),
       fc.tuple(fc.nat(65_535), fc.nat(65_535)),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(ids, fc.uint8Array({ maxLength: 60 }), ([classId, methodId], args) => {
         const result = outcome(() => decodeMethod(classId, methodId, args, 0, args.length))
         const code = typeof result === 'number' ? result : 0

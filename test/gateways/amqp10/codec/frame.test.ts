@@ -1,6 +1,6 @@
 // Frames of every performative: whole, split anywhere, cut short anywhere, and bytes that are none.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { asPerformative, composite } from '../../../../gateways/amqp10/codec/composite.ts'
 import { FrameDecoder, FrameKind } from '../../../../gateways/amqp10/codec/frame.ts'
@@ -205,8 +205,8 @@ describe('the decoder', () => {
     expect(() => decode(Uint8Array.from(bytes), [])).toThrow(DecodeError)
   })
 
-  test('ends any bytes in frames or a DecodeError', () => {
-    fc.assert(
+  test('ends any bytes in frames or a DecodeError', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: 1, maxLength: 80 }), fc.nat(2), (input, hot) => {
         const head = Buffer.from([0, 0, 0, 0, 2, 0, 0, 0, 0, 0x53, [0x13, 0x14, 0x15][hot] ?? 0])
         const frame = Buffer.concat([head, input])

@@ -1,6 +1,6 @@
 // Credit of filtered links against a shard that sends what it may.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { LinkCredit } from '../../../../core/queue/link-credit.ts'
 import { FilteredCredit } from '../../../../gateways/amqp10/session/filtered-credit.ts'
@@ -71,9 +71,9 @@ class Link {
   }
 }
 
-test('a client gets all that passes and its credit allows, and every drain ends', () => {
+test('a client gets all that passes and its credit allows, and every drain ends', async () => {
   const step = fc.record({ credit: fc.nat(6), drain: fc.boolean(), arrive: fc.array(fc.boolean()) })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 20 }), (steps) => {
       const messages: boolean[] = []
       const link = new Link(messages)

@@ -92,7 +92,7 @@ export class Amqp10Rig extends GatewayRig {
   }
 
   protected override onOutput(bytes: Buffer): void {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const size = bytes.toString('latin1', at, at + 4) === 'AMQP' ? 8 : bytes.readUInt32BE(at)
       if (size > 8) this.told.push(readFrame(bytes.subarray(at, at + size)))
       at += size

@@ -1,10 +1,10 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { inNameOrder } from '../../../../gateways/http/lists/order.ts'
 
-test('an order that is kept up to date is that of all names', () => {
+test('an order that is kept up to date is that of all names', async () => {
   const changes = fc.array(fc.tuple(fc.boolean(), fc.nat(20).map(String)), { maxLength: 60 })
-  fc.assert(
+  await fc.assert(
     fc.property(changes, fc.integer({ min: 1, max: 9 }), (all, step) => {
       const records = new Map<string, { name: string; deleted: boolean }>()
       let order: readonly { readonly name: string }[] = []

@@ -23,7 +23,7 @@ test('both periods end at the same moment, although a shard goes on counting', (
   const shard = new Worker(count, { eval: true, workerData, execArgv: [] })
   onTestFinished(async () => void (await shard.terminate()))
 
-  for (const seen = new Set<number>(); seen.size < 100; ) {
+  for (const seen = new Set<number>(); seen.size < 100;) {
     const periods = (reader.ofNode() as Record<string, Periods>)['publish_to_deliver'] as Periods
     expect(periods.last_minute.count).toBe(periods.since_start.count)
     seen.add(periods.since_start.count)

@@ -1,7 +1,7 @@
 // The decoder against mqtt-packet, an implementation that is not ours: the same packets, split
 // anywhere; and any bytes, which end in packets or a DecodeError.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { Packet } from 'mqtt-packet'
 import { generate, parser } from 'mqtt-packet'
 import { describe, expect, test } from 'vitest'
@@ -233,11 +233,11 @@ test.each([3, 4, 5] as const)(
 )
 
 describe.each([3, 4, 5] as const)('version %i', (version) => {
-  test('the hot packets are what mqtt-packet reads, however they are split', () => {
+  test('the hot packets are what mqtt-packet reads, however they are split', async () => {
     const packets = fc.array(fc.oneof(publishes(version), acknowledgements(version)), {
       maxLength: 5,
     })
-    fc.assert(
+    await fc.assert(
       fc.property(packets, fc.array(fc.nat(2000)), (sent, cuts) => {
         const whole = sent.map((packet) => generate(packet, { protocolVersion: version }))
         const bytes = Buffer.concat(whole)
@@ -287,8 +287,8 @@ describe.each([3, 4, 5] as const)('version %i', (version) => {
     expect(seen).toBe(1)
   })
 
-  test('any bytes end in packets or a DecodeError', () => {
-    fc.assert(
+  test('any bytes end in packets or a DecodeError', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 80 }), fc.nat(80), (bytes, cut) => {
         const buffer = Buffer.from(bytes)
         try {
@@ -301,14 +301,14 @@ describe.each([3, 4, 5] as const)('version %i', (version) => {
     )
   })
 
-  test('well-formed packets with a byte changed end in packets or a DecodeError', () => {
+  test('well-formed packets with a byte changed end in packets or a DecodeError', async () => {
     const bases = [...packetsOf(version), ...(version === 5 ? packetsOf5 : [])]
     const changed = fc.tuple(
       fc.constantFrom(...bases),
       fc.nat(200),
       fc.integer({ min: 0, max: 255 }),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(changed, ([packet, place, value]) => {
         const bytes = generate(packet, { protocolVersion: version })
         bytes[place % bytes.length] = value

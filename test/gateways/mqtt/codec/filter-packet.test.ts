@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { Packet } from 'mqtt-packet'
 import { generate } from 'mqtt-packet'
 import { expect, test } from 'vitest'
@@ -26,9 +26,9 @@ const filter = fc.record({
   retainHandling: fc.nat(2),
 })
 
-test('filters are read as mqtt-packet has written them', () => {
+test('filters are read as mqtt-packet has written them', async () => {
   const id = fc.integer({ min: 1, max: 65_535 })
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(filter, { minLength: 1 }),
       id,

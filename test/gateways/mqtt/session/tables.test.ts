@@ -1,6 +1,6 @@
 // The tables of a session: filters, packet ids, publishes on their way.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { matches } from '../../../../gateways/mqtt/mapping/topic.ts'
 import { Awaited, AwaitedConfirms } from '../../../../gateways/mqtt/session/awaited-confirms.ts'
@@ -33,8 +33,8 @@ describe('topic filters', () => {
     expect(matches(wanted, name)).toBe(expected)
   })
 
-  test('the trie finds what the definition says, before and after some are removed', () => {
-    fc.assert(
+  test('the trie finds what the definition says, before and after some are removed', async () => {
+    await fc.assert(
       fc.property(
         fc.uniqueArray(filter, { maxLength: 20 }),
         fc.nat(20),
@@ -88,8 +88,8 @@ describe('topic filters', () => {
 })
 
 describe('packet ids', () => {
-  test('are found while in use, however far apart they are', () => {
-    fc.assert(
+  test('are found while in use, however far apart they are', async () => {
+    await fc.assert(
       fc.property(fc.uniqueArray(fc.integer({ min: 1, max: 65535 }), { maxLength: 60 }), (ids) => {
         const table = new Inflight()
         for (const id of ids) table.add(id, 1, 0, id * 2, id * 3, InflightState.published)

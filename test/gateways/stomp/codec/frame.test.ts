@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test, vi } from 'vitest'
 import { Command } from '../../../../gateways/stomp/codec/command.ts'
 import { headersMax } from '../../../../gateways/stomp/codec/frame.ts'
@@ -211,7 +211,7 @@ describe('the decoder', () => {
     }
   })
 
-  test('ends any bytes in frames or a DecodeError', () => {
+  test('ends any bytes in frames or a DecodeError', async () => {
     const token = fc.constantFrom(
       'SEND\n',
       'CONNECT\n',
@@ -233,7 +233,7 @@ describe('the decoder', () => {
       fc.uint8Array({ maxLength: 300 }).map((each) => Buffer.from(each)),
       fc.array(token, { maxLength: 40 }).map((each) => Buffer.from(each.join(''), 'latin1')),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(bytes, fc.integer({ min: 1, max: 50 }), (all, size) => {
         const outcome = (pieces: number): unknown => {
           const frames: Read[] = []

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   formatDestination,
@@ -59,9 +59,9 @@ describe('a destination', () => {
     expect(format('x', 'k%\u00e9')).toBe('/exchange/x/k%25%C3%A9')
   })
 
-  test('of plain names comes back as it was sent', () => {
+  test('of plain names comes back as it was sent', async () => {
     const name = fc.stringMatching(/^[A-Za-z0-9._-]{1,20}(\/[a-z]{1,5})?$/)
-    fc.assert(
+    await fc.assert(
       fc.property(name, (queue) => {
         const text = formatDestination(Buffer.alloc(0), Buffer.from(queue))
         expect(parseDestination(text)).toEqual({ kind: 'queue', name: queue })

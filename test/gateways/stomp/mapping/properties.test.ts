@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { FrameDecoder } from '../../../../gateways/stomp/codec/frame-decoder.ts'
 import {
@@ -124,7 +124,7 @@ describe('headers of a MESSAGE', () => {
     expect(linesOf({ type: '\0', headers })).toEqual(['type:?', 'a?:?ERROR'])
   })
 
-  test('are what was sent, whatever it was', () => {
+  test('are what was sent, whatever it was', async () => {
     const text = fc
       .string({ unit: codePoint, maxLength: 60 })
       .map((each) => each.replaceAll('\0', ''))
@@ -132,7 +132,7 @@ describe('headers of a MESSAGE', () => {
       selector: ([name]) => name,
       maxLength: 8,
     })
-    fc.assert(
+    await fc.assert(
       fc.property(entries, text, (headers, correlationId) => {
         const lines = headers.map(
           ([name, value]) => `x-${escapeHeader(name)}:${escapeHeader(value)}`,

@@ -49,7 +49,7 @@ export class StreamRig extends GatewayRig {
   override bodies(): string[] {
     const bodies: string[] = []
     for (const { body } of this.published()) {
-      for (let at = 0; at < body.length; ) {
+      for (let at = 0; at < body.length;) {
         const end = at + 4 + body.readUInt32BE(at)
         bodies.push(body.toString('utf8', at + 4, end))
         at = end

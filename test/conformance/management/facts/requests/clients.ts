@@ -10,7 +10,12 @@ async function connectClients(port: number, api: Api): Promise<ConnectedClients>
     { hostname: '127.0.0.1', port, username: 'guest', password: 'guest', heartbeat: 60 },
     // The platform is that of the recording; amqplib would name the version of Node.js that runs the test.
     {
-      clientProperties: { connection_name: 'cart', product: 'shop', platform: 'Node.JS v20.20.2' },
+      clientProperties: {
+        connection_name: 'cart',
+        product: 'shop',
+        platform: 'Node.JS v20.20.2',
+        version: '2.3.1',
+      },
     },
   )
   // The requests end it.

@@ -1,6 +1,6 @@
 // SQL filter expressions: what they say of a message, and what is none.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it, test } from 'vitest'
 import { FilterFault } from '../../../../../gateways/amqp10/mapping/filter/filter-fault.ts'
 import type { FilterValue } from '../../../../../gateways/amqp10/mapping/filter/filter-value.ts'
@@ -174,10 +174,10 @@ it('limits the length and the tokens of an expression', () => {
   expect(parseSqlFilter(`${'('.repeat(99)}yes${')'.repeat(99)}`)?.matches(message)).toBe(true)
 })
 
-test('LIKE is what a regular expression says', () => {
+test('LIKE is what a regular expression says', async () => {
   const alphabet = fc.constantFrom('a', 'b', 'é', '🥕', '%', '_')
   const text = fc.array(fc.constantFrom('a', 'b', 'é', '🥕'), { maxLength: 12 })
-  fc.assert(
+  await fc.assert(
     fc.property(
       text,
       fc.array(alphabet, { maxLength: 8 }),

@@ -1,7 +1,7 @@
 // SQL filter expressions against an evaluator of values that shares nothing with theirs: expressions
 // are made together with what they come to, and written as text in all ways that the grammar has.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { FilterValue } from '../../../../../gateways/amqp10/mapping/filter/filter-value.ts'
 import type { FilteredMessage } from '../../../../../gateways/amqp10/mapping/filter/message-filter.ts'
@@ -224,10 +224,10 @@ const expressions = fc.letrec<{ any: Expression; sum: Expression }>((tie) => {
   }
 }).any
 
-test('an expression passes what its values say', () => {
+test('an expression passes what its values say', async () => {
   let passed = 0
   let of = 0
-  fc.assert(
+  await fc.assert(
     fc.property(expressions, (expression) => {
       // Longer ones are refused.
       fc.pre((expression.sql.match(/\w+|[^\s\w]/g) ?? []).length <= 150)
