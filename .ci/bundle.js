@@ -15,7 +15,6 @@ import {
   sharedBundles,
   splitEntries,
 } from './entries.js'
-import { sharedHiddenClasses } from './object-spread.js'
 import { writeSharedEntry } from './shared-bundle.js'
 
 /** Returns the paths of all modules that are in the bundles. */
@@ -49,7 +48,6 @@ async function bundle(name, input) {
       exactTexts,
       otherBundles(name),
       moduleUrls,
-      sharedHiddenClasses,
       !isSplit && protocolsAtOnce,
     ],
   })

@@ -2,7 +2,7 @@
 //
 // A cache fits only one version of Node.js, so the npm package cannot bring it. It is written to dist/code-cache/
 // shortly after the first start, when it also has the functions that a start calls. (The compile cache of Node.js
-// lacks those, and Node.js 20 has none.) It lies beside the code because it has to be trusted as much as the code.
+// lacks those.) It lies beside the code because it has to be trusted as much as the code.
 
 const fs = require('node:fs')
 const { createRequire } = require('node:module')

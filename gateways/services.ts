@@ -4,7 +4,7 @@
 import type { Config } from '../shared/config/schema.ts'
 import type { ProtocolName } from '../shared/config/services.ts'
 import type { Service } from './host/gateway.ts'
-import { planListeners, supportsSharedPort } from './host/listener-plan.ts'
+import { planListeners } from './host/listener-plan.ts'
 import type { Protocol } from './host/protocol.ts'
 import { chooseByHead } from './host/protocol-choice.ts'
 
@@ -86,9 +86,8 @@ export function planServices(names: readonly string[], config: Config): Service[
 function planService(name: ProtocolName, config: Config): Service | undefined {
   const row = rows[name]
   if (row === undefined) return undefined
-  const shared =
-    config[`gateways.${name}.workers`] > 1 &&
-    supportsSharedPort(process.versions.node, process.platform)
+  // Only Linux spreads the connections of one port over several threads.
+  const shared = config[`gateways.${name}.workers`] > 1 && process.platform === 'linux'
   const subprotocols = Object.keys(row.web).filter(Boolean)
   const load = once(row.load)
   return {

@@ -8,7 +8,7 @@ const restMsMax = 120_000
 const largeHeapBytes = 48 * 1024 * 1024
 const heapLookMs = 500
 
-type Collect = (options?: { readonly type: 'minor' | 'major'; readonly flavor?: string }) => void
+type Collect = (options: { readonly type: 'minor' | 'major'; readonly flavor?: string }) => void
 
 let collect: Collect | undefined
 
@@ -17,9 +17,8 @@ export function collectYoungObjects(): void {
 }
 
 export function collectAllObjects(): void {
-  // With any argument, Node.js 20 collects only the young objects. Later versions keep the empty pages without one.
-  if (process.version.startsWith('v20.')) collector()()
-  else collector()({ type: 'major', flavor: 'last-resort' })
+  // Without this flavor, V8 keeps the empty pages.
+  collector()({ type: 'major', flavor: 'last-resort' })
 }
 
 /**

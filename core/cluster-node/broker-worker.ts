@@ -85,10 +85,7 @@ async function nextMail<T>(): Promise<T> {
 async function run(taken: Promise<ClusterFacts>): Promise<void> {
   const facts = readFacts() ?? (await taken)
   const threadsReady = prepareThreads(facts)
-  let onRestored = (): void => {}
-  const restored = new Promise<void>((resolve) => {
-    onRestored = resolve
-  })
+  const { promise: restored, resolve: onRestored } = Promise.withResolvers<void>()
   const node = await runNode(loaded, {
     directory: directoryWith(facts),
     log,

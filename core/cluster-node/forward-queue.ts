@@ -24,10 +24,8 @@ export class ForwardQueue {
   async run(address: string, forward: () => Promise<void>): Promise<void> {
     if (this.running < forwardsAtOnce) this.running++
     else await new Promise<void>((begin, refuse) => this.add(address, { begin, refuse }))
-    let endTurn = (): void => {}
-    void new Promise<void>((resolve) => {
-      endTurn = resolve
-    }).then(() => setImmediate(() => this.next()))
+    const { promise: turnEnded, resolve: endTurn } = Promise.withResolvers<void>()
+    void turnEnded.then(() => setImmediate(() => this.next()))
     const timer = setTimeout(endTurn, turnMsMax)
     try {
       await forward()

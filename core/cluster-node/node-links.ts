@@ -58,7 +58,7 @@ const options = {
   maxVersion: 'TLSv1.2',
   // Some systems prefer P-384, with which a handshake takes four times as long, on the thread that carries all messages.
   ecdhCurve: 'X25519:P-256:P-384',
-  // Otherwise Node.js 20 parses all its root certificates, which takes as long as its start.
+  // No certificate is trusted, so Node.js need not load its root certificates.
   ca: [] as string[],
   allowHalfOpen: true,
 } as const

@@ -50,7 +50,7 @@ export function runClusterNode(loaded: LoadedConfig): Promise<RunningNode> {
 
 async function start(asked: LoadedConfig): Promise<RunningNode> {
   const seeds = readSeeds(asked.config)
-  const unmet = unmetRequirements(asked.config, process.versions.node)
+  const unmet = unmetRequirements(asked.config)
   if (unmet.length > 0) throw new Error(unmet.join('\n'))
   checkDefaults(asked.config)
   const certificates = await watchCertificates(asked.config)

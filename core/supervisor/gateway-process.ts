@@ -12,9 +12,11 @@ import { heapLimits } from './memory-plan.ts'
 /** `socket` carries its bridge. */
 export function spawnGateway(env: NodeJS.ProcessEnv): { child: ChildProcess; socket: Socket } {
   const entry = new URL(`../../gateways/process${extname(import.meta.url)}`, import.meta.url)
+  // A young generation counts as three semi-spaces.
+  const heapFlag = `--max-semi-space-size=${Math.ceil(heapLimits().maxYoungGenerationSizeMb / 3)}`
   // 'pipe' makes a pair of Unix sockets. They have no path that others could open, and they are closed
   // when either process ends.
-  const child = spawn(process.execPath, [...youngGenerationFlags(), fileURLToPath(entry)], {
+  const child = spawn(process.execPath, [heapFlag, fileURLToPath(entry)], {
     env,
     // A descriptor that a child inherits becomes blocking for this process too (see line-queue.ts).
     stdio: ['ignore', 'ignore', 'pipe', 'pipe'],
@@ -28,11 +30,4 @@ export function spawnGateway(env: NodeJS.ProcessEnv): { child: ChildProcess; soc
   const socket = child.stdio[3]
   assert(socket instanceof Socket, 'the fourth descriptor is a socket pair')
   return { child, socket }
-}
-
-/** Up to Node.js 22, the default is as small as the limit of threads, and the flag would make V8 reject the code cache. */
-function youngGenerationFlags(): string[] {
-  if (Number.parseInt(process.versions.node, 10) <= 22) return []
-  // A young generation counts as three semi-spaces.
-  return [`--max-semi-space-size=${Math.ceil(heapLimits().maxYoungGenerationSizeMb / 3)}`]
 }

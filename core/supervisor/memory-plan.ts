@@ -20,7 +20,7 @@ export function heapLimits(): { maxOldGenerationSizeMb: number; maxYoungGenerati
     // The limit of Node.js is at most half of the memory, and at most 4 GB, so a full heap would end the node before
     // the default watermark could block publishers.
     maxOldGenerationSizeMb: 0.75 * mebibytes,
-    // This is about what Node.js 20 allows. Node.js 24 allows four times as much, which a burst of connections fills.
+    // Node.js allows four times as much, which a burst of connections fills.
     maxYoungGenerationSizeMb: Math.min(48, (3 * mebibytes) / 256),
   }
 }

@@ -74,7 +74,7 @@ export async function runNode(
 ): Promise<RunningNode | undefined> {
   const { config: asked, warnings } = loaded
   // A cluster node has checked them at its start.
-  const unmet = leader ? [] : unmetRequirements(asked, process.versions.node)
+  const unmet = leader ? [] : unmetRequirements(asked)
   if (unmet.length > 0) {
     for (const problem of unmet) printError(problem)
     process.exitCode = 1

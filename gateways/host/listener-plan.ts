@@ -121,16 +121,6 @@ export function planListeners(
   })
 }
 
-/**
- * Whether several threads can listen on one port with this release of Node.js
- * (`major.minor.patch`).
- */
-export function supportsSharedPort(nodeVersion: string, platform: string): boolean {
-  const [major = 0, minor = 0] = nodeVersion.split('.').map(Number)
-  const hasOption = major > 23 || (major === 23 && minor >= 1) || (major === 22 && minor >= 12)
-  return hasOption && platform === 'linux'
-}
-
 function planWeb(
   config: Config,
   web: 'web_mqtt' | 'web_stomp',

@@ -100,7 +100,7 @@ class MeteredHandshake {
   begin(): void {
     // Node.js would give what is in the buffer to OpenSSL in the next tick.
     if (this.socket.readableLength > 0) this.advance()
-    // From Node.js 24 on, a hello is answered only at the end of this round of the event loop.
+    // A hello is answered only at the end of this round of the event loop.
     setImmediate(() => {
       if (this.isOver()) return
       if (this.parts.hasCertificates || this.awaitsSecondHello()) return this.planStep()

@@ -78,7 +78,7 @@ export class StepwiseReads {
   }
 }
 
-/** Takes all that waits in the socket now. From Node.js 26 on, one call of `read` takes only the first chunk. */
+/** Takes all that waits in the socket now. One call of `read` takes only the first chunk. */
 function readAll(socket: Socket): void {
   let left = socket.readableLength
   do left -= (socket.read() as Buffer | null)?.length ?? left

@@ -97,8 +97,9 @@ function readKeyPair(plan: KeyPairPlan, common: SecureContextOptions, read: Read
 }
 
 /**
- * The limits on handshakes need the event `keylog`. A server of Node.js 20 turns that on only for its main context,
- * and loses it if a client sends a second hello for an SNI host. A client's socket turns it on for any context.
+ * The limits on handshakes need the event `keylog`. A server of Node.js 26.9 turns that on only for its main context,
+ * and loses it if a client sends a second hello for an SNI host. (26.15 does not.) A client's socket turns it on for
+ * any context.
  */
 function withKeyLog(pair: KeyPair): KeyPair {
   new TLSSocket(new Socket(), { secureContext: pair.context }).on('keylog', () => {}).destroy()

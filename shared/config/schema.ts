@@ -461,7 +461,7 @@ const ownSettings = {
     default: 1,
     min: 1,
     max: 64,
-    doc: 'Threads that serve AMQP connections. More than 1 needs Node.js 22.12.',
+    doc: 'Threads that serve AMQP connections.',
   },
   'gateways.amqp.isolation': {
     type: 'enum',
@@ -475,7 +475,7 @@ const ownSettings = {
     min: 0,
     max: 64,
     derived: '0 on up to 4 cores, else 1',
-    doc: 'Threads that serve MQTT. With 0, it shares one thread with the other protocols that have 0. More than 1 needs Node.js 22.12.',
+    doc: 'Threads that serve MQTT. With 0, it shares one thread with the other protocols that have 0.',
   },
   'gateways.mqtt.isolation': {
     type: 'enum',
@@ -489,7 +489,7 @@ const ownSettings = {
     min: 0,
     max: 64,
     derived: '0 on up to 4 cores, else 1',
-    doc: 'Threads that serve STOMP. With 0, it shares one thread with the other protocols that have 0. More than 1 needs Node.js 22.12.',
+    doc: 'Threads that serve STOMP. With 0, it shares one thread with the other protocols that have 0.',
   },
   'gateways.stomp.isolation': {
     type: 'enum',
@@ -503,7 +503,7 @@ const ownSettings = {
     min: 0,
     max: 64,
     derived: '0 on up to 4 cores, else 1',
-    doc: 'Threads that serve the stream protocol. With 0, it shares one thread with the other protocols that have 0. More than 1 needs Node.js 22.12.',
+    doc: 'Threads that serve the stream protocol. With 0, it shares one thread with the other protocols that have 0.',
   },
   'gateways.stream.isolation': {
     type: 'enum',

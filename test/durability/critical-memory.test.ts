@@ -29,7 +29,7 @@ async function startWithCriticalMemory({
     execArgv: [
       '--import',
       `data:text/javascript,process.constrainedMemory=()=>${200 * MIB}`,
-      // The young generation counts as heap, and Node.js 24 makes it far larger on a large machine.
+      // The young generation counts as heap, and Node.js makes it far larger on a large machine.
       '--max-semi-space-size=16',
     ],
     listen: ['http', 'mqtt', 'stomp', 'stream'],

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Usage: test/package/container.sh IMAGE
 # Tests a container image with the RabbitMQ module of Testcontainers. It needs Docker, or Podman behind
-# DOCKER_HOST, and Node.js 22 or newer.
+# DOCKER_HOST, and Node.js.
 set -euo pipefail
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

@@ -1,8 +1,4 @@
 // Flags for the processes that live as long as a run: those of test files, and the brokers of the pool.
 
 /** All cores are busy during a run, so V8's background threads only take time from other tests. */
-export const lessBackgroundWork: readonly string[] = [
-  '--single-threaded-gc',
-  // Functions are optimized later. Newer versions of Node.js do not have this option.
-  ...(process.version.startsWith('v20.') ? ['--interrupt-budget=1000000'] : []),
-]
+export const lessBackgroundWork: readonly string[] = ['--single-threaded-gc']

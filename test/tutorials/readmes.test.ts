@@ -30,9 +30,6 @@ const protocols = {
   15674: 'http/web-stomp',
 } as const
 
-/** What browsers have and older versions of Node.js lack. */
-const browser = "import { WebSocket } from 'ws'\nglobalThis.WebSocket ??= WebSocket\n"
-
 function programsOf(page: string): string[] {
   const programs: string[] = []
   for (const [, code = ''] of readFileSync(`${root}${page}`, 'utf8').matchAll(
@@ -71,7 +68,7 @@ describeBrokers(
     it.each(programs)('$title', async ({ code }) => {
       const lines = [...code.matchAll(/\/\/ prints (.*)$/gm)].map(([, line = '']) => line)
       expect(lines.length).toBeGreaterThan(0)
-      const program = browser + onPortsOf(use().broker, code)
+      const program = onPortsOf(use().broker, code)
       running.push(runProgram(process.execPath, ['--input-type=module', '--eval', program], {}))
       for (const line of lines) await running.at(-1)?.prints(line)
     })

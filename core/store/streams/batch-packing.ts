@@ -1,5 +1,5 @@
-// Decompresses batches of stream clients, for consumers of other protocols. Node.js can read gzip,
-// and zstd from version 22.15 on. Snappy and lz4 are read here, in the framed formats that the
+// Decompresses batches of stream clients, for consumers of other protocols. Node.js can read gzip
+// and zstd. Snappy and lz4 are read here, in the framed formats that the
 // clients write. The checksums of frames are not tested, as the chunk has its own over all of them.
 
 import { Buffer } from 'node:buffer'
@@ -29,7 +29,7 @@ export function unpackBatch(bytes: Buffer, codec: number, plainSize: number): Bu
       case BatchCodec.lz4:
         return unpackLz4(bytes, plainSize)
       case BatchCodec.zstd:
-        return unpackZstd?.(bytes, options)
+        return zlib.zstdDecompressSync(bytes, options)
       default:
         return undefined
     }
@@ -51,11 +51,6 @@ export function freeBatch({ buffer }: Buffer): void {
   }
   closedPort.postMessage(undefined, [buffer as ArrayBuffer])
 }
-
-type Unpack = (bytes: Buffer, options: { readonly maxOutputLength: number }) => Buffer
-
-const unpackZstd: Unpack | undefined =
-  'zstdDecompressSync' in zlib ? (zlib.zstdDecompressSync as Unpack) : undefined
 
 /**
  * The uncompressed bytes so far. Each step of snappy and lz4 appends new bytes or repeats earlier

@@ -9,17 +9,10 @@ test('a certificate that is not there is told with its key and path', () => {
     'ssl_options.certfile=/nowhere/cert.pem',
     'ssl_options.keyfile=/nowhere/key.pem',
   ]
-  expect(unmetRequirements(loadConfig({ env: {}, set }).config, '20.19.0')).toEqual([
+  expect(unmetRequirements(loadConfig({ env: {}, set }).config)).toEqual([
     'ssl_options.certfile: /nowhere/cert.pem: no such file',
     'ssl_options.keyfile: /nowhere/key.pem: no such file',
   ])
-})
-
-test('several gateway threads on one port need a newer Node', () => {
-  const { config } = loadConfig({ env: {}, set: ['gateways.amqp.workers=2'] })
-  expect(unmetRequirements(config, '22.11.0')).toHaveLength(1)
-  expect(unmetRequirements(config, '22.12.0')).toEqual([])
-  expect(unmetRequirements(config, '24.1.0')).toEqual([])
 })
 
 test('plain log lines show time, level, message and fields', () => {

@@ -3,8 +3,8 @@ import { describe, expect, test } from 'vitest'
 import { createDoorbell, Doorbell } from '../../../shared/bus/doorbell.ts'
 import { createRing, RingReader, RingWriter } from '../../../shared/bus/ring.ts'
 
-// The other thread answers each number, sleeping in Atomics.wait in between. It is plain JavaScript,
-// since a worker of Node 20 can't load the sources; it follows the drawing in ring.ts and doorbell.ts.
+// The other thread answers each number, sleeping in Atomics.wait in between. It shares no code with
+// this side, and follows the drawing in ring.ts and doorbell.ts.
 const echo = `
 const { workerData } = require('node:worker_threads')
 const { toHere, toThere, bellHere, bellThere, count } = workerData

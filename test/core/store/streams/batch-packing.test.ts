@@ -80,15 +80,12 @@ const packed: Readonly<Record<number, Buffer>> = {
   ),
 }
 
-const hasZstd = 'zstdDecompressSync' in zlib
-
 test.each([gzip, snappy, lz4, zstd])('packing %i is undone', (codec) => {
   const bytes = unpackBatch(packed[codec] ?? plain, codec, plain.length)
-  if (codec === zstd && !hasZstd) expect(bytes).toBeUndefined()
-  else expect(bytes?.equals(plain)).toBe(true)
+  expect(bytes?.equals(plain)).toBe(true)
 })
 
-test.each([gzip, snappy, lz4])(
+test.each([gzip, snappy, lz4, zstd])(
   'packing %i: what is no frame gives nothing, and nothing large',
   (codec) => {
     const whole = packed[codec] ?? plain
