@@ -1,10 +1,10 @@
 # In the top folder of the repository: docker build -t warren -f .packaging/Dockerfile .
 
 # The same version as in .ci/node-path. Node.js is nine tenths of the image.
-ARG BUILD_IMAGE=docker.io/library/node:24.24.0-bookworm-slim
+ARG BUILD_IMAGE=docker.io/library/node:26.15.1-bookworm-slim
 
 FROM ${BUILD_IMAGE} AS build
-RUN apt-get update && apt-get install --yes --no-install-recommends binutils busybox gcc libc6-dev
+RUN apt-get update && apt-get install --yes --no-install-recommends binutils busybox
 WORKDIR /source
 COPY package.json package-lock.json .npmrc ./
 RUN npm ci --ignore-scripts

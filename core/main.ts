@@ -24,7 +24,7 @@ if (major < 26 || (major === 26 && minor < 9)) {
 
 /** It loads its code on another processor, while this thread loads its own and reads the configuration. */
 function startGatewayThread(): EarlyThread {
-  const { Worker, setEnvironmentData } = process.getBuiltinModule('node:worker_threads')
+  const { Worker } = process.getBuiltinModule('node:worker_threads')
   const ending = import.meta.url.endsWith('.ts') ? '.ts' : '.cjs'
   const url = new URL(`../gateways/worker${ending}`, import.meta.url)
   // This is heapLimits of supervisor/memory-plan.ts, which is not loaded yet.
@@ -34,8 +34,6 @@ function startGatewayThread(): EarlyThread {
     maxOldGenerationSizeMb: 0.75 * mebibytes,
     maxYoungGenerationSizeMb: Math.min(48, (3 * mebibytes) / 256),
   }
-  // This is the lock of shared/libc.ts, which is not loaded yet either.
-  setEnvironmentData('warren.libcLock', new SharedArrayBuffer(4))
   // If it fails, the supervisor starts another one, and reports why that fails too.
   const worker = new Worker(url, { name: 'gateway', resourceLimits }).on('error', () => {})
   worker.unref()

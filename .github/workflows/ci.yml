@@ -11,10 +11,6 @@ permissions:
 
 jobs:
   test:
-    strategy:
-      fail-fast: false
-      matrix:
-        node: [26, 24, 22, 20]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
@@ -23,7 +19,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 26
       - run: .ci/run
 
   packages:
@@ -35,7 +31,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       - run: npm ci
       # Development dependencies count too, because the build bundles some of them.
       - run: npm audit --include dev

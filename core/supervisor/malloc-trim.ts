@@ -17,6 +17,7 @@ export function trimForMemoryAlarm(): void {
     trim ??= withRests(loadLibc().trimHeap)
     trim()
   } catch {
-    // The next call tries again, since a descriptor may be free by then.
+    // Other C libraries have no such call.
+    trim = () => {}
   }
 }

@@ -30,10 +30,14 @@ interface Packed {
 }
 
 const work = mkdtempSync(join(tmpdir(), 'warren-package-'))
-const majors = ['26', '24', '22', '20']
+const oldestNode = `${/[\d.]+/.exec(JSON.parse(readFileSync(`${root}package.json`, 'utf8')).engines.node)}.0`
+/** These are arguments for `.ci/node-path`. The empty one gives the Node.js of the image. */
+const nodeVersions = { oldest: oldestNode, latest: '' }
+type NodeAge = keyof typeof nodeVersions
+const ages = Object.keys(nodeVersions) as NodeAge[]
 const listeners = ['amqp', 'http'].map((each) => `--set ${freeListener(each)}`).join(' ')
 /** The variable PATH for each version of Node.js. */
-const paths = new Map<string, string>()
+const paths = new Map<NodeAge | undefined, string>()
 const brokers: Program[] = []
 let packed: Packed
 let tarball: string
@@ -43,8 +47,8 @@ class Folder {
   readonly path = mkdtempSync(join(work, 'folder-'))
   private readonly env: Record<string, string>
 
-  constructor(major = '') {
-    const PATH = paths.get(major) ?? process.env['PATH'] ?? ''
+  constructor(age?: NodeAge) {
+    const PATH = paths.get(age) ?? process.env['PATH'] ?? ''
     this.env = { ...amqpOnly, PATH, XDG_STATE_HOME: this.path }
   }
 
@@ -88,7 +92,7 @@ async function useLateParts(
   }
 }
 
-/** A gateway process gets a flag for its heap from some versions of Node.js on, which must not cost it the code cache. */
+/** A gateway process gets a flag for its heap, which must not cost it the code cache. */
 async function checkGatewayProcess(folder: Folder): Promise<void> {
   const probe = `const { getHeapStatistics, cachedDataVersionTag } = require('node:v8')
     const heap = { young: getHeapStatistics().heap_size_limit / 2 ** 20 - 1000, tag: cachedDataVersionTag() }
@@ -125,9 +129,9 @@ async function pack(): Promise<void> {
 }
 
 beforeAll(async () => {
-  const downloads = majors.map(async (major) => {
-    const folder = await new Folder().run(`'${root}.ci/node-path' ${major}`)
-    paths.set(major, `${folder}:${process.env['PATH']}`)
+  const downloads = ages.map(async (age) => {
+    const folder = await new Folder().run(`'${root}.ci/node-path' ${nodeVersions[age]}`)
+    paths.set(age, `${folder}:${process.env['PATH']}`)
   })
   await Promise.all([pack(), ...downloads])
 })
@@ -144,9 +148,9 @@ test('the tarball has fewer than 60 files and 3 MB', () => {
   expect(size).toBeLessThan(3e6)
 })
 
-test.concurrent.each(majors)('Node.js %s installs it and runs the first example', async (major) => {
-  const folder = new Folder(major)
-  expect(await folder.run('node --version')).toMatch(`v${major}.`)
+test.concurrent.each(ages)('the %s Node.js installs it and runs the first example', async (age) => {
+  const folder = new Folder(age)
+  expect(await folder.run('node --version')).toMatch(`v${nodeVersions[age]}`)
   writeFileSync(join(folder.path, 'package.json'), '{}')
   await folder.run(`npm install --prefer-offline --no-audit '${tarball}' amqplib@2`)
   const lock = JSON.parse(await folder.run('cat package-lock.json'))
@@ -201,16 +205,14 @@ test.runIf(isDebian).concurrent('the Debian package has a broker that starts', a
 // No container engine is needed for this. `container.sh` tests the image itself.
 const canChroot =
   isDebian &&
-  succeeds(
-    'command -v busybox && command -v gcc && unshare --mount-proc chroot --userspec 999:999 / true',
-  )
+  succeeds('command -v busybox && unshare --mount-proc chroot --userspec 999:999 / true')
 
 test.runIf(canChroot).concurrent("the image's file system runs a broker by itself", async () => {
-  const folder = new Folder('24')
+  const folder = new Folder('latest')
   await folder.run(`'${root}.packaging/build-image-root' '${tarball}' image`)
   const size = Number(await folder.run('tar -c image | wc -c'))
   console.log(`image: ${size} bytes unpacked`)
-  expect(size).toBeLessThan(120e6)
+  expect(size).toBeLessThan(135e6)
   const inside =
     'unshare --mount-proc=image/proc chroot --userspec 999:999 image /bin/env PATH=/usr/bin:/bin XDG_STATE_HOME=/var/lib'
   const settingsForAlarm = `--set ${lowWatermark} --set ${freeListener('stomp')}`

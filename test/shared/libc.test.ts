@@ -1,7 +1,6 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
-import { runAlone } from '../../shared/libc.ts'
 import { usesGlibc } from '../support/process-tree.ts'
 import { root } from '../support/source-tree.ts'
 
@@ -10,7 +9,7 @@ const imported = `import('${root}test/support/register-typescript.js')
   .then(() => import('${root}shared/libc.ts'))`
 
 // The broker of a cluster's leader runs in a thread, which ends with each hand-over.
-test.runIf(usesGlibc)('threads call the library at the same time, and end', async () => {
+test.runIf(usesGlibc)('threads call the library at once, and nothing warns', async () => {
   const inThread = `${imported}.then(({ loadLibc }) => {
     const libc = loadLibc()
     libc.trimHeap()
@@ -20,15 +19,6 @@ test.runIf(usesGlibc)('threads call the library at the same time, and end', asyn
     for (let i = 0; i < 2; i++)
       new (require('node:worker_threads').Worker)(${JSON.stringify(inThread)}, { eval: true }).on('exit', console.log)
   })`
-  expect((await promisify(execFile)(process.execPath, ['--eval', script])).stdout).toBe('0\n0\n')
-})
-
-test('a call is left out while another one runs, unless the thread of that has ended', () => {
-  const lock = new Int32Array(new SharedArrayBuffer(4))
-  const calls: string[] = []
-  runAlone(lock, () => runAlone(lock, () => calls.push('meanwhile')))
-  runAlone(lock, () => calls.push('afterwards'))
-  lock[0] = -100
-  runAlone(lock, () => calls.push('abandoned'))
-  expect(calls).toEqual(['afterwards', 'abandoned'])
+  const output = await promisify(execFile)(process.execPath, ['--eval', script])
+  expect(output).toEqual({ stdout: '0\n0\n', stderr: '' })
 })

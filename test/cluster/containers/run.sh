@@ -13,7 +13,7 @@ fi
 
 if [ "$$" -ne 1 ]; then
   nats=$(command -v "${NATS_SERVER:-nats-server}" || echo nats-server)
-  for program in "$nats" busybox gcc strip ip iptables podman catatonit docker-compose containerd runc crun etcd coredns \
+  for program in "$nats" busybox strip ip iptables podman catatonit docker-compose containerd runc crun etcd coredns \
     kube-apiserver kube-controller-manager kube-scheduler kube-proxy kubelet kubectl; do
     command -v "$program" >/dev/null || { echo "$program is not installed: see $here/README.md." >&2; exit 2; }
   done
@@ -23,7 +23,7 @@ if [ "$$" -ne 1 ]; then
   mkdir "$CONTAINER_WORK/nats"
   cp "$nats" "$CONTAINER_WORK/nats/nats-server"
   npm pack --loglevel error --pack-destination "$CONTAINER_WORK"
-  PATH=$(.ci/node-path 24):$PATH .packaging/build-image-root "$CONTAINER_WORK"/*.tgz "$CONTAINER_WORK/image"
+  PATH=$(.ci/node-path):$PATH .packaging/build-image-root "$CONTAINER_WORK"/*.tgz "$CONTAINER_WORK/image"
   # Nothing in these namespaces is reachable from outside, and all of it ends with their first process.
   unshare --net --mount --pid --fork --kill-child --mount-proc "$here/run.sh" "$@"
   exit
