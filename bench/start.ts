@@ -14,7 +14,7 @@ import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { serviceListeners } from '../shared/config/services.ts'
-import { mainOfBuild, ownMain } from './peers/warren.ts'
+import { mainOfBuild, nodeFor, ownMain } from './peers/warren.ts'
 import { median, medianRatio } from './runner/statistics.ts'
 
 const { values } = parseArgs({
@@ -72,7 +72,7 @@ async function timeStart(
 ): Promise<number[]> {
   const flags = [...listeners, ...values.set, ...settings].flatMap((each) => ['--set', each])
   const since = performance.now()
-  const child = spawn(process.execPath, [main, 'start', '--data-dir', folder, ...flags], {
+  const child = spawn(nodeFor(main), [main, 'start', '--data-dir', folder, ...flags], {
     stdio: ['ignore', 'pipe', 'inherit'],
   })
   const ended = once(child, 'exit')

@@ -25,6 +25,11 @@ export function mainOfBuild(folder: string): string {
   return main
 }
 
+/** The program `node` that runs `main`. Another build can have its own, so that versions of Node.js can be compared. */
+export function nodeFor(main: string): string {
+  return (main !== ownMain && process.env['WARREN_BENCH_OTHER_NODE']) || process.execPath
+}
+
 /**
  * Starts Warren on free ports of the loopback with its defaults and `args`; with `http`, also its HTTP API.
  * With `tls`, loads reach it over TLS.
@@ -61,7 +66,7 @@ export async function startWarren(
   ].flatMap((listener) => ['--set', listener])
   return launchBroker({
     label,
-    command: process.execPath,
+    command: nodeFor(main),
     args: [main, 'start', '--data-dir', join(folder, 'data'), ...listeners, ...args],
     env: { ...amqpOnly(), ...process.env },
     port,

@@ -41,7 +41,8 @@ export const runnerHelp = `npm run bench -- [options]
   --peer lavinmq     starts LavinMQ as the peer, from the PATH or WARREN_BENCH_LAVINMQ
   --peer none        Warren alone
   --against-self=ARGS  a second Warren with these arguments as the peer, e.g. "--set shards=3"
-  --against-build DIR  the Warren that was built in another checkout as the peer, in every protocol
+  --against-build DIR  the Warren that was built in another checkout as the peer, in every protocol;
+                     WARREN_BENCH_OTHER_NODE may name another program node for it
   --warren=ARGS      arguments for the Warren under test
   --attach HOST:PORT use a Warren that runs already (under a profiler, say)
   --out DIR          where RESULTS.md and chart.svg go (bench/, after a full run)
