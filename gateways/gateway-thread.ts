@@ -5,6 +5,7 @@ import { parentPort, workerData } from 'node:worker_threads'
 import { assert } from '../shared/assert.ts'
 import type { LocalShard } from '../shared/bus/local-shard.ts'
 import type { GatewayMail, GatewayStart, ThreadReport } from '../shared/bus/mail.ts'
+import { useSmallBufferPool } from '../shared/bytes/buffer-pool.ts'
 import type { Service, StartLinks } from './host/gateway.ts'
 import { Gateway } from './host/gateway.ts'
 import type { HttpService } from './host/http-requests.ts'
@@ -22,6 +23,7 @@ export function runGatewayThread(
   localShard?: LocalShard,
 ): void {
   assert(parentPort !== null, 'a gateway runs as a worker thread')
+  useSmallBufferPool()
   const main = parentPort
   const post = (report: ThreadReport): void => {
     main.postMessage(report)

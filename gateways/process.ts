@@ -11,6 +11,7 @@ import { Doorbell } from '../shared/bus/doorbell.ts'
 import { criticalMemoryBit, NodeWord, severeDiskBit } from '../shared/bus/link.ts'
 import type { GatewayMail, GatewayStart, ThreadReport } from '../shared/bus/mail.ts'
 import { setWallOffset } from '../shared/bus/wall-clock.ts'
+import { useSmallBufferPool } from '../shared/bytes/buffer-pool.ts'
 import type { Config } from '../shared/config/schema.ts'
 import { limitHeapGrowth } from '../shared/garbage.ts'
 import { Gateway } from './host/gateway.ts'
@@ -23,6 +24,8 @@ const fullArenaSecondsMax = 3
 // Ctrl-C in a terminal reaches every process of the group. This one waits until the core tells it
 // to stop or to reload.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGUSR1']) process.on(signal, () => {})
+
+useSmallBufferPool()
 
 /** Takes what was read, whose memory is used again for the next read. */
 let onBytes: (chunk: Buffer) => void = () => {}

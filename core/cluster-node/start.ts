@@ -1,6 +1,7 @@
 // What `warren start` does on a node that has cluster settings.
 
 import type { Audit } from '../../shared/audit.ts'
+import { useSmallBufferPool } from '../../shared/bytes/buffer-pool.ts'
 import { monotonicNow } from '../../shared/clock.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { Log } from '../../shared/log.ts'
@@ -49,6 +50,7 @@ export function runClusterNode(loaded: LoadedConfig): Promise<RunningNode> {
 }
 
 async function start(asked: LoadedConfig): Promise<RunningNode> {
+  useSmallBufferPool()
   const seeds = readSeeds(asked.config)
   const unmet = unmetRequirements(asked.config)
   if (unmet.length > 0) throw new Error(unmet.join('\n'))

@@ -6,6 +6,7 @@ import type { ControlOp, ShardEvent } from '../../shared/bus/control.ts'
 import { pack, unpack } from '../../shared/bus/control.ts'
 import type { Replies } from '../../shared/bus/replies.ts'
 import { deliverEntryAt, deliverWords, EntryFlag, Record } from '../../shared/bus/wire.ts'
+import { unpooledCopy } from '../../shared/bytes/buffer-pool.ts'
 import { joinWords } from '../../shared/bytes/words.ts'
 import type { Refusal } from '../../shared/errors.ts'
 import { connectionRefusal, explanationOf } from '../../shared/errors.ts'
@@ -108,7 +109,7 @@ export class ShardJournal {
       const channel = this.useChannel(slot)
       if (channel === undefined || channel.hasFailed) return
       const flags = wordOf(record, 2)
-      if ((flags & EntryFlag.transactional) !== 0) channel.uncommitted.push(ownCopy(record))
+      if ((flags & EntryFlag.transactional) !== 0) channel.uncommitted.push(unpooledCopy(record))
       else if ((flags & EntryFlag.confirm) !== 0) channel.unconfirmed.push(record)
     } else if (type === Record.streamPublish) {
       const channel = this.useChannel(slot)
@@ -476,13 +477,6 @@ export class ShardJournal {
   private send(request: number, op: ControlOp, payload: Uint8Array = pack(op)): void {
     this.parts.toLeader.control(this.shard, Record.control, request, payload)
   }
-}
-
-/** A transaction may stay open for long, and its record must not keep a large chunk or Buffer's pool in memory. */
-function ownCopy(record: Buffer): Buffer {
-  const copy = Buffer.allocUnsafeSlow(record.length)
-  record.copy(copy)
-  return copy
 }
 
 function whyIncomplete({ isAsked, channels }: OpenConnection): string | undefined {

@@ -5,9 +5,11 @@
 import { parentPort, workerData } from 'node:worker_threads'
 import { assert } from '../../shared/assert.ts'
 import type { ShardStart } from '../../shared/bus/mail.ts'
+import { useSmallBufferPool } from '../../shared/bytes/buffer-pool.ts'
 import { ShardRunner } from './shard-runner.ts'
 
 assert(parentPort !== null, 'a shard runs in a worker thread')
+useSmallBufferPool()
 const runner = new ShardRunner(workerData as ShardStart, parentPort)
 while (runner.running) {
   const seen = runner.bell.seen()

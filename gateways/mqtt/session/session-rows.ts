@@ -13,6 +13,7 @@
 
 import { Buffer } from 'node:buffer'
 import { createHash } from 'node:crypto'
+import { unpooledCopy } from '../../../shared/bytes/buffer-pool.ts'
 import { sharedParts } from '../mapping/topic.ts'
 import type { KeyValueClient, RowStore, StoredRow } from './key-value-client.ts'
 import type {
@@ -56,8 +57,8 @@ export class SessionRows implements InflightStore {
     this.store = store
     this.vhostId = vhostId
     this.session = session
-    this.key = Buffer.from(`${vhostId}\0${session}`)
-    this.prefix = Buffer.from(`${vhostId}\0${session}\0`)
+    this.prefix = unpooledCopy(Buffer.from(`${vhostId}\0${session}\0`))
+    this.key = this.prefix.subarray(0, -1)
   }
 
   load(done: (record: SessionRecord | undefined) => void): void {

@@ -2,6 +2,7 @@
 // goodbye.
 
 import { Buffer } from 'node:buffer'
+import { unpooledCopy } from '../../../shared/bytes/buffer-pool.ts'
 import { DecodeError } from '../../../shared/bytes/decode-error.ts'
 import { isTopic } from '../../../shared/message/mqtt-topic.ts'
 import type { Connect } from '../codec/packets.ts'
@@ -30,10 +31,10 @@ export function willOf({ packet, willProperties }: Connect): Will | 'malformed' 
     return 'malformed'
   return {
     topic: will.topic,
-    payload: Buffer.from(will.payload),
+    payload: unpooledCopy(will.payload as Buffer),
     qos: will.qos ?? 0,
     retain: will.retain === true,
-    properties,
+    properties: properties.length === 0 ? noProperties : unpooledCopy(properties),
     delaySeconds: will.properties?.willDelayInterval ?? 0,
   }
 }
