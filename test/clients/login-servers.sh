@@ -37,7 +37,7 @@ serve() {
 keycloak() {
   local version=26.7.3 port
   if [ ! -f "$work/keycloak-quarkus-dist-$version.tar.gz" ]; then
-    mvn --quiet --batch-mode org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy \
+    mvn --quiet --batch-mode dependency:copy \
       "-Dartifact=org.keycloak:keycloak-quarkus-dist:$version:tar.gz" "-DoutputDirectory=$work"
   fi
   WARREN_TEST_OAUTH2_PROXY=$(command -v oauth2-proxy || echo "$work/proxy/bin/oauth2-proxy")

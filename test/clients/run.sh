@@ -209,7 +209,7 @@ logins() {
     echo "needs OpenLDAP (Debian: apt-get install slapd)"
     DEBIAN_FRONTEND=noninteractive debian slapd || return 1
   fi
-  npm install --silent --no-save --prefix "$work/oidc" oidc-provider@9.16.1 >/dev/null || return 1
+  npm install --silent --no-save --prefix "$work/oidc" oidc-provider@9.17.0 >/dev/null || return 1
   (cd "$root" && WARREN_TEST_SLAPD=/usr/sbin/slapd \
     WARREN_TEST_OIDC_PROVIDER=$work/oidc/node_modules/oidc-provider/lib/index.js \
     npx vitest run --config test/vitest.config.ts test/gateways/login test/conformance/logins)
@@ -231,7 +231,7 @@ paho_c() {
     echo "needs the header files of paho-c (Debian: apt-get install libpaho-mqtt-dev)"
     debian libpaho-mqtt-dev || return 1
   fi
-  cc -O1 -Wall -o "$work/c-mqtt" "$here/c/mqtt_check.c" -lpaho-mqtt3c && "$work/c-mqtt" "$MQTT_URL"
+  cc -std=gnu23 -O1 -Wall -o "$work/c-mqtt" "$here/c/mqtt_check.c" -lpaho-mqtt3c && "$work/c-mqtt" "$MQTT_URL"
 }
 
 mosquitto_tools() {
@@ -306,7 +306,7 @@ c_client() {
       { apt-get update --quiet && apt-get install --yes --quiet librabbitmq-dev; } \
         >"$work/apt.log" 2>&1 || return 1
   fi
-  cc -O1 -Wall -o "$work/c-client" "$here/c/client_check.c" -lrabbitmq &&
+  cc -std=gnu23 -O1 -Wall -o "$work/c-client" "$here/c/client_check.c" -lrabbitmq &&
     "$work/c-client" "$host" "$port"
 }
 

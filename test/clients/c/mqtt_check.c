@@ -18,7 +18,7 @@ static MQTTClient open_client(const char *address, const char *id, int clean) {
   options.cleansession = clean;
   options.username = "guest";
   options.password = "guest";
-  int code = MQTTClient_create(&client, address, id, MQTTCLIENT_PERSISTENCE_NONE, NULL);
+  int code = MQTTClient_create(&client, address, id, MQTTCLIENT_PERSISTENCE_NONE, nullptr);
   if (code != MQTTCLIENT_SUCCESS) fail("create", code);
   code = MQTTClient_connect(client, &options);
   if (code != MQTTCLIENT_SUCCESS) fail("connect", code);
@@ -34,11 +34,11 @@ static void publish(MQTTClient client, const char *topic, const char *text, int 
 }
 
 static void expect(MQTTClient client, const char *topic, const char *text, int qos, int retained) {
-  char *got = NULL;
+  char *got = nullptr;
   int size = 0;
-  MQTTClient_message *message = NULL;
+  MQTTClient_message *message = nullptr;
   int code = MQTTClient_receive(client, &got, &size, &message, TIMEOUT_MS);
-  if (code != MQTTCLIENT_SUCCESS || message == NULL) fail("receive", code);
+  if (code != MQTTCLIENT_SUCCESS || message == nullptr) fail("receive", code);
   int same = strcmp(got, topic) == 0 && message->payloadlen == (int)strlen(text) &&
              memcmp(message->payload, text, strlen(text)) == 0 && message->qos == qos &&
              message->retained == retained;

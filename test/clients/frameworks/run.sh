@@ -20,7 +20,7 @@ block() {
 
 case $1 in
   javascript)
-    install amqplib@2 jest@30 typescript@5 @types/node@20
+    install amqplib@2 jest@30 typescript@7 @types/node@26
     cp "$here/broker.test.cjs" .
     jest --detectOpenHandles
     "$root/node_modules/.bin/vitest" run --globals
@@ -28,7 +28,7 @@ case $1 in
       export const first = createBroker().then((broker): Message[] => broker.queue('q').messages())
       // @ts-expect-error
       createBroker({ clock: 'fast' })" | tee types.mts >types.cts
-    tsc --noEmit --strict --target es2022 --module nodenext types.mts types.cts
+    tsc --noEmit --strict --types node --module nodenext types.mts types.cts
     ;;
   python)
     install

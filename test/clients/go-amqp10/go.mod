@@ -1,5 +1,5 @@
 module warren-broker/test/clients/go-amqp10
 
-go 1.21
+go 1.27
 
-require github.com/Azure/go-amqp v1.3.0
+require github.com/Azure/go-amqp v1.7.0

@@ -94,7 +94,7 @@ func main() {
 
 	sender, err := session.NewSender(ctx, path, nil)
 	check(err, "sender")
-	for i := 0; i < 500; i++ {
+	for i := range 500 {
 		message := amqp.NewMessage([]byte(fmt.Sprintf("m%d", i)))
 		message.ApplicationProperties = map[string]any{"number": int64(i)}
 		message.Properties = &amqp.MessageProperties{MessageID: fmt.Sprintf("id%d", i)}
@@ -102,7 +102,7 @@ func main() {
 	}
 	receiver, err := session.NewReceiver(ctx, path, &amqp.ReceiverOptions{Credit: 100})
 	check(err, "receiver")
-	for i := 0; i < 500; i++ {
+	for i := range 500 {
 		message, err := receiver.Receive(ctx, nil)
 		check(err, "receive")
 		expect(string(message.GetData()) == fmt.Sprintf("m%d", i), "order", string(message.GetData()))
@@ -132,14 +132,9 @@ func main() {
 	expect(err == nil || strings.Contains(err.Error(), "release"), "released", err)
 
 	// The attach is answered first; what is wrong comes with the detach behind it.
-	refused, err := session.NewSender(ctx, "/queues/none-at-all", nil)
-	if err == nil {
-		err = refused.Send(ctx, amqp.NewMessage([]byte("x")), nil)
-	}
-	var linkError *amqp.LinkError
-	expect(errors.As(err, &linkError), "refusal", err)
-	expect(linkError.RemoteErr != nil && linkError.RemoteErr.Condition == amqp.ErrCondNotFound,
-		"condition", linkError.RemoteErr)
+	_, err = session.NewSender(ctx, "/queues/none-at-all", nil)
+	refusal, ok := errors.AsType[*amqp.Error](err)
+	expect(ok && refusal.Condition == amqp.ErrCondNotFound, "refusal", err)
 
 	status, _ = m.do(ctx, "DELETE", path, nil)
 	expect(status == "200", "delete", status)

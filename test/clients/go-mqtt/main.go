@@ -47,7 +47,7 @@ func main() {
 	for qos := byte(0); qos <= 2; qos++ {
 		topic := fmt.Sprintf("paho-go/%d/a.b", qos)
 		must(client.Subscribe(fmt.Sprintf("paho-go/%d/+", qos), qos, nil))
-		for i := 0; i < 100; i++ {
+		for i := range 100 {
 			must(client.Publish(topic, qos, false, fmt.Sprint(i)))
 			expect(inbox, topic, fmt.Sprint(i), qos, false)
 		}
@@ -59,11 +59,11 @@ func main() {
 	session, _ := open("paho-go-session", false)
 	must(session.Subscribe("paho-go/session", 2, nil))
 	session.Disconnect(250)
-	for i := 0; i < 50; i++ {
+	for i := range 50 {
 		must(client.Publish("paho-go/session", 2, false, fmt.Sprint(i)))
 	}
 	session, waiting := open("paho-go-session", false)
-	for i := 0; i < 50; i++ {
+	for i := range 50 {
 		expect(waiting, "paho-go/session", fmt.Sprint(i), 2, false)
 	}
 	session.Disconnect(250)

@@ -55,7 +55,7 @@ func publish(name string, from, to int, options *stream.ProducerOptions) {
 	confirms := producer.NotifyPublishConfirmation()
 	for i := from; i < to; i++ {
 		m := amqp.NewMessage([]byte(text(i)))
-		m.ApplicationProperties = map[string]interface{}{"parity": []string{"even", "odd"}[i%2]}
+		m.ApplicationProperties = map[string]any{"parity": []string{"even", "odd"}[i%2]}
 		if options != nil && options.Name != "" {
 			m.SetPublishingId(int64(i))
 		}
@@ -166,7 +166,7 @@ func deduplicate(name string) {
 
 func filters(name string) {
 	declare(name)
-	for i := 0; i < 4; i++ {
+	for i := range 4 {
 		value := []string{"even", "odd"}[i%2]
 		options := stream.NewProducerOptions().SetFilter(
 			stream.NewProducerFilter(func(message.StreamMessage) string { return value }))
@@ -240,7 +240,7 @@ func superStream(name string) {
 		}
 		done <- count
 	}()
-	for i := 0; i < 300; i++ {
+	for i := range 300 {
 		m := amqp.NewMessage([]byte(text(i)))
 		m.Properties = &amqp.MessageProperties{MessageID: fmt.Sprint(i)}
 		must(producer.Send(m))
@@ -302,7 +302,7 @@ func deleted(name string) {
 	check(env.DeleteStream(name) == stream.StreamDoesNotExist, "it is still there")
 }
 
-func eventually(condition func() bool, format string, arguments ...interface{}) {
+func eventually(condition func() bool, format string, arguments ...any) {
 	for deadline := time.Now().Add(15 * time.Second); !condition(); {
 		if time.Now().After(deadline) {
 			log.Fatalf("not in time: "+format, arguments...)
@@ -311,7 +311,7 @@ func eventually(condition func() bool, format string, arguments ...interface{}) 
 	}
 }
 
-func check(ok bool, format string, arguments ...interface{}) {
+func check(ok bool, format string, arguments ...any) {
 	if !ok {
 		log.Fatalf(format, arguments...)
 	}

@@ -1,5 +1,5 @@
 module warren-broker/test/clients/go
 
-go 1.21
+go 1.27
 
-require github.com/rabbitmq/amqp091-go v1.10.0
+require github.com/rabbitmq/amqp091-go v1.17.0

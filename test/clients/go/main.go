@@ -45,10 +45,10 @@ func publishWithConfirms(channel *amqp.Channel, queue string) {
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
 	var pending []*amqp.DeferredConfirmation
-	for i := 0; i < messages; i++ {
+	for i := range messages {
 		confirmation, err := channel.PublishWithDeferredConfirmWithContext(ctx, "", queue, true, false, amqp.Publishing{
 			DeliveryMode: amqp.Persistent,
-			Headers:      amqp.Table{"n": int32(i), "list": []interface{}{"a", int64(1) << 40, true}},
+			Headers:      amqp.Table{"n": int32(i), "list": []any{"a", int64(1) << 40, true}},
 			Body:         []byte(fmt.Sprint(i)),
 		})
 		must(err)
@@ -68,7 +68,7 @@ func consumeWithAcks(channel *amqp.Channel, queue string) {
 	must(channel.Qos(100, 0, false))
 	deliveries, err := channel.Consume(queue, "go-consumer", false, false, false, false, nil)
 	must(err)
-	for i := 0; i < messages; i++ {
+	for i := range messages {
 		select {
 		case delivery := <-deliveries:
 			check(string(delivery.Body) == fmt.Sprint(i), "got %s for %d", delivery.Body, i)
@@ -190,7 +190,7 @@ func must(err error) {
 	}
 }
 
-func check(ok bool, format string, values ...interface{}) {
+func check(ok bool, format string, values ...any) {
 	if !ok {
 		log.Fatalf(format, values...)
 	}

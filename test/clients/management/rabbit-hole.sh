@@ -6,7 +6,7 @@ set -eu
 folder=$1
 http=$2
 amqp=$3
-version=v3.5.0
+version=v3.6.0
 api=http://127.0.0.1:$http/api
 
 put() { curl --silent --show-error --fail --user guest:guest --request PUT "$api/$1" --data "$2"; }

@@ -45,13 +45,14 @@ def time_to_live(channel):
     assert bodies(channel, queue, 1) == [b"long"]
     channel.queue_declare("guide-lease", arguments={"x-expires": 100})
     time.sleep(0.6)
-    other = channel.connection.channel()
-    try:
-        other.queue_declare("guide-lease", passive=True)
-    except pika.exceptions.ChannelClosedByBroker as error:
-        assert error.reply_code == 404
-    else:
-        raise AssertionError("an unused queue did not expire")
+    # pika would raise the error once more when this connection next waits for events.
+    with pika.BlockingConnection(pika.URLParameters(URL)) as other:
+        try:
+            other.channel().queue_declare("guide-lease", passive=True)
+        except pika.exceptions.ChannelClosedByBroker as error:
+            assert error.reply_code == 404
+        else:
+            raise AssertionError("an unused queue did not expire")
 
 
 def dead_letters_of_a_full_queue(channel):
