@@ -1,8 +1,6 @@
 // Calls of the C library that Node.js does not offer. The broker also works without them.
 // This file opens a library, unlike the rest of shared/, since both core/ and gateways/ need it.
 
-import type * as ForeignFunctions from 'node:ffi'
-
 export interface Libc {
   /** `malloc_trim` gives freed memory back to the system. Only glibc has it, so this throws with musl. */
   trimHeap(): void
@@ -29,7 +27,7 @@ export function loadLibc(): Libc {
 }
 
 /** Node.js would warn in each thread that the module is experimental, which an operator can do nothing about. */
-function loadForeignFunctions(): typeof ForeignFunctions {
+function loadForeignFunctions() {
   const { emitWarning } = process
   process.emitWarning = () => {}
   try {

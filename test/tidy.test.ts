@@ -119,8 +119,6 @@ function fenceBroken(
   }
   if (file?.startsWith(pageFolder)) return 'only browsers can run the page'
   const [side = '', folder = ''] = foldersOf(from)
-  // It calls the C library, which both core and gateways need.
-  if (file === undefined && from === 'shared/libc.ts') return undefined
   if (file === undefined) return builtinBroken(side, folder, specifier)
   const [otherSide = '', otherFolder = ''] = foldersOf(file)
   if (otherSide === 'shared') return undefined
