@@ -150,7 +150,10 @@ test('the tarball has fewer than 60 files and 3 MB', () => {
 
 test.concurrent.each(ages)('the %s Node.js installs it and runs the first example', async (age) => {
   const folder = new Folder(age)
-  expect(await folder.run('node --version')).toMatch(`v${nodeVersions[age]}`)
+  const version = await folder.run('node --print process.versions.node')
+  // `.ci/node-path` names its folders by their versions.
+  expect(paths.get(age)?.split(':')[0]).toContain(`/node-${version}/`)
+  expect(version).toMatch(nodeVersions[age] || /^26\./)
   writeFileSync(join(folder.path, 'package.json'), '{}')
   await folder.run(`npm install --prefer-offline --no-audit '${tarball}' amqplib@2`)
   const lock = JSON.parse(await folder.run('cat package-lock.json'))
