@@ -2,9 +2,8 @@
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
 import { natsFolder } from '../../core/cluster-node/cluster-directory.ts'
 import { signalNatsServer } from '../../core/feed/nats-server.ts'
 import { serviceListeners } from '../../shared/config/services.ts'
@@ -13,6 +12,7 @@ import type { Broker } from '../peers/broker.ts'
 import { launchBroker } from '../peers/broker.ts'
 import type { RabbitmqInstallation } from '../peers/rabbitmq.ts'
 import { startRabbitmq } from '../peers/rabbitmq.ts'
+import { mainOfBuild, nodeFor, ownMain } from '../peers/warren.ts'
 import { natsLogin, openEngine } from './engine.ts'
 
 export type Cluster = {
@@ -36,6 +36,7 @@ export async function startWarrenCluster(
   more: readonly string[],
   checkout?: string,
 ): Promise<Cluster> {
+  const main = checkout ? mainOfBuild(checkout) : ownMain
   const folders = hosts.map(() => mkdtempSync(join(tmpdir(), 'warren-bench-cluster-')))
   const names = hosts.map((host) => `bench@${host}`)
   const unused = Object.values(serviceListeners)
@@ -62,14 +63,11 @@ export async function startWarrenCluster(
         ...unused.map(({ key }) => `${key}=none`),
         ...more,
       ]
-      const main = checkout
-        ? resolve(checkout, 'dist/core/main.js')
-        : fileURLToPath(new URL('../../core/main.js', import.meta.url))
       const killNats = (): void => void signalNatsServer(natsFolder(folder), 'SIGKILL')
       process.once('exit', killNats)
       return launchBroker({
         label: 'Warren',
-        command: process.execPath,
+        command: nodeFor(main),
         args: [main, 'start', '--data-dir', folder, ...settings.flatMap((each) => ['--set', each])],
         env: process.env,
         port,
