@@ -1,11 +1,14 @@
-// Times the broker for tests: `node dist/bench/embedded.js [folder of an installed package]`.
-
 import { execFileSync } from 'node:child_process'
 import { createRequire } from 'node:module'
 import { resolve } from 'node:path'
 import { connect } from 'amqplib'
 import type * as embedded from '../core/embedded/index.ts'
+import { answerHelp } from './runner/help.ts'
 import { median } from './runner/statistics.ts'
+
+answerHelp(`Times the broker for tests:
+
+  node dist/bench/embedded.js [folder of an installed package]`)
 
 const [, , folder] = process.argv
 const require = createRequire(

@@ -1,9 +1,3 @@
-/**
- * How long policies hold up a shard, without sockets or disks. All but the first case use up the default budget:
- *
- *   node dist/bench/policies.js [--rounds 3] [--queues 30000] [--only PATTERN] [--against-build FOLDER]
- */
-
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
@@ -12,7 +6,12 @@ import { noBindingTables } from '../shared/topology/no-binding-tables.ts'
 import type { PolicyDefinition } from '../shared/topology/policy-keys.ts'
 import { Topology } from '../shared/topology/topology.ts'
 import type { TopologyChange } from '../shared/topology/topology-change.ts'
+import { answerHelp } from './runner/help.ts'
 import { median, medianRatio } from './runner/statistics.ts'
+
+answerHelp(`How long policies hold up a shard, without sockets or disks. All but the first case use up the default budget:
+
+  node dist/bench/policies.js [--rounds 3] [--queues 30000] [--only PATTERN] [--against-build FOLDER]`)
 
 const { values } = parseArgs({
   options: {

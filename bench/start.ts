@@ -1,10 +1,3 @@
-/**
- * How long `warren start` takes with the default protocols. Its data directory is new, or has `--queues` empty queues,
- * or `--users` users with patterns of their own:
- *
- *   node dist/bench/start.js [--rounds 21] [--queues N] [--users N] [--set KEY=VALUE]... [--against-build FOLDER]
- */
-
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -15,7 +8,13 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { serviceListeners } from '../shared/config/services.ts'
 import { mainOfBuild, nodeFor, ownMain } from './peers/warren.ts'
+import { answerHelp } from './runner/help.ts'
 import { median, medianRatio } from './runner/statistics.ts'
+
+answerHelp(`How long warren start takes with the default protocols. Its data directory is new, or has --queues empty queues,
+or --users users with patterns of their own:
+
+  node dist/bench/start.js [--rounds 21] [--queues N] [--users N] [--set KEY=VALUE]... [--against-build FOLDER]`)
 
 const { values } = parseArgs({
   options: {

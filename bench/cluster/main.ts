@@ -1,5 +1,3 @@
-// Measures clusters. `--help` lists the options.
-
 import { parseArgs } from 'node:util'
 import type { Chore } from '../load/housekeeping.ts'
 import {
@@ -14,6 +12,7 @@ import type { LoadResult } from '../load/result.ts'
 import type { Broker } from '../peers/broker.ts'
 import { exitOnSignals } from '../peers/broker.ts'
 import { findRabbitmq } from '../peers/rabbitmq.ts'
+import { answerHelp } from '../runner/help.ts'
 import { runLoad } from '../runner/run-load.ts'
 import { median, medianRatio } from '../runner/statistics.ts'
 import type { Cluster } from './clusters.ts'
@@ -22,12 +21,12 @@ import { measureFailover } from './failover.ts'
 import { measureReturn, measureWills } from './fleet.ts'
 import { measureManyStreams } from './many-streams.ts'
 
-const usage = `Measures three nodes of Warren beside three of RabbitMQ, if it is found (see bench/peers/rabbitmq.ts).
+answerHelp(`Measures three nodes of Warren beside three of RabbitMQ, if it is found (see bench/peers/rabbitmq.ts).
 
   node dist/bench/cluster/main.js [--only PATTERN] [--rounds 3] [--seconds 3] [--warmup 15] [--alone] [--set key=value]
 
 With --versus key=value, a second cluster of Warren with that setting on top takes the place of RabbitMQ.
-With --against-build FOLDER, that cluster runs the build of another checkout.`
+With --against-build FOLDER, that cluster runs the build of another checkout.`)
 
 const { values } = parseArgs({
   options: {
@@ -39,13 +38,8 @@ const { values } = parseArgs({
     versus: { type: 'string', multiple: true, default: [] },
     'against-build': { type: 'string' },
     alone: { type: 'boolean', default: false },
-    help: { type: 'boolean' },
   },
 })
-if (values.help) {
-  console.log(usage)
-  process.exit()
-}
 
 /** Unless `options` name another node, the clients are on the one that leads their queue. */
 async function load(cluster: Cluster, options: Partial<LoadOptions>): Promise<LoadResult> {

@@ -1,12 +1,3 @@
-/**
- * The login storm: the latency of a steady flow of messages while 2,000 clients log in at once, against
- * that of the seconds before. `sha256` needs no backend, so it shows what new connections cost anyway.
- * A second flow goes through a broker that no storm reaches, so it shows what the machine does meanwhile.
- * `rabbitmq` runs only when it is named.
- *
- *   node dist/bench/logins/main.js [--rounds 3] [--clients 2000] [--set key=value] [BACKEND ...]
- */
-
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { extname } from 'node:path'
@@ -18,9 +9,20 @@ import type { Target } from '../load/connection.ts'
 import type { Broker } from '../peers/broker.ts'
 import { findRabbitmq, startRabbitmq } from '../peers/rabbitmq.ts'
 import { startWarren } from '../peers/warren.ts'
+import { answerHelp } from '../runner/help.ts'
 import { median, medianRatio } from '../runner/statistics.ts'
 
 const backends = ['sha256', 'scrypt', 'ldap', 'http', 'oauth2']
+
+answerHelp(`The login storm: the latency of a steady flow of messages while 2,000 clients log in at once, against
+that of the seconds before. sha256 needs no backend, so it shows what new connections cost anyway.
+A second flow goes through a broker that no storm reaches, so it shows what the machine does meanwhile.
+rabbitmq runs only when it is named.
+
+  node dist/bench/logins/main.js [--rounds 3] [--clients 2000] [--set key=value] [BACKEND ...]
+
+The backends are ${backends.join(', ')}.`)
+
 const { positionals, values: options } = parseArgs({
   allowPositionals: true,
   options: {

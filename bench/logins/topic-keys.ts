@@ -1,17 +1,16 @@
-/**
- * How fast a user of a directory or web service publishes to a topic exchange if no routing key comes twice,
- * as with keys that contain the number of an order:
- *
- *   node dist/bench/logins/topic-keys.js [--rounds 5] [--against-build FOLDER]
- */
-
 import { parseArgs } from 'node:util'
 import { connect } from 'amqplib'
 import type { Broker } from '../peers/broker.ts'
 import { mainOfBuild, ownMain, startWarren } from '../peers/warren.ts'
+import { answerHelp } from '../runner/help.ts'
 import { median, medianRatio } from '../runner/statistics.ts'
 import { startDirectory } from './directory.ts'
 import { httpBackendSettings, startWebService } from './web-service.ts'
+
+answerHelp(`How fast a user of a directory or web service publishes to a topic exchange if no routing key comes twice,
+as with keys that contain the number of an order:
+
+  node dist/bench/logins/topic-keys.js [--rounds 5] [--against-build FOLDER]`)
 
 const { values } = parseArgs({
   options: { rounds: { type: 'string', default: '5' }, 'against-build': { type: 'string' } },

@@ -1,8 +1,4 @@
-/**
- * `node --expose-gc dist/bench/micro/main.js [--quick] [part of a name]`:
- * time and heap growth of the functions that every message passes.
- */
-
+import { answerHelp } from '../runner/help.ts'
 import { codecMicros } from './codec.ts'
 import { dispatchMicros } from './dispatch.ts'
 import { frameScannerMicros } from './frame-scanner.ts'
@@ -12,6 +8,10 @@ import { messagePathMicros } from './message-path.ts'
 import { queueMicros } from './queue.ts'
 import { ringMicros } from './ring.ts'
 import { topicTrieMicros } from './topic-trie.ts'
+
+answerHelp(`Measures the time and heap growth of the functions that every message passes:
+
+  node --expose-gc dist/bench/micro/main.js [--quick] [part of a name]`)
 
 const args = process.argv.slice(2)
 const quick = args.includes('--quick')

@@ -1,17 +1,9 @@
-/**
- * Where the time of a client goes, as the kernel sees it. This needs root, `perf` and Linux 6.3. Tracing adds
- * a few microseconds to each step. Warren and its peer take turns, and each figure is the median of the rounds.
- *
- *   node dist/bench/timeline/main.js --only prefetch --peer lavinmq
- *
- * It takes the options of `npm run bench` that choose loads, peers, rounds and seconds.
- */
-
 import type { LoadOptions } from '../load/options.ts'
 import { defaultLoadOptions } from '../load/options.ts'
 import type { Broker } from '../peers/broker.ts'
 import { exitOnSignals } from '../peers/broker.ts'
 import { startBrokers } from '../runner/brokers.ts'
+import { answerHelp } from '../runner/help.ts'
 import { parseRunnerOptions } from '../runner/options.ts'
 import { Progress } from '../runner/progress.ts'
 import { median } from '../runner/statistics.ts'
@@ -36,6 +28,13 @@ const loads: readonly (readonly [name: string, Timeline, Partial<LoadOptions>])[
     .filter(([, , , tls]) => tls !== true)
     .map(([name, , load]) => [`beside-${name}`, stalls, load] as const),
 ]
+
+answerHelp(`Where the time of a client goes, as the kernel sees it. This needs root, perf and Linux 6.3. Tracing adds
+a few microseconds to each step. Warren and its peer take turns, and each figure is the median of the rounds.
+
+  node dist/bench/timeline/main.js --only prefetch --peer lavinmq
+
+It takes the options of npm run bench that choose loads, peers, rounds and seconds.`)
 
 const options = parseRunnerOptions(['--seconds=1', ...process.argv.slice(2)], '')
 const chosen = loads.filter(

@@ -1,6 +1,5 @@
-// The long run: `npm run sim -- [--seeds N] [--first N] [--only rings|topologies|feed|failover]`. Ends at the first
-// seed that fails. SIM_SEED=n runs one.
-
+import { parseArgs } from 'node:util'
+import { answerHelp } from '../../bench/runner/help.ts'
 import { Member } from '../../core/cluster/member.ts'
 import { faultsPerRun, runFailover } from './failover/failover-run.ts'
 import { runFeed } from './feed/feed-run.ts'
@@ -9,20 +8,32 @@ import { runScenario } from './topologies/run.ts'
 import { randomScenario } from './topologies/scenario.ts'
 import { explain } from './topologies/shrink.ts'
 
-function option(name: string): string | undefined {
-  const at = process.argv.indexOf(`--${name}`)
-  return at < 0 ? undefined : process.argv[at + 1]
-}
+const simulators = ['rings', 'topologies', 'feed', 'failover']
+
+answerHelp(`Runs the simulators with many seeds, and ends at the first one that fails. SIM_SEED=n runs one seed.
+
+  npm run sim -- [--seeds 1000] [--first 1] [--only ${simulators.join('|')}]`)
 
 function fail(text: string): never {
   console.error(text)
   process.exit(1)
 }
 
-const only = option('only')
 const asked = process.env['SIM_SEED']
-const first = Number(option('first') ?? asked ?? 1)
-const seeds = Number(option('seeds') ?? (asked === undefined ? 1000 : 1))
+const { values } = parseArgs({
+  options: {
+    only: { type: 'string' },
+    first: { type: 'string', default: asked ?? '1' },
+    seeds: { type: 'string', default: asked === undefined ? '1000' : '1' },
+  },
+})
+const { only } = values
+const [first, seeds] = [Number(values.first), Number(values.seeds)]
+// A run that checks nothing would end with "all hold".
+if (only !== undefined && !simulators.includes(only))
+  fail(`--only takes one of ${simulators.join(', ')}`)
+if (!Number.isInteger(first) || !Number.isInteger(seeds) || seeds < 1)
+  fail('--first takes a whole number, and --seeds one of at least 1')
 const started = performance.now()
 let deliveries = 0
 let actions = 0
