@@ -2,6 +2,8 @@
 
 import os
 import time
+from concurrent.futures import ThreadPoolExecutor
+from queue import SimpleQueue
 
 import pika
 
@@ -100,6 +102,41 @@ def channel_error(connection):
         raise AssertionError("a missing queue was found")
 
 
+def threads_share_a_channel():
+    """This uses pika's Connection, which replaces BlockingConnection in its version 2."""
+    threads = 4
+    confirms, deliveries = SimpleQueue(), SimpleQueue()
+    with pika.Connection(pika.URLParameters(URL)) as connection:
+        channel = connection.channel()
+        queue = channel.queue_declare("", exclusive=True).method.queue
+        channel.confirm_delivery(confirms.put)
+        channel.basic_qos(prefetch_count=50)
+        channel.basic_consume(queue, lambda *arguments: deliveries.put(arguments))
+
+        def publish(thread):
+            for i in range(MESSAGES):
+                channel.basic_publish("", queue, f"{thread} {i}".encode())
+
+        with ThreadPoolExecutor(threads) as pool:
+            list(pool.map(publish, range(threads)))
+
+        unconfirmed = set(range(1, threads * MESSAGES + 1))
+        while unconfirmed:
+            confirm = confirms.get(timeout=10).method
+            assert isinstance(confirm, pika.spec.Basic.Ack), confirm
+            unconfirmed.remove(confirm.delivery_tag)
+            if confirm.multiple:
+                unconfirmed -= set(range(confirm.delivery_tag))
+
+        got = [[] for _ in range(threads)]
+        for _ in range(threads * MESSAGES):
+            _, delivery, _, body = deliveries.get(timeout=10)
+            thread, i = map(int, body.split())
+            got[thread].append(i)
+            channel.basic_ack(delivery.delivery_tag)
+        assert got == [list(range(MESSAGES))] * threads, "out of order"
+
+
 def main():
     connection = connect()
     channel = connection.channel()
@@ -113,6 +150,7 @@ def main():
     cancel_notification(channel, queue)
     channel_error(connection)
     connection.close()
+    threads_share_a_channel()
 
 
 if __name__ == "__main__":

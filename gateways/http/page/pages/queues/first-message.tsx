@@ -20,14 +20,13 @@ await channel.assertQueue(${name})
 channel.sendToQueue(${name}, Buffer.from('Hello!'))
 await channel.waitForConfirms()
 await connection.close()`,
-    Python: `# pip install pika
+    Python: `# pip install "pika>=1.5"
 import pika
 
-connection = pika.BlockingConnection(pika.URLParameters('${url}'))
-channel = connection.channel()
-channel.queue_declare(queue=${name}, durable=True)
-channel.basic_publish(exchange='', routing_key=${name}, body=b'Hello!')
-connection.close()`,
+with pika.Connection(pika.URLParameters('${url}')) as connection:
+    channel = connection.channel()
+    channel.queue_declare(queue=${name}, durable=True)
+    channel.basic_publish(exchange='', routing_key=${name}, body=b'Hello!')`,
     Go: `// go get github.com/rabbitmq/amqp091-go
 connection, _ := amqp.Dial("${url}")
 channel, _ := connection.Channel()
