@@ -73,7 +73,7 @@ export const mistakes: Readonly<Record<string, readonly Edit[]>> = {
       'op-queue',
       'return this.groups.splice(0, count);',
       `const taken = this.groups.splice(0, count);
-       const last = taken.pop() ?? [];
+       const last = taken.pop() ?? new Int32Array();
        if (last.length > 3) this.groups.unshift(last.subarray(3));
        return [...taken, last.slice(0, 3)];`,
     ],
