@@ -7,7 +7,7 @@ import { viewOf } from './view.ts'
 /** Up to this size, copying word by word is faster than one call for all bytes. */
 export const WORD_COPY_MAX = 256
 
-// HOT: no allocation up to WORD_COPY_MAX, one view above; bench/micro/message-path.ts
+// HOT: no allocation; bench/micro/message-path.ts
 /** Copies `n` bytes of `src` at `from` to `dst` at `to`. The two ranges must not overlap. */
 export function copyBytes(
   src: Uint8Array,
@@ -16,10 +16,8 @@ export function copyBytes(
   to: number,
   n: number,
 ): void {
-  if (n <= WORD_COPY_MAX) return copyWords(viewOf(src), from, viewOf(dst), to, n)
-  const start = src.byteOffset + from
-  const fills = prefersFill(start, dst.byteOffset + to, n) && (isShared(src) || isShared(dst))
-  copyRange(new Uint8Array(src.buffer, start, n), dst, to, fills)
+  if (n <= WORD_COPY_MAX) copyWords(viewOf(src), from, viewOf(dst), to, n)
+  else copyRange(src, from, dst, to, n)
 }
 
 // HOT: as copyBytes
@@ -77,29 +75,12 @@ function copyIntegers(src: DataView, from: number, dst: DataView, to: number, n:
 
 /** As copyViewed, for ranges that are known to be long. */
 export function copyLong(src: ByteView, from: number, dst: ByteView, to: number, n: number): void {
-  const start = src.byteOffset + from
-  const fills = (src.isShared || dst.isShared) && prefersFill(start, dst.byteOffset + to, n)
-  copyRange(new Uint8Array(src.memory, start, n), dst.bytes, to, fills)
+  copyRange(src.bytes, from, dst.bytes, to, n)
 }
 
-/**
- * V8 copies shared memory word by word, and byte by byte where the two sides are not equally aligned:
- * 42 us for 64 KiB here. Buffer's fill() is a plain memcpy: 2 us.
- */
-function prefersFill(srcOffset: number, dstOffset: number, n: number): boolean {
-  return n >= FILL_ALWAYS || (n >= FILL_MIN && ((srcOffset ^ dstOffset) & 7) !== 0)
+/** Buffer's `copy` takes any byte array. Unlike `set`, it needs no new array for the range. */
+function copyRange(src: Uint8Array, from: number, dst: Uint8Array, to: number, n: number): void {
+  // It would silently copy less, and so cut a message short.
+  if (Buffer.prototype.copy.call(src, dst, to, from, from + n) !== n)
+    throw new RangeError('a range to copy ends outside of its array')
 }
-
-function copyRange(range: Uint8Array, dst: Uint8Array, to: number, fills: boolean): void {
-  if (fills) Buffer.prototype.fill.call(dst, range, to, to + range.length)
-  else dst.set(range, to)
-}
-
-function isShared(bytes: Uint8Array): boolean {
-  return bytes.buffer instanceof SharedArrayBuffer
-}
-
-/** For fewer bytes, the checks that fill() makes cost more than a copy byte by byte. */
-const FILL_MIN = 256
-/** From here on, fill() is faster however the two sides are aligned. */
-const FILL_ALWAYS = 2048

@@ -11,11 +11,8 @@
 export interface ByteView extends DataView {
   /** The array that it shows. */
   readonly bytes: Uint8Array
-  /** The same as `buffer`, whose getter is a call into V8's runtime. */
-  readonly memory: ArrayBufferLike
-  /** The same as `byteLength`, whose getter is a call too. */
+  /** The same as `byteLength`, whose getter is a call into V8's runtime. */
   readonly size: number
-  readonly isShared: boolean
 }
 
 interface Viewed extends Uint8Array {
@@ -32,14 +29,11 @@ export function viewOf(bytes: Uint8Array): ByteView {
 }
 
 function attachView(bytes: Uint8Array): ByteView {
-  const { buffer } = bytes
-  const view = new DataView(buffer, bytes.byteOffset, bytes.length) as {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length) as {
     -readonly [K in keyof ByteView]: ByteView[K]
   }
   view.bytes = bytes
-  view.memory = buffer
   view.size = bytes.length
-  view.isShared = buffer instanceof SharedArrayBuffer
   // The property is not enumerable, so that tests which compare arrays compare only their bytes.
   Object.defineProperty(bytes, 'dataView', { value: view })
   return view

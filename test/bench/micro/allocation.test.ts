@@ -21,10 +21,8 @@ function bytesPerOp(micro: Micro): number {
 }
 
 const micros = [...codecMicros(), ...ringMicros(), ...queueMicros(), ...topicTrieMicros(true)]
-// Copying more than 256 bytes takes a view, once per large body.
-const small = micros.filter(({ name }) => !name.includes('encode deliver 1 KiB'))
 
-test.each(small)('$name makes no object per message', (micro) => {
+test.each(micros)('$name makes no object per message', (micro) => {
   const hasLevels = micro.name.includes('priorities')
   const hasTime = /x-message-ttl|expiration/.test(micro.name)
   const max = hasLevels

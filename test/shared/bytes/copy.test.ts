@@ -42,6 +42,12 @@ describe('copyBytes', () => {
     })
   }
 
+  test('refuses a long range that ends outside of either array, even if their memory goes on', () => {
+    const short = sharedCopy().subarray(0, 1000)
+    expect(() => copyBytes(short, 1, new Uint8Array(SIZE), 0, 1000)).toThrow(RangeError)
+    expect(() => copyBytes(source, 0, short, 1, 1000)).toThrow(RangeError)
+  })
+
   // A processor may change such bits when it loads them as a number.
   test.each([
     ['a signalling NaN', '010000000000f07f'],
