@@ -183,7 +183,11 @@ export class OpenSessions {
     this.consumers.set(op.consumer, consumer)
   }
 
-  removeConsumer(slot: number): void {
+  /**
+   * `isCancelled` says that the shard has ended it. Its queue may then have been deleted because the registry has
+   * lost this node, so the registry must still be asked for that queue.
+   */
+  removeConsumer(slot: number, isCancelled = false): void {
     const consumer = this.consumers.get(slot)
     this.consumers.delete(slot)
     this.subscriptions.delete(slot)
@@ -194,7 +198,8 @@ export class OpenSessions {
     if (consumer.reply === undefined) return
     const key = queueKey(consumer)
     this.consumerCounts.remove(key)
-    if (this.consumerCounts.of(key) === 0) this.onLastConsumerEnded(channel.op.connection, op.queue)
+    if (!isCancelled && this.consumerCounts.of(key) === 0)
+      this.onLastConsumerEnded(channel.op.connection, op.queue)
   }
 
   /** An exclusive queue that is auto-delete is gone when its last consumer has ended, on whichever shard. */

@@ -247,7 +247,7 @@ export class ShardJournal {
       return void this.open.connections.get(event.connection)?.exclusiveQueues.delete(event.queue)
     const channel = 'channel' in event ? this.open.channels.get(event.channel) : undefined
     const connection = 'connection' in event && this.open.connections.get(event.connection)
-    if (event.event === 'consumerCancelled') this.open.removeConsumer(event.consumer)
+    if (event.event === 'consumerCancelled') this.open.removeConsumer(event.consumer, true)
     else if (event.event === 'channelError' && channel !== undefined) channel.hasFailed = true
     else if (event.event === 'publishRefused' && event.sequence !== -1) {
       event = { ...event, sequence: (event.sequence + (channel?.confirmedBase ?? 0)) >>> 0 }

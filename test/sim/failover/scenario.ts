@@ -1,5 +1,5 @@
-// A simulated cluster with one leader, for tests that need a takeover at a certain moment. Each call runs the
-// simulation until its answer is there.
+// A simulated cluster, for tests that need a takeover at a certain moment. Each call runs the simulation until its
+// answer is there.
 
 import assert from 'node:assert/strict'
 import { EventEmitter } from 'node:events'
@@ -20,9 +20,10 @@ import type { Wire } from './wire.ts'
 export class Scenario {
   readonly cluster: SimCluster
 
-  constructor() {
-    const { config } = loadConfig({ env: {}, set: ['shards=1'] })
-    this.cluster = new SimCluster(new Scheduler(new Random(1)), config, 1)
+  /** Each leader has one shard. */
+  constructor(leaders = 1) {
+    const { config } = loadConfig({ env: {}, set: [`shards=${leaders}`] })
+    this.cluster = new SimCluster(new Scheduler(new Random(1)), config, leaders)
     onTestFinished(() => this.cluster.end())
     this.until(() => this.cluster.isWhole)
   }

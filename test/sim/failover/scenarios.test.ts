@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { LogThread } from '../../../core/store/wal/log-thread.ts'
+import { placeQueue, registryGroup, registryShard } from '../../../shared/placement.ts'
 import { Command, oneMessage, text, u8, u16, u32 } from '../../support/stream-peer.ts'
 import { AmqpCaller, Scenario, StreamCaller } from './scenario.ts'
 
@@ -65,6 +66,24 @@ test('a new address for direct replies does not take that of a client on a late 
   gateway.frozenUntil = 0
   late.call('queue.declare', { queue: 'still-connected', durable: true })
 })
+
+test.each([{ autoDelete: false }, { autoDelete: true }])(
+  'a connection is closed after another leader has told it that its exclusive queue is gone (%o)',
+  ({ autoDelete }) => {
+    const scenario = new Scenario(2)
+    const client = new AmqpCaller(scenario, 0)
+    const queue = ['a', 'b', 'c', 'd'].find((name) => placeQueue('/', name, 2) !== registryShard)
+    const [gateway] = scenario.cluster.gateways
+    assert.ok(gateway && queue)
+    client.call('queue.declare', { queue, exclusive: true, autoDelete })
+    client.call('basic.consume', { queue })
+    gateway.unreachable.add(registryGroup)
+    gateway.uplinks.get(registryGroup)?.wire.cut()
+    expect(client.next().name).toBe('basic.cancel')
+    gateway.unreachable.clear()
+    expect(client.next()).toMatchObject({ name: 'connection.close', fields: { replyCode: 320 } })
+  },
+)
 
 test('a super stream activates its next consumer only when the last has stopped, also under a new leader', () => {
   const partitions = [u32(2), text('p0'), text('p1')]
