@@ -58,11 +58,18 @@ export const subscribers: Readonly<Record<string, Subscriber>> = {
   'exclusive queue': async ({ url }, life, report) => {
     const channel = await (await connectAmqp(url, life)).createChannel()
     channel.on('close', () => life.abort())
-    const { queue } = await channel.assertQueue('', { exclusive: true })
+    const autoDelete = Math.random() < 0.5
+    const { queue } = await channel.assertQueue('', { exclusive: true, autoDelete })
     await channel.bindQueue(queue, 'amq.topic', routingKey)
     const take = gapFinder(report)
+    // With several leaders, that of the queue can cancel the consumer before the registry closes the connection.
+    const reportIfConnected = () =>
+      channel.assertQueue('', { exclusive: true }).then(
+        () => report(`its queue was deleted at ${new Date().toISOString()}`),
+        () => {},
+      )
     await channel.consume(queue, (message) => {
-      if (message === null) return report('its queue was deleted')
+      if (message === null) return void reportIfConnected()
       take(message.content)
       if (!life.signal.aborted) channel.ack(message)
     })
