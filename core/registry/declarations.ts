@@ -319,8 +319,7 @@ export class Declarations {
     } else if (decision.changes.length === 0 && !this.mustWait(op)) {
       done(decision.reply)
     } else if (this.context.metadata.refuses && this.mustStore(decision.changes)) {
-      if (asked.refuse === undefined) this.held.push(asked.again)
-      else asked.refuse()
+      this.refuseOrHold(asked)
     } else {
       this.persist(decision.changes)
       if (decision.changes.length > 0) actor?.onChange?.()
@@ -351,7 +350,7 @@ export class Declarations {
     const seal = { id: ++this.lastSeal, queue: queue.id, ...conditions }
     const finish = (answer: RegistryAnswer<K>): void => this.lift(seal, () => done(answer))
     const again = (): void => this.lift(seal, asked.again)
-    const refuse = (): void => finish({ error: notStored })
+    const refuse = (): void => this.lift(seal, () => this.refuseOrHold(asked))
     this.askStats(queue, seal, (stats) => {
       if (isGranted(seal, stats)) this.seals.set(seal, queue.shard)
       // The name may belong to another queue by now, about which these counts say nothing.
@@ -391,10 +390,15 @@ export class Declarations {
     this.lastPosition = metadata.durableUpTo
     this.topology.become(changesThatMake(state.topology))
     for (const { stored, asked } of undone) {
-      if (!stored) asked.again()
-      else if (asked.refuse === undefined) this.held.push(asked.again)
-      else asked.refuse()
+      if (stored) this.refuseOrHold(asked)
+      else asked.again()
     }
+  }
+
+  /** The disk is full. A request that cannot be refused waits until there is room. */
+  private refuseOrHold({ again, refuse }: Asked): void {
+    if (refuse === undefined) this.held.push(again)
+    else refuse()
   }
 
   /**

@@ -18,7 +18,7 @@ export function tellStats(
   const { seals } = state.queues
   const { generation } = seals
   // During a takeover, a queue whose consumers are not back yet looks unused.
-  takeover.whenOver(() => {
+  takeover.whenRestored(() => {
     const stats = statsOf(state, takeover, queue)
     // The answer for an earlier link reaches nobody, so nobody would lift its seal.
     if (seals.generation === generation && isGranted(seal, stats)) seals.set(seal)

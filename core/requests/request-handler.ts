@@ -677,7 +677,7 @@ export class RequestHandler {
     const { declarer = '', owner } = this.state.topology.queuesById.get(queue) ?? {}
     if (ifAbandoned && this.state.resumableConnections.has(declarer)) return done()
     // An exclusive queue whose connection has missed a takeover may still have that one's consumer on another leader.
-    const ifUnused = owner === undefined
+    const ifUnused = owner === undefined || !ifAbandoned
     this.declarations?.run({ op: 'queueGone', queueId: queue, ifUnused }, undefined, done)
   }
 }

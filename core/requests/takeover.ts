@@ -112,9 +112,13 @@ export class Takeover implements TimerOwner {
 
   /** A client must not be told by another leader that it has declared an auto-delete queue which is about to go. */
   whenDecided(queue: number, work: () => void): void {
-    const isInDoubt =
-      this.phase === 'waiting' && this.state.topology.queuesById.get(queue)?.autoDelete
-    if (isInDoubt) this.whenOver(work)
+    if (this.state.topology.queuesById.get(queue)?.autoDelete) this.whenRestored(work)
+    else work()
+  }
+
+  /** Unlike `whenOver`, this does not hold up the deletions that the takeover itself waits for. */
+  whenRestored(work: () => void): void {
+    if (this.phase === 'waiting') this.whenOver(work)
     else work()
   }
 

@@ -120,7 +120,8 @@ export function deleteOwnedQueues(context: RegistryContext, owner: string): Deci
 
 /**
  * Deletes a queue that has expired, or whose last consumer has left (auto-delete). It may have got a new consumer
- * while the request waited for the disk or for a new leader.
+ * while the request waited for the disk or for a new leader. A still later one is refused, since it would be cancelled
+ * at once, which most clients do not notice.
  */
 export function deleteEndedQueue(
   context: RegistryContext,
@@ -129,7 +130,8 @@ export function deleteEndedQueue(
 ): Decision {
   const queue = context.topology.queuesById.get(queueId)
   if (queue === undefined || (stats?.consumers ?? 0) > 0) return unchanged()
-  if (ifUnused === true && stats === undefined) return { kind: 'needsQueueStats', queue }
+  if (ifUnused === true && stats === undefined)
+    return { kind: 'needsQueueStats', queue, conditions: { ifEmpty: false, ifUnused } }
   return decided(queueDeletion([queue]))
 }
 

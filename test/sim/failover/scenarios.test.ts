@@ -67,14 +67,18 @@ test('a new address for direct replies does not take that of a client on a late 
   late.call('queue.declare', { queue: 'still-connected', durable: true })
 })
 
+const queueOfSecondLeader = [...'abcd'].find(
+  (name) => placeQueue('/', name, 2) !== registryShard,
+) as string
+
 test.each([{ autoDelete: false }, { autoDelete: true }])(
   'a connection is closed after another leader has told it that its exclusive queue is gone (%o)',
   ({ autoDelete }) => {
     const scenario = new Scenario(2)
     const client = new AmqpCaller(scenario, 0)
-    const queue = ['a', 'b', 'c', 'd'].find((name) => placeQueue('/', name, 2) !== registryShard)
+    const queue = queueOfSecondLeader
     const [gateway] = scenario.cluster.gateways
-    assert.ok(gateway && queue)
+    assert.ok(gateway)
     client.call('queue.declare', { queue, exclusive: true, autoDelete })
     client.call('basic.consume', { queue })
     gateway.unreachable.add(registryGroup)
@@ -84,6 +88,24 @@ test.each([{ autoDelete: false }, { autoDelete: true }])(
     expect(client.next()).toMatchObject({ name: 'connection.close', fields: { replyCode: 320 } })
   },
 )
+
+test('an exclusive auto-delete queue stays if its consumer is back before the registry decides', () => {
+  const scenario = new Scenario(2)
+  const client = new AmqpCaller(scenario, 0)
+  const queue = queueOfSecondLeader
+  const { gateways, leaders } = scenario.cluster
+  const registry = leaders[registryGroup]
+  assert.ok(registry)
+  client.call('queue.declare', { queue, exclusive: true, autoDelete: true })
+  client.call('basic.consume', { queue })
+  registry.frozenUntil = Number.POSITIVE_INFINITY
+  gateways[0]?.uplinks.get(1)?.wire.cut()
+  scenario.letTimePass()
+  registry.frozenUntil = 0
+  scenario.letTimePass()
+  client.raw.publish(1, { exchange: '', routingKey: queue, body: 'x' })
+  expect(client.next().name).toBe('basic.deliver')
+})
 
 test('a super stream activates its next consumer only when the last has stopped, also under a new leader', () => {
   const partitions = [u32(2), text('p0'), text('p1')]
