@@ -6,6 +6,7 @@ import { loadConfig } from '../../../core/config/load.ts'
 import { Random } from '../random.ts'
 import { check, Violation } from '../violation.ts'
 import { createPipeline } from './amqp-pipeline.ts'
+import { AmqpSubscriber } from './amqp-subscriber.ts'
 import { AmqpVisitor } from './amqp-visitor.ts'
 import type { SimClient } from './client.ts'
 import type { Fault } from './cluster.ts'
@@ -27,6 +28,7 @@ const workloads: Record<Workload, (cluster: SimCluster) => SimClient[]> = {
   amqp: (cluster) => [
     ...createPipeline(cluster),
     ...[0, 1, 2].map((index) => new AmqpVisitor(cluster, `visitor-${index}`)),
+    ...[0, 1, 2].map((index) => new AmqpSubscriber(cluster, `subscriber-${index}`)),
   ],
 }
 
