@@ -3,7 +3,7 @@
 
 import { MemoryDisk } from '../../../core/embedded/storage/memory-disk.ts'
 import type { Config } from '../../../shared/config/schema.ts'
-import { groupOfShard } from '../../../shared/placement.ts'
+import { groupOfShard, registryGroup } from '../../../shared/placement.ts'
 import { SimGateway } from './gateway.ts'
 import { GroupFiles, SimLeader } from './leader.ts'
 import { StoredRows } from './metadata.ts'
@@ -37,6 +37,8 @@ export class SimCluster extends Process implements World {
   /** There have been only orderly hand-overs. */
   isOrderly = true
   hadLateGateway = false
+  /** A registry has found no node in service, and so has deleted the queues that are not durable. */
+  hadRestart = false
   /** Clients begin new work. */
   hasTraffic = false
 
@@ -51,7 +53,10 @@ export class SimCluster extends Process implements World {
         this.gateways.filter(
           (each) => each.isAlive && each.isInService && each.frozenUntil <= scheduler.now(),
         ).length
-      this.keepAlive(this.leaders, () => new SimLeader(this, group, files, survivors()))
+      this.keepAlive(this.leaders, () => {
+        this.hadRestart ||= group === registryGroup && files.epoch > 0 && survivors() === 0
+        return new SimLeader(this, group, files, survivors())
+      })
     }
     for (const name of ['node-a', 'node-b', 'node-c'])
       this.keepAlive(this.gateways, () => new SimGateway(this, name, this.leaders))

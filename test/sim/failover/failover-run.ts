@@ -6,7 +6,6 @@ import { loadConfig } from '../../../core/config/load.ts'
 import { Random } from '../random.ts'
 import { check, Violation } from '../violation.ts'
 import { createPipeline } from './amqp-pipeline.ts'
-import { AmqpSubscriber } from './amqp-subscriber.ts'
 import { AmqpVisitor } from './amqp-visitor.ts'
 import type { SimClient } from './client.ts'
 import type { Fault } from './cluster.ts'
@@ -16,8 +15,9 @@ import { MqttVisitor } from './mqtt-visitor.ts'
 import type { Task } from './scheduler.ts'
 import { Scheduler } from './scheduler.ts'
 import { createStreamClients } from './stream-clients.ts'
+import { createSubscribers } from './subscribers.ts'
 
-export const workloadNames = ['qos2', 'mqtt', 'stream', 'amqp'] as const
+export const workloadNames = ['qos2', 'mqtt', 'stream', 'amqp', 'subscribers'] as const
 type Workload = (typeof workloadNames)[number]
 
 const workloads: Record<Workload, (cluster: SimCluster) => SimClient[]> = {
@@ -28,8 +28,8 @@ const workloads: Record<Workload, (cluster: SimCluster) => SimClient[]> = {
   amqp: (cluster) => [
     ...createPipeline(cluster),
     ...[0, 1, 2].map((index) => new AmqpVisitor(cluster, `visitor-${index}`)),
-    ...[0, 1, 2].map((index) => new AmqpSubscriber(cluster, `subscriber-${index}`)),
   ],
+  subscribers: createSubscribers,
 }
 
 export interface FailoverPlan {
