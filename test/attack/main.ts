@@ -6,6 +6,7 @@ import { execFileSync, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
+import { answerHelp } from '../../bench/runner/help.ts'
 import { password } from '../fuzz/input.ts'
 import type { Broker } from '../support/broker.ts'
 import { startNode, throughCluster } from '../support/broker.ts'
@@ -168,14 +169,14 @@ const growthMegabytesMax = 300
 const slowdownMax = 2
 const neverLogged = [password, guessPrefix, forgedLine, 'PRIVATE KEY', 'crashed', 'internal_error']
 
+answerHelp(`npm run attack -- [NAME ...] [--set key=value]
+Without a name, all attacks run: ${Object.keys(attacks).join(', ')}`)
+
 const { positionals, values } = parseArgs({
   allowPositionals: true,
-  options: { set: { type: 'string', multiple: true, default: [] }, help: { type: 'boolean' } },
+  options: { set: { type: 'string', multiple: true, default: [] } },
 })
-if (values.help) {
-  console.log('npm run attack -- [NAME ...] [--set key=value]')
-  console.log(`Without a name, all attacks run: ${Object.keys(attacks).join(', ')}`)
-} else if (process.send !== undefined) {
+if (process.send !== undefined) {
   await runAttack(positionals[0] ?? '')
   process.disconnect?.()
 } else {

@@ -3,6 +3,7 @@
 import assert from 'node:assert'
 import { writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
+import { answerHelp } from '../../bench/runner/help.ts'
 import { HttpApi } from '../support/http-api.ts'
 import { pause, within } from '../support/wait.ts'
 import { exhaustingAttacks } from './exhaustion.ts'
@@ -14,26 +15,24 @@ const steadyMs = 8000
 const lookMs = 50
 const alarmMs = 60_000
 
+const names = Object.keys(exhaustingAttacks)
+
+answerHelp(`npm run attack:memory -- [NAME ...] [--mebibytes 1024] [--set key=value]
+Without a name, all attacks run: ${names.join(', ')}`)
+
 const { positionals, values } = parseArgs({
   allowPositionals: true,
   options: {
     mebibytes: { type: 'string', default: '1024' },
     set: { type: 'string', multiple: true, default: [] },
-    help: { type: 'boolean' },
   },
 })
 const available = Number(values.mebibytes)
-const names = Object.keys(exhaustingAttacks)
-if (values.help) {
-  console.log('npm run attack:memory -- [NAME ...] [--mebibytes 1024] [--set key=value]')
-  console.log(`Without a name, all attacks run: ${names.join(', ')}`)
-} else {
-  if (positionals.some((name) => !names.includes(name)))
-    throw new Error(`the attacks are: ${names.join(', ')}`)
-  console.log(`| Attack | What was done | Most memory, of ${available} MiB | Result |`)
-  console.log('| --- | --- | --- | --- |')
-  for (const name of positionals.length > 0 ? positionals : names) await runAttack(name)
-}
+if (positionals.some((name) => !names.includes(name)))
+  throw new Error(`the attacks are: ${names.join(', ')}`)
+console.log(`| Attack | What was done | Most memory, of ${available} MiB | Result |`)
+console.log('| --- | --- | --- | --- |')
+for (const name of positionals.length > 0 ? positionals : names) await runAttack(name)
 
 async function runAttack(name: string): Promise<void> {
   // The process of a gateway gets the heap that Node.js gives it in such a container.
