@@ -5,6 +5,7 @@ import { once } from 'node:events'
 import { crc32 } from 'node:zlib'
 import type { MqttClient, Packet } from 'mqtt'
 import mqtt from 'mqtt'
+import { leadersSetting } from '../support/broker.ts'
 import { describePacket } from '../support/qos2-session.ts'
 import { Command, text, u8, u16, u32 } from '../support/stream-peer.ts'
 import { pause } from '../support/wait.ts'
@@ -62,14 +63,14 @@ export const subscribers: Readonly<Record<string, Subscriber>> = {
     const { queue } = await channel.assertQueue('', { exclusive: true, autoDelete })
     await channel.bindQueue(queue, 'amq.topic', routingKey)
     const take = gapFinder(report)
-    // With several leaders, that of the queue can cancel the consumer before the registry closes the connection.
-    const reportIfConnected = () =>
-      channel.assertQueue('', { exclusive: true }).then(
-        () => report(`its queue was deleted at ${new Date().toISOString()}`),
-        () => {},
-      )
+    const reportDeletion = () => report(`its queue was deleted at ${new Date().toISOString()}`)
+    const onCancel = (): void => {
+      if (leadersSetting.length === 0) return reportDeletion()
+      // With several leaders, that of the queue can cancel the consumer before the registry closes the connection.
+      channel.assertQueue('', { exclusive: true }).then(reportDeletion, () => {})
+    }
     await channel.consume(queue, (message) => {
-      if (message === null) return void reportIfConnected()
+      if (message === null) return onCancel()
       take(message.content)
       if (!life.signal.aborted) channel.ack(message)
     })

@@ -49,7 +49,7 @@ describePage('queues on the management page', (use) => {
     await page.getByRole('combobox', { name: 'Virtual host' }).selectOption(vhost)
     await page.getByText('There are no queues yet').waitFor()
     await page.getByRole('button', { name: 'Python' }).click()
-    await page.getByText('import pika').waitFor()
+    await page.getByText('pip install "pika>=1.5"').waitFor()
     await use().check(page, 'queues-empty')
     await use().leave()
     await api.delete(`/vhosts/${vhost}`)

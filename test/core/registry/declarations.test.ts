@@ -164,31 +164,34 @@ describe('a full disk', () => {
     expect(bench.disk.load().provisioned).toBe(true)
   })
 
-  test('keeps what nobody can be told: the end of an unused queue', () => {
-    const bench = new Bench()
-    bench.run('auto', queueDeclare('auto', { autoDelete: true }))
-    bench.disk.sync()
-    bench.node.settle()
-    const [queueId = 0] = bench.declarations.topology.queuesById.keys()
-    bench.run('gone', { op: 'queueGone', queueId, ifUnused: true }, undefined)
-    bench.node.settle()
-    const isSealed = () =>
-      bench.node.shards.some(({ state }) => state.queues.seals.refusesConsumers(queueId))
-    expect(isSealed()).toBe(true)
-    bench.disk.refuse()
-    bench.node.settle()
-    expect(bench.answers).toEqual(['auto'])
-    expect(isSealed()).toBe(false)
-    bench.disk.makeRoom()
-    bench.node.settle()
-    bench.disk.sync()
-    bench.node.settle()
-    expect(bench.answers).toEqual(['auto', 'gone'])
-    expect(bench.queues()).toEqual(['', '', ''])
-    expect(describeDurable(bench.disk.restored())).toEqual(
-      describeDurable(bench.declarations.topology),
-    )
-  })
+  test.each([{ ifUnused: false }, { ifUnused: true }])(
+    'keeps what nobody can be told: the end of an unused queue (%o)',
+    ({ ifUnused }) => {
+      const bench = new Bench()
+      bench.run('auto', queueDeclare('auto', { autoDelete: true }))
+      bench.disk.sync()
+      bench.node.settle()
+      const [queueId = 0] = bench.declarations.topology.queuesById.keys()
+      bench.run('gone', { op: 'queueGone', queueId, ifUnused }, undefined)
+      bench.node.settle()
+      const isSealed = () =>
+        bench.node.shards.some(({ state }) => state.queues.seals.refusesConsumers(queueId))
+      expect(isSealed()).toBe(ifUnused)
+      bench.disk.refuse()
+      bench.node.settle()
+      expect(bench.answers).toEqual(['auto'])
+      expect(isSealed()).toBe(false)
+      bench.disk.makeRoom()
+      bench.node.settle()
+      bench.disk.sync()
+      bench.node.settle()
+      expect(bench.answers).toEqual(['auto', 'gone'])
+      expect(bench.queues()).toEqual(['', '', ''])
+      expect(describeDurable(bench.disk.restored())).toEqual(
+        describeDurable(bench.declarations.topology),
+      )
+    },
+  )
 })
 
 describe('many declarations in one command', () => {

@@ -58,15 +58,15 @@ class Numbers {
 
 class AmqpSubscriber extends AmqpClient {
   private readonly numbers = new Numbers()
+  private readonly exclusive = this.random.chance(0.7)
 
   override missing(): string | undefined {
     return super.missing() ?? this.numbers.missing
   }
 
   protected *script(): Task {
-    const { cluster, random } = this
+    const { cluster, exclusive, random } = this
     const queue = `${this.name} ${this.connections}`
-    const exclusive = random.chance(0.7)
     const autoDelete = !exclusive || random.chance(0.5)
     yield* this.logIn()
     yield* this.call('confirm.select')
@@ -78,7 +78,8 @@ class AmqpSubscriber extends AmqpClient {
   }
 
   protected override takes(method: Incoming): boolean {
-    if (method.name === 'basic.cancel' && this.cluster.hadRestart) return this.giveUp(method)
+    if (method.name === 'basic.cancel' && this.cluster.hadRestart && !this.exclusive)
+      return this.giveUp(method)
     if (this.cluster.hadLateGateway) {
       if (/^basic.(cancel|return)$/.test(method.name)) return true
       if (method.name === 'channel.close') return this.giveUp(method)
