@@ -143,7 +143,7 @@ export class LeaderBroker {
       void parts.memory.retire(parts.group, freeSharedMemory())
       // What is left here is removed at the next start.
       rm(scratch, { recursive: true, force: true }).catch(() => {})
-      if (this.state !== 'ended') parts.onExit(code)
+      void this.onExit(code)
     })
   }
 
@@ -267,7 +267,7 @@ export class LeaderBroker {
   /** Stops a broker that is serving in order. `onExit` follows. */
   stop(reason: string): void {
     this.state = 'stopping'
-    void this.gateways?.close().then((late) => {
+    void this.gateways?.beginHandOver().then((late) => {
       const text =
         'the hand-over waits no longer for some gateways, so their messages may come twice'
       if (late.length > 0) this.parts.log.warn(text, { gateways: late.join(', ') })
@@ -333,12 +333,17 @@ export class LeaderBroker {
       collectForMemoryAlarm()
       trimForMemoryAlarm()
     } else if (report.about === 'hung') this.parts.onHung(report.thread)
-    else if (report.about === 'stopped') this.parts.onExit(0)
+    else if (report.about === 'stopped') void this.onExit(0)
     else if (report.about === 'gateway')
       void this.awaitOthers().then((others) => others?.addGateway(report.gateway, report.name))
     else if (report.about === 'leaving')
       void this.others?.leave().then(() => report.port.postMessage(null))
     else this.onProgress(report)
+  }
+
+  private async onExit(code: number): Promise<void> {
+    if (code === 0) await this.gateways?.passOnLastDeliveries()
+    if (this.state !== 'ended') this.parts.onExit(code)
   }
 
   private onListening(port: number, shards: readonly ShardMemory[]): void {

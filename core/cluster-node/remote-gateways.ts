@@ -34,6 +34,8 @@ export interface RemoteGatewayParts {
 
 /** How long a leader that hands over waits for the gateways to have all their answers. */
 const handOverMs = 2000
+/** How long it waits in the end for them to take the last deliveries. */
+const lastDeliveriesMs = 200
 
 export class RemoteGateways {
   private readonly parts: RemoteGatewayParts
@@ -53,13 +55,23 @@ export class RemoteGateways {
       tellShard(shard, { mail: 'consumersLeave' })
   }
 
-  /** Returns the names of the gateways that were cut off before they had all their answers. */
-  async close(): Promise<string[]> {
+  /**
+   * Waits until the gateways have all their answers and send no more. They go on getting deliveries, since nobody
+   * would repeat those that need no acknowledgement. Returns the names of the gateways that were cut off instead.
+   */
+  async beginHandOver(): Promise<string[]> {
+    const { streams } = this
+    const sending = () => [...streams.keys()].filter((name) => !streams.get(name)?.writableFinished)
     this.isHandingOver = true
-    await until(() => this.streams.size === 0, handOverMs)
-    const late = [...this.streams.keys()]
-    for (const stream of this.streams.values()) stream.detach()
+    await until(() => sending().length === 0, handOverMs)
+    const late = sending()
+    for (const name of late) streams.get(name)?.detach()
     return late
+  }
+
+  /** To be called when the shards have stopped. */
+  passOnLastDeliveries(): Promise<void> {
+    return until(() => this.streams.values().every(({ isRead }) => isRead), lastDeliveriesMs)
   }
 
   /** Throws if the leader is handing over. */
@@ -89,7 +101,10 @@ export class RemoteGateways {
       for (const [shard, { id }] of memory.links.entries())
         tellShard(shard, { mail: 'gatewayLost', link: id, isMoving: this.isHandingOver })
     }
-    const stream = new ShardStream(memory, greeting, { onMeta, onDetached })
+    const onWriterEnded = (): void => {
+      if (!this.isHandingOver) stream.detach()
+    }
+    const stream = new ShardStream(memory, greeting, { onMeta, onWriterEnded, onDetached })
     streams.set(name, stream)
     return stream
   }

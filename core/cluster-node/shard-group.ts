@@ -51,6 +51,8 @@ interface Route {
 
 /** A client that connects during a takeover waits this long for the new leader. */
 export const leaderWaitMs = 15_000
+/** How long the links to a leader that has handed over are still read when the next one serves. */
+const lastReadMs = 200
 
 export class ShardGroup {
   readonly membership: Membership
@@ -279,11 +281,20 @@ export class ShardGroup {
     }
     // A copy from the leader would replace the only data that has these blocks.
     if (lacksBlocks(leader, own)) onFatal(markDiverged(this.parts.directory.path, name))
-    for (const socket of this.route?.sockets ?? []) closeAsReplaced(socket)
+    if (this.route !== undefined) closeRoute(this.route)
     this.route = { epoch, sockets: new Set(), isEnding: false }
     const whose = group === registryGroup ? '' : ` of shard group ${group}`
     log.info(`the leader${whose} is ${name}`, { epoch })
   }
+}
+
+/** The last deliveries of a leader that has handed over may still wait in its links. */
+function closeRoute({ sockets, isEnding }: Route): void {
+  const close = (): void => {
+    for (const socket of sockets) closeAsReplaced(socket)
+  }
+  if (isEnding) setTimeout(close, lastReadMs).unref()
+  else close()
 }
 
 /** Without the error, whoever waits for the handshake of the link would wait for ever. */

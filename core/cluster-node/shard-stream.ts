@@ -11,6 +11,8 @@ import { until } from '../supervisor/until.ts'
 
 export interface ShardStreamEvents {
   onMeta(meta: BridgeMeta): void
+  /** The writer has ended, and the shards have taken its records. The reader is served until `detach`. */
+  onWriterEnded(): void
   /** The rings are not used any more. This is called once. */
   onDetached(): void
 }
@@ -45,6 +47,12 @@ export class ShardStream extends Duplex {
     this.bridge.start()
   }
 
+  /** Whether the reader has taken all that the shards have written. */
+  get isRead(): boolean {
+    const areRingsRead = this.memory.links.every(({ toGateway }) => isRingEmpty(toGateway))
+    return areRingsRead && this.outgoingBytes + this.readableLength === 0
+  }
+
   /** Ends the bridge at once. The reader still gets what has come from the shards. */
   detach(): void {
     if (this.isDetached) return
@@ -75,18 +83,23 @@ export class ShardStream extends Duplex {
   }
 
   override _final(done: () => void): void {
-    void this.detachWhenTaken().then(done)
+    void this.untilTaken().then(() => {
+      this.events.onWriterEnded()
+      done()
+    })
   }
 
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
-    void this.detachWhenTaken()
+    void this.untilTaken().then(() => this.detach())
     done(error)
   }
 
   /** The shards have to take the last acknowledgements, or those messages would be delivered again. */
-  private async detachWhenTaken(): Promise<void> {
-    await until(() => this.memory.links.every(({ toShard }) => isRingEmpty(toShard)), lastRecordsMs)
-    this.detach()
+  private untilTaken(): Promise<void> {
+    return until(
+      () => this.memory.links.every(({ toShard }) => isRingEmpty(toShard)),
+      lastRecordsMs,
+    )
   }
 
   /** Neither the reader nor the writer is called at once, since it would call the bridge in the middle of its work. */

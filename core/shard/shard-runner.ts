@@ -109,7 +109,7 @@ export class ShardRunner {
     if (this.bell.takeMail() && !this.readMail()) {
       this.running = false
       this.metadata?.flush()
-      this.storage.close()
+      if (this.storage.close()) this.shard.onLogClosed()
       this.report({ report: 'stopped' })
       return false
     }

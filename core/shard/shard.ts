@@ -353,6 +353,11 @@ export class Shard {
     this.deadLettersUntil = this.state.clock.now + lastDeadLettersMs
   }
 
+  /** Passes on the deliveries that have waited for the log, since the gateways of a cluster read until the end. */
+  onLogClosed(): void {
+    for (const { lane } of this.state.ends) lane.flush()
+  }
+
   /** Whether all messages that the shard has sent are answered, and the log has their ids. */
   get isFinished(): boolean {
     return (

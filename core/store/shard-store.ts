@@ -309,9 +309,10 @@ export class ShardStore implements ShardStorage {
     return isTracked || this.stoppedCleanly ? Math.min(next, deliveredTo) : next
   }
 
-  close(): void {
+  /** Returns whether all that was written is durable. */
+  close(): boolean {
     const { log } = this
-    if (log === undefined) return
+    if (log === undefined) return true
     log.stop()
     const bell = new Doorbell(this.parts.shardBell)
     const deadline = performance.now() + closeMs
@@ -320,7 +321,7 @@ export class ShardStore implements ShardStorage {
       log.flush()
       log.urge()
       const left = deadline - performance.now()
-      if (log.isSettled() || left <= 0) return
+      if (log.isSettled() || left <= 0) return log.isSettled()
       if (!log.rest(true)) bell.sleep(seen, left)
     }
   }

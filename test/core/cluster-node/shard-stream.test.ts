@@ -2,7 +2,7 @@
 
 import { once } from 'node:events'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { ShardStream } from '../../../core/cluster-node/shard-stream.ts'
 import { ItemReader, ItemWriter, recordOf, wordOf } from '../../../core/failover/bridge-items.ts'
 import { createArena } from '../../../shared/bus/arena.ts'
@@ -25,28 +25,31 @@ function open() {
     shardBells: [createDoorbell()],
     links: [link],
   }
-  const events = { detached: 0, onMeta: () => {}, onDetached: () => void events.detached++ }
+  const events = { onMeta: () => {}, onWriterEnded: vi.fn(), onDetached: vi.fn() }
   const stream = new ShardStream(memory, recordOf(Record.unused, [-1, 0]), events)
   onTestFinished(() => stream.detach())
   const [reader, writer] = [new RingReader(link.toShard), new RingWriter(link.toGateway)]
   return { stream, events, reader, writer, bell: new Doorbell(bell) }
 }
 
-test('a writer waits while the ring is full, and the stream ends when the shard has taken all', async () => {
+test('a writer waits while the ring is full, and has ended only when the shard has taken all', async () => {
   const { stream, events, reader, bell } = open()
   const items = new ItemWriter()
   for (const number of numbers) items.record(0, recordOf(Record.credit, [number, 0]))
   expect(stream.write(Buffer.concat(items.take()))).toBe(false)
-  const closed = once(stream.resume().end(), 'close')
+  stream.resume().end()
   const taken: number[] = []
-  while (events.detached === 0) {
+  while (events.onWriterEnded.mock.calls.length === 0) {
     reader.look()
     for (let i = reader.next(); i >= 0; i = reader.next()) taken.push(reader.words[i + 1] as number)
     if (reader.release()) bell.ring()
     await nextTurn()
   }
-  await closed
-  expect([taken.join() === numbers.join(), events.detached]).toEqual([true, 1])
+  expect(taken.join() === numbers.join()).toBe(true)
+  expect(events.onDetached).not.toHaveBeenCalled()
+  stream.detach()
+  await once(stream, 'close')
+  expect(events.onDetached).toHaveBeenCalledOnce()
 })
 
 test('the ring is not read for a reader that pauses, and nothing is lost or overwritten meanwhile', async () => {
@@ -67,6 +70,7 @@ test('the ring is not read for a reader that pauses, and nothing is lost or over
   }
   while (await send());
   expect(sent).toBeLessThan(count / 2)
+  expect(stream.isRead).toBe(false)
   const records: Buffer[] = []
   const items = new ItemReader({
     onRecord: (_shard, _type, record) => records.push(record),
@@ -74,8 +78,6 @@ test('the ring is not read for a reader that pauses, and nothing is lost or over
     onMeta: () => {},
   })
   stream.on('data', (chunk) => items.push(chunk))
-  while (sent < count) await send()
-  stream.detach()
-  await once(stream, 'end')
+  while (sent < count || !stream.isRead) await send()
   expect(records.map((record) => wordOf(record, 1)).join() === [-1, ...numbers].join()).toBe(true)
 })

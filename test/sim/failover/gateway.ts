@@ -148,8 +148,8 @@ export class SimGateway extends Process {
       )
       this.flush()
       yield* wire.read((chunk) => {
-        // A leader has lost its lease before another one begins.
-        if (leaders[group] === leader) reader.push(chunk)
+        // The link to a leader that has not handed over is closed when another one begins.
+        if (leaders[group] === leader || leader.isHandingOver) reader.push(chunk)
         this.flush()
       })
       this.uplinks.delete(group)

@@ -45,6 +45,8 @@ interface ShardThread {
 interface RemoteGateway {
   readonly wire: Wire
   readonly detach: () => void
+  readonly isRead: () => boolean
+  isSending: boolean
 }
 
 const handOverMs = 2000
@@ -143,11 +145,16 @@ export class SimLeader extends Process {
       this.gateways.delete(name)
       this.tellShards((shard) => shard.loseGateway(linkOf(shard).id, isMoving))
     }
+    const isRead = (): boolean => links.every(({ toGateway }) => isRingEmpty(toGateway))
+    const gateway = { wire, detach, isRead, isSending: true }
+    const mayStay = (): boolean => this.isHandingOver && !wire.isEnded
     runBridge(scheduler, process, bridge, wire, function* () {
       yield* scheduler.until(() => links.every(({ toShard }) => isRingEmpty(toShard)), 200)
+      gateway.isSending = false
+      yield* scheduler.until(() => !mayStay())
       detach()
     })
-    this.gateways.set(name, { wire, detach })
+    this.gateways.set(name, gateway)
     return wire.other
   }
 
@@ -166,10 +173,12 @@ export class SimLeader extends Process {
   *handOver(): Task {
     const { threads, peers, gateways } = this
     const { scheduler } = this.world
+    const sending = () => [...gateways.values()].filter(({ isSending }) => isSending)
+    this.tellShards((shard) => shard.requests.takeover.onConsumersLeave())
     this.isHandingOver = true
-    if (!(yield* scheduler.until(() => gateways.size === 0, handOverMs)))
+    if (!(yield* scheduler.until(() => sending().length === 0, handOverMs)))
       this.world.onDisorder('the hand-over waits no longer')
-    for (const { detach } of gateways.values()) detach()
+    for (const { detach } of sending()) detach()
     for (const peer of peers) peer.leave()
     if (!(yield* scheduler.until(() => peers.every(({ isQuiet }) => isQuiet), 500)))
       this.world.onDisorder('the other leaders are not waited for')
@@ -185,9 +194,12 @@ export class SimLeader extends Process {
         log.urge()
         return log.isSettled()
       })
+      thread.shard.onLogClosed()
     }
     yield* scheduler.until(() => this.metadata.work.length === 0)
     this.files.stoppedCleanly = true
+    if (!(yield* scheduler.until(() => gateways.values().every(({ isRead }) => isRead()), 200)))
+      this.world.onDisorder('the last deliveries are not waited for')
     this.end()
   }
 

@@ -50,8 +50,8 @@ export class Wire implements BridgeSocket {
     }
   }
 
-  /** Ends when all has been read and the other side has ended, and then ends this side too. */
-  *read(onChunk: (chunk: Buffer) => void): Task {
+  /** Ends when all has been read and the other side has ended, and then ends this side too unless it `staysOpen`. */
+  *read(onChunk: (chunk: Buffer) => void, staysOpen = false): Task {
     const { random } = this
     for (; this.incoming.length > 0 || !this.other.isEnded; yield) {
       while (this.onWritten.length > 0) this.onWritten.shift()?.()
@@ -61,6 +61,6 @@ export class Wire implements BridgeSocket {
       this.incoming = size < all.length ? [all.subarray(size)] : []
       onChunk(all.subarray(0, size))
     }
-    this.end()
+    if (!staysOpen) this.end()
   }
 }

@@ -24,7 +24,7 @@ export interface World {
 export const arenaBytes: number = 64 * 1024 * 1024
 export const failureTimeoutMs = 400
 
-/** `afterEnd` runs when the wire has ended. */
+/** `afterEnd` runs when the other side has ended the wire. It has to end this side. */
 export function runBridge(
   scheduler: Scheduler,
   process: Process,
@@ -33,7 +33,7 @@ export function runBridge(
   afterEnd?: () => Task,
 ): void {
   function* read(): Task {
-    yield* wire.read((chunk) => bridge.onBytes(chunk))
+    yield* wire.read((chunk) => bridge.onBytes(chunk), afterEnd !== undefined)
     yield* afterEnd?.() ?? []
   }
   scheduler.repeat(process, () => bridge.turn())
