@@ -3,7 +3,7 @@
 import { EntryFlag, entryWords, extentWords, forwardEntryAt } from '../../shared/bus/wire.ts'
 import { timeOf } from '../../shared/clock.ts'
 import { furtherKeysOf } from '../message/further-keys.ts'
-import type { MessageTarget } from '../queue/queue.ts'
+import type { MessageTarget, Queue } from '../queue/queue.ts'
 import type { Destinations } from '../state/destinations.ts'
 import { newDestinations } from '../state/destinations.ts'
 import type { PeerLink } from '../state/peer-link.ts'
@@ -26,6 +26,9 @@ const deletedAsEmpty: MessageTarget = {
   accept: (_words, _e, _flags, row) => row,
 }
 
+/** Returns the reply queue with the given id, if the routing key is its name. */
+type ReplyQueueLookup = (key: string, id: number) => Queue | undefined
+
 export class Arrivals {
   /**
    * No slab was free for the last message. Freed slabs wake nobody, so the shard has to try again
@@ -34,22 +37,17 @@ export class Arrivals {
   starved: boolean
   private readonly state: ShardState
   private readonly dispatcher: Dispatcher
-  private readonly isReplyTo: (key: string, queue: number) => boolean
+  private readonly findReplyQueue: ReplyQueueLookup
   /**
    * The targets of the current message. The object is reused, so that no message needs a new one.
    */
   private readonly to: Destinations
 
-  /** `isReplyTo` tells whether a routing key names the open reply queue with the given id. */
-  constructor(
-    state: ShardState,
-    dispatcher: Dispatcher,
-    isReplyTo: (key: string, queue: number) => boolean,
-  ) {
+  constructor(state: ShardState, dispatcher: Dispatcher, findReplyQueue: ReplyQueueLookup) {
     this.starved = false
     this.state = state
     this.dispatcher = dispatcher
-    this.isReplyTo = isReplyTo
+    this.findReplyQueue = findReplyQueue
     this.to = { ...newDestinations(), needsRoom: true }
   }
 
@@ -94,10 +92,10 @@ export class Arrivals {
     to.logsAll = false
     for (let k = idsAt + 1; k <= end; k++) {
       const id = words[k] as number
-      const queue = queues.get(id)
+      const queue = id < 0 ? this.replyQueueOf(words, e, id) : queues.get(id)
       if (queue === undefined && id > topology.lastId) return false
       if (queue === undefined && queues.seals.wasFoundEmpty(id)) to.local[count++] = deletedAsEmpty
-      if (queue === undefined || (id < 0 && !this.isReply(words, e, id))) continue
+      if (queue === undefined) continue
       to.local[count++] = queue
       if (queue.durable) to.durable++
       if (queue.logsAll) to.logsAll = true
@@ -108,17 +106,19 @@ export class Arrivals {
   }
 
   /**
-   * Whether the message is addressed to this reply queue. The shard that has forwarded it knows
+   * The reply queue with this id, if the message is addressed to it. The shard that has forwarded it knows
    * only the routing key and cannot check the secret in it, so a client may have guessed the rest.
    */
-  private isReply(words: Int32Array, e: number, queue: number): boolean {
+  private replyQueueOf(words: Int32Array, e: number, id: number): Queue | undefined {
     const bytes = this.state.arena.slab(words[e] as number)
     const at = words[e + 1] as number
     const extraAt = at + (words[e + 2] as number)
     const keyAt = at + 2 + (bytes[at] as number)
     const key = bytes.toString('utf8', keyAt, extraAt)
-    if (this.isReplyTo(key, queue)) return true
-    const further = furtherKeysOf(bytes, extraAt, words[e + 3] as number)
-    return further.some((each) => this.isReplyTo(each, queue))
+    let queue = this.findReplyQueue(key, id)
+    if (queue !== undefined) return queue
+    for (const each of furtherKeysOf(bytes, extraAt, words[e + 3] as number))
+      queue ??= this.findReplyQueue(each, id)
+    return queue
   }
 }

@@ -37,7 +37,7 @@ export class KeptDeliveries {
   /** A consumer that has come back would otherwise get the messages that one on a slower node still has. */
   onConsume(end: GatewayEnd, op: OpOf<'consume'>): void {
     const consumer = end.consumers[op.consumer]
-    // Direct replies are not queued, so they would be lost.
+    // No other consumer can have messages of a reply queue.
     const mayWait = op.resumed !== undefined && op.resumed.replyTo === undefined
     if (consumer === undefined || !mayWait || this.released.has(end)) return
     ;(consumer.queue as Queue).consumers.block(consumer, Block.takeover)

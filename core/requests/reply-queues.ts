@@ -14,10 +14,18 @@ import { replyIdMin } from '../state/queue-table.ts'
 const pseudoName = 'amq.rabbitmq.reply-to'
 /** Cached routes keep closed queues in memory, so they are dropped each time that so many were closed. */
 const closedMax = 1024
+/** Each queue takes memory, and a publisher can make up any number of names. */
+const unclaimedMax = 10_000
 
 interface ReplyQueue {
   readonly name: string
   readonly queue: Queue
+}
+
+/** See takeover.ts. */
+interface TakeoverProgress {
+  readonly isOver: boolean
+  whenOver(work: () => void): void
 }
 
 /** The reply queues of one shard. Their ids are negative, unlike those of declared queues. */
@@ -31,6 +39,8 @@ export class ReplyQueues {
   private readonly secrets: Map<number, string>
   private readonly channels: Map<ShardChannel, Set<number>>
   private readonly dropRoutes: () => void
+  /** The ids of the queues that were opened for replies which have come before their consumer. */
+  private readonly unclaimed: Set<number> = new Set()
   private last: number
   private closed = 0
 
@@ -59,25 +69,57 @@ export class ReplyQueues {
     do this.last = this.last > replyIdMin ? this.last - 1 : -1
     while (this.queues.has(this.last))
     const secret = `${this.random().toString(36)}${this.random().toString(36)}`
-    return this.add(channel, this.last, secret)
+    this.create(this.last, Buffer.from(secret).toString('base64url'))
+    return this.claim(channel, this.last)
   }
 
   /** Opens a queue under the name that an earlier leader of a cluster has given it, unless its id is taken. */
   reopen(channel: ShardChannel, name: string): ReplyQueue | undefined {
     const target = replyTarget(name)
-    if (target === undefined || this.queues.has(target.id)) return undefined
-    return this.add(channel, target.id, Buffer.from(target.secret, 'base64url').toString())
+    if (target === undefined) return undefined
+    const { id, secret } = target
+    const isUnclaimed = this.unclaimed.delete(id)
+    if (!isUnclaimed && this.queues.has(id)) return undefined
+    if (!this.isOpen(name)) this.create(id, secret)
+    // A reply that came while the queue was away has left a route that leads nowhere.
+    this.dropRoutes()
+    return this.claim(channel, id)
   }
 
-  private add(channel: ShardChannel, id: number, secret: string): ReplyQueue {
-    const queue = new MessageQueue(id, false, replySettings, this.context)
-    this.queues.set(id, queue)
+  /**
+   * The queue with this id, if `key` is its name. Other leaders of a cluster send their replies to a new one before
+   * the consumers are back. So while `takeover` lasts, a queue is opened for any name.
+   */
+  find(key: string, id: number, takeover: TakeoverProgress): Queue | undefined {
+    if (!takeover.isOver && !this.queues.has(id)) this.openUnclaimed(key, id, takeover)
+    return this.isOpen(key, id) ? this.queues.get(id) : undefined
+  }
+
+  private openUnclaimed(key: string, id: number, takeover: TakeoverProgress): void {
+    const target = replyTarget(key)
+    if (target?.shard !== this.shard || target.id !== id) return
+    if (this.unclaimed.size >= unclaimedMax) return
+    this.unclaimed.add(id)
+    this.create(id, target.secret)
+    takeover.whenOver(() => {
+      if (this.unclaimed.delete(id)) this.forget(id)
+    })
+  }
+
+  /** It replaces an unclaimed queue that has another secret. */
+  private create(id: number, secret: string): void {
+    this.queues.get(id)?.destroy()
+    this.queues.set(id, new MessageQueue(id, false, replySettings, this.context))
     this.secrets.set(id, secret)
+  }
+
+  private claim(channel: ShardChannel, id: number): ReplyQueue {
     const own = this.channels.get(channel)
     if (own === undefined) this.channels.set(channel, new Set([id]))
     else own.add(id)
     const place = Buffer.from(`${this.shard}:${-id}`).toString('base64url')
-    return { name: `${pseudoName}.${place}.${Buffer.from(secret).toString('base64url')}`, queue }
+    const name = `${pseudoName}.${place}.${this.secrets.get(id)}`
+    return { name, queue: this.queues.get(id) as Queue }
   }
 
   /** Deletes the reply queues of a closed channel. Later replies to them are dropped. */
@@ -118,8 +160,7 @@ export class ReplyQueues {
     const target = replyTarget(key)
     if (target === undefined || target.shard !== this.shard) return false
     if (id !== undefined && target.id !== id) return false
-    const secret = this.secrets.get(target.id)
-    return secret !== undefined && Buffer.from(secret).toString('base64url') === target.secret
+    return this.secrets.get(target.id) === target.secret
   }
 }
 

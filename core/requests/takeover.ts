@@ -99,8 +99,12 @@ export class Takeover implements TimerOwner {
     })
   }
 
+  get isOver(): boolean {
+    return this.phase === 'over'
+  }
+
   whenOver(work: () => void): void {
-    if (this.phase === 'over') work()
+    if (this.isOver) work()
     else this.waiting.push(work)
   }
 

@@ -207,7 +207,9 @@ export class Shard {
       this.fanOuts,
       this.parts.backendQuestions,
     )
-    this.arrivals = new Arrivals(state, dispatcher, (key, id) => replies.isOpen(key, id))
+    this.arrivals = new Arrivals(state, dispatcher, (key, id) =>
+      replies.find(key, id, this.requests.takeover),
+    )
     const { reclaimer, messages, slabs } = state
     this.compactor = new Compactor(state.arena, messages, reclaimer, slabs)
     this.waitingForLog = []

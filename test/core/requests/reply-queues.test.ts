@@ -157,6 +157,43 @@ describe('a reply queue', () => {
   })
 })
 
+describe('during a takeover', () => {
+  function takeoverRig() {
+    const { name } = rig(0).replies.open(channel())
+    const endings: (() => void)[] = []
+    const takeover = { isOver: false, whenOver: (work: () => void) => void endings.push(work) }
+    const end = (): void => {
+      takeover.isOver = true
+      for (const work of endings) work()
+    }
+    return { ...rig(0), name, id: replyTarget(name)?.id as number, takeover, end }
+  }
+
+  test('a consumer that comes back gets the queue of the replies that came before it', () => {
+    const { replies, name, id, takeover, end } = takeoverRig()
+    const queue = replies.find(name, id, takeover)
+    expect(queue).toBeDefined()
+    expect(replies.reopen(channel(), name)?.queue).toBe(queue)
+    end()
+    expect(replies.find(name, id, takeover)).toBe(queue)
+    expect(replies.reopen(channel(), name)).toBeUndefined()
+  })
+
+  test('a queue whose consumer does not come back is deleted in the end', () => {
+    const { replies, queues, name, id, takeover, end } = takeoverRig()
+    replies.find(name, id, takeover)
+    end()
+    expect([replies.find(name, id, takeover), queues.size]).toEqual([undefined, 0])
+  })
+
+  test('a reply with a wrong secret neither reaches the consumer nor takes its address', () => {
+    const { replies, name, id, takeover } = takeoverRig()
+    const forged = replies.find(`${name}x`, id, takeover)
+    expect(replies.reopen(channel(), name)?.name).toBe(name)
+    expect([forged?.deleted, replies.find(`${name}x`, id, takeover)]).toEqual([true, undefined])
+  })
+})
+
 test('no name reaches a declared queue, on whichever shard', () => {
   const shards = 3
   const node = new SimNode({ shards })
