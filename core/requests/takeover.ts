@@ -131,9 +131,8 @@ export class Takeover implements TimerOwner {
     this.state.areConsumersAway = true
   }
 
-  /** The gateway has left for the next leader. */
+  /** The gateway has left for the next leader, some time after `onConsumersLeave`. */
   onMoving(end: GatewayEnd): void {
-    this.onConsumersLeave()
     for (const consumer of end.consumers) {
       if (consumer === undefined || consumer.ended) continue
       const { id } = consumer.queue as Queue
@@ -152,7 +151,8 @@ export class Takeover implements TimerOwner {
   }
 
   onTimer(): number {
-    if (this.phase !== 'waiting') return 1
+    // The gateways restore nothing on a leader that hands over, so only the next one can tell which are gone.
+    if (this.phase !== 'waiting' || this.isHandingOver) return 1
     if (this.hasProgressed) this.setTimer()
     else {
       const fields = { expected: this.plan.gateways, restored: this.restored.size }

@@ -6,6 +6,7 @@ import { LogThread } from '../../../core/store/wal/log-thread.ts'
 import { placeQueue, registryGroup, registryShard } from '../../../shared/placement.ts'
 import { Command, oneMessage, text, u8, u16, u32 } from '../../support/stream-peer.ts'
 import { AmqpCaller, Scenario, StreamCaller } from './scenario.ts'
+import { failureTimeoutMs } from './world.ts'
 
 test.each([
   ['commits its messages', false, 5n],
@@ -65,6 +66,76 @@ test('a new address for direct replies does not take that of a client on a late 
   early.call('basic.consume', replies)
   gateway.frozenUntil = 0
   late.call('queue.declare', { queue: 'still-connected', durable: true })
+})
+
+test('an address for direct replies works again after replies have missed it', () => {
+  const scenario = new Scenario()
+  const [caller, responder] = [new AmqpCaller(scenario, 0), new AmqpCaller(scenario, 1)]
+  const [gateway] = scenario.cluster.gateways
+  assert.ok(gateway)
+  const replyTo = 'amq.rabbitmq.reply-to'
+  responder.call('queue.declare', { queue: 'requests', durable: true })
+  responder.call('basic.consume', { queue: 'requests' })
+  caller.call('basic.consume', { queue: replyTo, noAck: true })
+  caller.raw.publish(1, { routingKey: 'requests', properties: { replyTo } })
+  const routingKey = String(responder.next().properties?.replyTo)
+  gateway.unreachable.add(registryGroup)
+  gateway.uplinks.get(registryGroup)?.wire.cut()
+  scenario.letTimePass()
+  responder.raw.publish(1, { routingKey, body: 'lost' })
+  scenario.letTimePass()
+  gateway.unreachable.clear()
+  scenario.letTimePass()
+  responder.raw.publish(1, { routingKey, body: 'delivered' })
+  expect(String(caller.next().body)).toBe('delivered')
+})
+
+test('a leader that hands over in the middle of its takeover deletes no exclusive queue', () => {
+  const scenario = new Scenario()
+  const client = new AmqpCaller(scenario, 0)
+  const { gateways, leaders, scheduler } = scenario.cluster
+  const [first, late, slow] = [leaders[0], ...gateways]
+  assert.ok(first && late && slow)
+  client.call('queue.declare', { queue: 'mine', exclusive: true })
+  late.unreachable.add(registryGroup)
+  first.crash()
+  scenario.until(() => leaders[0] !== first && slow.uplinks.get(0)?.leader === leaders[0])
+  slow.frozenUntil = scheduler.now() + 3 * failureTimeoutMs
+  scheduler.run(scheduler.sleep(failureTimeoutMs / 2))
+  const second = leaders[0]
+  assert.ok(second)
+  scheduler.start(second, second.handOver())
+  scenario.until(() => second.isHandingOver)
+  late.unreachable.clear()
+  client.call('basic.consume', { queue: 'mine' })
+})
+
+test('a delivery without acknowledgement is passed on in a hand-over although it waits for the log', () => {
+  const scenario = new Scenario()
+  const client = new AmqpCaller(scenario, 0)
+  const { leaders, scheduler } = scenario.cluster
+  const [leader] = leaders
+  assert.ok(leader)
+  const quorum = { 'x-queue-type': 'quorum' }
+  client.call('queue.declare', { queue: 'q', durable: true, arguments: quorum })
+  client.call('queue.declare', { queue: 'plain', durable: true })
+  client.call('basic.consume', { queue: 'q' })
+  client.call('basic.consume', { queue: 'plain', noAck: true })
+  client.raw.publish(1, { routingKey: 'q', body: 'logged' })
+  client.next()
+  const stall = vi.spyOn(LogThread.prototype, 'turn').mockReturnValue('idle')
+  onTestFinished(() => stall.mockRestore())
+  client.raw.send(1, 'basic.nack', { deliveryTag: 1, requeue: true })
+  scenario.letTimePass()
+  client.raw.publish(1, { routingKey: 'plain', body: 'behind it' })
+  scenario.letTimePass()
+  scheduler.start(leader, leader.handOver())
+  scenario.until(() => leader.threads.every(({ isStopped }) => isStopped))
+  stall.mockRestore()
+  expect([client.next(), client.next()].map(({ body }) => String(body))).toEqual([
+    'logged',
+    'behind it',
+  ])
 })
 
 const queueOfSecondLeader = [...'abcd'].find(
