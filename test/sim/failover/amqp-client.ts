@@ -12,6 +12,12 @@ import { ScriptedClient } from './scripted-client.ts'
 
 const connectionForced = 320
 
+interface PublishOptions {
+  readonly headers?: FieldTable
+  readonly replyTo?: string
+  readonly mandatory?: boolean
+}
+
 export abstract class AmqpClient extends ScriptedClient<Incoming> {
   protected readonly protocol: Protocol = amqp091
   private raw!: RawClient
@@ -48,15 +54,15 @@ export abstract class AmqpClient extends ScriptedClient<Incoming> {
     exchange: string,
     routingKey: string,
     body: string,
-    headers: FieldTable = {},
+    { headers = {}, replyTo, mandatory = true }: PublishOptions = {},
   ): void {
     this.note(`publishes ${body}`)
     this.raw.publish(1, {
       exchange,
       routingKey,
       body,
-      mandatory: !('x-delay' in headers),
-      properties: { deliveryMode: 2, headers },
+      mandatory,
+      properties: { deliveryMode: 2, headers, ...(replyTo && { replyTo }) },
     })
   }
 

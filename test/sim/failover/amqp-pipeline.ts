@@ -87,12 +87,10 @@ class Publisher extends AmqpClient {
         const body = `${this.name}/${this.connections} ${++tag}`
         unconfirmed.set(tag, body)
         const headers = { 'x-deduplication-header': body, ...(isDelayed && { 'x-delay': 50 }) }
-        this.publish(
-          exchange,
-          '',
-          body.padEnd(random.chance(0.02) ? 30_000 : (tag % 2) * 300),
+        this.publish(exchange, '', body.padEnd(random.chance(0.02) ? 30_000 : (tag % 2) * 300), {
           headers,
-        )
+          mandatory: !isDelayed,
+        })
       }
       if (!this.isTransactional || unconfirmed.size === 0 || random.chance(0.6)) continue
       yield* this.call('tx.commit')

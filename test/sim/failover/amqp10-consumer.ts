@@ -1,29 +1,17 @@
 // A consumer of AMQP 1.0. It gives credit in portions, and must never get more, whichever leader has counted it.
 
-import type { Socket } from 'node:net'
 import { composite } from '../../../gateways/amqp10/codec/composite.ts'
-import { amqp10 } from '../../../gateways/amqp10/index.ts'
-import type { Protocol } from '../../../gateways/host/protocol.ts'
-import type { Described } from '../../../shared/amqp10/value.ts'
-import { ulong, utf8 } from '../../../shared/amqp10/value.ts'
+import { utf8 } from '../../../shared/amqp10/value.ts'
 import type { Frame } from '../../support/amqp10-peer.ts'
-import { AMQP_HEADER, Amqp10Peer, bodyOf, SASL_HEADER } from '../../support/amqp10-peer.ts'
+import { bodyOf } from '../../support/amqp10-peer.ts'
 import { check } from '../violation.ts'
+import { Amqp10Client, accepted } from './amqp10-client.ts'
 import type { SimCluster } from './cluster.ts'
 import type { QueueLedger } from './queue-ledger.ts'
 import type { Task } from './scheduler.ts'
-import { ScriptedClient } from './scripted-client.ts'
 
-const accepted: Described = {
-  type: 'described',
-  descriptor: ulong(0x24),
-  value: { type: 'list', value: [] },
-}
-
-export class Amqp10Consumer extends ScriptedClient<Frame> {
-  protected readonly protocol: Protocol = amqp10
+export class Amqp10Consumer extends Amqp10Client {
   private readonly queue: QueueLedger
-  private peer!: Amqp10Peer
   private deliveryCount = 0
   private deliveryLimit = 0
 
@@ -31,16 +19,6 @@ export class Amqp10Consumer extends ScriptedClient<Frame> {
   constructor(cluster: SimCluster, queue: QueueLedger) {
     super(cluster, `receiver-of-${queue.name}`)
     this.queue = queue
-  }
-
-  protected attach(socket: Socket): () => Frame[] {
-    this.peer = new Amqp10Peer(socket)
-    return () => this.peer.frames.splice(0)
-  }
-
-  protected describe({ performative, payload }: Frame): string {
-    const count = performative.kind === 'flow' ? performative.deliveryCount : ''
-    return `${performative.kind} ${count}${bodyOf(payload)}`
   }
 
   protected *script(): Task {
@@ -59,16 +37,13 @@ export class Amqp10Consumer extends ScriptedClient<Frame> {
     }
   }
 
-  protected takes(frame: Frame): boolean {
+  protected override takes(frame: Frame): boolean {
     const { performative, payload } = frame
-    if (performative.kind === 'close') return this.giveUp(frame)
-    if (performative.kind === 'end' || performative.kind === 'detach')
-      return this.giveUp(frame, false)
     if (performative.kind === 'flow')
       this.deliveryCount = performative.deliveryCount ?? this.deliveryCount
     else if (performative.kind === 'transfer')
       this.onTransfer(performative.deliveryId ?? 0, bodyOf(payload).trimEnd())
-    else return false
+    else return super.takes(frame)
     check(this.deliveryCount <= this.deliveryLimit, () => `${this.name} got more than its credit`)
     return true
   }
@@ -83,19 +58,9 @@ export class Amqp10Consumer extends ScriptedClient<Frame> {
   }
 
   private *attachLink(): Task {
-    const { peer } = this
-    peer.raw(SASL_HEADER)
-    yield* this.next('saslMechanisms')
-    peer.sendAs(1, 0, 'saslInit', {
-      mechanism: 'PLAIN',
-      initialResponse: Buffer.from('\0guest\0guest'),
-    })
-    yield* this.next('saslOutcome')
-    peer.raw(AMQP_HEADER)
-    peer.send(0, 'open', { containerId: this.name })
-    peer.send(0, 'begin', { nextOutgoingId: 0, incomingWindow: 2048, outgoingWindow: 2048 })
+    yield* this.logIn()
     const source = composite('source', { address: utf8(`/queues/${this.queue.name}`) })
-    peer.send(0, 'attach', { name: this.name, handle: 0, role: true, source })
-    for (const kind of ['open', 'begin', 'attach']) yield* this.next(kind)
+    this.peer.send(0, 'attach', { name: this.name, handle: 0, role: true, source })
+    yield* this.next('attach')
   }
 }

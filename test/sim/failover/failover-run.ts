@@ -7,9 +7,11 @@ import { Random } from '../random.ts'
 import { check, Violation } from '../violation.ts'
 import { createPipeline } from './amqp-pipeline.ts'
 import { AmqpVisitor } from './amqp-visitor.ts'
+import { createCallers } from './callers.ts'
 import type { SimClient } from './client.ts'
 import type { Fault } from './cluster.ts'
 import { faults, SimCluster } from './cluster.ts'
+import { Declarer } from './declarer.ts'
 import { createDevices } from './mqtt-device.ts'
 import { MqttVisitor } from './mqtt-visitor.ts'
 import type { Task } from './scheduler.ts'
@@ -17,7 +19,15 @@ import { Scheduler } from './scheduler.ts'
 import { createStreamClients } from './stream-clients.ts'
 import { createSubscribers } from './subscribers.ts'
 
-export const workloadNames = ['qos2', 'mqtt', 'stream', 'amqp', 'subscribers'] as const
+export const workloadNames = [
+  'qos2',
+  'mqtt',
+  'stream',
+  'amqp',
+  'subscribers',
+  'calls',
+  'declarations',
+] as const
 type Workload = (typeof workloadNames)[number]
 
 const workloads: Record<Workload, (cluster: SimCluster) => SimClient[]> = {
@@ -30,6 +40,9 @@ const workloads: Record<Workload, (cluster: SimCluster) => SimClient[]> = {
     ...[0, 1, 2].map((index) => new AmqpVisitor(cluster, `visitor-${index}`)),
   ],
   subscribers: createSubscribers,
+  calls: createCallers,
+  declarations: (cluster) =>
+    Array.from({ length: 4 }, (_, index) => new Declarer(cluster, `declarer-${index}`)),
 }
 
 export interface FailoverPlan {
