@@ -2,6 +2,7 @@
 // are left out, since sim/feed covers them: a new leader simply finds what the last one has written.
 
 import { MemoryDisk } from '../../../core/embedded/storage/memory-disk.ts'
+import { replyIdMin } from '../../../core/state/queue-table.ts'
 import type { Config } from '../../../shared/config/schema.ts'
 import { groupOfShard, registryGroup } from '../../../shared/placement.ts'
 import { SimGateway } from './gateway.ts'
@@ -84,9 +85,11 @@ export class SimCluster extends Process implements World {
       if ([...thread.loop.port.connections.values()].length > 0) return `a connection on ${name}`
     }
     for (const { shard } of this.leaders.flatMap(({ threads }) => threads)) {
-      const { ends, topology } = shard.state
+      const { ends, queues, topology } = shard.state
       if (ends.some(({ connectionCount }) => connectionCount > 0))
         return `a connection on shard ${shard.state.shard}`
+      if (queues.loaded.keys().some((id) => id < 0 && id >= replyIdMin))
+        return `a reply queue on shard ${shard.state.shard}`
       const exclusive = [...topology.queuesById.values()].find(({ owner }) => owner !== undefined)
       if (exclusive !== undefined) return `the exclusive queue '${exclusive.name}'`
     }
