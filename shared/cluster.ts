@@ -97,8 +97,15 @@ export function actionRefusal(
   if (action === 'leave') return leaveRefusal(member, others)
   if (member.role === 'down') return `Node ${node} is down`
   if (action === 'lead') return member.drained ? `Node ${node} is drained` : firstProblem([member])
-  const isLast = others.every(({ drained, problem }) => drained || problem)
-  return action === 'drain' && isLast ? 'No other node could serve the clients' : undefined
+  return action === 'drain' ? drainRefusal(others) : undefined
+}
+
+function drainRefusal(others: readonly ClusterMember[]): string | undefined {
+  if (others.some(({ drained, problem }) => !drained && !problem)) return undefined
+  const reasons = others.map(({ name, drained, problem }) =>
+    drained ? `${name} is drained` : `${name} is not in sync (${problem})`,
+  )
+  return `No other node could serve the clients: ${reasons.join(', and ')}`
 }
 
 function joinRefusal(members: readonly ClusterMember[], node: string): string | undefined {

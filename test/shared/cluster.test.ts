@@ -24,7 +24,7 @@ test.each([
   ['leader up up down', 'leave', '2', 'not in sync'],
   ['leader up up up', 'leave', '0', 'drain it first'],
   ['leader up behind', 'lead', '2', 'not in sync'],
-  ['leader down behind', 'drain', '0', 'No other node'],
+  ['leader down behind', 'drain', '0', 'No other node could serve the clients: 1 is not in sync'],
 ] as const)('with the nodes %s, %s of %s: %s', (nodes, action, node, expected) => {
   const members = nodes
     .split(' ')
