@@ -101,6 +101,8 @@ export async function startWarrenCluster(
     },
     setDrained: async (node, isDrained) => {
       const path = `/nodes/${names[nodes.indexOf(node)]}/drain`
+      // Just after the first start, the nats-servers may be out of sync once more, and a drain is refused then.
+      if (isDrained) await healthyNames(node)
       await callOrThrow(node, path, isDrained ? 'PUT' : 'DELETE')
     },
   }
