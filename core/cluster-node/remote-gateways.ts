@@ -102,7 +102,9 @@ export class RemoteGateways {
         tellShard(shard, { mail: 'gatewayLost', link: id, isMoving: this.isHandingOver })
     }
     const onWriterEnded = (): void => {
-      if (!this.isHandingOver) stream.detach()
+      if (!this.isHandingOver) return stream.detach()
+      for (const [shard, { id }] of memory.links.entries())
+        tellShard(shard, { mail: 'gatewayLeaves', link: id })
     }
     const stream = new ShardStream(memory, greeting, { onMeta, onWriterEnded, onDetached })
     streams.set(name, stream)

@@ -10,7 +10,7 @@ import { EMPTY_TABLE, textField } from '../../shared/message/value.ts'
 import { TextMap } from '../../shared/text-map.ts'
 import { plainSettings } from '../../shared/topology/effective-settings.ts'
 import type { BindingRecord, QueueRecord, VhostRecord } from '../../shared/topology/records.ts'
-import { Consumer } from '../queue/consumer.ts'
+import { Block, Consumer } from '../queue/consumer.ts'
 import type { MessageQueue } from '../queue/message-queue.ts'
 import type { GatewayEnd } from '../state/connections.ts'
 import { ShardChannel, ShardConnection } from '../state/connections.ts'
@@ -63,7 +63,8 @@ export class GatewaySubscription {
     this.bindings = new TextMap()
     this.brake = {
       subscribers: 0,
-      holdsUp: (gateway) => gateway === end && queue.readyCount() >= backlogMax,
+      holdsUp: (gateway) =>
+        gateway === end && queue.readyCount() >= backlogMax && this.waitOrGiveUp(),
     }
   }
 
@@ -74,9 +75,20 @@ export class GatewaySubscription {
     if (subscribers === 0) return brake
     return {
       subscribers,
-      holdsUp: (gateway) => broadcasts.unwritten.isFull || brake.holdsUp(gateway),
+      holdsUp: (gateway) =>
+        broadcasts.unwritten.isFull ? this.waitOrGiveUp() : brake.holdsUp(gateway),
       onSent: (bodySize) => broadcasts.onSent(subscribers, bodySize),
     }
+  }
+
+  /**
+   * Returns whether publishers wait for the gateway, which is behind. One that leaves can no longer say that it has
+   * caught up, so it gets no further messages instead.
+   */
+  private waitOrGiveUp(): boolean {
+    if (!this.end.isLeaving) return true
+    this.queue.consumers.block(this.consumer, Block.takeover)
+    return false
   }
 
   bind(exchange: string, filter: string): void {

@@ -255,6 +255,7 @@ export class ShardRunner {
       else if (mail.mail === 'admin') this.answer(mail.request, mail.command)
       else if (mail.mail === 'gateway') shard.addGateway(mail.link, mail.bell, mail.name)
       else if (mail.mail === 'consumersLeave') shard.requests.takeover.onConsumersLeave()
+      else if (mail.mail === 'gatewayLeaves') shard.onGatewayLeaves(mail.link)
       else shard.loseGateway(mail.link, mail.isMoving)
     }
     return true

@@ -246,6 +246,10 @@ export class Shard {
     state.ends.push(end)
   }
 
+  onGatewayLeaves(link: number): void {
+    for (const end of this.state.ends) if (end.id === link) end.isLeaving = true
+  }
+
   /**
    * The gateway has crashed. Its connections are closed, and the slabs that it was writing are sealed, so
    * that they can be used again when their messages are gone. `isMoving`: it has left for the next leader of a

@@ -47,6 +47,8 @@ export class GatewayEnd implements Outlet {
   connectionCount: number
   /** When the messages came that it has published last, in the clock's milliseconds; 0: it did not say. */
   arrival: number
+  /** It sends nothing more, since the leader of the cluster hands over, but it still reads. */
+  isLeaving = false
   /** The gateway has ended, so nothing is read from its rings or written to them any more. */
   lost: boolean
 

@@ -148,6 +148,8 @@ export type ShardMail =
     }
   /** The gateways are about to leave for the next leader of a cluster. Expiry and delayed messages wait for that one. */
   | { readonly mail: 'consumersLeave' }
+  /** See `GatewayEnd.isLeaving`. */
+  | { readonly mail: 'gatewayLeaves'; readonly link: number }
   /** `isMoving`: the gateway has left for the next leader of a cluster. */
   | { readonly mail: 'gatewayLost'; readonly link: number; readonly isMoving?: boolean }
   /** To shard 0: an operator's command, as in the request `admin` of the bus. An `answer` follows. */

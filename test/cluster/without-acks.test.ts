@@ -9,7 +9,6 @@ import { openChannel } from './open-channel.ts'
 import { connectMqtt } from './publishers.ts'
 
 const isLongForm = process.env['CLUSTER_LONG'] !== undefined
-const handOvers = 6
 const directReplyTo = 'amq.rabbitmq.reply-to'
 
 interface Flow {
@@ -58,16 +57,36 @@ async function mqttOfQos0(from: TestNode, to: TestNode): Promise<Flow> {
   return { missing, send: (body) => publisher.publish('news', body) }
 }
 
-test.runIf(isLongForm && hasNatsServer())(
+async function startCluster(): Promise<TestCluster> {
+  const cluster = new TestCluster()
+  onTestFinished(() => cluster.remove())
+  await cluster.plan({ settings: [...busyMachineSettings, 'shards=3'] })
+  await cluster.start()
+  return cluster
+}
+
+/** Lets each node lead twice. `progress` has to rise by `step` in between. */
+async function moveLead(cluster: TestCluster, progress: () => number, step: number): Promise<void> {
+  const [first, ...others] = await cluster.healthy()
+  for (const next of [...others, first, ...others, first]) {
+    const before = progress()
+    await cluster.until('the traffic goes on', () => progress() > before + step)
+    await cluster.until(`${next.name} leads`, async () => {
+      await next.api(`/nodes/${next.name}/leadership`, 'PUT').catch(() => {})
+      return (await cluster.healthy())[0] === next
+    })
+  }
+}
+
+const longTest = test.runIf(isLongForm && hasNatsServer())
+const options = { timeout: 3 * CLUSTER_PATIENCE_MS }
+
+longTest(
   'consumers without acknowledgements get all messages although the lead is moved',
-  { timeout: 3 * CLUSTER_PATIENCE_MS },
+  options,
   async () => {
-    const cluster = new TestCluster()
-    onTestFinished(() => cluster.remove())
-    await cluster.plan({ settings: [...busyMachineSettings, 'shards=3'] })
-    await cluster.start()
-    const nodes = await cluster.healthy()
-    const [, from, to] = nodes
+    const cluster = await startCluster()
+    const [, from, to] = await cluster.healthy()
     const flows = {
       quorumQueue: await quorumQueue(from, to),
       directReplies: await directReplies(from, to),
@@ -82,20 +101,38 @@ test.runIf(isLongForm && hasNatsServer())(
         }
     }, 1)
     onTestFinished(() => clearInterval(traffic))
-    for (let count = 1; count <= handOvers; count++) {
-      const next = nodes[count % nodes.length] as TestNode
-      await cluster.until(`${next.name} leads`, async () => {
-        await next.api(`/nodes/${next.name}/leadership`, 'PUT').catch(() => {})
-        return (await cluster.healthy())[0] === next
-      })
-      const before = sent
-      await cluster.until('the traffic goes on', () => sent > before + 2000)
-    }
+    await moveLead(cluster, () => sent, 2000)
     clearInterval(traffic)
     const lost = () =>
       Object.entries(flows).flatMap(([name, { missing }]) =>
         missing.size > 0 ? `${name}: ${missing.size} of ${sent}` : [],
       )
     await expect.poll(lost, { timeout: 10_000 }).toEqual([])
+  },
+)
+
+longTest(
+  'a hand-over does not wait for many MQTT subscribers that slow a publisher down',
+  options,
+  async () => {
+    const cluster = await startCluster()
+    const [, from, to] = await cluster.healthy()
+    for (let count = 0; count < 200; count++) {
+      const subscriber = await connectMqtt(to, lifeOfTest(), { keepalive: 0 })
+      await subscriber.subscribeAsync('news')
+      // To read all copies would keep this process from publishing.
+      subscriber.stream.unpipe().pause()
+    }
+    const publisher = await openChannel(from)
+    let confirmed = 0
+    const publish = (): void =>
+      void publisher.publish('amq.topic', 'news', Buffer.alloc(16_000), {}, (error) => {
+        if (error) return
+        confirmed++
+        publish()
+      })
+    for (let count = 0; count < 100; count++) publish()
+    await moveLead(cluster, () => confirmed, 100)
+    expect(cluster.nodes.map(({ output }) => output).join()).not.toContain('waits no longer')
   },
 )

@@ -131,6 +131,16 @@ describe('a filter with many subscribers', () => {
     return { ...made, keys, publishOwn, write }
   }
 
+  test('holds nobody up for a gateway that leaves for the next leader, and sends it no more', () => {
+    const { node, gateway, got, keys } = flood()
+    const shard = node.shard(0)
+    for (const { id } of gateway.links) shard.onGatewayLeaves(id)
+    node.settle()
+    shard.finish()
+    node.settle()
+    expect([got, shard.isFinished]).toEqual([keys.slice(0, 4), true])
+  })
+
   test('makes its publisher wait until the gateway has written, and keeps the order', () => {
     const { got, keys, write } = flood()
     expect(got).toEqual(keys.slice(0, 4))

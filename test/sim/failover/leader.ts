@@ -148,9 +148,11 @@ export class SimLeader extends Process {
     const isRead = (): boolean => links.every(({ toGateway }) => isRingEmpty(toGateway))
     const gateway = { wire, detach, isRead, isSending: true }
     const mayStay = (): boolean => this.isHandingOver && !wire.isEnded
+    const onLeaving = () => this.tellShards((shard) => shard.onGatewayLeaves(linkOf(shard).id))
     runBridge(scheduler, process, bridge, wire, function* () {
       yield* scheduler.until(() => links.every(({ toShard }) => isRingEmpty(toShard)), 200)
       gateway.isSending = false
+      if (mayStay()) onLeaving()
       yield* scheduler.until(() => !mayStay())
       detach()
     })
