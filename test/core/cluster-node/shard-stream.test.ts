@@ -78,6 +78,9 @@ test('the ring is not read for a reader that pauses, and nothing is lost or over
     onMeta: () => {},
   })
   stream.on('data', (chunk) => items.push(chunk))
-  while (sent < count || !stream.isRead) await send()
+  while (sent < count) await send()
+  stream.detach()
+  await once(stream, 'end')
+  expect(stream.isRead).toBe(true)
   expect(records.map((record) => wordOf(record, 1)).join() === [-1, ...numbers].join()).toBe(true)
 })
