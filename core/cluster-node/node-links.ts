@@ -1,6 +1,7 @@
 // Connections between nodes. They use TLS with a pre-shared key that is derived from `cluster.secret`, so both
 // sides are authenticated without certificates. The first frame says what a connection is for.
 
+import { randomUUID } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
 import type { LookupFunction, Server, Socket } from 'node:net'
@@ -13,6 +14,7 @@ import type { NodeAddress } from '../cluster/member-list.ts'
 import { bindHostOf } from './cluster-plan.ts'
 import { readFrame, writeFrame } from './frames.ts'
 import { HandshakeLimit } from './handshake-limit.ts'
+import { LinkWatch } from './link-watch.ts'
 
 export type LinkRequest =
   /** Both sides send their status in turns. */
@@ -47,6 +49,8 @@ interface Hello {
   /** What all nodes must agree on. */
   readonly terms: string
   readonly request: LinkRequest
+  /** The id of a link that both nodes are to watch. Older versions do not send it. */
+  readonly id?: string | undefined
 }
 
 /** Increased whenever nodes of an older version could not understand this one, or could not read its files. */
@@ -66,6 +70,10 @@ const options = {
 const handshakeMs = 10_000
 /** A connection that was made in advance is closed if it is not used for so long. */
 const spareMs = 8000
+/** Firewalls forget a connection that carries no packets. */
+const keepAliveMs = 10_000
+/** These stay open for as long as a leader lasts. Pings and snapshots have timeouts of their own. */
+const watchedPurposes: readonly LinkRequest['purpose'][] = ['bridge', 'peer']
 
 export class NodeLinks {
   readonly own: NodeAddress
@@ -74,6 +82,7 @@ export class NodeLinks {
    * a takeover must not wait for a name server, which may have been on the machine that has died.
    */
   readonly addresses: Map<string, string> = new Map()
+  readonly watch: LinkWatch = new LinkWatch()
   private readonly key: Buffer
   private readonly terms: string
   /** Node.js would make one for each connection. */
@@ -96,11 +105,11 @@ export class NodeLinks {
     const accept = async (socket: Socket): Promise<void> => {
       const timer = setTimeout(() => socket.destroy(), handshakeMs)
       const hello = await readFrame<Hello>(socket).finally(() => clearTimeout(timer))
-      const { from, to, terms, request } = hello
+      const { from, to, terms, request, id } = hello
       const { name } = this.own
       const agrees = terms === this.terms && to === name
       const refusal = `it is ${name} with ${this.terms}, but this node has ${terms}`
-      this.track(socket, from)
+      this.track(socket, from, id)
       await writeFrame(socket, agrees ? null : refusal)
       if (agrees) await serve(request, socket)
       else socket.destroySoon()
@@ -135,6 +144,7 @@ export class NodeLinks {
     const known = this.addresses.get(to)
     const spare = request.purpose === 'bridge' ? this.takeSpare(to) : undefined
     const socket = spare ?? this.dial(node)
+    const id = watchedPurposes.includes(request.purpose) ? randomUUID() : undefined
     onSocket?.(socket)
     const giveUp = (): void => void socket.destroy(new Error('it does not answer'))
     const answerMs = Math.max(timeoutMs, handshakeMs)
@@ -150,10 +160,11 @@ export class NodeLinks {
         to,
         terms: this.terms,
         request,
+        id,
       } satisfies Hello)
       const refusal = await readFrame<string | null>(socket)
       if (refusal !== null) throw new Error(refusal)
-      this.track(socket, to)
+      this.track(socket, to, id)
       const address = remoteAddressOf(socket)
       if (request.purpose === 'pings' && address !== '') this.addresses.set(to, address)
       return socket
@@ -204,8 +215,10 @@ export class NodeLinks {
     return undefined
   }
 
-  private track(socket: Socket, name: string): void {
+  private track(socket: Socket, name: string, id?: string): void {
     if (socket.destroyed) return
+    socket.setKeepAlive(true, keepAliveMs)
+    if (id !== undefined) this.watch.add(id, name, socket)
     this.sockets.set(socket, name)
     socket.once('close', () => this.sockets.delete(socket))
   }

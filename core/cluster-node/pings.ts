@@ -15,6 +15,7 @@ import type { GroupStatus, Membership, NodeStatus } from '../cluster/membership.
 import { AddressFinder } from './address-finder.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
 import { readFrame, writeFrame } from './frames.ts'
+import type { SentBytes } from './link-watch.ts'
 import type { NodeLinks } from './node-links.ts'
 
 export interface PingParts {
@@ -45,6 +46,8 @@ interface Ping {
   readonly order?: { readonly process: string; readonly number: number }
   /** The IP addresses at which the sender reaches other nodes. Older versions do not send them. */
   readonly addresses?: Readonly<Record<string, string>>
+  /** How much the sender has written to its links. Older versions do not say. */
+  readonly sentBytes?: SentBytes
 }
 
 const intervalMs = 200
@@ -141,8 +144,9 @@ export class Pings {
     const [status, otherGroups] = [this.parts.status(), this.parts.otherGroups()]
     const order = { process: this.process, number: this.sent++ }
     const times = { time: Date.now(), agreedTime: wallNow() }
-    const addresses = Object.fromEntries(this.parts.links.addresses)
-    return writeFrame(socket, { order, status, otherGroups, addresses, ...times } satisfies Ping)
+    const { addresses, watch } = this.parts.links
+    const links = { addresses: Object.fromEntries(addresses), sentBytes: watch.sentBytes() }
+    return writeFrame(socket, { order, status, otherGroups, ...links, ...times } satisfies Ping)
   }
 
   private async receive(socket: Socket, sentAt?: number): Promise<Ping> {
@@ -157,7 +161,16 @@ export class Pings {
     this.parts.onNews()
     for (const [name, address] of Object.entries(ping.addresses ?? {}))
       void this.finder.tryAddress(name, address)
+    this.closeDeadLinks(ping)
     return ping
+  }
+
+  private closeDeadLinks({ status: { name }, sentBytes }: Ping): void {
+    const { links, log } = this.parts
+    if (sentBytes !== undefined && links.watch.closeDead(name, sentBytes, performance.now()))
+      log.warn(
+        `a connection with node ${name} has died although that node is up, so it is opened again: check the firewalls between them`,
+      )
   }
 
   /** The pings of a node and its answers come by two connections, so one may overtake the other. */

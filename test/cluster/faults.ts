@@ -12,6 +12,7 @@ import {
   cutPower,
   delayPackets,
   dropPackets,
+  forgetConnections,
   heal,
   losePackets,
   setDiskFull,
@@ -133,6 +134,11 @@ export const machineFaults: Readonly<Record<string, Fault>> = {
     dropPackets(far, victim)
     await pause(4000)
     await load.flows([middle])
+    heal(cluster.nodes)
+  },
+  forgottenConnections: async ({ cluster, load, victim }) => {
+    forgetConnections(victim)
+    await load.flows(cluster.nodes)
     heal(cluster.nodes)
   },
   delay: async ({ load, victim, others }) => {

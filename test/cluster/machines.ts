@@ -9,9 +9,9 @@ import { syncFolder } from '../../core/store/files/disk.ts'
 import { eventually } from '../support/wait.ts'
 import type { Machine, TestNode } from './cluster.ts'
 
-function run(line: string): void {
+function run(line: string): string {
   const [program = '', ...args] = line.split(' ')
-  execFileSync(program, args)
+  return execFileSync(program, args, { encoding: 'utf8' })
 }
 
 export function createMachines(): Machine[] {
@@ -29,7 +29,8 @@ export function createMachines(): Machine[] {
     run(`ip -n ${host} address add ${host}/24 dev eth0`)
     for (const device of ['lo', 'eth0']) run(`ip -n ${host} link set ${device} up`)
     nft(host, 'add table ip faults')
-    nft(host, 'add chain ip faults input { type filter hook input priority 0 ; }')
+    for (const chain of ['input', 'output'])
+      nft(host, `add chain ip faults ${chain} { type filter hook ${chain} priority 0 ; }`)
     return { host, prefix: ['nsenter', `--net=/run/netns/${host}`] }
   })
 }
@@ -39,8 +40,22 @@ export function dropPackets(from: TestNode, to: TestNode): void {
   nft(to.host, `add rule ip faults input ip saddr ${from.host} drop`)
 }
 
+/** As a firewall does that has lost its state. New connections work. */
+export function forgetConnections({ host, ports }: TestNode): void {
+  const command = `nsenter --net=/run/netns/${host} ss -Htn state established`
+  for (const line of run(command).trim().split('\n')) {
+    const [own, other] = [...line.matchAll(/:(\d+)/g)].map(([, port]) => Number(port))
+    if (own !== ports.cluster && other !== ports.cluster) continue
+    for (const [chain, from, to] of [
+      ['input', other, own],
+      ['output', own, other],
+    ])
+      nft(host, `add rule ip faults ${chain} tcp sport ${from} tcp dport ${to} drop`)
+  }
+}
+
 export function heal(nodes: readonly TestNode[]): void {
-  for (const { host } of nodes) nft(host, 'flush chain ip faults input')
+  for (const { host } of nodes) nft(host, 'flush table ip faults')
 }
 
 /** Not every kernel has netem, so this reads packets from a tun device, and sends them on when they are due. */

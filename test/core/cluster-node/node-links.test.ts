@@ -85,3 +85,13 @@ test('keys are exchanged by the cheapest curve, whichever the system prefers', a
   const socket = (await links.open(links.own, { purpose: 'pings' })) as TLSSocket
   expect(socket.getEphemeralKeyInfo()).toMatchObject({ name: 'X25519' })
 })
+
+test('both ends of a bridge count its bytes alike, under the same id', async () => {
+  const [{ links: near }, { links: far }] = [await listening(), await listening()]
+  const socket = await near.open(far.own, { purpose: 'bridge', node: near.own.name })
+  await readFrame(socket)
+  const [id = ''] = Object.keys(near.watch.sentBytes())
+  expect(far.watch.sentBytes()).toEqual({ [id]: socket.bytesRead })
+  socket.destroy()
+  await expect.poll(() => near.watch.sentBytes()).toEqual({})
+})
