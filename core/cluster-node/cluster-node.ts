@@ -95,6 +95,7 @@ export class ClusterNode {
   private readonly changes: MemberChanges
   private readonly server: ServerKeeper
   private readonly leaderless: ConditionTimer = new ConditionTimer()
+  private readonly shutOut: ConditionTimer = new ConditionTimer()
   private readonly freeSpace: FreeSpaceWatch = new FreeSpaceWatch()
   private readonly memory: BrokerMemory = new BrokerMemory()
   private readonly processors: number = availableParallelism()
@@ -406,6 +407,7 @@ export class ClusterNode {
       drained: this.drained,
       inService: service.isOpen,
       leads: this.groups.filter(({ leadership }) => leadership.epoch > 0).length,
+      unreachable: this.first.membership.unreachable(now),
       timeoutMs: plan.timeoutMs,
       isServerCurrent: this.server.isCurrent,
       isDiskLow: this.freeSpace.isLow,
@@ -434,6 +436,8 @@ export class ClusterNode {
   private problem(group: number, now: number): string | undefined {
     if (this.stopping && this.group(group).leadership.broker === undefined) return 'it is stopping'
     if (!this.first.membership.hasMajority(now)) return 'it is in a minority'
+    if (this.first.membership.isUnreachable(now))
+      return `the other nodes cannot connect to its port ${this.parts.plan.own.port}`
     // All leaders have to reach each other. Of two that do not, the one with the higher group gives way.
     for (const lower of this.groups.slice(0, group)) {
       const leader = lower.unheardLeader(now)
@@ -442,10 +446,18 @@ export class ClusterNode {
     return this.parts.natsServer.isDiskStalled ? 'its disk has stalled' : this.server.problem()
   }
 
+  private unreachableLeader(now: number): string | undefined {
+    return this.first.membership
+      .unreachable(now)
+      .find((name) => this.groups.some((group) => group.claimant(now)?.name === name))
+  }
+
   private whyPaused(): string {
     const down = this.unheardNodes()
     const problems = this.groups.map((group) => group.problem(performance.now()))
-    const state = problems.find(Boolean) ?? 'it waits for a leader'
+    const leader = this.unreachableLeader(performance.now())
+    const lack = leader ? `it cannot connect to the leader ${leader}` : 'it waits for a leader'
+    const state = problems.find(Boolean) ?? lack
     const missing = down.length > 0 ? `, and does not hear ${down.join(', ')}` : ''
     return `node ${this.parts.plan.own.name} is paused: ${state}${missing}`
   }
@@ -473,9 +485,14 @@ export class ClusterNode {
     if (news !== this.announced) this.pings.sendNow()
     this.announced = news
 
+    const { membership } = this.first
+    // A leader that nobody can reach gives up after one timeout. The clients of this node should outlast that.
+    const shutOutMs = this.shutOut.observe(this.unreachableLeader(now) !== undefined, now)
     const isCutOff =
-      statuses.some(({ leader }) => leader === undefined) || !this.first.membership.hasMajority(now)
-    if (this.leaderless.observe(isCutOff, now) > this.first.membership.longestTimeoutMs(now))
+      statuses.some(({ leader }) => leader === undefined) ||
+      !membership.hasMajority(now) ||
+      shutOutMs > this.parts.plan.timeoutMs
+    if (this.leaderless.observe(isCutOff, now) > membership.longestTimeoutMs(now))
       this.paused = true
     else if (!isCutOff && groups.every((group) => group.claimant(now)?.serving)) this.paused = false
     this.hasServed ||= !this.paused

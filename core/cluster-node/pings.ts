@@ -57,8 +57,8 @@ export class Pings {
   private readonly finder: AddressFinder
   /** The last line that was logged about each node. */
   private readonly logged: Map<string, string> = new Map()
-  /** For each node that is down, the reasons that were logged. For a dead machine, two of them take turns. */
-  private readonly reasons: Map<string, Set<string>> = new Map()
+  /** For each node that does not answer, the lines that were logged. For a dead machine, two of them take turns. */
+  private readonly warnings: Map<string, Set<string>> = new Map()
   /** For each node, ends the pause before the next ping. */
   private readonly wakers: Map<string, () => void> = new Map()
   private readonly watched: Set<string> = new Set()
@@ -104,13 +104,19 @@ export class Pings {
       } catch (error) {
         const { code, message } = error as NodeJS.ErrnoException
         if (code === 'ECONNREFUSED') for (const membership of memberships) membership.forget(name)
-        const isHeard = memberships[0]?.alive(performance.now()).some((each) => each.name === name)
+        const [now, reason] = [performance.now(), message || `${code}`]
+        const isHeard = memberships[0]?.alive(now).some((each) => each.name === name)
+        const isUnreachable = memberships[0]?.unreachable(now).includes(name)
         if (!isHeard) {
           links.drop(name)
-          this.noteDown(name, message || `${code}`)
+          this.warnOnce(name, `node ${name} is down: ${reason}`)
           onNews()
-        }
-        await delay(isHeard ? intervalMs / 10 : intervalMs)
+        } else if (isUnreachable)
+          this.warnOnce(
+            name,
+            `node ${name} is up, but its port ${node.port} cannot be reached from here: ${reason}`,
+          )
+        await delay(isHeard && !isUnreachable ? intervalMs / 10 : intervalMs)
       }
     }
     this.watched.delete(name)
@@ -183,14 +189,14 @@ export class Pings {
     return ping
   }
 
-  private noteDown(name: string, reason: string): void {
-    const reasons = this.reasons.get(name) ?? new Set()
-    if (!reasons.has(reason)) this.note(name, 'warn', `node ${name} is down: ${reason}`)
-    this.reasons.set(name, reasons.add(reason))
+  private warnOnce(name: string, line: string): void {
+    const warnings = this.warnings.get(name) ?? new Set()
+    if (!warnings.has(line)) this.note(name, 'warn', line)
+    this.warnings.set(name, warnings.add(line))
   }
 
   private noteUp(name: string, { process }: NodeStatus): void {
-    this.reasons.delete(name)
+    this.warnings.delete(name)
     const keys = differingSettings(this.parts.settings, process?.settings)
     const flaws: string[] = []
     if (this.parts.clock.differsFromOwn(name)) flaws.push('its clock differs by seconds')

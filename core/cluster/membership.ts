@@ -27,6 +27,8 @@ export interface NodeFacts {
   readonly isStopping?: boolean
   /** How many groups it leads, or is about to. */
   readonly leads?: number
+  /** The nodes that it hears, but cannot connect to. Older versions do not say. */
+  readonly unreachable?: readonly string[]
   readonly process: ProcessFacts
 }
 
@@ -50,6 +52,8 @@ export interface GroupStatus extends ReplicaHistory {
 interface Peer {
   status: NodeStatus
   heardAt: number
+  /** Since when it is heard only by its own pings, and answers none of this node. */
+  unansweredSince: number
   /** When the last ping was sent whose answer named this node as the leader. */
   grantedAt: number
 }
@@ -58,6 +62,8 @@ interface Peer {
 const turnMs = 400
 /** At a start, a node waits this long with a further group, since one that leads fewer may be about to get ready. */
 const spreadMs = 3000
+/** A broken connection for pings is given up after one timeout, and the next one may take as long to answer. */
+const unansweredTimeouts = 3
 /** A node that lacks more blocks is behind. A status is up to one ping old, in which a busy leader commits some hundred. */
 export const lagMax = 1000
 
@@ -86,9 +92,12 @@ export class Membership {
   /** `sentAt` is given for an answer: it is the time at which this node has sent the ping. */
   hear(status: NodeStatus, now: number, sentAt?: number): void {
     if (!this.members.includes(status.name)) return
-    const before = this.peers.get(status.name)?.grantedAt ?? Number.NEGATIVE_INFINITY
+    const peer = this.peers.get(status.name)
+    const before = peer?.grantedAt ?? Number.NEGATIVE_INFINITY
     const grantedAt = status.leader === this.name ? (sentAt ?? before) : Number.NEGATIVE_INFINITY
-    this.peers.set(status.name, { status, heardAt: now, grantedAt })
+    const wasHeard = peer !== undefined && now - peer.heardAt < this.timeoutMs
+    const unansweredSince = wasHeard && sentAt === undefined ? peer.unansweredSince : now
+    this.peers.set(status.name, { status, heardAt: now, unansweredSince, grantedAt })
   }
 
   /** The process of a node is known to have ended, so nobody has to wait for its lease. */
@@ -100,6 +109,21 @@ export class Membership {
   alive(now: number): NodeStatus[] {
     const heard = [...this.peers.values()].filter(({ heardAt }) => now - heardAt < this.timeoutMs)
     return heard.map(({ status }) => status)
+  }
+
+  /** The nodes that are heard, but cannot be connected to, as when a firewall closes their port. */
+  unreachable(now: number): string[] {
+    const names = this.alive(now).map(({ name }) => name)
+    return names.filter((name) => {
+      const { heardAt, unansweredSince } = this.peers.get(name) as Peer
+      return heardAt - unansweredSince > unansweredTimeouts * this.timeoutMs
+    })
+  }
+
+  /** Whether a majority cannot connect to this node. It could lead, but would serve only its own clients. */
+  isUnreachable(now: number): boolean {
+    const others = this.alive(now).filter(({ unreachable }) => unreachable?.includes(this.name))
+    return others.length >= this.majority
   }
 
   hasMajority(now: number): boolean {

@@ -4,11 +4,12 @@ import { readdirSync, rmSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { expect } from 'vitest'
-import { accepts } from '../support/broker.ts'
+import { accepts, leadersSetting } from '../support/broker.ts'
 import { pause } from '../support/wait.ts'
 import type { TestCluster, TestNode } from './cluster.ts'
 import type { Load } from './load.ts'
 import {
+  closePort,
   cutPower,
   delayPackets,
   dropPackets,
@@ -136,6 +137,24 @@ export const machineFaults: Readonly<Record<string, Fault>> = {
     await load.flows([middle])
     heal(cluster.nodes)
   },
+  closedPort: async ({ cluster, load, victim, others }) => {
+    for (const other of others) closePort(other, victim)
+    await cluster.until('the closed port is shown', async () => {
+      const nodes = await victim.api('/nodes').then((answer) => answer.text(), String)
+      return nodes.includes('cannot connect to its port')
+    })
+    await load.flows(cluster.nodes)
+    heal(cluster.nodes)
+  },
+  portClosedForOne: async ({ cluster, load, victim, others }) => {
+    const [shutOut, third] = others as [TestNode, TestNode]
+    const leads = (await cluster.leaders()).get(victim)?.length
+    closePort(shutOut, victim)
+    if (leads) await untilPaused(cluster, shutOut)
+    // With several leaders, the others may need the one that is shut out.
+    if (leadersSetting.length === 0) await load.flows([victim, third])
+    heal(cluster.nodes)
+  },
   forgottenConnections: async ({ cluster, load, victim }) => {
     forgetConnections(victim)
     await load.flows(cluster.nodes)
@@ -221,10 +240,11 @@ async function deafen({ cluster, load, victim, others }: Scene): Promise<void> {
   for (const other of others) dropPackets(other, victim)
   const since = performance.now()
   await load.flows(others)
-  await cluster.until(
-    'the minority pauses',
-    async () => !(await accepts(victim.ports.amqp, victim.host)),
-  )
+  await untilPaused(cluster, victim)
   expect(load.hasConfirmed(victim, since)).toBe(false)
   heal(cluster.nodes)
+}
+
+async function untilPaused(cluster: TestCluster, { host, name, ports }: TestNode): Promise<void> {
+  await cluster.until(`${name} pauses`, async () => !(await accepts(ports.amqp, host)))
 }

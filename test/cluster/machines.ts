@@ -40,6 +40,11 @@ export function dropPackets(from: TestNode, to: TestNode): void {
   nft(to.host, `add rule ip faults input ip saddr ${from.host} drop`)
 }
 
+/** Nothing from `from` reaches the port for nodes of `to`, which can still connect to `from` itself. */
+export function closePort(from: TestNode, to: TestNode): void {
+  nft(to.host, `add rule ip faults input ip saddr ${from.host} tcp dport ${to.ports.cluster} drop`)
+}
+
 /** As a firewall does that has lost its state. New connections work. */
 export function forgetConnections({ host, ports }: TestNode): void {
   const command = `nsenter --net=/run/netns/${host} ss -Htn state established`

@@ -107,3 +107,29 @@ test('a node waits for a takeover as long as the most patient one that it hears'
   const membership = hearing(status('c', { timeoutMs: 10_000 }))
   expect([0, 1500].map((now) => membership.longestTimeoutMs(now))).toEqual([10_000, 1500])
 })
+
+test('a node that pings but answers no pings becomes unreachable, until it answers one', () => {
+  const membership = hearing()
+  const pingUntil = (from: number, to: number): string[] => {
+    for (let now = from; now <= to; now += 200) membership.hear(status('a'), now)
+    return membership.unreachable(to)
+  }
+  expect(pingUntil(0, 4400)).toEqual([])
+  expect(pingUntil(4600, 4600)).toEqual(['a'])
+  expect(membership.unreachable(7000)).toEqual([])
+  // The time in which it was not heard at all does not count.
+  expect(pingUntil(7000, 11_400)).toEqual([])
+  expect(pingUntil(11_600, 11_600)).toEqual(['a'])
+  membership.hear(status('a'), 11_700, 11_650)
+  expect(membership.unreachable(11_700)).toEqual([])
+})
+
+test('a node counts itself as unreachable only if a majority says so, which can go on without it', () => {
+  const [a, c] = [...'ac'].map((name) => status(name, { unreachable: ['b'] })) as [
+    NodeStatus,
+    NodeStatus,
+  ]
+  expect(hearing(a, c).isUnreachable(0)).toBe(true)
+  expect(hearing(a).isUnreachable(0)).toBe(false)
+  expect(hearing(a, status('c', { unreachable: ['a'] })).isUnreachable(0)).toBe(false)
+})
