@@ -160,7 +160,7 @@ export class ClusterNode {
       problem: (now) => this.problem(group, now),
       whyPaused: () => (this.paused ? this.whyPaused() : undefined),
       hasServed: () => this.hasServed,
-      nodesInService: () => this.nodesInService(),
+      gatewaysToAwait: () => this.gatewaysToAwait(),
       describeMembers: (now) =>
         group === registryGroup
           ? this.describeMembers(now)
@@ -391,10 +391,11 @@ export class ClusterNode {
     for (const name of this.unheardNodes()) this.parts.links.drop(name)
   }
 
-  private nodesInService(): number {
+  /** A new leader takes 0 for a restart of the cluster. A drained node that has followed until now knows better. */
+  private gatewaysToAwait(): number {
     const now = performance.now()
     const nodes = [this.facts(now), ...this.first.membership.alive(now)]
-    return nodes.filter((node) => node.inService).length
+    return Math.max(nodes.filter((node) => node.inService).length, this.paused ? 0 : 1)
   }
 
   private facts(now: number): NodeFacts {

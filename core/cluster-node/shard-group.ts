@@ -36,7 +36,7 @@ export interface ShardGroupParts
   readonly problem: (now: number) => string | undefined
   /** Undefined unless the node takes no clients for want of a leader. */
   readonly whyPaused: () => string | undefined
-  readonly nodesInService: () => number
+  readonly gatewaysToAwait: () => number
   /** Another node has begun to take over. */
   readonly onClaim: () => void
 }
@@ -74,7 +74,7 @@ export class ShardGroup {
     this.membership = new Membership(plan.own.name, names, plan.timeoutMs)
     this.replication = new Replication({
       ...parts,
-      onLead: (leader) => this.leadership.broker?.start(leader, parts.nodesInService()),
+      onLead: (leader) => this.leadership.broker?.start(leader, parts.gatewaysToAwait()),
       onDeposed: () => this.leadership.stepDown('another node has taken over'),
       onApplied: (id, ops, bytes) => {
         countPassedBytes(bytes)

@@ -19,7 +19,7 @@ import { connect as connectTls } from 'node:tls'
 import amqp from 'amqplib'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { readFacts } from '../../core/store/files/node-directory.ts'
-import { clusterLeaders, startWarren } from '../support/broker.ts'
+import { accepts, clusterLeaders, startWarren } from '../support/broker.ts'
 import { amqpOnly, announcedPorts } from '../support/listeners.ts'
 import { main as builtMain, runWarren } from '../support/run-warren.ts'
 import { eventually } from '../support/wait.ts'
@@ -28,6 +28,7 @@ import { TestCluster } from './cluster.ts'
 import { lifeOfTest } from './life-of-test.ts'
 import { Load } from './load.ts'
 import { showLogsOnFailure } from './logs-of-failure.ts'
+import { openChannel } from './open-channel.ts'
 import { connectAmqp, connectMqtt } from './publishers.ts'
 
 const oldMain = process.env['CLUSTER_OLD_MAIN']
@@ -194,6 +195,29 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
     stopping.signal('SIGTERM', 'alone')
     await fails(other, 'node-is-quorum-critical')
     expect(stopping.output).not.toContain('gives up the lead')
+  })
+
+  test('lose no queue if the leader dies while the others are drained, except the exclusive ones', async () => {
+    const { cluster } = await startCluster()
+    const [leader, drained, other] = await cluster.healthy()
+    for (const { name } of [drained, other]) await leader.api(`/nodes/${name}/drain`, 'PUT')
+    const before = await openChannel(leader)
+    await before.assertQueue('kept', { durable: false })
+    await before.assertQueue('owned', { exclusive: true })
+    before.sendToQueue('kept', Buffer.from('confirmed'))
+    await before.waitForConfirms()
+    await cluster.until('both are drained', () =>
+      [drained, other].every(({ output }) => output.includes('maintenance mode')),
+    )
+    await leader.end('SIGKILL')
+    await cluster.until(
+      'a node is revived',
+      async () => (await drained.api(`/nodes/${drained.name}/drain`, 'DELETE').catch(() => {}))?.ok,
+    )
+    await cluster.until('it takes clients', () => accepts(drained.ports.amqp, drained.host))
+    const after = await openChannel(drained)
+    expect((await after.checkQueue('kept')).messageCount).toBe(1)
+    await expect(after.checkQueue('owned')).rejects.toThrow('NOT_FOUND')
   })
 
   test('limit the HTTP connections of an address on each node by itself', async () => {
