@@ -4,6 +4,7 @@ import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import {
   closeSync,
+  existsSync,
   mkdirSync,
   openSync,
   readdirSync,
@@ -20,6 +21,7 @@ import type { Log } from '../../shared/log.ts'
 import { isOutOfDescriptors } from '../store/files/disk.ts'
 import type { NatsLogin } from './nats-connection.ts'
 import { payloadBytesMax } from './nats-reader.ts'
+import { serversStartedWith } from './orphaned-server.ts'
 
 /** Older ones do not let us say where the leader of a stream should be. */
 const oldest = [2, 11] as const
@@ -105,6 +107,7 @@ export class NatsServer {
   async start(allowed?: Promise<void>): Promise<void> {
     const { folder } = this.parts
     this.password = storedPassword(folder) ?? ''
+    if (!existsSync(pidFileIn(folder))) this.killOrphans()
     mkdirSync(folder, { recursive: true, mode: 0o700 })
     // The last broker may have ended while it had paused the server.
     signalNatsServer(folder, 'SIGCONT')
@@ -113,6 +116,16 @@ export class NatsServer {
       writeFileSync(pemFileIn(folder, name), this.parts.tls[name], { mode: 0o600 })
     void this.watch(allowed)
     this.watchDisk()
+  }
+
+  /** An orderly stop could write its state among the new files. */
+  private killOrphans(): void {
+    for (const pid of serversStartedWith(this.configFile)) {
+      this.log.warn('the nats-server of an earlier data directory still runs, so it is ended', {
+        pid,
+      })
+      signalProcess(pid, 'SIGKILL')
+    }
   }
 
   private watchDisk(): void {

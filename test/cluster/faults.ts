@@ -113,12 +113,14 @@ export const processFaults: Readonly<Record<string, Fault>> = {
     victim.shiftClock(0)
     await pause(500)
   },
-  replaceDisk: async ({ load, victim, others }) => {
-    await victim.killMachine()
-    const { dataDir } = victim
-    for (const name of readdirSync(dataDir)) rmSync(join(dataDir, name), { recursive: true })
-    await load.flows(others)
-    victim.start()
+  replaceDisk: async (scene) => {
+    await scene.victim.killMachine()
+    await startEmpty(scene)
+  },
+  emptyDirectory: async (scene) => {
+    // Its nats-server goes on running.
+    await scene.victim.end('SIGKILL')
+    await startEmpty(scene)
   },
 }
 
@@ -209,6 +211,14 @@ export const machineFaults: Readonly<Record<string, Fault>> = {
     for (const node of cluster.nodes) node.start()
   },
   overlapping: ({ cluster }) => overlapFaults(cluster.nodes),
+}
+
+async function startEmpty({ load, victim, others }: Scene): Promise<void> {
+  const { dataDir } = victim
+  for (const name of readdirSync(dataDir))
+    rmSync(join(dataDir, name), { recursive: true, maxRetries: 5 })
+  await load.flows(others)
+  victim.start()
 }
 
 async function stallDisk({ load, victim, others }: Scene): Promise<void> {

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { checkNatsServer, signalNatsServer } from '../../../core/feed/nats-server.ts'
+import { serversStartedWith } from '../../../core/feed/orphaned-server.ts'
 import { newFolder, removeFolders } from '../store/store-bench.ts'
 
 test('a nats-server that is missing or too old is refused, with a word on where to get one', () => {
@@ -43,3 +44,21 @@ test.runIf(canChangeUser).each([
   writeFileSync(join(folder, 'nats-server.pid'), String(child.pid))
   expect(signalNatsServer(folder, 0)).toBe(isTaken)
 })
+
+test.runIf(process.platform === 'linux')(
+  'a server without its files is found by its command line, but only if it is our own',
+  async () => {
+    const file = join(tmpdir(), `warren-${process.pid}`, 'nats-server.conf')
+    const start = async (args: string[], uid?: number): Promise<number | undefined> => {
+      const child = spawn('sh', ['-c', 'echo; read line', ...args], { uid, cwd: '/' })
+      onTestFinished(() => void child.kill())
+      await once(child.stdout, 'data')
+      return child.pid
+    }
+    const server = await start(['-c', file])
+    await start(['an editor', file])
+    await start(['-c', `${file}.old`])
+    if (canChangeUser) await start(['-c', file], 65_534)
+    expect(serversStartedWith(file)).toEqual([server])
+  },
+)
