@@ -15,6 +15,11 @@ import { PendingBlocks } from './pending-blocks.ts'
 
 /** Milliseconds until the streams are read again when they lack a block, or the disk refuses it. */
 const retryMs = 20
+/**
+ * If the leader has changed, all blocks up to its first one are read before any can be written. So many of them take
+ * 50 MB, and a copy from the leader is likely to be faster than reading them twice.
+ */
+const searchedBlocksMax = 250_000
 
 /** A member's own log of a feed. */
 export interface ReplicaLog {
@@ -82,7 +87,8 @@ export class Follower {
     while (isBefore(log.id, this.committed) && !this.isLeftBehind) {
       const next = this.next()
       if (next === undefined) {
-        await this.search()
+        if (this.pending.size > searchedBlocksMax) this.leaveBehind()
+        else await this.search()
         continue
       }
       const block = next.block ?? (await this.fetch(next))

@@ -30,6 +30,10 @@ export class PendingBlocks {
     this.bytes = 0
   }
 
+  get size(): number {
+    return this.blocks.size
+  }
+
   get(epoch: number, number: number): PendingBlock | undefined {
     return this.blocks.get(`${epoch}:${number}`)
   }
