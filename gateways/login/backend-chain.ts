@@ -86,7 +86,8 @@ export class BackendChain {
     const first = await this.accountAt(authn, request)
     if (first.refused !== undefined || authn === authz) return first
     const { user } = first
-    const second = await this.accountAt(authz, { ...request, user, isAuthenticated: true })
+    const isAuthenticated = request.isAuthenticated || !bindsAsUser(this.config, pair, request)
+    const second = await this.accountAt(authz, { ...request, user, isAuthenticated })
     if (second.refused !== undefined) return { refused: second.refused }
     return { ...first, ...second, user, tags: [...new Set([...first.tags, ...second.tags])] }
   }
@@ -166,6 +167,13 @@ export class BackendChain {
       reason,
     })
   }
+}
+
+/** A directory checks the password even if it only authorizes, so that its locks hold. It never gets a token. */
+function bindsAsUser(config: Config, pair: BackendPair, { password = '' }: LoginRequest): boolean {
+  const authn = backendBehind(config, pair.authn, 'authn')
+  const isToken = authn === 'oauth2' || (authn === 'http' && isLikeSignedToken(password))
+  return !isToken && backendBehind(config, pair.authz, 'authz') === 'ldap'
 }
 
 /** Whether the settings of the backend that authorizes leave it nothing to decide about routing keys. */

@@ -99,7 +99,7 @@ export class LdapBackend implements Backend {
     return userDn === undefined ? noEntry : { userDn, bind: this.otherBind ?? bind }
   }
 
-  /** Finds a user whom a certificate or another backend has authenticated. */
+  /** Finds a user whom a certificate or a token has authenticated. */
   private async lookUp(user: string): Promise<Found> {
     const bind = this.otherBind
     if (bind === undefined)

@@ -1,18 +1,23 @@
 // The backends `http` and `cache`, pairs of backends, and mistakes in their settings.
 
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { startDirectory } from '../../../bench/logins/directory.ts'
 import type { Answerer, WebService } from '../../../bench/logins/web-service.ts'
 import { httpBackendSettings, startWebService } from '../../../bench/logins/web-service.ts'
 import { parseConfigText } from '../../../core/config/syntax.ts'
 import { checkBackends } from '../../../core/doctor/backends.ts'
-import type { Account, Backend } from '../../../gateways/login/backend.ts'
+import type { Account, Backend, LoginRequest } from '../../../gateways/login/backend.ts'
 import { BackendChain } from '../../../gateways/login/backend-chain.ts'
 import { cacheBackend } from '../../../gateways/login/cache-backend.ts'
 import { clientTls } from '../../../gateways/login/client-tls.ts'
 import { HttpBackend } from '../../../gateways/login/http-backend.ts'
 import type { Identity } from '../../../gateways/login/identity.ts'
+import { LdapBackend } from '../../../gateways/login/ldap/ldap-backend.ts'
+import { entriesOf } from '../../support/directory.ts'
 import { ShardsRig } from '../gateway-rig.ts'
 import { byPassword, configOf } from './settings.ts'
+
+const token = `eyJhbGc.e30.${'s'.repeat(43)}`
 
 async function start(answer: Answerer, ...settings: string[]): Promise<[HttpBackend, WebService]> {
   const service = await startWebService(answer)
@@ -130,7 +135,10 @@ it('one backend authenticates and another authorizes, and both must know the use
 })
 
 /** Returns how to log in to a chain whose remote backends are all played by `login`. */
-function chainOf(login: (name: string) => ReturnType<Backend['login']>, ...settings: string[]) {
+function chainOf(
+  login: (name: string, request: LoginRequest) => ReturnType<Backend['login']>,
+  ...settings: string[]
+) {
   const all = [
     'auth_backends.1=cache',
     'auth_cache.cached_backend=ldap',
@@ -140,9 +148,11 @@ function chainOf(login: (name: string) => ReturnType<Backend['login']>, ...setti
   const clock = { now: 0 }
   const { gateway } = new ShardsRig({ settings: configOf(...all) }).host
   const chain = new BackendChain({ ...gateway, now: () => clock.now })
-  vi.spyOn(chain.threads, 'backend').mockImplementation((name) => ({ login: () => login(name) }))
-  const logIn = (user: string, password: string) =>
-    chain.login({ user, password, mechanism: 'PLAIN', loopback: true, address: '', protocol: '' })
+  vi.spyOn(chain.threads, 'backend').mockImplementation((name) => ({
+    login: (request) => login(name, request),
+  }))
+  const logIn = (user: string, password: string | undefined, mechanism = 'PLAIN') =>
+    chain.login({ user, password, mechanism, loopback: true, address: '', protocol: '' })
   return { clock, logIn }
 }
 
@@ -205,8 +215,49 @@ it('a token, which is not throttled, does not reach a directory', async () => {
     'auth_oauth2.resource_server_id=w',
     'auth_oauth2.issuer=https://a',
   )
-  await logIn('ann', `eyJhbGc.e30.${'s'.repeat(43)}`)
-  expect(login.mock.calls).toEqual([['oauth2']])
+  await logIn('ann', token)
+  expect(login.mock.calls).toEqual([['oauth2', expect.anything()]])
+})
+
+describe('a backend that only authorizes', () => {
+  const pairOf = (authn: string, authz: string): string[] => [
+    `auth_cache.cached_backend.authn=${authn}`,
+    `auth_cache.cached_backend.authz=${authz}`,
+    ...['user', 'vhost', 'resource'].map((path) => `auth_http.${path}_path=http://a`),
+    'auth_oauth2.resource_server_id=w',
+    'auth_oauth2.issuer=https://a',
+  ]
+
+  it.each([
+    ['the right password', 'http', 'secret', true],
+    ['a password that only the first backend takes', 'http', 'other', false],
+    ['a certificate', 'http', undefined, true],
+    ['a token for a web service', 'http', token, true],
+    ['a token', 'oauth2', 'ewo.e30.s', true],
+  ])('and is a directory binds with passwords only: %s', async (_, authn, password, isLetIn) => {
+    const { port, stop } = await startDirectory(entriesOf(['ann', 'service']))
+    onTestFinished(stop)
+    const settings = [
+      `servers.1=127.0.0.1:${port}`,
+      'user_dn_pattern=cn=$username,o=test',
+      // A user with a password needs no other account.
+      ...(password === 'secret'
+        ? []
+        : ['other_bind.user_dn=cn=service,o=test', 'other_bind.password=secret']),
+    ]
+    const ldap = new LdapBackend(
+      configOf(...settings.map((each) => `auth_ldap.${each}`)),
+      expect.unreachable,
+    )
+    const { logIn } = chainOf(
+      async (name, request) =>
+        name === 'ldap' ? ldap.login(request) : { user: 'ann', tags: [], permissions: [] },
+      ...pairOf(authn, 'ldap'),
+    )
+    expect(await logIn('ann', password, password ? 'PLAIN' : 'EXTERNAL')).toEqual(
+      isLetIn ? expect.objectContaining({ user: 'ann' }) : 'login',
+    )
+  })
 })
 
 describe('settings', () => {
