@@ -89,7 +89,9 @@ export class BackendChain {
     const isAuthenticated = request.isAuthenticated || !bindsAsUser(this.config, pair, request)
     const second = await this.accountAt(authz, { ...request, user, isAuthenticated })
     if (second.refused !== undefined) return { refused: second.refused }
-    return { ...first, ...second, user, tags: [...new Set([...first.tags, ...second.tags])] }
+    const addsTags = ['internal', 'ldap'].includes(backendBehind(this.config, pair.authz, 'authz'))
+    const tags = addsTags ? [...new Set([...first.tags, ...second.tags])] : first.tags
+    return { ...first, ...second, user, tags }
   }
 
   private async accountAt(backend: Backend, request: LoginRequest): Promise<Account | Denial> {

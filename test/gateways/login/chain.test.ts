@@ -258,6 +258,17 @@ describe('a backend that only authorizes', () => {
       isLetIn ? expect.objectContaining({ user: 'ann' }) : 'login',
     )
   })
+
+  it.each([
+    ['oauth2', 'http'],
+    ['http', 'oauth2'],
+  ])('behind %s gives no tags if it is %s', async (authn, authz) => {
+    const { logIn } = chainOf(
+      async (name) => ({ user: 'ann', tags: [name], permissions: [] }),
+      ...pairOf(authn, authz),
+    )
+    expect(await logIn('ann', token)).toMatchObject({ tags: [authn] })
+  })
 })
 
 describe('settings', () => {
