@@ -13,6 +13,7 @@ import type {
 import type { NameTest } from './remembering-matcher.ts'
 import { RememberingMatcher } from './remembering-matcher.ts'
 import type { Access, Permission, ResourceKind, Rights } from './rights.ts'
+import { hasTopicWildcard } from './rights.ts'
 
 /** Whose permissions are checked. Without `rights`, they are in the broker's own database. */
 export interface Principal {
@@ -122,7 +123,10 @@ function topicMatcherOf(
     matchers = permission.ofClients.get(who) ?? {}
     permission.ofClients.set(who, matchers)
   }
-  matchers[access] ??= compileStored(expandPattern(permission[access], who, vhost))
+  matchers[access] ??=
+    access === 'read' && widensBinding(permission.read, who, vhost)
+      ? noName
+      : compileStored(expandPattern(permission[access], who, vhost))
   return matchers[access]
 }
 
@@ -134,14 +138,25 @@ function compileStored(pattern: string): NameTest {
   return isAlwaysFast ? matcher : new RememberingMatcher(matcher)
 }
 
-/** Clients of other protocols than MQTT have no client id. For them, the text `{client_id}` matches itself. */
-function expandPattern(pattern: string, { user, clientId }: Principal, vhost: string): string {
-  return pattern.replaceAll(/\{(?:username|vhost|client_id)\}/g, (variable) => {
-    if (variable === clientVariable) return quotePattern(clientId ?? variable)
-    return quotePattern(variable === '{vhost}' ? vhost : user)
-  })
+/** By `dev\.{client_id}`, a client that calls itself `#` would get the messages of all devices. */
+function widensBinding(pattern: string, who: Principal, vhost: string): boolean {
+  const used = pattern.match(topicVariable) ?? []
+  return used.some((variable) => hasTopicWildcard(variableValue(variable, who, vhost)))
 }
 
+function expandPattern(pattern: string, who: Principal, vhost: string): string {
+  return pattern.replaceAll(topicVariable, (variable) =>
+    quotePattern(variableValue(variable, who, vhost)),
+  )
+}
+
+/** Clients of other protocols than MQTT have no client id. For them, the text `{client_id}` matches itself. */
+function variableValue(variable: string, { user, clientId }: Principal, vhost: string): string {
+  if (variable === clientVariable) return clientId ?? variable
+  return variable === '{vhost}' ? vhost : user
+}
+
+const topicVariable = /\{(?:username|vhost|client_id)\}/g
 const clientVariable = '{client_id}'
 
 /** Whether a user has topic permissions for an exchange. Without any, `checkTopicAccess` allows every key. */

@@ -134,6 +134,11 @@ function inVhost(pattern: Wildcard, vhost: string): Wildcard {
   return pattern.map((part) => part.replaceAll('{vhost}', () => vhost))
 }
 
+/** Whether a name would stand for other names too if it were put into a binding key. */
+export function hasTopicWildcard(name: string): boolean {
+  return /(^|\.)[#*](\.|$)/.test(name)
+}
+
 // Each part is searched once, so no pattern can make this backtrack.
 export function matchesWildcard([first, ...others]: Wildcard, text: string): boolean {
   if (first === undefined) return false

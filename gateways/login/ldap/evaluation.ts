@@ -6,7 +6,7 @@ import { compileAccessPattern, quotePattern } from '../../../shared/topology/nam
 import type { DirectoryConnection } from './directory-connection.ts'
 import type { NestedGroups } from './nested-groups.ts'
 import type { Variables } from './variables.ts'
-import { fill, fillDn } from './variables.ts'
+import { fill, fillDn, widensBinding } from './variables.ts'
 
 export interface QueryContext {
   readonly variables: Variables & { readonly user_dn: string }
@@ -84,7 +84,8 @@ async function valuesOf(
   { variables, withDirectory }: QueryContext,
   quote?: (value: string) => string,
 ): Promise<string[] | undefined> {
-  if (typeof value === 'string') return [fill(value, variables, quote)]
+  if (typeof value === 'string')
+    return widensBinding(value, variables) ? undefined : [fill(value, variables, quote)]
   return withDirectory((directory) => directory.read(fillDn(value.dn, variables), value.attribute))
 }
 

@@ -1,5 +1,7 @@
 // Fills the variables of LDAP patterns. Clients choose their values, so these are escaped.
 
+import { hasTopicWildcard } from '../../../shared/topology/rights.ts'
+
 export type Variables = Readonly<Record<string, string | undefined>>
 
 /** In queries about topics, RabbitMQ has the client id only as `variable_map.client_id`. */
@@ -21,6 +23,14 @@ export function fill(
     const value = variables[name]
     return typeof value === 'string' ? quote(value, name) : written
   })
+}
+
+/** By `dev.${client_id}`, a client that calls itself `#` would get the messages of all devices. */
+export function widensBinding(pattern: string, variables: Variables): boolean {
+  if (variables['resource'] !== 'topic' || variables['permission'] !== 'read') return false
+  return pattern
+    .matchAll(variable)
+    .some(([, name = '']) => name !== 'routing_key' && hasTopicWildcard(variables[name] ?? ''))
 }
 
 /** Escapes by RFC 4514. A pattern without `=` is a whole DN, or a name such as `user@domain`. */

@@ -5,14 +5,15 @@
 import { unescape as percentDecode } from 'node:querystring'
 import type { Config } from '../../../shared/config/schema.ts'
 import type { Access, Scope, Wildcard } from '../../../shared/topology/rights.ts'
+import { hasTopicWildcard } from '../../../shared/topology/rights.ts'
 import { scopesOfDetails } from './authorization-details.ts'
 import type { JsonObject } from './provider.ts'
 
 /** Beside `scope`, this is where Keycloak's authorization services put scopes. */
 const standardClaims = ['scope', 'authorization.permissions.scopes']
 /** Such claims would widen a scope, so they count as missing. */
-const emptyClaim = /^$/
-const emptyOrTopicWildcard = /^$|(^|\.)[#*](\.|$)/
+const isEmpty = (claim: string): boolean => claim === ''
+const widensKey = (claim: string): boolean => isEmpty(claim) || hasTopicWildcard(claim)
 
 export class ScopeReader {
   private readonly serverId: string
@@ -65,20 +66,18 @@ function parseScope(text: string, claims: JsonObject): Scope | undefined {
   if (parts === null) return undefined
   const [, access, vhost = '', name = '', key] = parts
   // Claims are put in last, so that a `*` in one of them is no wildcard.
-  const wildcardOf = (pattern: string, widening = emptyClaim): Wildcard =>
+  const wildcardOf = (pattern: string, widens = isEmpty): Wildcard =>
     pattern.split('*').map((part) =>
       percentDecode(part).replaceAll(/\{(\w+)\}/g, (written, claim: string) => {
         const value = claims[claim]
-        return claim !== 'vhost' && typeof value === 'string' && !widening.test(value)
-          ? value
-          : written
+        return claim !== 'vhost' && typeof value === 'string' && !widens(value) ? value : written
       }),
     )
   return {
     access: access as Access,
     vhost: wildcardOf(vhost),
     name: wildcardOf(name),
-    key: key === undefined ? [] : wildcardOf(key, emptyOrTopicWildcard),
+    key: key === undefined ? [] : wildcardOf(key, widensKey),
   }
 }
 

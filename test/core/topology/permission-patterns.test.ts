@@ -63,6 +63,34 @@ test('a client id that makes a pattern too long gets no topics', () => {
   expect(mayPublish(node, { user: 'guest', clientId }, `closed.${clientId}`)).toBe(false)
 })
 
+test.each([
+  ['{client_id}', 'guest', 'a#', true],
+  ['{client_id}', 'guest', '#', false],
+  ['{client_id}', 'guest', 'a.*', false],
+  ['{username}', '#', '#', false],
+  ['#', '#', '#', true],
+])(
+  'dev.%s lets the user %s with the client id %s read dev.ID: %s',
+  (word, user, clientId, expected) => {
+    const node = newNode()
+    addUser(node, '#')
+    const pattern = `^dev\\.${word}$`
+    node.must({
+      op: 'setTopicPermissions',
+      user,
+      vhost: '/',
+      exchange: 't',
+      write: pattern,
+      read: pattern,
+    })
+    const [who, key] = [{ user, clientId }, `dev.${clientId}`]
+    expect(checkTopicAccess(node.topology.users, who, '/', 't', key, 'read') === undefined).toBe(
+      expected,
+    )
+    expect(mayPublish(node, who, key)).toBe(true)
+  },
+)
+
 test('a variable in the name of a user stays as it is', () => {
   const node = newNode()
   const { user } = addUser(node, '{client_id}')

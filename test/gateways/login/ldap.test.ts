@@ -101,6 +101,25 @@ describe('the backend ldap', () => {
     expect(await backend.allows((await backend.login(ann)) as Account, request)).toBe(expected)
   })
 
+  const ownTopic = `{equals, "$routing_key", "dev.\${variable_map.client_id}"}`
+  it.each([
+    [ownTopic, 'read', 'a#', true],
+    [ownTopic, 'read', '#', false],
+    [ownTopic, 'read', 'a.*', false],
+    [ownTopic, 'write', '#', true],
+    ['{match, "$routing_key", "^dev.$client_id"}', 'read', '#', false],
+    [`{'not', ${ownTopic}}`, 'read', '#', false],
+    ['{equals, "$routing_key", "dev.#"}', 'read', '#', true],
+  ] as const)(
+    '%s to %s dev.ID with the client id %s is %s',
+    async (query, access, clientId, expected) => {
+      const backend = backendAt(directory.port, byPattern, `queries.topic_access=${query}`)
+      const permission = { kind: 'topic', name: 'x', access, key: `dev.${clientId}` } as const
+      const request = { vhost: '/', permission, address: '', clientId }
+      expect(await backend.allows((await backend.login(ann)) as Account, request)).toBe(expected)
+    },
+  )
+
   it.runIf(slapd)('speaks LDAPS and StartTLS, and verifies the certificate', async () => {
     const certificates = makeCertificates('unused')
     const { port, stop, tlsPort } = await startTestDirectory(entries, certificates)
