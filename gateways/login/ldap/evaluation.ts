@@ -1,5 +1,6 @@
 // Evaluates an LDAP query. Beside true and false, the result can be undefined: an entry is missing,
-// or no case of a `for` fits. That refuses access, and `not` does not turn it into a yes.
+// the directory declines a search, or no case of a `for` fits. That refuses access, and `not` does not
+// turn it into a yes.
 
 import type { LdapQuery, LdapValue } from '../../../shared/config/ldap-query.ts'
 import { compileAccessPattern, quotePattern } from '../../../shared/topology/name-matcher.ts'
@@ -11,8 +12,8 @@ import { fill, fillDn, widensBinding } from './variables.ts'
 export interface QueryContext {
   readonly variables: Variables & { readonly user_dn: string }
   readonly groups: NestedGroups
-  /** Lends a bound connection. Queries that only compare names need none. */
-  withDirectory<T>(work: (directory: DirectoryConnection) => Promise<T>): Promise<T>
+  /** Lends a bound connection, and gives undefined if the directory declines a search. */
+  withDirectory<T>(work: (directory: DirectoryConnection) => Promise<T>): Promise<T | undefined>
 }
 
 type Result = boolean | undefined
@@ -23,9 +24,8 @@ export async function evaluate(query: LdapQuery, context: QueryContext): Promise
     case 'constant':
       return query.value
     case 'exists':
-      return (
-        (await withDirectory((directory) => directory.lookUp(fillDn(query.dn, variables)))) !==
-        undefined
+      return withDirectory(
+        async (directory) => (await directory.lookUp(fillDn(query.dn, variables))) !== undefined,
       )
     case 'in_group': {
       const group = fillDn(query.dn, variables)
@@ -49,8 +49,9 @@ export async function evaluate(query: LdapQuery, context: QueryContext): Promise
       return result === undefined ? undefined : !result
     }
     case 'and':
+      return evaluateAll(query.queries, context)
     case 'or':
-      return evaluateUntil(query.kind === 'or', query.queries, context)
+      return evaluateAny(query.queries, context)
     case 'equals':
     case 'match': {
       const isMatch = query.kind === 'match'
@@ -64,16 +65,19 @@ export async function evaluate(query: LdapQuery, context: QueryContext): Promise
   }
 }
 
-/** Evaluates one query after the other, until one has the result that decides the whole. */
-async function evaluateUntil(
-  decisive: boolean,
-  queries: readonly LdapQuery[],
-  context: QueryContext,
-): Promise<Result> {
-  let whole: Result = !decisive
+async function evaluateAll(queries: readonly LdapQuery[], context: QueryContext): Promise<Result> {
   for (const query of queries) {
     const result = await evaluate(query, context)
-    if (result === decisive) return decisive
+    if (result !== true) return result
+  }
+  return true
+}
+
+async function evaluateAny(queries: readonly LdapQuery[], context: QueryContext): Promise<Result> {
+  let whole: Result = false
+  for (const query of queries) {
+    const result = await evaluate(query, context)
+    if (result === true) return true
     if (result === undefined) whole = undefined
   }
   return whole

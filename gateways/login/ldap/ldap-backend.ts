@@ -16,6 +16,7 @@ import { DirectoryPool } from './directory-pool.ts'
 import type { QueryContext } from './evaluation.ts'
 import { evaluate } from './evaluation.ts'
 import { NestedGroups } from './nested-groups.ts'
+import { declinedCodes, hasCode } from './result-codes.ts'
 import type { Variables } from './variables.ts'
 import { fillDn, userVariables } from './variables.ts'
 
@@ -29,6 +30,7 @@ const noEntry: Denial = {
 
 export class LdapBackend implements Backend {
   private readonly config: Config
+  private readonly warn: Warn
   private readonly pool: DirectoryPool
   private readonly queries: Readonly<Record<'vhost' | 'queue' | 'exchange' | 'topic', LdapQuery>>
   private readonly tagQueries: TagQueries
@@ -40,6 +42,7 @@ export class LdapBackend implements Backend {
   constructor(config: Config, warn: Warn) {
     const resource = parseLdapQuery(config['auth_ldap.queries.resource_access'])
     this.config = config
+    this.warn = warn
     this.pool = new DirectoryPool(config, warn)
     this.queries = {
       vhost: parseLdapQuery(config['auth_ldap.queries.vhost_access']),
@@ -139,8 +142,19 @@ export class LdapBackend implements Backend {
     return {
       variables: { ...variables, ...userVariables(user), user_dn: userDn },
       groups: new NestedGroups(isSet(groupBase) ? groupBase : userBase, userDn),
-      withDirectory: (work) => this.pool.useAs(bind, work),
+      withDirectory: (work) =>
+        this.pool.useAs(bind, (directory) =>
+          work(directory).catch((error) => this.passOverDeclined(error)),
+        ),
     }
+  }
+
+  /** The server works, but does not answer this search, so the other queries can go on. */
+  private passOverDeclined(error: unknown): undefined {
+    if (!hasCode(error, declinedCodes)) throw error
+    this.warn(
+      `a part of a query grants nothing, since the directory refers to another server or forbids the search (result code ${error.code})`,
+    )
   }
 }
 

@@ -4,6 +4,8 @@ import { ResultCodeError } from 'ldapts'
 
 /** noSuchObject and invalidDNSyntax. */
 export const noEntryCodes: readonly number[] = [32, 34]
+/** referral and insufficientAccessRights. */
+export const declinedCodes: readonly number[] = [10, 50]
 /** sizeLimitExceeded and adminLimitExceeded. */
 export const limitCodes: readonly number[] = [4, 11]
 /** strongerAuthRequired and confidentialityRequired. */

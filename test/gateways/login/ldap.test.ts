@@ -1,10 +1,11 @@
 import type { Socket } from 'node:net'
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { Directory } from '../../../bench/logins/directory.ts'
 import { ldapResult, startDirectory } from '../../../bench/logins/directory.ts'
 import type { Account } from '../../../gateways/login/backend.ts'
 import { LdapBackend } from '../../../gateways/login/ldap/ldap-backend.ts'
 import { fillDn, userVariables } from '../../../gateways/login/ldap/variables.ts'
+import type { Config } from '../../../shared/config/schema.ts'
 import { makeCertificates } from '../../support/certificates.ts'
 import type { TestDirectory } from '../../support/directory.ts'
 import { entriesOf, slapd, startTestDirectory, withVariables } from '../../support/directory.ts'
@@ -21,9 +22,13 @@ const accepted = { ldap: { userDn: 'cn=a.n,o=test' } }
 const byPattern = 'user_dn_pattern=cn=$username,o=test'
 const byAccount = ['dn_lookup_bind.user_dn=cn=bob,o=test', 'dn_lookup_bind.password=secret']
 
-function backendAt(port: number | undefined, ...settings: string[]): LdapBackend {
+function configAt(port: number | undefined, ...settings: string[]): Config {
   const all = [`servers.1=127.0.0.1:${port}`, 'timeout=30s', 'dn_lookup_base=o=test', ...settings]
-  return new LdapBackend(configOf(...all.map((each) => `auth_ldap.${each}`)), expect.unreachable)
+  return configOf(...all.map((each) => `auth_ldap.${each}`))
+}
+
+function backendAt(port: number | undefined, ...settings: string[]): LdapBackend {
+  return new LdapBackend(configAt(port, ...settings), expect.unreachable)
 }
 
 describe('the backend ldap', () => {
@@ -227,6 +232,33 @@ describe('a directory that', () => {
     const query = `{'not', {equals, "$user_dn", {attribute, "cn=banned,o=test", "member"}}}`
     const backend = backendAt(directory.port, byPattern, `queries.tags=[{management, ${query}}]`)
     await expect(backend.login(ann)).rejects.toThrow('too many values of member')
+  })
+
+  it.each([
+    ['refers to another server', 10],
+    ['forbids a search', 50],
+  ])('%s withholds only the tags that depend on it, also under not', async (_, code) => {
+    const directory = await start()
+    // The first request is the bind.
+    directory.fault = (socket, id) =>
+      socket.write(
+        directory.requestCount === 1 ? ldapResult(id, 0x61, 0) : ldapResult(id, 0x65, code),
+      )
+    const declined = [
+      '{in_group, "o=far"}',
+      '{in_group_nested, "o=far"}',
+      '{exists, "o=far"}',
+      '{equals, "a", {attribute, "o=far", "cn"}}',
+      `{'and', [{exists, "o=far"}, {constant, false}]}`,
+    ]
+    const tags = [
+      ...declined.flatMap((query) => [`{plain, ${query}}`, `{negated, {'not', ${query}}}`]),
+      `{either, {'or', [${declined}, {constant, true}]}}`,
+    ]
+    const warn = vi.fn()
+    const config = configAt(directory.port, byPattern, `queries.tags=[${tags}]`)
+    expect(await new LdapBackend(config, warn).login(ann)).toMatchObject({ tags: ['either'] })
+    expect(warn).toHaveBeenCalledWith(expect.stringContaining(`result code ${code}`))
   })
 
   it('demands TLS gets the setting for that named', async () => {
