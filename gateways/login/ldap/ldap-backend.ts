@@ -17,6 +17,8 @@ import type { QueryContext } from './evaluation.ts'
 import { evaluate } from './evaluation.ts'
 import { NestedGroups } from './nested-groups.ts'
 import { declinedCodes, hasCode } from './result-codes.ts'
+import type { UserSearch } from './user-search.ts'
+import { searchUser } from './user-search.ts'
 import type { Variables } from './variables.ts'
 import { fillDn, userVariables } from './variables.ts'
 
@@ -113,17 +115,24 @@ export class LdapBackend implements Backend {
     return userDn === undefined ? noEntry : { userDn, bind }
   }
 
-  private async searchDn(user: string, bind: LdapBind): Promise<string | undefined> {
+  private searchDn(user: string, bind: LdapBind): Promise<string | undefined> {
     const { 'auth_ldap.dn_lookup_attribute': attribute, 'auth_ldap.dn_lookup_base': base } =
       this.config
-    const value = this.byDnPattern(user)
-    const found = await this.pool.useAs(bind, (directory) =>
-      directory.find(base, 'sub', attribute, [value]),
-    )
-    if (found === undefined)
-      throw new Error(`auth_ldap.dn_lookup_base '${base}' is missing, or may not be read`)
-    // An empty DN would make the bind an anonymous one.
-    return found.length === 1 && found[0] !== '' ? found[0] : undefined
+    const name = this.byDnPattern(user)
+    const search = { attribute, base, fallback: this.fallbackFor(user) }
+    return this.pool.useAs(bind, (directory) => searchUser(directory, search, name))
+  }
+
+  private fallbackFor(user: string): UserSearch['fallback'] {
+    const { config } = this
+    const searchesFirst = this.lookupBind !== undefined
+    // The password was checked for another name, which may be somebody else's.
+    if (!searchesFirst && isSet(config['auth_ldap.user_bind_pattern'])) return undefined
+    // Limits and address rules go by the name, so a client may not make up further names for its entry.
+    if (config['auth_ldap.user_dn_pattern'].includes('=')) return 'dn'
+    if (searchesFirst && this.byDnPattern(user) === user) return undefined
+    const isActiveDirectory = /^sAMAccountName$/i.test(config['auth_ldap.dn_lookup_attribute'])
+    return isActiveDirectory ? 'domain name' : undefined
   }
 
   private byDnPattern(user: string): string {

@@ -47,6 +47,16 @@ describe('the backend ldap', () => {
       ['dn_lookup_attribute=description', ...byAccount],
     ],
     [
+      'a pattern, if the search after the bind finds nothing',
+      'a.n',
+      [byPattern, 'dn_lookup_attribute=sn'],
+    ],
+    [
+      'a pattern, if the search before the bind finds nothing',
+      'a.n',
+      [byPattern, 'dn_lookup_attribute=sn', ...byAccount],
+    ],
+    [
       'a search after the bind',
       'test\\a.n',
       [
@@ -144,6 +154,62 @@ describe('the backend ldap', () => {
       await expect(named('other')).rejects.toThrow('altnames')
     }
     await expect(backendAt(port, byPattern).login(ann)).rejects.toThrow('confidentiality')
+  })
+})
+
+describe('a name that the search does not find', () => {
+  const person = { userPassword: ['secret'] }
+  const bySam = 'dn_lookup_attribute=sAMAccountName'
+  const inDomain = 'user_dn_pattern=$username@corp.test'
+  let directory: Directory
+  beforeAll(async () => {
+    directory = await startDirectory({
+      ...entries,
+      'cn=a.n,o=test': {
+        ...person,
+        sAMAccountName: ['ann'],
+        userPrincipalName: ['ann@corp.test'],
+        'msDS-PrincipalName': ['CORP\\ann'],
+      },
+      'cn=namesake,o=test': {
+        ...person,
+        sAMAccountName: ['ann'],
+        'msDS-PrincipalName': ['OTHER\\ann'],
+      },
+      // Active Directory takes such names in a bind.
+      'corp\\ann': person,
+      'third\\ann': person,
+      'ann@corp.test': person,
+      'eve@corp.test': person,
+    })
+  })
+  afterAll(() => directory.stop())
+
+  it.each([
+    ['corp\\ann', [bySam]],
+    ['ann@corp.test', [bySam]],
+    ['ann', [bySam, inDomain]],
+    ['ann', [bySam, inDomain, ...byAccount]],
+  ])('%s is resolved with %j', async (user, settings) => {
+    const backend = backendAt(directory.port, ...settings)
+    expect(await backend.login(byPassword(user))).toMatchObject(accepted)
+    expect(await backend.login(byPassword(user, 'wrong'))).toHaveProperty('refused')
+  })
+
+  it.each([
+    ['is of another domain', 'third\\ann', [bySam]],
+    ['has no entry', 'eve', [bySam, inDomain]],
+    ['was not the one of the bind', 'ann', [bySam, inDomain, 'user_bind_pattern=eve@corp.test']],
+    [
+      'is a second name beside the one that an account searches',
+      'corp\\ann',
+      [bySam, ...byAccount],
+    ],
+    ['is a DN that the client has written', 'cn=a.n,o=test', [bySam]],
+  ])('is refused if it %s', async (_, user, settings) => {
+    expect(await backendAt(directory.port, ...settings).login(byPassword(user))).toMatchObject({
+      refused: expect.stringContaining('no entry'),
+    })
   })
 })
 
