@@ -14,6 +14,8 @@ export interface SigningKey {
 export interface IdentityProvider extends WebService {
   /** Those that make the backend `oauth2` trust it. */
   readonly settings: readonly string[]
+  /** What its discovery document names. At first that is its URL. */
+  issuer: string
   /** The key that it publishes and signs with. */
   key: SigningKey
   keyDownloads: number
@@ -31,7 +33,7 @@ export async function startIdentityProvider(flow: Answerer = () => ''): Promise<
     const { key, url } = provider
     if (path === '.well-known/openid-configuration') {
       return JSON.stringify({
-        issuer: url,
+        issuer: provider.issuer,
         jwks_uri: `${url}/keys`,
         authorization_endpoint: `${url}/authorize`,
         token_endpoint: `${url}/token`,
@@ -44,6 +46,7 @@ export async function startIdentityProvider(flow: Answerer = () => ''): Promise<
   const provider: IdentityProvider = {
     ...service,
     settings: ['auth_oauth2.resource_server_id=warren', `auth_oauth2.issuer=${service.url}`],
+    issuer: service.url,
     key: newSigningKey(),
     keyDownloads: 0,
     token: (claims, { kid, privateKey } = provider.key) => {

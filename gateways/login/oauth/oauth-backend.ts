@@ -1,7 +1,8 @@
 // The backend `oauth2`: the password is a signed token (JWT), which names the user and the permissions.
 
 import type { JWTPayload, JWTVerifyOptions } from 'jose'
-import { decodeJwt, errors, jwtVerify } from 'jose'
+import { decodeJwt, jwtVerify } from 'jose'
+import type { ResourceServer } from '../../../shared/config/resource-servers.ts'
 import { readResourceServers } from '../../../shared/config/resource-servers.ts'
 import type { Config } from '../../../shared/config/schema.ts'
 import type { Account, Backend, Denial, LoginRequest, Warn } from '../backend.ts'
@@ -20,7 +21,7 @@ export class OauthBackend implements Backend {
     this.verifiers = readResourceServers(config).map((server) => {
       const keys = keysByProvider.get(server.provider) ?? new SigningKeys(server.config, warn)
       keysByProvider.set(server.provider, keys)
-      return new Verifier(server.config, keys)
+      return new Verifier(server, keys)
     })
   }
 
@@ -30,7 +31,7 @@ export class OauthBackend implements Backend {
       return await this.verifierFor(password).verify(password)
     } catch (error) {
       if (error instanceof KeysUnavailable) throw error
-      return { refused: `the token is invalid: ${problemOf(error as Error).slice(0, 200)}` }
+      return { refused: `the token is invalid: ${(error as Error).message.slice(0, 200)}` }
     }
   }
 
@@ -49,28 +50,27 @@ export class OauthBackend implements Backend {
   }
 }
 
-/** A provider that is reached under several names often writes the one that its client has used. */
-function problemOf(error: Error): string {
-  return error instanceof errors.JWTClaimValidationFailed && error.claim === 'iss'
-    ? `its claim "iss" is not the configured issuer, but ${error.payload.iss ?? 'missing'}`
-    : error.message
-}
-
 /** Verifies and reads the tokens of one resource server. */
 class Verifier {
   readonly id: string
   readonly needsAudience: boolean
   private readonly keys: SigningKeys
+  /** It is empty if any issuer is accepted. */
+  private readonly issuer: string
+  private readonly issuerSetting: string
   private readonly scopes: ScopeReader
   private readonly options: JWTVerifyOptions
   private readonly nameClaims: readonly string[]
 
-  constructor(config: Config, keys: SigningKeys) {
+  constructor({ config, provider }: ResourceServer, keys: SigningKeys) {
     const algorithms = [...config['auth_oauth2.algorithms']]
-    const issuer = config['auth_oauth2.issuer'].replace(/\/$/, '')
     this.id = config['auth_oauth2.resource_server_id']
     this.needsAudience = config['auth_oauth2.verify_aud']
     this.keys = keys
+    this.issuer = config['auth_oauth2.verify_issuer']
+      ? config['auth_oauth2.issuer'].replace(/\/$/, '')
+      : ''
+    this.issuerSetting = `auth_oauth2.${provider && `oauth_providers.${provider}.`}issuer`
     this.scopes = new ScopeReader(config)
     this.nameClaims = [...config['auth_oauth2.preferred_username_claims'], 'sub', 'client_id']
     this.options = {
@@ -78,14 +78,25 @@ class Verifier {
       clockTolerance: clockSkewSeconds,
       ...(algorithms.length > 0 && { algorithms }),
       ...(this.needsAudience && { audience: this.id }),
-      ...(config['auth_oauth2.verify_issuer'] &&
-        issuer !== '' && { issuer: [issuer, `${issuer}/`] }),
     }
   }
 
   async verify(token: string): Promise<Account | Denial> {
     const { payload } = await jwtVerify(token, (header) => this.keys.keyFor(header), this.options)
-    return this.accountOf(payload)
+    if (await this.acceptsIssuer(payload.iss)) return this.accountOf(payload)
+    const found = String(payload.iss ?? 'missing').slice(0, 200)
+    const advice = payload.iss
+      ? `If that is your provider and your tenant, set ${this.issuerSetting} to it`
+      : `Have the provider add it, or turn ${this.issuerSetting.replace(/issuer$/, 'verify_issuer')} off`
+    return {
+      refused: `the token is invalid: its claim "iss" is not the configured issuer, but ${found}. ${advice}`,
+    }
+  }
+
+  private async acceptsIssuer(claim: unknown): Promise<boolean> {
+    const { issuer, keys } = this
+    if (issuer === '' || claim === issuer || claim === `${issuer}/`) return true
+    return typeof claim === 'string' && keys.provider.callsItself(claim)
   }
 
   private accountOf(claims: JWTPayload): Account | Denial {

@@ -17,6 +17,7 @@ export class Provider {
   private readonly discoveryUrl: string
   private readonly client: WebClient
   private readonly documents: AnswerCache<JsonObject>
+  private ownName: unknown
 
   constructor(
     config: Config,
@@ -41,12 +42,16 @@ export class Provider {
   ): Promise<URL> {
     const configured = this.config[`auth_oauth2.${name}`]
     if (configured !== '') return new URL(configured)
-    const discovery = new URL(this.discoveryUrl)
-    for (const [key, value] of this.config['auth_oauth2.discovery_endpoint_params'])
-      discovery.searchParams.set(key, value)
-    const url = String((await this.documents.get('', () => this.request(discovery)))[name])
-    if (!isSecureUrl(url)) throw webError(discovery, `${name} is no https URL`)
+    const url = String((await this.discover())[name])
+    if (!isSecureUrl(url)) throw webError(new URL(this.discoveryUrl), `${name} is no https URL`)
     return new URL(url)
+  }
+
+  /** Whether the discovery document names this issuer. What it has named holds while the provider is down. */
+  async callsItself(issuer: string): Promise<boolean> {
+    if (issuer !== this.ownName)
+      this.ownName = (await this.discover().catch(() => undefined))?.['issuer'] ?? this.ownName
+    return issuer === this.ownName
   }
 
   /** A GET, or with `form` a POST, that has to be answered by a JSON object. */
@@ -59,6 +64,13 @@ export class Provider {
       url,
       status === 200 ? 'the answer is no JSON object' : `the status is ${status}${code}`,
     )
+  }
+
+  private async discover(): Promise<JsonObject> {
+    const url = new URL(this.discoveryUrl)
+    for (const [key, value] of this.config['auth_oauth2.discovery_endpoint_params'])
+      url.searchParams.set(key, value)
+    return this.documents.get('', () => this.request(url))
   }
 }
 

@@ -24,9 +24,9 @@ const refreshMs = 300_000
 export class KeysUnavailable extends Error {}
 
 export class SigningKeys {
+  readonly provider: Provider
   private readonly config: Config
   private readonly warn: Warn
-  private readonly provider: Provider
   private readonly fromFiles: ReadonlyMap<string | undefined, () => KeyObject>
   private keySet: KeySet | undefined
   private downloading: Promise<KeySet> | undefined

@@ -70,6 +70,28 @@ describe('the backend oauth2', () => {
     expect(await verifier()(provider.token({ ...app, [claim]: 'other' }))).toContain('but other')
   })
 
+  it('accepts the issuer that the discovery document names, also while the provider is down', async () => {
+    provider.issuer = `${provider.url}/oauth/token`
+    const token = provider.token({ ...app, iss: provider.issuer })
+    const verify = verifier(`signing_keys.${provider.key.kid}=${writeKey()}`)
+    expect([await verify(token), await verify(provider.token(app))]).toEqual(['app', 'app'])
+    provider.stop()
+    skip(3_601_000)
+    expect(await verify(token)).toBe('app')
+    expect(await verify(provider.token({ ...app, iss: undefined }))).toContain('but missing')
+  })
+
+  it('names the setting for another issuer, but only of a genuine token', async () => {
+    const claims = { ...app, iss: 'https://sts.example.com/tenant/' }
+    const named = verifier(`oauth_providers.p.issuer=${provider.url}`, 'default_oauth_provider=p')
+    expect(await verifier()(provider.token(claims))).toContain('set auth_oauth2.issuer to')
+    expect(await named(provider.token(claims))).toContain(
+      'set auth_oauth2.oauth_providers.p.issuer to',
+    )
+    const forged = provider.token(claims, { ...newSigningKey(), kid: provider.key.kid })
+    expect(await named(forged)).not.toContain('issuer')
+  })
+
   it('takes the name from the first preferred claim that is there', async () => {
     const verify = verifier(
       'preferred_username_claims.1=user_name',
