@@ -32,9 +32,12 @@ export class ScopeReader {
     this.claimPaths = [...standardClaims, ...wordsIn(config['auth_oauth2.additional_scopes_key'])]
     const written = new Map(config['auth_oauth2.scope_aliases'])
     for (const [member, value] of written) {
-      const [, number, field] = /^(\d+)\.(alias|scope)$/.exec(member) ?? []
-      if (field === undefined) this.aliases.set(member, wordsIn(value))
-      else if (field === 'alias') this.aliases.set(value, wordsIn(written.get(`${number}.scope`)))
+      const [, index, field] = /^([^.]+)\.(alias|scope)$/.exec(member) ?? []
+      // Without its other half, `api.scope` is the name of a scope or role.
+      const isPair =
+        field !== undefined && written.has(`${index}.alias`) && written.has(`${index}.scope`)
+      if (!isPair) this.aliases.set(member, wordsIn(value))
+      else if (field === 'alias') this.aliases.set(value, wordsIn(written.get(`${index}.scope`)))
     }
   }
 
@@ -42,14 +45,14 @@ export class ScopeReader {
     const { aliases, prefix, serverId } = this
     const all = this.claimPaths
       .flatMap((path) => valuesAt(claims, path))
-      // A claim can be a map from resource servers to their scopes, which have no prefix then.
+      // A claim can be a map from resource servers to their scopes, which then lack the server's id.
       .flatMap((value) => [
         ...wordsIn(value),
         ...valuesAt(value, serverId)
           .flatMap(wordsIn)
-          .map((scope) => prefix + scope),
+          .map((scope) => `${serverId}.${scope}`),
       ])
-      .flatMap((scope) => aliases.get(scope) ?? scope)
+      .flatMap((scope) => [scope, ...(aliases.get(scope) ?? [])])
     const own = [...new Set(all)]
       .filter((scope) => scope.startsWith(prefix))
       .map((scope) => scope.slice(prefix.length))
@@ -68,7 +71,7 @@ function parseScope(text: string, claims: JsonObject): Scope | undefined {
   // Claims are put in last, so that a `*` in one of them is no wildcard.
   const wildcardOf = (pattern: string, widens = isEmpty): Wildcard =>
     pattern.split('*').map((part) =>
-      percentDecode(part).replaceAll(/\{(\w+)\}/g, (written, claim: string) => {
+      percentDecode(part).replaceAll(/\{([^{}.]+)\}/g, (written, claim: string) => {
         const value = claims[claim]
         return claim !== 'vhost' && typeof value === 'string' && !widens(value) ? value : written
       }),

@@ -9,6 +9,7 @@ import { newSigningKey, startIdentityProvider } from '../../../bench/logins/iden
 import { loadConfig } from '../../../core/config/load.ts'
 import { checkPermissions } from '../../../core/doctor/files.ts'
 import { OauthBackend } from '../../../gateways/login/oauth/oauth-backend.ts'
+import type { JsonObject } from '../../../gateways/login/oauth/provider.ts'
 import { Provider } from '../../../gateways/login/oauth/provider.ts'
 import { ScopeReader } from '../../../gateways/login/oauth/scopes.ts'
 import { rightsOf } from '../../../shared/topology/rights.ts'
@@ -275,6 +276,37 @@ describe('scopes', () => {
       authorization: { permissions: [{ scopes: ['w.tag:e'] }] },
     }
     expect(reader.read(claims).tags.sort().join('')).toBe('abcde')
+  })
+
+  const tagsWith = (claims: JsonObject, ...settings: string[]): string[] =>
+    new ScopeReader(
+      configOf(...['resource_server_id=w', ...settings].map((each) => `auth_oauth2.${each}`)),
+    ).read(claims).tags
+
+  it('still count if they have an alias', () => {
+    const alias = ['scope_aliases.1.alias=w.tag:a', 'scope_aliases.1.scope=w.tag:b']
+    expect(tagsWith({ scope: 'w.tag:a' }, ...alias)).toEqual(['a', 'b'])
+  })
+
+  it('have aliases in pairs under any word', () => {
+    const alias = ['scope_aliases.adm.alias=api://admin', 'scope_aliases.adm.scope=w.tag:a']
+    expect(tagsWith({ scope: 'api://admin' }, ...alias)).toEqual(['a'])
+    expect(tagsWith({ scope: 'adm.scope' }, ...alias)).toEqual([])
+    expect(tagsWith({ scope: 'my.scope' }, 'scope_aliases.my.scope=w.tag:a')).toEqual(['a'])
+  })
+
+  it.each(['prod.', "''"])('in a map by resource server do not get the prefix %s', (prefix) => {
+    const claims = { scope: { w: ['tag:administrator'] } }
+    expect(tagsWith(claims, `scope_prefix=${prefix}`)).toEqual([])
+  })
+
+  it('take claims with any name as variables', () => {
+    const claims = {
+      'custom:tenant': 'a',
+      'tenant-id': 'b',
+      scope: 'w.read:{custom:tenant}/{tenant-id}',
+    }
+    expect(reader.read(claims).permissions).toMatchObject([{ vhost: ['a'], name: ['b'] }])
   })
 
   it('allow no routing key of a topic exchange unless they have a part for it', () => {
