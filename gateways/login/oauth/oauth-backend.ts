@@ -35,10 +35,12 @@ export class OauthBackend implements Backend {
     }
   }
 
-  /** The audience is not verified yet. It only chooses the one provider that must have signed it. */
+  /** This is the check of the audience. It chooses the one provider that must have signed the token. */
   private verifierFor(token: string): Verifier {
-    const audiences = [decodeJwt(token).aud].flat()
-    const named = this.verifiers.filter(({ id }) => audiences.includes(id))
+    const { aud } = decodeJwt(token)
+    const audiences = [aud].flat()
+    const words = typeof aud === 'string' ? aud.split(' ') : []
+    const named = this.verifiers.filter(({ id }) => audiences.includes(id) || words.includes(id))
     const [verifier, other] =
       named.length > 0 ? named : this.verifiers.filter(({ needsAudience }) => !needsAudience)
     if (verifier === undefined)
@@ -77,7 +79,6 @@ class Verifier {
       requiredClaims: ['exp'],
       clockTolerance: clockSkewSeconds,
       ...(algorithms.length > 0 && { algorithms }),
-      ...(this.needsAudience && { audience: this.id }),
     }
   }
 

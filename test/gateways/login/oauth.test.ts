@@ -93,6 +93,12 @@ describe('the backend oauth2', () => {
     expect(await named(forged)).not.toContain('issuer')
   })
 
+  it('splits the audience at spaces, unless it is a list', async () => {
+    const verify = verifier()
+    expect(await verify(provider.token({ ...app, aud: 'other warren' }))).toBe('app')
+    expect(await verify(provider.token({ ...app, aud: ['other warren'] }))).toContain('aud')
+  })
+
   it('takes the name from the first preferred claim that is there', async () => {
     const verify = verifier(
       'preferred_username_claims.1=user_name',
