@@ -25,6 +25,7 @@ const provider: IdentityProvider = await startIdentityProvider((path, fields, re
   }
   const tokenOf = (sub: string): string => provider.token({ sub, scope: 'warren.tag:monitoring' })
   if (client_secret !== 'hush') return ''
+  if (refresh_token === 'opaque') return JSON.stringify({ access_token: 'f00d' })
   if (refresh_token === 'again') return JSON.stringify({ access_token: tokenOf('renewed') })
   if (code !== createHash('sha256').update(code_verifier).digest('base64url')) return ''
   return JSON.stringify({ access_token: tokenOf('first'), refresh_token: 'again', expires_in: 0.1 })
@@ -52,6 +53,15 @@ describePage(
       use().expectComplaint('400')
     })
 
+    it('sends a configured audience, and names that setting if the token is opaque', async () => {
+      const post = async (path: string, form: string) =>
+        (await use().api.post(`/auth/oauth/${path}`, `resource_server=warren&${form}`)).body
+      expect((await post('authorize', 'redirect_uri=x')).url).toContain('audience=warren')
+      expect(
+        (await post('token', 'grant_type=refresh_token&refresh_token=opaque')).reason,
+      ).toContain('management.oauth_authorization_endpoint_params.audience')
+    })
+
     it('lends its client secret to no other grant, and can be the only way into the API', async () => {
       const { api } = use()
       expect(
@@ -72,6 +82,7 @@ describePage(
       'auth_backends.2=oauth2',
       'management.oauth_enabled=true',
       'management.oauth_client_id=page',
+      'management.oauth_authorization_endpoint_params.audience=warren',
       'management.oauth_resource_servers.warren.oauth_client_secret=hush',
       'management.oauth_resource_servers.warren.label=Staff',
       'management.disable_basic_auth=true',

@@ -6,6 +6,7 @@ import { createHash, randomBytes } from 'node:crypto'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { SignOn } from '../../../shared/config/resource-servers.ts'
 import { readSignOns } from '../../../shared/config/resource-servers.ts'
+import { isJwt } from '../../login/credentials.ts'
 import { Provider } from '../../login/oauth/provider.ts'
 import type { Api } from '../api.ts'
 import { ApiError, badRequest, notFound } from '../api-error.ts'
@@ -93,6 +94,7 @@ export function addSingleSignOnRoutes(server: FastifyInstance, api: Api): void {
     })
     const url = await remote.endpoint('token_endpoint').catch(failAsGateway)
     const tokens = await remote.request(url, form).catch(failAsGateway)
+    if (!isJwt(String(tokens['access_token']))) throw opaqueToken(signOn)
     return reply.header('cache-control', 'no-store').send(tokens)
   })
 }
@@ -119,6 +121,14 @@ function checkIssuer({ config, providerUrl }: SignOn, issuer: string): void {
     ![providerUrl, config['auth_oauth2.issuer']].map(bare).includes(bare(issuer))
   )
     throw badRequest('The answer does not come from the identity provider that was asked.')
+}
+
+function opaqueToken({ id }: SignOn): ApiError {
+  return new ApiError(
+    502,
+    'bad_gateway',
+    `The identity provider has issued an access token that is no JWT. Some, such as Auth0, need management.oauth_authorization_endpoint_params.audience = ${id} for that.`,
+  )
 }
 
 function failAsGateway({ message }: Error): never {
