@@ -154,12 +154,13 @@ export function judgeForeignKey({
   key,
   origin,
   value,
+  written = value,
 }: Assignment): { readonly isIgnored: boolean; readonly text: string } | undefined {
   if (Object.hasOwn(settingTable, key)) return undefined
   const row = rows[keyPatterns.findIndex((pattern) => pattern.test(key))]
   if (row === undefined) return undefined
   const [, ignored, reason] = row
   const isIgnored = ignored.test(value)
-  const verdict = isIgnored ? 'is ignored' : `= ${value} is not supported`
+  const verdict = isIgnored ? 'is ignored' : `= ${written} is not supported`
   return { isIgnored, text: `${origin}: ${key} ${verdict}, since ${reason}` }
 }

@@ -10,6 +10,7 @@ import { defaultDataDirectory } from './default-directory.ts'
 import { readEnvironment } from './environment.ts'
 import { judgeForeignKey } from './foreign-keys.ts'
 import { findFurtherFiles } from './further-files.ts'
+import { expandReferences } from './references.ts'
 import type { EffectiveLine } from './resolution.ts'
 import { ConfigError, Resolution } from './resolution.ts'
 import { filesWithSecrets, isSecretFileKey, readSecretFile } from './secret-files.ts'
@@ -49,22 +50,20 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
   const problems: string[] = []
   const environment = readEnvironment(sources.env)
   const file = sources.file ?? environment.configFile
-  const assignments: Assignment[] = []
-  const secretFiles: string[] = []
-  const add = (found: readonly Assignment[], path?: string): void => {
-    assignments.push(...found)
-    secretFiles.push(...filesWithSecrets(found, path))
-  }
   const further = findFurtherFiles(file, environment.furtherFiles)
   if (further.problem !== undefined) problems.push(further.problem)
   const files = further.paths.map((path) => readFile(path, false))
   if (file !== undefined) files.unshift(readFile(file, sources.file === undefined))
-  for (const { path, problem, text = '' } of files) {
+  const inFiles = files.flatMap(({ path, problem, text = '' }) => {
     const parsed = parseConfigText(text, path)
-    add(parsed.assignments, path)
     problems.push(...(problem === undefined ? parsed.problems : [problem]))
-  }
-  add([...environment.assignments, ...readFlags(sources, problems)])
+    return parsed.assignments
+  })
+  const assignments = [
+    ...expandReferences(inFiles, sources.env, problems),
+    ...environment.assignments,
+    ...readFlags(sources, problems),
+  ]
 
   const cores = availableParallelism()
   const workers = cores > 4 ? '1' : '0'
@@ -105,7 +104,7 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
     lines,
     files: files.map(({ path }) => path),
     folder: further.folder,
-    secretFiles,
+    secretFiles: filesWithSecrets(assignments),
     warnings,
   }
 }

@@ -94,15 +94,15 @@ export function insertBetween(
  * it comes from. Secrets are masked.
  */
 export function renderEffective(lines: readonly EffectiveLine[]): string {
-  const written = lines.map(({ key, text, secret, origin }) => {
+  const rows = lines.map(({ key, text, written = text, secret, origin }) => {
     if (text === '') return { setting: `# ${key} is not set`, origin: '' }
     return {
-      setting: `${key} = ${secret ? hidden : formatWritten(hideUrlSecrets(text))}`,
+      setting: `${key} = ${secret ? hidden : formatWritten(hideUrlSecrets(written))}`,
       origin,
     }
   })
-  const width = Math.max(...written.map(({ setting }) => setting.length))
-  return written
+  const width = Math.max(...rows.map(({ setting }) => setting.length))
+  return rows
     .map(({ setting, origin }) =>
       origin === '' ? setting : `${setting.padEnd(Math.min(width, 60))}  # ${origin}`,
     )

@@ -37,12 +37,15 @@ export interface EffectiveLine {
   readonly text: string
   readonly origin: string
   readonly secret: boolean
+  /** The text with its references, if it had any. */
+  readonly written?: string | undefined
 }
 
 interface Assigned {
   readonly value: unknown
   readonly text: string
   readonly origin: string
+  readonly written?: string | undefined
 }
 
 interface Members {
@@ -64,7 +67,7 @@ export class Resolution {
 
   /** Applies an assignment. If it is wrong, returns the text of the error. */
   assign(assignment: Assignment): string | undefined {
-    const { key, value, origin } = assignment
+    const { key, value, origin, written = value } = assignment
     const target = resolveKey(key)
     if (target === undefined) {
       const near = suggestKey(key)
@@ -77,7 +80,7 @@ export class Resolution {
     if (expected === undefined) return undefined
     // The value of a misspelled field may be a secret too.
     const shown =
-      'fields' in target.setting || isSecret(target.setting, target.member) ? '' : ` '${value}'`
+      'fields' in target.setting || isSecret(target.setting, target.member) ? '' : ` '${written}'`
     return `${origin}: bad value${shown} for ${key}: expected ${expected}`
   }
 
@@ -124,15 +127,15 @@ export class Resolution {
   lines(): EffectiveLine[] {
     return Object.entries(settingTable).flatMap(([key, setting]) => {
       if (!isScalar(setting)) return this.memberLines(key, setting)
-      const { text, origin } = this.scalar(key, setting)
-      return [{ key, text, origin, secret: isSecret(setting, '') }]
+      const { text, origin, written } = this.scalar(key, setting)
+      return [{ key, text, origin, written, secret: isSecret(setting, '') }]
     })
   }
 
   private assignScalar(key: string, setting: ScalarSetting, from: Assignment): string | undefined {
     const parsed = parseScalar(setting, from.value)
     if (parsed.expected !== undefined) return parsed.expected
-    this.scalars.set(key, { value: parsed.value, text: from.value, origin: from.origin })
+    this.scalars.set(key, assignedBy(parsed.value, from))
     return undefined
   }
 
@@ -156,8 +159,7 @@ export class Resolution {
     }
     members.layer = from.layer
     members.origin = from.origin
-    if (parsed !== undefined)
-      members.byName.set(member, { value: parsed.value, text: from.value, origin: from.origin })
+    if (parsed !== undefined) members.byName.set(member, assignedBy(parsed.value, from))
     return undefined
   }
 
@@ -202,11 +204,15 @@ export class Resolution {
     if (members === undefined) return defaultLines(key, setting)
     if (members.byName.size === 0)
       return [{ key, text: 'none', origin: members.origin, secret: false }]
-    return inOrder(setting, members.byName).map(([name, { text, origin }]) => {
+    return inOrder(setting, members.byName).map(([name, { text, origin, written }]) => {
       const secret = isSecret(setting, name)
-      return { key: `${key}.${name}`, text, origin, secret }
+      return { key: `${key}.${name}`, text, origin, written, secret }
     })
   }
+}
+
+function assignedBy(value: unknown, { origin, value: text, written }: Assignment): Assigned {
+  return { value, text, origin, written }
 }
 
 function parseMember(

@@ -2,7 +2,8 @@
 // secret setting KEY to the contents of that file.
 
 import { readFileSync } from 'node:fs'
-import { hideUrlSecrets } from '../../shared/redaction.ts'
+import { hidden, hideUrlSecrets } from '../../shared/redaction.ts'
+import { hideReferences, includedFile } from './references.ts'
 import { isSecretKey } from './resolution.ts'
 import type { Assignment } from './syntax.ts'
 
@@ -29,11 +30,16 @@ export function readSecretFile({
   return { key: secretKeyOf(key), value, layer, origin: `file ${path}` }
 }
 
-export function filesWithSecrets(assignments: readonly Assignment[], configFile = ''): string[] {
-  return assignments.flatMap(({ key, value, layer }) => {
+export function filesWithSecrets(assignments: readonly Assignment[]): string[] {
+  return assignments.flatMap((assignment) => {
+    const { key, value, written = value } = assignment
     if (isSecretFileKey(key)) return [value]
-    const isSecret = (isSecretKey(key) && value !== 'none') || hideUrlSecrets(value) !== value
-    return isSecret && layer === 'file' ? [configFile] : []
+    const included = includedFile(assignment)
+    const file = included ?? assignment.file
+    const text = included === undefined ? hideReferences(written) : value
+    const isSecret =
+      (isSecretKey(key) && text !== 'none' && text !== hidden) || hideUrlSecrets(text) !== text
+    return isSecret && assignment.layer === 'file' && file !== undefined ? [file] : []
   })
 }
 

@@ -13,6 +13,10 @@ export interface Assignment {
   readonly value: string
   readonly layer: Layer
   readonly origin: string
+  /** The configuration file that has the line. */
+  readonly file?: string
+  /** The value before its references were expanded. It is shown in place of `value`, which may hold a secret. */
+  readonly written?: string
 }
 
 /** The settings in a file, and its mistakes as `file:line: text`. */
@@ -41,7 +45,7 @@ export function parseConfigText(text: string, name: string): ParsedFile {
     const [, key = '', written = ''] = parts
     const value = written === "'''" ? takeLines(lines) : parseWritten(written)
     if (value.problem !== undefined) problems.push(`${origin}: ${key}: ${value.problem}`)
-    else assignments.push({ key, value: value.text, layer: 'file', origin })
+    else assignments.push({ key, value: value.text, layer: 'file', origin, file: name })
   }
   return { assignments, problems }
 }
