@@ -1,6 +1,7 @@
 // Finds the user name in a verified client certificate.
 
 import type { X509Certificate } from 'node:crypto'
+import { attributeLabel } from './attribute-labels.ts'
 import type { AlternativeNameChoice, CertificateLogin } from './listener-plan.ts'
 
 /**
@@ -16,20 +17,22 @@ export function certificateUser(
 }
 
 /**
- * Writes a subject in one line in the order of RFC 4514, the most specific part first. Node gives
- * it as one `TYPE=value` per line, escaped as in RFC 2253, the most general part first.
+ * Writes a subject in one line as RabbitMQ does, so that its users keep their names: the most specific part
+ * first, and the attributes of one part joined by `+`.
  */
 export function distinguishedName(subject: string | undefined): string | undefined {
-  const parts = relativeNames(subject)
+  const parts = relativeNames(subject).map((part) =>
+    part.map(({ type, value }) => `${attributeLabel(type)}=${escapeValue(value)}`).join('+'),
+  )
   return parts.length === 0 ? undefined : parts.reverse().join(',')
 }
 
-/** The value of the most specific CN. */
+/** The values of all CNs, the most general one first, joined by commas as in RabbitMQ. */
 export function commonName(subject: string | undefined): string | undefined {
   const found = relativeNames(subject)
-    .flatMap((part) => part.split(' + '))
-    .findLast((part) => part.startsWith('CN='))
-  return found === undefined ? undefined : unescapeValue(found.slice(3))
+    .flat()
+    .filter(({ type }) => type === 'CN')
+  return found.length === 0 ? undefined : found.map(({ value }) => value).join(',')
 }
 
 /** How Node labels each kind of name. Of other names it reads few, such as Microsoft's UPN. */
@@ -59,8 +62,24 @@ export function alternativeName(
   return (type === 'other_name' ? value.replace(/^\w+:/, '') : value) || undefined
 }
 
-function relativeNames(subject: string | undefined): string[] {
-  return subject === undefined ? [] : subject.split('\n').filter((part) => part !== '')
+/** Node gives one part per line, the most general one first, with ` + ` between the attributes of a part. */
+function relativeNames(subject = ''): { type: string; value: string }[][] {
+  const lines = subject.split('\n').filter((line) => line !== '')
+  return lines.map((line) =>
+    line.split(' + ').map((attribute) => {
+      const at = attribute.indexOf('=')
+      return { type: attribute.slice(0, at), value: unescapeValue(attribute.slice(at + 1)) }
+    }),
+  )
+}
+
+/** Beyond what RFC 4514 asks for, RabbitMQ writes `~` and all that is not printable ASCII as bytes in hex. */
+function escapeValue(value: string): string {
+  return value
+    .replaceAll(/["+,;<>\\]|^[ #]| $/g, '\\$&')
+    .replaceAll(/[^ -}]+/g, (text) =>
+      Buffer.from(text).toString('hex').toUpperCase().replaceAll(/../g, '\\$&'),
+    )
 }
 
 // By RFC 2253, a backslash stands before a special character, or before two hex digits for a byte
