@@ -74,13 +74,15 @@ export class Resolution {
       const hint = near === undefined ? '' : ` (did you mean '${near}'?)`
       return `${origin}: unknown key '${key}'${hint}`
     }
+    const secret = isSecret(target.setting, target.member)
+    if (secret && value.startsWith('encrypted:'))
+      return `${origin}: bad value for ${key}: expected a plain value (encrypted ones are not supported)`
     const expected = isScalar(target.setting)
       ? this.assignScalar(target.key, target.setting, assignment)
       : this.assignMember(target.key, target.setting, target.member, assignment)
     if (expected === undefined) return undefined
     // The value of a misspelled field may be a secret too.
-    const shown =
-      'fields' in target.setting || isSecret(target.setting, target.member) ? '' : ` '${written}'`
+    const shown = 'fields' in target.setting || secret ? '' : ` '${written}'`
     return `${origin}: bad value${shown} for ${key}: expected ${expected}`
   }
 

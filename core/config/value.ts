@@ -30,8 +30,6 @@ export function parseScalar(
     case 'boolean':
       return parseBoolean(text)
     case 'string':
-      if (setting.secret === true && text.startsWith('encrypted:'))
-        return { expected: 'a plain value (encrypted ones are not supported)' }
       return { value: text }
     case 'enum':
       return parseWord(setting.values, text)

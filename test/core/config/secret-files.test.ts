@@ -47,3 +47,13 @@ test('every setting that is named like a secret is marked as one', () => {
   )
   expect(unmarked).toEqual([])
 })
+
+test.each([
+  'default_users.ops.password',
+  'management.oauth_resource_servers.a.oauth_client_secret',
+  'management.oauth_token_endpoint_params.client_secret',
+])('an encrypted value does not become the secret %s', (key) => {
+  expect(() => loadConfig({ env: {}, set: [`${key}=encrypted:AAAA`] })).toThrow(
+    `bad value for ${key}: expected a plain value`,
+  )
+})
