@@ -2,6 +2,7 @@
 // One that asks for something which Warren does not do stops the start.
 
 import { settingTable } from '../../shared/config/schema.ts'
+import { hidden } from '../../shared/redaction.ts'
 import type { Assignment } from './syntax.ts'
 
 const web = '(management|prometheus|web_mqtt|web_stomp)'
@@ -14,6 +15,7 @@ const logOutput = 'log\\.(file|syslog|journald|exchange)'
 const logCategory = 'log\\.(default|connection|channel|queue|federation|mirroring|upgrade|ra)'
 const any = /^/
 const never = /^(?!)/
+const secretKeys = /\.(password|psk_identity|key)(\.|$)/
 
 const rows: readonly (readonly [keys: string, ignored: RegExp, reason: string])[] = [
   // Larger values are there to allow long chains, while 0 and 1 are meant to shut authorities out.
@@ -161,6 +163,7 @@ export function judgeForeignKey({
   if (row === undefined) return undefined
   const [, ignored, reason] = row
   const isIgnored = ignored.test(value)
-  const verdict = isIgnored ? 'is ignored' : `= ${written} is not supported`
+  const shown = secretKeys.test(key) ? hidden : written
+  const verdict = isIgnored ? 'is ignored' : `= ${shown} is not supported`
   return { isIgnored, text: `${origin}: ${key} ${verdict}, since ${reason}` }
 }

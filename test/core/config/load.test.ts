@@ -344,6 +344,15 @@ describe('keys of RabbitMQ without a setting', () => {
     expect(warnings).toEqual([expect.stringContaining('is ignored, since')])
   })
 
+  test.each(['password', 'psk_identity', 'key.RSAPrivateKey'])(
+    'the refusal of a %s does not tell it',
+    (option) => {
+      expect(problemsOf(`management.listener.ssl_opts.${option} = s3cret`)).toEqual([
+        expect.stringContaining(`${option} = ******** is not supported`),
+      ])
+    },
+  )
+
   test('another name of a setting is not among them', () => {
     expect(load('log.default.level = debug').config['log.console.level']).toBe('debug')
   })
