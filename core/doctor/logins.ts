@@ -1,5 +1,6 @@
 // Checks who can log in without knowing a secret.
 
+import { basicAuthDisabled } from '../../shared/basic-auth.ts'
 import { loadsDefinitions } from '../../shared/config/definitions-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import { countListeners, listenerHost } from '../../shared/config/services.ts'
@@ -27,8 +28,9 @@ export async function hasGuestPassword(config: Config): Promise<boolean> {
       },
       signal: AbortSignal.timeout(probeTimeoutMs),
     })
+    const { error, reason } = (await response.json()) as Readonly<Record<string, unknown>>
+    if (reason === basicAuthDisabled) return isConfigured
     // A right password may be refused too, for a missing tag, but with another error.
-    const { error } = (await response.json()) as { readonly error?: string }
     return response.status === 401 ? error !== 'not_authorized' : response.ok || isConfigured
   } catch {
     return isConfigured

@@ -3,6 +3,7 @@
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http'
 import type { FastifyReply } from 'fastify'
 import { remoteAddressOf } from '../../shared/addresses.ts'
+import { basicAuthDisabled } from '../../shared/basic-auth.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { CertifiedSocket, HttpHost } from '../host/http-app.ts'
 import { isLoopback } from '../host/peer-address.ts'
@@ -95,7 +96,7 @@ export async function login(
   { password, user }: Credentials,
 ): Promise<ApiUser> {
   if (user !== '' && flag(host.settings, 'management.disable_basic_auth'))
-    throw notAuthorised('HTTP access denied: basic auth disabled')
+    throw notAuthorised(basicAuthDisabled)
   return check(host, request, 'PLAIN', user, password)
 }
 

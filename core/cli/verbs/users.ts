@@ -1,5 +1,6 @@
 // Users: names, passwords, tags and limits.
 
+import { basicAuthDisabled } from '../../../shared/basic-auth.ts'
 import { userLimitNames } from '../../../shared/topology/limit-names.ts'
 import type { Answer, Api, Item } from '../client/api.ts'
 import { isItem, path, RefusedError } from '../client/api.ts'
@@ -147,6 +148,10 @@ export const userVerbs: readonly Verb[] = [
       const answer = await api.send('GET', '/whoami', undefined, {
         authorization: `Basic ${basic}`,
       })
+      if (isItem(answer.body) && answer.body['reason'] === basicAuthDisabled) {
+        const text = 'no password can be checked, since management.disable_basic_auth is set'
+        throw new CliError(text, exitCodes.data)
+      }
       if (isKnown(answer)) return 'Success'
       const why = answer.status === 503 ? ': an authentication backend has failed, see the log' : ''
       throw new CliError(`failed to authenticate user "${name}"${why}`, exitCodes.data)

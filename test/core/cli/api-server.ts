@@ -3,6 +3,7 @@
 
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { basicAuthDisabled } from '../../../shared/basic-auth.ts'
 
 export interface Asked {
   /** Such as `PUT /users/app`. */
@@ -11,7 +12,7 @@ export interface Asked {
   readonly headers: Readonly<Record<string, unknown>>
 }
 
-/** A body, a status alone, or what makes one of them. */
+/** A body, a status alone, a `Response` with both, or what makes one of them. */
 type Answer = object | number | ((asked: Asked) => object | number)
 
 export interface ApiServer {
@@ -46,6 +47,8 @@ export async function startApiServer(): Promise<ApiServer> {
     if (typeof answer === 'number') {
       response.statusCode = answer
       response.end(answer < 300 ? '' : JSON.stringify({ error: 'refused', reason: 'Refused' }))
+    } else if (answer instanceof Response) {
+      response.writeHead(answer.status).end(await answer.text())
     } else response.end(JSON.stringify(answer))
   })
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
@@ -64,4 +67,9 @@ export async function startApiServer(): Promise<ApiServer> {
 
 function notFound(method: string | undefined): number {
   return method === 'GET' ? 404 : 204
+}
+
+/** What a broker with `management.disable_basic_auth` answers to any password. */
+export function refuseBasicAuth(): Response {
+  return Response.json({ error: 'not_authorised', reason: basicAuthDisabled }, { status: 401 })
 }

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import type { Outcome, Surroundings } from '../../support/run-warren.ts'
 import { runWarren } from '../../support/run-warren.ts'
 import type { ApiServer } from './api-server.ts'
-import { startApiServer } from './api-server.ts'
+import { refuseBasicAuth, startApiServer } from './api-server.ts'
 
 let api: ApiServer
 let folder: string
@@ -488,5 +488,13 @@ describe('in a cluster', () => {
     ],
   ])('%s tells programs the truth', async (line, json, answers) => {
     expect(JSON.parse((await ask(`${line} --formatter json`, answers)).out)).toMatchObject(json)
+  })
+})
+
+test('authenticate_user confirms no password if the broker has not looked at it', async () => {
+  api.answers = { 'GET /whoami': refuseBasicAuth }
+  expect(await run(['warren', 'authenticate_user', 'app', 'wrong'])).toMatchObject({
+    code: 65,
+    err: expect.stringContaining('management.disable_basic_auth'),
   })
 })

@@ -1,12 +1,13 @@
 import { execFileSync } from 'node:child_process'
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, expect, test } from 'vitest'
+import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { writeSelfSigned } from '../../../core/cli/self-signed.ts'
 import { loadConfig } from '../../../core/config/load.ts'
 import { examine } from '../../../core/doctor/doctor.ts'
 import { checkCertificates } from '../../../core/doctor/files.ts'
 import { amqpOnly } from '../../support/listeners.ts'
+import { refuseBasicAuth, startApiServer } from '../cli/api-server.ts'
 
 // Not in TMPDIR, which other users may be unable to enter.
 const dir = mkdtempSync('/tmp/warren-doctor-')
@@ -64,6 +65,15 @@ test('the password guest is unsafe if other machines may use it', async () => {
   const env = { WARREN_DEFAULT_PASS: 'guest' }
   expect(await codes(env)).toEqual(['guest_password'])
   expect(await codes(env, ['loopback_users=none'])).toEqual(['guest_from_outside'])
+})
+
+test('the configuration tells the password if the HTTP API takes none', async () => {
+  const api = await startApiServer()
+  onTestFinished(api.close)
+  api.answers = { 'GET /whoami': refuseBasicAuth }
+  const set = [`management.tcp.port=127.0.0.1:${api.port}`, 'loopback_users=none']
+  expect(await codes({}, set)).toEqual([])
+  expect(await codes({ WARREN_DEFAULT_PASS: 'guest' }, set)).toEqual(['guest_from_outside'])
 })
 
 test.each([
