@@ -14,6 +14,10 @@ export class HttpBackend implements Backend {
     this.client = new WebClient(
       clientTls(config, 'auth_http.ssl_options', warn),
       config['auth_http.request_timeout'],
+      {
+        connectMs: config['auth_http.connection_timeout'],
+        maxSockets: config['auth_http.pool_size'],
+      },
     )
   }
 
@@ -71,6 +75,8 @@ export class HttpBackend implements Backend {
     for (const [name, value] of Object.entries(fields)) {
       if (value !== undefined) parameters.set(name, value)
     }
+    if (form === undefined && url.search.length - 1 > this.config['auth_http.max_get_query_size'])
+      throw webError(url, 'the query is longer than auth_http.max_get_query_size')
     const { body, status } = await this.client.send(url, form)
     // As failures, these would not count as wrong passwords.
     if (status === 401 || status === 403) return undefined

@@ -2,8 +2,9 @@
 // the size of answers. `fetch` cannot be given a certificate authority or a limit of connections.
 // Redirects are not followed, since requests carry passwords.
 
-import type { IncomingMessage } from 'node:http'
+import type { AgentOptions, IncomingMessage } from 'node:http'
 import { Agent, request } from 'node:http'
+import type { Socket } from 'node:net'
 import type { ConnectionOptions } from 'node:tls'
 import { createTlsAgent } from '../host/outgoing-tls.ts'
 import type { CurrentTls } from './client-tls.ts'
@@ -14,17 +15,25 @@ export interface WebAnswer {
   readonly body: string
 }
 
+interface WebLimits {
+  readonly connectMs?: number
+  readonly maxSockets?: number
+}
+
 const answerBytesMax = 1024 * 1024
-const pool = { keepAlive: true, maxSockets: 64, timeout: 60_000, lookup: serverLookup }
 
 export class WebClient {
+  private readonly pool: AgentOptions
   private readonly plain: Agent
   private readonly tls: CurrentTls
   private secure: { readonly tls: ConnectionOptions; readonly agent: Agent } | undefined
   private readonly timeoutMs: number
+  private readonly connectMs: number | undefined
 
-  constructor(tls: CurrentTls, timeoutMs: number) {
-    this.plain = new Agent(pool)
+  constructor(tls: CurrentTls, timeoutMs: number, { connectMs, maxSockets = 64 }: WebLimits = {}) {
+    this.pool = { keepAlive: true, maxSockets, timeout: 60_000, lookup: serverLookup }
+    this.plain = new Agent(this.pool)
+    this.connectMs = connectMs
     this.tls = tls
     this.timeoutMs = timeoutMs
   }
@@ -57,7 +66,8 @@ export class WebClient {
   private agentFor({ protocol }: URL): Agent {
     if (protocol !== 'https:') return this.plain
     const tls = this.tls()
-    if (this.secure?.tls !== tls) this.secure = { tls, agent: createTlsAgent({ ...tls, ...pool }) }
+    if (this.secure?.tls !== tls)
+      this.secure = { tls, agent: createTlsAgent({ ...tls, ...this.pool }) }
     return this.secure.agent
   }
 
@@ -77,6 +87,7 @@ export class WebClient {
         isAnswered = true
         resolve(response)
       })
+      sent.once('socket', (socket) => limitConnecting(socket, this.connectMs))
       sent.on('error', (error: NodeJS.ErrnoException) => {
         // The server may have closed an idle connection just when it was used again.
         const isStale = sent.reusedSocket && !isAnswered && error.code === 'ECONNRESET'
@@ -86,6 +97,13 @@ export class WebClient {
       sent.end(form?.toString())
     })
   }
+}
+
+function limitConnecting(socket: Socket, ms: number | undefined): void {
+  if (ms === undefined || !socket.connecting) return
+  const timer = setTimeout(() => socket.destroy(new Error(`no connection within ${ms} ms`)), ms)
+  for (const event of ['encrypted' in socket ? 'secureConnect' : 'connect', 'close'])
+    socket.once(event, () => clearTimeout(timer))
 }
 
 /** If a firewall or a failover has silently dropped one connection, each of the others would cost a login too. */

@@ -1,7 +1,9 @@
 // The backends `http` and `cache`, pairs of backends, and mistakes in their settings.
 
+import { createServer } from 'node:net'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { startDirectory } from '../../../bench/logins/directory.ts'
+import { listen } from '../../../bench/logins/stand-in.ts'
 import type { Answerer, WebService } from '../../../bench/logins/web-service.ts'
 import { httpBackendSettings, startWebService } from '../../../bench/logins/web-service.ts'
 import { parseConfigText } from '../../../core/config/syntax.ts'
@@ -53,6 +55,23 @@ describe('the backend http', () => {
     expect(service.sockets.size).toBe(1)
   })
 
+  it('opens no more connections than its pool_size', async () => {
+    const [backend, service] = await start(() => 'allow', 'auth_http.pool_size=2')
+    await Promise.all(['a', 'b', 'c', 'd'].map((user) => backend.login(byPassword(user))))
+    expect(service.sockets.size).toBe(2)
+  })
+
+  it('gives up a TLS handshake after its connection_timeout', async () => {
+    const silent = await listen(createServer())
+    onTestFinished(silent.stop)
+    const [backend] = await start(
+      () => 'allow',
+      `auth_http.user_path=https://127.0.0.1:${silent.port}/user`,
+      'auth_http.connection_timeout=50',
+    )
+    await expect(backend.login(byPassword('u'))).rejects.toThrow('no connection within 50 ms')
+  })
+
   it('loses only one login when its idle connections were dropped silently', async () => {
     const dropped = new Set<unknown>()
     const [backend, service] = await start(
@@ -73,6 +92,11 @@ describe('the backend http', () => {
       ['auth_http.request_timeout=50'],
     ],
     ["the answer is neither 'allow' nor 'deny'", (_, { password }) => `allowed? ${password}`, []],
+    [
+      'the query is longer than auth_http.max_get_query_size',
+      () => 'allow',
+      ['auth_http.max_get_query_size=25'],
+    ],
     ['the answer has more than 1048576 bytes', () => 'allow '.repeat(200_000), []],
     [
       'the status is 302',
