@@ -75,9 +75,9 @@ export function describeKind(setting: ScalarSetting): string {
 function describeRange(setting: IntegerSetting | BytesSetting | DurationSetting): string {
   const range = `${setting.min} to ${setting.max}`
   if (setting.type === 'bytes') return `a number of bytes (64MiB, 2GB) from ${range}`
-  if (setting.type === 'duration') return `milliseconds (500ms, 10s, 5m) from ${range}`
-  const unit = setting.unit === undefined ? '' : ` ${setting.unit}`
   const orInfinity = setting.default === 'infinity' || setting.infinityIsMax ? ', or infinity' : ''
+  if (setting.type === 'duration') return `milliseconds (500ms, 10s, 5m) from ${range}${orInfinity}`
+  const unit = setting.unit === undefined ? '' : ` ${setting.unit}`
   return `a whole number from ${range}${unit}${orInfinity}`
 }
 
@@ -120,6 +120,7 @@ const timeUnits: Readonly<Record<string, number>> = {
 }
 
 function parseDuration(setting: DurationSetting, text: string): Parsed<number> {
+  if (text === 'infinity' && setting.infinityIsMax) return { value: setting.max }
   return inBounds(setting, withUnit(text, timeUnits))
 }
 

@@ -148,7 +148,8 @@ export function planTls(config: Config, group: TlsGroup): TlsPlan {
     handshakeMs: config['ssl_handshake_timeout'],
     handshakeBytesMax: config['ssl_options.max_handshake_size'],
     loginFrom:
-      config.ssl_cert_login_from === 'subject_alternative_name'
+      config.ssl_cert_login_from === 'subject_alternative_name' ||
+      config.ssl_cert_login_from === 'subject_alt_name'
         ? { type: config.ssl_cert_login_san_type, index: config.ssl_cert_login_san_index }
         : config.ssl_cert_login_from,
     clientIdFrom: {

@@ -144,14 +144,16 @@ export const loginSettings = {
     min: 1,
     max: 86400000,
     default: 5000,
-    doc: 'How long one server may take for a login or a permission check.',
+    infinityIsMax: true,
+    doc: 'How long one server may take for a login or a permission check. `infinity` stands for a day.',
   },
   'auth_ldap.idle_timeout': {
     type: 'duration',
     min: 1,
     max: 86400000,
     default: 300000,
-    doc: 'An unused connection to the directory is closed after this time.',
+    infinityIsMax: true,
+    doc: 'An unused connection to the directory is closed after this time. `infinity` stands for a day.',
   },
   'auth_ldap.connection_pool_size': {
     type: 'integer',

@@ -118,9 +118,9 @@ const ownSettings = {
   },
   ssl_cert_login_from: {
     type: 'enum',
-    values: ['distinguished_name', 'common_name', 'subject_alternative_name'],
+    values: ['distinguished_name', 'common_name', 'subject_alternative_name', 'subject_alt_name'],
     default: 'distinguished_name',
-    doc: 'Which part of a client certificate is the user name for EXTERNAL.',
+    doc: 'Which part of a client certificate is the user name for EXTERNAL. The last two values mean the same.',
   },
   heartbeat: {
     type: 'integer',

@@ -53,6 +53,8 @@ export interface DurationSetting extends Described {
   readonly default: number
   readonly min: number
   readonly max: number
+  /** The word `infinity` can be given, and stands for `max`. */
+  readonly infinityIsMax?: true
 }
 
 /** A fraction between `min` and `max`. */

@@ -322,6 +322,13 @@ test.each([
   expect(values).toEqual([implied, other, other])
 })
 
+test.each(['auth_ldap.timeout', 'auth_ldap.idle_timeout'] as const)(
+  '%s = infinity stands for a day',
+  (key) => {
+    expect(load(`${key} = infinity`).config[key]).toBe(24 * 3_600_000)
+  },
+)
+
 describe('keys of RabbitMQ without a setting', () => {
   test.each([
     'ssl_options.depth = 2',
