@@ -9,6 +9,7 @@ const web = '(management|prometheus|web_mqtt|web_stomp)'
 const server = `(ssl_options|${web}\\.ssl)`
 const client = '(auth_(ldap|http)\\.ssl_options|auth_oauth2(\\.oauth_providers\\..+)?\\.https)'
 const tls = `(${server}|${client})`
+const discovery = 'auth_oauth2(\\.oauth_providers\\..+)?\\.discovery'
 const signOn = 'management(\\.oauth_resource_servers\\..+)?'
 const protocol = '(mqtt|stomp|stream)'
 const logOutput = 'log\\.(file|syslog|journald|exchange)'
@@ -35,6 +36,11 @@ const rows: readonly (readonly [keys: string, ignored: RegExp, reason: string])[
     any,
     'verify_peer always checks the host name, and allows wildcards',
   ],
+  [
+    `${client}\\.ciphers\\..+`,
+    never,
+    'connections to login servers always offer the cipher suites of Node.js, except those with DHE',
+  ],
   // These would be taken for the names of listeners, and their values for ports.
   [
     `${web}\\.(tcp|ssl)\\.(backlog|compress|max_keepalive|(idle|inactivity|request|shutdown)_timeout)`,
@@ -42,6 +48,26 @@ const rows: readonly (readonly [keys: string, ignored: RegExp, reason: string])[
     "it tunes RabbitMQ's web server",
   ],
   ['auth_cache\\.cache_module', any, 'there is only one kind of cache'],
+  [
+    'auth_http\\.authorization_failure_disclosure',
+    any,
+    'clients are never told why the web service has denied something',
+  ],
+  [
+    'auth_oauth2(\\.resource_servers\\..+)?\\.require_exp',
+    /^(true|on)$/,
+    'a token without the claim exp is always refused',
+  ],
+  [
+    `${discovery}\\.verify_https_endpoints`,
+    /^(true|on)$/,
+    'the endpoints of a provider always need https, unless they are on this machine',
+  ],
+  [
+    `${discovery}\\.verify_issuer`,
+    any,
+    'the issuer is checked in each token (see auth_oauth2.verify_issuer), and not in the discovery document',
+  ],
   [`${signOn}\\.oauth_response_type`, /^code$/, 'the page always uses the authorization code flow'],
   ['management\\.headers\\.content_type_options', /^nosniff$/, 'nosniff is always sent'],
   [
@@ -88,6 +114,17 @@ const rows: readonly (readonly [keys: string, ignored: RegExp, reason: string])[
     'auth_oauth2(\\.resource_servers\\..+)?\\.scope_pattern_syntax',
     /^wildcard$/,
     'scopes have wildcards, and no regular expressions',
+  ],
+  ['management\\.headers\\.referrer_policy', any, 'the page always has the policy no-referrer'],
+  [
+    'management\\.http\\.hide_allow_header',
+    any,
+    'the header Allow is sent only with the status 405 and in answers to OPTIONS',
+  ],
+  [
+    'management\\.http_log_dir',
+    never,
+    'there is no log of all HTTP requests (log.audit.file is for logins and changes)',
   ],
   ['management\\.headers\\.frame_options', /^SAMEORIGIN$/i, 'SAMEORIGIN is always sent'],
   [

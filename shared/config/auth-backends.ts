@@ -54,6 +54,11 @@ export function usesBackend(
 /** Accepts the names of RabbitMQ's modules too, such as `rabbit_auth_backend_ldap`. */
 function readBackendName(written: string): BackendName {
   const short = written.replace(/^rabbit_auth_backend_/, '').replace(/^oauth$/, 'oauth2')
+  if (short === 'internal_loopback') {
+    throw new Error(
+      'internal_loopback is not supported, and internal would let its users in from other machines too, unless each of them is in loopback_users',
+    )
+  }
   const name = backendNames.find((each) => each === short)
   if (name === undefined) throw new Error(`'${written}' is none of ${backendNames.join(', ')}`)
   return name

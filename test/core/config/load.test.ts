@@ -345,6 +345,12 @@ describe('keys of RabbitMQ without a setting', () => {
     'log.file = false',
     'log.file.level = info',
     'log.connection.level = warning',
+    'auth_http.authorization_failure_disclosure = true',
+    'auth_oauth2.require_exp = true',
+    'auth_oauth2.discovery.verify_https_endpoints = true',
+    'auth_oauth2.oauth_providers.a.discovery.verify_issuer = false',
+    'management.headers.referrer_policy = same-origin',
+    'management.http.hide_allow_header = true',
   ])('%s gives a warning, and opens no port', (text) => {
     const { config, warnings } = load(text)
     expect(config).toEqual(load('').config)
@@ -371,7 +377,18 @@ describe('keys of RabbitMQ without a setting', () => {
     'raft.data_dir = /fast',
     'management.listener.ssl = true',
     'auth_oauth2.scope_pattern_syntax = regexpr',
+    'auth_oauth2.resource_servers.a.require_exp = false',
+    'auth_oauth2.discovery.verify_https_endpoints = false',
+    'auth_ldap.ssl_options.ciphers.1 = TLS_AES_256_GCM_SHA384',
+    'auth_http.ssl_options.ciphers.1 = TLS_AES_256_GCM_SHA384',
+    'management.http_log_dir = /var/log/http',
   ])('%s stops the start', (text) => {
     expect(problemsOf(text)).toEqual([expect.stringContaining(`${text} is not supported`)])
+  })
+
+  test('the backend internal_loopback is refused, with a warning against internal', () => {
+    expect(problemsOf('auth_backends.1 = internal_loopback')).toEqual([
+      expect.stringContaining('internal would let its users in from other machines'),
+    ])
   })
 })
