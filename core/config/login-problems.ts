@@ -13,6 +13,7 @@ import {
 import type { Config, ConfigKey } from '../../shared/config/schema.ts'
 import { parseSigningKey } from '../../shared/config/signing-key.ts'
 import { requirePem } from '../../shared/tls-check.ts'
+import { compilePasswordPattern } from '../../shared/topology/password-pattern.ts'
 import { passwordProblem } from '../../shared/topology/passwords.ts'
 
 /** Runs `test` on the value of a setting. An error that it throws is a problem of that setting. */
@@ -41,8 +42,7 @@ export function findLoginProblems(config: Config, complain: Complain): void {
       demand(used.has('oauth2'), 'it needs the backend oauth2'),
     )
   }
-  if (check('credential_validator.regexp', (pattern) => new RegExp(pattern)))
-    checkPasswords(check, config)
+  if (check('credential_validator.regexp', compilePasswordPattern)) checkPasswords(check, config)
 }
 
 function checkOf(config: Config, complain: Complain): Check {

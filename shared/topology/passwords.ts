@@ -4,6 +4,7 @@
 import { Buffer } from 'node:buffer'
 import { createHash, timingSafeEqual } from 'node:crypto'
 import type { Config } from '../config/schema.ts'
+import { compilePasswordPattern } from './password-pattern.ts'
 
 /** A password as it is stored. */
 export interface StoredPassword {
@@ -72,8 +73,8 @@ export function passwordProblem(password: string, rules: PasswordRules): string 
   const { 'credential_validator.min_length': length, 'credential_validator.regexp': pattern } =
     rules
   if ([...password].length < length) return `minimum required password length is ${length}`
-  // Such rules need look-ahead, which RE2 lacks. Only operators write them and set passwords.
-  return new RegExp(pattern).test(password)
+  // The match may backtrack, but only operators write such rules and set passwords.
+  return compilePasswordPattern(pattern).test(password)
     ? undefined
     : 'the password does not match credential_validator.regexp'
 }
