@@ -106,16 +106,18 @@ const rows: Readonly<Record<string, (cluster: Cluster) => Promise<number>>> = {
   'throughput, 16 B, msg/s': async (cluster) => (await load(cluster, { size: 16 })).deliveredPerS,
   'throughput, 1 KiB, msg/s': async (cluster) =>
     (await load(cluster, { size: 1024 })).deliveredPerS,
-  // nats-server compresses what it replicates.
+  // Warren compresses what it replicates.
+  'throughput, 1 KiB of JSON, msg/s': async (cluster) =>
+    (await load(cluster, { size: 1024, bodies: 'json' })).deliveredPerS,
   'throughput, 1 KiB of random bytes, msg/s': async (cluster) =>
-    (await load(cluster, { size: 1024, random: true })).deliveredPerS,
+    (await load(cluster, { size: 1024, bodies: 'random' })).deliveredPerS,
   'a backlog of 100,000 x 1 KiB fills, msg/s': async (cluster) =>
     (await load(cluster, { mode: 'deep', size: 1024, messages: 100_000 })).publishedPerS,
   'fan-out to 10 queues, 4 KiB of random bytes, deliveries/s': async (cluster) =>
     (
       await load(cluster, {
         size: 4096,
-        random: true,
+        bodies: 'random',
         exchange: 'fanout',
         queues: 10,
         consumers: 10,

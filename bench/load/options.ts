@@ -1,6 +1,8 @@
 /** What one run of the load generator does, and its command line. */
 
 import { parseArgs } from 'node:util'
+import type { BodyKind } from './bodies.ts'
+import { bodyKinds } from './bodies.ts'
 
 /** Everything that shapes a run. Rates are messages per second, times are seconds. */
 export type LoadOptions = {
@@ -48,8 +50,8 @@ export type LoadOptions = {
   /** Milliseconds: every publish has this expiration; 0: none. */
   readonly expiration: number
   readonly size: number
-  /** Of mode `stream`: bodies are random bytes, which cannot be compressed, instead of one letter. */
-  readonly random: boolean
+  /** Of mode `stream`: what the bodies consist of. */
+  readonly bodies: BodyKind
   /** '' (each queue by its name), 'fanout' or 'topic'. */
   readonly exchange: string
   /** Topic bindings of random keys that match few publishes. */
@@ -148,7 +150,7 @@ export const defaultLoadOptions: LoadOptions = {
   priorities: 0,
   expiration: 0,
   size: 16,
-  random: false,
+  bodies: 'letter',
   exchange: '',
   bindings: 0,
   ack: 'auto',
@@ -230,7 +232,7 @@ export function parseLoadOptions(args: readonly string[]): LoadOptions {
     priorities: number('priorities'),
     expiration: number('expiration'),
     size: number('size'),
-    random: flag('random'),
+    bodies: oneOf('bodies', bodyKinds),
     exchange: oneOf('exchange', ['', 'fanout', 'topic']),
     bindings: number('bindings'),
     ack,

@@ -3,7 +3,8 @@
  * and does nothing per message.
  */
 
-import { randomBytes } from 'node:crypto'
+import type { BodyKind } from './bodies.ts'
+import { makeBody } from './bodies.ts'
 import {
   FRAME_HEADER_SIZE,
   FrameKind,
@@ -17,8 +18,8 @@ import {
 
 /** Bytes a block holds at least, unless one message is larger. */
 const BLOCK_SIZE_MIN = 128 * 1024
-/** The same with random bodies, which must not come again within what a broker compresses at once. */
-const RANDOM_BLOCK_SIZE_MIN = 1024 * 1024
+/** The same with bodies that differ, which must not come again within what a broker compresses at once. */
+const VARIED_BLOCK_SIZE_MIN = 1024 * 1024
 
 /** A run of encoded publishes. */
 export type PublishBlock = {
@@ -41,7 +42,7 @@ export type PublishShape = {
   /** As in LoadOptions. */
   readonly priorities?: number
   readonly expiration?: number
-  readonly random?: boolean
+  readonly bodies?: BodyKind
   readonly frameMax: number
   readonly channel: number
 }
@@ -49,7 +50,7 @@ export type PublishShape = {
 /** Encodes a block of at least 128 KiB, or of one message when that is larger. */
 export function buildPublishBlock(shape: PublishShape): PublishBlock {
   const first = encodePublish(shape, 0)
-  const sizeMin = shape.random ? RANDOM_BLOCK_SIZE_MIN : BLOCK_SIZE_MIN
+  const sizeMin = (shape.bodies ?? 'letter') === 'letter' ? BLOCK_SIZE_MIN : VARIED_BLOCK_SIZE_MIN
   const count = Math.max(1, shape.routingKeys.length, Math.ceil(sizeMin / first.length))
   const bytes = Buffer.alloc(count * first.length)
   for (let i = 0; i < count; i++) {
@@ -73,8 +74,7 @@ function encodePublish(shape: PublishShape, i: number): Buffer {
   const bodyMax = shape.frameMax - FRAME_HEADER_SIZE - 1
   for (let at = 0; at < shape.bodySize; at += bodyMax) {
     const size = Math.min(bodyMax, shape.bodySize - at)
-    const body = shape.random ? randomBytes(size) : Buffer.alloc(size, 0x61)
-    frames.push(frame(FrameKind.body, shape.channel, body))
+    frames.push(frame(FrameKind.body, shape.channel, makeBody(shape.bodies ?? 'letter', size)))
   }
   return Buffer.concat(frames)
 }

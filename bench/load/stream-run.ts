@@ -95,7 +95,7 @@ async function addProducer(
     persistent: options.persistent,
     priorities: options.priorities,
     expiration: options.expiration,
-    random: options.random,
+    bodies: options.bodies,
     frameMax: FRAME_MAX,
     channel: 1,
   }
