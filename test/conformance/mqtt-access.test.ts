@@ -117,6 +117,38 @@ describe('by default', () => {
     for (const each of all) expect(await each.got(2)).toHaveLength(2)
   })
 
+  test.each([
+    ['news/a', 0],
+    ['news/a', 1],
+    ['$share/readers/news/a', 1],
+    ['$SYS/#', 0],
+  ] as const)(
+    'the same user resumes a session only while it may read its topics (%s, QoS %i)',
+    async (filter, qos) => {
+      const user = name('narrowed')
+      await addUser(broker, user, '.*', '.*')
+      const all = { configure: '.*', write: '.*', read: '.*' }
+      await broker.must({ op: 'setPermissions', user, vhost: '/', ...all })
+      const who = { username: user, password: user, clientId: user, protocolVersion: 4 } as const
+      const mayRead = (read: string) => {
+        const where = { user, vhost: '/', exchange: 'amq.topic' }
+        return broker.must({ op: 'setTopicPermissions', ...where, write: '', read })
+      }
+      const { client } = await clients.connect({ ...who, clean: false })
+      await client.subscribeAsync(['kept', filter], { qos })
+      await client.endAsync()
+      await mayRead('^kept$')
+      await expect(clients.connect({ ...who, clean: false })).rejects.toThrow(/Not auth/)
+      await mayRead('^kept$|news|SYS')
+      const resumed = await clients.connect({ ...who, clean: false })
+      expect(resumed.connack.sessionPresent).toBe(true)
+      await resumed.client.endAsync()
+      await mayRead('^$')
+      await (await clients.connect({ ...who, clean: true })).client.endAsync()
+      expect((await clients.connect({ ...who, clean: false })).connack.sessionPresent).toBe(false)
+    },
+  )
+
   test('a user who may no longer read does not get its subscriptions of QoS 0 back', async () => {
     await addUser(broker, 'former', '.*', '.*')
     const clientId = name('former')

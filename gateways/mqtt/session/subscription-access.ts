@@ -1,9 +1,10 @@
 // The permissions that subscriptions need.
 
 import type { AccessQuestion } from '../../../shared/bus/control.ts'
-import type { Refusal } from '../../../shared/errors.ts'
+import type { Reason, Refusal } from '../../../shared/errors.ts'
 import { topicToRoutingKey } from '../../../shared/message/native-part.ts'
 import { registryShard } from '../../../shared/placement.ts'
+import type { Access } from '../../../shared/topology/rights.ts'
 import { directQueue, isOwnTopic, sessionQueue, sharedQueue } from '../mapping/topic.ts'
 import type { Client } from './client.ts'
 import { readRetained } from './retained-store.ts'
@@ -39,22 +40,24 @@ function questionsToRead({ settings: { exchange } }: Client, filter: string): Ac
   ]
 }
 
-/** Asks for permissions. `done` gets nothing if the client has them all. */
+/** Asks for permissions. `done` gets nothing if the client has them all. With `onlyReason`, other refusals do not count. */
 export function firstRefusal(
   { bus }: Client,
   questions: readonly AccessQuestion[],
   done: (refusal?: Refusal) => void,
+  onlyReason?: Reason,
 ): void {
+  const counts = (each: Refusal | null): each is Refusal =>
+    each !== null && (onlyReason === undefined || each.reason === onlyReason)
   bus.request(registryShard, { op: 'checkAccess', connection: bus.slot, questions }, (reply) =>
-    done(reply.error ?? reply.refused.find((each) => each !== null)),
+    done(reply.error ?? reply.refused.find(counts)),
   )
 }
 
 /**
- * Finds out whether a client may resume a session, which anybody can ask for who knows its client id. A user other
- * than the last one needs the permission to read all that the session has subscribed to, and those of
- * `checkDiscard`, since it can then end the session. The same user keeps the subscriptions for as long as it may read
- * their queue, as a queue keeps its bindings.
+ * Finds out whether a client may resume a session, which anybody can ask for who knows its client id. Every user has
+ * to be allowed to read all that the session has subscribed to. One other than the last also needs the permissions of
+ * `checkDiscard`, since it can then end the session.
  */
 export function checkResume(
   client: Client,
@@ -63,15 +66,22 @@ export function checkResume(
   isSameUser: boolean,
   done: (refusal?: Refusal) => void,
 ): void {
-  // Queues that exist are checked when they are consumed, and all direct subscriptions have one name.
-  const checked = isSameUser ? subscriptions.filter(isDirect).slice(0, 1) : subscriptions
-  const isNeeded = (each: AccessQuestion): boolean =>
-    'access' in each &&
-    (isSameUser ? each.access === 'read' && each.kind === 'queue' : each.access !== 'write')
-  checkAll(client, checked, isNeeded, (refusal) => {
-    if (isSameUser || refusal !== undefined) done(refusal)
+  if (isSameUser) return checkStillReadable(client, subscriptions, done)
+  const ask = asking(client, ['configure', 'read'])
+  checkAll(client, subscriptions, ask, (refusal) => {
+    if (refusal !== undefined) done(refusal)
     else rows.loadSent((sent) => checkSent(client, sent, done))
   })
+}
+
+/** Finds out whether the user has lost a permission that it needs to keep its subscriptions. */
+function checkStillReadable(
+  client: Client,
+  subscriptions: readonly Subscription[],
+  done: (refusal?: Refusal) => void,
+): void {
+  // A missing exchange or a lack of memory stops only new subscriptions.
+  checkAll(client, subscriptions, asking(client, ['read'], 'access'), done)
 }
 
 /** Retained messages that are not acknowledged are sent again, also if their subscription has ended. */
@@ -97,19 +107,30 @@ export function checkDiscard(
   subscriptions: readonly Subscription[],
   done: (refusal?: Refusal) => void,
 ): void {
-  checkAll(client, subscriptions, (each) => 'access' in each && each.access === 'configure', done)
+  checkAll(client, subscriptions, asking(client, ['configure']), done)
+}
+
+type BatchCheck = (batch: readonly Subscription[], done: (refusal?: Refusal) => void) => void
+
+/** Asks for those permissions of subscriptions that are among `accesses`. */
+function asking(client: Client, accesses: readonly Access[], onlyReason?: Reason): BatchCheck {
+  const isNeeded = (each: AccessQuestion): boolean =>
+    'access' in each && accesses.includes(each.access)
+  return (batch, done) => {
+    const questions = batch.flatMap((each) => questionsFor(client, each)).filter(isNeeded)
+    firstRefusal(client, questions, done, onlyReason)
+  }
 }
 
 function checkAll(
   client: Client,
   subscriptions: readonly Subscription[],
-  isNeeded: (question: AccessQuestion) => boolean,
+  ask: BatchCheck,
   done: (refusal?: Refusal) => void,
 ): void {
   const check = (batch: readonly Subscription[], next: () => void): void => {
     if (client.bus.closed) return
-    const questions = batch.flatMap((each) => questionsFor(client, each)).filter(isNeeded)
-    firstRefusal(client, questions, (refusal) => {
+    ask(batch, (refusal) => {
       if (refusal === undefined) next()
       else done(refusal)
     })
