@@ -140,6 +140,16 @@ export function recheckAccess(
   return error === undefined ? {} : { error }
 }
 
+/** The queues of this shard that a connection consumes. */
+export function consumedQueues(
+  { topology }: ShardState,
+  { channels }: ShardConnection,
+): QueueRecord[] {
+  return [...channels]
+    .flatMap(({ consumers }) => [...consumers])
+    .flatMap(({ queue }) => topology.queuesById.get((queue as Queue).id) ?? [])
+}
+
 /** Cancels the connection's consumers of queues that its user may no longer read. */
 function recheckConsumers(state: ShardState, connection: ShardConnection): void {
   const { vhost } = connection

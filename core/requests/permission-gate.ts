@@ -6,10 +6,10 @@ import { stripLineBreaks } from '../../shared/topology/line-breaks.ts'
 import { permissionFor } from '../../shared/topology/permissions.ts'
 import type { Permission } from '../../shared/topology/rights.ts'
 import { senderOf } from '../dispatch/fan-out-scheduler.ts'
-import type { Queue } from '../queue/queue.ts'
 import type { GatewayEnd, ShardConnection } from '../state/connections.ts'
 import { generatedName } from '../topology/names.ts'
 import { closed } from '../topology/refusals.ts'
+import { consumedQueues } from './connection-requests.ts'
 import { neededPermissions } from './needed-permissions.ts'
 import type { RequestParts } from './request-parts.ts'
 
@@ -61,9 +61,7 @@ export class PermissionGate {
   private inUse(connection: ShardConnection): Permission[] {
     const { state, streamClients } = this.parts
     const channels = [...connection.channels]
-    const consumed = channels
-      .flatMap(({ consumers }) => [...consumers])
-      .flatMap(({ queue }) => state.topology.queuesById.get((queue as Queue).id)?.name ?? [])
+    const consumed = consumedQueues(state, connection).map(({ name }) => name)
     const written = channels.flatMap(({ publisher }) => publisher?.stream.name ?? [])
     return [
       ...[...consumed, ...streamClients.readBy(connection)].map((name) =>

@@ -10,6 +10,7 @@ import type { ShardState } from '../state/shard-state.ts'
 import { StreamQueue } from '../stream/stream-queue.ts'
 import { cancelConsumers } from './connection-requests.ts'
 import type { RequestParts } from './request-parts.ts'
+import { revokeReading } from './revocation.ts'
 
 export function applyEffect(parts: RequestParts, effect: TopologyEffect): void {
   const { state } = parts
@@ -44,6 +45,8 @@ export function applyEffect(parts: RequestParts, effect: TopologyEffect): void {
       (c) => c.vhost === effect.vhost,
       `vhost '${effect.vhost.name}' is deleted`,
     )
+  } else if (effect.effect === 'accessChanged') {
+    revokeReading(parts, effect.before, effect.vhost)
   } else if (effect.effect === 'userDeleted') {
     closeConnections(state, (c) => c.user === effect.user, `user '${effect.user}' is deleted`)
   }

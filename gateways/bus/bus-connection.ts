@@ -256,9 +256,7 @@ export class BusConnection implements ConnectionListener, Describable {
     return placeQueue(this.vhost, stream, this.port.shardCount)
   }
 
-  /**
-   * The user's permissions may have changed. Every shard checks again what the connection has open.
-   */
+  /** The user's permissions may have changed. Every shard checks again what the connection has open. */
   recheckAccess(done: (error: Refusal | undefined) => void): void {
     this.withAccess(this.vhost, (access) => {
       this.port.requestAll(
@@ -586,10 +584,7 @@ export class BusConnection implements ConnectionListener, Describable {
     this.request(registryShard, op, () => this.onClosed({ error }))
   }
 
-  /**
-   * For ConnectionListener: the client has published too fast, so nothing more is read for `ms`
-   * milliseconds.
-   */
+  /** For ConnectionListener: the client has published too fast, so nothing more is read for `ms` milliseconds. */
   onHeld(ms: number): void {
     if (this.closed) return
     this.pausedUntil = Math.max(this.pausedUntil, this.host.now() + ms)
@@ -603,6 +598,11 @@ export class BusConnection implements ConnectionListener, Describable {
     if (this.closed) return
     if (isPaused) this.waits |= Wait.bus
     else this.host.wakeAt(this.host.now())
+  }
+
+  /** For ConnectionListener. */
+  onAccessChanged(): void {
+    if (!this.closed) this.guard(() => this.events.onAccessChanged?.())
   }
 
   /** For ConnectionListener. */

@@ -40,6 +40,8 @@ export interface ConnectionEvents {
    * closed.
    */
   onClientIdWanted?(): void
+  /** The user may have lost a permission to read. Only told with a client id. */
+  onAccessChanged?(): void
   /** A cluster has a new leader, see the event `leaderChanged`. Only told with a client id. */
   onLeaderChanged?(shards: readonly number[], isSeamless: boolean): void
   /** What operators are told of the connection. Undefined as long as it is not open. */

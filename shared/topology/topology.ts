@@ -49,8 +49,8 @@ export type TopologyEffect =
   /** A policy has changed the settings of the queue. */
   | { readonly effect: 'queueConfigured'; readonly queue: QueueRecord }
   | { readonly effect: 'vhostDeleted'; readonly vhost: VhostRecord }
-  /** The permissions of the user have changed. */
-  | { readonly effect: 'accessChanged'; readonly user: string }
+  /** The user may read less in the vhost, perhaps. `before` has the permissions that it had there. */
+  | { readonly effect: 'accessChanged'; readonly before: UserRecord; readonly vhost: string }
   | { readonly effect: 'userDeleted'; readonly user: string }
 
 type Change<K extends TopologyChange['change']> = Extract<TopologyChange, { readonly change: K }>
@@ -235,19 +235,21 @@ export class Topology {
         return [{ effect: 'userDeleted', user: change.name }]
       case 'permissionsSet':
         return this.#setPermissions(change)
-      case 'permissionsCleared':
-        this.users.get(change.user)?.permissions.delete(change.vhost)
-        break
+      case 'permissionsCleared': {
+        const user = this.users.get(change.user)
+        const effects = effectsOfAccess(user, change.vhost)
+        user?.permissions.delete(change.vhost)
+        return effects
+      }
       case 'topicPermissionsSet':
         return this.#setTopicPermissions(change)
       case 'topicPermissionsCleared': {
         const ofUser = this.users.get(change.user)?.topicPermissions
         if (change.exchange === undefined) ofUser?.delete(change.vhost)
         else ofUser?.get(change.vhost)?.delete(change.exchange)
-        break
+        return nothingToDo
       }
     }
-    return [{ effect: 'accessChanged', user: change.user }]
   }
 
   #vhost(id: number): VhostRecord {
@@ -454,19 +456,35 @@ export class Topology {
   #setPermissions(change: Change<'permissionsSet'>): readonly TopologyEffect[] {
     const { configure, read, write } = change
     const permission = { configure, write, read, matchers: {} }
-    this.users.get(change.user)?.permissions.set(change.vhost, permission)
-    return [{ effect: 'accessChanged', user: change.user }]
+    const user = this.users.get(change.user)
+    const isSame = user?.permissions.get(change.vhost)?.read === read
+    const effects = isSame ? nothingToDo : effectsOfAccess(user, change.vhost)
+    user?.permissions.set(change.vhost, permission)
+    return effects
   }
 
   #setTopicPermissions(change: Change<'topicPermissionsSet'>): readonly TopologyEffect[] {
     const { read, write } = change
     const permission = { write, read, matchers: {}, ofClients: undefined }
-    const ofUser = this.users.get(change.user)?.topicPermissions
+    const user = this.users.get(change.user)
+    const ofUser = user?.topicPermissions
     const ofVhost = ofUser?.get(change.vhost)
+    // The first topic permission of an exchange narrows too, since all keys were allowed without one.
+    const isSame = ofVhost?.get(change.exchange)?.read === read
+    const effects = isSame ? nothingToDo : effectsOfAccess(user, change.vhost)
     if (ofVhost !== undefined) ofVhost.set(change.exchange, permission)
     else ofUser?.set(change.vhost, new Map([[change.exchange, permission]]))
-    return [{ effect: 'accessChanged', user: change.user }]
+    return effects
   }
+}
+
+/** Has to be called before the permissions are changed. */
+function effectsOfAccess(user: UserRecord | undefined, vhost: string): readonly TopologyEffect[] {
+  const permission = user?.permissions.get(vhost)
+  if (user === undefined || permission === undefined) return nothingToDo
+  const permissions = new Map([[vhost, permission]])
+  const topicPermissions = new Map([[vhost, new Map(user.topicPermissions.get(vhost))]])
+  return [{ effect: 'accessChanged', before: { ...user, permissions, topicPermissions }, vhost }]
 }
 
 type AccessChange = Exclude<

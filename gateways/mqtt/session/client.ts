@@ -63,6 +63,8 @@ export class Client {
   dropped: number
   /** While retained messages wait to be sent: is told of each newer one that the client gets first. */
   onRetainedOvertaken: ((topic: string) => void) | undefined = undefined
+  /** The permissions have changed, and the subscriptions were not checked since. */
+  isAccessInDoubt = false
   private channel: BusChannel | undefined
   private aliases: Map<string, number> | undefined
   /** Bytes of QoS 0 messages that were written since the outbox was last given to the socket. */

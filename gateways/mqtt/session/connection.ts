@@ -230,6 +230,12 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     if (!slow) this.onLoginDeadline()
   }
 
+  /** For ConnectionEvents. */
+  onAccessChanged(): void {
+    this.client.isAccessInDoubt = true
+    this.parts?.subscribing.recheck()
+  }
+
   /** For ConnectionEvents: the same client has connected again. */
   onClientIdWanted(): void {
     if (this.phase === 'open') this.disconnect(Reason.sessionTakenOver, 'the session is taken over')
@@ -478,10 +484,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     })
   }
 
-  /**
-   * A session is resumed. Messages that the client was in the middle of receiving come before new
-   * ones.
-   */
+  /** A session is resumed. Messages that the client was in the middle of receiving come before new ones. */
   private continueSession(
     parts: Parts,
     releasedMessages: readonly ReleasedMessage[],

@@ -22,7 +22,7 @@ import type { SessionRecord } from './session-record.ts'
 import type { SessionRows } from './session-rows.ts'
 import type { Subscription } from './subscription.ts'
 import { levelsMax, memoryOf } from './subscription.ts'
-import { isDirect, questionsFor } from './subscription-access.ts'
+import { checkStillReadable, isDirect, questionsFor } from './subscription-access.ts'
 
 /** What the connection does when subscriptions change. */
 export interface SubscribingOwner {
@@ -66,6 +66,7 @@ export class Subscribing {
   /** Filters of the current SUBSCRIBE that the gateway thread has subscribed to in advance. */
   private prepared: readonly string[]
   private isClosed = false
+  private isSubscribing = false
 
   constructor(
     client: Client,
@@ -90,8 +91,10 @@ export class Subscribing {
     const { client } = this
     const read = (filter: RequestedFilter) => readRequested(filter, packet.subscriptionId, bridge)
     const results: Results = { reasons: [], withRetained: [] }
+    this.isSubscribing = true
     const answered = client.bus.awaiting(() => {
       const { reasons, withRetained } = results
+      this.isSubscribing = false
       if (!client.live) return
       const codes = client.isV5 ? reasons : reasons.map((reason) => Math.min(reason, 0x80))
       client.send({ cmd: 'suback', messageId: packet.messageId, granted: [...codes] })
@@ -100,6 +103,7 @@ export class Subscribing {
         client.owner.disconnect(Reason.notAuthorized, 'may not subscribe there')
         return
       }
+      this.recheck()
       if (results.hasTooManyLevels) {
         const reason = `the filters of a session may have ${levelsMax} levels together`
         client.host.log.warn('MQTT subscriptions are refused', {
@@ -163,6 +167,7 @@ export class Subscribing {
   /** Begins to consume the queues of the session, after its CONNACK. */
   consume(): void {
     const { client, outbound } = this
+    this.recheck()
     if (this.hasQueue) {
       outbound.consume(sessionQueue(client.session), undefined, (error) => {
         if (error !== undefined)
@@ -172,6 +177,19 @@ export class Subscribing {
     for (const each of client.subscriptions.byName.values()) {
       if (each.shared !== undefined) this.addShared(each, () => undefined)
     }
+  }
+
+  /**
+   * Disconnects a client whose user may no longer read one of its subscriptions. This waits for the end of a CONNECT
+   * or SUBSCRIBE, which may still add what the earlier permissions have allowed.
+   */
+  recheck(): void {
+    const { client } = this
+    if (!client.isAccessInDoubt || !client.live || this.isSubscribing) return
+    client.isAccessInDoubt = false
+    checkStillReadable(client, [...client.subscriptions.byName.values()], (refusal) => {
+      if (refusal !== undefined) client.owner.disconnect(Reason.notAuthorized, refusal.text)
+    })
   }
 
   /** The connection ends. Removes its subscriptions from the gateway thread. */

@@ -75,7 +75,7 @@ export function checkResume(
 }
 
 /** Finds out whether the user has lost a permission that it needs to keep its subscriptions. */
-function checkStillReadable(
+export function checkStillReadable(
   client: Client,
   subscriptions: readonly Subscription[],
   done: (refusal?: Refusal) => void,

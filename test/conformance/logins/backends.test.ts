@@ -33,6 +33,7 @@ import {
   permissions,
   refusal,
 } from './actions.ts'
+import { describeRevocations } from './revocations.ts'
 
 // Each backend has a user `BACKEND.PERMISSION` who lacks that permission, and one who lacks `nothing`.
 const lacks = [...permissions, 'nothing']
@@ -200,6 +201,19 @@ describe.each(['internal', 'oauth2', 'ldap', 'http'])(
     })
   },
 )
+
+describeRevocations(() => broker)
+
+it('a consumer of another backend outlasts the permissions of an internal user of its name', async () => {
+  const [sub, key] = ['namesake', 'for-namesake']
+  await admin.put(`/users/${sub}`, { password: 'secret', tags: '' })
+  await admin.put(`/permissions/%2F/${sub}`, { configure: '', write: '', read: '.*' })
+  const { channel } = await open({ username: '', password: tokenLacking('nothing', { sub }) })
+  await channel.assertQueue(key, { exclusive: true })
+  await channel.consume(key, () => undefined)
+  await admin.delete(`/permissions/%2F/${sub}`)
+  expect((await channel.checkQueue(key)).consumerCount).toBe(1)
+})
 
 it('a certificate names a user whose permissions are in the directory', async () => {
   const { ca, clientCert: cert, clientKey: key } = certificates

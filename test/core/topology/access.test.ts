@@ -186,7 +186,9 @@ describe('checks', () => {
     const users = node.topology.users
     expect(checkAccess(users, { user: 'guest' }, '/', 'queue', 'q', 'read')).toBeUndefined()
     node.must({ op: 'clearPermissions', user: 'guest', vhost: '/' })
-    expect(node.effects).toEqual([{ effect: 'accessChanged', user: 'guest' }])
+    expect(node.effects).toMatchObject([
+      { effect: 'accessChanged', before: { name: 'guest' }, vhost: '/' },
+    ])
     expect(checkAccess(users, { user: 'guest' }, '/', 'queue', 'q', 'read')?.code).toBe(403)
   })
 
