@@ -14,7 +14,10 @@ export function neededPermissions(op: ControlOp, vhost: VhostRecord): Permission
     case 'exchangeDeclare':
       return toDeclare('exchange', op.exchange, op, 'alternate-exchange')
     case 'queueDeclare':
-      return toDeclare('queue', op.serverName ?? op.queue, op, 'x-dead-letter-exchange')
+      return [
+        ...toDeclare('queue', op.serverName ?? op.queue, op, 'x-dead-letter-exchange'),
+        ...(op.passive ? [] : toSetDeadLetterKey(vhost, op.arguments)),
+      ]
     case 'exchangeDelete':
       return on('exchange', stripLineBreaks(op.exchange), 'configure')
     case 'queueDelete':
@@ -79,6 +82,12 @@ function toDeclare(
   return [...on(kind, name, 'configure', 'read'), ...on('exchange', next, 'write')]
 }
 
+function toSetDeadLetterKey(vhost: VhostRecord, args: FieldTable): Permission[] {
+  const exchange = textOf(fieldOf(args, 'x-dead-letter-exchange'))
+  const key = textOf(fieldOf(args, 'x-dead-letter-routing-key'))
+  return exchange === undefined || key === undefined ? [] : onTopic(vhost, exchange, 'write', key)
+}
+
 function toBind(
   vhost: VhostRecord,
   source: string,
@@ -88,9 +97,13 @@ function toBind(
 ): Permission[] {
   const name = stripLineBreaks(source)
   const ends = [...on(kind, stripLineBreaks(destination), 'write'), ...on('exchange', name, 'read')]
+  return [...ends, ...onTopic(vhost, name, 'read', key)]
+}
+
+function onTopic(vhost: VhostRecord, name: string, access: Access, key: string): Permission[] {
   // An exchange that is not there yet may be a topic exchange whose declaration is on its way.
   const { type = 'topic' } = vhost.exchanges.get(name) ?? {}
-  return type === 'topic' ? [...ends, { kind: 'topic', name, access: 'read', key }] : ends
+  return type === 'topic' ? [{ kind: 'topic', name, access, key }] : []
 }
 
 function toAnswer(question: AccessQuestion): Permission[] {

@@ -7,7 +7,7 @@ import type { FieldTable } from '../../shared/message/value.ts'
 import { fieldOf, fieldTypeName, textOf } from '../../shared/message/value.ts'
 import type { QueueTypeName } from '../../shared/queue-settings.ts'
 import { stripLineBreaks } from '../../shared/topology/line-breaks.ts'
-import { checkAccess, checkAnyAccess } from '../../shared/topology/permissions.ts'
+import { checkAccess, checkAnyAccess, checkTopicAccess } from '../../shared/topology/permissions.ts'
 import type { QueueRecord, VhostRecord } from '../../shared/topology/records.ts'
 import type { TopologyChange } from '../../shared/topology/topology-change.ts'
 import {
@@ -263,7 +263,10 @@ function checkQueueLimit(
   return limitReached(`cannot declare queue '${name}': queue limit in cluster (${max}) is reached`)
 }
 
-/** Whoever sets a dead-letter exchange must be allowed to read from the queue and write to the exchange. */
+/**
+ * Whoever sets a dead-letter exchange must be allowed to read from the queue and write to the exchange. For a topic
+ * exchange, that includes the routing key if the queue sets one.
+ */
 function checkDeadLetterAccess(
   context: RegistryContext,
   vhost: VhostRecord,
@@ -281,9 +284,12 @@ function checkDeadLetterAccess(
     )
   }
   const users = context.topology.users
+  const key = textOf(fieldOf(args, 'x-dead-letter-routing-key'))
+  const isTopic = key !== undefined && vhost.exchanges.get(exchange)?.type === 'topic'
   return (
     checkAccess(users, actor, vhost.name, 'queue', name, 'read') ??
-    checkAccess(users, actor, vhost.name, 'exchange', exchange, 'write')
+    checkAccess(users, actor, vhost.name, 'exchange', exchange, 'write') ??
+    (isTopic ? checkTopicAccess(users, actor, vhost.name, exchange, key, 'write') : undefined)
   )
 }
 

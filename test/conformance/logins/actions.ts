@@ -166,6 +166,17 @@ export const actions: readonly (readonly [
     amqp091((it) => it.assertQueue('', queueOptions)),
   ],
   [
+    'AMQP 0-9-1: declare a queue that dead-letters with a topic',
+    ['topic-write'],
+    amqp091((it) =>
+      it.assertQueue('', {
+        exclusive: true,
+        deadLetterExchange: 'amq.topic',
+        deadLetterRoutingKey: 'k',
+      }),
+    ),
+  ],
+  [
     'AMQP 0-9-1: declare an exchange',
     ['configure', 'read', 'write'],
     amqp091((it) =>
