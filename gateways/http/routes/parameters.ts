@@ -1,4 +1,4 @@
-// Runtime parameters: those of a vhost belong to a component, such as a shovel; global ones have a name only.
+// The runtime parameters of a vhost. Each belongs to a component, such as a shovel.
 // Operator policies and limits of vhosts are shown among them.
 
 import type { FastifyInstance, FastifyRequest } from 'fastify'
@@ -65,45 +65,6 @@ export function addParameterRoutes(server: FastifyInstance, api: Api): void {
     const { component, name, vhost } = parameterOf(api, request)
     checkComponent(request, component)
     await api.command({ op: 'clearParameter', vhost, component, name })
-    return answerDone(reply)
-  })
-}
-
-export function addGlobalParameterRoutes(server: FastifyInstance, api: Api): void {
-  const find = (request: FastifyRequest): Json | undefined => {
-    const name = paramsOf(request)['name'] as string
-    const value = api.topology.globalParameters.get(name)
-    return value === undefined ? undefined : { name, value }
-  }
-
-  server.get('/api/global-parameters', policymaker, (request, reply) =>
-    reply.send(
-      listFor(request, {
-        items: inOrderOf(api.topology.globalParameters, ([name]) => name),
-        nameOf: ([name]) => name,
-        render: ([name, value]) => ({ name, value }),
-      }),
-    ),
-  )
-
-  server.get('/api/global-parameters/:name', policymaker, (request, reply) => {
-    const parameter = find(request)
-    if (parameter === undefined) throw notFound()
-    return reply.send(objectFor(request, parameter))
-  })
-
-  server.put('/api/global-parameters/:name', policymaker, async (request, reply) => {
-    const isNew = find(request) === undefined
-    const { value } = requireFields(bodyOf(request), ['value'])
-    const name = paramsOf(request)['name'] as string
-    await api.command({ op: 'setGlobalParameter', name, value })
-    return answerPut(reply, isNew)
-  })
-
-  server.delete('/api/global-parameters/:name', policymaker, async (request, reply) => {
-    const name = paramsOf(request)['name'] as string
-    if (find(request) === undefined) throw notFound()
-    await api.command({ op: 'clearGlobalParameter', name })
     return answerDone(reply)
   })
 }

@@ -170,6 +170,30 @@ describeBrokers(
       expect((await api.delete(path)).status).toBe(404)
     })
 
+    itOnWarren('that concern all vhosts are for administrators', async () => {
+      const admin = adminOf(use())
+      const { api } = await addAccount(use(), 'policymaker,monitoring', '/')
+      for (const [name, isReadable] of [
+        ['mqtt_port_to_vhost_mapping', false],
+        ['mqtt_default_vhosts', false],
+        ['cluster_name', true],
+        ['cluster_tags', true],
+        ['internal_cluster_id', true],
+        ['imported_definition_hash_value', true],
+        ['internal_last_definitions', true],
+      ] as const) {
+        const path = `/global-parameters/${name}`
+        expect((await api.put(path, { value: 'theirs' })).status).toBe(401)
+        expect((await admin.put(path, { value: 'ours' })).status).toBe(201)
+        expect((await api.delete(path)).status).toBe(401)
+        expect((await api.get(path)).status).toBe(isReadable ? 200 : 401)
+        const listed = [{ name, value: 'ours' }]
+        expect((await api.get('/global-parameters')).body).toEqual(isReadable ? listed : [])
+        expect((await admin.get('/global-parameters')).body).toEqual(listed)
+        expect((await admin.delete(path)).status).toBe(204)
+      }
+    })
+
     itOnWarren('whose values lie too deep in each other harm nobody', async () => {
       const admin = adminOf(use())
       const body = `{"value":${'['.repeat(50_000)}${']'.repeat(50_000)}}`
