@@ -4,15 +4,17 @@ import { isJsonObject } from '../message/json-table.ts'
 import { hidden } from '../redaction.ts'
 import { readHttpSource } from './http-source.ts'
 import { DefinitionError } from './keys.ts'
+import type { LinkLogin } from './logins.ts'
+import { amqpLogins, mqttLogins } from './logins.ts'
 import { readBridge } from './mqtt-bridge.ts'
+import type { ShovelDestination, ShovelSource } from './shovel.ts'
 import { readShovel } from './shovel.ts'
 import type { Upstreams } from './upstream.ts'
 import { checkUpstreamSet, readUpstream } from './upstream.ts'
-import type { LinkUri } from './uri.ts'
 import { maskedUri, withoutPasswords } from './uri.ts'
 
-/** Throws DefinitionError for a wrong value. Gives the vhosts of this node that its link enters. */
-type Check = (value: unknown, vhost: string, upstreams?: Upstreams) => string[]
+/** Throws DefinitionError for a wrong value. Gives the logins of its link. */
+type Check = (value: unknown, vhost: string, upstreams?: Upstreams) => LinkLogin[]
 
 /** The vhost of a shovel's URI that names none, as in RabbitMQ. */
 export const shovelDefaultVhost = '/'
@@ -20,20 +22,26 @@ export const shovelDefaultVhost = '/'
 const checks: Readonly<Record<string, Check>> = {
   shovel: (value) => {
     const { destination, source } = readShovel(value)
-    return localVhosts([...source.uris, ...destination.uris], shovelDefaultVhost)
+    return [...loginsOfEnd('src-uri', source), ...loginsOfEnd('dest-uri', destination)]
   },
-  'federation-upstream': (value, vhost) => localVhosts(readUpstream(value).uris, vhost),
+  'federation-upstream': (value, vhost) =>
+    amqpLogins('uri', readUpstream(value).uris, 'amqp091', vhost),
   'federation-upstream-set': (value, vhost, upstreams) =>
-    localVhosts(checkUpstreamSet(value, upstreams), vhost),
-  'mqtt-bridge': inOwnVhost(readBridge),
-  'http-source': inOwnVhost(readHttpSource),
+    amqpLogins('uri', checkUpstreamSet(value, upstreams), 'amqp091', vhost),
+  'mqtt-bridge': (value, localVhost) => [
+    { localVhost },
+    ...mqttLogins('uri', readBridge(value).uris),
+  ],
+  'http-source': (value, localVhost) => {
+    readHttpSource(value)
+    return [{ localVhost }]
+  },
 }
 
 export interface CheckedParameter {
   /** Why the parameter cannot be set. */
   readonly problem?: string
-  /** Whoever sets it needs access to these, since the link enters them without a login. */
-  readonly localVhosts: readonly string[]
+  readonly logins: readonly LinkLogin[]
 }
 
 export function checkLinkParameter(
@@ -45,9 +53,9 @@ export function checkLinkParameter(
   try {
     if (!Object.hasOwn(checks, component))
       throw new DefinitionError(`component ${component} not found`)
-    return { localVhosts: (checks[component] as Check)(value, vhost, upstreams) }
+    return { logins: (checks[component] as Check)(value, vhost, upstreams) }
   } catch (error) {
-    if (error instanceof DefinitionError) return { problem: error.message, localVhosts: [] }
+    if (error instanceof DefinitionError) return { problem: error.message, logins: [] }
     throw error
   }
 }
@@ -87,13 +95,12 @@ function isSecretKey(key: string): boolean {
   return key.endsWith('secret') || key === 'dest-headers'
 }
 
-function localVhosts(uris: readonly LinkUri[], defaultVhost: string): string[] {
-  return uris.filter(({ host }) => host === '').map(({ vhost }) => vhost ?? defaultVhost)
-}
-
-function inOwnVhost(read: (value: unknown) => unknown): Check {
-  return (value, vhost) => {
-    read(value)
-    return [vhost]
-  }
+function loginsOfEnd(key: string, end: ShovelSource | ShovelDestination): LinkLogin[] {
+  if (end.protocol === 'http') return []
+  return amqpLogins(
+    key,
+    end.uris,
+    end.protocol === 'amqp10' ? 'amqp10' : 'amqp091',
+    shovelDefaultVhost,
+  )
 }

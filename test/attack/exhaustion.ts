@@ -191,7 +191,7 @@ async function setParameters(
   return count
 }
 
-const nowhere = 'amqp://127.0.0.1:1'
+const nowhere = 'amqp://u:p@127.0.0.1:1'
 
 const federationLinks: Attack = async (target) => {
   const query = times(32, (i) => `${i}=${'%20'.repeat(9)}`).join('&')

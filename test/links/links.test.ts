@@ -332,6 +332,44 @@ describe('shovels', () => {
     expect((await plain.api.post(`/queues/${near.vhost}/q/move`, move)).status).toBe(401)
     expect((await plain.api.get('/shovels')).status).toBe(401)
   })
+
+  it('log in as a user who is limited to this machine only if an administrator defines them', async () => {
+    const [near] = await sitesOf(pair)
+    const { api } = await addAccount(near.clients, 'policymaker', near.vhost)
+    const at = `127.0.0.1:${brokers[0].port}`
+    const from = (uri: string, protocol = 'amqp091') => ({
+      ...near.end('dest', 'here', 'to'),
+      'src-uri': uri,
+      'src-protocol': protocol,
+      [protocol === 'amqp10' ? 'src-address' : 'src-queue']: 'q',
+    })
+    const put = (component: string, value: unknown) =>
+      api.put(`/parameters/${component}/${near.vhost}/x`, { value })
+    await near.set('federation-upstream', 'root', { uri: `amqp://${at}/%2F`, queue: 'public' })
+    for (const [component, value] of [
+      ['shovel', from(`amqp://${at}/%2F`)],
+      ['shovel', from(`amqp://gu%65st:guest@${at}`)],
+      ['shovel', from(`amqp://app:x@${at}?auth_mechanism=external&auth_mechanism=anonymous`)],
+      ['shovel', from(`amqp://${at}`, 'amqp10')],
+      ['shovel', from(`amqp://app:x@${at}?sasl=none`, 'amqp10')],
+      ['shovel', from(`amqp://guest:guest@host/${near.vhost}`, 'local')],
+      ['shovel', { ...from(near.localUri), 'dest-uri': near.uri }],
+      ['federation-upstream', { uri: ['amqp://app:x@host', `amqp://${at}`] }],
+      ['federation-upstream-set', [{ upstream: 'u', uri: `amqp://${at}` }]],
+      ['federation-upstream-set', [{ upstream: 'root', queue: 'secret' }]],
+      ['mqtt-bridge', { uri: `mqtt://${at}`, topics: '# in' }],
+      ['mqtt-bridge', { uri: `mqtt://%2F%3Aguest:guest@${at}`, topics: '# in' }],
+    ] as const) {
+      const { body } = await put(component, value)
+      expect(body?.reason, JSON.stringify(value)).toContain('logs in as "guest"')
+    }
+    await near.fill('q')
+    const move = { destination: 'q', destination_uri: `amqp://${at}` }
+    const moved = await api.post(`/queues/${near.vhost}/q/move`, move)
+    expect(moved.body.reason).toContain('logs in as "guest"')
+    const uri = ['amqp://app:x@host', 'amqps://host?auth_mechanism=external']
+    expect((await put('federation-upstream', { uri })).status).toBe(201)
+  })
 })
 
 describe('federation', () => {

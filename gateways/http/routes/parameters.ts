@@ -6,11 +6,12 @@ import { checkLinkParameter, maskSecrets } from '../../../shared/links/parameter
 import { readShovel } from '../../../shared/links/shovel.ts'
 import { hidden } from '../../../shared/redaction.ts'
 import type { VhostRecord } from '../../../shared/topology/records.ts'
-import { checkAccess, hasAccess, readsVhost } from '../access.ts'
+import { checkAccess, hasAccess } from '../access.ts'
 import type { Api } from '../api.ts'
 import { answerDone, answerPut, bodyOf, listFor, paramsOf } from '../api.ts'
 import { badRequest, notAuthorised, notFound } from '../api-error.ts'
 import { requireFields } from '../body-fields.ts'
+import { checkLinkLogins } from '../link-access.ts'
 import type { Json } from '../lists/list.ts'
 import { objectFor } from '../lists/object.ts'
 import { inOrderOf } from '../lists/order.ts'
@@ -84,7 +85,7 @@ export async function setParameter(
     )
   }
   const upstreams = api.topology.vhosts.get(vhost)?.parameters.get('federation-upstream')
-  const { localVhosts, problem } = checkLinkParameter(component, value, vhost, upstreams)
+  const { logins, problem } = checkLinkParameter(component, value, vhost, upstreams)
   const isWebhook =
     component === 'shovel' &&
     problem === undefined &&
@@ -98,12 +99,7 @@ export async function setParameter(
       'Only administrators may define webhooks, unless links.allowed_addresses is set',
     )
   }
-  for (const entered of localVhosts) {
-    if (readsVhost(api.topology, user, entered)) continue
-    throw badRequest(
-      `Validation failed\n\nuser "${user.name}" may not connect to vhost "${entered}"\n`,
-    )
-  }
+  checkLinkLogins(api, user, logins)
   await api.command({ op: 'setParameter', vhost, component, name, value })
 }
 

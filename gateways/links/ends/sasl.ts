@@ -1,5 +1,7 @@
 // How a link logs in at another broker.
 
+import type { AmqpProtocol } from '../../../shared/links/logins.ts'
+import { defaultCredential, mechanismsOf } from '../../../shared/links/logins.ts'
 import type { LinkUri } from '../../../shared/links/uri.ts'
 
 export interface SaslLogin {
@@ -7,15 +9,14 @@ export interface SaslLogin {
   readonly response: Uint8Array
 }
 
-const synonyms: Readonly<Record<string, string>> = { AMQPLAIN: 'PLAIN', ANON: 'ANONYMOUS' }
-
-/** Takes the first mechanism of the URI that is offered, or `usual` if the URI names none. */
-export function saslLogin(uri: LinkUri, usual: string, offered: readonly string[]): SaslLogin {
-  const { password = 'guest', query, shown, user = 'guest' } = uri
-  const named = [...query.getAll('auth_mechanism'), ...query.getAll('sasl')]
-    .map((name) => name.toUpperCase())
-    .map((name) => synonyms[name] ?? name)
-  const wanted = named.length > 0 ? named : [usual]
+/** Takes the first mechanism of the URI that is offered. */
+export function saslLogin(
+  uri: LinkUri,
+  protocol: AmqpProtocol,
+  offered: readonly string[],
+): SaslLogin {
+  const { password = defaultCredential, shown, user = defaultCredential } = uri
+  const wanted = mechanismsOf(uri, protocol)
   const mechanism = wanted.find((each) => offered.includes(each))
   if (mechanism === undefined) {
     throw new Error(

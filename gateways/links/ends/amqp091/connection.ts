@@ -83,7 +83,7 @@ export class Amqp091Connection implements ClientProtocol {
     this.send(0, {
       kind: 'connection.start-ok',
       clientProperties: clientProperties(attempt.title),
-      ...saslLogin(uri, 'PLAIN', start.mechanisms.split(' ')),
+      ...saslLogin(uri, 'amqp091', start.mechanisms.split(' ')),
       locale: 'en_US',
     })
     const { channelMax, frameMax } = await this.expect('connection.tune')

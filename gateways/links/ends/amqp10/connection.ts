@@ -128,7 +128,7 @@ export class Amqp10Connection implements ClientProtocol {
   private logIn(offered: readonly string[]): void {
     const { attempt, uri } = this.socket
     try {
-      const login = saslLogin(uri, uri.user === undefined ? 'ANONYMOUS' : 'PLAIN', offered)
+      const login = saslLogin(uri, 'amqp10', offered)
       this.send('saslInit', { mechanism: login.mechanism, initialResponse: login.response })
     } catch (error) {
       attempt.fail(error)

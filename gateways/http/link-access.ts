@@ -1,0 +1,40 @@
+// Keeps a policymaker from gaining permissions by a link. This is checked when a link is defined, and not when it starts.
+
+import type { LinkLogin } from '../../shared/links/logins.ts'
+import { isFoldable, nameFolding } from '../../shared/login-names.ts'
+import type { ApiUser } from './access.ts'
+import { entersVhost, hasAccess } from './access.ts'
+import type { Api } from './api.ts'
+import { badRequest } from './api-error.ts'
+
+/** Throws a 400 unless the user may define a link with these logins. */
+export function checkLinkLogins(api: Api, user: ApiUser, logins: readonly LinkLogin[]): void {
+  if (hasAccess(user, 'administrator')) return
+  for (const problemOf of [vhostProblem, loopbackProblem]) {
+    for (const login of logins) {
+      const problem = problemOf(api, user, login)
+      if (problem !== undefined)
+        throw badRequest(`Validation failed\n\nuser "${user.name}" ${problem}\n`)
+    }
+  }
+}
+
+function vhostProblem({ topology }: Api, user: ApiUser, login: LinkLogin): string | undefined {
+  const { localVhost } = login
+  if (localVhost === undefined || entersVhost(topology, user, localVhost)) return undefined
+  return `may not connect to vhost "${localVhost}"`
+}
+
+/** Any host name can lead to this machine, so the host of the URI makes no difference. */
+function loopbackProblem({ settings }: Api, user: ApiUser, login: LinkLogin): string | undefined {
+  const isLocal = login.localVhost !== undefined
+  if (isLocal && !login.hasPassword) return undefined
+  const name = login.user ?? (isLocal ? '' : settings.anonymous_login_user)
+  if (name === user.name || !isFoldable(name)) return undefined
+  const fold = nameFolding(settings)
+  if (!settings.loopback_users.map(fold).includes(fold(name))) return undefined
+  return (
+    `may not define a link that logs in as "${name}", who is one of the loopback_users. ` +
+    `Put another user and password into ${login.key}`
+  )
+}
