@@ -2,6 +2,7 @@
 
 import type { LinkLogin } from '../../shared/links/logins.ts'
 import { isFoldable, nameFolding } from '../../shared/login-names.ts'
+import { grantsEverything } from '../../shared/topology/rights.ts'
 import type { ApiUser } from './access.ts'
 import { entersVhost, hasAccess } from './access.ts'
 import type { Api } from './api.ts'
@@ -10,7 +11,7 @@ import { badRequest } from './api-error.ts'
 /** Throws a 400 unless the user may define a link with these logins. */
 export function checkLinkLogins(api: Api, user: ApiUser, logins: readonly LinkLogin[]): void {
   if (hasAccess(user, 'administrator')) return
-  for (const problemOf of [vhostProblem, loopbackProblem]) {
+  for (const problemOf of [vhostProblem, loopbackProblem, permissionProblem]) {
     for (const login of logins) {
       const problem = problemOf(api, user, login)
       if (problem !== undefined)
@@ -37,4 +38,27 @@ function loopbackProblem({ settings }: Api, user: ApiUser, login: LinkLogin): st
     `may not define a link that logs in as "${name}", who is one of the loopback_users. ` +
     `Put another user and password into ${login.key}`
   )
+}
+
+/** Without a password, a local link has the permissions of the internal user that it names, or else all. */
+function permissionProblem(api: Api, user: ApiUser, login: LinkLogin): string | undefined {
+  const { hasPassword, key, localVhost } = login
+  if (localVhost === undefined || hasPassword) return undefined
+  const hasOwnPermissions = login.user === user.name && user.grant === undefined
+  if (hasOwnPermissions || mayDoEverything(api, user, localVhost)) return undefined
+  const remedy =
+    key === undefined ? 'Ask an administrator to define it' : `Put a user and password into ${key}`
+  return `is not known to have all permissions in vhost "${localVhost}", which this link would have. ${remedy}`
+}
+
+const everyName = /^\^?\.\*\$?$/
+
+function mayDoEverything({ topology }: Api, { grant, name }: ApiUser, vhost: string): boolean {
+  if (grant !== undefined) return grantsEverything(grant, vhost)
+  const user = topology.users.get(name)
+  const permission = user?.permissions.get(vhost)
+  if (permission === undefined) return false
+  const topics = user?.topicPermissions.get(vhost)?.values() ?? []
+  const patterns = [permission, ...topics].flatMap(({ read, write }) => [read, write])
+  return [permission.configure, ...patterns].every((pattern) => everyName.test(pattern))
 }

@@ -61,6 +61,19 @@ export function namePatternOf(grant: Grant, vhost: string, access: Access): stri
     .join('|')
 }
 
+/** Whether it is certain that a grant allows every access to every name and topic. A backend cannot be asked that. */
+export function grantsEverything(grant: Grant, vhost: string): boolean {
+  if (grant.kind === 'backend') return false
+  const unlimited = grant.scopes.filter(
+    (scope) =>
+      matchesWildcard(scope.vhost, vhost) &&
+      matchesAll(scope.name) &&
+      (scope.access === 'configure' || matchesAll(scope.key)),
+  )
+  const accesses = new Set(unlimited.map(({ access }) => access))
+  return accesses.has('configure') && accesses.has('write') && accesses.has('read')
+}
+
 /** What a backend has answered about one user in one vhost. What it was not asked is refused. */
 export class BackendAnswers {
   readonly grant: BackendGrant
@@ -126,8 +139,12 @@ function rightsOfScopes(scopes: readonly Scope[]): Rights {
         (scope) => key === undefined || matchesWildcard(inVhost(scope.key, vhost), key),
       ),
     allowsEveryTopic: (vhost, exchange, access) =>
-      covering(vhost, access, exchange).some(({ key }) => key.length > 1 && key.join('') === ''),
+      covering(vhost, access, exchange).some(({ key }) => matchesAll(key)),
   }
+}
+
+function matchesAll(pattern: Wildcard): boolean {
+  return pattern.length > 1 && pattern.join('') === ''
 }
 
 function inVhost(pattern: Wildcard, vhost: string): Wildcard {

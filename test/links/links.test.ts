@@ -370,6 +370,59 @@ describe('shovels', () => {
     const uri = ['amqp://app:x@host', 'amqps://host?auth_mechanism=external']
     expect((await put('federation-upstream', { uri })).status).toBe(201)
   })
+
+  it('give a policymaker no more permissions within a vhost', async () => {
+    const [near] = await sitesOf(pair)
+    const { vhost } = near
+    const { api, name } = await addAccount(near.clients, 'policymaker', vhost)
+    const put = (component: string, value: unknown) =>
+      api.put(`/parameters/${component}/${vhost}/x`, { value })
+    const between = (uri: string, queue: string) => ({
+      'src-uri': uri,
+      'src-queue': queue,
+      'dest-uri': uri,
+      'dest-queue': 'own.to',
+    })
+    const refusal = 'is not known to have all permissions'
+    const local = { uri: 'amqp://' }
+    expect((await put('federation-upstream', local)).status).toBe(201)
+    const topics = `/topic-permissions/${vhost}/${name}`
+    await near.api.put(topics, { exchange: 'amq.topic', write: '.*', read: '^own' })
+    expect((await put('federation-upstream', local)).body?.reason).toContain(refusal)
+    await near.api.delete(topics)
+    await near.api.put(`/permissions/${vhost}/${name}`, {
+      configure: '.*',
+      write: '.*',
+      read: '^own',
+    })
+    await near.fill('secret', ['s'])
+    for (const [component, value] of [
+      ['shovel', between(near.localUri, 'secret')],
+      ['shovel', between(`amqp://guest@/${vhost}`, 'secret')],
+      ['federation-upstream', local],
+      ['federation-upstream-set', [{ upstream: 'x', queue: 'secret' }]],
+      ['mqtt-bridge', { uri: 'mqtt://app:x@host', topics: '# out' }],
+      ['http-source', { queue: 'secret', secret: 's3cret'.repeat(3) }],
+    ] as const) {
+      expect((await put(component, value)).body?.reason, component).toContain(refusal)
+    }
+    for (const user of [name, `${name}:${name}`]) {
+      const uri = `amqp://${user}@/${vhost}`
+      await put('shovel', between(uri, 'secret'))
+      await near.status('shovels', { reason: expect.stringContaining('read access to queue') })
+      await near.fill('own.from', [user])
+      await put('shovel', between(uri, 'own.from'))
+      await near.status('shovels', { state: 'running' })
+      expect(await near.texts('own.to', 1)).toEqual([user])
+    }
+    await near.fill('own.old', ['m'])
+    const move = (uri: string) =>
+      api.post(`/queues/${vhost}/own.old/move`, { destination: 'own.new', destination_uri: uri })
+    await near.fill('own.new')
+    expect((await move(near.localUri)).body.reason).toContain(refusal)
+    await move(`amqp://${name}@/${vhost}`)
+    expect(await near.texts('own.new', 1)).toEqual(['m'])
+  })
 })
 
 describe('federation', () => {

@@ -70,11 +70,15 @@ export function addParameterRoutes(server: FastifyInstance, api: Api): void {
   })
 }
 
-/** Throws an ApiError for a link that would reach what the user may not. */
+/**
+ * Throws an ApiError for a link that would reach what the user may not. `checkedKey` names a URI for which the caller
+ * has made sure of that.
+ */
 export async function setParameter(
   api: Api,
   request: FastifyRequest,
   parameter: Parameter,
+  checkedKey?: string,
 ): Promise<void> {
   const { component, name, value, vhost } = parameter
   const { user } = request
@@ -99,7 +103,8 @@ export async function setParameter(
       'Only administrators may define webhooks, unless links.allowed_addresses is set',
     )
   }
-  checkLinkLogins(api, user, logins)
+  const unchecked = logins.filter(({ key }) => key === undefined || key !== checkedKey)
+  checkLinkLogins(api, user, unchecked)
   await api.command({ op: 'setParameter', vhost, component, name, value })
 }
 

@@ -181,7 +181,7 @@ async function moveByShovel(
     'dest-queue': String(json['destination']),
     ...(rate === undefined ? {} : { 'max-rate': rate }),
   }
-  await setParameter(api, request, { vhost, component: 'shovel', name, value })
+  await setParameter(api, request, { vhost, component: 'shovel', name, value }, 'src-uri')
   return { shovel: name, messages }
 }
 

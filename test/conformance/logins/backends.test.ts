@@ -215,6 +215,28 @@ it('a consumer of another backend outlasts the permissions of an internal user o
   expect((await channel.checkQueue(key)).consumerCount).toBe(1)
 })
 
+it('a policymaker needs all permissions for a local link without a password', async () => {
+  const path = '/parameters/federation-upstream/%2F/local'
+  const put = async (username: string, password: string, uri: string): Promise<number> => {
+    const bearer = username === '' ? { authorization: `Bearer ${password}` } : {}
+    const api = new HttpApi(broker, username, password)
+    return (await api.send('PUT', path, { value: { uri } }, bearer)).status
+  }
+  const tokenToRead = (what: string): string => {
+    const scope = ['tag:policymaker', 'configure:*/*', 'write:*/*/*', `read:${what}`]
+    return provider.token({ sub: 'internal.nothing', scope: scope.map((each) => `warren.${each}`) })
+  }
+  expect(await put('', tokenToRead('*/own*/*'), 'amqp://')).toBe(400)
+  expect(await put('', tokenToRead('*/*/own*'), 'amqp://')).toBe(400)
+  expect(await put('', tokenToRead('other/*/*'), 'amqp://')).toBe(400)
+  expect(await put('', tokenToRead('*/own*/*'), 'amqp://internal.nothing@')).toBe(400)
+  expect(await put('', tokenToRead('%2F/*/*'), 'amqp://')).toBe(201)
+  override = (asked) => (asked === 'user' ? 'allow policymaker' : 'allow')
+  expect(await put('http.maker', 'secret', 'amqp://')).toBe(400)
+  expect(await put('http.maker', 'secret', 'amqp://http.maker:secret@')).toBe(204)
+  await admin.delete(path)
+})
+
 it('a certificate names a user whose permissions are in the directory', async () => {
   const { ca, clientCert: cert, clientKey: key } = certificates
   const connection = await connect(`amqps://127.0.0.1:${broker.portOf('amqp/ssl')}`, {
