@@ -364,7 +364,7 @@ export const loginSettings = {
   'auth_oauth2.verify_issuer': {
     type: 'boolean',
     default: true,
-    doc: 'Whether the claim `iss` must be `issuer`, if that is set.',
+    doc: 'Whether the claim `iss` must be `issuer`, if that is set. The issuer that its discovery document names is accepted too.',
   },
   'auth_oauth2.scope_prefix': {
     type: 'string',
