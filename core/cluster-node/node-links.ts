@@ -15,6 +15,7 @@ import { bindHostOf } from './cluster-plan.ts'
 import { readFrame, writeFrame } from './frames.ts'
 import { HandshakeLimit } from './handshake-limit.ts'
 import { LinkWatch } from './link-watch.ts'
+import { NameHolders } from './name-holders.ts'
 
 export type LinkRequest =
   /** Both sides send their status in turns. */
@@ -49,6 +50,8 @@ interface Hello {
   /** What all nodes must agree on. */
   readonly terms: string
   readonly request: LinkRequest
+  /** See `NodeLinks.process`. Older versions do not send it. */
+  readonly process?: string
   /** The id of a link that both nodes are to watch. Older versions do not send it. */
   readonly id?: string | undefined
 }
@@ -67,6 +70,9 @@ const options = {
   allowHalfOpen: true,
 } as const
 
+/** A refusal that begins like this ends the process that gets it. */
+const nameTaken = 'another process already runs as this node'
+
 const handshakeMs = 10_000
 /** A connection that was made in advance is closed if it is not used for so long. */
 const spareMs = 8000
@@ -83,6 +89,11 @@ export class NodeLinks {
    */
   readonly addresses: Map<string, string> = new Map()
   readonly watch: LinkWatch = new LinkWatch()
+  /** Tells this process from all others that have run under its name. */
+  readonly process: string = randomUUID()
+  readonly holders: NameHolders = new NameHolders()
+  /** Another node has refused this process, since it hears another one with its name. */
+  onNameTaken: (text: string) => void = () => {}
   private readonly key: Buffer
   private readonly terms: string
   /** Node.js would make one for each connection. */
@@ -105,13 +116,10 @@ export class NodeLinks {
     const accept = async (socket: Socket): Promise<void> => {
       const timer = setTimeout(() => socket.destroy(), handshakeMs)
       const hello = await readFrame<Hello>(socket).finally(() => clearTimeout(timer))
-      const { from, to, terms, request, id } = hello
-      const { name } = this.own
-      const agrees = terms === this.terms && to === name
-      const refusal = `it is ${name} with ${this.terms}, but this node has ${terms}`
-      this.track(socket, from, id)
-      await writeFrame(socket, agrees ? null : refusal)
-      if (agrees) await serve(request, socket)
+      const refusal = await this.refusalOf(hello)
+      this.track(socket, hello.from, hello.id)
+      await writeFrame(socket, refusal)
+      if (refusal === null) await serve(hello.request, socket)
       else socket.destroySoon()
     }
     const limit = new HandshakeLimit()
@@ -128,6 +136,14 @@ export class NodeLinks {
     await once(server.listen(this.own.port, bindHostOf(this.own)), 'listening')
     // Only accept() can fail from here on, when there are no file descriptors left.
     return server.on('error', () => {})
+  }
+
+  private async refusalOf({ from, to, terms, process }: Hello): Promise<string | null> {
+    const { name } = this.own
+    if (terms !== this.terms || to !== name)
+      return `it is ${name} with ${this.terms}, but this node has ${terms}`
+    if (!(await this.holders.isHeldByOther(from, process))) return null
+    return `${nameTaken}: ${name} reaches ${from} at ${this.addresses.get(from)}. Give each machine a name of its own in cluster.node, or stop the other one first`
   }
 
   /**
@@ -160,9 +176,11 @@ export class NodeLinks {
         to,
         terms: this.terms,
         request,
+        process: this.process,
         id,
       } satisfies Hello)
       const refusal = await readFrame<string | null>(socket)
+      if (refusal?.startsWith(nameTaken)) this.onNameTaken(refusal)
       if (refusal !== null) throw new Error(refusal)
       this.track(socket, to, id)
       const address = remoteAddressOf(socket)

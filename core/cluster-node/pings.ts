@@ -1,6 +1,5 @@
 // Each node pings each other one. A ping and its answer both carry the status of their sender.
 
-import { randomUUID } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
 import { remoteAddressOf } from '../../shared/addresses.ts'
@@ -63,7 +62,6 @@ export class Pings {
   private readonly wakers: Map<string, () => void> = new Map()
   private readonly watched: Set<string> = new Set()
   private readonly latest: Map<string, Ping> = new Map()
-  private readonly process: string = randomUUID()
   private sent = 0
 
   constructor(parts: PingParts) {
@@ -86,7 +84,10 @@ export class Pings {
   /** Answers the pings of another node until the connection fails. */
   async answer(socket: Socket): Promise<void> {
     for (;;) {
-      const { status } = await this.receive(socket)
+      const { status, order } = await this.receive(socket)
+      // It may have connected while the other one was down. Its next connection is refused with the reason.
+      if (await this.parts.links.holders.isHeldByOther(status.name, order?.process))
+        throw new Error('two processes have the same name')
       void this.finder.tryAddress(status.name, remoteAddressOf(socket))
       await this.send(socket)
     }
@@ -126,7 +127,7 @@ export class Pings {
 
   /** Returns when the connection fails. The next attempt to connect tells why. */
   private async ping(name: string, socket: Socket): Promise<void> {
-    const { clock, plan } = this.parts
+    const { clock, links, plan } = this.parts
     socket.setTimeout(plan.timeoutMs + intervalMs, () => socket.destroy())
     try {
       for (;;) {
@@ -136,19 +137,21 @@ export class Pings {
           setTimeout(resolve, intervalMs)
         })
         await this.send(socket)
-        const { time, agreedTime = time, status } = await this.receive(socket, sentAt)
+        const { time, agreedTime = time, status, order } = await this.receive(socket, sentAt)
+        links.holders.onAnswer(name, order?.process)
         clock.hear(name, time, from, monotonicNow(), agreedTime - time)
         this.noteUp(name, status)
         await pause
       }
     } catch {
       socket.destroy()
+      links.holders.onPingsEnded(name)
     }
   }
 
   private send(socket: Socket): Promise<void> {
     const [status, otherGroups] = [this.parts.status(), this.parts.otherGroups()]
-    const order = { process: this.process, number: this.sent++ }
+    const order = { process: this.parts.links.process, number: this.sent++ }
     const times = { time: Date.now(), agreedTime: wallNow() }
     const { addresses, watch } = this.parts.links
     const links = { addresses: Object.fromEntries(addresses), sentBytes: watch.sentBytes() }

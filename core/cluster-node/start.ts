@@ -89,6 +89,10 @@ async function start(asked: LoadedConfig): Promise<RunningNode> {
   const config = await listeners.start()
   const own = stored?.own ?? (await formation.findOwn())
   const links = new NodeLinks(own, deriveKey(config, 'links'), config['cluster.leaders'])
+  links.onNameTaken = (text) => {
+    running?.server.interrupt()
+    fail(text)
+  }
   await links.listen(async (request, socket) => {
     if (running !== undefined) return running.node.serve(request, socket)
     if (request.purpose === 'members') await writeFrame(socket, formation.answer)

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import type { Server, Socket } from 'node:net'
 import { connect } from 'node:net'
 import type { TLSSocket } from 'node:tls'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { readFrame, writeFrame } from '../../../core/cluster-node/frames.ts'
 import { unfinishedMax } from '../../../core/cluster-node/handshake-limit.ts'
 import { NodeLinks } from '../../../core/cluster-node/node-links.ts'
@@ -94,4 +94,21 @@ test('both ends of a bridge count its bytes alike, under the same id', async () 
   expect(far.watch.sentBytes()).toEqual({ [id]: socket.bytesRead })
   socket.destroy()
   await expect.poll(() => near.watch.sentBytes()).toEqual({})
+})
+
+test.each([
+  ['is refused if the first one goes on answering', true],
+  ['is let in if the first one has died', false],
+])('a second process with the name of a node %s', async (_, goesOn) => {
+  const [{ links: second }, { links: judge }] = [await listening(), await listening()]
+  const { name } = second.own
+  second.onNameTaken = vi.fn()
+  judge.holders.onAnswer(name, 'first')
+  const asked = vi.spyOn(judge.holders, 'isHeldByOther')
+  const outcome = second.open(judge.own, { purpose: 'pings' }).then(() => 'let in', String)
+  await expect.poll(() => asked).toHaveBeenCalled()
+  if (goesOn) judge.holders.onAnswer(name, 'first')
+  else judge.holders.onPingsEnded(name)
+  expect(await outcome).toMatch(goesOn ? 'another process already runs as this node' : 'let in')
+  expect(second.onNameTaken).toHaveBeenCalledTimes(goesOn ? 1 : 0)
 })

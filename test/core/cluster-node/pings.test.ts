@@ -5,6 +5,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { Membership } from '../../../core/cluster/membership.ts'
 import { readFrame, writeFrame } from '../../../core/cluster-node/frames.ts'
 import { LinkWatch } from '../../../core/cluster-node/link-watch.ts'
+import { NameHolders } from '../../../core/cluster-node/name-holders.ts'
 import type { PingParts } from '../../../core/cluster-node/pings.ts'
 import { Pings } from '../../../core/cluster-node/pings.ts'
 
@@ -12,7 +13,7 @@ test('a status that was overtaken does not count, but that of a new process or a
   const membership = new Membership('a', ['a', 'b'], 1500)
   const parts = {
     memberships: [membership],
-    links: { addresses: new Map(), watch: new LinkWatch() },
+    links: { addresses: new Map(), watch: new LinkWatch(), holders: new NameHolders() },
     plan: { members: { nodes: [] } },
     status() {},
     otherGroups() {},
