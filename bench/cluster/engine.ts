@@ -33,7 +33,8 @@ export async function openEngine(
 ): Promise<(seconds: number, isRemote: boolean) => Promise<number>> {
   const ignore = (): void => {}
   const events = { onOffer: ignore, onNotice: ignore, onSlowStart: console.error }
-  const feed = await JetStreamFeed.open({ login, name: 'bench', replicas: 3, salt: 0, ...events })
+  const plain = { salt: 0, members: () => [1], acceptsCompression: false }
+  const feed = await JetStreamFeed.open({ login, name: 'bench', replicas: 3, ...plain, ...events })
   let near: FeedStream | undefined
   let far: FeedStream | undefined
   while (near === undefined || far === undefined) {

@@ -10,6 +10,7 @@ import type { Leader } from '../cluster/leader.ts'
 import { Member } from '../cluster/member.ts'
 import type { MemberList } from '../cluster/member-list.ts'
 import { findNode } from '../cluster/member-list.ts'
+import type { LoadedConfig } from '../config/load.ts'
 import { JetStreamFeed } from '../feed/jetstream.ts'
 import type { NatsServerParts } from '../feed/nats-server.ts'
 import { loginTo } from '../feed/nats-server.ts'
@@ -32,6 +33,7 @@ import { readFrame, writeFrame } from './frames.ts'
 export interface ReplicationParts extends ReplicaEvents {
   readonly group: number
   readonly plan: ClusterPlan
+  readonly loaded: LoadedConfig
   readonly directory: ClusterDirectory
   readonly nats: NatsServerParts
   readonly log: Log
@@ -95,7 +97,7 @@ export class Replication {
   }
 
   async start(): Promise<void> {
-    const { nats, plan, log, group } = this.parts
+    const { nats, plan, loaded, log, group } = this.parts
     this.feed = await JetStreamFeed.open({
       login: loginTo(nats),
       name: group === registryGroup ? 'warren' : `warren-${group}`,
@@ -105,6 +107,8 @@ export class Replication {
           ? plan.members.nodes.length
           : undefined,
       salt,
+      members: () => this.memberNumbers(),
+      acceptsCompression: loaded.config['cluster.compression'],
       onOffer: (block) => this.member?.onOffer(block),
       onNotice: (notice) => this.member?.onNotice(notice),
       onSlowStart: (reason) => log.warn('the replication log cannot be opened yet', { reason }),
@@ -162,6 +166,10 @@ export class Replication {
     return this.replica.closeInBackground()
   }
 
+  private memberNumbers(): number[] {
+    return this.parts.plan.members.nodes.map(({ number }) => number)
+  }
+
   private openReplica(): Replica {
     const { replica, scratch } = this.parts.directory
     const trash = new Trash(scratch, this.parts.log)
@@ -170,13 +178,13 @@ export class Replication {
   }
 
   private follow(feed: JetStreamFeed): void {
-    const { nats, plan, onLead, onDeposed, onFatal } = this.parts
+    const { nats, onLead, onDeposed, onFatal } = this.parts
     const files = new StreamFileSync(
       feed.streams.map(({ name }) => streamFolder(nats.folder, name)),
     )
     this.member = new Member({
       number: this.number,
-      members: () => plan.members.nodes.map(({ number }) => number),
+      members: () => this.memberNumbers(),
       feed,
       log: this.replica,
       syncEngine: (seen) => files.sync(seen),

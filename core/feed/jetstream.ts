@@ -6,6 +6,7 @@ import { clusterSize } from '../../shared/cluster.ts'
 import type { AppendAnswer, Feed, FeedNotice, FeedStream, StoredRecord } from '../cluster/feed.ts'
 import type { FeedBlock } from '../store/format/feed-record.ts'
 import { parseRecord } from '../store/format/feed-record.ts'
+import { CompressionConsent, Compressor, decompress } from './compression.ts'
 import type { NatsLogin } from './nats-connection.ts'
 import { NatsConnection } from './nats-connection.ts'
 import type { NatsMessage } from './nats-reader.ts'
@@ -27,10 +28,16 @@ export interface JetStreamParts {
   /** Called now and then while the server cannot be reached, or the streams cannot be created. */
   readonly onSlowStart: (reason: string) => void
   readonly salt: number
+  /** The numbers of all members, and whether this one accepts compressed records. */
+  readonly members: () => readonly number[]
+  readonly acceptsCompression: boolean
   /** A leader is about to append a block. */
   readonly onOffer: (block: FeedBlock) => void
   readonly onNotice: (notice: FeedNotice) => void
 }
+
+/** A member says in each notice of a sync whether it accepts compressed records. */
+type SentNotice = FeedNotice & { readonly acceptsCompression?: boolean }
 
 interface StreamAnswer {
   readonly seq?: number
@@ -42,12 +49,15 @@ class JetStream implements FeedStream {
   readonly name: string
   private readonly requests: NatsRequests
   private readonly salt: number
+  private readonly consent: CompressionConsent
+  private readonly compressor: Compressor = new Compressor()
   private fencedAt: number = Number.NEGATIVE_INFINITY
 
-  constructor(requests: NatsRequests, name: string, salt: number) {
+  constructor(requests: NatsRequests, name: string, salt: number, consent: CompressionConsent) {
     this.requests = requests
     this.name = name
     this.salt = salt
+    this.consent = consent
   }
 
   /** Creates or updates the stream. Returns the reason if that did not work. */
@@ -72,6 +82,11 @@ class JetStream implements FeedStream {
     return answer === undefined ? {} : jsonOf(answer)
   }
 
+  /** How much the stream would hold without compression, as far as this process has appended to it. */
+  uncompressedBytes({ state }: StreamInfo): number {
+    return state === undefined ? 0 : state.bytes + this.compressor.savedFrom(state.first_seq)
+  }
+
   async moveLeader(preferred: string): Promise<void> {
     const request = JSON.stringify({ placement: { preferred } })
     await this.requests.send(`$JS.API.STREAM.LEADER.STEPDOWN.${this.name}`, request)
@@ -79,11 +94,15 @@ class JetStream implements FeedStream {
 
   async append(bytes: Uint8Array, expected: number | undefined): Promise<AppendAnswer> {
     const header = expected === undefined ? '' : `Nats-Expected-Last-Sequence: ${expected}`
-    const answer = await this.requests.send(this.name, bytes, { header })
+    const sent = this.consent.isGiven ? this.compressor.compress(bytes) : bytes
+    const answer = await this.requests.send(this.name, sent, { header })
     if (answer === undefined) return { outcome: 'unknown' }
     if (expected === undefined) this.fencedAt = performance.now()
     const { seq, error } = jsonOf<StreamAnswer>(answer)
-    if (error === undefined && seq !== undefined) return { outcome: 'taken', sequence: seq }
+    if (error === undefined && seq !== undefined) {
+      this.compressor.onAppended(seq, bytes.length - sent.length)
+      return { outcome: 'taken', sequence: seq }
+    }
     const last = /wrong last sequence: (\d+)/.exec(error?.description ?? '')?.[1]
     return last === undefined ? { outcome: 'unknown' } : { outcome: 'refused', last: Number(last) }
   }
@@ -112,8 +131,8 @@ class JetStream implements FeedStream {
     return answer !== undefined && jsonOf<{ success?: boolean }>(answer).success === true
   }
 
-  private stored(sequence: number, bytes: Uint8Array): StoredRecord | undefined {
-    const record = parseRecord(bytes, this.salt)
+  private stored(sequence: number, bytes: Buffer): StoredRecord | undefined {
+    const record = parseRecord(decompress(bytes), this.salt)
     return record === undefined ? undefined : { sequence, record }
   }
 }
@@ -122,33 +141,47 @@ export class JetStreamFeed implements Feed {
   readonly streams: readonly JetStream[]
   private readonly connection: NatsConnection
   private readonly notices: string
+  private readonly consent: CompressionConsent
+  private readonly acceptsCompression: boolean
 
   /** Connects, and creates what is missing. Waits for servers as long as it takes. */
   static async open(parts: JetStreamParts): Promise<JetStreamFeed> {
-    const { name, salt, onOffer, onNotice } = parts
-    const connection = new NatsConnection(parts.login)
-    const requests = new NatsRequests(connection)
-    await retry(parts, () => connection.awaitOpen(slowStartMs))
-    const streams = ['a', 'b'].map((each) => new JetStream(requests, `${name}-${each}`, salt))
-    await Promise.all(streams.map((stream) => createStream(stream, parts)))
-    const notices = `${name}-notices`
-    for (const stream of streams) {
-      connection.subscribe(stream.name, ({ data }) => {
-        const record = parseRecord(data, salt)
+    const feed = new JetStreamFeed(parts)
+    await retry(parts, () => feed.connection.awaitOpen(slowStartMs))
+    await Promise.all(feed.streams.map((stream) => createStream(stream, parts)))
+    feed.subscribe(parts)
+    return feed
+  }
+
+  private constructor({ login, name, salt, members, acceptsCompression }: JetStreamParts) {
+    this.connection = new NatsConnection(login)
+    this.consent = new CompressionConsent(members)
+    this.acceptsCompression = acceptsCompression
+    this.notices = `${name}-notices`
+    const requests = new NatsRequests(this.connection)
+    this.streams = ['a', 'b'].map(
+      (each) => new JetStream(requests, `${name}-${each}`, salt, this.consent),
+    )
+  }
+
+  private subscribe({ salt, onOffer, onNotice }: JetStreamParts): void {
+    for (const stream of this.streams) {
+      this.connection.subscribe(stream.name, ({ data }) => {
+        const record = parseRecord(decompress(data), salt)
         if (record?.kind === 'block') onOffer(record)
       })
     }
-    connection.subscribe(notices, (message) => {
+    this.connection.subscribe(this.notices, (message) => {
       const notice = noticeOf(message)
-      if (notice !== undefined) onNotice(notice)
+      if (notice === undefined) return
+      this.noteConsent(notice)
+      onNotice(notice)
     })
-    return new JetStreamFeed(connection, streams, notices)
   }
 
-  private constructor(connection: NatsConnection, streams: readonly JetStream[], notices: string) {
-    this.connection = connection
-    this.streams = streams
-    this.notices = notices
+  private noteConsent(notice: SentNotice): void {
+    if (notice.about === 'synced')
+      this.consent.hear(notice.member, notice.acceptsCompression === true)
   }
 
   get isConnected(): boolean {
@@ -157,7 +190,7 @@ export class JetStreamFeed implements Feed {
 
   /**
    * Has the streams led by the first two of `servers`, one each. A call moves one leader at most, so that the
-   * other stream takes appends meanwhile. Returns how many bytes the streams hold.
+   * other stream takes appends meanwhile. Returns how many bytes of records the streams hold.
    */
   async placeLeaders(servers: readonly string[]): Promise<number> {
     const infos = await Promise.all(this.streams.map((stream) => stream.info()))
@@ -171,7 +204,10 @@ export class JetStreamFeed implements Feed {
     if (free && info && canTakeLead(info, free) && leaders.every(Boolean)) {
       await this.streams[misplaced]?.moveLeader(free)
     }
-    return infos.reduce((sum, { state }) => sum + (state?.bytes ?? 0), 0)
+    return this.streams.reduce(
+      (sum, stream, i) => sum + stream.uncompressedBytes(infos[i] ?? {}),
+      0,
+    )
   }
 
   /**
@@ -205,14 +241,17 @@ export class JetStreamFeed implements Feed {
   }
 
   tell(notice: FeedNotice): void {
-    this.connection.publish(this.notices, JSON.stringify(notice))
+    const { acceptsCompression } = this
+    const sent = notice.about === 'synced' ? { ...notice, acceptsCompression } : notice
+    this.noteConsent(sent)
+    this.connection.publish(this.notices, JSON.stringify(sent))
   }
 }
 
 /** Undefined if the message is no notice. */
-function noticeOf(message: NatsMessage): FeedNotice | undefined {
+function noticeOf(message: NatsMessage): SentNotice | undefined {
   try {
-    const notice = jsonOf<FeedNotice>(message)
+    const notice = jsonOf<SentNotice>(message)
     const numbers = notice.about === 'synced' ? notice.seen : [notice.id.epoch, notice.id.number]
     return numbers.every(Number.isInteger) ? notice : undefined
   } catch {

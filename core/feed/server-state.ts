@@ -2,7 +2,7 @@
 
 export interface StreamInfo {
   readonly config?: { readonly num_replicas: number }
-  readonly state?: { readonly bytes: number }
+  readonly state?: { readonly bytes: number; readonly first_seq: number }
   readonly cluster?: {
     readonly leader?: string
     readonly replicas?: readonly ReplicaInfo[]

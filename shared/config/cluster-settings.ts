@@ -90,12 +90,17 @@ export const clusterSettings = {
     default: 'non_durable',
     doc: 'In which classic queues transient messages are replicated like persistent ones, which makes them slower. Elsewhere they are lost when the leader changes. `non_durable` includes exclusive queues.',
   },
+  'cluster.compression': {
+    type: 'boolean',
+    default: true,
+    doc: 'Large commits are compressed with zstd before they are replicated, unless they hardly shrink. That saves network traffic and disk writes, and costs the leader processor time. It is done only while it is on for all nodes.',
+  },
   'cluster.feed_max': {
     type: 'bytes',
     default: 1073741824,
     min: 1048576,
     max: 1099511627776,
-    doc: 'How much of the replication log is kept for a node that is away. A node that has missed more gets a full copy from the leader, during which ten times as much is kept.',
+    doc: 'How much of the replication log is kept for a node that is away, counted before compression. A node that has missed more gets a full copy from the leader, during which ten times as much is kept.',
   },
 } as const
 

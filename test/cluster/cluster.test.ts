@@ -1,7 +1,7 @@
 // One real cluster, through which real clients go while its leader dies. The long forms are beside this file.
 
 import { once } from 'node:events'
-import { copyFileSync, existsSync, readdirSync, readFileSync, symlinkSync } from 'node:fs'
+import { copyFileSync, existsSync, globSync, readdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { Agent, get as getPlain } from 'node:http'
 import { get } from 'node:https'
 import { connect as connectSocket, createServer } from 'node:net'
@@ -11,9 +11,12 @@ import { connect as connectTls } from 'node:tls'
 import type { ConsumeMessage, GetMessage } from 'amqplib'
 import rhea from 'rhea'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
+import { natsLogin } from '../../bench/cluster/engine.ts'
+import { makeBody } from '../../bench/load/bodies.ts'
 import { deriveKey } from '../../core/cluster-node/cluster-plan.ts'
 import type { Issued } from '../../core/config/x509.ts'
 import { Authority } from '../../core/config/x509.ts'
+import { NatsConnection } from '../../core/feed/nats-connection.ts'
 import { streamFolder } from '../../core/feed/stream-file-sync.ts'
 import { replicaFiles, replicaFolder } from '../../core/store/files/layout.ts'
 import { hasCleanStop } from '../../core/store/files/node-directory.ts'
@@ -275,6 +278,32 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
   test('knows where nats-server keeps the files that have to be synced', async () => {
     for (const { dataDir } of await cluster.healthy())
       expect(readdirSync(streamFolder(`${dataDir}/nats`, 'warren-a')).join()).toMatch(/\d\.blk/)
+  })
+
+  test('replicates large commits compressed, and a follower has them whole', async () => {
+    const [leader, follower] = await cluster.healthy()
+    const listener = new NatsConnection(natsLogin(follower.dataDir))
+    onTestFinished(() => listener.close())
+    const sizes: number[] = []
+    for (const stream of ['warren-a', 'warren-b'])
+      listener.subscribe(stream, ({ data }) => sizes.push(data.length))
+    const { channel } = await open(leader)
+    await channel.assertQueue('compressed', { arguments: { 'x-queue-type': 'stream' } })
+    await cluster.until('blocks are seen', async () => {
+      channel.sendToQueue('compressed', Buffer.from('small'))
+      await channel.waitForConfirms()
+      return sizes.length > 0
+    })
+    const body = makeBody('json', 200_000)
+    channel.sendToQueue('compressed', body)
+    await channel.waitForConfirms()
+    const folder = replicaFiles(replicaFolder(follower.dataDir))
+    await cluster.until('the follower has the message', () =>
+      globSync(`${folder}/**/*.segment`).some((file) => readFileSync(file).includes(body)),
+    )
+    expect(Math.max(...sizes)).toBeGreaterThan(20_000)
+    expect(Math.max(...sizes)).toBeLessThan(70_000)
+    await channel.deleteQueue('compressed')
   })
 
   test('is backed up through its leader, and restored as a single node', async () => {
