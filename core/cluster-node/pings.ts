@@ -47,9 +47,16 @@ interface Ping {
   readonly addresses?: Readonly<Record<string, string>>
   /** How much the sender has written to its links. Older versions do not say. */
   readonly sentBytes?: SentBytes
+  readonly padding?: Uint8Array | undefined
 }
 
 const intervalMs = 200
+/**
+ * A network with a wrong MTU passes small packets and drops full ones, which messages need. So the first ping of a
+ * connection, and one in so many afterwards, is larger than a jumbo frame.
+ */
+const pingsPerLargeOne = 25
+const largePadding = new Uint8Array(9000)
 
 export class Pings {
   private readonly parts: PingParts
@@ -125,18 +132,20 @@ export class Pings {
     this.parts.clock.forget(name)
   }
 
-  /** Returns when the connection fails. The next attempt to connect tells why. */
+  /** Returns when the connection fails, and the next attempt to connect tells why. Throws if no ping is answered. */
   private async ping(name: string, socket: Socket): Promise<void> {
     const { clock, links, plan } = this.parts
-    socket.setTimeout(plan.timeoutMs + intervalMs, () => socket.destroy())
+    const silence = new Error('it accepts connections, but answers no large ping: check the MTU')
+    socket.setTimeout(plan.timeoutMs + intervalMs, () => socket.destroy(silence))
+    let answers = 0
     try {
-      for (;;) {
+      for (; ; answers++) {
         const [sentAt, from] = [performance.now(), monotonicNow()]
         const pause = new Promise<void>((resolve) => {
           this.wakers.set(name, resolve)
           setTimeout(resolve, intervalMs)
         })
-        await this.send(socket)
+        await this.send(socket, answers % pingsPerLargeOne === 0 ? largePadding : undefined)
         const { time, agreedTime = time, status, order } = await this.receive(socket, sentAt)
         links.holders.onAnswer(name, order?.process)
         clock.hear(name, time, from, monotonicNow(), agreedTime - time)
@@ -146,16 +155,24 @@ export class Pings {
     } catch {
       socket.destroy()
       links.holders.onPingsEnded(name)
+      if (answers === 0 && socket.errored === silence) throw silence
     }
   }
 
-  private send(socket: Socket): Promise<void> {
+  private send(socket: Socket, padding?: Uint8Array): Promise<void> {
     const [status, otherGroups] = [this.parts.status(), this.parts.otherGroups()]
     const order = { process: this.parts.links.process, number: this.sent++ }
     const times = { time: Date.now(), agreedTime: wallNow() }
     const { addresses, watch } = this.parts.links
     const links = { addresses: Object.fromEntries(addresses), sentBytes: watch.sentBytes() }
-    return writeFrame(socket, { order, status, otherGroups, ...links, ...times } satisfies Ping)
+    return writeFrame(socket, {
+      order,
+      status,
+      otherGroups,
+      padding,
+      ...links,
+      ...times,
+    } satisfies Ping)
   }
 
   private async receive(socket: Socket, sentAt?: number): Promise<Ping> {

@@ -12,6 +12,7 @@ import {
   closePort,
   cutPower,
   delayPackets,
+  dropLargePackets,
   dropPackets,
   forgetConnections,
   heal,
@@ -155,6 +156,17 @@ export const machineFaults: Readonly<Record<string, Fault>> = {
     if (leads) await untilPaused(cluster, shutOut)
     // With several leaders, the others may need the one that is shut out.
     if (leadersSetting.length === 0) await load.flows([victim, third])
+    heal(cluster.nodes)
+  },
+  wrongMtu: async ({ cluster, load, victim, others }) => {
+    const from = victim.output.length
+    for (const other of others) {
+      dropLargePackets(other, victim)
+      dropLargePackets(victim, other)
+    }
+    await untilPaused(cluster, victim)
+    await cluster.until('the cause is logged', () => victim.output.includes('check the MTU', from))
+    await load.flows(others)
     heal(cluster.nodes)
   },
   forgottenConnections: async ({ cluster, load, victim }) => {

@@ -40,6 +40,11 @@ export function dropPackets(from: TestNode, to: TestNode): void {
   nft(to.host, `add rule ip faults input ip saddr ${from.host} drop`)
 }
 
+/** As on a path whose MTU is too small, and which does not say so. */
+export function dropLargePackets(from: TestNode, to: TestNode): void {
+  nft(to.host, `add rule ip faults input ip saddr ${from.host} meta length gt 1450 drop`)
+}
+
 /** Nothing from `from` reaches the port for nodes of `to`, which can still connect to `from` itself. */
 export function closePort(from: TestNode, to: TestNode): void {
   nft(to.host, `add rule ip faults input ip saddr ${from.host} tcp dport ${to.ports.cluster} drop`)

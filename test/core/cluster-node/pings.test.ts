@@ -58,3 +58,32 @@ test('each reason why a node is down is logged once, also if they take turns', a
     ['it does not answer', 'EHOSTUNREACH', 'ECONNREFUSED'].map((why) => `node b is down: ${why}`),
   )
 })
+
+test('the first ping is larger than a jumbo frame, and the log names the MTU if it gets no answer', async () => {
+  const members = { nodes: [{ name: 'b' }] }
+  let received = 0
+  const server = createServer((socket) =>
+    socket.on('data', ({ length }) => {
+      received += length
+      members.nodes = []
+    }),
+  )
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => void server.close())
+  const open = async () =>
+    connect((server.address() as AddressInfo).port, '127.0.0.1').on('error', () => {})
+  const [warn, holders, watch] = [vi.fn(), new NameHolders(), new LinkWatch()]
+  const parts = {
+    memberships: [],
+    links: { addresses: new Map(), holders, watch, open, drop() {} },
+    plan: { members, own: { name: 'a' }, timeoutMs: 0 },
+    clock: { forget() {} },
+    log: { warn },
+    status() {},
+    otherGroups() {},
+    onNews() {},
+  }
+  new Pings(parts as unknown as PingParts).start()
+  await expect.poll(() => warn.mock.lastCall?.[0]).toMatch(/^node b is down: .* check the MTU$/)
+  await expect.poll(() => received).toBeGreaterThan(9000)
+})
