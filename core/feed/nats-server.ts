@@ -281,13 +281,22 @@ function findServer(folder: string): number | 'none' | 'unknown' {
   try {
     const pid = Number(readFileSync(pidFileIn(folder), 'utf8'))
     // After a reboot, the number may be that of any other process.
-    const isServer = pid > 0 && commandLineOf(pid).includes(configFileIn(folder))
+    const isServer = pid > 0 && namesConfigIn(folder, commandLineOf(pid))
     // Anybody can choose a command line, and root may signal the processes of all users.
     const ourUsers = [process.getuid?.(), statSync(pidFileIn(folder)).uid]
     return isServer && ourUsers.includes(userOf(pid)) && signalProcess(pid, 0) ? pid : 'none'
   } catch (error) {
     return isOutOfDescriptors(error) ? 'unknown' : 'none'
   }
+}
+
+/** The last broker may have had another path to the same folder. Two servers must never share its files. */
+function namesConfigIn(folder: string, commandLine: string): boolean {
+  if (commandLine.includes(configFileIn(folder))) return true
+  const named = /.*[\0 ]-c[\0 ](.+)\/nats-server\.conf/.exec(commandLine)?.[1]
+  if (named === undefined) return false
+  const [own, other] = [statSync(folder), statSync(named)]
+  return own.dev === other.dev && own.ino === other.ino
 }
 
 /** False if there is no such process. */

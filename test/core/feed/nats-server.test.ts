@@ -1,6 +1,6 @@
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
@@ -62,3 +62,15 @@ test.runIf(process.platform === 'linux')(
     expect(serversStartedWith(file)).toEqual([server])
   },
 )
+
+test('a server is recognised if it was started by another path to its folder, and not for another folder', async () => {
+  const [folder, other] = [newFolder(), newFolder()]
+  onTestFinished(removeFolders)
+  symlinkSync(folder, join(other, 'link'))
+  const child = spawn('sh', ['-c', 'echo; read line', '-c', join(other, 'link/nats-server.conf')])
+  onTestFinished(() => void child.kill())
+  await once(child.stdout, 'data')
+  for (const each of [folder, other])
+    writeFileSync(join(each, 'nats-server.pid'), String(child.pid))
+  expect([folder, other].map((each) => signalNatsServer(each, 0))).toEqual([true, false])
+})
