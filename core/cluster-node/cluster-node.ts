@@ -409,6 +409,7 @@ export class ClusterNode {
       inService: service.isOpen,
       leads: this.groups.filter(({ leadership }) => leadership.epoch > 0).length,
       unreachable: this.first.membership.unreachable(now),
+      unrouted: this.server.routes.unrouted,
       timeoutMs: plan.timeoutMs,
       isServerCurrent: this.server.isCurrent,
       isDiskLow: this.freeSpace.isLow,

@@ -32,6 +32,7 @@ export function describeMember(
   let { problem } = status
   if (status.isStopping) problem ??= 'it is stopping'
   if (leader === undefined) problem ??= 'some shards have no leader'
+  problem ??= routeProblem(status, leader, statuses)
   if (lag === undefined || lag > lagMax) problem ??= 'it is catching up'
   if (status.members.version < (leader?.members.version ?? 0))
     problem ??= 'it has an old list of members'
@@ -48,6 +49,26 @@ export function describeMember(
     lag,
     process,
   }
+}
+
+/**
+ * Of two nodes without a route between their nats-servers, only one can count for the majority. That is the one that
+ * lacks fewer routes, else the leader, else the first by its name.
+ */
+function routeProblem(
+  own: NodeStatus,
+  leader: NodeStatus | undefined,
+  statuses: readonly NodeStatus[],
+): string | undefined {
+  const cutOffFrom = (one: NodeStatus): NodeStatus[] =>
+    statuses.filter(
+      (other) => one.unrouted?.includes(other.name) || other.unrouted?.includes(one.name),
+    )
+  const rankOf = (one: NodeStatus): number => cutOffFrom(one).length - (one === leader ? 0.5 : 0)
+  const better = cutOffFrom(own).find(
+    (other) => (rankOf(other) - rankOf(own) || other.name.localeCompare(own.name)) < 0,
+  )
+  return better && `its nats-server has no route to that of ${better.name}`
 }
 
 /** Makes one description of each node from those by group. Its role stays that in the first group. */

@@ -69,6 +69,7 @@ export class Replication {
   private replica: Replica
   /** How the copy of the data from the leader stands, while one is needed. */
   private copying: { readonly status: string } | undefined
+  private readonly heard: Set<number> = new Set()
   private snapshotsUnderWay = 0
   private syncedByAll = 0
   private readonly stall: ConditionTimer = new ConditionTimer(2000)
@@ -96,6 +97,13 @@ export class Replication {
     return failure instanceof Error ? `its disk refuses writes (${failure.message})` : undefined
   }
 
+  /** The names of the nodes whose notices have come since the last call. */
+  takeHeard(): Set<string> {
+    const nodes = this.parts.plan.members.nodes.filter(({ number }) => this.heard.has(number))
+    this.heard.clear()
+    return new Set(nodes.map(({ name }) => name))
+  }
+
   async start(): Promise<void> {
     const { nats, plan, loaded, log, group } = this.parts
     this.feed = await JetStreamFeed.open({
@@ -110,7 +118,10 @@ export class Replication {
       members: () => this.memberNumbers(),
       acceptsCompression: loaded.config['cluster.compression'],
       onOffer: (block) => this.member?.onOffer(block),
-      onNotice: (notice) => this.member?.onNotice(notice),
+      onNotice: (notice) => {
+        if (notice.about === 'synced') this.heard.add(notice.member)
+        this.member?.onNotice(notice)
+      },
       onSlowStart: (reason) => log.warn('the replication log cannot be opened yet', { reason }),
     })
     this.follow(this.feed)

@@ -3,6 +3,7 @@
 
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Log } from '../../shared/log.ts'
+import { registryGroup } from '../../shared/placement.ts'
 import { findNode } from '../cluster/member-list.ts'
 import type { Membership } from '../cluster/membership.ts'
 import type { NatsServer, NatsServerParts } from '../feed/nats-server.ts'
@@ -11,6 +12,7 @@ import { worstState } from '../feed/server-state.ts'
 import type { ClusterPlan } from './cluster-plan.ts'
 import type { FreeSpaceWatch } from './free-space-watch.ts'
 import type { Replication } from './replication.ts'
+import { RouteWatch } from './route-watch.ts'
 import { ServerWatch } from './server-watch.ts'
 
 export interface KeeperParts {
@@ -26,6 +28,7 @@ export interface KeeperParts {
 const lookMs = 1000
 
 export class ServerKeeper {
+  readonly routes: RouteWatch = new RouteWatch()
   private readonly parts: KeeperParts
   private readonly server: ServerWatch
 
@@ -68,7 +71,19 @@ export class ServerKeeper {
         )
         signalNatsServer(nats.folder, 'SIGKILL')
       }
+      this.lookAtRoutes(sample.isConnected, now)
       await delay(this.isCurrent ? lookMs : lookMs / 4)
+    }
+  }
+
+  private lookAtRoutes(isConnected: boolean, now: number): void {
+    const { log, membership, nats, replications } = this.parts
+    const others = isConnected ? membership.alive(now) : []
+    const heard = (replications[registryGroup] as Replication).takeHeard()
+    for (const name of this.routes.look(others, heard, now)) {
+      log.warn(
+        `node ${name} is up, but nothing comes from its nats-server: check that the two servers can reach each other, this one at ${nats.ownRoute}`,
+      )
     }
   }
 }

@@ -27,8 +27,10 @@ export interface NodeFacts {
   readonly isStopping?: boolean
   /** How many groups it leads, or is about to. */
   readonly leads?: number
-  /** The nodes that it hears, but cannot connect to. Older versions do not say. */
+  /** The nodes that it hears, but cannot connect to. Older versions do not tell this and the next one. */
   readonly unreachable?: readonly string[]
+  /** The nodes that it hears, but to whose nats-server its own has no route. */
+  readonly unrouted?: readonly string[]
   readonly process: ProcessFacts
 }
 

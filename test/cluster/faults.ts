@@ -11,6 +11,7 @@ import type { Load } from './load.ts'
 import {
   closePort,
   cutPower,
+  cutRoute,
   delayPackets,
   dropLargePackets,
   dropPackets,
@@ -156,6 +157,18 @@ export const machineFaults: Readonly<Record<string, Fault>> = {
     if (leads) await untilPaused(cluster, shutOut)
     // With several leaders, the others may need the one that is shut out.
     if (leadersSetting.length === 0) await load.flows([victim, third])
+    heal(cluster.nodes)
+  },
+  missingRoute: async ({ cluster, victim, others }) => {
+    const [far, middle] = others as [TestNode, TestNode]
+    const from = victim.output.length
+    cutRoute(victim, far)
+    cutRoute(far, victim)
+    await cluster.until('the route is missed', async () => {
+      const nodes = await middle.api('/nodes').then((answer) => answer.text(), String)
+      return nodes.includes('has no route') && victim.output.includes('nothing comes from', from)
+    })
+    expect((await middle.api('/health/checks/node-is-quorum-critical')).status).toBe(503)
     heal(cluster.nodes)
   },
   wrongMtu: async ({ cluster, load, victim, others }) => {

@@ -50,6 +50,12 @@ export function closePort(from: TestNode, to: TestNode): void {
   nft(to.host, `add rule ip faults input ip saddr ${from.host} tcp dport ${to.ports.cluster} drop`)
 }
 
+/** The nats-server of `to` hears nothing from that of `from`, while the nodes still hear each other. */
+export function cutRoute(from: TestNode, to: TestNode): void {
+  for (const match of [`dport ${to.ports.cluster + 2}`, `sport ${from.ports.cluster + 2}`])
+    nft(to.host, `add rule ip faults input ip saddr ${from.host} tcp ${match} drop`)
+}
+
 /** As a firewall does that has lost its state. New connections work. */
 export function forgetConnections({ host, ports }: TestNode): void {
   const command = `nsenter --net=/run/netns/${host} ss -Htn state established`
