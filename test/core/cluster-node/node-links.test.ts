@@ -96,6 +96,23 @@ test('both ends of a bridge count its bytes alike, under the same id', async () 
   await expect.poll(() => near.watch.sentBytes()).toEqual({})
 })
 
+test('a bridge that its reader holds back does not count as dead, however much waits', async () => {
+  const [{ links: near }, { links: far, server }] = [await listening(), await listening()]
+  const accepted = once(server, 'secureConnection')
+  const socket = await near.open(far.own, { purpose: 'bridge', node: near.own.name })
+  await readFrame(socket)
+  const [farSocket] = (await accepted) as [Socket]
+  farSocket.write(Buffer.alloc(30e6))
+  // As when a node passes on one chunk, and finds no room for the next.
+  await once(socket.once('data', () => socket.pause()).resume(), 'pause')
+  await expect
+    .poll(() => socket.readableLength)
+    .toBeGreaterThanOrEqual(socket.readableHighWaterMark)
+  for (let now = 0; now < 60_000; now += 200)
+    expect(near.watch.closeDead(far.own.name, far.watch.sentBytes(), now)).toBe(false)
+  socket.destroy()
+})
+
 test.each([
   ['is refused if the first one goes on answering', true],
   ['is let in if the first one has died', false],
