@@ -13,6 +13,7 @@ import { launchBroker } from '../peers/broker.ts'
 import type { RabbitmqInstallation } from '../peers/rabbitmq.ts'
 import { startRabbitmq } from '../peers/rabbitmq.ts'
 import { mainOfBuild, nodeFor, ownMain } from '../peers/warren.ts'
+import type { AppendWay } from './engine.ts'
 import { natsLogin, openEngine } from './engine.ts'
 
 export type Cluster = {
@@ -24,7 +25,7 @@ export type Cluster = {
   /** Signals all processes of a node, as if it happened to its machine. */
   signalMachine(node: Broker, signal: NodeJS.Signals): void
   /** The median time of an append to its replicated log alone, in microseconds. */
-  timeEngine?(seconds: number, isRemote: boolean): Promise<number>
+  timeEngine?(seconds: number, way: AppendWay): Promise<number>
   /** Begins or ends the maintenance of a node. */
   setDrained?(node: Broker, isDrained: boolean): Promise<void>
 }
@@ -83,9 +84,9 @@ export async function startWarrenCluster(
   let engine: ReturnType<typeof openEngine> | undefined
   return {
     nodes,
-    timeEngine: async (seconds, isRemote) => {
+    timeEngine: async (seconds, way) => {
       engine ??= openEngine(natsLogin(folders[0] as string), names)
-      return (await engine)(seconds, isRemote)
+      return (await engine)(seconds, way)
     },
     leaderFirst: async () => {
       // A node that is revived opens its listeners a moment later.

@@ -1,8 +1,14 @@
 /** What JetStream alone takes to replicate one record. No confirm of Warren can come sooner. */
 
+import { execFile } from 'node:child_process'
+import { once } from 'node:events'
 import { existsSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import type { AddressInfo } from 'node:net'
+import { createServer } from 'node:net'
+import { extname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
 import type { FeedStream } from '../../core/cluster/feed.ts'
 import { natsFolder } from '../../core/cluster-node/cluster-directory.ts'
 import { JetStreamFeed } from '../../core/feed/jetstream.ts'
@@ -10,6 +16,12 @@ import type { NatsLogin } from '../../core/feed/nats-connection.ts'
 import { median } from '../runner/statistics.ts'
 
 const record = Buffer.alloc(1024, 'x')
+
+/**
+ * `near`: to a stream that is led by the server of this process. `far`: to one that another server leads, as both
+ * streams of Warren's leader are. `served`: as `near`, but for a client in another process, which any broker has.
+ */
+export type AppendWay = 'near' | 'far' | 'served'
 
 /** How to reach the nats-server of the node with this data directory. */
 export function natsLogin(dataDir: string): NatsLogin {
@@ -23,14 +35,13 @@ export function natsLogin(dataDir: string): NatsLogin {
 }
 
 /**
- * Opens streams of its own on the servers of a cluster, of which the first is led by the server that this process
- * connects to. The returned function appends for so many seconds, and gives the median in microseconds. With
- * `isRemote` it takes the other stream, which is led by another server, as both streams of Warren's leader are.
+ * Opens streams of its own on the servers of a cluster, the first of which this process connects to. The returned
+ * function appends for so many seconds, and gives the median in microseconds.
  */
 export async function openEngine(
   login: NatsLogin,
   servers: readonly string[],
-): Promise<(seconds: number, isRemote: boolean) => Promise<number>> {
+): Promise<(seconds: number, way: AppendWay) => Promise<number>> {
   const ignore = (): void => {}
   const events = { onOffer: ignore, onNotice: ignore, onSlowStart: console.error }
   const plain = { salt: 0, members: () => [1], acceptsCompression: false }
@@ -45,8 +56,9 @@ export async function openEngine(
     near = feed.streams[leaders.indexOf(servers[0])]
     far = feed.streams[leaders.indexOf(servers[1])]
   }
-  return async (seconds, isRemote) => {
-    const stream = isRemote ? far : near
+  return async (seconds, way) => {
+    const stream = way === 'far' ? far : near
+    if (way === 'served') return timeBareServer(stream, seconds)
     const times: number[] = []
     for (const until = performance.now() + seconds * 1000; performance.now() < until;) {
       const since = performance.now()
@@ -55,4 +67,16 @@ export async function openEngine(
     }
     return median(times)
   }
+}
+
+/** The server speaks no protocol and keeps no queue. It appends a record for each request, and then answers. */
+async function timeBareServer(stream: FeedStream, seconds: number): Promise<number> {
+  const server = createServer({ noDelay: true }, (socket) =>
+    socket.on('data', () => void stream.append(record, undefined).then(() => socket.write('.'))),
+  )
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const client = fileURLToPath(new URL(`./bare-client${extname(import.meta.url)}`, import.meta.url))
+  const args = [client, `${(server.address() as AddressInfo).port}`, `${seconds}`]
+  const { stdout } = await promisify(execFile)(process.execPath, args).finally(() => server.close())
+  return Number(stdout)
 }

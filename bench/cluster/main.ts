@@ -132,10 +132,12 @@ const rows: Readonly<Record<string, (cluster: Cluster) => Promise<number>>> = {
     (await loadAllNodes(cluster)).busiestUs,
   'single confirm, p50, µs': singleConfirm,
   'JetStream alone, or a single confirm of RabbitMQ, p50, µs': (cluster) =>
-    cluster.timeEngine?.(Number(values.seconds), false) ?? singleConfirm(cluster),
+    cluster.timeEngine?.(Number(values.seconds), 'near') ?? singleConfirm(cluster),
   'JetStream alone with its leader on another node, or a single confirm of RabbitMQ, p50, µs': (
     cluster,
-  ) => cluster.timeEngine?.(Number(values.seconds), true) ?? singleConfirm(cluster),
+  ) => cluster.timeEngine?.(Number(values.seconds), 'far') ?? singleConfirm(cluster),
+  'JetStream behind a bare server, or a single confirm of RabbitMQ, p50, µs': (cluster) =>
+    cluster.timeEngine?.(Number(values.seconds), 'served') ?? singleConfirm(cluster),
   'transient 1 KiB in a classic queue, msg/s': async (cluster) =>
     (await load(cluster, transient)).deliveredPerS,
   'transient 1 KiB in a classic queue, one confirm, p50, µs': async (cluster) =>
