@@ -27,6 +27,7 @@ import type { NodeFacts, NodeStatus } from '../cluster/membership.ts'
 import type { LoadedConfig } from '../config/load.ts'
 import type { NatsServer, NatsServerParts } from '../feed/nats-server.ts'
 import { replicaFolder } from '../store/files/layout.ts'
+import type { Survivors } from '../store/files/thread-storage.ts'
 import { availableBytes, highWatermarkBytes } from '../supervisor/memory-plan.ts'
 import { until } from '../supervisor/until.ts'
 import { BrokerMemory } from './broker-memory.ts'
@@ -160,7 +161,7 @@ export class ClusterNode {
       problem: (now) => this.problem(group, now),
       whyPaused: () => (this.paused ? this.whyPaused() : undefined),
       hasServed: () => this.hasServed,
-      gatewaysToAwait: () => this.gatewaysToAwait(),
+      survivors: () => this.survivors(),
       describeMembers: (now) =>
         group === registryGroup
           ? this.describeMembers(now)
@@ -391,11 +392,12 @@ export class ClusterNode {
     for (const name of this.unheardNodes()) this.parts.links.drop(name)
   }
 
-  /** A new leader takes 0 for a restart of the cluster. A drained node that has followed until now knows better. */
-  private gatewaysToAwait(): number {
+  private survivors(): Survivors {
     const now = performance.now()
     const nodes = [this.facts(now), ...this.first.membership.alive(now)]
-    return Math.max(nodes.filter((node) => node.inService).length, this.paused ? 0 : 1)
+    const gateways = nodes.filter((node) => node.inService).length
+    // A drained node is not in service either, but has followed until now.
+    return { gateways, isRestart: gateways === 0 && this.paused }
   }
 
   private facts(now: number): NodeFacts {

@@ -26,6 +26,7 @@ import { StartSignal } from '../replica/start-signal.ts'
 import { WriteBuffers } from '../replica/write-buffer.ts'
 import { lostLinksName, replicaFiles, replicaFolder } from '../store/files/layout.ts'
 import { cleanStop, hasCleanStop } from '../store/files/node-directory.ts'
+import type { Survivors } from '../store/files/thread-storage.ts'
 import type { BlockId } from '../store/format/feed-record.ts'
 import { feedStart } from '../store/format/feed-record.ts'
 import { TransactionGate } from '../store/metadata/transaction-gate.ts'
@@ -160,8 +161,7 @@ export class LeaderBroker {
     this.post({ mail: 'activate', keptTlsFiles: this.keptTlsFiles, isHandOver })
   }
 
-  /** `gateways`: how many nodes serve clients, which the broker has to wait for. */
-  start(leader: Leader, gateways: number): void {
+  start(leader: Leader, survivors: Survivors): void {
     this.leader = leader
     this.state = 'starting'
     const { epoch, after } = leader.lead
@@ -172,7 +172,7 @@ export class LeaderBroker {
       this.lostLinksFile(),
     )
     if (stoppedCleanly) this.removeCleanStop()
-    this.post({ mail: 'start', gateways, stoppedCleanly })
+    this.post({ mail: 'start', ...survivors, stoppedCleanly })
     this.proceed()
   }
 

@@ -10,6 +10,7 @@ import type { NodeAddress } from '../cluster/member-list.ts'
 import { findNode } from '../cluster/member-list.ts'
 import type { GroupStatus, NodeFacts, NodeStatus } from '../cluster/membership.ts'
 import { Membership } from '../cluster/membership.ts'
+import type { Survivors } from '../store/files/thread-storage.ts'
 import { countPassedBytes } from './buffer-garbage.ts'
 import type { ClientService } from './client-service.ts'
 import { markDiverged } from './divergence.ts'
@@ -36,7 +37,7 @@ export interface ShardGroupParts
   readonly problem: (now: number) => string | undefined
   /** Undefined unless the node takes no clients for want of a leader. */
   readonly whyPaused: () => string | undefined
-  readonly gatewaysToAwait: () => number
+  readonly survivors: () => Survivors
   /** Another node has begun to take over. */
   readonly onClaim: () => void
 }
@@ -74,7 +75,7 @@ export class ShardGroup {
     this.membership = new Membership(plan.own.name, names, plan.timeoutMs)
     this.replication = new Replication({
       ...parts,
-      onLead: (leader) => this.leadership.broker?.start(leader, parts.gatewaysToAwait()),
+      onLead: (leader) => this.leadership.broker?.start(leader, parts.survivors()),
       onDeposed: () => this.leadership.stepDown('another node has taken over'),
       onApplied: (id, ops, bytes) => {
         countPassedBytes(bytes)

@@ -3,18 +3,15 @@
 
 import { forAll } from '../../shared/countdown.ts'
 import { nodeUser } from '../../shared/topology/permissions.ts'
+import type { QueueRecord } from '../../shared/topology/records.ts'
 import type { Declarations } from './declarations.ts'
+
+type Deletion = (deleted: () => void) => void
 
 /** Calls `done` when they are gone. It is called before clients can declare any. */
 export function deleteNonDurable(declarations: Declarations, done: () => void): void {
-  const { queuesById, vhosts } = declarations.topology
-  const deletions: ((deleted: () => void) => void)[] = []
-  for (const { durable, id } of queuesById.values()) {
-    if (!durable)
-      deletions.push((deleted) =>
-        declarations.run({ op: 'queueGone', queueId: id }, undefined, deleted),
-      )
-  }
+  const { vhosts } = declarations.topology
+  const deletions = queueDeletions(declarations, ({ durable }) => !durable)
   for (const vhost of vhosts.values()) {
     const actor = { user: nodeUser, vhost: vhost.name, owner: '' }
     for (const { durable, name } of vhost.exchanges.values()) {
@@ -24,4 +21,26 @@ export function deleteNonDurable(declarations: Declarations, done: () => void): 
     }
   }
   forAll(deletions, (deletion, deleted) => deletion(deleted), done)
+}
+
+/** For a takeover that no connection has survived. It deletes only the queues that end with their clients. */
+export function deleteQueuesOfClients(declarations: Declarations, done: () => void): void {
+  const deletions = queueDeletions(
+    declarations,
+    ({ autoDelete, declarer, owner }) =>
+      declarer !== undefined && (owner !== undefined || autoDelete),
+  )
+  forAll(deletions, (deletion, deleted) => deletion(deleted), done)
+}
+
+function queueDeletions(
+  declarations: Declarations,
+  isDeleted: (queue: QueueRecord) => boolean,
+): Deletion[] {
+  const queues = [...declarations.topology.queuesById.values()].filter(isDeleted)
+  return queues.map(
+    ({ id }) =>
+      (deleted) =>
+        declarations.run({ op: 'queueGone', queueId: id }, undefined, deleted),
+  )
 }

@@ -14,6 +14,8 @@ const Word = {
   hasPreloaded: 3,
   preloadedShards: 4,
   mails: 5,
+  /** See Handover. */
+  isRestart: 6,
 } as const
 /** In the last two the node leads, and they say how the last broker has ended. */
 const [waiting, preloading, crashed, stopped] = [0, 1, 2, 3]
@@ -39,10 +41,12 @@ export class StartSignal {
     this.awaitPreloading()
     while (this.phase === preloading) Atomics.wait(this.words, Word.phase, preloading)
     const gateways = Atomics.load(this.words, Word.gateways)
-    return { stoppedCleanly: this.phase === stopped, gateways }
+    const isRestart = Atomics.load(this.words, Word.isRestart) === 1
+    return { stoppedCleanly: this.phase === stopped, gateways, isRestart }
   }
 
-  give({ stoppedCleanly, gateways }: Handover): void {
+  give({ stoppedCleanly, gateways, isRestart }: Handover): void {
+    Atomics.store(this.words, Word.isRestart, isRestart ? 1 : 0)
     Atomics.store(this.words, Word.gateways, gateways)
     this.enter(stoppedCleanly ? stopped : crashed)
   }

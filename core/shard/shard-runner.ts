@@ -22,10 +22,10 @@ import { TopologyDigests } from '../../shared/topology/topology-digests.ts'
 import type { Declarations } from '../registry/declarations.ts'
 import type { LoadedMetadata } from '../registry/metadata-port.ts'
 import { MetadataPort } from '../registry/metadata-port.ts'
-import { deleteNonDurable } from '../registry/non-durable.ts'
+import { deleteNonDurable, deleteQueuesOfClients } from '../registry/non-durable.ts'
 import { provision, registrySettings } from '../registry/provision.ts'
 import { shardFolder } from '../store/files/layout.ts'
-import type { PreloadSink } from '../store/files/thread-storage.ts'
+import type { PreloadSink, Survivors } from '../store/files/thread-storage.ts'
 import { openThreadStorage } from '../store/files/thread-storage.ts'
 import type { ChangesPart } from '../store/metadata/metadata-mail.ts'
 import { NoMetadata } from '../store/metadata/metadata-store.ts'
@@ -49,7 +49,7 @@ export class ShardRunner {
   private readonly metadata: MetadataPort | undefined
   private readonly shard: Shard
   /** See TakeoverPlan. With none, this start is a restart. */
-  private readonly survivingGateways: number
+  private readonly survivors: Survivors
   private slabsWait: boolean
   private hasFinished: boolean
   private hasAskedForLinks = false
@@ -94,7 +94,7 @@ export class ShardRunner {
     // All that needs no file is done before, while the last leader of a cluster may still serve.
     cluster?.openPreloading().receive(this.preloadSink())
     const handover = cluster?.awaitLead()
-    this.survivingGateways = handover?.gateways ?? 0
+    this.survivors = handover ?? { gateways: 0, isRestart: true }
     if (handover === undefined) return
     this.storage.stoppedCleanly = handover.stoppedCleanly
     const waitMs = config['cluster.failure_timeout']
@@ -210,6 +210,7 @@ export class ShardRunner {
   private onMetadata(loaded: LoadedMetadata): void {
     const declarations = this.declarations()
     const { changes, lastId, provisioned } = loaded
+    const { gateways, isRestart } = this.survivors
     const ready = (): void => {
       this.report({ report: 'ready' })
       this.shard.requests.takeover.whenOver(() =>
@@ -219,9 +220,10 @@ export class ShardRunner {
     const recover = (): void =>
       this.shard.requests.recover(() => {
         // After a takeover, the store would first be completed from its log, while clients wait.
-        if (this.survivingGateways === 0) this.shard.requests.vhostRows?.sweep()
-        if (this.survivingGateways > 0) ready()
-        else deleteNonDurable(declarations, ready)
+        if (gateways > 0) return ready()
+        this.shard.requests.vhostRows?.sweep()
+        if (isRestart) deleteNonDurable(declarations, ready)
+        else deleteQueuesOfClients(declarations, ready)
       })
     const onRefused = (reason: string): void => {
       const msg = 'a part of default_vhosts or default_users is left out'

@@ -210,6 +210,10 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
       [drained, other].every(({ output }) => output.includes('maintenance mode')),
     )
     await leader.end('SIGKILL')
+    await cluster.until('the takeover ends without any node in service', async () => {
+      const answer = await drained.api('/queues/%2F/owned').catch(() => {})
+      return answer?.status === 404
+    })
     await cluster.until(
       'a node is revived',
       async () => (await drained.api(`/nodes/${drained.name}/drain`, 'DELETE').catch(() => {}))?.ok,
@@ -217,7 +221,6 @@ describe.skipIf(!process.env['CLUSTER_LONG'])('operators', { timeout: 0 }, () =>
     await cluster.until('it takes clients', () => accepts(drained.ports.amqp, drained.host))
     const after = await openChannel(drained)
     expect((await after.checkQueue('kept')).messageCount).toBe(1)
-    await expect(after.checkQueue('owned')).rejects.toThrow('NOT_FOUND')
   })
 
   test('limit the HTTP connections of an address on each node by itself', async () => {

@@ -82,10 +82,15 @@ export interface Preloading extends PreloadSink {
 }
 
 /** What the last leader of a cluster has left behind. */
-export interface Handover {
+export interface Handover extends Survivors {
   readonly stoppedCleanly: boolean
+}
+
+export interface Survivors {
   /** How many nodes still have clients from that time. */
   readonly gateways: number
+  /** The whole cluster has stopped or paused since. */
+  readonly isRestart: boolean
 }
 
 export function openThreadStorage(): ThreadStorage {
