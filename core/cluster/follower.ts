@@ -35,6 +35,8 @@ export interface FollowerParts {
   readonly feed: Feed
   readonly log: ReplicaLog
   readonly pause: (ms: number) => Promise<void>
+  /** This member leads or tries to, so it has nobody to copy from. */
+  readonly isCandidate: () => boolean
   /** Called for each record that was read from a stream. */
   readonly onRead: (record: FeedRecord) => void
   /** Called for each block that is in the log now. */
@@ -83,11 +85,11 @@ export class Follower {
   /** Writes all committed blocks to the log, and waits for those that are missing. */
   private async write(): Promise<void> {
     this.writing = true
-    const { log, pause } = this.parts
+    const { log, pause, isCandidate } = this.parts
     while (isBefore(log.id, this.committed) && !this.isLeftBehind) {
       const next = this.next()
       if (next === undefined) {
-        if (this.pending.size > searchedBlocksMax) this.leaveBehind()
+        if (this.pending.size > searchedBlocksMax && !isCandidate()) this.leaveBehind()
         else await this.search()
         continue
       }

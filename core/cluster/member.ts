@@ -67,6 +67,7 @@ export class Member {
       feed,
       log,
       pause,
+      isCandidate: () => this.candidate !== undefined,
       onRead: (record) => this.onRead(record),
       onWritten: (id) => this.onWritten(id),
       onLeftBehind,

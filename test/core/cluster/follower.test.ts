@@ -4,7 +4,10 @@ import { Follower } from '../../../core/cluster/follower.ts'
 import type { FeedBlock } from '../../../core/store/format/feed-record.ts'
 
 /** A member has missed so many blocks of a leader, and then hears of the next leader. */
-async function catchUp(missed: number): Promise<{ outcome: string; reads: number }> {
+async function catchUp(
+  missed: number,
+  isCandidate = false,
+): Promise<{ outcome: string; reads: number }> {
   const bytes = new Uint8Array(64)
   const blockAt = (sequence: number) =>
     ({
@@ -29,6 +32,7 @@ async function catchUp(missed: number): Promise<{ outcome: string; reads: number
     feed: { streams: [{ read }] } as unknown as Feed,
     log,
     pause: () => new Promise(() => {}),
+    isCandidate: () => isCandidate,
     onRead() {},
     onWritten: ({ epoch }) => epoch === 130 && resolve('caught up'),
     onLeftBehind: () => resolve('left behind'),
@@ -44,4 +48,8 @@ test('if that takes too much memory, it stops reading and asks for a copy', asyn
   const { outcome, reads } = await catchUp(400_000)
   expect(outcome).toBe('left behind')
   expect(reads).toBeLessThan(260_000)
+})
+
+test('one that takes the lead reads on, since there is no leader to copy from', async () => {
+  expect((await catchUp(251_000, true)).outcome).toBe('caught up')
 })
