@@ -15,13 +15,17 @@ interface WatchedLink {
   bytesRead: number
 }
 
-/** TCP sends a lost packet five times within so long. */
-const stallMs = 10_000
 /** If the other end is closed, only its last bytes can still be under way. */
 const closedMs = 3000
 
 export class LinkWatch {
   private readonly links: Map<string, WatchedLink> = new Map()
+  private readonly stallMs: number
+
+  /** `stallMs`: for how long bytes may be missing. */
+  constructor(stallMs: number) {
+    this.stallMs = stallMs
+  }
 
   add(id: string, node: string, socket: Socket): void {
     this.links.set(id, { node, socket, stall: new ConditionTimer(1000), bytesRead: 0 })
@@ -48,7 +52,7 @@ export class LinkWatch {
         isStarved && (sent === undefined || sent > bytesRead),
         now,
       )
-      if (stalledMs < (sent === undefined ? closedMs : stallMs)) continue
+      if (stalledMs < (sent === undefined ? closedMs : this.stallMs)) continue
       link.socket.destroy()
       isAnyDead = true
     }

@@ -76,8 +76,8 @@ const nameTaken = 'another process already runs as this node'
 const handshakeMs = 10_000
 /** A connection that was made in advance is closed if it is not used for so long. */
 const spareMs = 8000
-/** Firewalls forget a connection that carries no packets. */
-const keepAliveMs = 10_000
+/** TCP sends a lost packet five times within so long. */
+const silenceMinMs = 10_000
 /** These stay open for as long as a leader lasts. Pings and snapshots have timeouts of their own. */
 const watchedPurposes: readonly LinkRequest['purpose'][] = ['bridge', 'peer']
 
@@ -88,12 +88,14 @@ export class NodeLinks {
    * a takeover must not wait for a name server, which may have been on the machine that has died.
    */
   readonly addresses: Map<string, string> = new Map()
-  readonly watch: LinkWatch = new LinkWatch()
+  readonly watch: LinkWatch
   /** Tells this process from all others that have run under its name. */
   readonly process: string = randomUUID()
   readonly holders: NameHolders = new NameHolders()
   /** Another node has refused this process, since it hears another one with its name. */
   onNameTaken: (text: string) => void = () => {}
+  /** After so long, an idle connection is probed, since firewalls would forget it, and a stalled one is closed. */
+  private readonly silenceMs: number
   private readonly key: Buffer
   private readonly terms: string
   /** Node.js would make one for each connection. */
@@ -105,8 +107,10 @@ export class NodeLinks {
   /** Those of them that were made in advance, and have no purpose yet. */
   private readonly spares: Map<Socket, string> = new Map()
 
-  constructor(own: NodeAddress, key: Buffer, groups: number) {
+  constructor(own: NodeAddress, key: Buffer, groups: number, failureTimeoutMs = 0) {
     this.own = own
+    this.silenceMs = Math.max(silenceMinMs, failureTimeoutMs)
+    this.watch = new LinkWatch(this.silenceMs)
     this.key = key
     this.terms = `protocol ${protocolVersion}${groups === 1 ? '' : ` and cluster.leaders = ${groups}`}`
   }
@@ -235,7 +239,7 @@ export class NodeLinks {
 
   private track(socket: Socket, name: string, id?: string): void {
     if (socket.destroyed) return
-    socket.setKeepAlive(true, keepAliveMs)
+    socket.setKeepAlive(true, this.silenceMs)
     if (id !== undefined) this.watch.add(id, name, socket)
     this.sockets.set(socket, name)
     socket.once('close', () => this.sockets.delete(socket))

@@ -88,7 +88,8 @@ async function start(asked: LoadedConfig): Promise<RunningNode> {
   })
   const config = await listeners.start()
   const own = stored?.own ?? (await formation.findOwn())
-  const links = new NodeLinks(own, deriveKey(config, 'links'), config['cluster.leaders'])
+  const timeoutMs = config['cluster.failure_timeout']
+  const links = new NodeLinks(own, deriveKey(config, 'links'), config['cluster.leaders'], timeoutMs)
   links.onNameTaken = (text) => {
     running?.server.interrupt()
     fail(text)
@@ -99,7 +100,7 @@ async function start(asked: LoadedConfig): Promise<RunningNode> {
     socket.destroySoon()
   })
   const members = stored?.members ?? (await formation.findMembers(links))
-  const plan = { own, members, timeoutMs: config['cluster.failure_timeout'] }
+  const plan = { own, members, timeoutMs }
   if (stored === undefined) writeIdentity(directory.path, plan)
   log.info(`this is node ${own.name} in a cluster of ${namesOf(members)}`)
   if (

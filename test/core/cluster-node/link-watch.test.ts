@@ -13,7 +13,7 @@ interface Scene {
 
 /** A link to node b has read 100 bytes. Returns the time of the ping at which it is closed, if that is within a minute. */
 function closedAt({ sent, node = 'b', state, bytesPerPing = 0, pingMs = 200 }: Scene) {
-  const watch = new LinkWatch()
+  const watch = new LinkWatch(10_000)
   let now = 0
   let closed: number | undefined
   const socket = {

@@ -13,7 +13,7 @@ test('a status that was overtaken does not count, but that of a new process or a
   const membership = new Membership('a', ['a', 'b'], 1500)
   const parts = {
     memberships: [membership],
-    links: { addresses: new Map(), watch: new LinkWatch(), holders: new NameHolders() },
+    links: { addresses: new Map(), watch: new LinkWatch(10_000), holders: new NameHolders() },
     plan: { members: { nodes: [] } },
     status() {},
     otherGroups() {},
@@ -72,7 +72,7 @@ test('the first ping is larger than a jumbo frame, and the log names the MTU if 
   onTestFinished(() => void server.close())
   const open = async () =>
     connect((server.address() as AddressInfo).port, '127.0.0.1').on('error', () => {})
-  const [warn, holders, watch] = [vi.fn(), new NameHolders(), new LinkWatch()]
+  const [warn, holders, watch] = [vi.fn(), new NameHolders(), new LinkWatch(10_000)]
   const parts = {
     memberships: [],
     links: { addresses: new Map(), holders, watch, open, drop() {} },
