@@ -446,6 +446,9 @@ export class ClusterNode {
     for (const lower of this.groups.slice(0, group)) {
       const leader = lower.unheardLeader(now)
       if (leader !== undefined) return `it does not hear ${leader}, which leads other shards`
+      const name = lower.claimant(now)?.name ?? ''
+      if (this.first.membership.unreachable(now).includes(name))
+        return `it cannot connect to ${name}, which leads other shards`
     }
     return this.parts.natsServer.isDiskStalled ? 'its disk has stalled' : this.server.problem()
   }

@@ -155,8 +155,8 @@ export const machineFaults: Readonly<Record<string, Fault>> = {
     const leads = (await cluster.leaders()).get(victim)?.length
     closePort(shutOut, victim)
     if (leads) await untilPaused(cluster, shutOut)
-    // With several leaders, the others may need the one that is shut out.
-    if (leadersSetting.length === 0) await load.flows([victim, third])
+    // With several leaders, the lead of any group may move meanwhile, and make another node pause.
+    await load.flows(leadersSetting.length === 0 ? [victim, third] : [third])
     heal(cluster.nodes)
   },
   missingRoute: async ({ cluster, victim, others }) => {
