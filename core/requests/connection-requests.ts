@@ -33,7 +33,6 @@ export function openConnection(
   state.counters.onNode(NodeColumn.connectionsOpened)
   end.connectionCount++
   state.openCounts.vhostConnections.add(vhost.name)
-  state.openCounts.userConnections.add(op.user)
   const connection = new ShardConnection(
     op.connection,
     op.owner,
@@ -48,6 +47,7 @@ export function openConnection(
   state.setGrant(connection, op.grant)
   setTokenExpiry(state, connection, op.expiresAt)
   end.connections[op.connection] = connection
+  state.openCounts.userConnections.add(connection)
   if (state.shard === registryShard && op.resumable === true)
     state.resumableConnections.set(op.owner, connection)
   // Every shard hears of connections and channels, and one of them tells.
@@ -121,7 +121,7 @@ export function closeConnection(
   state.counters.onNode(NodeColumn.connectionsClosed)
   if (state.shard === registryShard) state.clients.onConnection('connectionClosed', connection)
   state.openCounts.vhostConnections.remove(connection.vhost.name)
-  state.openCounts.userConnections.remove(connection.user)
+  state.openCounts.userConnections.remove(connection)
   return unused
 }
 

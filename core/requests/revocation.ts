@@ -44,9 +44,8 @@ export function revokeReading(
 
 /** A connection with `rights` has its permissions from another backend, even if an internal user has its name. */
 function internalConnections(state: ShardState, user: string, vhost: string): ShardConnection[] {
-  const isAffected = (each: ShardConnection | undefined): each is ShardConnection =>
-    each?.user === user && each.vhost.name === vhost && each.rights === undefined
-  return [...state.ends].flatMap((end) => end.connections.filter(isAffected))
+  const connections = state.openCounts.userConnections.list(user)
+  return connections.filter((each) => each.vhost.name === vhost && each.rights === undefined)
 }
 
 /** An exclusive queue counts without a consumer too, since it keeps its bindings until its connection closes. */

@@ -1,6 +1,8 @@
 // How many connections and channels are open for each user and vhost. Limits are checked against these
 // counts.
 
+import type { ShardConnection } from './connections.ts'
+
 /** A count for each name. */
 export class CountsByName {
   private readonly counts: Map<string, number> = new Map()
@@ -20,9 +22,32 @@ export class CountsByName {
   }
 }
 
+/** The connections of each user. */
+export class UserConnections {
+  private readonly byUser: Map<string, Set<ShardConnection>> = new Map()
+
+  of(user: string): number {
+    return this.byUser.get(user)?.size ?? 0
+  }
+
+  list(user: string): ShardConnection[] {
+    return [...(this.byUser.get(user) ?? [])]
+  }
+
+  add(connection: ShardConnection): void {
+    this.byUser.getOrInsertComputed(connection.user, () => new Set()).add(connection)
+  }
+
+  remove(connection: ShardConnection): void {
+    const connections = this.byUser.get(connection.user)
+    connections?.delete(connection)
+    if (connections?.size === 0) this.byUser.delete(connection.user)
+  }
+}
+
 export class OpenCounts {
   readonly vhostConnections: CountsByName = new CountsByName()
-  readonly userConnections: CountsByName = new CountsByName()
+  readonly userConnections: UserConnections = new UserConnections()
   /** Only channels that clients have numbered count, not those that gateways open for other protocols. */
   readonly userChannels: CountsByName = new CountsByName()
 }
