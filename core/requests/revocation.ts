@@ -55,7 +55,7 @@ function queuesInUse(state: ShardState, connection: ShardConnection): QueueRecor
 }
 
 /**
- * Tests whether the user has lost the permission to read a queue, or to make one of its bindings. What it never had
+ * Tests whether the user has lost the permission to read a queue, or to make a binding that leads to it. What it never had
  * does not count, since others may have bound the queue for it.
  */
 function lostQueueTest(
@@ -73,7 +73,18 @@ function lostQueueTest(
       checkTopicAccess(by, who, vhost, source.name, routingKey, 'read') === undefined)
   const isLost = (queue: QueueRecord): boolean =>
     (!mayRead(users, queue) && mayRead(earlier, queue)) ||
-    queue.inbound.values().some((each) => !mayBind(users, each) && mayBind(earlier, each))
+    bindingsTowards(queue).some((each) => !mayBind(users, each) && mayBind(earlier, each))
   const verdicts = new Map<QueueRecord, boolean>()
   return (queue) => verdicts.getOrInsertComputed(queue, isLost)
+}
+
+/** The bindings of a queue, and those of all exchanges on the way to it. */
+function* bindingsTowards(queue: QueueRecord): Generator<BindingRecord> {
+  const destinations = new Set<Pick<QueueRecord, 'inbound'>>([queue])
+  for (const { inbound } of destinations) {
+    for (const binding of inbound) {
+      yield binding
+      destinations.add(binding.source)
+    }
+  }
 }

@@ -148,6 +148,16 @@ export function describeRevocations(use: () => Broker): void {
     await stops()
   })
 
+  it('a consumer is stopped if it gets a forbidden exchange through others, which may form a cycle', async () => {
+    const { admin, mayRead, name, stops } = await start(amqp10)
+    await admin.delete(`/bindings/%2F/e/amq.topic/q/${name}/${name}`)
+    await admin.put(`/exchanges/%2F/${name}`, { type: 'fanout' })
+    for (const path of [`${name}/q/${name}`, `${name}/e/${name}`, `amq.topic/e/${name}`])
+      await admin.post(`/bindings/%2F/e/${path}`, { routing_key: name })
+    await mayRead(`^${name}`)
+    await stops()
+  })
+
   it('a binding that the user could never have made does not stop its consumer', async () => {
     const { admin, mayRead, name, receives } = await start(amqp10)
     await admin.post(`/bindings/%2F/e/x/q/${name}`, { routing_key: name })
