@@ -77,6 +77,9 @@ export class Resolution {
     const secret = isSecret(target.setting, target.member)
     if (secret && value.startsWith('encrypted:'))
       return `${origin}: bad value for ${key}: expected a plain value (encrypted ones are not supported)`
+    // The error of opening such a path would quote it, and it may be a private key.
+    if (key.endsWith('file') && value.includes('\n'))
+      return `${origin}: bad value for ${key}: expected the path of a file, and not its contents`
     const expected = isScalar(target.setting)
       ? this.assignScalar(target.key, target.setting, assignment)
       : this.assignMember(target.key, target.setting, target.member, assignment)
@@ -91,9 +94,10 @@ export class Resolution {
     const config = this.config()
     const found: string[] = []
     const complain = (key: string, text: string): void => {
-      const origin =
-        this.scalars.get(key)?.origin ?? this.members.get(key)?.origin ?? 'configuration'
-      found.push(`${origin}: ${text}`)
+      const scalar = this.scalars.get(key)
+      const origin = scalar?.origin ?? this.members.get(key)?.origin ?? 'configuration'
+      const { written = '', text: value = '' } = scalar ?? {}
+      found.push(`${origin}: ${written && value ? text.replaceAll(value, () => written) : text}`)
     }
     for (const key of tlsListenerKeys.filter((each) => config[each].length > 0)) {
       const group = tlsGroupOf(config, key)

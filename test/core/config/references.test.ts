@@ -95,3 +95,11 @@ test.each([
 ])('with %j, the files with secrets are known', (text, files) => {
   expect(load(text).secretFiles).toEqual(files)
 })
+
+test('an error does not quote a secret that was put in place of a path', () => {
+  const backend = 'auth_backends.1 = http\nauth_http.ssl_options.keyfile = '
+  expect(() => load(`${backend}$(SECRET)`)).toThrow(/keyfile: ENOENT.* '\$\(SECRET\)'/)
+  expect(() => load(`ssl_options.keyfile = '''\ns3cret\nkey\n'''`)).toThrow(
+    /keyfile: expected the path of a file, and not its contents$/,
+  )
+})
