@@ -17,9 +17,12 @@ test.each([true, false])(
     })
     const rig = new MqttRig()
     rig.enter(clean)
-    await new Promise(setImmediate)
-    globalThis.gc?.()
-    expect(logins.map((login) => login.deref() !== undefined)).toEqual([false])
+    // V8 itself may hold an object for a moment, as while it optimizes a function in the background.
+    const areKept = (): boolean[] => {
+      globalThis.gc?.()
+      return logins.map((login) => login.deref() !== undefined)
+    }
+    await expect.poll(areKept).toEqual([false])
     expect(rig.told).toMatchObject([{ cmd: 'connack', reasonCode: 0 }])
   },
 )
