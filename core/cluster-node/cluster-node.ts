@@ -446,17 +446,14 @@ export class ClusterNode {
     for (const lower of this.groups.slice(0, group)) {
       const leader = lower.unheardLeader(now)
       if (leader !== undefined) return `it does not hear ${leader}, which leads other shards`
-      const name = lower.claimant(now)?.name ?? ''
-      if (this.first.membership.unreachable(now).includes(name))
-        return `it cannot connect to ${name}, which leads other shards`
+      const name = lower.unreachableLeader(now)
+      if (name !== undefined) return `it cannot connect to ${name}, which leads other shards`
     }
     return this.parts.natsServer.isDiskStalled ? 'its disk has stalled' : this.server.problem()
   }
 
   private unreachableLeader(now: number): string | undefined {
-    return this.first.membership
-      .unreachable(now)
-      .find((name) => this.groups.some((group) => group.claimant(now)?.name === name))
+    return this.groups.map((group) => group.unreachableLeader(now)).find(Boolean)
   }
 
   private whyPaused(): string {

@@ -140,6 +140,11 @@ export class ShardGroup {
     return others.find(({ leader }) => leader && !heard.includes(leader))?.leader
   }
 
+  /** A leader that this node hears, but cannot connect to. */
+  unreachableLeader(now: number): string | undefined {
+    return this.membership.unreachable(now).find((name) => name === this.claimant(now)?.name)
+  }
+
   describeMembers(now: number): ClusterMember[] {
     const statuses = [this.status(now), ...this.membership.alive(now)]
     const claimant = this.claimant(now)

@@ -90,10 +90,7 @@ async function start(asked: LoadedConfig): Promise<RunningNode> {
   const own = stored?.own ?? (await formation.findOwn())
   const timeoutMs = config['cluster.failure_timeout']
   const links = new NodeLinks(own, deriveKey(config, 'links'), config['cluster.leaders'], timeoutMs)
-  links.onNameTaken = (text) => {
-    running?.server.interrupt()
-    fail(text)
-  }
+  links.onNameTaken = (text) => (running?.onFatal ?? fail)(text)
   await links.listen(async (request, socket) => {
     if (running !== undefined) return running.node.serve(request, socket)
     if (request.purpose === 'members') await writeFrame(socket, formation.answer)
@@ -148,6 +145,7 @@ interface RunningMember {
   readonly node: ClusterNode
   readonly server: NatsServer
   readonly stop: (reason: string) => Promise<void>
+  readonly onFatal: (text: string) => never
 }
 
 function createMember(
@@ -202,7 +200,7 @@ function createMember(
     log.info('the node has stopped')
     process.exit(0)
   }
-  return { node, server, stop }
+  return { node, server, stop, onFatal }
 }
 
 /** The default is made of the host name, and would change with the leader. */

@@ -48,7 +48,6 @@ export class ShardRunner {
   private readonly storage: ShardStore
   private readonly metadata: MetadataPort | undefined
   private readonly shard: Shard
-  /** See TakeoverPlan. With none, this start is a restart. */
   private readonly survivors: Survivors
   private slabsWait: boolean
   private hasFinished: boolean
