@@ -67,8 +67,7 @@ async function openDirectory(path: string): Promise<ClusterDirectory> {
 export function writeLocalToken(config: Config): ProcessFacts['localToken'] {
   const file = resolve(config.data_dir, 'local-token')
   const token = randomBytes(32).toString('base64url')
-  const ports = [...config['management.tcp'], ...config['management.ssl']].map(({ port }) => port)
-  replaceFile(nodeDisk, file, Buffer.from(`${JSON.stringify({ ports, token })}\n`))
+  replaceFile(nodeDisk, file, Buffer.from(`${JSON.stringify({ token })}\n`))
   return { file, token }
 }
 

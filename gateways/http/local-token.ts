@@ -8,6 +8,7 @@ import type { IncomingMessage } from 'node:http'
 import { join } from 'node:path'
 import { remoteAddressOf } from '../../shared/addresses.ts'
 import type { Config } from '../../shared/config/schema.ts'
+import { tokenProof } from '../../shared/local-token.ts'
 import { nodeUser } from '../../shared/topology/permissions.ts'
 import type { HttpHost } from '../host/http-app.ts'
 import { isLoopback } from '../host/peer-address.ts'
@@ -42,25 +43,30 @@ export class LocalToken {
     return this.written
   }
 
+  /** Shows that this broker has the token, and at which address it was asked. */
+  proof(request: IncomingMessage, challenge: string): string {
+    const { localAddress, localPort } = request.socket
+    return tokenProof(this.tokenFor(request), challenge, localAddress, localPort)
+  }
+
   /** The operator, if the request has the token; undefined if it has another kind of login. */
   operatorOf(request: IncomingMessage): ApiUser | undefined {
     const [, given] = /^LocalToken ([\w-]+)$/.exec(request.headers.authorization ?? '') ?? []
     if (given === undefined || !isFromHere(request)) return undefined
-    const token = askedMember(this.host, request)?.process?.localToken.token ?? this.token
-    const [one, other] = [Buffer.from(given), Buffer.from(token)]
+    const [one, other] = [Buffer.from(given), Buffer.from(this.tokenFor(request))]
     return one.length === other.length && timingSafeEqual(one, other) ? localOperator : undefined
+  }
+
+  private tokenFor(request: IncomingMessage): string {
+    return askedMember(this.host, request)?.process?.localToken.token ?? this.token
   }
 
   private async write(): Promise<string> {
     const folder = (this.host.settings as Config).data_dir
     const file = join(folder, 'local-token')
-    // The command line sends the token to these ports only.
-    const ports = this.host.listening
-      .filter(({ protocol }) => protocol === 'http' || protocol === 'https')
-      .map(({ port }) => port)
     const fresh = `${file}.new`
     await rm(fresh, { force: true })
-    const text = `${JSON.stringify({ ports, token: this.token })}\n`
+    const text = `${JSON.stringify({ token: this.token })}\n`
     await writeFile(fresh, text, { flag: 'wx', mode: 0o600 })
     await rename(fresh, file)
     return file

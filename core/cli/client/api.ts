@@ -1,8 +1,11 @@
 // A client for the HTTP API. Each request has a connection of its own, as most verbs need only one.
 
+import { randomUUID } from 'node:crypto'
+import { lookup } from 'node:dns'
 import type { ClientRequest, IncomingMessage, RequestOptions } from 'node:http'
 import { request as httpRequest } from 'node:http'
 import { CliError, exitCodes } from '../errors.ts'
+import type { Endpoint } from './local-token.ts'
 import { readLocalToken } from './local-token.ts'
 import type { Target } from './target.ts'
 import { urlOf } from './target.ts'
@@ -11,6 +14,13 @@ export interface Answer {
   readonly status: number
   /** The parsed JSON, or the text if it is not JSON. Undefined if the body is empty. */
   readonly body: unknown
+}
+
+interface Login {
+  /** The header that says who asks. */
+  readonly authorization: string
+  /** The only IP address that it may be sent to. A host name can have others, where anybody may listen. */
+  readonly address?: string | undefined
 }
 
 /** The broker has answered with an error. */
@@ -35,7 +45,7 @@ export function path(fixed: TemplateStringsArray, ...parts: readonly string[]): 
 export class Api {
   readonly #target: Target
   readonly #timeoutMs: number
-  #authorization: Promise<string> | undefined
+  #login: Promise<Login> | undefined
 
   constructor(target: Target, timeoutMs: number) {
     this.#target = target
@@ -83,28 +93,31 @@ export class Api {
     body?: unknown,
     headers: Readonly<Record<string, string>> = {},
   ): Promise<Answer> {
-    this.#authorization ??= this.#logIn()
+    this.#login ??= this.#logIn()
     try {
-      const authorization = await this.#authorization
-      const answer = await this.#ask(method, at, body, { authorization, ...headers })
+      const { authorization, address } = await this.#login
+      const { answer } = await this.#ask(method, at, body, { authorization, ...headers }, address)
       // After a restart, the broker has another token.
-      if (answer.status === 401) this.#authorization = undefined
+      if (answer.status === 401) this.#login = undefined
       return answer
     } catch (error) {
-      this.#authorization = undefined
+      this.#login = undefined
       throw error
     }
   }
 
-  /** Returns the header that says who asks: by the token of the broker on this machine, or by password. */
-  async #logIn(): Promise<string> {
-    const { user, password, port, usesToken } = this.#target
+  /** By the token of the broker on this machine, or by password. */
+  async #logIn(): Promise<Login> {
+    const { user, password, usesToken } = this.#target
     if (usesToken) {
-      const { body } = await this.#ask('GET', '/auth/local-token', undefined, {})
-      const token = isItem(body) ? readLocalToken(body['file'], port) : undefined
-      if (token !== undefined) return `LocalToken ${token}`
+      const challenge = randomUUID()
+      const headers = { 'x-challenge': challenge }
+      const { answer, from } = await this.#ask('GET', '/auth/local-token', undefined, headers)
+      const token = isItem(answer.body) ? readLocalToken(answer.body, challenge, from) : undefined
+      if (token !== undefined)
+        return { authorization: `LocalToken ${token}`, address: from.address }
     }
-    return `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}`
+    return { authorization: `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}` }
   }
 
   async #ask(
@@ -112,7 +125,8 @@ export class Api {
     at: string,
     body: unknown,
     headers: Readonly<Record<string, string>>,
-  ): Promise<Answer> {
+    address?: string,
+  ): Promise<{ readonly answer: Answer; readonly from: Endpoint }> {
     const content = body === undefined || typeof body === 'string' ? body : JSON.stringify(body)
     const { host, port, prefix } = this.#target
     const request = await this.#open({
@@ -121,6 +135,11 @@ export class Api {
       port,
       path: `${prefix}/api${at}`,
       agent: false,
+      lookup: (name, options, done) => {
+        // A broker that listens on 127.0.0.1 leaves its port on ::1 to other programs.
+        const order = name === 'localhost' ? 'ipv4first' : undefined
+        lookup(address ?? name, { ...options, order }, done)
+      },
       headers: {
         ...(content === undefined
           ? {}
@@ -131,7 +150,10 @@ export class Api {
     return new Promise((resolve, reject) => {
       request.setTimeout(this.#timeoutMs, () => request.destroy(this.#late()))
       request.on('error', (error) => reject(this.#unreachable(error)))
-      request.on('response', (response) => readAnswer(response).then(resolve, reject))
+      request.on('response', (response) => {
+        const from = { address: response.socket.remoteAddress, port: response.socket.remotePort }
+        readAnswer(response).then((answer) => resolve({ answer, from }), reject)
+      })
       request.end(content)
     })
   }

@@ -25,7 +25,11 @@ export function addSessionRoutes(server: FastifyInstance, api: Api): void {
   // Those who may read the file need no password. Others learn only where it is.
   server.get('/api/auth/local-token', async (request) => {
     if (!isFromHere(request.raw) || api.host.node.isInMemory === true) throw notFound()
-    return { file: await api.localToken.file(request.raw) }
+    const challenge = String(request.headers['x-challenge'] ?? '')
+    return {
+      file: await api.localToken.file(request.raw),
+      proof: api.localToken.proof(request.raw, challenge),
+    }
   })
 
   server.get('/api/version', (_request, reply) =>

@@ -1,7 +1,10 @@
 // Who may read a file in the data directory operates the broker without a password.
 
+import { once } from 'node:events'
 import { readFile, stat } from 'node:fs/promises'
-import { expect, it } from 'vitest'
+import { createServer } from 'node:http'
+import { expect, it, onTestFinished } from 'vitest'
+import { tokenProof } from '../../../shared/local-token.ts'
 import { HttpApi } from '../../support/http-api.ts'
 import { CORE_PROFILES, describeBrokers } from '../../support/profiles.ts'
 import type { Outcome } from '../../support/run-warren.ts'
@@ -38,7 +41,8 @@ describeBrokers(
         expect(declared).toMatchObject({ code: 0, err: '' })
         expect((await run(['list_queues', 'name', ...inVhost])).out).toContain(queue)
         expect(await run(['purge_queue', queue, ...inVhost])).toMatchObject({ code: 0 })
-        expect(await run(['delete_vhost', vhost])).toMatchObject({ code: 0 })
+        const byName = { WARREN_CLI_HOST: 'localhost' }
+        expect(await run(['delete_vhost', vhost], byName)).toMatchObject({ code: 0 })
       } finally {
         await run(['change_password', 'guest', 'guest'])
         await run(['set_user_tags', 'guest', 'administrator'])
@@ -54,6 +58,32 @@ describeBrokers(
       expect(refused).toMatchObject({ code: 77, out: '' })
       expect((await run(['list_users', '--user', 'nobody'])).code).toBe(77)
     })
+
+    // Only Linux has further loopback addresses.
+    it
+      .runIf(process.platform === 'linux')
+      .each(['passes on the question', 'repeats an old answer'])(
+      'is not sent to another program on the same port that %s',
+      async (trick) => {
+        const [host, port] = ['127.0.0.2', use().broker.portOf('http')]
+        const oldProof = tokenProof(await readToken(), 'an earlier challenge', host, port)
+        const logins: unknown[] = []
+        const impostor = createServer(async ({ url, headers }, response) => {
+          if (url !== '/api/auth/local-token') {
+            logins.push(headers.authorization)
+            return response.end('[]')
+          }
+          const asked = { 'x-challenge': String(headers['x-challenge']) }
+          const { body } = await api().send('GET', '/auth/local-token', undefined, asked)
+          const proof = trick === 'passes on the question' ? body.proof : oldProof
+          return response.end(JSON.stringify({ ...body, proof }))
+        })
+        await once(impostor.listen(port, host), 'listening')
+        onTestFinished(() => impostor[Symbol.asyncDispose]())
+        await run(['list_users'], { WARREN_CLI_HOST: host })
+        expect(logins).toEqual([`Basic ${btoa('guest:guest')}`])
+      },
+    )
 
     it('can be read by the user of the broker only', async () => {
       const { file } = (await api().get('/auth/local-token')).body

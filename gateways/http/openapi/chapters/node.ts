@@ -197,8 +197,8 @@ export const session: Chapter = {
     'GET /auth/local-token': {
       summary: 'Shows in which file the token for operators on this machine is',
       description:
-        'The file can be read by the user of the broker and by root. Who sends `Authorization: LocalToken TOKEN` from this machine may do everything. Through a proxy, and for other machines, neither exists.',
-      answers: { 200: allFields({ file: text }), 404: named('Error') },
+        'The file can be read by the user of the broker and by root. Who sends `Authorization: LocalToken TOKEN` from this machine may do everything. Through a proxy, and for other machines, neither exists. By `proof`, which answers the header `X-Challenge`, the command line knows that the broker with that token listens at this address.',
+      answers: { 200: allFields({ file: text, proof: text }), 404: named('Error') },
     },
     'GET /auth/throttled': {
       summary: 'Lists up to 100 addresses and users that have had too many wrong passwords lately',
