@@ -190,6 +190,11 @@ export class Resolution {
     const beside = (name: string): string | undefined =>
       this.scalars.get(key.replace(/\w+$/, name))?.text
     if (key.endsWith('.fail_if_no_peer_cert')) return String(beside('verify') === 'verify_peer')
+    if (key === 'management.tcp.ip' || key === 'prometheus.tcp.ip') {
+      // RabbitMQ has no plain listener then. Ours stays for the command line and for health checks.
+      const hasTls = (this.members.get(key.replace('tcp.ip', 'ssl'))?.byName.size ?? 0) > 0
+      return hasTls && !this.members.has(key.replace('.ip', '')) ? '127.0.0.1' : undefined
+    }
     if (key !== 'credential_validator.min_length') return undefined
     return beside('validation_backend')?.endsWith('min_password_length') ? '5' : undefined
   }

@@ -14,7 +14,7 @@ export const httpSettings = {
   'management.tcp.ip': {
     type: 'string',
     default: '',
-    doc: 'Address for the ports of `management.tcp` that are given without one.',
+    doc: 'Address for the ports of `management.tcp` that are given without one. It is 127.0.0.1 if `management.ssl` has a listener and `management.tcp` is not set.',
   },
   'management.tcp.request_timeout': {
     type: 'duration',
@@ -90,7 +90,7 @@ export const httpSettings = {
   'prometheus.tcp.ip': {
     type: 'string',
     default: '',
-    doc: 'Address for the ports of `prometheus.tcp` that are given without one.',
+    doc: 'Address for the ports of `prometheus.tcp` that are given without one. It is 127.0.0.1 if `prometheus.ssl` has a listener and `prometheus.tcp` is not set.',
   },
   'prometheus.authentication.enabled': {
     type: 'boolean',

@@ -298,6 +298,20 @@ describe('mistakes', () => {
   })
 })
 
+test.each(['management', 'prometheus'] as const)(
+  'a TLS listener of %s keeps the plain one on this machine, unless that is set too',
+  (name) => {
+    const addressWith = (...set: string[]): string =>
+      load('ssl_options.certfile = a\nssl_options.keyfile = b', { set }).config[`${name}.tcp.ip`]
+    const tls = `${name}.ssl.port=1`
+    expect(addressWith(tls)).toBe('127.0.0.1')
+    expect(addressWith(tls, `${name}.tcp.port=2`)).toBe('')
+    expect(addressWith(tls, `${name}.tcp.ip=0.0.0.0`)).toBe('0.0.0.0')
+    expect(addressWith(`${name}.ssl=none`)).toBe('')
+    expect(addressWith('listeners.ssl.a=1')).toBe('')
+  },
+)
+
 test('an LDAP query that was left in advanced.config stops the start', () => {
   const query = '{exists, "o=a"}'
   writeFileSync(
