@@ -2,20 +2,23 @@
 
 import type { LoadedConfig } from '../config/load.ts'
 import { checkBackends } from './backends.ts'
-import { checkCertificates, checkPermissions } from './files.ts'
+import { checkCertificates, checkPermissions, checkTlsFiles } from './files.ts'
 import type { Finding } from './finding.ts'
 import { advice, unsafe } from './finding.ts'
 import { checkListeners } from './listeners.ts'
-import { checkLogins, hasGuestPassword } from './logins.ts'
+import { checkLogins, usersWithGuestPassword } from './logins.ts'
 
 /** All findings, the unsafe ones first. */
 export async function examine(loaded: LoadedConfig): Promise<Finding[]> {
   const { config } = loaded
+  const certificates = [...checkCertificates(config, Date.now())]
+  const isExplained = certificates.some(({ code }) => code === 'certificate_unreadable')
   const findings = [
     ...checkBackends(config),
-    ...checkLogins(config, await hasGuestPassword(config)),
+    ...checkLogins(config, await usersWithGuestPassword(config)),
     ...checkListeners(config),
-    ...checkCertificates(config, Date.now()),
+    ...certificates,
+    ...(isExplained ? [] : await checkTlsFiles(config)),
     ...checkPermissions(loaded),
     ...checkProcess(loaded),
   ]

@@ -1,12 +1,15 @@
 // Checks who may read the files of a node, and when its certificates expire.
 
 import { readFileSync, realpathSync, statSync } from 'node:fs'
+import { readFile } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
+import { createSecureContext } from 'node:tls'
 import { certificateFiles, expiriesIn, expiryNoticeMs } from '../../shared/certificates.ts'
 import { usesBackend } from '../../shared/config/auth-backends.ts'
 import { readResourceServers } from '../../shared/config/resource-servers.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import { parseSigningKey } from '../../shared/config/signing-key.ts'
+import { findTlsFileProblem } from '../../shared/tls-check.ts'
 import type { LoadedConfig } from '../config/load.ts'
 import { metadataFolder, shardFolder } from '../store/files/layout.ts'
 import type { Finding } from './finding.ts'
@@ -77,6 +80,18 @@ export function* checkCertificates(config: Config, now: number): Generator<Findi
       )
     }
   }
+}
+
+export async function checkTlsFiles(config: Config): Promise<Finding[]> {
+  const problem = await findTlsFileProblem(config, { readFile, createSecureContext })
+  if (problem === undefined) return []
+  return [
+    unsafe(
+      'tls_files_invalid',
+      `A broker would not start with these TLS files: ${problem}.`,
+      'Mend the files, and check that the user of the broker may read them.',
+    ),
+  ]
 }
 
 /** Whoever can read one of these files can make tokens. */

@@ -63,7 +63,7 @@ export function* checkListeners(config: Config): Generator<Finding> {
   if (proxied !== '') {
     yield advice(
       'proxy_trusted',
-      `Whoever reaches ${proxied} can claim any address by a PROXY header, also 127.0.0.1.`,
+      `Whoever reaches ${proxied} can claim the address of any other machine by a PROXY header.`,
       'Let only the proxy reach that port.',
     )
   }

@@ -11,12 +11,20 @@ import { exposedListeners } from './listeners.ts'
 
 const probeTimeoutMs = 3000
 
+/** The user `guest` of the first start is still there after `default_user` was changed. */
+export async function usersWithGuestPassword(config: Config): Promise<string[]> {
+  const users = [...new Set([config.default_user, 'guest'])]
+  const found = await Promise.all(users.map((user) => hasGuestPassword(config, user)))
+  return users.filter((_, index) => found[index])
+}
+
 /**
- * Whether the default user has the password `guest`. A running broker is asked, since the password may
+ * Whether a user has the password `guest`. A running broker is asked, since the password may
  * have been changed after the first start. Otherwise the configuration tells.
  */
-export async function hasGuestPassword(config: Config): Promise<boolean> {
-  const isConfigured = config.default_pass === 'guest' && !loadsDefinitions(config)
+async function hasGuestPassword(config: Config, user: string): Promise<boolean> {
+  const isConfigured =
+    user === config.default_user && config.default_pass === 'guest' && !loadsDefinitions(config)
   const [address] = config['management.tcp']
   if (address === undefined) return isConfigured
   const host = listenerHost(config, 'management.tcp', address) || '127.0.0.1'
@@ -24,7 +32,7 @@ export async function hasGuestPassword(config: Config): Promise<boolean> {
   try {
     const response = await fetch(`${origin}${config['management.path_prefix']}/api/whoami`, {
       headers: {
-        authorization: `Basic ${Buffer.from(`${config.default_user}:guest`).toString('base64')}`,
+        authorization: `Basic ${Buffer.from(`${user}:guest`).toString('base64')}`,
       },
       signal: AbortSignal.timeout(probeTimeoutMs),
     })
@@ -37,13 +45,15 @@ export async function hasGuestPassword(config: Config): Promise<boolean> {
   }
 }
 
-export function* checkLogins(config: Config, hasGuestPassword: boolean): Generator<Finding> {
+export function* checkLogins(config: Config, guessable: readonly string[]): Generator<Finding> {
   const isExposed = exposedListeners(config).some(({ isForMetrics }) => !isForMetrics)
   const isRemote = (user: string): boolean => isExposed && !config.loopback_users.includes(user)
-  if (hasGuestPassword) {
-    const user = config.default_user
+  for (const user of guessable) {
     const text = `The user ${user} has the password guest`
-    const remedy = `Set default_pass before the first start, or run: warren change_password ${user}`
+    const remedy =
+      user === config.default_user
+        ? `Set default_pass before the first start, or run: warren change_password ${user}`
+        : `Run: warren delete_user ${user}`
     yield isRemote(user)
       ? unsafe('guest_from_outside', `${text}, and may log in from other machines.`, remedy)
       : advice(

@@ -10,7 +10,7 @@ import { connectAsync } from 'mqtt'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { writeSelfSigned } from '../../core/cli/self-signed.ts'
 import { loadConfig } from '../../core/config/load.ts'
-import { hasGuestPassword } from '../../core/doctor/logins.ts'
+import { usersWithGuestPassword } from '../../core/doctor/logins.ts'
 import { pipelinedRequestsMax } from '../../gateways/host/http-pipelining.ts'
 import { Amqp10Peer } from '../support/amqp10-peer.ts'
 import type { Broker } from '../support/broker.ts'
@@ -277,7 +277,8 @@ describe.skipIf(externalBroker() !== undefined)('a hardened broker', () => {
     const set = [`management.tcp.port=${broker.portOf('http')}`, 'default_user=first']
     for (const password of ['guest', 'changed']) {
       await admin.put('/users/first', { password, tags: '' })
-      expect(await hasGuestPassword(loadConfig({ env: {}, set }).config)).toBe(password === 'guest')
+      const users = await usersWithGuestPassword(loadConfig({ env: {}, set }).config)
+      expect(users).toEqual(password === 'guest' ? ['first'] : [])
     }
   })
 })

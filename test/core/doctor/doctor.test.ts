@@ -54,6 +54,8 @@ test.each([
     ['ssl_options.verify=verify_none', 'ssl_options.fail_if_no_peer_cert=true'],
   ],
   ['certificate_unreadable', ['ssl_options.certfile=/no/such/file']],
+  ['tls_files_invalid', ['ssl_options.keyfile=/no/such/file']],
+  ['tls_files_invalid', [`ssl_options.keyfile=${dir}/client.key`]],
   ['secret_in_arguments', ['default_pass=other']],
   ['no_throttle', ['login_throttle.enabled=false']],
   ['core_dumps', ['core_dumps=true']],
@@ -65,6 +67,20 @@ test('the password guest is unsafe if other machines may use it', async () => {
   const env = { WARREN_DEFAULT_PASS: 'guest' }
   expect(await codes(env)).toEqual(['guest_password'])
   expect(await codes(env, ['loopback_users=none'])).toEqual(['guest_from_outside'])
+})
+
+test('the user guest is found after default_user was changed', async () => {
+  const api = await startApiServer()
+  onTestFinished(api.close)
+  api.answers = {
+    'GET /whoami': ({ headers }) =>
+      headers['authorization'] === `Basic ${btoa('guest:guest')}`
+        ? { name: 'guest' }
+        : Response.json({ error: 'not_authorized' }, { status: 401 }),
+  }
+  const set = [`management.tcp.port=127.0.0.1:${api.port}`, 'default_user=app']
+  expect(await codes({}, set)).toEqual(['guest_password'])
+  expect(await codes({}, [...set, 'loopback_users=none'])).toEqual(['guest_from_outside'])
 })
 
 test('the configuration tells the password if the HTTP API takes none', async () => {
