@@ -2,6 +2,7 @@
 
 import type { CertificateFile } from './certificates.ts'
 import type { ListeningAddress } from './listening-address.ts'
+import type { ListExpiry } from './revocation-lists.ts'
 
 /** One node, as the leader of the registry sees it. */
 export interface ClusterMember {
@@ -42,6 +43,7 @@ export interface ProcessFacts {
   readonly dataDir?: string
   readonly listeners?: readonly ListeningAddress[]
   readonly certificates?: readonly CertificateFile[] | undefined
+  readonly expiringLists?: readonly ListExpiry[]
   /** Why its TLS files are unusable. */
   readonly tlsProblem?: string | undefined
   readonly settings?: SettingDigests

@@ -10,6 +10,8 @@ import { readCertificateFiles } from '../../shared/certificates.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import { usedTlsGroups } from '../../shared/config/services.ts'
 import type { TlsGroup } from '../../shared/config/tls-settings.ts'
+import type { ListExpiry } from '../../shared/revocation-lists.ts'
+import { findExpiringList, revocationFiles } from '../../shared/revocation-lists.ts'
 import type { KeptTlsFiles } from '../../shared/tls-check.ts'
 import { readCheckedFiles } from '../../shared/tls-check.ts'
 
@@ -17,6 +19,7 @@ const lookMs = 5000
 
 export class CertificateWatch {
   files: readonly CertificateFile[] | undefined
+  expiringLists: readonly ListExpiry[] = []
   problem: string | undefined
   kept: KeptTlsFiles = {}
   private readonly config: Config
@@ -45,6 +48,9 @@ export class CertificateWatch {
     // failed still uses its older content.
     const failed = groups.filter((_, index) => results[index]?.status === 'rejected')
     const inUse = Object.assign({}, ...[...groups, ...failed].map((group) => this.kept[group]))
+    this.expiringLists = revocationFiles(config).flatMap(
+      (file) => findExpiringList(file, inUse[file] ?? '', Date.now()) ?? [],
+    )
     this.files = await readCertificateFiles(config, async (file) => inUse[file]).catch(
       () => this.files,
     )

@@ -430,6 +430,7 @@ export class ClusterNode {
         dataDir: this.parts.directory.path,
         listeners: listening,
         certificates: certificates.files,
+        expiringLists: certificates.expiringLists,
         tlsProblem: certificates.problem,
         settings: this.settings,
         localToken,

@@ -2,7 +2,12 @@
 
 import type { LoadedConfig } from '../config/load.ts'
 import { checkBackends } from './backends.ts'
-import { checkCertificates, checkPermissions, checkTlsFiles } from './files.ts'
+import {
+  checkCertificates,
+  checkPermissions,
+  checkRevocationLists,
+  checkTlsFiles,
+} from './files.ts'
 import type { Finding } from './finding.ts'
 import { advice, unsafe } from './finding.ts'
 import { checkListeners } from './listeners.ts'
@@ -19,6 +24,7 @@ export async function examine(loaded: LoadedConfig): Promise<Finding[]> {
     ...checkListeners(config),
     ...certificates,
     ...(isExplained ? [] : await checkTlsFiles(config)),
+    ...(await checkRevocationLists(config, Date.now())),
     ...checkPermissions(loaded),
     ...checkProcess(loaded),
   ]

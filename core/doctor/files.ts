@@ -9,6 +9,7 @@ import { usesBackend } from '../../shared/config/auth-backends.ts'
 import { readResourceServers } from '../../shared/config/resource-servers.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import { parseSigningKey } from '../../shared/config/signing-key.ts'
+import { findExpiringList, revocationFiles } from '../../shared/revocation-lists.ts'
 import { findTlsFileProblem } from '../../shared/tls-check.ts'
 import type { LoadedConfig } from '../config/load.ts'
 import { metadataFolder, shardFolder } from '../store/files/layout.ts'
@@ -80,6 +81,31 @@ export function* checkCertificates(config: Config, now: number): Generator<Findi
       )
     }
   }
+}
+
+export async function checkRevocationLists(config: Config, now: number): Promise<Finding[]> {
+  const findings: Finding[] = []
+  for (const file of revocationFiles(config)) {
+    // A file that cannot be read is reported by `checkTlsFiles`.
+    const list = findExpiringList(file, await readFile(file, 'latin1').catch(() => ''), now)
+    if (list === undefined) continue
+    const time = new Date(list.expiry).toISOString()
+    const remedy = 'Put a new list into that file. The broker needs no restart.'
+    findings.push(
+      list.expiry <= now
+        ? unsafe(
+            'revocation_list_expired',
+            `A revocation list in ${file} expired at ${time}, so all client certificates of its authority are refused.`,
+            remedy,
+          )
+        : advice(
+            'revocation_list_expiring',
+            `A revocation list in ${file} expires at ${time}. All client certificates of its authority are refused then.`,
+            remedy,
+          ),
+    )
+  }
+  return findings
 }
 
 export async function checkTlsFiles(config: Config): Promise<Finding[]> {

@@ -4,7 +4,7 @@ import { closeSync, writeFileSync } from 'node:fs'
 import { isatty } from 'node:tty'
 import type { Log } from '../../shared/log.ts'
 import type { LoadedConfig } from '../config/load.ts'
-import { checkCertificates, checkPermissions } from '../doctor/files.ts'
+import { checkCertificates, checkPermissions, checkRevocationLists } from '../doctor/files.ts'
 
 const dayMs = 86_400_000
 
@@ -30,7 +30,7 @@ function keepMemoryOutOfCoreDumps(log: Log): void {
   }
 }
 
-/** Warns of open files and of certificates that expire, now and then once a day. */
+/** Warns of open files and of certificates that expire, now and then once a day, and of revocation lists each hour. */
 function watchFiles(loaded: LoadedConfig, log: Log): void {
   const check = (): void => {
     const findings = [...checkPermissions(loaded), ...checkCertificates(loaded.config, Date.now())]
@@ -38,6 +38,13 @@ function watchFiles(loaded: LoadedConfig, log: Log): void {
   }
   check()
   setInterval(check, dayMs).unref()
+  // A list may be valid for less than a day.
+  const checkLists = async (): Promise<void> => {
+    for (const { text, remedy } of await checkRevocationLists(loaded.config, Date.now()))
+      log.warn(`${text} ${remedy}`)
+  }
+  void checkLists()
+  setInterval(checkLists, dayMs / 24).unref()
 }
 
 /** SIGHUP asks for a reload, unless it says that the terminal of the broker was closed. */

@@ -4,6 +4,7 @@
 // of its own can take most of a second merely to be parsed, so X509Certificate is of no use here. Whether a
 // certificate is valid and trusted is still decided by OpenSSL alone.
 
+import { DerReader, listIn } from '../../shared/der-reader.ts'
 import { Tag } from '../../shared/der-tags.ts'
 
 /** RabbitMQ's default allows ten authorities between a peer's certificate and the root. */
@@ -84,14 +85,6 @@ function readCertificate(certificate: Buffer): Certificate {
   return found
 }
 
-/** The elements of a sequence of sequences. */
-function listIn(bytes: Buffer): DerReader[] {
-  const list = new DerReader(bytes).enter()
-  const elements: DerReader[] = []
-  while (!list.isAtEnd) elements.push(list.enter())
-  return elements
-}
-
 function checkKey(key: DerReader): void {
   const algorithm = key.take().toString('hex')
   if (otherKeys.some((pattern) => pattern.test(algorithm))) return
@@ -101,38 +94,4 @@ function checkKey(key: DerReader): void {
   numbers.take(Tag.integer)
   if (numbers.take(Tag.integer).length > exponentBytesMax)
     throw new Error('a certificate has an RSA key with too large an exponent')
-}
-
-/** OpenSSL also takes other encodings of tags and lengths. They are refused, so that both find the same fields. */
-class DerReader {
-  private rest: Buffer
-
-  constructor(bytes: Buffer) {
-    this.rest = bytes
-  }
-
-  get isAtEnd(): boolean {
-    return this.rest.length === 0
-  }
-
-  skipIf(tag: number): void {
-    if (this.rest[0] === tag) this.take(tag)
-  }
-
-  /** The content of the next element, which must have this tag. */
-  take(tag: number = Tag.sequence): Buffer {
-    const { rest } = this
-    const [, first = 0] = rest
-    const start = first < 0x80 ? 2 : 2 + first - 0x80
-    const isDefinite = first !== 0x80 && start <= Math.min(rest.length, 6)
-    const end = start + (isDefinite && start > 2 ? rest.readUIntBE(2, start - 2) : first)
-    if (rest[0] !== tag || !isDefinite || end > rest.length)
-      throw new Error('a certificate is not in DER format')
-    this.rest = rest.subarray(end)
-    return rest.subarray(start, end)
-  }
-
-  enter(): DerReader {
-    return new DerReader(this.take())
-  }
 }

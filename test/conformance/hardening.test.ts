@@ -15,6 +15,8 @@ import { pipelinedRequestsMax } from '../../gateways/host/http-pipelining.ts'
 import { Amqp10Peer } from '../support/amqp10-peer.ts'
 import type { Broker } from '../support/broker.ts'
 import { externalBroker, printed, startWarren } from '../support/broker.ts'
+import type { Certificates } from '../support/certificates.ts'
+import { makeCertificates } from '../support/certificates.ts'
 import { HttpApi } from '../support/http-api.ts'
 import { runWarren } from '../support/run-warren.ts'
 import { StreamPeer } from '../support/stream-peer.ts'
@@ -24,11 +26,17 @@ describe.skipIf(externalBroker() !== undefined)('a hardened broker', () => {
   let dir: string
   let broker: Broker
   let admin: HttpApi
+  let clients: Certificates
 
   beforeAll(async () => {
     dir = mkdtempSync(join(tmpdir(), 'warren-hardening-'))
     writeSelfSigned([], { dir, days: '29' })
     writeFileSync(join(dir, 'password'), 's3cret\n')
+    clients = makeCertificates('kim')
+    const crlFile = clients.writeRevocations(true, [
+      Date.now() - 86_400_000,
+      Date.now() + 3_600_000,
+    ])
     broker = await startWarren({
       listen: ['amqp/ssl', 'http', 'mqtt', 'stomp', 'stream'],
       settings: [
@@ -36,6 +44,10 @@ describe.skipIf(externalBroker() !== undefined)('a hardened broker', () => {
         `default_pass_file=${dir}/password`,
         `ssl_options.certfile=${dir}/server.pem`,
         `ssl_options.keyfile=${dir}/server.key`,
+        'ssl_options.verify=verify_peer',
+        'ssl_options.fail_if_no_peer_cert=false',
+        `ssl_options.cacertfile=${clients.caFile}`,
+        `ssl_options.crlfile=${crlFile}`,
         `log.audit.file=${dir}/audit.log`,
         'management.tcp.request_timeout=2s',
         'login_throttle.exempt=none',
@@ -56,6 +68,7 @@ describe.skipIf(externalBroker() !== undefined)('a hardened broker', () => {
 
   afterAll(async () => {
     await broker.stop()
+    clients.remove()
     rmSync(dir, { recursive: true })
   })
 
@@ -213,6 +226,13 @@ describe.skipIf(externalBroker() !== undefined)('a hardened broker', () => {
     })
     await admin.put('/users/watcher', { password: 'w', tags: 'management' })
     await expect(events.text()).rejects.toThrow()
+  })
+
+  it('warns of a revocation list that expires soon', async () => {
+    await printed(broker, 'crl.pem expires at')
+    expect(JSON.stringify((await admin.get('/problems')).body)).toContain(
+      'revocation_list_expiring',
+    )
   })
 
   it('reloads certificates and reopens the audit log on SIGHUP', async () => {

@@ -5,6 +5,9 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
+/** In milliseconds since 1970. */
+type Validity = readonly [from: number, to: number]
+
 export interface Certificates {
   readonly caFile: string
   readonly serverCertFile: string
@@ -16,7 +19,7 @@ export interface Certificates {
   readonly strangerCert: Buffer
   readonly strangerKey: Buffer
   /** Writes the lists of both authorities into one file, and returns its path. */
-  writeRevocations(isClientRevoked: boolean): string
+  writeRevocations(isClientRevoked: boolean, validity?: Validity): string
   remove(): void
 }
 
@@ -69,7 +72,7 @@ export function makeCertificates(clientName: string): Certificates {
     clientKey: readFileSync(file('client.key')),
     strangerCert: readFileSync(file('stranger.pem')),
     strangerKey: readFileSync(file('stranger.key')),
-    writeRevocations: (isClientRevoked) => {
+    writeRevocations: (isClientRevoked, [from, to] = [Date.now(), Date.now() + 86_400_000]) => {
       writeFileSync(
         file('ca.conf'),
         '[ca]\ndefault_ca=own\n[own]\ndatabase=index\ndefault_md=sha256',
@@ -87,12 +90,17 @@ export function makeCertificates(clientName: string): Certificates {
           ...args,
         )
       if (isClientRevoked) ca('authority', '-revoke', 'client.pem')
-      const lists = ['other', 'authority'].map((name) => ca(name, '-gencrl', '-crldays', '1'))
+      const times = ['-crl_lastupdate', timeOf(from), '-crl_nextupdate', timeOf(to)]
+      const lists = ['other', 'authority'].map((name) => ca(name, '-gencrl', ...times))
       writeFileSync(file('crl.pem'), Buffer.concat(lists))
       return file('crl.pem')
     },
     remove: () => rmSync(dir, { recursive: true, force: true }),
   }
+}
+
+function timeOf(ms: number): string {
+  return new Date(ms).toISOString().replaceAll(/[-T:]|\.\d+/g, '')
 }
 
 const NEW_KEY = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes']

@@ -1,8 +1,10 @@
-// The certificates of a node's listeners expire soon, have expired, or are unusable.
+// The certificates or revocation lists of a node's listeners expire soon, have expired, or are unusable.
 
 import { readFile } from 'node:fs/promises'
 import { createSecureContext } from 'node:tls'
 import { expiryNoticeMs } from '../../../shared/certificates.ts'
+import type { ListExpiry } from '../../../shared/revocation-lists.ts'
+import { findExpiringList, revocationFiles } from '../../../shared/revocation-lists.ts'
 import { findTlsFileProblem } from '../../../shared/tls-check.ts'
 import { memberNamed, runningNodes } from '../cluster.ts'
 import { certificatesOf } from '../health/certificates.ts'
@@ -40,6 +42,38 @@ async function findOn(node: string, { api, now }: Watch): Promise<Problem[]> {
       remedy: { text: `Put a new certificate into ${file}${where}. It is used at once.` },
     },
   ]
+}
+
+export async function findExpiringRevocationLists(watch: Watch): Promise<Problem[]> {
+  const { api, now } = watch
+  const isSingle = api.host.members.length === 0
+  const own = isSingle ? await ownExpiringLists(watch) : undefined
+  return runningNodes(api.host).flatMap((name) => {
+    const lists = own ?? memberNamed(api.host, name)?.process?.expiringLists ?? []
+    const [first] = lists.toSorted((a, b) => a.expiry - b.expiry)
+    if (first === undefined) return []
+    const { expiry, file, noticeAt } = first
+    const where = isSingle ? '' : ` on ${name}`
+    const hasExpired = expiry <= now
+    return {
+      code: 'revocation_list_expiring',
+      severity: hasExpired ? 'critical' : 'warning',
+      text: hasExpired
+        ? `A revocation list${where} expired ${duration(now - expiry)} ago, so all client certificates of its authority are refused.`
+        : `A revocation list${where} expires in ${duration(expiry - now)}. All client certificates of its authority are refused then.`,
+      object: { type: 'node', name },
+      since: hasExpired ? expiry : noticeAt,
+      remedy: { text: `Put a new list into ${file}${where}. It is used at once.` },
+    }
+  })
+}
+
+async function ownExpiringLists({ api, now }: Watch): Promise<ListExpiry[]> {
+  const lists = revocationFiles(api.settings).map(async (file) =>
+    // A file that cannot be read is a problem of its own.
+    findExpiringList(file, await readFile(file, 'latin1').catch(() => ''), now),
+  )
+  return (await Promise.all(lists)).filter((list) => list !== undefined)
 }
 
 export async function findUnusableTlsFiles({ api, now }: Watch): Promise<Problem[]> {

@@ -3,7 +3,11 @@
 import type { Api } from '../api.ts'
 import { nodeName } from '../node-name.ts'
 import { findAlarms } from './alarms.ts'
-import { findExpiringCertificates, findUnusableTlsFiles } from './certificates.ts'
+import {
+  findExpiringCertificates,
+  findExpiringRevocationLists,
+  findUnusableTlsFiles,
+} from './certificates.ts'
 import { findDifferingNodes, findUnfitNodes } from './cluster-nodes.ts'
 import { findDeadLetterCircles } from './dead-letter-circles.ts'
 import { findFillingDisk } from './disk-space.ts'
@@ -26,6 +30,7 @@ const kinds: readonly ProblemKind[] = [
   findUnfitNodes,
   findFillingDisk,
   findExpiringCertificates,
+  findExpiringRevocationLists,
   findUnusableTlsFiles,
   findDifferingNodes,
   findOpenFiles,

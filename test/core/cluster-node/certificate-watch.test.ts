@@ -61,3 +61,11 @@ test('a new revocation list is kept although the files of another listener are u
   expect(watch.problem).toContain(pageFile)
   expect(watch.kept.ssl_options?.[crlFile]).toBe(readFileSync(crlFile, 'latin1'))
 })
+
+test('a node tells of a revocation list that expires soon', async () => {
+  const { watch, crlFile, writeRevocations } = await startWatch()
+  expect(watch.expiringLists).toEqual([])
+  writeRevocations(false, [Date.now() - 86_400_000, Date.now() + 3_600_000])
+  await watch.look()
+  expect(watch.expiringLists).toMatchObject([{ file: crlFile }])
+})

@@ -1,11 +1,12 @@
 import { execFileSync } from 'node:child_process'
-import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { writeSelfSigned } from '../../../core/cli/self-signed.ts'
 import { loadConfig } from '../../../core/config/load.ts'
 import { examine } from '../../../core/doctor/doctor.ts'
-import { checkCertificates } from '../../../core/doctor/files.ts'
+import { checkCertificates, checkRevocationLists } from '../../../core/doctor/files.ts'
+import { makeCertificates } from '../../support/certificates.ts'
 import { amqpOnly } from '../../support/listeners.ts'
 import { refuseBasicAuth, startApiServer } from '../cli/api-server.ts'
 
@@ -126,7 +127,26 @@ test('certificates are reported from 30 days before they expire', () => {
   expect([9, 11, 41].map(after)).toEqual([undefined, 'certificate_expiring', 'certificate_expired'])
 })
 
-test('so is the certificate that a login backend shows to its server', () => {
+test('revocation lists are reported in the last quarter of their time, and for a week at most', async () => {
+  const { writeRevocations, remove } = makeCertificates('kim')
+  onTestFinished(remove)
+  const day = (count: number): number => Date.now() + count * 86_400_000
+  const crlFile = writeRevocations(false, [day(-2), day(-1)])
+  const set = [`ssl_options.crlfile=${crlFile}`]
+  expect(await codes({}, set)).toEqual(['revocation_list_expired'])
+  const expired = readFileSync(crlFile, 'latin1')
+  const { config } = loadConfig({ file, env: {}, set })
+  const codesAfter = (...days: number[]) =>
+    Promise.all(days.map(async (each) => (await checkRevocationLists(config, day(each)))[0]?.code))
+  const stages = [undefined, 'revocation_list_expiring', 'revocation_list_expired']
+  writeRevocations(false, [day(0), day(1)])
+  expect(await codesAfter(0.7, 0.8, 1.1)).toEqual(stages)
+  // An older list of the same authority does not count.
+  writeFileSync(writeRevocations(false, [day(0), day(100)]), expired, { flag: 'a' })
+  expect(await codesAfter(92, 94, 101)).toEqual(stages)
+})
+
+test('the certificate that a login backend shows to its server is reported too', () => {
   const certfile = loadConfig({ file, env: {}, set: [] }).config['ssl_options.certfile']
   const codesWith = (...backends: string[]) => {
     const set = [...backends, 'auth_ldap.servers.1=a', `auth_ldap.ssl_options.certfile=${certfile}`]

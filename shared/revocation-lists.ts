@@ -1,0 +1,60 @@
+// When the revocation lists of a node expire. From then on, all clients of their authority are refused.
+
+import { Buffer } from 'node:buffer'
+import { pemBlocks } from './certificates.ts'
+import type { Config } from './config/schema.ts'
+import { usedTlsGroups } from './config/services.ts'
+import { DerReader } from './der-reader.ts'
+import { Tag } from './der-tags.ts'
+
+/** Times are in milliseconds since 1970. */
+export interface ListExpiry {
+  readonly file: string
+  readonly expiry: number
+  /** Operators are warned from then on. */
+  readonly noticeAt: number
+}
+
+/** Many lists are valid only for hours or days, so the warning comes in the last quarter of that time. */
+const noticeShare = 1 / 4
+const noticeMsMax = 7 * 86_400_000
+
+/** A list may have megabytes, so it is parsed only when its file has changed. */
+const parsed = new Map<string, { readonly text: string; readonly lists: readonly ListExpiry[] }>()
+
+/** The files with the lists that client certificates are checked against. */
+export function revocationFiles(config: Config): string[] {
+  const files = usedTlsGroups(config)
+    .filter((group) => config[`${group}.verify`] === 'verify_peer')
+    .flatMap((group) => config[`${group}.crlfile`] || [])
+  return [...new Set(files)]
+}
+
+/** The list of a file that expires first, among those that operators are to be warned of by `now`. */
+export function findExpiringList(file: string, text: string, now: number): ListExpiry | undefined {
+  if (parsed.get(file)?.text !== text) parsed.set(file, { text, lists: readLists(file, text) })
+  return parsed.get(file)?.lists.find(({ noticeAt }) => noticeAt <= now)
+}
+
+/** The newest list of each authority, in the order in which they expire. The fields are those of RFC 5280, 5.1. */
+function readLists(file: string, text: string): ListExpiry[] {
+  const byIssuer = new Map<string, ListExpiry>()
+  for (const pem of pemBlocks(text, 'X509 CRL')) {
+    try {
+      const bytes = Buffer.from(pem.split('-----')[2] ?? '', 'base64')
+      const fields = new DerReader(bytes).enter().enter()
+      fields.skipIf(Tag.integer)
+      const [_algorithm, issuer] = [fields.take(), fields.take().toString('hex')]
+      const [issuedAt = 0, expiry = Number.POSITIVE_INFINITY] = [
+        fields.takeTime(),
+        fields.takeTime(),
+      ]
+      const noticeAt = expiry - Math.min((expiry - issuedAt) * noticeShare, noticeMsMax)
+      if (expiry > (byIssuer.get(issuer)?.expiry ?? 0))
+        byIssuer.set(issuer, { file, expiry, noticeAt })
+    } catch {
+      // A damaged list is reported by tls-check.ts.
+    }
+  }
+  return [...byIssuer.values()].sort((a, b) => a.expiry - b.expiry)
+}
