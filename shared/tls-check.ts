@@ -119,6 +119,35 @@ export function filesOf(plan: TlsFilePlan): string[] {
   return [...pairs, ...[plan.caFile, plan.crlFile, plan.ocspFile].flatMap((file) => file || [])]
 }
 
+/** Says which of the listener's own certificates has expired, or is not valid yet. */
+export function findValidityProblem(plan: TlsFilePlan, texts: FileTexts): string | undefined {
+  return certificateFilesOf(plan)
+    .map((file) => validityProblemOf(file, texts))
+    .find(Boolean)
+}
+
+/**
+ * Throws if a certificate that is valid would give way to one that is not. If both are not, the other files, such as
+ * revocation lists, can still be renewed.
+ */
+export function checkReplacement(plan: TlsFilePlan, texts: FileTexts, inUse: FileTexts): void {
+  for (const file of certificateFilesOf(plan)) {
+    const problem = texts[file] === inUse[file] ? undefined : validityProblemOf(file, texts)
+    if (problem !== undefined && validityProblemOf(file, inUse) === undefined)
+      throw new Error(problem)
+  }
+}
+
+function certificateFilesOf(plan: TlsFilePlan): string[] {
+  return [plan, ...(plan.sniHosts ?? [])].map(({ certFile }) => certFile)
+}
+
+function validityProblemOf(file: string, texts: FileTexts): string | undefined {
+  const { validFromDate: from, validToDate: to } = new X509Certificate(keptBytes(texts, file))
+  if (Date.now() < from.getTime()) return `${file} is not valid before ${from.toISOString()}`
+  return Date.now() > to.getTime() ? `${file} expired at ${to.toISOString()}` : undefined
+}
+
 /** Returns the certificate, or throws if the two do not belong together. */
 export function checkKeyPair(plan: KeyPairPlan, cert: Buffer, key: Buffer): X509Certificate {
   const { certFile, keyFile, passphrase } = plan

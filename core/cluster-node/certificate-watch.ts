@@ -13,7 +13,7 @@ import type { TlsGroup } from '../../shared/config/tls-settings.ts'
 import type { ListExpiry } from '../../shared/revocation-lists.ts'
 import { findExpiringList, revocationFiles } from '../../shared/revocation-lists.ts'
 import type { KeptTlsFiles } from '../../shared/tls-check.ts'
-import { readCheckedFiles } from '../../shared/tls-check.ts'
+import { checkReplacement, planTlsFiles, readCheckedFiles } from '../../shared/tls-check.ts'
 
 const lookMs = 5000
 
@@ -58,6 +58,7 @@ export class CertificateWatch {
 
   private async keep(group: TlsGroup): Promise<void> {
     const texts = await readCheckedFiles(this.config, group, { readFile, createSecureContext })
+    checkReplacement(planTlsFiles(this.config, group), texts, this.kept[group] ?? texts)
     // A leader sends the files to its broker whenever `kept` is another object.
     if (!isDeepStrictEqual(texts, this.kept[group])) this.kept = { ...this.kept, [group]: texts }
   }

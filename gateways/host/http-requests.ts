@@ -121,8 +121,10 @@ export class HttpRequests {
       onRequestAuthenticated,
       audit: (entry) => this.owner.report({ report: 'audit', entry }),
       reloadTls: () => {
-        checkTlsFiles(host.settings as Config)
+        const validityProblem = checkTlsFiles(host.settings as Config)
+        // Only a listener knows whether the certificate that it has is any better.
         this.owner.report({ report: 'reloadAsked' })
+        if (validityProblem !== undefined) throw new Error(validityProblem)
       },
     }
   }

@@ -13,6 +13,7 @@ import {
   checkKeyPair,
   explainedContext,
   filesOf,
+  findValidityProblem,
   keptBytes,
   requirePem,
 } from '../../shared/tls-check.ts'
@@ -22,6 +23,7 @@ import { cheapGroups, isAvailable } from './tls-groups.ts'
 
 /** A certificate with its key. */
 interface KeyPair {
+  readonly certFile: string
   readonly certificate: X509Certificate
   readonly options: SecureContextOptions
   readonly context: SecureContext
@@ -31,6 +33,8 @@ export interface TlsFiles {
   readonly main: KeyPair
   readonly sniHosts: readonly KeyPair[]
   readonly ocspResponse: Buffer | undefined
+  /** The certificates of `main` and `sniHosts`, by their files. */
+  readonly certificateTexts: FileTexts
 }
 
 type ReadFile = (file: string) => Buffer
@@ -53,16 +57,26 @@ export function readTlsFiles(plan: TlsPlan, kept?: FileTexts): TlsFiles {
     // A renegotiation costs the server a signature, and could change the certificate of a client.
     secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
   }
+  const main = readKeyPair(plan, common, read)
+  const further = sniHosts.map((host) => withKeyLog(readKeyPair(host, common, read)))
   return {
-    main: readKeyPair(plan, common, read),
-    sniHosts: sniHosts.map((host) => withKeyLog(readKeyPair(host, common, read))),
+    main,
+    sniHosts: further,
     ocspResponse: ocspFile ? read(ocspFile) : undefined,
+    certificateTexts: Object.fromEntries(
+      [main, ...further].map(({ certFile, certificate }) => [certFile, certificate.toString()]),
+    ),
   }
 }
 
-/** Throws if the files of any listener are unusable. */
-export function checkTlsFiles(config: Config, kept?: KeptTlsFiles): void {
-  for (const group of usedTlsGroups(config)) readTlsFiles(planTls(config, group), kept?.[group])
+/** Throws if the files of any listener are unusable. Otherwise it says if a certificate is not valid now. */
+export function checkTlsFiles(config: Config, kept?: KeptTlsFiles): string | undefined {
+  return usedTlsGroups(config)
+    .map((group) => {
+      const plan = planTls(config, group)
+      return findValidityProblem(plan, readTlsFiles(plan, kept?.[group]).certificateTexts)
+    })
+    .find(Boolean)
 }
 
 /** A text that changes whenever one of the files does. */
@@ -93,7 +107,7 @@ function readKeyPair(plan: KeyPairPlan, common: SecureContextOptions, read: Read
   const certificate = checkKeyPair(plan, cert, key)
   const options = { ...common, cert, key, passphrase }
   const context = explainedContext(certFile, () => createSecureContext(options))
-  return { certificate, options, context }
+  return { certFile, certificate, options, context }
 }
 
 /**

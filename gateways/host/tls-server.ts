@@ -4,8 +4,10 @@
 import type { SecureContext, Server, TlsOptions } from 'node:tls'
 import { plainAddress, remoteAddressOf } from '../../shared/addresses.ts'
 import type { Log } from '../../shared/log.ts'
-import type { KeptTlsFiles } from '../../shared/tls-check.ts'
+import type { FileTexts, KeptTlsFiles } from '../../shared/tls-check.ts'
+import { checkReplacement } from '../../shared/tls-check.ts'
 import type { TlsPlan } from './listener-plan.ts'
+import { OcspStaple } from './ocsp-staple.ts'
 import type { SocketHolds } from './socket-holds.ts'
 import type { TlsFiles } from './tls-files.ts'
 import { readTlsFiles, stampOf } from './tls-files.ts'
@@ -23,7 +25,10 @@ export class ListenerTls {
   private readonly holds: SocketHolds
   private server: Server | undefined
   private files: TlsFiles
+  private staple: OcspStaple | undefined
   private stamp: string
+  /** When a certificate in the files becomes valid. They are read again then, though they have not changed. */
+  private validAt = Number.POSITIVE_INFINITY
   private checkedAt = Number.NEGATIVE_INFINITY
 
   /** Throws if the files are unusable, unless earlier ones were kept. */
@@ -32,14 +37,15 @@ export class ListenerTls {
     this.log = log
     this.holds = holds
     this.stamp = stampOf(plan)
+    const texts = plan.group && kept?.[plan.group]
     try {
-      this.files = readTlsFiles(plan)
+      this.files = this.readInPlaceOf(texts)
     } catch (error) {
-      const texts = plan.group && kept?.[plan.group]
       if (texts === undefined) throw error
       this.files = readTlsFiles(plan, texts)
       this.logUnusable(error as Error)
     }
+    this.staple = this.newStaple()
   }
 
   /** Returns the server that `create` makes, and keeps its certificates up to date. */
@@ -71,8 +77,8 @@ export class ListenerTls {
     )
     if (ocspFile) {
       server.on('OCSPRequest', (certificate, _issuer, done) => {
-        const { main, ocspResponse } = this.files
-        done(null, (main.certificate.raw.equals(certificate) ? ocspResponse : undefined) as Buffer)
+        const isMain = this.files.main.certificate.raw.equals(certificate)
+        done(null, (isMain ? this.staple?.current() : undefined) as Buffer)
       })
     }
     return server
@@ -87,7 +93,8 @@ export class ListenerTls {
     const trust = trustOf(this.files)
     try {
       this.stamp = stampOf(this.plan)
-      this.files = readTlsFiles(this.plan)
+      this.files = this.readInPlaceOf(this.files.certificateTexts)
+      this.staple = this.newStaple()
       // This also changes the keys of session tickets, so a revoked client cannot resume its session.
       this.server?.setSecureContext(this.files.main.options)
       this.log.info('TLS certificate files read again')
@@ -95,6 +102,24 @@ export class ListenerTls {
     } catch (error) {
       this.logUnusable(error as Error)
     }
+  }
+
+  private readInPlaceOf(inUse: FileTexts | undefined): TlsFiles {
+    this.validAt = Number.POSITIVE_INFINITY
+    const files = readTlsFiles(this.plan)
+    const starts = [files.main, ...files.sniHosts].map(({ certificate }) =>
+      certificate.validFromDate.getTime(),
+    )
+    this.validAt = Math.min(...starts.filter((start) => start > Date.now()))
+    if (inUse !== undefined) checkReplacement(this.plan, files.certificateTexts, inUse)
+    return files
+  }
+
+  private newStaple(): OcspStaple | undefined {
+    const { main, ocspResponse } = this.files
+    const warn = (reason: string): void =>
+      this.log.warn('the OCSP response is not stapled', { file: this.plan.ocspFile, reason })
+    return ocspResponse && new OcspStaple(ocspResponse, main.certificate, warn)
   }
 
   private logUnusable({ message: reason }: Error): void {
@@ -108,7 +133,7 @@ export class ListenerTls {
     const now = performance.now()
     if (now - this.checkedAt < checkMs) return
     this.checkedAt = now
-    if (stampOf(this.plan) !== this.stamp) this.reload()
+    if (stampOf(this.plan) !== this.stamp || Date.now() >= this.validAt) this.reload()
   }
 
   private contextFor(name: string): SecureContext | undefined {

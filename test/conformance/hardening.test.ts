@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { connect } from 'amqplib'
 import { connectAsync } from 'mqtt'
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { writeSelfSigned } from '../../core/cli/self-signed.ts'
 import { loadConfig } from '../../core/config/load.ts'
 import { usersWithGuestPassword } from '../../core/doctor/logins.ts'
@@ -251,6 +251,10 @@ describe.skipIf(externalBroker() !== undefined)('a hardened broker', () => {
     const before = reloads()
     expect((await admin.post('/tls/reload')).status).toBe(204)
     await eventually('the AMQP listener has reloaded', () => reloads() > before)
+    const earlier = vi.spyOn(Date, 'now').mockReturnValue(Date.UTC(2020, 0))
+    writeSelfSigned([], { dir, days: '1', force: true })
+    earlier.mockRestore()
+    expect((await admin.post('/tls/reload')).body.reason).toContain('server.pem expired at 2020')
     writeFileSync(join(dir, 'server.key'), '')
     expect((await admin.post('/tls/reload')).body.reason).toContain('server.key has no private key')
     await expect

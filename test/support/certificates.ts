@@ -1,6 +1,7 @@
 // A throw-away certificate authority with a server and a client certificate, made by openssl.
 
 import { execFileSync } from 'node:child_process'
+import { X509Certificate } from 'node:crypto'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -20,6 +21,8 @@ export interface Certificates {
   readonly strangerKey: Buffer
   /** Writes the lists of both authorities into one file, and returns its path. */
   writeRevocations(isClientRevoked: boolean, validity?: Validity): string
+  /** An OCSP response for a day, which says that this certificate is good. */
+  ocspResponse(name: 'server' | 'client'): Buffer
   remove(): void
 }
 
@@ -94,6 +97,15 @@ export function makeCertificates(clientName: string): Certificates {
       const lists = ['other', 'authority'].map((name) => ca(name, '-gencrl', ...times))
       writeFileSync(file('crl.pem'), Buffer.concat(lists))
       return file('crl.pem')
+    },
+    ocspResponse: (name) => {
+      const { serialNumber } = new X509Certificate(readFileSync(file(`${name}.pem`)))
+      writeFileSync(file('issued'), `V\t491231000000Z\t\t${serialNumber}\tunknown\t/CN=${name}\n`)
+      const responder = ['-index', 'issued', '-CA', 'authority.pem', '-ndays', '1']
+      const signer = ['-rsigner', 'authority.pem', '-rkey', 'authority.key']
+      const asked = ['-issuer', 'authority.pem', '-cert', `${name}.pem`, '-no_nonce', '-noverify']
+      openssl('ocsp', ...responder, ...signer, ...asked, '-respout', 'ocsp.der')
+      return readFileSync(file('ocsp.der'))
     },
     remove: () => rmSync(dir, { recursive: true, force: true }),
   }

@@ -1,7 +1,8 @@
 import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { CertificateWatch } from '../../../core/cluster-node/certificate-watch.ts'
 import { loadConfig } from '../../../core/config/load.ts'
+import { Authority } from '../../../core/config/x509.ts'
 import { checkTlsFiles } from '../../../gateways/host/tls-files.ts'
 import { makeCertificates } from '../../support/certificates.ts'
 
@@ -68,4 +69,16 @@ test('a node tells of a revocation list that expires soon', async () => {
   writeRevocations(false, [Date.now() - 86_400_000, Date.now() + 3_600_000])
   await watch.look()
   expect(watch.expiringLists).toMatchObject([{ file: crlFile }])
+})
+
+test('a valid certificate is kept in place of an expired one', async () => {
+  const { watch, pageFile } = await startWatch()
+  const { kept } = watch
+  const earlier = vi.spyOn(Date, 'now').mockReturnValue(Date.UTC(2020, 0))
+  const { certificate, key } = Authority.forDevelopment(1).forServer(['localhost'])
+  earlier.mockRestore()
+  writeFileSync(pageFile, certificate + key)
+  await watch.look()
+  expect(watch.problem).toContain('expired at 2020')
+  expect(watch.kept).toBe(kept)
 })

@@ -9,6 +9,7 @@ import { join } from 'node:path'
 import { setImmediate as nextRound } from 'node:timers/promises'
 import type { ConnectionOptions, TLSSocket } from 'node:tls'
 import { connect as connectTls } from 'node:tls'
+import type { MockInstance } from 'vitest'
 import { afterAll, afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { writeSelfSigned } from '../../../core/cli/self-signed.ts'
 import { loadConfig } from '../../../core/config/load.ts'
@@ -101,6 +102,13 @@ async function listen(...set: string[]): Promise<void> {
   }
   const opened = await openListeners(planOf(set), newLog(), serve, pace)
   listener = opened[0] as Listener
+}
+
+function pretendDaysLater(days: number): MockInstance {
+  const later = Date.now() + days * 86_400_000
+  const clock = vi.spyOn(Date, 'now').mockReturnValue(later)
+  onTestFinished(() => clock.mockRestore())
+  return clock
 }
 
 const dial = (): Socket => connect(listener.port, '127.0.0.1')
@@ -256,17 +264,60 @@ describe('a TLS listener', () => {
     await expect.poll(() => endless.destroyed).toBe(true)
   })
 
-  test('staples the OCSP response to its own certificate alone', async () => {
-    // The shortest well-formed response: its status is "try later".
-    const response = Buffer.from('30030a0103', 'hex')
-    writeFileSync(join(dir, 'ocsp.der'), response)
-    await listen(...tls, `ssl_options.ocsp_staple_file=${dir}/ocsp.der`)
-    const stapled = async (servername: string): Promise<unknown> => {
-      const socket = dialTls({ servername, requestOCSP: true })
-      return (await Promise.all([once(socket, 'OCSPResponse'), ask(socket)]))[0][0]
-    }
-    expect(await stapled('localhost')).toEqual(response)
+  const ocspFile = join(dir, 'ocsp.der')
+  const stapled = async (servername = 'localhost'): Promise<unknown> => {
+    const socket = dialTls({ servername, requestOCSP: true })
+    return (await Promise.all([once(socket, 'OCSPResponse'), ask(socket)]))[0][0]
+  }
+
+  test('staples the OCSP response to its own certificate alone, and until its next update', async () => {
+    const response = certificates.ocspResponse('server')
+    writeFileSync(ocspFile, response)
+    await listen(...tls, `ssl_options.ocsp_staple_file=${ocspFile}`)
+    expect(await stapled()).toEqual(response)
     expect(await stapled('eu.shop.example')).toBeNull()
+    pretendDaysLater(1.1)
+    expect([await stapled(), await stapled()]).toEqual([null, null])
+    expect(lines).toEqual(['the OCSP response is not stapled it is past its next update'])
+  })
+
+  test.each([
+    ['garbage', () => Buffer.from('garbage'), 'no successful'],
+    ['the status "try later"', () => Buffer.from('30030a0103', 'hex'), 'no successful'],
+    ['the response for another certificate', () => certificates.ocspResponse('client'), 'another'],
+  ])('does not staple %s', async (_, response, reason) => {
+    writeFileSync(ocspFile, response())
+    await listen(...tls, `ssl_options.ocsp_staple_file=${ocspFile}`)
+    expect(await stapled()).toBeNull()
+    expect(lines).toEqual([expect.stringContaining(reason)])
+  })
+
+  test('keeps a valid certificate in place of an expired one, and until a new one is valid', async () => {
+    const own = join(dir, 'renewed')
+    const set = [`ssl_options.certfile=${own}/server.pem`, `ssl_options.keyfile=${own}/server.key`]
+    const renew = (daysLater: number, host: string): void => {
+      const clock = pretendDaysLater(daysLater)
+      writeSelfSigned([host], { dir: own, days: '5', force: true })
+      clock.mockRestore()
+    }
+    const shownNames = async (): Promise<unknown> => {
+      const socket = dialTls({ rejectUnauthorized: false })
+      await ask(socket)
+      return socket.getPeerX509Certificate()?.subjectAltName
+    }
+    renew(0, 'first.example')
+    await listen(...tls, ...set)
+    for (const [daysLater, reason] of [
+      [-6, 'expired at'],
+      [1, 'is not valid before'],
+    ] as const) {
+      renew(daysLater, 'second.example')
+      listener.reloadTls()
+      expect(lines.at(-1)).toContain(reason)
+      expect(await shownNames()).toContain('first.example')
+    }
+    pretendDaysLater(1)
+    await expect.poll(shownNames, { timeout: 10_000 }).toContain('second.example')
   })
 
   test('keeps its certificate if the new files are unusable', async () => {
