@@ -4,6 +4,7 @@
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
+import type { Audit } from '../../shared/audit.ts'
 import { encodeBridgeStart, silentNodeExitCode } from '../../shared/bus/bridge-wire.ts'
 import type { GatewayMail, ThreadReport } from '../../shared/bus/mail.ts'
 import type { Config } from '../../shared/config/schema.ts'
@@ -22,6 +23,7 @@ export interface GatewayParts {
   readonly name: string
   readonly config: Config
   readonly log: Log
+  readonly audit: Audit
   readonly leaders: Leaders
   /** See BridgeStart. */
   readonly wallOffset: () => number
@@ -177,8 +179,9 @@ export class NodeGateway {
   }
 
   private onReport(report: ThreadReport): void {
-    const { log, onServing, onFatal } = this.parts
+    const { audit, log, onServing, onFatal } = this.parts
     if (report.report === 'log') log[report.level](report.msg, report.fields as ErrorFields)
+    else if (report.report === 'audit') audit(report.entry)
     else if (report.report === 'serving') onServing()
     else if (report.report === 'failed') onFatal(report.text)
   }

@@ -169,6 +169,7 @@ function createMember(
     name: plan.own.name,
     config,
     log,
+    audit: parts.audit,
     certificates,
     wallOffset: () => clock.offset(),
     leaders: {

@@ -11,6 +11,7 @@ import type { TLSSocket } from 'node:tls'
 import { createServer as createTlsServer } from 'node:tls'
 import { AddressLimit } from '../../shared/address-limit.ts'
 import { plainAddress, remoteAddressOf } from '../../shared/addresses.ts'
+import type { Audit, AuditEntry } from '../../shared/audit.ts'
 import type { ForwardTarget } from '../../shared/cluster.ts'
 import type { Log } from '../../shared/log.ts'
 import type { Pace } from './admission.ts'
@@ -30,6 +31,7 @@ import { readProxyHeader } from './proxy-header.ts'
 import { countIfScarce } from './scarce-descriptors.ts'
 import { SocketHolds } from './socket-holds.ts'
 import { Strangers } from './strangers.ts'
+import type { RefusedClient } from './tls-server.ts'
 import { ListenerTls } from './tls-server.ts'
 import type { Transport } from './transport.ts'
 import { SocketTransport } from './transport.ts'
@@ -76,17 +78,18 @@ export function openListeners(
   log: Log,
   onTransport: OnTransport,
   pace: Pace = atOnce,
+  audit?: Audit,
 ): Promise<Listener[]> {
   const create: Create = (tls, proxied) => {
     const peerFor: PeerFor = (socket, web) => {
-      const user = plan.tls && tls && verifiedUser(socket as TLSSocket, plan.tls, log)
+      const user = tls && verifiedUser(socket as TLSSocket, tls)
       return user === false ? undefined : peerOf(socket, proxied, user, plan.tls, web)
     }
     return plan.web === undefined
       ? socketServer(plan, tls, peerFor, onTransport)
       : websocketServer(httpServer(plan, tls), plan.web, pace, peerFor, onTransport)
   }
-  return openServers(plan, log, pace, create, false)
+  return openServers(plan, log, pace, create, false, audit)
 }
 
 /** As `openListeners`, for HTTP requests. */
@@ -95,6 +98,7 @@ export function openHttpListeners(
   log: Log,
   onRequest: RequestListener,
   pace: Pace = atOnce,
+  audit?: Audit,
 ): Promise<Listener[]> {
   const serve: RequestListener = (request, response) => {
     // A socket that was reset has no address for limits and the audit log. Once asked, it remembers it.
@@ -106,11 +110,13 @@ export function openHttpListeners(
     const server = httpServer(plan, tls).on('request', oneByOne(serve))
     if (tls?.plan.verifyPeer) closeOnTrustChange(server, tls)
     return server.on('secureConnection', (socket: TLSSocket & CertifiedSocket) => {
-      const user = socket.authorized && plan.tls && verifiedUser(socket, plan.tls, log)
+      // Browsers may show a certificate that is meant for other sites. That counts as none.
+      const counts = socket.authorized || reason(socket.authorizationError) === 'CERT_REVOKED'
+      const user = counts && tls && verifiedUser(socket, tls)
       socket.certificateUser = user === false ? undefined : user
     })
   }
-  return openServers(plan, log, pace, create, true)
+  return openServers(plan, log, pace, create, true, audit)
 }
 
 async function openServers(
@@ -119,12 +125,14 @@ async function openServers(
   pace: Pace,
   create: Create,
   isHttp: boolean,
+  audit: Audit | undefined,
 ): Promise<Listener[]> {
   const opened: Listener[] = []
   try {
     for (const host of await resolve(plan.host)) {
       const holds = new SocketHolds(pace)
       const tls = plan.tls && new ListenerTls(plan.tls, log, holds, plan.keptTlsFiles)
+      if (tls !== undefined) tls.onRefused = (client) => audit?.(refusedLogin(plan, client))
       const server = await createPlanned(plan, tls, log, pace, create)
       const strangers = isHttp ? undefined : new Strangers(holds, log)
       server.prependListener('connection', (socket) =>
@@ -141,6 +149,19 @@ async function openServers(
     throw new Error(`cannot listen on ${plan.host || '*'}:${plan.port}: ${reason(error)}`)
   }
   return opened
+}
+
+function refusedLogin({ protocol }: ListenerPlan, client: RefusedClient): AuditEntry {
+  const { address, subject, reason: error } = client
+  return {
+    event: 'login',
+    outcome: 'refused',
+    user: undefined,
+    address,
+    protocol,
+    details: { subject, error },
+    reason: 'certificate',
+  }
 }
 
 async function resolve(host: string): Promise<readonly string[]> {
@@ -176,9 +197,12 @@ async function createPlanned(
       socket.destroy()
     } else if (tls === undefined) handOver(socket, server)
     else {
-      const begin = (): void => handOver(socket, server)
+      const begin = (): void => {
+        const secure = meterClient(socket, tls.plan, pace, () => handOver(socket, server))
+        if (secure !== undefined) tls.watch(secure, address)
+      }
       awaitClientHello(socket, tls.plan, {
-        onHello: () => pace('hello', () => meterClient(socket, tls.plan, pace, begin)),
+        onHello: () => pace('hello', begin),
         onPlain: plain && (() => handOver(socket, plain)),
         onFailure: (why) => tls.logFailure(address, why),
       })
@@ -290,18 +314,13 @@ function httpServer(plan: ListenerPlan, tls: ListenerTls | undefined): HttpServe
 }
 
 /** The user that the client's certificate proves. False if the certificate is not accepted. */
-function verifiedUser(socket: TLSSocket, tls: TlsPlan, log: Log): string | undefined | false {
-  const certificate = tls.verifyPeer ? socket.getPeerX509Certificate() : undefined
+function verifiedUser(socket: TLSSocket, tls: ListenerTls): string | undefined | false {
+  const certificate = tls.plan.verifyPeer ? socket.getPeerX509Certificate() : undefined
   if (certificate === undefined) return undefined
   // A resumed session keeps the verdict of its first handshake.
   const hasExpired = socket.isSessionReused() && Date.parse(certificate.validTo) < Date.now()
-  if (socket.authorized && !hasExpired) return certificateUser(certificate, tls.loginFrom)
-  log.warn('client certificate refused', {
-    peer: remoteAddressOf(socket),
-    subject: distinguishedName(certificate.subject),
-    reason: hasExpired ? 'CERT_HAS_EXPIRED' : reason(socket.authorizationError),
-  })
-  socket.destroy()
+  if (socket.authorized && !hasExpired) return certificateUser(certificate, tls.plan.loginFrom)
+  tls.refuse(socket, hasExpired ? 'CERT_HAS_EXPIRED' : reason(socket.authorizationError))
   return false
 }
 

@@ -3,6 +3,7 @@
 // the main thread come.
 
 import type { RequestListener } from 'node:http'
+import type { Audit } from '../../shared/audit.ts'
 import { GatewayPort } from '../../shared/bus/gateway-port.ts'
 import { NodeWord } from '../../shared/bus/link.ts'
 import type { LocalShard } from '../../shared/bus/local-shard.ts'
@@ -177,6 +178,7 @@ export class Gateway implements ConnectionOwner {
     // Operators and health checks come by HTTP, and do not wait for a storm to pass.
     const paceClients: Pace = (kind, step) =>
       kind === 'accept' ? this.stormGate.admit(step) : pace(kind, step)
+    const audit: Audit = (entry) => this.report({ report: 'audit', entry })
     try {
       if (checksAllTls) checkTlsFiles(this.settings as Config, keptTlsFiles)
       await this.http?.prepared
@@ -185,7 +187,7 @@ export class Gateway implements ConnectionOwner {
           const accept = (transport: Transport, peer: Peer): void =>
             this.accept(transport, peer, service)
           this.onListening(
-            await openListeners({ ...plan, keptTlsFiles }, this.log, accept, paceClients),
+            await openListeners({ ...plan, keptTlsFiles }, this.log, accept, paceClients, audit),
           )
         }
       }
@@ -194,7 +196,7 @@ export class Gateway implements ConnectionOwner {
         const onRequest: RequestListener = (request, response) =>
           this.http?.onRequest(protocol, request, response)
         this.onListening(
-          await openHttpListeners({ ...plan, keptTlsFiles }, this.log, onRequest, pace),
+          await openHttpListeners({ ...plan, keptTlsFiles }, this.log, onRequest, pace, audit),
         )
       }
       this.report({ report: 'serving' })

@@ -33,15 +33,18 @@ interface MeterParts {
   readonly onFailure: (error: Error) => void
 }
 
-/** Begins the handshake of a paused socket that has its ClientHello in its buffer. `handOver` gives it to its server. */
+/**
+ * Begins the handshake of a paused socket that has its ClientHello in its buffer. `handOver` gives it to its server.
+ * Returns the socket that the server has made of it.
+ */
 export function meterClient(
   socket: Socket,
   { handshakeBytesMax: bytesMax, verifyPeer }: TlsPlan,
   pace: Pace,
   handOver: () => void,
-): void {
+): TLSSocket | undefined {
   const secure = catchTlsSocket(handOver)
-  if (secure === undefined) return
+  if (secure === undefined) return undefined
   meter(socket, secure, {
     peer: 'CLIENT',
     hasCertificates: verifyPeer,
@@ -51,6 +54,7 @@ export function meterClient(
     // The server reports this as it does any failed handshake, and closes the socket.
     onFailure: (error) => secure.emit('error', error),
   })
+  return secure
 }
 
 /** Takes a socket that `connect` has just returned. `socket` is the one that it was told to upgrade, if any. */

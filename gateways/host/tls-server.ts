@@ -1,11 +1,14 @@
 // Gives a TLS server its certificates, and new ones when their files change. Connections that are open
 // are not affected by that, except those of HTTPS (see trust-changes.ts).
 
-import type { SecureContext, Server, TlsOptions } from 'node:tls'
-import { plainAddress, remoteAddressOf } from '../../shared/addresses.ts'
+import { randomBytes } from 'node:crypto'
+import type { Socket } from 'node:net'
+import type { SecureContext, Server, TLSSocket, TlsOptions } from 'node:tls'
+import { remoteAddressOf } from '../../shared/addresses.ts'
 import type { Log } from '../../shared/log.ts'
 import type { FileTexts, KeptTlsFiles } from '../../shared/tls-check.ts'
 import { checkReplacement } from '../../shared/tls-check.ts'
+import { distinguishedName } from './certificate.ts'
 import type { TlsPlan } from './listener-plan.ts'
 import { OcspStaple } from './ocsp-staple.ts'
 import type { SocketHolds } from './socket-holds.ts'
@@ -15,12 +18,28 @@ import { limitTls } from './tls-limits.ts'
 
 /** Files are checked at most once a second, however many clients connect. */
 const checkMs = 1000
+/** Whoever gets the key of session tickets can read the sessions of TLS 1.2 that it was used for. */
+export const ticketKeyMs: number = 3_600_000
+const ticketKeyBytes = 48
+
+/** A client whose certificate is not accepted. Its subject may be made up. */
+export interface RefusedClient {
+  readonly address: string
+  readonly subject: string | undefined
+  readonly reason: string
+}
 
 /** The TLS of one listener. */
 export class ListenerTls {
   readonly plan: TlsPlan
   /** Called when a reload has brought other authorities or revocation lists. */
   onTrustChange: (() => void) | undefined
+  onRefused: ((client: RefusedClient) => void) | undefined
+  /** A socket that is closed tells neither of these. */
+  private readonly clients = new WeakMap<
+    Socket,
+    { address: string; subject?: string | undefined }
+  >()
   private readonly log: Log
   private readonly holds: SocketHolds
   private server: Server | undefined
@@ -66,15 +85,21 @@ export class ListenerTls {
     server.prependListener('connection', () => this.reloadIfChanged())
     server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
       const reason = String(socket.authorizationError ?? error.code ?? error.message)
-      this.logFailure(remoteAddressOf(socket), reason)
+      if (socket.authorizationError) this.refuse(socket, reason)
+      else this.logFailure(this.addressOf(socket), reason)
       socket.destroy()
     })
-    limitTls(server, this.holds, ({ remoteAddress = '' }) =>
+    limitTls(server, this.holds, (socket) =>
       this.log.warn('closing connection', {
-        peer: plainAddress(remoteAddress),
+        peer: this.addressOf(socket),
         reason: 'the client changes its TLS key too often',
       }),
     )
+    const rotation = setInterval(
+      () => server.setTicketKeys(randomBytes(ticketKeyBytes)),
+      ticketKeyMs,
+    ).unref()
+    server.once('close', () => clearInterval(rotation))
     if (ocspFile) {
       server.on('OCSPRequest', (certificate, _issuer, done) => {
         const isMain = this.files.main.certificate.raw.equals(certificate)
@@ -82,6 +107,25 @@ export class ListenerTls {
       })
     }
     return server
+  }
+
+  /** Remembers who is at a socket whose handshake has begun. `address` may be from a PROXY header. */
+  watch(socket: TLSSocket, address: string): void {
+    this.clients.set(socket, { address })
+    if (!this.plan.verifyPeer) return
+    // This has to run before the server's own listener, which closes the socket if it refuses the certificate.
+    socket.prependOnceListener('secure', () => {
+      this.clients.set(socket, { address, subject: socket.getPeerX509Certificate()?.subject })
+    })
+  }
+
+  /** Closes the socket of a client whose certificate is not accepted. */
+  refuse(socket: TLSSocket, reason: string): void {
+    const address = this.addressOf(socket)
+    const subject = distinguishedName(this.clients.get(socket)?.subject)
+    this.log.warn('client certificate refused', { peer: address, subject, reason })
+    this.onRefused?.({ address, subject, reason })
+    socket.destroy()
   }
 
   logFailure(peer: string, reason: string): void {
@@ -102,6 +146,10 @@ export class ListenerTls {
     } catch (error) {
       this.logUnusable(error as Error)
     }
+  }
+
+  private addressOf(socket: Socket): string {
+    return this.clients.get(socket)?.address ?? remoteAddressOf(socket)
   }
 
   private readInPlaceOf(inUse: FileTexts | undefined): TlsFiles {

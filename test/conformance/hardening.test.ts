@@ -228,6 +228,21 @@ describe.skipIf(externalBroker() !== undefined)('a hardened broker', () => {
     await expect(events.text()).rejects.toThrow()
   })
 
+  it('audits a client whose certificate is revoked', async () => {
+    const tls = {
+      ca: readFileSync(join(dir, 'ca.pem')),
+      cert: clients.clientCert,
+      key: clients.clientKey,
+    }
+    await expect(
+      connect(`amqps://app:app@localhost:${broker.portOf('amqp/ssl')}`, tls),
+    ).rejects.toThrow()
+    await audited({
+      reason: 'certificate',
+      details: { subject: 'CN=kim,O=test', error: 'CERT_REVOKED' },
+    })
+  })
+
   it('warns of a revocation list that expires soon', async () => {
     await printed(broker, 'crl.pem expires at')
     expect(JSON.stringify((await admin.get('/problems')).body)).toContain(

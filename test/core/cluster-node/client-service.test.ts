@@ -35,6 +35,7 @@ async function openService(createChild: () => ChildProcess) {
     name: 'a',
     config: { 'cluster.leaders': 1, 'cluster.failure_timeout': 1500 } as Config,
     log: createLog(onLog),
+    audit: () => {},
     leaders: { connect: () => new Promise(() => {}), position: () => feedStart },
     certificates: new CertificateWatch({} as Config),
     wallOffset: () => 0,

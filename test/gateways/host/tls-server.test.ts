@@ -23,6 +23,8 @@ import {
   keyUpdatesMax,
   recordsPerRound,
 } from '../../../gateways/host/tls-limits.ts'
+import { ticketKeyMs } from '../../../gateways/host/tls-server.ts'
+import type { AuditEntry } from '../../../shared/audit.ts'
 import type { Log } from '../../../shared/log.ts'
 import { createLog } from '../../../shared/log.ts'
 import { makeCertificates } from '../../support/certificates.ts'
@@ -47,10 +49,16 @@ const tls = [
 const mixed = [...tls, 'ssl_options.allow_plain_ports.1=0']
 
 let lines: string[] = []
+/** The fields of those lines. */
+let logged: unknown[] = []
+let audited: AuditEntry[] = []
 /** Writes to the lines of this test only. Sockets that it leaves behind time out during a later one. */
 function newLog(): Log {
-  const own = lines
-  return createLog((_, msg, fields) => own.push(`${msg} ${fields?.['reason']}`))
+  const [own, ownFields] = [lines, logged]
+  return createLog((_, msg, fields) => {
+    own.push(`${msg} ${fields?.['reason']}`)
+    ownFields.push(fields)
+  })
 }
 const sockets: Socket[] = []
 /** While there is such a list, the steps of handshakes wait in it. */
@@ -67,6 +75,8 @@ afterEach(() => {
   listener.close()
   for (const socket of sockets.splice(0)) socket.destroy()
   lines = []
+  logged = []
+  audited = []
   steps = undefined
   served = 0
   received = 0
@@ -100,7 +110,9 @@ async function listen(...set: string[]): Promise<void> {
     })
     if (user !== undefined) setImmediate((name) => transport.onLoggedIn?.(name), user)
   }
-  const opened = await openListeners(planOf(set), newLog(), serve, pace)
+  const opened = await openListeners(planOf(set), newLog(), serve, pace, (entry) =>
+    audited.push(entry),
+  )
   listener = opened[0] as Listener
 }
 
@@ -234,6 +246,60 @@ describe('a TLS listener', () => {
       expect(await ask(first)).toBe('hi tls')
     },
   )
+
+  test.each([true, false])(
+    'tells whose certificate it has refused, also behind a proxy (required: %s)',
+    async (isRequired) => {
+      await listen(
+        ...tls,
+        'proxy_protocol=true',
+        'ssl_options.verify=verify_peer',
+        `ssl_options.fail_if_no_peer_cert=${isRequired}`,
+        `ssl_options.crlfile=${certificates.writeRevocations(true)}`,
+      )
+      const [address, subject, reason] = ['192.0.2.1', 'CN=kim,O=test', 'CERT_REVOKED']
+      const socket = dial()
+      await new Promise((resolve) =>
+        socket.write(`PROXY TCP4 ${address} 192.0.2.2 1 2\r\n`, resolve),
+      )
+      expect(await ask(dialTls({ ...kim, socket }))).toBe('closed')
+      await expect.poll(() => logged).toEqual([{ peer: address, subject, reason }])
+      expect(audited).toMatchObject([
+        { event: 'login', outcome: 'refused', address, details: { subject, error: reason } },
+      ])
+    },
+  )
+
+  test('refuses a revoked certificate over HTTPS, though none is required', async () => {
+    const plan = planOf([
+      ...tls,
+      'ssl_options.verify=verify_peer',
+      'ssl_options.fail_if_no_peer_cert=false',
+      `ssl_options.crlfile=${certificates.writeRevocations(true)}`,
+    ])
+    const opened = await openHttpListeners(plan, newLog(), (_, response) => response.end())
+    listener = opened[0] as Listener
+    const request = 'GET / HTTP/1.1\r\nHost: x\r\n\r\n'
+    expect(await ask(dialTls(), request)).toContain('200 OK')
+    expect(await ask(dialTls(kim), request)).toBe('closed')
+    expect(lines).toEqual(['client certificate refused CERT_REVOKED'])
+  })
+
+  test('changes the key of its session tickets', async () => {
+    vi.useFakeTimers({ toFake: ['setInterval'] })
+    onTestFinished(() => void vi.useRealTimers())
+    await listen(...tls)
+    const first = dialTls()
+    const [[session]] = await Promise.all([once(first, 'session'), ask(first)])
+    const isResumed = async (): Promise<boolean> => {
+      const socket = dialTls({ session })
+      await ask(socket)
+      return socket.isSessionReused()
+    }
+    expect(await isResumed()).toBe(true)
+    vi.advanceTimersByTime(ticketKeyMs)
+    expect(await isResumed()).toBe(false)
+  })
 
   test('refuses to resume the session of a certificate that has expired', async () => {
     await listen(...tls, 'ssl_options.verify=verify_peer')
