@@ -8,6 +8,7 @@ import type { ClusterMember } from '../../shared/cluster.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { ListeningAddress } from '../../shared/listening-address.ts'
 import type { Log } from '../../shared/log.ts'
+import { nodeUser } from '../../shared/topology/permissions.ts'
 import { BusWaits } from './bus-waits.ts'
 import { onRequestAuthenticated } from './forwarded-strangers.ts'
 import type { HttpApp, HttpHost } from './http-app.ts'
@@ -119,7 +120,10 @@ export class HttpRequests {
       },
       whenMoved: (proceed) => this.waits.whenMoved(proceed),
       onRequestAuthenticated,
-      audit: (entry) => this.owner.report({ report: 'audit', entry }),
+      audit: (entry) => {
+        const user = entry.user === nodeUser ? '(local token)' : entry.user
+        this.owner.report({ report: 'audit', entry: { ...entry, user } })
+      },
       reloadTls: () => {
         const validityProblem = checkTlsFiles(host.settings as Config)
         // Only a listener knows whether the certificate that it has is any better.

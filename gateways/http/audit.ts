@@ -1,8 +1,9 @@
-// Tells the audit log of requests that change something, that read secrets, or that are refused.
+// Tells the audit log of requests that change something, that read secrets or messages, or that are refused.
 
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { remoteAddressOf } from '../../shared/addresses.ts'
 import { detailsOf } from '../../shared/audit.ts'
+import { keepNewest } from '../../shared/keep-newest.ts'
 import { hasAccess } from './access.ts'
 import type { Api } from './api.ts'
 import { paramsOf, queryOf } from './api.ts'
@@ -29,14 +30,37 @@ const toldFields = [
 
 const definitionsPath = /\/(definitions|all-configuration)(\/:vhost)?$/
 
+/** These show messages or the hashes of passwords. The management page asks for them again and again. */
+const polledPaths =
+  /\/api\/(queues\/.+\/(peek|tail)|traces\/:vhost\/:name|users(\/:user|\/without-permissions)?)$/
+const repeatMs = 600_000
+const rememberedReads = 10_000
+
 export function auditRequests(server: FastifyInstance, { host, settings }: Api): void {
   if (settings['log.audit.file'] === '') return
+  const toldAt = new Map<string, number>()
+  const isNewRead = (request: FastifyRequest, status: number): boolean => {
+    const {
+      method,
+      routeOptions: { url = '' },
+      socket,
+      user,
+    } = request
+    if (method !== 'GET' || status >= 400 || !polledPaths.test(url)) return false
+    const key = JSON.stringify([user?.name, remoteAddressOf(socket), url, paramsOf(request)])
+    const now = performance.now()
+    if (now - (toldAt.get(key) ?? Number.NEGATIVE_INFINITY) < repeatMs) return false
+    keepNewest(toldAt.set(key, now), rememberedReads)
+    return true
+  }
   // Unlike `onResponse`, this also runs if the client has not waited for the answer.
   server.addHook('onSend', async (request, { statusCode: status }) => {
     const isRefused = status === 401 || status === 403
     const { user } = request
-    if (!(user ? isRefused || matters(request) : isRefused && isUntoldRefusal(request, status)))
-      return
+    const isTold = user
+      ? isRefused || matters(request) || isNewRead(request, status)
+      : isRefused && isUntoldRefusal(request, status)
+    if (!isTold) return
     const { password: _, vhost, ...names } = paramsOf(request)
     host.audit({
       event: user ? 'request' : 'login',

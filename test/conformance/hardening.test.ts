@@ -172,6 +172,30 @@ describe.skipIf(externalBroker() !== undefined)('a hardened broker', () => {
     expect(all).not.toMatch(/s3cret|^FORGED/m)
   })
 
+  it('audits reads of messages and hashes, but not each repetition', async () => {
+    await admin.put('/queues/%2F/read', { durable: true })
+    await admin.put('/traces/%2F/t', {})
+    const reads = {
+      '/queues/%2F/read/tail': '/queues/:vhost/:queue/tail',
+      '/queues/%2F/read/peek': '/queues/:vhost/:queue/peek',
+      '/traces/%2F/t': '/traces/:vhost/:name',
+      '/users': '/users',
+      '/users/without-permissions': '/users/without-permissions',
+      '/users/app': '/users/:user',
+    }
+    for (const path of Object.keys(reads))
+      for (const from of [0, 1]) await admin.get(`${path}?from=${from}`)
+    await admin.delete('/traces/%2F/t')
+    await audited({ action: 'DELETE /api/traces/:vhost/:name' })
+    for (const route of Object.values(reads))
+      expect(entries().filter(({ action }) => action === `GET /api${route}`)).toHaveLength(1)
+  })
+
+  it('names the command line that has no password in the audit log', async () => {
+    await runWarren(['add_vhost', 'local', '--port', `${broker.portOf('http')}`])
+    await audited({ user: '(local token)', vhost: 'local' })
+  })
+
   it('audits padded changes whole, the outcome of imports, and bad tokens', async () => {
     const tags = `${' '.repeat(3000)},administrator`
     await admin.put('/users/padded', { password: 'p', tags })
