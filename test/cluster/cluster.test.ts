@@ -56,7 +56,12 @@ async function open({ url }: TestNode) {
 async function rabbitmqctl({ dataDir, ports }: TestNode, ...words: string[]): Promise<string> {
   const program = `${dirname(dataDir)}/rabbitmqctl`
   if (!existsSync(program)) symlinkSync(main, program)
-  const { code, out, err } = await runWarren([...words, '--port', String(ports.http)], { program })
+  // With this password, only the node's local token lets the command in.
+  const env = { RABBITMQ_DEFAULT_PASS: 'wrong' }
+  const { code, out, err } = await runWarren([...words, '--port', String(ports.http)], {
+    program,
+    env,
+  })
   expect(code, err).toBe(0)
   return out
 }
