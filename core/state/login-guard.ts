@@ -6,7 +6,7 @@ import { isInRanges, parseRanges, sourceOf } from '../../shared/addresses.ts'
 import type { Audit } from '../../shared/audit.ts'
 import type { BlockedLogins, ControlOp } from '../../shared/bus/control.ts'
 import type { Answer } from '../../shared/bus/replies.ts'
-import { isSigned, usesBackend } from '../../shared/config/auth-backends.ts'
+import { isLikeSignedToken, isSigned, usesBackend } from '../../shared/config/auth-backends.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { Refusal } from '../../shared/errors.ts'
 import type { WriteLog } from '../../shared/log.ts'
@@ -56,12 +56,21 @@ export class LoginGuard {
     this.audit = audit
   }
 
-  /** The refusal of a login that is throttled or has an unfit name, whether its password is right or wrong. */
+  /**
+   * The refusal of a login that is throttled, has an unfit name, or comes from outside of its user's ranges. Its
+   * password is not checked, since the time of that check could tell whether it is right.
+   */
   refusalOf(login: Login, now: number): LoginAnswer | undefined {
     const refusal = this.refusalOfThrottle(login, now)
-    if (refusal !== undefined || isFoldable(login.user)) return refusal
-    const fields = { user: boundedName(login.user), address: login.address }
-    this.warn('the user name is too long, or has too many combining marks', fields, now)
+    if (refusal !== undefined) return refusal
+    if (isFoldable(login.user)) {
+      // A token names its user itself, who is known only after the check.
+      const isToken = this.takesTokens && isLikeSignedToken(login.password ?? '')
+      if (isToken || !this.isOutside(login)) return undefined
+    } else {
+      const fields = { user: boundedName(login.user), address: login.address }
+      this.warn('the user name is too long, or has too many combining marks', fields, now)
+    }
     return this.conclude(login, { error: loginRefused('login', login.mechanism) }, now)
   }
 
@@ -88,12 +97,7 @@ export class LoginGuard {
   refusalOfCheck(login: Login, now: number, isInternal: boolean): LoginAnswer | undefined {
     if (!this.isGuessable(login)) return undefined
     const pair = { address: sourceOfLogin(login), user: this.claimedName(login) }
-    const isBegun = this.throttle.beginCheck(
-      pair,
-      login.password ?? '',
-      now,
-      isInternal && !this.isOutside(login),
-    )
+    const isBegun = this.throttle.beginCheck(pair, login.password ?? '', now, isInternal)
     return isBegun ? undefined : throttled(login, { retryAfterMs: busyRetryMs })
   }
 

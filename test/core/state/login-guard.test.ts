@@ -13,6 +13,9 @@ const withTokens = [
 class Node {
   now = 0
   clientId = ''
+  vhost = '/'
+  /** How many passwords were hashed or have reached a backend. */
+  checks = 0
   readonly guard: LoginGuard
   private guesses = 0
 
@@ -30,11 +33,13 @@ class Node {
       mechanism,
       protocol: 'mqtt',
       clientId: this.clientId,
+      vhost: this.vhost,
       loopback: false,
       wall: 0,
     } as const
     const early = this.guard.refusalOf(op, this.now)?.error
-    if (early !== undefined) return early.retryAfterMs === undefined ? 'unchecked' : 'throttled'
+    if (early !== undefined) return early.retryAfterMs === undefined ? early.reason : 'throttled'
+    this.checks++
     const error = loginRefused(password.startsWith('down') ? 'unavailable' : 'login', mechanism)
     const checked = password === 'right' ? { user, tags: [] } : { error }
     return this.guard.conclude(op, checked, this.now).error?.reason ?? 'ok'
@@ -152,8 +157,8 @@ test.each([
   const node = new Node()
   const normalize = vi.spyOn(String.prototype, 'normalize')
   onTestFinished(() => normalize.mockRestore())
-  for (const address of ['10.0.0.1', '127.0.0.1'])
-    expect(node.login(address, name)).toBe('unchecked')
+  for (const address of ['10.0.0.1', '127.0.0.1']) expect(node.login(address, name)).toBe('login')
+  expect(node.checks).toBe(0)
   expect(normalize).not.toHaveBeenCalled()
   expect(node.login('10.0.0.1', 'OU=Vie\u0323\u0302t,'.repeat(150), 'right', 'EXTERNAL')).toBe('ok')
 })
@@ -215,4 +220,13 @@ test('guesses from outside of its ranges do not lock a user out', () => {
   const node = new Node('allowed_addresses.ada=10.0.0.1')
   expect(node.guess((i) => [`11.0.0.${i % 20}`, 'ada'])).toBe(200)
   expect(node.login('10.0.0.1', 'ada')).toBe('ok')
+})
+
+test('no password is checked for a user who is outside of its ranges, but a token is', () => {
+  const node = new Node('allowed_addresses.ada=10.0.0.1', ...withTokens)
+  for (const password of ['right', 'wrong'])
+    expect(node.login('11.0.0.1', 'Ada', password)).toBe('login')
+  expect(node.checks).toBe(0)
+  node.login('11.0.0.1', 'ada', `eyJhbGc.e30.${'s'.repeat(43)}`)
+  expect(node.checks).toBe(1)
 })
