@@ -24,6 +24,11 @@ export class TokenBucket {
     return true
   }
 
+  /** Makes this bucket at least as empty as `other`, which has the same size and rate. */
+  drainTo(other: TokenBucket): void {
+    this.fullAt = Math.max(this.fullAt, other.fullAt)
+  }
+
   /** Takes a token even if there is none. The debt makes nobody wait for longer than `waitMsMax`. */
   borrow(now: number, waitMsMax: number): void {
     if (this.waitMs(now) + this.intervalMs <= waitMsMax)

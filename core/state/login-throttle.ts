@@ -12,7 +12,9 @@ import { RecentMap } from './recent-map.ts'
 
 /** Who tries many names from many addresses must not fill the memory. */
 const entriesMax = 30_000
-const passwordsRemembered = 3
+/** Forgotten counters of users leave their state in so many buckets, and those of addresses in as many. */
+const sharedBucketsMax = 32_768
+const passwordsRemembered = 16
 const attemptsRemembered = 100
 /** Backends get so many different passwords of one address and user at once. */
 const checksMax = 32
@@ -38,7 +40,14 @@ interface Counter {
 
 export class LoginThrottle {
   private readonly config: Config
-  private readonly counters = new RecentMap<Counter>(entriesMax)
+  private readonly counters = new RecentMap<Counter>(entriesMax, (counter) =>
+    this.keepBucket(counter),
+  )
+  /**
+   * Made-up names can push out any counter, which must not give its user or address new guesses. So each of these
+   * buckets is as empty as the emptiest that was forgotten among the names with its hash.
+   */
+  private readonly sharedBuckets = new Map<number, TokenBucket>()
   /** The pairs of address and user that have logged in. Failures cannot push them out. */
   private readonly familiar = new RecentMap<true>(entriesMax)
   /** The users of those pairs for each address, or one more than `exceptedUsersMax` of them. It outlasts the pairs. */
@@ -59,9 +68,9 @@ export class LoginThrottle {
     let waitMs = 0
     for (const scope of this.scopesOf(address, user)) {
       const counter = this.counters.get(keyOf(scope))
-      if (counter === undefined || counter.bucket.waitMs(now) === 0) continue
-      counter.refused++
-      waitMs = Math.max(waitMs, counter.bucket.waitMs(now))
+      const ms = (counter?.bucket ?? this.sharedBucketOf(scope))?.waitMs(now) ?? 0
+      if (counter !== undefined && ms > 0) counter.refused++
+      waitMs = Math.max(waitMs, ms)
     }
     return waitMs
   }
@@ -170,6 +179,24 @@ export class LoginThrottle {
 
   clear(): void {
     this.counters.clear()
+    this.sharedBuckets.clear()
+  }
+
+  private keepBucket({ bucket, scope }: Counter): void {
+    const slot = this.slotOf(scope)
+    if (slot !== undefined) this.sharedBuckets.getOrInsert(slot, bucket).drainTo(bucket)
+  }
+
+  private sharedBucketOf(scope: ThrottleScope): TokenBucket | undefined {
+    const slot = this.sharedBuckets.size === 0 ? undefined : this.slotOf(scope)
+    return slot === undefined ? undefined : this.sharedBuckets.get(slot)
+  }
+
+  /** A pair has none, so that nobody else's guesses can lock a user out where it has logged in. */
+  private slotOf(scope: ThrottleScope): number | undefined {
+    if (scope.address !== undefined && scope.user !== undefined) return undefined
+    const first = scope.user === undefined ? 0 : sharedBucketsMax
+    return first + (this.digestOf(keyOf(scope)) % sharedBucketsMax)
   }
 
   private scopesOf(address: string, user: string): ThrottleScope[] {
@@ -198,7 +225,9 @@ export class LoginThrottle {
   }
 
   private counterOf(scope: ThrottleScope, limit: number): Counter {
-    const counter = this.counters.get(keyOf(scope)) ?? {
+    const known = this.counters.get(keyOf(scope))
+    if (known !== undefined) return known
+    const counter: Counter = {
       scope,
       bucket: new TokenBucket(limit, this.config['login_throttle.period'] / limit),
       passwords: [],
@@ -207,6 +236,8 @@ export class LoginThrottle {
       refused: 0,
       reportedAt: Number.NEGATIVE_INFINITY,
     }
+    const shared = this.sharedBucketOf(scope)
+    if (shared !== undefined) counter.bucket.drainTo(shared)
     this.counters.set(keyOf(scope), counter)
     return counter
   }

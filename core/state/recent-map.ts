@@ -4,8 +4,17 @@
 import { LRUCache } from 'lru-cache'
 
 export class RecentMap<V extends object | boolean | number> extends LRUCache<string, V> {
-  constructor(sizeMax: number) {
+  /** `onForgotten` gets each value that has to make room. */
+  constructor(sizeMax: number, onForgotten?: (value: V) => void) {
     // With `max`, the memory for all entries would be taken at once.
-    super({ maxSize: sizeMax, sizeCalculation: () => 1 })
+    super({
+      maxSize: sizeMax,
+      sizeCalculation: () => 1,
+      ...(onForgotten && {
+        dispose: (value, _key, reason) => {
+          if (reason === 'evict') onForgotten(value)
+        },
+      }),
+    })
   }
 }
