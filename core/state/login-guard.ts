@@ -33,6 +33,8 @@ export class LoginGuard {
   private readonly takesTokens: boolean
   /** A web service may know another password for each client id and virtual host. */
   private readonly judgesClients: boolean
+  /** Logins that differ in their virtual host cannot share a check by a directory either. */
+  private readonly judgesVhosts: boolean
   /** The folded names of `loopback_users`, if a backend may accept other spellings of them. */
   private readonly loopbackUsers: readonly string[]
   private readonly report: WriteLog
@@ -50,6 +52,7 @@ export class LoginGuard {
     }
     this.takesTokens = usesBackend(config, 'oauth2')
     this.judgesClients = usesBackend(config, 'http')
+    this.judgesVhosts = this.judgesClients || usesBackend(config, 'ldap')
     const mayFold = usesBackend(config, 'ldap') || usesBackend(config, 'http')
     this.loopbackUsers = mayFold ? config.loopback_users.map((user) => this.nameOf(user)) : []
     this.report = report
@@ -141,14 +144,15 @@ export class LoginGuard {
   }
 
   private countFailure(login: Login, now: number): void {
-    const { password = '', protocol } = login
+    const { password = '', protocol, vhost } = login
+    const clientId = this.judgesClients ? login.clientId : undefined
     const reached = this.throttle.onFailure(
       sourceOfLogin(login),
       this.claimedName(login),
       password,
       now,
       {
-        client: this.judgesClients ? JSON.stringify([login.vhost, login.clientId]) : undefined,
+        client: this.judgesVhosts ? JSON.stringify([vhost, clientId]) : undefined,
         isOutside: this.isOutside(login),
       },
     )

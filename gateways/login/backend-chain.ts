@@ -12,7 +12,7 @@ import {
 import { parseLdapQuery } from '../../shared/config/ldap-query.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { GatewayHost } from '../host/protocol.ts'
-import { UncheckedGuess } from './answer-cache.ts'
+import { AnswerCache, UncheckedGuess } from './answer-cache.ts'
 import type { AccessRequest, Account, Backend, Denial, LoginRequest } from './backend.ts'
 import { cacheBackend } from './cache-backend.ts'
 import type { Credentials } from './credentials.ts'
@@ -153,11 +153,32 @@ export class BackendChain {
     const { backends, caches, config, host, threads } = this
     const name = backendBehind(config, pair[role], role) as 'internal' | RemoteName
     backends[name] ??=
-      name === 'internal' ? new InternalBackend(host, threads) : threads.backend(name)
+      name === 'internal' ? new InternalBackend(host, threads) : this.remoteBackend(name)
     // The internal backend answers from memory and remembers slow hashes, so a cache could only make it outdated.
     if (pair[role] !== 'cache' || name === 'internal') return backends[name]
     caches[name] ??= cacheBackend(backends[name], config, () => host.now())
     return caches[name]
+  }
+
+  /**
+   * Equal logins that are under way share one check. The throttle counts a repeated password once, so nothing else
+   * keeps it from flooding the backend.
+   */
+  private remoteBackend(name: RemoteName): Backend {
+    const backend = this.threads.backend(name)
+    const checks = new AnswerCache<Account | Denial>(
+      () => this.host.now(),
+      this.config.handshake_timeout,
+      () => false,
+    )
+    return {
+      ...backend,
+      login: (request) => {
+        // Only a web service is told the client id at a login.
+        const question = name === 'http' ? request : { ...request, clientId: undefined }
+        return checks.get(question, () => backend.login(request))
+      },
+    }
   }
 
   private onFailure(backend: string, error: unknown): void {

@@ -132,6 +132,17 @@ test('one password for many client ids is limited if a web service judges them',
   ])
 })
 
+test('one password for many virtual hosts is limited if a directory checks it, but not for many client ids', () => {
+  const node = new Node('auth_backends.1=ldap', 'auth_ldap.servers.1=a')
+  for (const field of ['clientId', 'vhost'] as const) {
+    for (let i = 0; i < 101; i++) {
+      node[field] = `${i}`
+      node.login('10.0.0.1', 'device', '1234')
+    }
+    expect(node.login('10.0.0.1', field)).toBe(field === 'vhost' ? 'throttled' : 'ok')
+  }
+})
+
 test('throttling can be off, or off for some addresses', () => {
   expect(new Node().guess(() => ['127.0.0.1', 'ada'])).toBe(300)
   expect(new Node('login_throttle.exempt.1=10.0.0.0/8').guess(() => ['10.0.0.1', 'ada'])).toBe(300)

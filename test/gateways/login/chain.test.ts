@@ -175,10 +175,34 @@ function chainOf(
   vi.spyOn(chain.threads, 'backend').mockImplementation((name) => ({
     login: (request) => login(name, request),
   }))
-  const logIn = (user: string, password: string | undefined, mechanism = 'PLAIN') =>
-    chain.login({ user, password, mechanism, loopback: true, address: '', protocol: '' })
+  const logIn = (user: string, password: string | undefined, mechanism = 'PLAIN', client = {}) =>
+    chain.login({ ...client, user, password, mechanism, loopback: true, address: '', protocol: '' })
   return { clock, logIn }
 }
+
+it.each([
+  ['ldap', 3],
+  ['http', 4],
+])('equal logins that are under way share one check by %s', async (name, checks) => {
+  const login = vi.fn(async (_: string, { password, user }: LoginRequest) =>
+    password === 'secret' ? { user, tags: [], permissions: [] } : { refused: 'it is wrong' },
+  )
+  const paths = ['user', 'vhost', 'resource'].map((path) => `auth_http.${path}_path=http://a`)
+  const { logIn } = chainOf(login, `auth_backends.1=${name}`, ...paths)
+  const many = (password: string, client = {}) =>
+    Promise.all(Array.from({ length: 50 }, () => logIn('ann', password, 'PLAIN', client)))
+  const [wrong, right] = await Promise.all([
+    many('wrong'),
+    many('secret'),
+    many('secret', { vhost: 'other' }),
+    many('secret', { clientId: 'other' }),
+  ])
+  expect(wrong).toEqual(Array(50).fill('login'))
+  expect(right).toMatchObject(Array(50).fill({ user: 'ann' }))
+  expect(login).toHaveBeenCalledTimes(checks)
+  await many('secret')
+  expect(login).toHaveBeenCalledTimes(checks + 1)
+})
 
 it('during an outage, a password counts as wrong while another one of its user is cached', async () => {
   const account = { user: 'ann', tags: [], permissions: [] }
