@@ -60,11 +60,11 @@ export interface Listener {
  */
 export type OnTransport = (transport: Transport, peer: Peer) => void
 
-/** The clients behind a proxy, by the address and port from which the proxy connects. */
-type ProxiedPeers = Map<string, ProxyFacts>
+/** The clients behind a proxy, by the socket on which their PROXY header has come. */
+const proxied = new WeakMap<Socket, ProxyFacts>()
 
 /** Makes the server that speaks to clients, with TLS or without. */
-type Create = (tls: ListenerTls | undefined, proxied: ProxiedPeers) => Server | Promise<Server>
+type Create = (tls: ListenerTls | undefined) => Server | Promise<Server>
 
 /** Who is at the other end. Undefined if the socket is closed, or its certificate was refused. */
 type PeerFor = (socket: Socket, web?: WebFacts) => Peer | undefined
@@ -80,10 +80,10 @@ export function openListeners(
   pace: Pace = atOnce,
   audit?: Audit,
 ): Promise<Listener[]> {
-  const create: Create = (tls, proxied) => {
+  const create: Create = (tls) => {
     const peerFor: PeerFor = (socket, web) => {
       const user = tls && verifiedUser(socket as TLSSocket, tls)
-      return user === false ? undefined : peerOf(socket, proxied, user, plan.tls, web)
+      return user === false ? undefined : peerOf(socket, user, plan.tls, web)
     }
     return plan.web === undefined
       ? socketServer(plan, tls, peerFor, onTransport)
@@ -182,10 +182,9 @@ async function createPlanned(
   create: Create,
 ): Promise<Server> {
   const { proxyMs, socketsPerAddress } = plan
-  const proxied: ProxiedPeers = new Map()
-  const server = await create(tls, proxied)
+  const server = await create(tls)
   if (plan.forwarded) server.prependListener('secureConnection', inheritOrigin)
-  const plain = plan.tls?.allowsPlain ? await create(undefined, proxied) : undefined
+  const plain = plan.tls?.allowsPlain ? await create(undefined) : undefined
   const limit = socketsPerAddress === undefined ? undefined : new AddressLimit(socketsPerAddress)
   if (proxyMs === undefined && tls === undefined && limit === undefined) return server
 
@@ -211,15 +210,12 @@ async function createPlanned(
   const front = createServer({ ...socketOptions(plan), pauseOnConnect: true }, (socket) => {
     socket.on('error', () => {})
     if (proxyMs === undefined) return admit(socket)
-    const key = proxyKey(socket)
+    const proxy = endpoint(remoteAddressOf(socket), socket.remotePort ?? 0)
     const onHeader = (facts: ProxyFacts | undefined): void => {
-      if (facts !== undefined) {
-        proxied.set(key, facts)
-        socket.once('close', () => proxied.delete(key))
-      }
+      if (facts !== undefined) proxied.set(socket, facts)
       admit(socket, facts?.address)
     }
-    readProxyHeader(socket, proxyMs, onHeader, (why) => refuse(key, why))
+    readProxyHeader(socket, proxyMs, onHeader, (why) => refuse(proxy, why))
   })
   // An HTTP server enforces its timeouts only after it has heard that it listens.
   const inners = plain === undefined ? [server] : [server, plain]
@@ -336,7 +332,6 @@ function socketOptions(plan: ListenerPlan): {
 
 function peerOf(
   socket: Socket,
-  proxied: ProxiedPeers,
   user: string | undefined,
   tls: TlsPlan | undefined,
   web?: WebFacts,
@@ -348,7 +343,9 @@ function peerOf(
     socket.destroy()
     return undefined
   }
-  const { address, port, ...local } = proxied.get(proxyKey(socket)) ?? {
+  // A TLS socket wraps the one that has brought the header.
+  const facts = proxied.get((socket as Socket & { _parent?: Socket })._parent ?? socket)
+  const { address, port, ...local } = facts ?? {
     address: plainAddress(remoteAddress),
     port: socket.remotePort ?? 0,
     localAddress: plainAddress(localAddress),
@@ -376,10 +373,6 @@ function namesOf(socket: TLSSocket, tls: TlsPlan | undefined): Pick<Peer, 'certi
       alternativeName: alternativeName(certificate.subjectAltName, tls?.clientIdFrom),
     },
   }
-}
-
-function proxyKey(socket: Socket): string {
-  return endpoint(remoteAddressOf(socket), socket.remotePort ?? 0)
 }
 
 function listen(
