@@ -41,7 +41,7 @@ export const httpSettings = {
     min: 0,
     max: 525600,
     unit: 'min',
-    doc: 'How long a login to the management page holds; 0: 8 hours.',
+    doc: 'The management page logs its user out this long after the login; 0: 8 hours. The broker itself enforces that only for the tokens of `management.credential_encryption_secret`.',
   },
   'management.credential_encryption_secret': {
     type: 'string',

@@ -37,6 +37,26 @@ describePage('the management page', (use) => {
     use().expectComplaint('401')
   })
 
+  it('ends a session after eight hours, also if the page is loaded again', async () => {
+    const page = await use().openLoggedOut('queues')
+    await page.getByLabel('User name').fill('guest')
+    await page.getByLabel('Password').fill('guest')
+    await page.getByRole('button', { name: 'Log in' }).click()
+    const reloadAfter = async (minutes: number): Promise<void> => {
+      await page.getByRole('heading', { name: 'Queues and Streams' }).waitFor()
+      await page.evaluate(`sessionStorage.setItem('aheadMs', ${minutes * 60_000})`)
+      await page.reload()
+    }
+    await page.addInitScript(`{
+      const { now } = Date
+      Date.now = () => now() + Number(sessionStorage.getItem('aheadMs'))
+    }`)
+    await reloadAfter(470)
+    await reloadAfter(480)
+    await page.getByText('Your session has reached its time limit.').waitFor()
+    expect(await page.evaluate("sessionStorage.getItem('warren.session')")).toBeNull()
+  })
+
   it('is less than 200 KB over the wire, with its charts', async () => {
     const page = await use().open()
     await page.locator('.chart canvas').first().waitFor()

@@ -6,7 +6,7 @@ import { signal } from '@preact/signals'
 export interface User {
   readonly name: string
   readonly tags: readonly string[]
-  /** Minutes; undefined: the session ends only with its token. */
+  /** How many minutes a session lasts, if that is not the default. */
   readonly login_session_timeout?: number
   /** Set if the token is that of a portal or a proxy. */
   readonly logout_url?: string
@@ -30,6 +30,8 @@ interface Session {
   readonly authorization: string
   /** Set after a login by the identity provider. */
   readonly provider?: ProviderSession
+  /** When the user has to log in again, in milliseconds since 1970. */
+  readonly endsAt?: number
 }
 
 export interface ProviderSession {
@@ -64,6 +66,7 @@ export function noAnswer(): RequestError {
   return new RequestError(0, 'no_answer', 'The broker does not answer.')
 }
 
+const defaultSessionMinutes = 480
 const storageKey = 'warren.session'
 const base = new URL('api/', document.baseURI)
 
@@ -99,7 +102,9 @@ export async function logInByCertificate(): Promise<void> {
 }
 
 export function setSession(begun: Session): void {
-  session.value = begun
+  const minutes = begun.user.login_session_timeout ?? defaultSessionMinutes
+  // A renewed token does not lengthen the session.
+  session.value = { ...begun, endsAt: session.peek()?.endsAt ?? Date.now() + minutes * 60_000 }
   sessionStorage.setItem(storageKey, JSON.stringify(session.value))
   sessionEnd.value = ''
 }

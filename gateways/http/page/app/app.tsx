@@ -8,13 +8,13 @@ import { forget } from '../api/live.ts'
 import { watchToken } from '../api/single-sign-on.ts'
 import { Notes } from '../parts/notice.tsx'
 import { Frame } from './frame.tsx'
-import { watchIdleness } from './idle-end.ts'
 import { Login } from './login.tsx'
 import { PageView } from './page-view.tsx'
 import { Palette, watchPaletteKeys } from './palette.tsx'
+import { watchSessionEnd } from './session-end.ts'
 
 export function App(): VNode {
-  useEffect(watchIdleness, [])
+  useEffect(watchSessionEnd, [])
   useEffect(watchToken, [])
   useEffect(watchPaletteKeys, [])
   useSignalEffect(() => {
