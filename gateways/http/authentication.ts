@@ -1,6 +1,6 @@
 // Finds out who sends a request, by its header `Authorization` or its client certificate.
 
-import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http'
+import type { IncomingHttpHeaders, IncomingMessage, OutgoingHttpHeaders } from 'node:http'
 import type { FastifyReply } from 'fastify'
 import { remoteAddressOf } from '../../shared/addresses.ts'
 import { basicAuthDisabled } from '../../shared/basic-auth.ts'
@@ -85,8 +85,19 @@ function isCrossSite(
   )
     return false
   if (site !== undefined) return site !== 'same-origin' && site !== 'none'
+  // Browsers send that header only by HTTPS and to localhost, but `Origin` with every POST.
+  if (origin === undefined || origin === `https://${headers.host}`) return false
+  if (byCertificate) return true
   // A proxy may have changed `Host`, but not on a connection that has the client's certificate.
-  return byCertificate && origin !== undefined && origin !== `https://${headers.host}`
+  return origin !== `http://${headers.host}` && !needsPreflight(headers)
+}
+
+/** Whether a browser would have asked the broker before it sent such a request for another site. */
+function needsPreflight(headers: IncomingHttpHeaders): boolean {
+  return (
+    headers['x-requested-with'] !== undefined ||
+    /^application\/json *(;|$)/i.test(headers['content-type'] ?? '')
+  )
 }
 
 /** Checks name and password. Throws a 401 if they are wrong, or not enough from where the user is. */

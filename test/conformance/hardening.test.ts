@@ -136,6 +136,20 @@ describe.skipIf(externalBroker() !== undefined)('a hardened broker', () => {
     await audited({ event: 'login', outcome: 'refused', user: 'far', reason: 'address' })
   })
 
+  it('refuses the forms of other sites on plain HTTP, but not what needs a preflight', async () => {
+    const post = async (origin: string, headers = {}): Promise<number> => {
+      const all = { origin, 'content-type': 'text/plain', ...headers }
+      return (await admin.send('POST', '/definitions', {}, all)).status
+    }
+    const other = 'http://other.example'
+    expect(await post(other)).toBe(403)
+    expect(await post('null')).toBe(403)
+    expect(await post(other, { 'content-type': 'text/plain; application/json' })).toBe(403)
+    expect(await post(`http://${broker.host}:${broker.portOf('http')}`)).toBe(204)
+    expect(await post(other, { 'content-type': 'application/json; charset=utf-8' })).toBe(204)
+    expect(await post(other, { 'x-requested-with': 'warren' })).toBe(204)
+  })
+
   it('audits what clients change and are refused, but not declarations that change nothing', async () => {
     const connection = await amqp('app')
     const open = async () => (await connection.createConfirmChannel()).on('error', () => {})

@@ -145,6 +145,8 @@ export async function requestText(
     headers: {
       ...headers,
       ...(body === undefined || isForm ? {} : { 'content-type': 'application/json' }),
+      // Other sites cannot send this, so the broker knows its page behind a proxy that changes `Host`.
+      ...(method === 'POST' && { 'x-requested-with': 'warren' }),
     },
     ...(body === undefined
       ? {}
