@@ -60,6 +60,7 @@ const hostForProtocols = [
   'gateways/host/heartbeat.ts',
   'gateways/host/outgoing-tls.ts',
   'gateways/host/peer-address.ts',
+  'gateways/host/request-source.ts',
   'gateways/host/setting-lookup.ts',
 ]
 

@@ -40,7 +40,7 @@ const subjects: readonly (readonly [title: string, keys: RegExp])[] = [
   ['Threads and processes', /^(shards$|shard_thread$|thread_timeout$|gateways\.)/],
   [
     'Security',
-    /^(login_throttle|allowed_addresses|max_connections_per_address|core_dumps|links\.max)/,
+    /^(login_throttle|allowed_addresses|trusted_proxies|max_connections_per_address|core_dumps|links\.max)/,
   ],
   ['Log', /^log\./],
   ['What clients are told, and what is deprecated', /^(cluster_(name|tags)|product|deprecated)/],

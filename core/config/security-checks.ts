@@ -20,7 +20,11 @@ export function checkSecuritySettings(
       wrong(key, `expected addresses or ranges such as 10.0.0.0/8, not '${text}'`)
   }
   for (const [, text] of config.allowed_addresses) checkRanges('allowed_addresses', text)
-  for (const key of ['login_throttle.exempt', 'links.allowed_addresses'] as const) {
+  for (const key of [
+    'login_throttle.exempt',
+    'links.allowed_addresses',
+    'trusted_proxies',
+  ] as const) {
     for (const text of config[key]) checkRanges(key, text)
   }
   const tlsPorts = tlsListenerKeys.flatMap((key) => config[key].map(({ port }) => String(port)))

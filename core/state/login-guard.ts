@@ -164,7 +164,7 @@ export class LoginGuard {
 
   private isGuessable(login: Login): boolean {
     if (!this.isThrottling || isSigned(login, this.takesTokens)) return false
-    return login.source !== undefined || !this.isExempt(login.address)
+    return (login.source ?? login.foreignOrigin) !== undefined || !this.isExempt(login.address)
   }
 
   private isExempt(address: string): boolean {
@@ -185,7 +185,9 @@ export class LoginGuard {
   }
 }
 
-function sourceOfLogin({ address, source }: Login): string {
+function sourceOfLogin({ address, foreignOrigin, source }: Login): string {
+  // One site can have any number of origins.
+  if (foreignOrigin !== undefined) return 'pages of other sites'
   return source === undefined ? sourceOf(address) : boundedName(source)
 }
 

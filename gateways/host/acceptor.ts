@@ -2,7 +2,7 @@
 
 import { randomUUID } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
-import type { RequestListener } from 'node:http'
+import type { IncomingHttpHeaders, RequestListener } from 'node:http'
 import { Server as HttpServer } from 'node:http'
 import { createServer as createHttpsServer } from 'node:https'
 import type { AddressInfo, ListenOptions, Server, Socket } from 'node:net'
@@ -24,13 +24,14 @@ import type { CertifiedSocket } from './http-app.ts'
 import { oneByOne } from './http-pipelining.ts'
 import type { ListenerPlan, TlsPlan, WebPlan } from './listener-plan.ts'
 import { meterClient } from './metered-handshake.ts'
-import { endpoint, isLoopback } from './peer-address.ts'
+import { endpoint } from './peer-address.ts'
 import type { Peer, WebFacts } from './protocol.ts'
 import type { ProxyFacts } from './proxy-header.ts'
 import { readProxyHeader } from './proxy-header.ts'
+import { isTrustedProxy, sourceOfRequest } from './request-source.ts'
 import { countIfScarce } from './scarce-descriptors.ts'
 import { SocketHolds } from './socket-holds.ts'
-import { Strangers } from './strangers.ts'
+import { Strangers, socketBelow } from './strangers.ts'
 import type { RefusedClient } from './tls-server.ts'
 import { ListenerTls } from './tls-server.ts'
 import type { Transport } from './transport.ts'
@@ -67,7 +68,7 @@ const proxied = new WeakMap<Socket, ProxyFacts>()
 type Create = (tls: ListenerTls | undefined) => Server | Promise<Server>
 
 /** Who is at the other end. Undefined if the socket is closed, or its certificate was refused. */
-type PeerFor = (socket: Socket, web?: WebFacts) => Peer | undefined
+type PeerFor = (socket: Socket, web?: WebFacts, headers?: IncomingHttpHeaders) => Peer | undefined
 
 /**
  * Opens the listeners of a plan: one, or one for each address of a host name. Throws an Error whose
@@ -81,9 +82,9 @@ export function openListeners(
   audit?: Audit,
 ): Promise<Listener[]> {
   const create: Create = (tls) => {
-    const peerFor: PeerFor = (socket, web) => {
+    const peerFor: PeerFor = (socket, web, headers) => {
       const user = tls && verifiedUser(socket as TLSSocket, tls)
-      return user === false ? undefined : peerOf(socket, user, plan.tls, web)
+      return user === false ? undefined : peerOf(socket, user, plan, web, headers)
     }
     return plan.web === undefined
       ? socketServer(plan, tls, peerFor, onTransport)
@@ -181,7 +182,7 @@ async function createPlanned(
   pace: Pace,
   create: Create,
 ): Promise<Server> {
-  const { proxyMs, socketsPerAddress } = plan
+  const { proxyMs, socketsPerAddress, trustedProxies = [] } = plan
   const server = await create(tls)
   if (plan.forwarded) server.prependListener('secureConnection', inheritOrigin)
   const plain = plan.tls?.allowsPlain ? await create(undefined) : undefined
@@ -211,6 +212,10 @@ async function createPlanned(
     socket.on('error', () => {})
     if (proxyMs === undefined) return admit(socket)
     const proxy = endpoint(remoteAddressOf(socket), socket.remotePort ?? 0)
+    if (trustedProxies.length > 0 && !isTrustedProxy(remoteAddressOf(socket), trustedProxies)) {
+      refuse(proxy, 'this listener needs a PROXY header, and the address is not in trusted_proxies')
+      return void socket.destroy()
+    }
     const onHeader = (facts: ProxyFacts | undefined): void => {
       if (facts !== undefined) proxied.set(socket, facts)
       admit(socket, facts?.address)
@@ -288,8 +293,8 @@ async function websocketServer(
   peerFor: PeerFor,
   onTransport: OnTransport,
 ): Promise<Server> {
-  await serveWebSockets(server, web, pace, (transport, socket, facts) => {
-    const peer = peerFor(socket, facts)
+  await serveWebSockets(server, web, pace, (transport, socket, facts, headers) => {
+    const peer = peerFor(socket, facts, headers)
     if (peer !== undefined) onTransport(transport, peer)
   })
   return server
@@ -333,8 +338,9 @@ function socketOptions(plan: ListenerPlan): {
 function peerOf(
   socket: Socket,
   user: string | undefined,
-  tls: TlsPlan | undefined,
+  plan: ListenerPlan,
   web?: WebFacts,
+  headers: IncomingHttpHeaders = {},
 ): Peer | undefined {
   const { remoteAddress, localAddress } = socket
   if (remoteAddress === undefined || localAddress === undefined) {
@@ -343,23 +349,31 @@ function peerOf(
     socket.destroy()
     return undefined
   }
-  // A TLS socket wraps the one that has brought the header.
-  const facts = proxied.get((socket as Socket & { _parent?: Socket })._parent ?? socket)
+  const facts = proxied.get(socketBelow(socket) ?? socket)
   const { address, port, ...local } = facts ?? {
     address: plainAddress(remoteAddress),
     port: socket.remotePort ?? 0,
     localAddress: plainAddress(localAddress),
     localPort: socket.localPort ?? 0,
   }
-  return {
-    name: `${endpoint(address, port)} -> ${endpoint(local.localAddress, local.localPort)}`,
+  const source = sourceOfRequest(
     address,
+    headers,
+    plan.trustedProxies ?? [],
+    plan.web?.origins ?? [],
+  )
+  // A proxy that names no client may connect for one that is anywhere.
+  const isUnnamed = plan.proxyMs !== undefined && facts === undefined
+  return {
+    // `X-Forwarded-For` has no port, so names would not be unique with its address.
+    name: `${endpoint(address, port)} -> ${endpoint(local.localAddress, local.localPort)}`,
+    ...source,
     port,
     ...local,
-    loopback: isLoopback(address),
+    loopback: source.loopback && !isUnnamed,
     tls: 'encrypted' in socket,
     certificateUser: user,
-    ...(user === undefined ? {} : namesOf(socket as TLSSocket, tls)),
+    ...(user === undefined ? {} : namesOf(socket as TLSSocket, plan.tls)),
     ...(web === undefined ? {} : { web }),
   }
 }

@@ -74,6 +74,8 @@ export interface ListenerPlan {
   readonly forwarded?: boolean
   /** If every connection begins with a PROXY header: how long that may take, in milliseconds. */
   readonly proxyMs: number | undefined
+  /** The address ranges of `trusted_proxies`. */
+  readonly trustedProxies?: readonly string[]
   /** How many sockets one address may have open, if that is limited. */
   readonly socketsPerAddress?: number | undefined
   readonly tls: TlsPlan | undefined
@@ -111,6 +113,7 @@ export function planListeners(
       shared,
       ...(isClustered(config) && { forwarded: true }),
       proxyMs: proxy ? config.handshake_timeout : undefined,
+      trustedProxies: config.trusted_proxies,
       // Forwarded sockets are counted by the node that has accepted them.
       socketsPerAddress:
         Number.isFinite(perAddress) && !isClustered(config) ? perAddress : undefined,

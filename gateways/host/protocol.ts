@@ -15,6 +15,8 @@ export interface Peer {
   readonly localAddress: string
   readonly localPort: number
   readonly loopback: boolean
+  /** Set if a browser on this machine connects for a page from elsewhere, which does not count as `loopback`. */
+  readonly foreignOrigin?: string | undefined
   readonly tls: boolean
   /** The user name that a verified client certificate proves (ssl_cert_login_from), if any. */
   readonly certificateUser: string | undefined

@@ -51,12 +51,11 @@ function parseText(text: string): ProxyParse {
   const [, family, address = '', localAddress = '', port, localPort] = text.slice(0, end).split(' ')
   if (family === 'UNKNOWN') return { state: 'whole', size, facts: undefined }
   if (family !== 'TCP4' && family !== 'TCP6') return invalid
-  const bytes = addressBytes(address)
-  if (!isPort(port) || !isPort(localPort) || bytes === undefined || !isIP(localAddress))
+  const client = usualSpelling(address)
+  if (!isPort(port) || !isPort(localPort) || client === undefined || !isIP(localAddress))
     return invalid
   const facts = {
-    // Rules about addresses must not depend on their spelling, such as 0::1 for ::1.
-    address: formatAddress(bytes, 0, bytes.length),
+    address: client,
     localAddress,
     port: Number(port),
     localPort: Number(localPort),
@@ -88,6 +87,12 @@ function parseBinary(bytes: Buffer): ProxyParse {
       localPort: bytes.readUInt16BE(portsAt + 2),
     },
   }
+}
+
+/** Rules about addresses must not depend on their spelling, such as 0::1 for ::1. Undefined if this is no address. */
+export function usualSpelling(address: string): string | undefined {
+  const bytes = addressBytes(address)
+  return bytes && formatAddress(bytes, 0, bytes.length)
 }
 
 function formatAddress(bytes: Buffer, at: number, size: number): string {

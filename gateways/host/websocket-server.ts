@@ -1,7 +1,7 @@
 // The HTTP side of a WebSocket listener: decides who may open a WebSocket, at which path, and for
 // which sub-protocol.
 
-import type { IncomingMessage, Server, ServerResponse } from 'node:http'
+import type { IncomingHttpHeaders, IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { Server as TlsServer } from 'node:tls'
 import type { Pace } from './admission.ts'
@@ -12,7 +12,12 @@ import type { MessageKind } from './websocket.ts'
 import { WebSocketTransport } from './websocket.ts'
 
 /** Called for each WebSocket that was opened. */
-export type OnWebSocket = (transport: WebSocketTransport, socket: Socket, facts: WebFacts) => void
+export type OnWebSocket = (
+  transport: WebSocketTransport,
+  socket: Socket,
+  facts: WebFacts,
+  headers: IncomingHttpHeaders,
+) => void
 
 /** Lets `server` open WebSockets as `plan` says. It refuses everything else. */
 export async function serveWebSockets(
@@ -54,7 +59,7 @@ export async function serveWebSockets(
       const { idleMs, payloadBytesMax } = plan
       const transport = new WebSocketTransport(web, socket, { kind, idleMs, payloadBytesMax, pace })
       const login = plan.httpAuth ? basicLogin(request.headers.authorization) : undefined
-      onWebSocket(transport, socket, { subprotocol, login })
+      onWebSocket(transport, socket, { subprotocol, login }, request.headers)
     })
   }
   server.on('upgrade', (request: IncomingMessage, socket, head: Buffer) => {

@@ -1,9 +1,9 @@
 // Tells the audit log of requests that change something, that read secrets or messages, or that are refused.
 
 import type { FastifyInstance, FastifyRequest } from 'fastify'
-import { remoteAddressOf } from '../../shared/addresses.ts'
 import { detailsOf } from '../../shared/audit.ts'
 import { keepNewest } from '../../shared/keep-newest.ts'
+import { clientAddressOf } from '../host/request-source.ts'
 import { hasAccess } from './access.ts'
 import type { Api } from './api.ts'
 import { paramsOf, queryOf } from './api.ts'
@@ -43,11 +43,11 @@ export function auditRequests(server: FastifyInstance, { host, settings }: Api):
     const {
       method,
       routeOptions: { url = '' },
-      socket,
+      raw,
       user,
     } = request
     if (method !== 'GET' || status >= 400 || !polledPaths.test(url)) return false
-    const key = JSON.stringify([user?.name, remoteAddressOf(socket), url, paramsOf(request)])
+    const key = JSON.stringify([user?.name, clientAddressOf(raw, settings), url, paramsOf(request)])
     const now = performance.now()
     if (now - (toldAt.get(key) ?? Number.NEGATIVE_INFINITY) < repeatMs) return false
     keepNewest(toldAt.set(key, now), rememberedReads)
@@ -66,7 +66,7 @@ export function auditRequests(server: FastifyInstance, { host, settings }: Api):
       event: user ? 'request' : 'login',
       outcome: isRefused ? 'refused' : status < 400 ? 'ok' : 'failed',
       user: user?.name,
-      address: remoteAddressOf(request.socket),
+      address: clientAddressOf(request.raw, settings),
       protocol: 'http',
       vhost,
       action: `${request.method} ${request.routeOptions.url}`,

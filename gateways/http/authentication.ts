@@ -6,7 +6,7 @@ import { remoteAddressOf } from '../../shared/addresses.ts'
 import { basicAuthDisabled } from '../../shared/basic-auth.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { CertifiedSocket, HttpHost } from '../host/http-app.ts'
-import { isLoopback } from '../host/peer-address.ts'
+import { sourceOfRequest } from '../host/request-source.ts'
 import { flag } from '../host/setting-lookup.ts'
 import type { Credentials as Attempt } from '../login/credentials.ts'
 import { isJwt } from '../login/credentials.ts'
@@ -118,7 +118,7 @@ async function check(
   user: string,
   password: string | undefined,
 ): Promise<ApiUser> {
-  const credentials = attemptOf(request, mechanism, user, password)
+  const credentials = attemptOf(host, request, mechanism, user, password)
   const answer = await new Promise<LoginAnswer>((resolve) => {
     loginsOf(host).login(credentials, resolve)
     host.flushSoon()
@@ -143,13 +143,16 @@ async function check(
 }
 
 function attemptOf(
-  { socket }: IncomingMessage,
+  host: HttpHost,
+  { headers, socket }: IncomingMessage,
   mechanism: string,
   user: string,
   password: string | undefined,
 ): Attempt {
-  const address = remoteAddressOf(socket)
-  return { mechanism, user, password, loopback: isLoopback(address), protocol: 'http', address }
+  const { trusted_proxies: proxies, 'management.cors.allow_origins': origins } =
+    host.settings as Config
+  const source = sourceOfRequest(remoteAddressOf(socket), headers, proxies, origins)
+  return { mechanism, user, password, protocol: 'http', ...source }
 }
 
 /**
@@ -162,7 +165,7 @@ export function answerIfBlocked(host: HttpHost, reply: FastifyReply): boolean {
   const { raw } = reply.request
   const given = readCredentials(undefined, raw.headers.authorization ?? '')
   const refusal =
-    given && logins.refuseIfBlocked(attemptOf(raw, 'PLAIN', given.user, given.password))
+    given && logins.refuseIfBlocked(attemptOf(host, raw, 'PLAIN', given.user, given.password))
   if (refusal?.retryAfterMs === undefined) return false
   reply.headers(throttledHeaders).headers(retryHeader(refusal.retryAfterMs)).hijack()
   reply.raw.writeHead(429, reply.getHeaders() as OutgoingHttpHeaders).end(throttledBody)

@@ -8,6 +8,8 @@ export interface Credentials {
   readonly password: string | undefined
   /** Whether the client connects from the broker's own machine. */
   readonly loopback: boolean
+  /** Set if a browser on this machine connects for a page from elsewhere, which does not count as `loopback`. */
+  readonly foreignOrigin?: string | undefined
   /** Where the client connects from, without the port. */
   readonly address: string
   /** If the address is not that of whoever has chosen the password, guesses are counted under this instead. */

@@ -44,7 +44,7 @@ export class LoginBlocks {
 
   /** The registry has throttled a login. */
   onThrottled(login: Credentials, refusal: Refusal, now: number): void {
-    if (this.refusals.take(now) || refusal.block === undefined || login.source !== undefined) return
+    if (this.refusals.take(now) || refusal.block === undefined || !countsByAddress(login)) return
     const { allUsersExcept, ms } = refusal.block
     const key = keyOf(login, allUsersExcept === undefined ? this.nameOf(login.user) : undefined)
     if (this.blocks.size >= blocksMax) this.blocks.clear()
@@ -80,7 +80,7 @@ export class LoginBlocks {
   }
 
   private find(login: Credentials, now: number): Block | undefined {
-    if (login.source !== undefined || isSigned(login, this.takesTokens)) return undefined
+    if (!countsByAddress(login) || isSigned(login, this.takesTokens)) return undefined
     const ofAddress = this.current(keyOf(login), now)
     if (ofAddress?.allUsersExcept?.length === 0) return ofAddress
     const name = this.nameOf(login.user)
@@ -94,6 +94,10 @@ export class LoginBlocks {
     this.blocks.delete(key)
     return undefined
   }
+}
+
+function countsByAddress({ foreignOrigin, source }: Credentials): boolean {
+  return source === undefined && foreignOrigin === undefined
 }
 
 /** Logins are counted for each protocol, and a refusal names the mechanism. */

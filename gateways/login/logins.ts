@@ -6,6 +6,7 @@ import type { Config } from '../../shared/config/schema.ts'
 import type { Refusal } from '../../shared/errors.ts'
 import { connectionRefusal } from '../../shared/errors.ts'
 import { registryShard } from '../../shared/placement.ts'
+import { isLoopback } from '../host/peer-address.ts'
 import type { GatewayHost } from '../host/protocol.ts'
 import type { BackendChain } from './backend-chain.ts'
 import type { Credentials } from './credentials.ts'
@@ -91,6 +92,7 @@ export class Logins {
     // HTTP tells the client how long to wait, and a proxy needs its connection for other users.
     const delayMs = credentials.protocol === 'http' ? 0 : throttledAnswerMs
     const onAnswer = (answer: LoginAnswer): void => {
+      if (answer.error?.reason === 'notFromHere') this.logIfOnThisMachine(credentials)
       if (answer.error?.retryAfterMs === undefined) return done(answer)
       this.logThrottled(credentials)
       this.blocks ??= new LoginBlocks(host.settings as Config)
@@ -112,6 +114,24 @@ export class Logins {
       code: 'login_refused',
       user,
       address,
+    })
+  }
+
+  /** Says why one of the `loopback_users` is refused although it has a loopback address. */
+  private logIfOnThisMachine({ address, foreignOrigin, protocol, user }: Credentials): void {
+    if (!isLoopback(address)) return
+    const setting =
+      protocol === 'http'
+        ? 'management.cors.allow_origins'
+        : 'web_mqtt.allow_origins or web_stomp.allow_origins'
+    const why =
+      foreignOrigin === undefined
+        ? 'a proxy connects for a client that may be elsewhere. Use another user, or set loopback_users.NAME = false'
+        : `a browser connects for a page of another site. Use another user, or add the origin to ${setting}`
+    this.host.log.warn(`the user may log in only from this machine, but ${why}`, {
+      code: 'login_refused',
+      user,
+      origin: foreignOrigin,
     })
   }
 

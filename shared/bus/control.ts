@@ -42,6 +42,8 @@ export type ControlOp =
       /** Undefined when the transport proved the identity (EXTERNAL). */
       readonly password: string | undefined
       readonly loopback: boolean
+      /** Set if a browser on this machine connects for a page from elsewhere. Such a login is never exempt. */
+      readonly foreignOrigin?: string | undefined
       /** These two tell operators who has tried. RabbitMQ's name, such as `amqp091`. */
       readonly protocol: string
       readonly address: string

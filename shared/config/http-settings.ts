@@ -67,7 +67,7 @@ export const httpSettings = {
   'management.cors.allow_origins': {
     type: 'list',
     default: [],
-    doc: 'Origins whose pages may use the HTTP API, as `https://ops.example`; `*`: any.',
+    doc: 'Origins whose pages may use the HTTP API, as `https://ops.example`; `*`: any. Pages of other machines count as local for `loopback_users` only if they are listed by name.',
   },
   'management.cors.max_age': {
     type: 'integer',

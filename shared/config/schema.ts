@@ -71,7 +71,7 @@ const ownSettings = {
   'web_mqtt.allow_origins': {
     type: 'list',
     default: [],
-    doc: 'Origins that may open a WebSocket, as `https://shop.example`; unset or `*`: any.',
+    doc: 'Origins that may open a WebSocket, as `https://shop.example`; unset or `*`: any. Pages of other machines count as local for `loopback_users` only if they are listed by name.',
   },
   'web_mqtt.ws_opts.max_frame_size': {
     type: 'bytes',

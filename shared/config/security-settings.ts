@@ -101,6 +101,11 @@ export const securitySettings = {
     default: [],
     doc: 'Where the user NAME may log in from: addresses and ranges, as `10.0.0.0/8, fd00::/8`. Other users may come from anywhere.',
   },
+  trusted_proxies: {
+    type: 'list',
+    default: [],
+    doc: 'Addresses or ranges of proxies whose `X-Forwarded-For` names the client of the HTTP API or of a WebSocket. If set, only they may connect to a listener with `proxy_protocol`.',
+  },
   'login_throttle.enabled': {
     type: 'boolean',
     default: true,

@@ -40,7 +40,7 @@ export const stompSettings = {
   'web_stomp.allow_origins': {
     type: 'list',
     default: [],
-    doc: 'Origins that may open a WebSocket, as `https://shop.example`; unset or `*`: any.',
+    doc: 'Origins that may open a WebSocket, as `https://shop.example`; unset or `*`: any. Pages of other machines count as local for `loopback_users` only if they are listed by name.',
   },
   'web_stomp.ws_opts.max_frame_size': {
     type: 'bytes',

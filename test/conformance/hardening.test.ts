@@ -38,7 +38,7 @@ describe.skipIf(externalBroker() !== undefined)('a hardened broker', () => {
       Date.now() + 3_600_000,
     ])
     broker = await startWarren({
-      listen: ['amqp/ssl', 'http', 'mqtt', 'stomp', 'stream'],
+      listen: ['amqp/ssl', 'http', 'http/web-mqtt', 'http/web-stomp', 'mqtt', 'stomp', 'stream'],
       settings: [
         'shards=2',
         `default_pass_file=${dir}/password`,
@@ -53,6 +53,7 @@ describe.skipIf(externalBroker() !== undefined)('a hardened broker', () => {
         'login_throttle.exempt=none',
         'login_throttle.period=1h',
         'login_throttle.per_address_and_user=3',
+        'trusted_proxies.1=127.0.0.1',
         'allowed_addresses.far=192.0.2.0/24',
         'allowed_addresses.ada=127.0.0.0/8',
         ...['ada', 'far', 'app'].flatMap((user) => [
@@ -136,6 +137,37 @@ describe.skipIf(externalBroker() !== undefined)('a hardened broker', () => {
     await audited({ event: 'login', outcome: 'refused', user: 'far', reason: 'address' })
   })
 
+  const overWebSocket = (username: string, password: string, headers: Record<string, string>) =>
+    connectAsync(`ws://${broker.host}:${broker.portOf('http/web-mqtt')}/ws`, {
+      username,
+      password,
+      reconnectPeriod: 0,
+      wsOptions: { headers },
+    }).then((client) => client.endAsync())
+
+  it('tells apart the clients of a trusted proxy', async () => {
+    const from = (address: string) => ({ 'x-forwarded-for': `10.0.0.1, ${address}` })
+    const statusOf = async (address: string, user: string, password = user, path = '/whoami') =>
+      (await new HttpApi(broker, user, password).send('GET', path, undefined, from(address))).status
+    for (const guess of ['1', '2', '3']) await statusOf('192.0.2.1', 'far', guess)
+    expect(await statusOf('192.0.2.1', 'far')).toBe(429)
+    expect(await statusOf('192.0.2.2', 'far')).toBe(200)
+    expect(await statusOf('192.0.2.2', 'guest', 's3cret')).toBe(401)
+    await statusOf('192.0.2.3', 'far', 'far', '/users')
+    await audited({ address: '192.0.2.3', action: 'GET /api/users' })
+    await overWebSocket('far', 'far', from('192.0.2.4'))
+    await audited({ address: '192.0.2.4', outcome: 'ok', protocol: 'mqtt' })
+    await admin.delete('/auth/throttled')
+  })
+
+  it('refuses guest to the pages of other sites, and says what to set', async () => {
+    await overWebSocket('guest', 's3cret', { origin: 'http://localhost:3000' })
+    const origin = 'https://other.example'
+    await expect(overWebSocket('guest', 's3cret', { origin })).rejects.toThrow('Not authorized')
+    await printed(broker, 'add the origin to web_mqtt.allow_origins')
+    await overWebSocket('app', 'app', { origin })
+  })
+
   it('refuses the forms of other sites on plain HTTP, but not what needs a preflight', async () => {
     const post = async (origin: string, headers = {}): Promise<number> => {
       const all = { origin, 'content-type': 'text/plain', ...headers }
@@ -201,8 +233,9 @@ describe.skipIf(externalBroker() !== undefined)('a hardened broker', () => {
       for (const from of [0, 1]) await admin.get(`${path}?from=${from}`)
     await admin.delete('/traces/%2F/t')
     await audited({ action: 'DELETE /api/traces/:vhost/:name' })
+    const own = entries().filter(({ user }) => user === 'guest')
     for (const route of Object.values(reads))
-      expect(entries().filter(({ action }) => action === `GET /api${route}`)).toHaveLength(1)
+      expect(own.filter(({ action }) => action === `GET /api${route}`)).toHaveLength(1)
   })
 
   it('names the command line that has no password in the audit log', async () => {

@@ -1,5 +1,7 @@
 // Logging in to the management page, and how it is served.
 
+import { once } from 'node:events'
+import { get } from 'node:http'
 import { expect, it } from 'vitest'
 import { describePage } from '../support/page.ts'
 
@@ -55,6 +57,20 @@ describePage('the management page', (use) => {
     await reloadAfter(480)
     await page.getByText('Your session has reached its time limit.').waitFor()
     expect(await page.evaluate("sessionStorage.getItem('warren.session')")).toBeNull()
+  })
+
+  it('keeps guest from a site that has pointed its name at this machine', async () => {
+    const agent = await (await use().open()).evaluate<string>('navigator.userAgent')
+    const { port } = new URL(use().origin)
+    const headers = { 'user-agent': agent, authorization: `Basic ${btoa('guest:guest')}` }
+    const statusAt = async (name: string): Promise<number> => {
+      const asked = get(`${use().origin}/api/whoami`, {
+        headers: { ...headers, host: `${name}:${port}` },
+      })
+      const [answer] = await once(asked, 'response')
+      return answer.resume().statusCode
+    }
+    expect([await statusAt('localhost'), await statusAt('other.example')]).toEqual([200, 401])
   })
 
   it('is less than 200 KB over the wire, with its charts', async () => {

@@ -114,9 +114,9 @@ export class Handshake {
       return
     }
     const { user, password } = credentials
-    const { address, loopback } = peer
-    const protocol = 'amqp091'
-    client.bus.login({ protocol, address, loopback, mechanism, user, password }, (answer) => {
+    const { address, foreignOrigin, loopback } = peer
+    const from = { protocol: 'amqp091', address, loopback, foreignOrigin }
+    client.bus.login({ ...from, mechanism, user, password }, (answer) => {
       if (this.owner.wanted) this.onAuthenticated(answer, mechanism, user)
     })
   }

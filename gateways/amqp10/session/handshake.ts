@@ -110,9 +110,9 @@ export class Handshake {
       this.owner.drop(`malformed response for mechanism ${mechanism}`, () => this.refuseLogin())
       return
     }
-    const { address, loopback } = peer
-    const protocol = 'amqp10'
-    client.bus.login({ protocol, address, loopback, mechanism, ...credentials }, ({ error }) => {
+    const { address, foreignOrigin, loopback } = peer
+    const from = { protocol: 'amqp10', address, loopback, foreignOrigin }
+    client.bus.login({ ...from, mechanism, ...credentials }, ({ error }) => {
       if (!this.owner.wanted) return
       if (error === undefined) return this.onAuthenticated()
       client.host.log.error(`${mechanism} login refused: user '${credentials.user}'`, {

@@ -4,13 +4,13 @@ import { randomUUID } from 'node:crypto'
 import { Readable } from 'node:stream'
 import { setTimeout } from 'node:timers/promises'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
-import { remoteAddressOf } from '../../../shared/addresses.ts'
 import type { Config } from '../../../shared/config/schema.ts'
 import type { Definitions } from '../../../shared/definitions/definitions.ts'
 import type { FileOrigin } from '../../../shared/definitions/writer.ts'
 import { writeNodeDefinitions, writeVhostDefinitions } from '../../../shared/definitions/writer.ts'
 import { withoutSecrets } from '../../../shared/links/parameters.ts'
 import type { VhostRecord } from '../../../shared/topology/records.ts'
+import { clientAddressOf } from '../../host/request-source.ts'
 import type { Api } from '../api.ts'
 import { answerDone, paramsOf, queryOf } from '../api.ts'
 import { ApiError, badRequest, notFound } from '../api-error.ts'
@@ -88,7 +88,7 @@ export function addDefinitionRoutes(server: FastifyInstance, api: Api): void {
     const started = imports.start({
       plan: planned,
       user: request.user.name,
-      address: remoteAddressOf(request.socket),
+      address: clientAddressOf(request.raw, api.settings),
       vhost,
     })
     if (query['background'] === 'true') {

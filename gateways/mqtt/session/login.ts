@@ -167,12 +167,12 @@ export class Login {
 
   private login(mechanism: string, name: string, password: string | undefined): void {
     const { client, owner } = this
-    const { address, loopback, localPort } = client.host.peer
+    const { address, foreignOrigin, loopback, localPort } = client.host.peer
     const byCertificate = mechanism === 'EXTERNAL'
     this.context.vhosts.choose(name, localPort, byCertificate, (vhost, user) => {
       if (!owner.wanted) return
       const origin = { protocol: 'mqtt', address, loopback, vhost, clientId: client.clientId }
-      client.bus.login({ ...origin, mechanism, user, password }, ({ error }) => {
+      client.bus.login({ ...origin, foreignOrigin, mechanism, user, password }, ({ error }) => {
         if (error === undefined) this.open(vhost)
         else this.refuse(error, `user '${user}' may not log in (${error.reason})`)
       })

@@ -37,9 +37,16 @@ export function logIn(client: StompClient, frame: Frame | undefined, owner: Logi
   }
   const { user } = request.credentials
   const { host } = client
-  const { address, loopback } = host.peer
+  const { address, foreignOrigin, loopback } = host.peer
   client.bus.login(
-    { ...request.credentials, protocol: 'stomp', address, loopback, vhost: request.vhost },
+    {
+      ...request.credentials,
+      protocol: 'stomp',
+      address,
+      loopback,
+      foreignOrigin,
+      vhost: request.vhost,
+    },
     ({ error }) => {
       if (error === undefined) return open(client, request, owner)
       const facts = { peer: host.peer.name, reason: error.reason }

@@ -14,6 +14,7 @@ class Node {
   now = 0
   clientId = ''
   vhost = '/'
+  foreignOrigin: string | undefined
   /** How many passwords were hashed or have reached a backend. */
   checks = 0
   readonly guard: LoginGuard
@@ -34,6 +35,7 @@ class Node {
       protocol: 'mqtt',
       clientId: this.clientId,
       vhost: this.vhost,
+      foreignOrigin: this.foreignOrigin,
       loopback: false,
       wall: 0,
     } as const
@@ -147,6 +149,16 @@ test('throttling can be off, or off for some addresses', () => {
   expect(new Node().guess(() => ['127.0.0.1', 'ada'])).toBe(300)
   expect(new Node('login_throttle.exempt.1=10.0.0.0/8').guess(() => ['10.0.0.1', 'ada'])).toBe(300)
   expect(new Node('login_throttle.enabled=false').guess(() => ['10.0.0.1', 'ada'])).toBe(300)
+})
+
+test('the pages of other sites are throttled together, and apart from this machine', () => {
+  const node = new Node()
+  const guesses = node.guess((i) => {
+    node.foreignOrigin = `https://${i}.example`
+    return ['127.0.0.1', 'ada']
+  })
+  node.foreignOrigin = undefined
+  expect([guesses, node.login('127.0.0.1', 'ada')]).toEqual([10, 'ok'])
 })
 
 test('a user with address ranges is refused elsewhere, as for a wrong password', () => {
