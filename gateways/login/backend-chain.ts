@@ -161,8 +161,8 @@ export class BackendChain {
   }
 
   /**
-   * Equal logins that are under way share one check. The throttle counts a repeated password once, so nothing else
-   * keeps it from flooding the backend.
+   * A login waits for the check of an equal one, and shares its refusal. The throttle counts a repeated password once,
+   * so nothing else keeps it from flooding the backend. A success is not shared, since a password may be valid only once.
    */
   private remoteBackend(name: RemoteName): Backend {
     const backend = this.threads.backend(name)
@@ -173,10 +173,13 @@ export class BackendChain {
     )
     return {
       ...backend,
-      login: (request) => {
+      login: async (request) => {
         // Only a web service is told the client id at a login.
         const question = name === 'http' ? request : { ...request, clientId: undefined }
-        return checks.get(question, () => backend.login(request))
+        let own: Promise<Account | Denial> | undefined
+        const ask = (): Promise<Account | Denial> => (own ??= backend.login(request))
+        const first = await checks.get(question, ask)
+        return first.refused === undefined ? ask() : first
       },
     }
   }

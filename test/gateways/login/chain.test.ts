@@ -181,28 +181,31 @@ function chainOf(
 }
 
 it.each([
-  ['ldap', 3],
-  ['http', 4],
-])('equal logins that are under way share one check by %s', async (name, checks) => {
-  const login = vi.fn(async (_: string, { password, user }: LoginRequest) =>
-    password === 'secret' ? { user, tags: [], permissions: [] } : { refused: 'it is wrong' },
-  )
-  const paths = ['user', 'vhost', 'resource'].map((path) => `auth_http.${path}_path=http://a`)
-  const { logIn } = chainOf(login, `auth_backends.1=${name}`, ...paths)
-  const many = (password: string, client = {}) =>
-    Promise.all(Array.from({ length: 50 }, () => logIn('ann', password, 'PLAIN', client)))
-  const [wrong, right] = await Promise.all([
-    many('wrong'),
-    many('secret'),
-    many('secret', { vhost: 'other' }),
-    many('secret', { clientId: 'other' }),
-  ])
-  expect(wrong).toEqual(Array(50).fill('login'))
-  expect(right).toMatchObject(Array(50).fill({ user: 'ann' }))
-  expect(login).toHaveBeenCalledTimes(checks)
-  await many('secret')
-  expect(login).toHaveBeenCalledTimes(checks + 1)
-})
+  ['ldap', 2],
+  ['http', 3],
+])(
+  'equal logins that are under way share a refusal by %s, but no success',
+  async (name, checks) => {
+    const login = vi.fn(async (_: string, { password, user }: LoginRequest) =>
+      password === 'secret' ? { user, tags: [], permissions: [] } : { refused: 'it is wrong' },
+    )
+    const paths = ['user', 'vhost', 'resource'].map((path) => `auth_http.${path}_path=http://a`)
+    const { logIn } = chainOf(login, `auth_backends.1=${name}`, ...paths)
+    const many = (password: string, client = {}) =>
+      Promise.all(Array.from({ length: 50 }, () => logIn('ann', password, 'PLAIN', client)))
+    const wrong = await Promise.all([
+      many('wrong'),
+      many('wrong', { vhost: 'other' }),
+      many('wrong', { clientId: 'other' }),
+    ])
+    expect(wrong.flat()).toEqual(Array(150).fill('login'))
+    expect(login).toHaveBeenCalledTimes(checks)
+    await many('wrong')
+    expect(login).toHaveBeenCalledTimes(checks + 1)
+    expect(await many('secret')).toMatchObject(Array(50).fill({ user: 'ann' }))
+    expect(login).toHaveBeenCalledTimes(checks + 1 + 50)
+  },
+)
 
 it('during an outage, a password counts as wrong while another one of its user is cached', async () => {
   const account = { user: 'ann', tags: [], permissions: [] }
