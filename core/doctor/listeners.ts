@@ -60,11 +60,11 @@ export function* checkListeners(config: Config): Generator<Finding> {
     )
   }
   const proxied = namesOf(({ isProxied }) => isProxied)
-  if (proxied !== '') {
+  if (proxied !== '' && config.trusted_proxies.length === 0) {
     yield advice(
       'proxy_trusted',
       `Whoever reaches ${proxied} can claim the address of any other machine by a PROXY header.`,
-      'Let only the proxy reach that port.',
+      'Set trusted_proxies, or let only the proxy reach that port.',
     )
   }
   if (exposed.length > 0 && !Number.isFinite(config.max_connections_per_address)) {

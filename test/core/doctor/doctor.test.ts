@@ -64,6 +64,10 @@ test.each([
   expect(await codes({}, set)).toEqual([code])
 })
 
+test('the PROXY protocol is safe if only trusted proxies may use it', async () => {
+  expect(await codes({}, ['proxy_protocol=true', 'trusted_proxies.1=10.0.0.8'])).toEqual([])
+})
+
 test('the password guest is unsafe if other machines may use it', async () => {
   const env = { WARREN_DEFAULT_PASS: 'guest' }
   expect(await codes(env)).toEqual(['guest_password'])
