@@ -2,6 +2,8 @@
 // one, and a stream for each partition that is bound to it.
 
 import type { OpOf } from '../../shared/bus/control.ts'
+import type { Answer } from '../../shared/bus/replies.ts'
+import type { Refusal } from '../../shared/errors.ts'
 import type { FieldEntry, FieldTable } from '../../shared/message/value.ts'
 import { boolField, longField, textField } from '../../shared/message/value.ts'
 import { lineBreak } from '../../shared/topology/line-breaks.ts'
@@ -44,6 +46,26 @@ export function streamArguments(given: ReadonlyMap<string, string>): FieldTable 
     entries.push([`x-${key}`, { type: 'l', value: number }])
   }
   return entries
+}
+
+/** Asks for all that creating or deleting a super stream needs, so that a refusal comes before the first change. */
+export function requestToCheck(
+  connection: number,
+  name: string,
+  partitions: readonly string[],
+): OpOf<'checkAccess'> {
+  const ofPartitions = (['configure', 'write'] as const).flatMap((access) =>
+    partitions.map((partition) => ({ kind: 'queue', name: partition, access }) as const),
+  )
+  const ofExchange = (['configure', 'read'] as const).map(
+    (access) => ({ kind: 'exchange', name, access }) as const,
+  )
+  return { op: 'checkAccess', connection, questions: [...ofExchange, ...ofPartitions] }
+}
+
+/** Reads the answer to `requestToCheck`. It does not matter here whether the exchange exists. */
+export function missingPermission(answer: Answer<'checkAccess'>): Refusal | undefined {
+  return answer.error ?? answer.refused.find((each) => each?.reason === 'access') ?? undefined
 }
 
 export function requestsToCreate(connection: number, wanted: SuperStream): SuperStreamRequest[] {

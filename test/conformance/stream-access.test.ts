@@ -1,7 +1,8 @@
 // Who may do what by the stream protocol, also when that changes while they do it; TLS; and where
 // clients are told to come to.
 
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
+import { connect as connectAmqp } from 'amqplib'
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import type { Broker } from '../support/broker.ts'
 import { externalBroker, startWarren } from '../support/broker.ts'
 import type { Certificates } from '../support/certificates.ts'
@@ -22,6 +23,7 @@ import { eventually } from '../support/wait.ts'
 const { connect, Offset } = streams
 
 const ok = 1
+const noStream = 2
 const streamUnavailable = 6
 const accessRefused = 16
 const suite = externalBroker() === undefined ? describe : describe.skip
@@ -58,8 +60,8 @@ suite('stream protocol: access and addresses', () => {
     certificates.remove()
   })
 
-  async function allow(user: string, write: string, read: string): Promise<void> {
-    await broker.must({ op: 'setPermissions', user, vhost: '/', configure: '.*', write, read })
+  async function allow(user: string, write: string, read: string, configure = '.*'): Promise<void> {
+    await broker.must({ op: 'setPermissions', user, vhost: '/', configure, write, read })
   }
 
   async function login(user: string): Promise<StreamPeer> {
@@ -150,6 +152,45 @@ suite('stream protocol: access and addresses', () => {
     await other.next(Command.deliver)
     const bodies = other.frames.filter(({ key }) => key === Command.deliver)
     expect(bodies.some(({ body }) => body.includes('too late'))).toBe(false)
+  })
+
+  async function amqpChannel() {
+    const amqp = await connectAmqp(`amqp://guest:guest@127.0.0.1:${broker.port}`)
+    onTestFinished(() => amqp.close())
+    return amqp.createChannel()
+  }
+
+  /** Creates a super stream with the partitions `NAME-0` and `NAME-1`, and logs in a user of its name. */
+  async function superStreamFor(name: string, write: string, read: string, configure: string) {
+    const guest = await login('guest')
+    const list = (...items: string[]): Buffer => Buffer.concat([u32(2), ...items.map(text)])
+    const fields = [text(name), list(`${name}-0`, `${name}-1`), list('0', '1'), u32(0)]
+    expect((await guest.call(Command.createSuperStream, ...fields)).code).toBe(ok)
+    await broker.must({ op: 'addUser', name, password: name, tags: [] })
+    await allow(name, write, read, configure)
+    return { guest, peer: await login(name) }
+  }
+
+  it.each([
+    ['configure-exchange', '.*', '.*', '-\\d$'],
+    ['configure-last', '.*', '.*', '[^1]$'],
+    ['read-exchange', '.*', '-\\d$', '.*'],
+    ['write-last', '[^1]$', '.*', '.*'],
+  ])('deletes nothing of a super stream without the permission %s', async (name, ...patterns) => {
+    const { guest, peer } = await superStreamFor(name, ...patterns)
+    expect((await peer.call(Command.deleteSuperStream, text(name))).code).toBe(accessRefused)
+    expect((await guest.call(Command.partitions, text(name))).rest.readUInt32BE()).toBe(2)
+    expect((await guest.call(Command.deleteSuperStream, text(name))).code).toBe(ok)
+    expect((await guest.call(Command.partitions, text(name))).code).toBe(noStream)
+  })
+
+  it('deletes no stream for being bound to an exchange of the broker', async () => {
+    const peer = await login('guest')
+    await peer.call(Command.create, text('bound'), u32(0))
+    await (await amqpChannel()).bindQueue('bound', 'amq.direct', '')
+    const { code } = await peer.call(Command.deleteSuperStream, text('amq.direct'))
+    expect(code).toBe(accessRefused)
+    expect((await peer.call(...declare(1, 'bound'))).code).toBe(ok)
   })
 
   it('closes the connections of a user that is deleted', async () => {

@@ -27,8 +27,11 @@ export const Command = {
   tune: 20,
   open: 21,
   close: 22,
+  route: 24,
+  partitions: 25,
   consumerUpdate: 26,
   createSuperStream: 29,
+  deleteSuperStream: 30,
 } as const
 
 /** A frame that came: what follows key and version. */

@@ -6,15 +6,17 @@ import type { VhostRecord } from '../../../shared/topology/records.ts'
 import type { SuperStream, SuperStreamRequest } from '../../bus/stream-declarations.ts'
 import {
   hasLineBreak,
+  missingPermission,
   requestsToCreate,
   requestsToDelete,
   requestsToUndo,
+  requestToCheck,
   streamArguments,
 } from '../../bus/stream-declarations.ts'
 import { integer } from '../../host/setting-lookup.ts'
 import type { Api, Query } from '../api.ts'
 import { answerDone, bodyOf, paramsOf, queryOf } from '../api.ts'
-import { ApiError, badRequest, notFound } from '../api-error.ts'
+import { ApiError, badRequest, notFound, refusedError } from '../api-error.ts'
 import { integerOf, shortTextOf } from '../body-fields.ts'
 import type { BusSession } from '../bus-session.ts'
 import { wordsOf } from '../words.ts'
@@ -30,6 +32,7 @@ export function addStreamRoutes(server: FastifyInstance, api: Api): void {
       const name = paramsOf(request)['name'] as string
       const partitionsMax = integer(api.host.settings, 'stream.max_super_stream_partitions')
       const wanted = superStreamFrom(name, bodyOf(request), partitionsMax)
+      await checkPermitted(session, name, wanted.partitions)
       checkIsNew(vhost, wanted)
       const succeeded: SuperStreamRequest[] = []
       try {
@@ -55,6 +58,7 @@ export function addStreamRoutes(server: FastifyInstance, api: Api): void {
         name,
         routingKey: undefined,
       })
+      await checkPermitted(session, name, streams)
       await run(session, requestsToDelete(session.bus.slot, name, streams))
       return answerDone(reply)
     }),
@@ -95,6 +99,16 @@ function superStreamFrom(name: string, json: Query, partitionsMax: number): Supe
   if (args === undefined) throw badRequest('arguments of the streams are not valid')
   const partitions = bindingKeys.map((key) => shortTextOf(`${name}-${key}`, 'the name of a stream'))
   return { name: shortTextOf(name, 'the name'), partitions, bindingKeys, arguments: args }
+}
+
+async function checkPermitted(
+  session: BusSession,
+  name: string,
+  partitions: readonly string[],
+): Promise<void> {
+  const op = requestToCheck(session.bus.slot, name, partitions)
+  const refusal = missingPermission(await session.ask<'checkAccess'>(op))
+  if (refusal !== undefined) throw refusedError(refusal)
 }
 
 function checkIsNew({ exchanges, queues }: VhostRecord, { name, partitions }: SuperStream): void {

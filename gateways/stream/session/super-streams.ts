@@ -5,9 +5,11 @@ import { registryShard } from '../../../shared/placement.ts'
 import type { SuperStreamRequest } from '../../bus/stream-declarations.ts'
 import {
   hasLineBreak,
+  missingPermission,
   requestsToCreate,
   requestsToDelete,
   requestsToUndo,
+  requestToCheck,
   streamArguments,
 } from '../../bus/stream-declarations.ts'
 import { Code, Key } from '../codec/commands.ts'
@@ -100,7 +102,7 @@ export class SuperStreams {
       new Set(partitions).size !== partitions.length ||
       partitions.some((partition) => partition === '' || partition.startsWith('amq.'))
     if (wrong) return answer(Code.preconditionFailed)
-    this.checkNames(name, partitions, (code) => {
+    const onNamesChecked = (code: number): void => {
       if (code !== Code.ok) return answer(code)
       const { slot } = client.bus
       const wanted = { name, partitions, bindingKeys, arguments: args }
@@ -109,6 +111,23 @@ export class SuperStreams {
         if (error === undefined) return answer(Code.ok)
         this.run(requestsToUndo(requests.slice(0, succeeded)), 0, () => answer(codeOf(error)))
       })
+    }
+    this.ifPermitted(name, partitions, answer, () =>
+      this.checkNames(name, partitions, onNamesChecked),
+    )
+  }
+
+  private ifPermitted(
+    name: string,
+    partitions: readonly string[],
+    refuse: (code: number) => void,
+    next: () => void,
+  ): void {
+    const { bus } = this.client
+    bus.request(registryShard, requestToCheck(bus.slot, name, partitions), (answer) => {
+      const refusal = missingPermission(answer)
+      if (refusal === undefined) next()
+      else refuse(codeOf(refusal))
     })
   }
 
@@ -141,11 +160,15 @@ export class SuperStreams {
   private delete(correlation: number, name: string): void {
     const { bus } = this.client
     const answer = (code: number): void => this.answer(Key.deleteSuperStream, correlation, code)
+    // Such an exchange cannot be deleted, so the streams that are bound to it have to stay too.
+    if (name.startsWith('amq.')) return answer(Code.accessRefused)
     const op = { op: 'superStream', connection: bus.slot, name, routingKey: undefined } as const
     bus.request(registryShard, op, (reply) => {
       if (reply.error !== undefined) return answer(codeOf(reply.error))
       const requests = requestsToDelete(bus.slot, name, reply.streams)
-      this.run(requests, 0, (error) => answer(codeOf(error)))
+      this.ifPermitted(name, reply.streams, answer, () =>
+        this.run(requests, 0, (error) => answer(codeOf(error))),
+      )
     })
   }
 

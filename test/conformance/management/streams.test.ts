@@ -63,6 +63,19 @@ describeBrokers(
       await api.delete(`/queues/%2F/${taken}-1`)
     })
 
+    it('all stay if the user may delete only some', async () => {
+      const { broker } = use()
+      const api = new HttpApi(broker)
+      const name = use().name('super')
+      const path = `/stream/super-streams/%2F/${name}`
+      await api.put(path, { partitions: 2 })
+      await api.put(`/users/${name}`, { password: name, tags: 'management' })
+      await api.put(`/permissions/%2F/${name}`, { configure: '-0$', write: '.*', read: '.*' })
+      expect((await new HttpApi(broker, name).delete(path)).status).toBe(401)
+      expect((await api.get(`/queues/%2F/${name}-0`)).status).toBe(200)
+      await api.delete(path)
+    })
+
     it('tell how far their named publishers and consumers are', async () => {
       const { broker } = use()
       const api = new HttpApi(broker)

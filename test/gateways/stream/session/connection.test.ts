@@ -48,6 +48,7 @@ test.each([
 ])('a super stream is %s if its client hangs up after the first step', (_, declared, last) => {
   const rig = new StreamRig().login()
   const error = { reason: 'notFound' }
+  rig.answers.set('checkAccess', () => ({ refused: [] }))
   rig.answers.set('superStream', () => ({ error }))
   rig.answers.set('describeStreams', () => ({ refused: [error] }))
   rig.answers.set('exchangeDeclare', () => undefined)
@@ -55,7 +56,7 @@ test.each([
   rig.session.onClosed(undefined)
   rig.answers.set('queueDeclare', () => declared)
   rig.answer('exchangeDeclare', {})
-  expect(rig.asked.slice(2).map(({ op }) => op)).toEqual([
+  expect(rig.asked.slice(3).map(({ op }) => op)).toEqual([
     'exchangeDeclare',
     'queueDeclare',
     last,
