@@ -8,6 +8,7 @@ import { stripLineBreaks } from '../../shared/topology/line-breaks.ts'
 import { ACCESSES, permissionFor } from '../../shared/topology/permissions.ts'
 import type { VhostRecord } from '../../shared/topology/records.ts'
 import type { Access, Permission, ResourceKind } from '../../shared/topology/rights.ts'
+import { partitionsOf } from './stream-clients.ts'
 
 export function neededPermissions(op: ControlOp, vhost: VhostRecord): Permission[] {
   switch (op.op) {
@@ -54,11 +55,7 @@ export function neededPermissions(op: ControlOp, vhost: VhostRecord): Permission
     case 'describeStreams':
       return op.streams.flatMap((name) => on('queue', name, 'read', 'write'))
     case 'superStream':
-      return on(
-        'exchange',
-        op.name,
-        ...(op.routingKey === undefined ? ACCESSES : (['write'] as const)),
-      )
+      return toListPartitions(vhost, op.name, op.routingKey)
     default:
       return []
   }
@@ -98,6 +95,16 @@ function toBind(
   const name = stripLineBreaks(source)
   const ends = [...on(kind, stripLineBreaks(destination), 'write'), ...on('exchange', name, 'read')]
   return [...ends, ...onTopic(vhost, name, 'read', key)]
+}
+
+function toListPartitions(vhost: VhostRecord, name: string, key: string | undefined): Permission[] {
+  const accesses: Access[] = key === undefined ? ['read', 'write'] : ['write']
+  const exchange = vhost.exchanges.get(name)
+  const partitions = exchange === undefined ? [] : partitionsOf(exchange, key)
+  return [
+    ...on('exchange', name, ...accesses),
+    ...partitions.flatMap((partition) => on('queue', partition.name, ...accesses)),
+  ]
 }
 
 function onTopic(vhost: VhostRecord, name: string, access: Access, key: string): Permission[] {

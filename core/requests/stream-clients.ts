@@ -8,11 +8,13 @@ import { Record, streamPublishEntryAt } from '../../shared/bus/wire.ts'
 import { viewOf } from '../../shared/bytes/view.ts'
 import { highWord, lowWord } from '../../shared/bytes/words.ts'
 import type { Refusal } from '../../shared/errors.ts'
+import { channelRefusal, resourceText } from '../../shared/errors.ts'
 import { fieldOf, integerOf } from '../../shared/message/value.ts'
 import { ProtocolColumn } from '../../shared/statistics/columns.ts'
 import { readId } from '../../shared/stream/publishing-id.ts'
-import { checkAccess, checkAnyAccess } from '../../shared/topology/permissions.ts'
+import { checkAccess } from '../../shared/topology/permissions.ts'
 import type { ExchangeRecord, QueueRecord } from '../../shared/topology/records.ts'
+import type { ResourceKind } from '../../shared/topology/rights.ts'
 import { chargePublish, ratesOf } from '../dispatch/publish-pauses.ts'
 import type { GatewayEnd, ShardChannel, ShardConnection } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
@@ -390,14 +392,20 @@ export class StreamClients {
 
   /** Why the connection's user can neither read nor write a stream. The protocol has no place for a text. */
   private refusalOf(connection: ShardConnection, name: string): Pick<Refusal, 'reason'> | null {
-    const { vhost } = connection
+    const refused = this.checkReadOrWrite(connection, 'queue', name)
+    if (refused !== undefined) return { reason: refused.reason }
+    return connection.vhost.queues.get(name)?.type === 'stream' ? null : { reason: 'notFound' }
+  }
+
+  private checkReadOrWrite(
+    connection: ShardConnection,
+    kind: ResourceKind,
+    name: string,
+  ): Refusal | undefined {
     const { users } = this.state.topology
-    const unreadable = checkAccess(users, connection, vhost.name, 'queue', name, 'read')
-    const may =
-      unreadable === undefined ||
-      checkAccess(users, connection, vhost.name, 'queue', name, 'write') === undefined
-    if (!may) return { reason: unreadable.reason }
-    return vhost.queues.get(name)?.type === 'stream' ? null : { reason: 'notFound' }
+    const vhost = connection.vhost.name
+    const unreadable = checkAccess(users, connection, vhost, kind, name, 'read')
+    return unreadable && checkAccess(users, connection, vhost, kind, name, 'write')
   }
 
   /**
@@ -438,17 +446,22 @@ export class StreamClients {
     const { state } = this
     const { vhost } = connection
     const exchange = vhost.exchanges.get(op.name)
-    const { users } = state.topology
-    const refused =
+    // Only publishers ask for the partitions of a key.
+    const check = (kind: ResourceKind, name: string): Refusal | undefined =>
       op.routingKey === undefined
-        ? checkAnyAccess(users, connection, vhost.name, 'exchange', op.name)
-        : checkAccess(users, connection, vhost.name, 'exchange', op.name, 'write')
+        ? this.checkReadOrWrite(connection, kind, name)
+        : checkAccess(state.topology.users, connection, vhost.name, kind, name, 'write')
+    const refused = check('exchange', op.name)
     if (refused !== undefined) return state.refuse(end, request, refused)
     if (exchange === undefined) {
       return state.refuse(end, request, noExchange(op.name, vhost.name))
     }
     const streams = partitionsOf(exchange, op.routingKey).map(({ name }) => name)
-    state.reply(end, request, { streams })
+    if (streams.every((name) => check('queue', name) === undefined))
+      return state.reply(end, request, { streams })
+    // The text does not name the partition, which the user is not to know of.
+    const text = `access to a partition of ${resourceText('exchange', op.name, vhost.name)} refused for user '${connection.user}'`
+    state.refuse(end, request, channelRefusal('access', 'ACCESS_REFUSED', text))
   }
 
   /**
@@ -510,7 +523,7 @@ function partitionOf({ vhost }: ShardConnection, superStream: string, stream: st
  * The partitions of a super stream, in their order. If `key` is given, only those bound by this
  * routing key.
  */
-function partitionsOf(exchange: ExchangeRecord, key: string | undefined): QueueRecord[] {
+export function partitionsOf(exchange: ExchangeRecord, key: string | undefined): QueueRecord[] {
   const found: { readonly queue: QueueRecord; readonly order: number }[] = []
   for (const { destination, routingKey, arguments: args } of exchange.outbound.values()) {
     if (destination.kind !== 'queue' || destination.type !== 'stream') continue

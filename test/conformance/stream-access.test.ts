@@ -184,6 +184,19 @@ suite('stream protocol: access and addresses', () => {
     expect((await guest.call(Command.partitions, text(name))).code).toBe(noStream)
   })
 
+  it.each([
+    ['writer', '.*', '^$', [ok, ok, ok]],
+    ['reader', '^$', '.*', [ok, accessRefused, accessRefused]],
+    ['writer-of-first', '[^1]$', '^$', [accessRefused, ok, accessRefused]],
+    ['reader-of-exchange', '^$', 'exchange$', [accessRefused, accessRefused, accessRefused]],
+  ])('tells a %s only of partitions that it may use', async (name, write, read, codes) => {
+    const { peer } = await superStreamFor(name, write, read, '.*')
+    const answers = [await peer.call(Command.partitions, text(name))]
+    for (const key of ['0', '1'])
+      answers.push(await peer.call(Command.route, text(key), text(name)))
+    expect(answers.map(({ code }) => code)).toEqual(codes)
+  })
+
   it('deletes no stream for being bound to an exchange of the broker', async () => {
     const peer = await login('guest')
     await peer.call(Command.create, text('bound'), u32(0))

@@ -38,6 +38,7 @@ export async function declareForActions(admin: HttpApi): Promise<void> {
   await admin.put('/queues/%2F/q', { durable: true })
   await admin.put('/queues/%2F/s', { durable: true, arguments: { 'x-queue-type': 'stream' } })
   await admin.put('/exchanges/%2F/x', { type: 'direct' })
+  await admin.post('/bindings/%2F/e/x/q/s', { routing_key: 'partition' })
   await admin.post('/bindings/%2F/e/amq.topic/q/q', { routing_key: 'k' })
 }
 
@@ -252,6 +253,23 @@ export const actions: readonly (readonly [
     'stream: create',
     ['vhost', 'configure'],
     stream((it) => it.createStream({ stream: randomUUID() })),
+  ],
+  [
+    'stream: create and delete a super stream',
+    ['configure', 'write', 'read'],
+    stream(async (it) => {
+      const streamName = randomUUID()
+      await it.createSuperStream({ streamName }, undefined, 1)
+      await it.deleteSuperStream({ streamName })
+    }),
+  ],
+  [
+    'stream: find a partition',
+    ['write'],
+    stream(async (it) => {
+      await it.queryPartitions({ superStream: 'x' })
+      await it.routeQuery({ superStream: 'x', routingKey: 'partition' })
+    }),
   ],
   ['stream: publish', ['write'], stream((it) => it.declarePublisher({ stream: 's' }))],
   [
