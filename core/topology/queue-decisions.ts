@@ -80,6 +80,7 @@ export function deleteQueue(
   if (denied !== undefined) return refused(denied)
   const queue = vhost.queues.get(name)
   if (queue === undefined) return answered({ messages: 0 })
+  if (op.ifStream === true && queue.type !== 'stream') return refused(noQueue(name, vhost.name))
   const locked = checkExclusive(queue, actor.owner)
   if (locked !== undefined) return refused(locked)
   if (stats === undefined) {

@@ -75,6 +75,7 @@ export interface QueueDelete {
   readonly queue: string
   readonly ifUnused: boolean
   readonly ifEmpty: boolean
+  readonly ifStream?: boolean
 }
 
 export interface Authenticate {

@@ -205,6 +205,8 @@ export type ControlOp =
       readonly queue: string
       readonly ifUnused: boolean
       readonly ifEmpty: boolean
+      /** A queue of another type than `stream` stays, and is reported as not found. */
+      readonly ifStream?: boolean
     }
   /** [owner] */
   | { readonly op: 'queuePurge'; readonly connection: number; readonly queue: string }

@@ -197,6 +197,15 @@ suite('stream protocol: access and addresses', () => {
     expect(answers.map(({ code }) => code)).toEqual(codes)
   })
 
+  it('deletes only streams, also for a user who may neither read nor write them', async () => {
+    const { peer } = await superStreamFor('cleaner', '^$', '^$', '.*')
+    const channel = await amqpChannel()
+    await channel.assertQueue('classic')
+    expect((await peer.call(Command.delete, text('classic'))).code).toBe(noStream)
+    await channel.checkQueue('classic')
+    expect((await peer.call(Command.delete, text('cleaner-0'))).code).toBe(ok)
+  })
+
   it('deletes no stream for being bound to an exchange of the broker', async () => {
     const peer = await login('guest')
     await peer.call(Command.create, text('bound'), u32(0))

@@ -124,6 +124,7 @@ export class Commands {
         queue: stream,
         ifUnused: false,
         ifEmpty: false,
+        ifStream: true,
       } as const
       client.bus.request(registryShard, op, ({ error }) => answer(codeOf(error)))
     })
