@@ -109,7 +109,7 @@ export function closeConnection(
   for (const channel of [...connection.channels]) {
     for (const queue of closeChannel(parts, end, channel)) unused.push(queue)
   }
-  streamClients.dropConnection(end, connection)
+  streamClients.dropConnection(connection)
   setTokenExpiry(state, connection, undefined)
   // A gateway that has crashed answers no question any more.
   parts.backendQuestions.onAnswer(connection, [])
@@ -135,7 +135,7 @@ export function recheckAccess(
   if (connection === undefined) return {}
   setTokenExpiry(state, connection, op.expiresAt)
   recheckConsumers(state, connection)
-  streamClients.recheck(end, connection)
+  streamClients.recheck(connection)
   const error = checkVhostAccess(state.topology.users, connection, connection.vhost.name)
   return error === undefined ? {} : { error }
 }

@@ -37,7 +37,7 @@ export function revokeReading(
     } else if (clientId !== undefined) {
       // Only the gateway knows all subscriptions of an MQTT client.
       if (isRegistry) state.event(end, { event: 'accessChanged', connection: id })
-    } else if (protocol === 'stream') streamClients.recheck(end, connection)
+    } else if (protocol === 'stream') streamClients.recheck(connection)
     else if (queuesInUse(state, connection).some(isLost)) close(connection)
   }
 }

@@ -78,6 +78,7 @@ export class StreamClients {
   private readonly state: ShardState
   /** All subscriptions, by gateway and by the slot that it has given them. */
   private readonly subscriptions: Map<GatewayEnd, Map<number, Subscription>>
+  private readonly byConnection: Map<ShardConnection, Set<Subscription>> = new Map()
   private readonly publishers: Map<StreamQueue, Set<ShardChannel>>
 
   constructor(state: ShardState) {
@@ -200,10 +201,9 @@ export class StreamClients {
    * Ends the subscriptions and publishers of a connection that its user is no longer permitted to
    * have.
    */
-  recheck(end: GatewayEnd, connection: ShardConnection): void {
-    for (const subscription of [...(this.subscriptions.get(end)?.values() ?? [])]) {
-      const { stream, slot } = subscription
-      if (subscription.connection !== connection) continue
+  recheck(connection: ShardConnection): void {
+    for (const subscription of this.subscriptionsOf(connection)) {
+      const { end, stream, slot } = subscription
       if (this.find(connection, stream.name, 'read') === stream) continue
       this.drop(subscription)
       this.state.event(end, { event: 'consumerCancelled', consumer: slot })
@@ -216,9 +216,11 @@ export class StreamClients {
 
   /** The names of the streams that a connection has subscribed to. */
   readBy(connection: ShardConnection): string[] {
-    return [...(this.subscriptions.get(connection.end)?.values() ?? [])]
-      .filter((each) => each.connection === connection)
-      .map(({ stream }) => stream.name)
+    return this.subscriptionsOf(connection).map(({ stream }) => stream.name)
+  }
+
+  private subscriptionsOf(connection: ShardConnection): Subscription[] {
+    return [...(this.byConnection.get(connection) ?? [])]
   }
 
   /** Removes the publisher of a closed channel. */
@@ -237,12 +239,8 @@ export class StreamClients {
   }
 
   /** Removes the subscriptions of a closed connection. */
-  dropConnection(end: GatewayEnd, connection: ShardConnection): void {
-    const open = this.subscriptions.get(end)
-    if (open === undefined) return
-    for (const subscription of [...open.values()]) {
-      if (subscription.connection === connection) this.drop(subscription)
-    }
+  dropConnection(connection: ShardConnection): void {
+    for (const subscription of this.subscriptionsOf(connection)) this.drop(subscription)
   }
 
   /** Ends the subscriptions and publishers of a deleted stream, and tells their clients. */
@@ -302,6 +300,7 @@ export class StreamClients {
     const open = this.subscriptions.get(end) ?? new Map<number, Subscription>()
     open.set(op.subscription, subscription)
     this.subscriptions.set(end, open)
+    this.byConnection.getOrInsertComputed(connection, () => new Set()).add(subscription)
     stream.followers.set(end, (stream.followers.get(end) ?? 0) + 1)
     const { id, end: streamEnd, log } = stream
     state.reply(end, request, { id, folder: log.folder, end: streamEnd })
@@ -339,7 +338,10 @@ export class StreamClients {
 
   private drop(subscription: Subscription | undefined): void {
     if (subscription === undefined) return
-    const { end, slot, stream, group } = subscription
+    const { connection, end, slot, stream, group } = subscription
+    const ofConnection = this.byConnection.get(connection)
+    ofConnection?.delete(subscription)
+    if (ofConnection?.size === 0) this.byConnection.delete(connection)
     const open = this.subscriptions.get(end)
     open?.delete(slot)
     if (open?.size === 0) this.subscriptions.delete(end)
