@@ -2,12 +2,13 @@
 // shard of a queue knows how many messages and consumers it has.
 
 import type { ControlOp } from '../../shared/bus/control.ts'
-import type { Answer, Replies } from '../../shared/bus/replies.ts'
+import type { Answer } from '../../shared/bus/replies.ts'
 import { checkAccess, checkAnyAccess } from '../../shared/topology/permissions.ts'
 import type { BindingRecord, RouteTarget } from '../../shared/topology/records.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { GatewayEnd, ShardConnection } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
+import { checkBindingAccess } from '../topology/binding-decisions.ts'
 import { closed, internalExchange, noExchange, noQueue } from '../topology/refusals.ts'
 import { notOnThisShard, tellUnusualPlace } from './misdirected.ts'
 
@@ -28,7 +29,7 @@ export function lookUp(state: ShardState, end: GatewayEnd, request: number, op: 
     case 'describeQueue':
       return state.reply<'describeQueue'>(end, request, describeQueue(state, end, connection, op))
     case 'listBindings':
-      return state.reply<'listBindings'>(end, request, { bindings: bindingsOf(connection, op) })
+      return state.reply<'listBindings'>(end, request, listBindings(state, connection, op))
   }
 }
 
@@ -88,16 +89,23 @@ function demandOf(queue: Queue | undefined): number {
   return (queue?.consumers.pickAny()?.priority ?? -1) >= 0 ? 1 : 0
 }
 
-function bindingsOf(
-  { vhost }: ShardConnection,
+/** As in RabbitMQ, a user sees the bindings that it could make. */
+function listBindings(
+  state: ShardState,
+  connection: ShardConnection,
   { source, destination, destinationKind, routingKey }: Op<'listBindings'>,
-): Replies['listBindings']['bindings'] {
+): Answer<'listBindings'> {
+  const { vhost } = connection
+  const ends = { source, kind: destinationKind, destination, routingKey }
+  const refused = checkBindingAccess(state.topology.users, vhost, ends, connection)
+  if (refused !== undefined) return { error: refused }
   const target: RouteTarget | undefined =
     destinationKind === 'queue' ? vhost.queues.get(destination) : vhost.exchanges.get(destination)
   const matches = (binding: BindingRecord): boolean =>
     binding.source.name === source &&
     (routingKey === undefined || binding.routingKey === routingKey)
-  return [...(target?.inbound ?? [])]
+  const bindings = [...(target?.inbound ?? [])]
     .filter(matches)
     .map((binding) => ({ routingKey: binding.routingKey, arguments: binding.arguments }))
+  return { bindings }
 }

@@ -29,6 +29,8 @@ export function neededPermissions(op: ControlOp, vhost: VhostRecord): Permission
     case 'queueBind':
     case 'queueUnbind':
       return toBind(vhost, op.exchange, 'queue', op.queue, op.routingKey)
+    case 'listBindings':
+      return toBind(vhost, op.source, op.destinationKind, op.destination, op.routingKey)
     case 'get':
     case 'queuePurge':
       return on('queue', op.queue, 'read')
@@ -90,11 +92,11 @@ function toBind(
   source: string,
   kind: ResourceKind,
   destination: string,
-  key: string,
+  key: string | undefined,
 ): Permission[] {
   const name = stripLineBreaks(source)
   const ends = [...on(kind, stripLineBreaks(destination), 'write'), ...on('exchange', name, 'read')]
-  return [...ends, ...onTopic(vhost, name, 'read', key)]
+  return key === undefined ? ends : [...ends, ...onTopic(vhost, name, 'read', key)]
 }
 
 function toListPartitions(vhost: VhostRecord, name: string, key: string | undefined): Permission[] {

@@ -86,6 +86,7 @@ const reads: ReadonlySet<ControlOp['op']> = new Set([
   'describeQueue',
   'describeStreams',
   'get',
+  'listBindings',
   'publisherSequence',
   'streamQueryOffset',
   'streamStats',

@@ -4,7 +4,12 @@ import type { Refusal } from '../../shared/errors.ts'
 import { channelRefusal } from '../../shared/errors.ts'
 import type { FieldTable } from '../../shared/message/value.ts'
 import { stripLineBreaks } from '../../shared/topology/line-breaks.ts'
-import { checkAccess, checkTopicAccess } from '../../shared/topology/permissions.ts'
+import type { Principal, UserDirectory } from '../../shared/topology/permissions.ts'
+import {
+  checkAccess,
+  checkTopicAccess,
+  hasTopicPermissions,
+} from '../../shared/topology/permissions.ts'
 import type { ExchangeRecord, RouteTarget, VhostRecord } from '../../shared/topology/records.ts'
 import { bindingIdentity } from '../../shared/topology/topology.ts'
 import type { BindingChange } from '../../shared/topology/topology-change.ts'
@@ -22,11 +27,16 @@ import {
 } from './refusals.ts'
 import type { Actor, ExchangeBinding, QueueBinding } from './registry-op.ts'
 
-/** What is the same in all four requests. */
-interface BindingRequest {
+interface BindingEnds {
   readonly source: string
   readonly kind: 'queue' | 'exchange'
   readonly destination: string
+  /** Undefined stands for all keys. */
+  readonly routingKey: string | undefined
+}
+
+/** What is the same in all four requests. */
+interface BindingRequest extends BindingEnds {
   readonly routingKey: string
   readonly arguments: FieldTable
 }
@@ -39,7 +49,7 @@ export function bind(
   actor: Actor,
 ): Decision {
   const request = requestOf(op)
-  const denied = checkPermitted(context, vhost, request, actor)
+  const denied = checkBindingAccess(context.topology.users, vhost, request, actor)
   if (denied !== undefined) return refused(denied)
   const source = vhost.exchanges.get(request.source)
   if (source === undefined) return refused(noExchange(request.source, vhost.name))
@@ -66,7 +76,7 @@ export function unbind(
   actor: Actor,
 ): Decision {
   const request = requestOf(op)
-  const denied = checkPermitted(context, vhost, request, actor)
+  const denied = checkBindingAccess(context.topology.users, vhost, request, actor)
   if (denied !== undefined) return refused(denied)
   const target = targetOf(vhost, request)
   const change = changeOf('unbound', vhost, request)
@@ -93,13 +103,12 @@ function requestOf(op: QueueBinding | ExchangeBinding): BindingRequest {
  * Checks whether the user may write to the destination, read from the source, and read the topic. The
  * order is that of RabbitMQ, so that clients get the same error.
  */
-function checkPermitted(
-  context: RegistryContext,
+export function checkBindingAccess(
+  users: UserDirectory,
   vhost: VhostRecord,
-  request: BindingRequest,
-  actor: Actor,
+  { source, kind, destination, routingKey }: BindingEnds,
+  actor: Principal,
 ): Refusal | undefined {
-  const { source, kind, destination, routingKey } = request
   if (kind === 'queue' && destination.startsWith(DIRECT_REPLY_TO)) {
     return channelRefusal(
       'reservedName',
@@ -107,14 +116,16 @@ function checkPermitted(
       'cannot bind or unbind to a volatile (direct reply-to) queue',
     )
   }
-  const users = context.topology.users
   const denied = checkAccess(users, actor, vhost.name, kind, destination, 'write')
   if (denied !== undefined) return denied
   if (source === '' || (kind === 'exchange' && destination === '')) return defaultExchangeRefusal()
   const unreadable = checkAccess(users, actor, vhost.name, 'exchange', source, 'read')
   if (unreadable !== undefined) return unreadable
-  return isTopic(vhost.exchanges.get(source))
-    ? checkTopicAccess(users, actor, vhost.name, source, routingKey, 'read')
+  if (!isTopic(vhost.exchanges.get(source))) return undefined
+  if (routingKey !== undefined)
+    return checkTopicAccess(users, actor, vhost.name, source, routingKey, 'read')
+  return hasTopicPermissions(users, actor, vhost.name, source, 'read')
+    ? channelRefusal('access', 'ACCESS_REFUSED', 'a user with topic permissions has to name a key')
     : undefined
 }
 

@@ -70,6 +70,32 @@ describe('a user without permission', () => {
     const { performative } = await peer.expect('end')
     expect(errorOf(performative)).toBe(refused('configure', "queue 'queue limit'"))
   })
+
+  test.each([
+    ['GET', '/bindings?src=amq.direct&dstq=q&key=k'],
+    ['GET', '/bindings?src=amq.direct&dstq=q'],
+    ['DELETE', '/bindings/src=amq.direct;dstq=q;key=k;args='],
+  ])('loses the session by %s %s, even if there is no such binding', async (method, path) => {
+    const peer = await begin('stranger')
+    await peer.manage()
+    void peer.request(method, path).catch(() => undefined)
+    const { performative } = await peer.expect('end')
+    expect(errorOf(performative)).toBe(refused('write', "queue 'q'"))
+  })
+})
+
+test.each(['&key=secret', ''])('topic permissions hide bindings from "%s"', async (key) => {
+  const [user, vhost] = [`limited${key}`, '/']
+  await broker.must({ op: 'addUser', name: user, password: user, tags: [] })
+  await broker.must({ op: 'setPermissions', user, vhost, configure: '', write: '.*', read: '.*' })
+  const limits = { exchange: 'amq.topic', write: '', read: '^open$' }
+  await broker.must({ op: 'setTopicPermissions', user, vhost, ...limits })
+  const peer = await begin(user)
+  await peer.manage()
+  const path = '/bindings?src=amq.topic&dstq=q'
+  expect((await peer.request('GET', `${path}&key=open`)).status).toBe('200')
+  void peer.request('GET', path + key).catch(() => undefined)
+  expect(errorOf((await peer.expect('end')).performative)).toMatch(/unauthorized-access .*topic/)
 })
 
 test('a link that needs one queue more than the vhost may have is detached for that', async () => {

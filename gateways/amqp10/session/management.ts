@@ -4,7 +4,7 @@ import { unquote } from '../../../shared/amqp10/address-parts.ts'
 import { NULL } from '../../../shared/amqp10/value.ts'
 import type { OpOf } from '../../../shared/bus/control.ts'
 import type { Replies, RequestName } from '../../../shared/bus/replies.ts'
-import type { Reason } from '../../../shared/errors.ts'
+import type { Reason, Refusal } from '../../../shared/errors.ts'
 import { explanationOf } from '../../../shared/errors.ts'
 import type { Gradual } from '../../../shared/gradual.ts'
 import type { FieldTable } from '../../../shared/message/value.ts'
@@ -123,10 +123,18 @@ function ask<K extends RequestName>(
   session.busChannel.request(shard, op, (answer) => {
     const { error } = answer
     if (error === undefined) next(answer)
-    else if (error.reason === 'access') session.fail(fromRefusal(error))
-    else
-      done(failure(specialStatuses[error.reason] ?? statuses[error.reason], explanationOf(error)))
+    else refuse(session, error, specialStatuses, done)
   })
+}
+
+function refuse(
+  session: ManagedSession,
+  error: Refusal,
+  specialStatuses: Statuses,
+  done: Done,
+): void {
+  if (error.reason === 'access') session.fail(fromRefusal(error))
+  else done(failure(specialStatuses[error.reason] ?? statuses[error.reason], explanationOf(error)))
 }
 
 /** The name in the second part of the path, undefined if it is not valid UTF-8. */
@@ -303,12 +311,13 @@ function changeBinding(
 function listBindings(
   session: ManagedSession,
   ends: Omit<BindingEnds, 'routingKey'> & { readonly routingKey: string | undefined },
+  done: Done,
   next: (bindings: Replies['listBindings']['bindings']) => Gradual<void>,
 ): void {
   const op = { op: 'listBindings', connection: session.client.bus.slot, ...ends } as const
   session.busChannel.requestCostly(registryShard, op, function* (answer) {
     if (answer.error === undefined) yield* next(answer.bindings)
-    else session.fail(fromRefusal(answer.error))
+    else refuse(session, answer.error, {}, done)
   })
 }
 
@@ -321,7 +330,7 @@ function getBindings(session: ManagedSession, { query }: ManagementRequest, done
   }
   const destinationKind = queue === undefined ? 'exchange' : 'queue'
   const ends = { source, destination, destinationKind, routingKey: query.get('key') } as const
-  listBindings(session, ends, function* (bindings) {
+  listBindings(session, ends, done, function* (bindings) {
     const body = yield* encodeList(bindings, (each) =>
       bindingBody({ ...ends, routingKey: each.routingKey }, each.arguments),
     )
@@ -333,7 +342,7 @@ function deleteBinding(session: ManagedSession, { path }: ManagementRequest, don
   const found = readLocation(path[1] ?? '')
   if (found === undefined) return done(failure(400, `bad binding path segment '${path[1] ?? ''}'`))
   const { hash, ...ends } = found
-  listBindings(session, ends, function* (bindings) {
+  listBindings(session, ends, done, function* (bindings) {
     for (const binding of bindings) {
       if (hashOf(binding.arguments) === hash)
         return changeBinding(session, 'Unbind', ends, binding.arguments, done)

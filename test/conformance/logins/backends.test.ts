@@ -202,6 +202,15 @@ describe.each(['internal', 'oauth2', 'ldap', 'http'])(
   },
 )
 
+it('a backend is asked before bindings are listed over AMQP 1.0', async () => {
+  const peer = await Amqp10Peer.open(broker, { user: 'http.nothing', password: 'secret' })
+  await peer.begin()
+  await peer.manage()
+  const { status } = await peer.request('GET', '/bindings?src=amq.topic&dstq=q&key=k')
+  peer.destroy()
+  expect(status).toBe('200')
+})
+
 describeRevocations(() => broker)
 
 it('a consumer of another backend outlasts the permissions of an internal user of its name', async () => {
