@@ -9,6 +9,7 @@ import type {
 import type { Answer } from '../../shared/bus/replies.ts'
 import type { Refusal } from '../../shared/errors.ts'
 import { channelRefusal } from '../../shared/errors.ts'
+import { stripLineBreaks } from '../../shared/topology/line-breaks.ts'
 import { passwordsOf } from '../../shared/topology/passwords.ts'
 import {
   checkAccess,
@@ -17,6 +18,7 @@ import {
 } from '../../shared/topology/permissions.ts'
 import type { GatewayEnd, ShardConnection } from '../state/connections.ts'
 import type { ShardState } from '../state/shard-state.ts'
+import { checkBindingAccess } from '../topology/binding-decisions.ts'
 import { closed, noExchange, noSuch } from '../topology/refusals.ts'
 
 type Op<K extends ControlOp['op']> = Extract<ControlOp, { op: K }>
@@ -61,6 +63,13 @@ function judge(
     return limited
       ? channelRefusal('access', 'ACCESS_REFUSED', 'topic permissions hold')
       : undefined
+  }
+  if (kind === 'binding') {
+    const source = stripLineBreaks(question.exchange)
+    const destination = stripLineBreaks(question.queue)
+    const ends = { source, kind: 'queue', destination, routingKey: question.key } as const
+    const refused = checkBindingAccess(users, vhost, ends, connection)
+    return refused ?? (vhost.exchanges.has(source) ? undefined : noExchange(source, vhost.name))
   }
   if (kind !== 'topic') {
     const { access, name } = question

@@ -39,7 +39,7 @@ export function neededPermissions(op: ControlOp, vhost: VhostRecord): Permission
     case 'checkTarget':
       return on('exchange', op.exchange, 'write')
     case 'checkAccess':
-      return op.questions.flatMap(toAnswer)
+      return op.questions.flatMap((question) => toAnswer(vhost, question))
     // A backend was asked under the last leader, and messages follow before it could answer again.
     case 'consume':
       return op.resumed ? [] : on('queue', op.queue, 'read')
@@ -115,7 +115,9 @@ function onTopic(vhost: VhostRecord, name: string, access: Access, key: string):
   return type === 'topic' ? [{ kind: 'topic', name, access, key }] : []
 }
 
-function toAnswer(question: AccessQuestion): Permission[] {
+function toAnswer(vhost: VhostRecord, question: AccessQuestion): Permission[] {
+  if (question.kind === 'binding')
+    return toBind(vhost, question.exchange, 'queue', question.queue, question.key)
   if (question.kind === 'every topic') return []
   if (question.kind !== 'topic') return on(question.kind, question.name, question.access)
   const { access, exchange, key } = question

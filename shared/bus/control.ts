@@ -394,7 +394,7 @@ export type KeyValueOp =
 
 /**
  * Something that a connection's user may do or not. `topic`: write or read a key of a topic exchange;
- * `every topic`: no topic permissions stand in the way of any key.
+ * `every topic`: no topic permissions stand in the way of any key; `binding`: bind a queue, which need not exist.
  */
 export type AccessQuestion =
   | {
@@ -409,6 +409,12 @@ export type AccessQuestion =
       readonly access: 'write' | 'read'
     }
   | { readonly kind: 'every topic'; readonly exchange: string }
+  | {
+      readonly kind: 'binding'
+      readonly exchange: string
+      readonly queue: string
+      readonly key: string
+    }
 
 /** The ops of that name. */
 export type OpOf<K extends ControlOp['op']> = ControlOp & { readonly op: K }

@@ -89,7 +89,10 @@ export class Subscriptions implements SubscriptionOwner {
     }
     const { declare } = plan
     if (declare === undefined) this.consume(plan, plan.queue, done)
-    else this.declare(declare, done, (queue) => this.bind(plan, queue, done))
+    else
+      this.ifBindable(plan, declare, done, () =>
+        this.declare(declare, done, (queue) => this.bind(plan, queue, done)),
+      )
   }
 
   unsubscribe(frame: Frame, done: Done): void {
@@ -219,6 +222,25 @@ export class Subscriptions implements SubscriptionOwner {
       prefetch,
       arguments: found,
     }
+  }
+
+  /** A queue that outlasts the connection would be left behind if its binding were refused. */
+  private ifBindable(
+    plan: Plan,
+    { exclusive, queue }: QueuePlan,
+    done: Done,
+    next: () => void,
+  ): void {
+    const { client } = this
+    const { exchange, key } = routeOf(plan.facts.destination, client.settings.topicExchange)
+    if (exclusive || exchange === '') return next()
+    const questions = [{ kind: 'binding', exchange, queue, key }] as const
+    const op = { op: 'checkAccess', connection: client.bus.slot, questions } as const
+    client.request(registryShard, op, (reply) => {
+      const error = reply.error ?? reply.refused[0]
+      if (error) done(refusal(error))
+      else next()
+    })
   }
 
   private declare(plan: QueuePlan, done: Done, next: (queue: string) => void): void {

@@ -193,6 +193,20 @@ describe.each(['internal', 'oauth2', 'ldap', 'http'])(
       }
     })
 
+    it('a durable STOMP subscription that is refused leaves no queue', async () => {
+      const subscribe = async (lacking: string): Promise<[string, number]> => {
+        const { password: passcode, username: login } = loginOf(backend, lacking)
+        const client = await StompClient.login(broker.portOf('stomp'), { login, passcode })
+        const lasting = { durable: 'true', 'auto-delete': 'false', 'x-queue-name': login }
+        client.send('SUBSCRIBE', { id: '1', destination: '/topic/quiet', receipt: 'r', ...lasting })
+        const { command } = await client.next()
+        client.destroy()
+        return [command, (await admin.get(`/queues/%2F/${login}`)).status]
+      }
+      expect(await subscribe('topic-read')).toEqual(['ERROR', 404])
+      expect(await subscribe('nothing')).toEqual(['RECEIPT', 200])
+    })
+
     it('a wrong password is refused, and not logged', async () => {
       const { password, username } = loginOf(backend)
       await expect(open({ username, password: `${password}Wrong` })).rejects.toThrow('403')
