@@ -26,7 +26,7 @@ const contentEncoding = encodeUtf8('content-encoding:')
 const persistent = encodeUtf8('persistent:true\n')
 const priority = encodeUtf8('priority:')
 
-/** Headers that the broker itself sets. A publisher must not be able to forge them. */
+/** Headers that the broker itself sets or checks. A publisher must not be able to forge them. */
 const reserved: readonly Uint8Array[] = [
   'subscription',
   'destination',
@@ -34,6 +34,7 @@ const reserved: readonly Uint8Array[] = [
   'redelivered',
   'ack',
   'content-length',
+  'user-id',
 ].map(encodeUtf8)
 
 /**

@@ -105,6 +105,7 @@ describe('headers of a MESSAGE', () => {
       ['float', { type: 'd', value: 1.5 }],
       ['message-id', { type: 'S', value: 'forged' }],
       ['content-length', { type: 'S', value: '5' }],
+      ['user-id', { type: 'S', value: 'forged' }],
       ['last', { type: 'S', value: '' }],
     ]
     expect(linesOf({ deliveryMode: 1, replyTo: 'q', userId: 'guest', headers: table })).toEqual([
