@@ -8,22 +8,24 @@ import { stripLineBreaks } from '../../shared/topology/line-breaks.ts'
 import { ACCESSES, permissionFor } from '../../shared/topology/permissions.ts'
 import type { VhostRecord } from '../../shared/topology/records.ts'
 import type { Access, Permission, ResourceKind } from '../../shared/topology/rights.ts'
+import { forwardedKeys } from '../topology/binding-decisions.ts'
 import { partitionsOf } from './stream-clients.ts'
 
 export function neededPermissions(op: ControlOp, vhost: VhostRecord): Permission[] {
   switch (op.op) {
     case 'exchangeDeclare':
-      return toDeclare('exchange', op.exchange, op, 'alternate-exchange')
+      return toDeclare(vhost, 'exchange', op.exchange, op, 'alternate-exchange')
     case 'queueDeclare':
-      return [
-        ...toDeclare('queue', op.serverName ?? op.queue, op, 'x-dead-letter-exchange'),
-        ...(op.passive ? [] : toSetDeadLetterKey(vhost, op.arguments)),
-      ]
+      return toDeclare(vhost, 'queue', op.serverName ?? op.queue, op, 'x-dead-letter-exchange')
     case 'exchangeDelete':
       return on('exchange', stripLineBreaks(op.exchange), 'configure')
     case 'queueDelete':
       return on('queue', stripLineBreaks(op.queue), 'configure')
     case 'exchangeBind':
+      return [
+        ...toBind(vhost, op.source, 'exchange', op.destination, op.routingKey),
+        ...toForward(vhost, stripLineBreaks(op.destination), undefined),
+      ]
     case 'exchangeUnbind':
       return toBind(vhost, op.source, 'exchange', op.destination, op.routingKey)
     case 'queueBind':
@@ -69,6 +71,7 @@ function on(kind: ResourceKind, name: string, ...accesses: readonly Access[]): P
 
 /** `argument` names an exchange that messages are passed on to. */
 function toDeclare(
+  vhost: VhostRecord,
   kind: ResourceKind,
   written: string,
   op: { readonly passive: boolean; readonly arguments: FieldTable },
@@ -78,13 +81,17 @@ function toDeclare(
   if (op.passive) return on(kind, name, ...ACCESSES)
   const next = textOf(fieldOf(op.arguments, argument))
   if (next === undefined) return on(kind, name, 'configure')
-  return [...on(kind, name, 'configure', 'read'), ...on('exchange', next, 'write')]
+  const key =
+    kind === 'queue' ? textOf(fieldOf(op.arguments, 'x-dead-letter-routing-key')) : undefined
+  return [
+    ...on(kind, name, 'configure', 'read'),
+    ...on('exchange', next, 'write'),
+    ...toForward(vhost, next, key),
+  ]
 }
 
-function toSetDeadLetterKey(vhost: VhostRecord, args: FieldTable): Permission[] {
-  const exchange = textOf(fieldOf(args, 'x-dead-letter-exchange'))
-  const key = textOf(fieldOf(args, 'x-dead-letter-routing-key'))
-  return exchange === undefined || key === undefined ? [] : onTopic(vhost, exchange, 'write', key)
+function toForward(vhost: VhostRecord, exchange: string, key: string | undefined): Permission[] {
+  return forwardedKeys(key).flatMap((each) => onTopic(vhost, exchange, 'write', each))
 }
 
 function toBind(

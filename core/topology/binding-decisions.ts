@@ -65,7 +65,12 @@ export function bind(
   const locked = target.kind === 'queue' ? checkExclusive(target, actor.owner) : undefined
   if (locked !== undefined) return refused(locked)
   const change = changeOf('bound', vhost, request)
-  return source.outbound.has(bindingIdentity(change)) ? unchanged() : decided([change])
+  if (source.outbound.has(bindingIdentity(change))) return unchanged()
+  const unwritable =
+    target.kind === 'queue'
+      ? undefined
+      : checkForwarding(context.topology.users, vhost, actor, target.name)
+  return unwritable === undefined ? decided([change]) : refused(unwritable)
 }
 
 /** Removes a binding. As in RabbitMQ, it is no error if the binding or one of its ends does not exist. */
@@ -159,4 +164,26 @@ function changeOf(
     routingKey: request.routingKey,
     arguments: request.arguments,
   }
+}
+
+/**
+ * Checks whether a user may have messages passed on to an exchange, if that is a topic exchange. Without `key`, they keep
+ * their own keys.
+ */
+export function checkForwarding(
+  users: UserDirectory,
+  vhost: VhostRecord,
+  actor: Principal,
+  exchange: string,
+  key?: string,
+): Refusal | undefined {
+  if (!isTopic(vhost.exchanges.get(exchange))) return undefined
+  return forwardedKeys(key)
+    .map((each) => checkTopicAccess(users, actor, vhost.name, exchange, each, 'write'))
+    .find((refusal) => refusal !== undefined)
+}
+
+/** A backend cannot be asked about all keys. So as in RabbitMQ, a key of one word and a key of two stand for them. */
+export function forwardedKeys(key: string | undefined): readonly string[] {
+  return key === undefined ? ['#', '#.#'] : [key]
 }

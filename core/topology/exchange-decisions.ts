@@ -8,6 +8,7 @@ import { checkAccess, checkAnyAccess } from '../../shared/topology/permissions.t
 import type { ExchangeRecord, VhostRecord } from '../../shared/topology/records.ts'
 import { exchangeTypeOf } from '../routing/exchange-types.ts'
 import { checkSameArgument, inequivalent } from './arguments.ts'
+import { checkForwarding } from './binding-decisions.ts'
 import { exchangesLeftUnused } from './cascade.ts'
 import type { Decision, RegistryContext } from './decision.ts'
 import { decided, declarerFor, refused, unchanged } from './decision.ts'
@@ -157,7 +158,8 @@ function checkAlternate(
   const users = context.topology.users
   const denied =
     checkAccess(users, actor, vhost.name, 'exchange', name, 'read') ??
-    checkAccess(users, actor, vhost.name, 'exchange', alternate, 'write')
+    checkAccess(users, actor, vhost.name, 'exchange', alternate, 'write') ??
+    checkForwarding(users, vhost, actor, alternate)
   return denied === undefined ? undefined : refused(denied)
 }
 

@@ -7,7 +7,7 @@ import type { FieldTable } from '../../shared/message/value.ts'
 import { fieldOf, fieldTypeName, textOf } from '../../shared/message/value.ts'
 import type { QueueTypeName } from '../../shared/queue-settings.ts'
 import { stripLineBreaks } from '../../shared/topology/line-breaks.ts'
-import { checkAccess, checkAnyAccess, checkTopicAccess } from '../../shared/topology/permissions.ts'
+import { checkAccess, checkAnyAccess } from '../../shared/topology/permissions.ts'
 import type { QueueRecord, VhostRecord } from '../../shared/topology/records.ts'
 import type { TopologyChange } from '../../shared/topology/topology-change.ts'
 import {
@@ -18,6 +18,7 @@ import {
   queueTypeModule,
   queueTypeOf,
 } from './arguments.ts'
+import { checkForwarding } from './binding-decisions.ts'
 import { exchangesLeftUnused } from './cascade.ts'
 import type { Decision, QueueStats, RegistryContext } from './decision.ts'
 import { answered, decided, decidedWith, declarerFor, refused, unchanged } from './decision.ts'
@@ -266,7 +267,7 @@ function checkQueueLimit(
 
 /**
  * Whoever sets a dead-letter exchange must be allowed to read from the queue and write to the exchange. For a topic
- * exchange, that includes the routing key if the queue sets one.
+ * exchange, that includes the routing key that the queue sets, or else all keys.
  */
 function checkDeadLetterAccess(
   context: RegistryContext,
@@ -286,11 +287,10 @@ function checkDeadLetterAccess(
   }
   const users = context.topology.users
   const key = textOf(fieldOf(args, 'x-dead-letter-routing-key'))
-  const isTopic = key !== undefined && vhost.exchanges.get(exchange)?.type === 'topic'
   return (
     checkAccess(users, actor, vhost.name, 'queue', name, 'read') ??
     checkAccess(users, actor, vhost.name, 'exchange', exchange, 'write') ??
-    (isTopic ? checkTopicAccess(users, actor, vhost.name, exchange, key, 'write') : undefined)
+    checkForwarding(users, vhost, actor, exchange, key)
   )
 }
 

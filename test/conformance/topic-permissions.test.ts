@@ -13,13 +13,13 @@ describeBrokers(
   'topic permissions',
   (use) => {
     /** A channel of a user who may write only the key `open`. */
-    async function limitedChannel(): Promise<Channel> {
+    async function limitedChannel(write = '^open$'): Promise<Channel> {
       const { admin } = use().broker
       const [user, vhost] = ['writer', '/']
       await admin({ op: 'addUser', name: user, password: user, tags: [] })
       const all = { configure: '.*', write: '.*', read: '.*' }
       await admin({ op: 'setPermissions', user, vhost, ...all })
-      await admin({ op: 'setTopicPermissions', user, vhost, exchange, write: '^open$', read: '' })
+      await admin({ op: 'setTopicPermissions', user, vhost, exchange, write, read: '' })
       return use().channel(await use().connect({ user, password: user }))
     }
 
@@ -49,10 +49,39 @@ describeBrokers(
           ...(key && { deadLetterRoutingKey: key }),
         })
       await declare(exchange, 'open')
-      await declare(exchange)
+      await declare('amq.direct')
       await declare('amq.direct', 'secret')
       const refused = await channelError(writer, () => declare(exchange, 'secret'))
       expect(refused).toMatchObject({ code: 403, text })
+    })
+
+    it.each<[string, (channel: Channel, name: string) => Promise<unknown>]>([
+      [
+        'dead letters',
+        (it) => it.assertQueue('', { exclusive: true, deadLetterExchange: exchange }),
+      ],
+      [
+        'an alternate exchange',
+        (it, name) => it.assertExchange(name, 'direct', { alternateExchange: exchange }),
+      ],
+      ['a binding', (it, name) => it.bindExchange(exchange, 'amq.direct', name)],
+    ])('have to allow all keys for forwarding by %s', async (_way, forward) => {
+      const name = use().name('forward')
+      for (const write of ['^open$', '^[^.]+$', '\\.']) {
+        const writer = await limitedChannel(write)
+        expect(await channelError(writer, () => forward(writer, name))).toMatchObject({ code: 403 })
+      }
+      await forward(await limitedChannel('.*'), name)
+    })
+
+    it('do not refuse forwarding that is declared already', async () => {
+      const name = use().name('forward')
+      for (const write of ['.*', '^open$']) {
+        const writer = await limitedChannel(write)
+        await writer.assertQueue(name, { deadLetterExchange: exchange })
+        await writer.assertExchange(name, 'direct', { alternateExchange: exchange })
+        await writer.bindExchange(exchange, name, '')
+      }
     })
   },
   { admin: true, warrenOnly: true, profiles: CORE_PROFILES },

@@ -185,6 +185,23 @@ export const actions: readonly (readonly [
     ),
   ],
   [
+    'AMQP 0-9-1: dead-letter to a topic exchange with all keys',
+    ['topic-write'],
+    amqp091((it) => it.assertQueue('', { exclusive: true, deadLetterExchange: 'amq.topic' })),
+  ],
+  [
+    'AMQP 0-9-1: make a topic exchange the alternate one',
+    ['topic-write'],
+    amqp091((it) =>
+      it.assertExchange(randomUUID(), 'direct', { durable: false, alternateExchange: 'amq.topic' }),
+    ),
+  ],
+  [
+    'AMQP 0-9-1: lead a binding to a topic exchange',
+    ['topic-write'],
+    amqp091((it) => it.bindExchange('amq.topic', 'x', randomUUID())),
+  ],
+  [
     'AMQP 0-9-1: declare passively',
     [],
     amqp091((it) => Promise.all([it.checkQueue('q'), it.checkExchange('x')])),
