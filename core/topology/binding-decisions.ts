@@ -11,7 +11,7 @@ import {
   hasTopicPermissions,
 } from '../../shared/topology/permissions.ts'
 import type { ExchangeRecord, RouteTarget, VhostRecord } from '../../shared/topology/records.ts'
-import { bindingIdentity } from '../../shared/topology/topology.ts'
+import { bindingIdentity, isPacketIdBinding } from '../../shared/topology/topology.ts'
 import type { BindingChange } from '../../shared/topology/topology-change.ts'
 import { exchangeTypeOf } from '../routing/exchange-types.ts'
 import { exchangesLeftUnused } from './cascade.ts'
@@ -124,6 +124,10 @@ export function checkBindingAccess(
   const denied = checkAccess(users, actor, vhost.name, kind, destination, 'write')
   if (denied !== undefined) return denied
   if (source === '' || (kind === 'exchange' && destination === '')) return defaultExchangeRefusal()
+  // No routing key matches such a binding: it gets only what its own MQTT session publishes. Clients of other protocols
+  // could name the queues of any session.
+  if (actor.clientId !== undefined && isPacketIdBinding(destination, routingKey ?? ''))
+    return undefined
   const unreadable = checkAccess(users, actor, vhost.name, 'exchange', source, 'read')
   if (unreadable !== undefined) return unreadable
   if (!isTopic(vhost.exchanges.get(source))) return undefined

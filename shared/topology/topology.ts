@@ -582,10 +582,13 @@ function removeOutbound(binding: BindingRecord): void {
 const packetIdQueue = /^mqtt-subscription-(.*)qos2(?:-\d+)?$/s
 
 /** An MQTT session binds its queues for packet ids with the name of one (gateways/mqtt/session/received-ids.ts). */
-function isForPacketIds({ destination, routingKey }: BindingRecord): boolean {
+export function isPacketIdBinding(queue: string, routingKey: string): boolean {
   const session = packetIdQueue.exec(routingKey)?.[1]
-  if (session === undefined || destination.kind !== 'queue') return false
-  return session === packetIdQueue.exec(destination.name)?.[1]
+  return session !== undefined && session === packetIdQueue.exec(queue)?.[1]
+}
+
+function isForPacketIds({ destination, routingKey }: BindingRecord): boolean {
+  return destination.kind === 'queue' && isPacketIdBinding(destination.name, routingKey)
 }
 
 /** The queue of an MQTT bridge's local session. It captures the bridge's name, which is shortened if it is long. */

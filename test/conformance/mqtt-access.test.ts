@@ -6,7 +6,7 @@ import type { IClientOptions } from 'mqtt'
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { receivedQueue } from '../../gateways/mqtt/mapping/topic.ts'
 import type { Broker } from '../support/broker.ts'
-import { startWarren } from '../support/broker.ts'
+import { printed, startWarren } from '../support/broker.ts'
 import type { Certificates } from '../support/certificates.ts'
 import { makeCertificates } from '../support/certificates.ts'
 import { connectPacket, MqttClients, name } from '../support/mqtt-clients.ts'
@@ -266,6 +266,51 @@ describe('by default', () => {
       await addUser(broker, 'writer', '^out', '.*')
       const { send } = await durableClient({ username: 'writer', password: Buffer.from('writer') })
       await send('out/x', 1)
+    })
+
+    async function userWith(permissions: object): Promise<{ username: string; password: Buffer }> {
+      const user = name('limited')
+      await addUser(broker, user, '^out', '^in')
+      const all = { configure: '.*', write: '.*', read: '.*' }
+      await broker.must({ op: 'setPermissions', user, vhost: '/', ...all, ...permissions })
+      return { username: user, password: Buffer.from(user) }
+    }
+
+    test.each(['.*', '^mqtt-subscription-'])(
+      'need no permission to read their binding, for a user who reads "%s"',
+      async (read) => {
+        const who = await userWith({ read })
+        const channel = await amqpChannel()
+        const { queue } = await channel.assertQueue('', { exclusive: true })
+        await channel.bindQueue(queue, 'amq.topic', 'out.once')
+        const { clientId, raw } = await durableClient(who)
+        raw.send({ ...publish, topic: 'out/once', messageId: 7, payload: '' })
+        await raw.packet('pubrec')
+        raw.close()
+        await (await durableClient({ ...who, clientId })).send('out/once', 7)
+        expect((await channel.checkQueue(queue)).messageCount).toBe(1)
+      },
+    )
+
+    test('are not bound for a client of AMQP that may not read the exchange', async () => {
+      const { username } = await userWith({ read: '^mqtt-subscription-' })
+      const amqp = await amqpConnect(`amqp://${username}:${username}@127.0.0.1:${broker.port}`)
+      onTestFinished(() => amqp.close())
+      const channel = (await amqp.createChannel()).on('error', () => undefined)
+      const { queue } = await channel.assertQueue(receivedQueue(username), { exclusive: true })
+      await expect(channel.bindQueue(queue, 'amq.topic', queue)).rejects.toThrow('read access')
+    })
+
+    test('stay in memory if their queue may not be read, which is logged', async () => {
+      const who = await userWith({ read: '' })
+      const { clientId, idQueue, send } = await durableClient(who)
+      await send('out/x', 1)
+      await printed(broker, 'can arrive twice')
+      await printed(broker, `read access to queue '${idQueue}'`)
+      await (await durableClient({ ...who, clientId })).send('out/x', 1)
+      await clients.login(4, { ...who, clientId })
+      const channel = (await amqpChannel()).on('error', () => undefined)
+      await expect(channel.checkQueue(idQueue)).rejects.toThrow('NOT_FOUND')
     })
 
     test.each(['topic', 'binding'])('cannot be forged by a %s', async (way) => {

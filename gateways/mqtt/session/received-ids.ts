@@ -9,6 +9,7 @@ import type { GatewayLink } from '../../../shared/bus/gateway-link.ts'
 import type { DeliveryEvents } from '../../../shared/bus/gateway-port.ts'
 import { Outcome } from '../../../shared/bus/wire.ts'
 import { shortstrBytes } from '../../../shared/bytes/utf8.ts'
+import type { Refusal } from '../../../shared/errors.ts'
 import { EMPTY_TABLE } from '../../../shared/message/value.ts'
 import { registryShard } from '../../../shared/placement.ts'
 import { PacketType } from '../codec/constants.ts'
@@ -48,6 +49,7 @@ class IdQueue implements DeliveryEvents {
   /** Released ids that were settled in the queue. PUBCOMP is sent once that is on disk. */
   settled: number[]
   syncing: boolean
+  isDeclared = false
   private readonly received: ReceivedIds
 
   constructor(received: ReceivedIds, shard: number, name: string) {
@@ -83,7 +85,7 @@ export class ReceivedIds {
   private readonly entries: Map<number, ReceivedId>
   private queues: readonly IdQueue[]
   private opening: boolean
-  /** The queues could not be declared, so ids are kept in memory only. */
+  /** The queues cannot be used, so ids are kept in memory only. */
   private failed: boolean
   /** An id was removed from the queues without waiting for the disk. */
   private hasForgotten = false
@@ -261,11 +263,22 @@ export class ReceivedIds {
   }
 
   onCancelled(): void {
-    // Somebody has deleted one of the queues, so from now on ids are kept in memory only.
-    this.queued = false
-    this.failed = true
+    this.fallBack('one of its queues was deleted')
     for (const [packetId, { released }] of this.entries) if (released) this.finish(packetId)
     this.complete()
+  }
+
+  /** From now on, ids are kept in memory only. */
+  private fallBack(reason: string): void {
+    const { bus, durable, host, session } = this.client
+    // A session that ends with its connection deletes the queues itself.
+    if (durable && !this.failed) {
+      const text =
+        'MQTT: messages of QoS 2 from this client can arrive twice if its connection breaks'
+      host.log.warn(text, { client_id: session, user: bus.user, vhost: bus.vhost, reason })
+    }
+    this.queued = false
+    this.failed = true
   }
 
   private onId(queue: IdQueue, packetId: number, deliveryId: number, isOld: boolean): void {
@@ -376,25 +389,27 @@ export class ReceivedIds {
     this.queues = names.map((queue, shard) => new IdQueue(this, shard, queue))
     const key = names[client.ingress().shard] as string
     let left = this.queues.length
-    const onOpened = (ok: boolean): void => {
-      if (!ok) this.failed = true
+    const onOpened = (error?: Refusal): void => {
+      if (error !== undefined) this.fallBack(error.text)
       left--
       if (left > 0) return
       this.opening = false
-      if (this.failed) return done()
       this.key = shortstrBytes(key)
-      this.queued = true
-      this.onQueue(done)
+      this.queued = !this.failed
+      // Queues that cannot be used are noted too, so that they are deleted with the session.
+      if (this.queues.some(({ isDeclared }) => isDeclared)) this.onQueue(done)
+      else done()
     }
     // All queues are bound with the name of the one on the publisher's shard.
     for (const queue of this.queues) this.openQueue(queue, key, onOpened)
   }
 
-  private openQueue(queue: IdQueue, key: string, done: (ok: boolean) => void): void {
+  private openQueue(queue: IdQueue, key: string, done: (error?: Refusal) => void): void {
     const { client } = this
     const { name } = queue
     declareQueue(client, name, true, 'classic', (declared) => {
-      if (declared.error !== undefined) return done(false)
+      if (declared.error !== undefined) return done(declared.error)
+      queue.isDeclared = true
       queue.missing = declared.messages
       const op = {
         op: 'queueBind',
@@ -406,12 +421,12 @@ export class ReceivedIds {
       } as const
       client.bus.requestMeanwhile(registryShard, op, (bound) => {
         if (bound.error === undefined) this.consume(queue, done)
-        else done(false)
+        else done(bound.error)
       })
     })
   }
 
-  private consume(queue: IdQueue, done: (ok: boolean) => void): void {
+  private consume(queue: IdQueue, done: (error?: Refusal) => void): void {
     const { client } = this
     const channel = client.busChannel()
     const op = {
@@ -428,8 +443,8 @@ export class ReceivedIds {
     client.bus.requestMeanwhile(queue.shard, op, ({ error }) => {
       // The client is answered by the ids that are here, so a crash must neither remove one nor bring one back.
       if (error === undefined && this.whenComplete !== undefined)
-        client.sync(queue.shard, () => done(true))
-      else done(error === undefined)
+        client.sync(queue.shard, () => done())
+      else done(error)
     })
   }
 }
