@@ -211,6 +211,25 @@ describe('by default', () => {
     expect(await resume(user, who)).toMatchObject({ returnCode: 5 })
   })
 
+  test.each([
+    ['', '.*'],
+    ['.*', ''],
+  ])(
+    'a session with only a queue is not handed to a user who may configure "%s" and read "%s"',
+    async (configure, read) => {
+      const user = name('heir')
+      await addUser(broker, user, '.*', '.*')
+      await broker.must({ op: 'setPermissions', user, vhost: '/', configure, write: '.*', read })
+      const { client } = await clients.connect({ clientId: user, clean: false, protocolVersion: 4 })
+      await client.subscribeAsync('ended', { qos: 1 })
+      await client.unsubscribeAsync('ended')
+      await client.endAsync()
+      const who = { username: user, password: Buffer.from(user) }
+      expect(await resume(user, who)).toMatchObject({ returnCode: 5 })
+      expect(await resume(user, {})).toMatchObject({ returnCode: 0, sessionPresent: true })
+    },
+  )
+
   test('a client takes none of the channels that its user may have', async () => {
     await addUser(broker, 'few', '.*', '.*')
     await broker.must({ op: 'setUserLimits', user: 'few', limits: { 'max-channels': 1 } })

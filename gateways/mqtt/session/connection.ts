@@ -35,7 +35,6 @@ import { saveForLater } from './session-leave.ts'
 import type { ReleasedMessage, SentRetained, SessionRecord } from './session-record.ts'
 import { forEver } from './session-record.ts'
 import type { SessionRows } from './session-rows.ts'
-import { isOfUser } from './session-user.ts'
 import { SharedQos2 } from './shared-qos2.ts'
 import { Subscribing } from './subscribing.ts'
 import type { Subscription } from './subscription.ts'
@@ -403,7 +402,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
     if (resumed === undefined) return this.open(rows, undefined, [])
     const { client } = this
     rows.loadSubscriptions((subscriptions) =>
-      checkResume(client, rows, subscriptions, isOfUser(client.bus, resumed), (refusal) => {
+      checkResume(client, rows, subscriptions, resumed, (refusal) => {
         if (!this.wanted) return
         if (refusal === undefined) return this.open(rows, resumed, subscriptions)
         const text = `it may not resume its session, only start a clean one: ${refusal.text}`

@@ -9,8 +9,9 @@ import { directQueue, isOwnTopic, sessionQueue, sharedQueue } from '../mapping/t
 import type { Client } from './client.ts'
 import { readRetained } from './retained-store.ts'
 import { inBatches } from './sequence.ts'
-import type { SentRetained } from './session-record.ts'
+import type { SentRetained, SessionRecord } from './session-record.ts'
 import type { SessionRows } from './session-rows.ts'
+import { isOfUser } from './session-user.ts'
 import type { Subscription } from './subscription.ts'
 
 /** Whether the gateway thread gets the messages from the bus, without a queue. */
@@ -56,22 +57,33 @@ export function firstRefusal(
 
 /**
  * Finds out whether a client may resume a session, which anybody can ask for who knows its client id. Every user has
- * to be allowed to read all that the session has subscribed to. One other than the last also needs the permissions of
- * `checkDiscard`, since it can then end the session.
+ * to be allowed to read all that the session has subscribed to. One other than the last also needs the configure
+ * permissions for its queues, since it can then end the session.
  */
 export function checkResume(
   client: Client,
   rows: SessionRows,
   subscriptions: readonly Subscription[],
-  isSameUser: boolean,
+  record: SessionRecord,
   done: (refusal?: Refusal) => void,
 ): void {
-  if (isSameUser) return checkStillReadable(client, subscriptions, done)
-  const ask = asking(client, ['configure', 'read'])
-  checkAll(client, subscriptions, ask, (refusal) => {
-    if (refusal !== undefined) done(refusal)
-    else rows.loadSent((sent) => checkSent(client, sent, done))
-  })
+  if (isOfUser(client.bus, record)) return checkStillReadable(client, subscriptions, done)
+  const accesses = ['configure', 'read'] as const
+  const checkRest = (queueRefusal?: Refusal): void => {
+    if (queueRefusal !== undefined) return done(queueRefusal)
+    checkAll(client, subscriptions, asking(client, accesses), (refusal) => {
+      if (refusal !== undefined) done(refusal)
+      else rows.loadSent((sent) => checkSent(client, sent, done))
+    })
+  }
+  if (!record.queue && !record.mayHaveQueue) return checkRest()
+  // The queue keeps its messages after the last subscription has ended.
+  const name = sessionQueue(client.session)
+  firstRefusal(
+    client,
+    accesses.map((access) => ({ kind: 'queue', name, access })),
+    checkRest,
+  )
 }
 
 /** Finds out whether the user has lost a permission that it needs to keep its subscriptions. */
