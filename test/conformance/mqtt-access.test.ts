@@ -415,13 +415,6 @@ describe('by default', () => {
     await broker.must({ op: 'setVhostLimits', vhost: 'other', limits: {} })
   })
 
-  test('a will beyond them is refused with CONNACK', async () => {
-    const raw = await clients.raw(5)
-    const will = { topic: 'out/other', payload: Buffer.from('x'), qos: 0, retain: false }
-    raw.send(connectPacket(5, { ...login, will }))
-    expect((await raw.packet('connack')).reasonCode).toBe(0x87)
-  })
-
   test.each([0, 60])(
     'a will with a delay of %i s is retained only if it is still permitted',
     async (willDelayInterval) => {
@@ -526,6 +519,30 @@ describe.each(['internal', 'cache'])('what a user of the backend %s leaves behin
     await expect(clients.connect({ ...loginOf(user), clean: false })).rejects.toThrow(/Not auth/)
     await clients.connect(loginOf(user))
   })
+
+  test.each([0, 600])(
+    'a forbidden will with a delay of %i s is dropped, and its client gets in',
+    async (willDelayInterval) => {
+      const user = name('mute')
+      await addUser(broker, user, '^$', '.*')
+      const watcher = await clients.connect()
+      await watcher.client.subscribeAsync(user)
+      const will = { topic: user, payload: 'will', retain: true, properties: { willDelayInterval } }
+      const raw = await clients.raw(5)
+      raw.send(
+        connectPacket(5, { ...loginOf(user), will, properties: { sessionExpiryInterval: 600 } }),
+      )
+      expect((await raw.packet('connack')).reasonCode).toBe(0)
+      await printed(broker, 'a will is dropped')
+      const { client } = await clients.connect({ clientId: user })
+      await client.publishAsync(user, 'end', { qos: 1 })
+      expect(await watcher.got(1)).toEqual([`${user} end 0`])
+      const later = await clients.connect()
+      await later.client.subscribeAsync(user)
+      await client.publishAsync(user, 'end', { qos: 1 })
+      expect(await later.got(1)).toEqual([`${user} end 0`])
+    },
+  )
 
   test('a will has the permissions of that very user, whoever ends its session', async () => {
     const [deleted, revoked, kept] = [

@@ -27,7 +27,6 @@ import { Inbound } from './inbound.ts'
 import type { LoginOwner } from './login.ts'
 import { Login, ownerOf } from './login.ts'
 import { Outbound } from './outbound.ts'
-import { mayPublish } from './queue-requests.ts'
 import { ReceivedIds } from './received-ids.ts'
 import { RetainedFeed } from './retained-feed.ts'
 import type { Attempt } from './retries.ts'
@@ -42,7 +41,7 @@ import { checkResume } from './subscription-access.ts'
 import type { MqttThread } from './thread.ts'
 import type { Will } from './will.ts'
 import { willOf } from './will.ts'
-import { willAttempt } from './will-publish.ts'
+import { checkWill, willAttempt } from './will-publish.ts'
 
 type Phase = 'connect' | 'login' | 'open' | 'refused' | 'ended'
 
@@ -280,11 +279,9 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
 
   /** For LoginOwner. */
   onAccepted(rows: SessionRows, resumed: SessionRecord | undefined): void {
-    const { will } = this
-    if (will === undefined) return this.openIfPermitted(rows, resumed)
-    mayPublish(this.client, will.topic, (allowed) => {
-      if (allowed) this.openIfPermitted(rows, resumed)
-      else this.onLoginRefused(Reason.notAuthorized, 'may not publish its will', false)
+    checkWill(this.client, this.will, (permitted) => {
+      this.will = permitted
+      this.openIfPermitted(rows, resumed)
     })
   }
 

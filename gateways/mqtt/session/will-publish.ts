@@ -5,12 +5,29 @@ import { topicToRoutingKey } from '../../../shared/message/native-part.ts'
 import type { BusConnection } from '../../bus/bus-connection.ts'
 import type { Clock } from '../../host/protocol.ts'
 import { PropertyScan } from '../codec/property-scan.ts'
+import type { Client } from './client.ts'
 import type { Source } from './publishing.ts'
 import { Publishing } from './publishing.ts'
+import { mayPublish } from './queue-requests.ts'
 import type { RetainedStore } from './retained-store.ts'
 import type { Attempt } from './retries.ts'
 import { hasInternalPermissions } from './session-user.ts'
 import type { Will } from './will.ts'
+
+/** `done` gets the will of a CONNECT if its user may publish it. Not every backend can be asked that later. */
+export function checkWill(
+  client: Client,
+  will: Will | undefined,
+  done: (permitted: Will | undefined) => void,
+): void {
+  if (will === undefined) return done(undefined)
+  mayPublish(client, will.topic, (allowed) => {
+    if (allowed) return done(will)
+    const fields = { client_id: client.session, topic: will.topic }
+    client.host.log.warn('MQTT: a will is dropped, since its user may not publish it', fields)
+    done(undefined)
+  })
+}
 
 /** Returns a function that publishes a will. It is called until it returns true. */
 export function willAttempt(
