@@ -463,7 +463,7 @@ export type ShardEvent =
   | { readonly event: 'exclusiveQueueDeleted'; readonly connection: number; readonly queue: string }
   /** Another gateway may have gone without ending the sessions of its clients. */
   | { readonly event: 'gatewayLost' }
-  /** For connections with a client id: their user may no longer be allowed to read all that they have subscribed to. */
+  /** For connections with a client id: their user may now be allowed to read or write less. */
   | { readonly event: 'accessChanged'; readonly connection: number }
   /** Another connection wants the client id that this one has. */
   | { readonly event: 'clientIdWanted'; readonly connection: number }

@@ -49,7 +49,7 @@ export type TopologyEffect =
   /** A policy has changed the settings of the queue. */
   | { readonly effect: 'queueConfigured'; readonly queue: QueueRecord }
   | { readonly effect: 'vhostDeleted'; readonly vhost: VhostRecord }
-  /** The user may read less in the vhost, perhaps. `before` has the permissions that it had there. */
+  /** The user may read or write less in the vhost, perhaps. `before` has the permissions that it had there. */
   | { readonly effect: 'accessChanged'; readonly before: UserRecord; readonly vhost: string }
   | { readonly effect: 'userDeleted'; readonly user: string }
 
@@ -457,7 +457,8 @@ export class Topology {
     const { configure, read, write } = change
     const permission = { configure, write, read, matchers: {} }
     const user = this.users.get(change.user)
-    const isSame = user?.permissions.get(change.vhost)?.read === read
+    const old = user?.permissions.get(change.vhost)
+    const isSame = old?.read === read && old.write === write
     const effects = isSame ? nothingToDo : effectsOfAccess(user, change.vhost)
     user?.permissions.set(change.vhost, permission)
     return effects
@@ -470,7 +471,8 @@ export class Topology {
     const ofUser = user?.topicPermissions
     const ofVhost = ofUser?.get(change.vhost)
     // The first topic permission of an exchange narrows too, since all keys were allowed without one.
-    const isSame = ofVhost?.get(change.exchange)?.read === read
+    const old = ofVhost?.get(change.exchange)
+    const isSame = old?.read === read && old.write === write
     const effects = isSame ? nothingToDo : effectsOfAccess(user, change.vhost)
     if (ofVhost !== undefined) ofVhost.set(change.exchange, permission)
     else ofUser?.set(change.vhost, new Map([[change.exchange, permission]]))

@@ -634,12 +634,41 @@ describe('with limits', () => {
       [1, 0x87],
       [2, 0x10],
     ])
+    raw.send({ ...publish, topic: 'no', messageId: 1, retain: true })
+    expect((await raw.packet('puback')).reasonCode).toBe(0x87)
     const subscriptions = [0, 1].flatMap((qos) => [
       { topic: 'no', qos: qos as 0 | 1 },
       { topic: 'in', qos: qos as 0 | 1 },
     ])
     raw.send({ cmd: 'subscribe', messageId: 3, subscriptions })
     expect((await raw.packet('suback')).granted).toEqual([0x87, 0, 0x87, 1])
+  })
+
+  test.each([
+    { op: 'setPermissions', configure: '', write: '^$', read: '.*' },
+    { op: 'setTopicPermissions', exchange: 'amq.topic', write: '^$', read: '.*' },
+  ] as const)('a retained message right after $op is refused and not stored', async (change) => {
+    const user = name('revoked')
+    await addUser(broker, user, '.*', '.*')
+    const raw = await clients.login(5, { username: user, password: Buffer.from(user) })
+    const retain = async (payload: string, qos: 1 | 2): Promise<number | undefined> => {
+      raw.send({
+        cmd: 'publish',
+        topic: user,
+        payload,
+        qos,
+        messageId: 1,
+        dup: false,
+        retain: true,
+      })
+      return (await raw.packet(qos === 1 ? 'puback' : 'pubrec')).reasonCode
+    }
+    expect(await retain('before', 1)).toBe(0x10)
+    await broker.must({ ...change, user, vhost: '/' })
+    expect([await retain('after', 1), await retain('after', 2)]).toEqual([0x87, 0x87])
+    const reader = await clients.connect()
+    await reader.client.subscribeAsync(user)
+    expect(await reader.got(1)).toEqual([`${user} before 0 r`])
   })
 
   test('topic permissions hold for the topics of the broker', async () => {

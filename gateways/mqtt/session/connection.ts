@@ -231,6 +231,7 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
   /** For ConnectionEvents. */
   onAccessChanged(): void {
     this.client.isAccessInDoubt = true
+    this.inbound?.forgetPermissions()
     this.parts?.subscribing.recheck()
   }
 

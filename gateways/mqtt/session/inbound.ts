@@ -43,10 +43,8 @@ export class Inbound {
   private retainableUntil = 0
   /** Until this time the client is known to have permission for all topics. */
   private retainsAllUntil: number
-  /**
-   * The last topic that was permitted. It is used once even if `retainable` was cleared meanwhile.
-   */
-  private lastRetainable: string
+  /** The last answer of the registry. It is used once even if `retainable` was cleared meanwhile. */
+  private lastAnswer: { readonly topic: string; readonly allowed: boolean } | undefined
   private expectsConfirms = true
   /** A new message takes another way to a shard than a repaired one, and could overtake it until that is on disk. */
   private unstoredRepairs = 0
@@ -62,7 +60,7 @@ export class Inbound {
     this.aliases = undefined
     this.retainable = undefined
     this.retainsAllUntil = 0
-    this.lastRetainable = ''
+    this.lastAnswer = undefined
   }
 
   // HOT: once per PUBLISH
@@ -79,7 +77,8 @@ export class Inbound {
     this.findTopic(decoder)
     if (qos > 0 && !this.needsPublishing(decoder)) return true
     if (isOwnTopic(firstLevels(this.publishing.head))) return this.refuseBrokerTopic(decoder)
-    if (decoder.retain && !this.mayRetain()) return false
+    const isKept = decoder.retain && this.mayRetain()
+    if (isKept === undefined) return false
     if (qos === 2 && client.durable && !this.received.ready()) return false
     publish.qos = qos
     publish.retain = decoder.retain
@@ -93,7 +92,7 @@ export class Inbound {
     publish.payloadAt = decoder.payloadAt
     publish.payloadSize = decoder.payloadSize
     if (qos === 2 && this.received.stateOf(packetId, decoder.retain) === 'partial')
-      return this.repair(decoder)
+      return this.repair(packetId, isKept)
     if (this.unstoredRepairs > 0 || !this.publishing.publish(publish)) {
       client.bus.waits |= Wait.bus
       return false
@@ -101,7 +100,7 @@ export class Inbound {
     let sequence = -1
     if (qos > 0) sequence = this.awaited.push(packetId, qos === 2 ? Awaited.qos2 : 0)
     if (qos === 2) this.received.add(packetId)
-    if (decoder.retain) this.keepRetained(sequence)
+    if (isKept) this.keepRetained(sequence)
     return true
   }
 
@@ -162,6 +161,13 @@ export class Inbound {
     })
   }
 
+  /** The permissions of the user have changed. */
+  forgetPermissions(): void {
+    this.retainable = undefined
+    this.retainsAllUntil = 0
+    this.lastAnswer = undefined
+  }
+
   /** The confirms that are missing may never come, so nothing waits for them. */
   giveUpConfirms(): void {
     this.expectsConfirms = false
@@ -172,9 +178,8 @@ export class Inbound {
    * Publishes a message again to the shards that lack it after a crash. False means that there is
    * no room now; the shards that have got it are remembered.
    */
-  private repair(decoder: PacketDecoder): boolean {
+  private repair(packetId: number, isKept: boolean): boolean {
     const { client, received } = this
-    const { packetId } = decoder
     for (const shard of received.lacking(packetId)) {
       if (!this.publishing.publish(publish, shard)) {
         client.bus.waits |= Wait.bus
@@ -186,7 +191,7 @@ export class Inbound {
     }
     received.onRepairSent(packetId)
     const done = (): void => received.onRepairStep(packetId)
-    if (decoder.retain && client.settings.retained) {
+    if (isKept) {
       this.retained.keep(client.bus, this.publishing.head.text(), publish, () =>
         client.bus.guard(done),
       )
@@ -257,40 +262,41 @@ export class Inbound {
 
   /**
    * Retained messages are stored by the gateway itself, so no shard checks whether the client may
-   * publish them. The gateway asks for that first. False means that the answer is still to come.
+   * publish them. The gateway asks for that first. Undefined means that the answer is still to come.
+   * A message that may not be retained is published all the same, so that the shard refuses it in its turn.
    */
-  private mayRetain(): boolean {
+  private mayRetain(): boolean | undefined {
     const { client } = this
-    if (!client.settings.retained) return true
+    if (!client.settings.retained) return false
     if (this.retained.isBusy()) {
       client.bus.waits |= Wait.bus
-      return false
+      return undefined
     }
     const now = client.host.now()
-    const { lastRetainable } = this
-    this.lastRetainable = ''
+    const { lastAnswer } = this
+    this.lastAnswer = undefined
     if (now < this.retainsAllUntil) return true
     if (this.retainable === undefined || now >= this.retainableUntil) {
       this.retainable = new Set()
       this.retainableUntil = now + askAgainMs
     }
     const topic = this.publishing.head.text()
-    if (this.retainable.has(mapKey(topic)) || lastRetainable === topic) return true
+    if (this.retainable.has(mapKey(topic))) return true
+    if (lastAnswer?.topic === topic) return lastAnswer.allowed
     const { retainable } = this
     const answered = client.bus.awaiting((allowed: boolean, every: boolean) => {
       if (every) this.retainsAllUntil = now + askAgainMs
       if (retainable.size >= retainableMax) retainable.clear()
       if (allowed && !every) retainable.add(mapKey(topic))
-      if (allowed) this.lastRetainable = topic
+      if (allowed || !client.settings.disconnectOnUnauthorized) this.lastAnswer = { topic, allowed }
       else client.owner.disconnect(Reason.notAuthorized, `may not publish to '${topic}'`)
     })
     mayPublish(client, topic, answered)
-    return false
+    return undefined
   }
 
   private keepRetained(sequence: number): void {
     const { client } = this
-    if (!client.settings.retained) return
     const isRefused = this.retained.refuses(publish)
     if (sequence >= 0) this.awaited.mark(sequence, isRefused ? Awaited.rejected : Awaited.storing)
     if (isRefused) return
@@ -329,7 +335,7 @@ const noKey: Uint8Array = new Uint8Array(0)
 /** The next connection of the client waits at most this long for the confirms of the last one. */
 const lastConfirmsMs = 5000
 const retainableMax = 1000
-/** After this time, the permission for retained messages is checked again, since it may have been revoked. */
+/** After this time, the permission for retained messages is checked again, in case a change was not announced. */
 const askAgainMs = 1000
 // One object serves all publishes of the thread, since they are dealt with one at a time.
 const scan = new PropertyScan()
