@@ -92,18 +92,25 @@ describe('by default', () => {
     expect(await resume(clientId, login)).toMatchObject({ returnCode: 5 })
   })
 
-  test('a long topic is refused if the routing key that is cut from it is forbidden', async () => {
-    await addUser(broker, 'alice', '\\.alice$', '.*')
-    const { client } = await clients.connect({ username: 'alice', password: 'alice' })
-    await client.publishAsync('x/bob/alice', 'm', { qos: 1 })
-    const outcome = await new Promise((resolve) => {
-      client.once('close', () => resolve('refused'))
-      client.publish(`${'x'.repeat(251)}/bob/alice`, 'm', { qos: 1 }, (error) =>
-        resolve(error ? 'refused' : 'taken'),
-      )
-    })
-    expect(outcome).toBe('refused')
-  })
+  test.each([false, true])(
+    'a long topic is refused if the routing key that is cut from it is forbidden (retain: %s)',
+    async (retain) => {
+      await addUser(broker, 'alice', '\\.alice$', '.*')
+      const { client } = await clients.connect({ username: 'alice', password: 'alice' })
+      await client.publishAsync('x/bob/alice', 'm', { qos: 1 })
+      const outcome = await new Promise((resolve) => {
+        client.once('close', () => resolve('refused'))
+        client.publish(`${'x'.repeat(251)}/bob/alice`, 'm', { qos: 1, retain }, (error) =>
+          resolve(error ? 'refused' : 'taken'),
+        )
+      })
+      expect(outcome).toBe('refused')
+      const reader = await clients.connect()
+      await reader.client.subscribeAsync('+/bob/alice')
+      await reader.client.publishAsync('x/bob/alice', 'end', { qos: 1 })
+      expect(await reader.got(1)).toEqual(['x/bob/alice end 0'])
+    },
+  )
 
   test('a line break in a client id or a group does not lead to the queue of another', async () => {
     const id = name('id')

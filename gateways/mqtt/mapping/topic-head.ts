@@ -6,8 +6,12 @@
 
 import { Buffer } from 'node:buffer'
 import { EntryForm } from '../../../shared/bus/wire.ts'
-import { isUtf8 } from '../../../shared/bytes/utf8.ts'
-import { MqttFlag, topicByteToKeyByte } from '../../../shared/message/native-part.ts'
+import { encodeUtf8, isUtf8 } from '../../../shared/bytes/utf8.ts'
+import {
+  MqttFlag,
+  topicByteToKeyByte,
+  topicToRoutingKey,
+} from '../../../shared/message/native-part.ts'
 
 const routingKeyMax = 255
 const dot = 0x2e
@@ -95,6 +99,14 @@ export class TopicHead {
   key(): string {
     return this.bytes.toString('utf8', this.exchange.length + 1, this.exchangeAndKeySize)
   }
+}
+
+/** The keys that topic permissions have to allow. For a long topic, the routing key that is cut from it is one. */
+export function keysToPermit(topic: string): string[] {
+  const bytes = encodeUtf8(topic)
+  const cut =
+    bytes.length > routingKeyMax ? [Buffer.from(bytes).toString('utf8', 0, cutAt(bytes, 0))] : []
+  return [topic, ...cut].map(topicToRoutingKey)
 }
 
 /** The size of a routing key that has to be cut, so that no character is cut in two. */

@@ -9,6 +9,7 @@ import { longField, textField } from '../../../shared/message/value.ts'
 import { registryShard } from '../../../shared/placement.ts'
 import type { BusConnection } from '../../bus/bus-connection.ts'
 import { givenQueues, receivedQueues, sessionQueue } from '../mapping/topic.ts'
+import { keysToPermit } from '../mapping/topic-head.ts'
 import type { Client } from './client.ts'
 import type { SessionRecord } from './session-record.ts'
 
@@ -119,13 +120,15 @@ export function mayPublish(
     connection: bus.slot,
     questions: [
       { kind: 'exchange', name: exchange, access: 'write' },
-      { kind: 'topic', exchange, key: topicToRoutingKey(topic), access: 'write' },
+      ...keysToPermit(topic).map(
+        (key) => ({ kind: 'topic', exchange, key, access: 'write' }) as const,
+      ),
       { kind: 'every topic', exchange },
     ],
   } as const
   bus.requestMeanwhile(registryShard, op, (reply) => {
-    const [write, topicWrite, every] = reply.error === undefined ? reply.refused : []
-    const allowed = write === null && topicWrite === null
-    done(allowed, allowed && every === null)
+    if (reply.error !== undefined) return done(false, false)
+    const allowed = reply.refused.slice(0, -1).every((refusal) => refusal === null)
+    done(allowed, allowed && reply.refused.at(-1) === null)
   })
 }
