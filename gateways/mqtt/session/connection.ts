@@ -280,10 +280,13 @@ export class MqttConnection implements Session, LoginOwner, ClientOwner, Connect
 
   /** For LoginOwner. */
   onAccepted(rows: SessionRows, resumed: SessionRecord | undefined): void {
-    checkWill(this.client, this.will, (permitted) => {
+    const goOn = (permitted: Will | undefined): void => {
       this.will = permitted
       this.openIfPermitted(rows, resumed)
-    })
+    }
+    checkWill(this.client, this.will, goOn, () =>
+      this.onLoginRefused(Reason.notAuthorized, 'may not publish its will', false),
+    )
   }
 
   // HOT: once per batch of confirms

@@ -14,15 +14,20 @@ import type { Attempt } from './retries.ts'
 import { hasInternalPermissions } from './session-user.ts'
 import type { Will } from './will.ts'
 
-/** `done` gets the will of a CONNECT if its user may publish it. Not every backend can be asked that later. */
+/**
+ * `done` gets the will of a CONNECT if its user may publish it. Not every backend can be asked that later. One that is
+ * down refuses too, so `refuse` is called for its users, who must not lose their wills without notice.
+ */
 export function checkWill(
   client: Client,
   will: Will | undefined,
   done: (permitted: Will | undefined) => void,
+  refuse: () => void,
 ): void {
   if (will === undefined) return done(undefined)
   mayPublish(client, will.topic, (allowed) => {
     if (allowed) return done(will)
+    if (!hasInternalPermissions(client.bus)) return refuse()
     const fields = { client_id: client.session, topic: will.topic }
     client.host.log.warn('MQTT: a will is dropped, since its user may not publish it', fields)
     done(undefined)

@@ -317,6 +317,12 @@ it('a certificate logs in to the HTTP API, but not for the requests of other sit
   for (const [options, expected] of cases) expect(await overTls(options)).toMatchObject(expected)
 })
 
+it('refuses an MQTT client with a will while its backend fails, instead of dropping the will', async () => {
+  override = (path, fields) => (path === 'resource' ? 'out of order' : answer(path, fields))
+  const will = { topic: 'will', payload: 'gone' }
+  await expect(connectMqtt(broker, { ...loginOf('http'), will })).rejects.toThrow('Not authorized')
+})
+
 // Only Linux has further loopback addresses, and 127.0.0.1 is exempt from throttling.
 it.runIf(process.platform === 'linux')(
   'guesses at a directory are throttled, even if they come at once',
