@@ -22,11 +22,12 @@ export function sourceOfRequest(
 ): RequestSource {
   const address = clientBehind(peer, headers, proxies)
   if (!isLoopback(address)) return { address, loopback: false }
-  const foreignOrigin = foreignOriginOf(headers, origins)
-  if (foreignOrigin !== undefined) return { address, loopback: false, foreignOrigin }
   // Any proxy is believed if it says that its client is elsewhere, since that gives the client no rights.
   const named = [...entriesOf(headers['x-forwarded-for']), ...entriesOf(headers['x-real-ip'])]
-  return { address, loopback: named.every((entry) => isLoopback(addressIn(entry) ?? '')) }
+  if (named.length > proxiesMax || !named.every((entry) => isLoopback(addressIn(entry) ?? '')))
+    return { address, loopback: false }
+  const foreignOrigin = foreignOriginOf(headers, origins)
+  return { address, loopback: foreignOrigin === undefined, ...(foreignOrigin && { foreignOrigin }) }
 }
 
 /** The address of the client of a request to the HTTP API. */

@@ -142,7 +142,7 @@ export const securitySettings = {
   'login_throttle.exempt': {
     type: 'list',
     default: ['127.0.0.1', '::1'],
-    doc: 'Addresses or ranges, as `10.0.0.0/8`, that are never throttled. `login_throttle.exempt = none` throttles this machine too.',
+    doc: 'Addresses or ranges, as `10.0.0.0/8`, that are not throttled, except for pages of other sites. `login_throttle.exempt = none` throttles this machine too.',
   },
   'management.show_secrets': {
     type: 'enum',

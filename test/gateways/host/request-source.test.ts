@@ -33,6 +33,7 @@ test.each([
   [true, { 'x-forwarded-for': '::1, 127.0.0.1' }],
   [false, { 'x-forwarded-for': '127.0.0.1, 192.0.2.1' }],
   [false, { 'x-forwarded-for': 'unknown' }],
+  [false, { 'x-forwarded-for': Array(17).fill('::1').join() }],
   [false, { 'x-real-ip': '192.0.2.1' }],
 ] as const)('a request from 127.0.0.1 is local: %s, with %j', (loopback, headers) => {
   const source = sourceOfRequest('127.0.0.1', headers, [], ['https://listed.example', '*'])
@@ -52,4 +53,10 @@ test.each([
   const headers = { 'x-forwarded-for': forwarded }
   const source = sourceOfRequest(peer, headers, ['10.0.0.0/8', '127.0.0.1'], [])
   expect(source).toEqual({ address, loopback: false })
+})
+
+test('the browsers of other machines behind a local proxy are not throttled together as pages of other sites', () => {
+  const headers = { ...browser, host: 'mq.example', 'x-forwarded-for': '192.0.2.1' }
+  const source = sourceOfRequest('127.0.0.1', headers, [], [])
+  expect(source).toEqual({ address: '127.0.0.1', loopback: false })
 })
