@@ -13,6 +13,7 @@ import type { GatewayMail, GatewayStart, ThreadReport } from '../shared/bus/mail
 import { setWallOffset } from '../shared/bus/wall-clock.ts'
 import { useSmallBufferPool } from '../shared/bytes/buffer-pool.ts'
 import type { Config } from '../shared/config/schema.ts'
+import { growDescriptorTable } from '../shared/descriptor-table.ts'
 import { limitHeapGrowth } from '../shared/garbage.ts'
 import { Gateway } from './host/gateway.ts'
 import { planServices } from './services.ts'
@@ -26,6 +27,7 @@ const fullArenaSecondsMax = 3
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGUSR1']) process.on(signal, () => {})
 
 useSmallBufferPool()
+growDescriptorTable()
 
 /** Takes what was read, whose memory is used again for the next read. */
 let onBytes: (chunk: Buffer) => void = () => {}

@@ -6,10 +6,13 @@ export interface Libc {
   trimHeap(): void
   /** `TCP_QUICKACK` acknowledges what a socket has received, and further data until the socket answers again. */
   sendTcpAck(descriptor: number): void
+  /** Opens and closes a descriptor whose number is at least `lowest`. False if the process may have no such number. */
+  touchDescriptor(lowest: number): boolean
 }
 
 const ipprotoTcp = 6
 const tcpQuickAck = 12
+const fDupfdCloexec = 1030
 
 /** Throws if the system is not Linux, or if Node.js was started with `--no-experimental-ffi`. */
 export function loadLibc(): Libc {
@@ -17,12 +20,18 @@ export function loadLibc(): Libc {
   // `null` stands for the libraries that Node.js has loaded already, so no file is opened.
   const { lib, functions } = loadForeignFunctions().dlopen(null, {
     setsockopt: { arguments: ['i32', 'i32', 'i32', 'pointer', 'u32'], return: 'i32' },
+    fcntl: { arguments: ['i32', 'i32', 'i32'], return: 'i32' },
+    close: { arguments: ['i32'], return: 'i32' },
   })
   const on = Int32Array.of(1)
   return {
     trimHeap: () => lib.getFunction('malloc_trim', { arguments: ['u64'], return: 'i32' })(0n),
     sendTcpAck: (descriptor) =>
       functions.setsockopt(descriptor, ipprotoTcp, tcpQuickAck, on, on.byteLength),
+    touchDescriptor: (lowest) => {
+      const copy = functions.fcntl(0, fDupfdCloexec, lowest)
+      return copy >= 0 && functions.close(copy) === 0
+    },
   }
 }
 

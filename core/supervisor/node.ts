@@ -9,6 +9,7 @@ import { shardGroups } from '../../shared/config/cluster-settings.ts'
 import { loadsDefinitions } from '../../shared/config/definitions-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { SendCommand } from '../../shared/definitions/import.ts'
+import { growDescriptorTable } from '../../shared/descriptor-table.ts'
 import type { ListeningAddress } from '../../shared/listening-address.ts'
 import type { Log } from '../../shared/log.ts'
 import { registryShard } from '../../shared/placement.ts'
@@ -119,6 +120,7 @@ export async function runNode(
       if (leader !== undefined) return leader.onReady(supervisor)
       logReady(log)
       supervisor.tellHttp({ mail: 'loadApi' })
+      growDescriptorTable()
     },
     onClusterReport: leader?.onReport,
     listening: leader?.listening,
