@@ -74,7 +74,8 @@ function queryOf(term: Term | undefined): LdapQuery {
 
 function caseOf(term: Term): LdapCase {
   const [variable, value, query] = itemsOf(term, 3)
-  return { variable: textOf(variable), value: textOf(value), query: queryOf(query) }
+  const name = textOf(variable).replace(/^variable_map\./, '')
+  return { variable: name, value: textOf(value), query: queryOf(query) }
 }
 
 function operandOf(term: Term | undefined): LdapValue {

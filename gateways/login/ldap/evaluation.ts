@@ -1,6 +1,6 @@
 // Evaluates an LDAP query. Beside true and false, the result can be undefined: an entry is missing,
-// the directory declines a search, or no case of a `for` fits. That refuses access, and `not` does not
-// turn it into a yes.
+// the directory declines a search, or a `for` lacks a variable or a case that fits. That refuses access, and
+// `not` does not turn it into a yes.
 
 import type { LdapQuery, LdapValue } from '../../../shared/config/ldap-query.ts'
 import { compileAccessPattern, quotePattern } from '../../../shared/topology/name-matcher.ts'
@@ -24,8 +24,8 @@ export async function evaluate(query: LdapQuery, context: QueryContext): Promise
     case 'constant':
       return query.value
     case 'exists':
-      return withDirectory(
-        async (directory) => (await directory.lookUp(fillDn(query.dn, variables))) !== undefined,
+      return withDirectory(async (directory) =>
+        (await directory.lookUp(fillDn(query.dn, variables))) === undefined ? undefined : true,
       )
     case 'in_group': {
       const group = fillDn(query.dn, variables)
@@ -40,10 +40,13 @@ export async function evaluate(query: LdapQuery, context: QueryContext): Promise
         if (group === undefined) return undefined
         return context.groups.has(directory, group, query.scope, query.attribute)
       })
-    case 'for': {
-      const chosen = query.cases.find(({ value, variable }) => variables[variable] === value)
-      return chosen && evaluate(chosen.query, context)
-    }
+    case 'for':
+      for (const { query: chosen, value, variable } of query.cases) {
+        // The case may be there to refuse, so the later ones must not decide in its place.
+        if (variables[variable] === undefined) return undefined
+        if (variables[variable] === value) return evaluate(chosen, context)
+      }
+      return undefined
     case 'not': {
       const result = await evaluate(query.query, context)
       return result === undefined ? undefined : !result

@@ -92,6 +92,10 @@ describe('the backend ldap', () => {
     ['{exists, "cn=$vhost,o=test"}', true],
     [`{exists, "cn=\${variable_map.vhost},o=test"}`, true],
     ['{exists, "cn=none,o=test"}', false],
+    [`{'not', {exists, "cn=none,o=test"}}`, false],
+    [`{'or', [{exists, "cn=none,o=test"}, {constant, true}]}`, true],
+    ['{for, [{client_id, "a", {constant, false}}, {permission, read, {constant, true}}]}', false],
+    ['{for, [{permission, read, {constant, true}}, {client_id, "a", {constant, false}}]}', true],
     ['{in_group, "cn=team,o=test", "member"}', true],
     ['{in_group, "cn=staff,o=test"}', false],
     ['{in_group_nested, "cn=staff,o=test"}', true],
@@ -117,7 +121,10 @@ describe('the backend ldap', () => {
   })
 
   const ownTopic = `{equals, "$routing_key", "dev.\${variable_map.client_id}"}`
+  const notA = `{for, [{'variable_map.client_id', <<"a">>, {constant, false}}, {resource, topic, {constant, true}}]}`
   it.each([
+    [notA, 'write', 'a', false],
+    [notA, 'write', 'b', true],
     [ownTopic, 'read', 'a#', true],
     [ownTopic, 'read', '#', false],
     [ownTopic, 'read', 'a.*', false],
