@@ -16,22 +16,31 @@ const noCertificateCompression = 2 ** 33
 let limits: SecureContextOptions | undefined
 
 export function connectTls(options: ConnectionOptions, pace: Pace = atOnce): TLSSocket {
-  const secure = connect({ ...options, ...limitingOptions() })
+  const secure = connect({ ...options, ...limitingOptions(), ciphers: withoutDhe(options.ciphers) })
   return meterServer(secure, pace, options.socket as Socket | undefined)
 }
 
 export function createTlsAgent(options: AgentOptions, pace: Pace = atOnce): Agent {
-  const agent = new Agent({ ...options, ...limitingOptions() })
+  const agent = new Agent({
+    ...options,
+    ...limitingOptions(),
+    ciphers: withoutDhe(options.ciphers),
+  })
   // The agent's own function also resumes sessions.
   const create = agent.createConnection.bind(agent)
   agent.createConnection = (to) => meterServer(create(to) as TLSSocket, pace)
   return agent
 }
 
+/** With DHE the server chooses the prime, and one of 10,000 bits takes seconds. */
+export function withoutDhe(ciphers: string | undefined): string {
+  const list = ciphers || DEFAULT_CIPHERS
+  // OpenSSL would take the exclusion for a list of TLS 1.2 in which nothing is left, and refuse it.
+  return list.split(':').every((name) => name.startsWith('TLS_')) ? list : `${list}:!kDHE`
+}
+
 function limitingOptions(): SecureContextOptions {
   limits ??= {
-    // With DHE the server chooses the prime, and one of 10,000 bits takes seconds.
-    ciphers: `${DEFAULT_CIPHERS}:!kDHE`,
     ecdhCurve: cheapGroups().map(markKeyShare).join(':'),
     // A renegotiation would not be metered.
     secureOptions: constants.SSL_OP_NO_RENEGOTIATION + noCertificateCompression,

@@ -6,6 +6,7 @@ import { createSecureContext } from 'node:tls'
 import type { Config } from '../../shared/config/schema.ts'
 import { versionRange } from '../../shared/config/tls-settings.ts'
 import { checkKeyPair, requirePem } from '../../shared/tls-check.ts'
+import { withoutDhe } from '../host/outgoing-tls.ts'
 import type { Warn } from './backend.ts'
 import { renewedFiles } from './renewed-files.ts'
 
@@ -29,7 +30,7 @@ function checked(options: ConnectionOptions, config: Config, prefix: Prefix): Co
   const [certFile, keyFile] = [config[`${prefix}.certfile`], config[`${prefix}.keyfile`]]
   if (ca) requirePem(config[`${prefix}.cacertfile`], ca as Buffer, 'CERTIFICATE')
   if (cert && key) checkKeyPair({ certFile, keyFile, passphrase }, cert as Buffer, key as Buffer)
-  createSecureContext(options)
+  createSecureContext({ ...options, ciphers: withoutDhe(options.ciphers) })
   return options
 }
 
@@ -47,6 +48,7 @@ function readOptions(config: Config, prefix: Prefix): ConnectionOptions {
     ...common,
     ...versionRange(config[`${prefix}.versions`]),
     ...(servername !== '' && servername !== 'none' && { servername }),
+    ciphers: config[`${prefix}.ciphers`].join(':'),
     passphrase: config[`${prefix}.password`],
   }
 }

@@ -121,6 +121,11 @@ export const loginSettings = {
     default: '',
     doc: 'Host name that is asked for, and that the certificate must have; unset or `none`: that of the server.',
   },
+  'auth_http.ssl_options.ciphers': {
+    type: 'list',
+    default: [],
+    doc: 'Cipher suites by their OpenSSL names; without any, those of Node.js. Suites with DHE are never offered. A list without suites of TLS 1.3 does not limit that version.',
+  },
   'auth_http.ssl_options.versions': {
     type: 'list',
     values: ['tlsv1.3', 'tlsv1.2'],
@@ -288,6 +293,11 @@ export const loginSettings = {
     type: 'string',
     default: '',
     doc: 'Host name that is asked for, and that the certificate must have; unset or `none`: that of the server.',
+  },
+  'auth_ldap.ssl_options.ciphers': {
+    type: 'list',
+    default: [],
+    doc: 'Cipher suites by their OpenSSL names; without any, those of Node.js. Suites with DHE are never offered. A list without suites of TLS 1.3 does not limit that version.',
   },
   'auth_ldap.ssl_options.versions': {
     type: 'list',

@@ -6,7 +6,9 @@ import { text } from 'node:stream/consumers'
 import type { ConnectionOptions, TLSSocket, TlsOptions } from 'node:tls'
 import { createServer as createTlsServer, rootCertificates } from 'node:tls'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { loadConfig } from '../../../core/config/load.ts'
 import { connectTls, createTlsAgent } from '../../../gateways/host/outgoing-tls.ts'
+import { clientTls } from '../../../gateways/login/client-tls.ts'
 import { DirectoryConnection } from '../../../gateways/login/ldap/directory-connection.ts'
 import { WebClient } from '../../../gateways/login/web-client.ts'
 import { makeChain } from '../../support/made-up-chains.ts'
@@ -122,6 +124,43 @@ test.each<TlsOptions>([
   { minVersion: 'TLSv1.3', ecdhCurve: 'ffdhe2048' },
 ])('a server cannot choose a finite field: %o', async (options) => {
   await expect(read(await serve({ ...usual, ...options }))).rejects.toThrow('handshake failure')
+})
+
+describe.each(['auth_http', 'auth_ldap'] as const)('the ciphers of %s', (backend) => {
+  const tlsWith = (...ciphers: string[]) => {
+    const prefix = `${backend}.ssl_options` as const
+    const set = ciphers.map((name, i) => `${prefix}.ciphers.${i + 1}=${name}`)
+    const { config } = loadConfig({ env: {}, set: [...set, `${prefix}.verify=verify_none`] })
+    return clientTls(config, prefix, expect.unreachable)
+  }
+  const dhe = 'DHE-RSA-AES128-GCM-SHA256'
+  const ecdhe = 'ECDHE-RSA-CHACHA20-POLY1305'
+
+  test.each([
+    ['TLSv1.3', ['TLS_CHACHA20_POLY1305_SHA256']],
+    ['TLSv1.2', [dhe, ecdhe]],
+  ] as const)('are the only ones offered, without DHE: %s, %j', async (maxVersion, ciphers) => {
+    const options = { ...usual, maxVersion, dhparam: 'auto', honorCipherOrder: false }
+    const server = createTlsServer(options, (socket) => socket.on('error', () => {}).destroy())
+    const chosen = new Promise((resolve) =>
+      server.prependListener('secureConnection', (socket) => resolve(socket.getCipher().name)),
+    )
+    const { host, port } = await listen(server)
+    const tls = tlsWith(...ciphers)
+    const asked =
+      backend === 'auth_http'
+        ? new WebClient(tls, PATIENCE_MS).send(new URL(`https://${host}:${port}`))
+        : new DirectoryConnection({ host, port, security: 'tls', tls }).bind({
+            dn: 'cn=a',
+            password: 'p',
+          })
+    await expect(asked).rejects.toThrow()
+    expect(await chosen).toBe(ciphers.at(-1))
+  })
+
+  test.each([dhe, 'misspelt'])('cannot be %s alone', (name) => {
+    expect(() => tlsWith(name)).toThrow('no cipher match')
+  })
 })
 
 test('a server cannot renegotiate', async () => {
