@@ -37,7 +37,6 @@ export function commonName(subject: string | undefined): string | undefined {
 
 /** How Node labels each kind of name. Of other names it reads few, such as Microsoft's UPN. */
 const labels = {
-  '': /^[^:]+:/,
   dns: /^DNS:/,
   ip: /^IP Address:/,
   email: /^email:/,
@@ -51,13 +50,10 @@ const labels = {
  */
 export function alternativeName(
   names: string | undefined,
-  { index, type }: AlternativeNameChoice = { type: '', index: 0 },
+  { index, type }: AlternativeNameChoice = { type: 'dns', index: 0 },
 ): string | undefined {
   const entries = (names ?? '').split(', ').filter((entry) => labels[type].test(entry))
-  entries.sort((a, b) => Number(labels.dns.test(b)) - Number(labels.dns.test(a)))
   const written = entries[index]?.replace(labels[type], '') ?? ''
-  // All other names that Node cannot read would be the same user.
-  if (written === '<unsupported>') return undefined
   const value: string = written.startsWith('"') ? JSON.parse(written) : written
   return (type === 'other_name' ? value.replace(/^\w+:/, '') : value) || undefined
 }

@@ -583,9 +583,9 @@ export const loginSettings = {
   },
   ssl_cert_login_san_type: {
     type: 'enum',
-    values: ['', 'dns', 'ip', 'email', 'uri', 'other_name'],
-    default: '',
-    doc: 'Which kind of subject alternative name is the user name; unset: DNS names first, then all others.',
+    values: ['dns', 'ip', 'email', 'uri', 'other_name'],
+    default: 'dns',
+    doc: 'Which kind of subject alternative name is the user name.',
   },
   ssl_cert_login_san_index: {
     type: 'integer',

@@ -107,9 +107,9 @@ export const mqttSettings = {
   },
   'mqtt.ssl_cert_login_san_type': {
     type: 'enum',
-    values: ['', 'dns', 'ip', 'email', 'uri', 'other_name'],
-    default: '',
-    doc: 'Which kind of subject alternative name is the client id; unset: DNS names first, then all others.',
+    values: ['dns', 'ip', 'email', 'uri', 'other_name'],
+    default: 'dns',
+    doc: 'Which kind of subject alternative name is the client id.',
   },
   'mqtt.ssl_cert_login_san_index': {
     type: 'integer',
