@@ -1,6 +1,6 @@
 // Serves the management page, which `npm run build` has made.
 
-import type { FastifyInstance } from 'fastify'
+import type { FastifyInstance, FastifyReply } from 'fastify'
 import { redirectToFolder, StaticSite } from './static-site.ts'
 
 const page = new StaticSite(new URL('./page.json.br', import.meta.url))
@@ -14,13 +14,18 @@ const contentPolicy = [
   "connect-src 'self'",
   "base-uri 'none'",
   "form-action 'self'",
-  "frame-ancestors 'self'",
 ].join('; ')
+
+/** Browsers go by this part of a policy in place of `X-Frame-Options`, so both have to say the same. */
+export function withFrameAncestors(policy: string, reply: FastifyReply): string {
+  const ancestors = reply.getHeader('x-frame-options') === 'DENY' ? 'none' : 'self'
+  return `${policy}; frame-ancestors '${ancestors}'`
+}
 
 export function addPageRoutes(server: FastifyInstance): void {
   server.get('/', async (request, reply) => {
     reply.headers({
-      'content-security-policy': contentPolicy,
+      'content-security-policy': withFrameAncestors(contentPolicy, reply),
       'referrer-policy': 'no-referrer',
       'cross-origin-opener-policy': 'same-origin',
     })

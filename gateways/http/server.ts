@@ -31,6 +31,7 @@ export type ServerSettings = Pick<
   | 'management.http.max_body_size'
   | 'management.cors.allow_origins'
   | 'management.cors.max_age'
+  | 'management.headers.frame_options'
   | 'management.hsts.policy'
 >
 
@@ -186,7 +187,7 @@ function addHeaders(request: FastifyRequest, reply: FastifyReply, settings: Serv
     'cache-control': 'no-cache',
     vary: 'accept, accept-encoding, origin',
     'x-content-type-options': 'nosniff',
-    'x-frame-options': 'SAMEORIGIN',
+    'x-frame-options': settings['management.headers.frame_options'],
   })
   const hsts = settings['management.hsts.policy']
   if (hsts !== '') reply.header('strict-transport-security', hsts)

@@ -64,6 +64,12 @@ export const httpSettings = {
     default: '',
     doc: 'The header `Strict-Transport-Security`, such as `max-age=31536000`.',
   },
+  'management.headers.frame_options': {
+    type: 'enum',
+    values: ['SAMEORIGIN', 'DENY'],
+    default: 'SAMEORIGIN',
+    doc: 'Who may show the management page in a frame: pages of the same origin, or none.',
+  },
   'management.cors.allow_origins': {
     type: 'list',
     default: [],

@@ -11,7 +11,6 @@ export const contentSecurityPolicy: string = [
   `style-src 'sha256-${createHash('sha256').update(styles).digest('base64')}'`,
   "base-uri 'none'",
   "form-action 'none'",
-  "frame-ancestors 'self'",
 ].join('; ')
 
 type Fields = Readonly<Record<string, Schema>>

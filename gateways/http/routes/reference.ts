@@ -5,6 +5,7 @@ import { warrenVersion } from '../../../shared/version.ts'
 import type { Api } from '../api.ts'
 import type { OpenApiDocument } from '../openapi/document.ts'
 import type { Route } from '../openapi/routes.ts'
+import { withFrameAncestors } from '../page-files.ts'
 
 /** `routes` are those that are described. The code for it is loaded when somebody asks. */
 export function addReferenceRoutes(
@@ -25,7 +26,7 @@ export function addReferenceRoutes(
     const { contentSecurityPolicy, pageOf } = await import('../openapi/page.ts')
     return reply
       .type('text/html; charset=utf-8')
-      .header('content-security-policy', contentSecurityPolicy)
+      .header('content-security-policy', withFrameAncestors(contentSecurityPolicy, reply))
       .send(pageOf(await readDocument()))
   })
 

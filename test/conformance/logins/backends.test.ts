@@ -125,6 +125,7 @@ beforeAll(async () => {
       'stream.advertised_host=127.0.0.1',
       'management.ssl_cert_login=true',
       'management.hsts.policy=max-age=60',
+      'management.headers.frame_options=deny',
       'prometheus.authentication.enabled=true',
       'login_throttle.period=1h',
       ...['internal', 'oauth2', 'cache', 'http'].map((name, i) => `auth_backends.${i + 1}=${name}`),
@@ -604,6 +605,12 @@ it('the metrics can need the tag monitoring', async () => {
     401, 401, 200,
   ])
   expect(headers.get('www-authenticate')).toMatch(/^Basic/)
+})
+
+it.each(['/', '/api/index.html'])('the page %s can be kept out of all frames', async (path) => {
+  const { headers } = await fetch(`http://127.0.0.1:${broker.portOf('http')}${path}`)
+  expect(headers.get('x-frame-options')).toBe('DENY')
+  expect(headers.get('content-security-policy')).toContain("frame-ancestors 'none'")
 })
 
 it('the HTTP API can tell browsers to use only HTTPS', async () => {
