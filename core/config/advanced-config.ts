@@ -1,18 +1,102 @@
-// RabbitMQ 4.0 has its LDAP queries in advanced.config, which Warren does not read. Without them, everybody
-// in the directory may do everything, so a query that was left behind there stops the start.
+// Warren takes no settings from RabbitMQ's advanced.config. It warns if that file has any, and one that
+// protects the broker stops the start until it is set here too.
 
+import type { Config } from '../../shared/config/schema.ts'
+import { tlsGroupOf } from '../../shared/config/services.ts'
 import type { EffectiveLine } from './resolution.ts'
-import { isSet } from './resolution.ts'
 
-/** One problem for each access query that is in the text of that file, but not in the settings. */
-export function queriesLeftBehind(
+const never = /^(?!)/
+const off = /^false$/
+const ldap = 'rabbitmq_auth_backend_ldap'
+
+/** The place of an option in the file, the setting for it, and the values that can be done without. */
+type Row = readonly [place: string, key: string, harmless: RegExp]
+
+const rows: readonly Row[] = [
+  ['rabbit.loopback_users', 'loopback_users', /^\[(<<"guest">>)?\]$/],
+  ['rabbit.auth_backends', 'auth_backends', /^\[rabbit_auth_backend_internal\]$/],
+  ['rabbit.auth_mechanisms', 'auth_mechanisms', never],
+  ['rabbit.default_user', 'default_user', /^<<"guest">>$/],
+  ['rabbit.default_pass', 'default_pass', /^<<"guest">>$/],
+  ['rabbit.anonymous_login_user', 'anonymous_login_user', /^<<"guest">>$/],
+  ['rabbit.ssl_cert_login_from', 'ssl_cert_login_from', /^distinguished_name$/],
+  ['rabbit.tcp_listeners', 'listeners.tcp', /^\[5672\]$/],
+  ['rabbitmq_mqtt.allow_anonymous', 'mqtt.allow_anonymous', /^true$/],
+  ['rabbitmq_trust_store', 'ssl_options.verify', /^\[\]$/],
+]
+
+const ldapRows: readonly Row[] = [
+  [`${ldap}.use_ssl`, 'auth_ldap.use_ssl', off],
+  [`${ldap}.use_starttls`, 'auth_ldap.use_starttls', off],
+  ...['vhost_access', 'resource_access', 'topic_access'].map(
+    (name): Row => [`${ldap}.${name}_query`, `auth_ldap.queries.${name}`, never],
+  ),
+]
+
+const tlsPlaces = [
+  ['rabbit.ssl_options', 'listeners.ssl'],
+  ['rabbitmq_management.ssl_config', 'management.ssl'],
+  ['rabbitmq_management.listener.ssl_opts', 'management.ssl'],
+  ['rabbitmq_prometheus.ssl_config', 'prometheus.ssl'],
+  ['rabbitmq_web_mqtt.ssl_config', 'web_mqtt.ssl'],
+  ['rabbitmq_web_stomp.ssl_config', 'web_stomp.ssl'],
+] as const
+
+function tlsRows(config: Config): Row[] {
+  return tlsPlaces.flatMap(([place, listeners]): Row[] => {
+    const group = tlsGroupOf(config, listeners)
+    // That follows from verify_peer, without a line of its own.
+    const needsCertificate = config[`${group}.fail_if_no_peer_cert`]
+    return [
+      [`${place}.verify`, `${group}.verify`, /^verify_none$/],
+      [
+        `${place}.fail_if_no_peer_cert`,
+        `${group}.fail_if_no_peer_cert`,
+        needsCertificate ? /^/ : off,
+      ],
+      [`${place}.cacertfile`, `${group}.cacertfile`, never],
+      [`${place}.crl_check`, `${group}.crlfile`, off],
+      [`${place}.versions`, `${group}.versions`, /'tlsv1\.2'/],
+      [`${place}.ciphers`, `${group}.ciphers`, never],
+    ]
+  })
+}
+
+/** What to tell the user about the text of that file. */
+export function judgeAdvancedConfig(
   path: string,
   text: string,
+  config: Config,
   lines: readonly EffectiveLine[],
-): string[] {
-  return ['vhost_access', 'resource_access', 'topic_access'].flatMap((name) => {
-    const key = `auth_ldap.queries.${name}`
-    if (isSet(lines, key) || !new RegExp(`^[^%\\n]*${name}_query`, 'm').test(text)) return []
-    return `${path}: ${name}_query has no effect here, so all would be allowed: copy it to ${key}`
-  })
+): { readonly problems: string[]; readonly warnings: string[] } {
+  const all: readonly string[] =
+    text.match(/"(?:[^"\\]|\\[\s\S])*"|'[^']*'|%.*|\$\\?.|\w+|\S/g) ?? []
+  const tokens = all.filter((token) => !token.startsWith('%'))
+  if (/^(\[\]\.?)?$/.test(tokens.join(''))) return { problems: [], warnings: [] }
+  const options = optionsIn(tokens)
+  const usesLdap = config['auth_ldap.servers'].length > 0
+  const problems = [...rows, ...tlsRows(config), ...(usesLdap ? ldapRows : [])].flatMap(
+    ([place, key, harmless]) => {
+      const value = options.get(place)
+      const isSet = lines.some(
+        (line) => line.origin !== 'default' && `${line.key}.`.startsWith(`${key}.`),
+      )
+      if (value === undefined || harmless.test(value) || isSet) return []
+      return `${path}: ${place.split('.').at(-1)} has no effect here, so the broker would be less protected: set ${key}`
+    },
+  )
+  return { problems, warnings: [`${path} is ignored, since Warren takes no settings from it`] }
+}
+
+/** The text of each value by its place: `[{a, [{b, 1}]}]` has the value `1` at `a.b`. */
+function optionsIn(tokens: readonly string[]): Map<string, string> {
+  const options = new Map<string, string>()
+  const starts: number[] = []
+  for (const [at, token] of tokens.entries()) {
+    if (token === '{') starts.push(at)
+    if (token !== '}') continue
+    const place = starts.map((start) => tokens[start + 1]?.replaceAll("'", '')).join('.')
+    options.set(place, tokens.slice((starts.pop() ?? at) + 3, at).join(''))
+  }
+  return options
 }

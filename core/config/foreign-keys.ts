@@ -16,7 +16,7 @@ const logOutput = 'log\\.(file|syslog|journald|exchange)'
 const logCategory = 'log\\.(default|connection|channel|queue|federation|mirroring|upgrade|ra)'
 const any = /^/
 const never = /^(?!)/
-const secretKeys = /\.(password|psk_identity|key)(\.|$)/
+const secretKeys = /\.(password|psk_identity|key|url)(\.|$)/
 
 const rows: readonly (readonly [keys: string, ignored: RegExp, reason: string])[] = [
   // Larger values are there to allow long chains, while 0 and 1 are meant to shut authorities out.
@@ -36,16 +36,44 @@ const rows: readonly (readonly [keys: string, ignored: RegExp, reason: string])[
     any,
     'verify_peer always checks the host name, and allows wildcards',
   ],
+  [`${tls}\\.dh(file)?`, any, 'cipher suites with DHE are never used'],
+  [`${tls}\\.(cert|key\\..+)`, never, 'certificates and keys come only from certfile and keyfile'],
+  [`${tls}\\.psk_identity`, never, 'TLS with pre-shared keys is not offered'],
   [
-    `${client}\\.ciphers\\..+`,
+    `(${web}\\.ssl|${client})\\.supported_groups\\..+`,
     never,
-    'connections to login servers always offer the cipher suites of Node.js, except those with DHE',
+    'only ssl_options.supported_groups chooses groups for the key exchange',
+  ],
+  [
+    '(auth_(ldap|http)\\.)?ssl_options',
+    /^none$/,
+    'each TLS option has a key of its own, and its default if that is not set',
+  ],
+  [
+    'ssl_options\\.crl_sources\\..+',
+    never,
+    'revocation lists come only from ssl_options.crlfile, without which revoked certificates are accepted',
+  ],
+  [
+    'trust_store\\..+',
+    never,
+    'there is no list of single trusted certificates. The plugin also makes listeners verify clients, so do not just remove its keys: set ssl_options.verify = verify_peer and ssl_options.cacertfile',
+  ],
+  [
+    'http_dispatch\\.auth_backends\\..+',
+    never,
+    'the HTTP API has no backends of its own: without these keys, it lets in the tagged users of all auth_backends',
   ],
   // These would be taken for the names of listeners, and their values for ports.
   [
     `${web}\\.(tcp|ssl)\\.(backlog|compress|max_keepalive|(idle|inactivity|request|shutdown)_timeout)`,
     any,
     "it tunes RabbitMQ's web server",
+  ],
+  [
+    `${web}\\.(tcp|ssl)\\.max_connections`,
+    /^infinity$/,
+    'a listener has no limit of its own (max_connections_per_address limits each client address)',
   ],
   ['auth_cache\\.cache_module', any, 'there is only one kind of cache'],
   [
@@ -122,11 +150,20 @@ const rows: readonly (readonly [keys: string, ignored: RegExp, reason: string])[
     'the header Allow is sent only with the status 405 and in answers to OPTIONS',
   ],
   [
-    'management\\.http_log_dir',
-    never,
+    '(management\\.http_log_dir|http_dispatch\\.access_log_dir)',
+    any,
     'there is no log of all HTTP requests (log.audit.file is for logins and changes)',
   ],
-  ['management\\.headers\\.frame_options', /^SAMEORIGIN$/i, 'SAMEORIGIN is always sent'],
+  [
+    'management\\.definitions\\.require_json_extension',
+    /^(false|off)$/,
+    'uploaded definitions are checked by their contents, and not by the name of their file',
+  ],
+  [
+    'management\\.require_auth_for_api_reference',
+    /^(false|off)$/,
+    'the reference of the HTTP API needs no login',
+  ],
   [
     'management\\.listener\\.(ip|port|ssl|ssl_opts\\..+)',
     /^false$/,

@@ -1,14 +1,15 @@
 // Loads the configuration from its sources. The file wins over the defaults, the environment over the file,
 // and the command line over all. The user is shown all mistakes at once, not only the first.
 
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { availableParallelism, hostname } from 'node:os'
 import { dirname, join } from 'node:path'
 import type { Config } from '../../shared/config/schema.ts'
-import { queriesLeftBehind } from './advanced-config.ts'
+import { judgeAdvancedConfig } from './advanced-config.ts'
 import { defaultDataDirectory } from './default-directory.ts'
 import { readEnvironment } from './environment.ts'
 import { judgeForeignKey } from './foreign-keys.ts'
+import { respell } from './foreign-spellings.ts'
 import { findFurtherFiles } from './further-files.ts'
 import { expandReferences } from './references.ts'
 import type { EffectiveLine } from './resolution.ts'
@@ -79,7 +80,7 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
   })
   const warnings = [...environment.warnings]
   if (further.warning !== undefined) warnings.push(further.warning)
-  for (const written of assignments) {
+  for (const written of respell(assignments, warnings)) {
     const foreign = judgeForeignKey(written)
     if (foreign !== undefined) {
       const texts = foreign.isIgnored ? warnings : problems
@@ -96,8 +97,12 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
   const advanced =
     sources.env['RABBITMQ_ADVANCED_CONFIG_FILE'] ||
     (beside && join(dirname(beside), 'advanced.config'))
-  if (advanced && config['auth_ldap.servers'].length > 0)
-    problems.push(...queriesLeftBehind(advanced, readFile(advanced, false).text ?? '', lines))
+  if (advanced && existsSync(advanced)) {
+    const { problem, text = '' } = readFile(advanced, false)
+    const judged = judgeAdvancedConfig(advanced, text, config, lines)
+    problems.push(...(problem === undefined ? judged.problems : [problem]))
+    warnings.push(...judged.warnings)
+  }
   if (problems.length > 0) throw new ConfigError(problems)
   return {
     config,

@@ -12,6 +12,7 @@ import type {
   ScalarSetting,
 } from '../../shared/config/setting.ts'
 import { webTlsGroups, webTlsOptions } from '../../shared/config/tls-settings.ts'
+import { findClusterProblems } from './cluster-problems.ts'
 import { findHttpProblems } from './http-problems.ts'
 import { fieldForms, isScalar, resolveKey, suggestKey } from './key.ts'
 import { findLoginProblems } from './login-problems.ts'
@@ -113,6 +114,7 @@ export class Resolution {
     checkSecuritySettings(config, complain)
     if (config.initial_frame_max > config.frame_max)
       complain('initial_frame_max', 'initial_frame_max must not be larger than frame_max')
+    findClusterProblems(config, complain)
     findHttpProblems(config, complain)
     findLoginProblems(config, complain)
     return found

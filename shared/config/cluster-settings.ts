@@ -36,9 +36,9 @@ export const clusterSettings = {
   'cluster_formation.target_cluster_size_hint': {
     type: 'integer',
     default: 3,
-    min: 3,
+    min: 1,
     max: 5,
-    doc: 'For discovery by DNS or in Kubernetes: a new cluster is formed when exactly so many nodes are found.',
+    doc: 'For discovery by DNS or in Kubernetes: a new cluster is formed when exactly so many nodes are found, at least 3. In Kubernetes, 1 means a single node without a cluster.',
   },
   'cluster.node': {
     type: 'string',
@@ -108,6 +108,7 @@ type NodeLists = {
   readonly [K in
     | 'cluster.nodes'
     | 'cluster_formation.classic_config.nodes'
+    | 'cluster_formation.target_cluster_size_hint'
     | 'cluster_formation.peer_discovery_backend']: SettingValue<(typeof clusterSettings)[K]>
 }
 
@@ -126,7 +127,8 @@ export function usesKubernetes(config: NodeLists): boolean {
 }
 
 export function isClustered(config: NodeLists): boolean {
-  return configuredNodes(config).length > 0 || usesDns(config) || usesKubernetes(config)
+  const hasPods = usesKubernetes(config) && config['cluster_formation.target_cluster_size_hint'] > 1
+  return configuredNodes(config).length > 0 || usesDns(config) || hasPods
 }
 
 /** How many groups of shards there are. A single node has one. */

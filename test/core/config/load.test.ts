@@ -1,10 +1,11 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import type { ConfigSources, LoadedConfig } from '../../../core/config/load.ts'
 import { loadConfig } from '../../../core/config/load.ts'
 import { ConfigError } from '../../../core/config/resolution.ts'
+import { isClustered } from '../../../shared/config/cluster-settings.ts'
 
 let folder = ''
 beforeAll(() => {
@@ -312,10 +313,43 @@ test.each(['management', 'prometheus'] as const)(
   },
 )
 
+function writeAdvanced(text: string): void {
+  const path = join(folder, 'advanced.config')
+  writeFileSync(path, text)
+  onTestFinished(() => rmSync(path))
+}
+
+test.each([
+  ['{rabbit, [{ssl_options, [{verify, verify_peer}]}]}', 'ssl_options.verify = verify_peer'],
+  ['{rabbit, [{ssl_options, [{fail_if_no_peer_cert, true}]}]}', 'ssl_options.verify = verify_peer'],
+  [
+    '{rabbitmq_management, [{ssl_config, [{verify, verify_peer}]}]}',
+    'ssl_options.verify = verify_peer',
+  ],
+  ['{rabbit, [{a, "100%"}, {loopback_users, [<<"ops">>]}]}', 'loopback_users.ops = true'],
+  [`{rabbit, [{'auth_backends',\n[rabbit_auth_backend_ldap]}]}`, 'auth_backends.1 = internal'],
+  ['{rabbit, [{tcp_listeners, []}]}', 'listeners.tcp = none'],
+])('%s in advanced.config stops the start without %s', (term, line) => {
+  writeAdvanced(`[${term}].`)
+  expect(problemsOf('')).toEqual([expect.stringMatching(/^advanced.config: \w+ has no effect/)])
+  expect(problemsOf(line)).toEqual([])
+})
+
+test.each([
+  ['', 0],
+  ['[\n% {rabbit, [{auth_backends, [a]}]}\n].', 0],
+  ['[{rabbit, [{loopback_users, []}, {ssl_options, [{verify, verify_none}]}]}].', 1],
+  ['[{rabbit, [{a, "{auth_backends, [a]}"} % , {auth_backends, [a]}\n]}].', 1],
+])('%j in advanced.config gives %i warnings', (text, count) => {
+  writeAdvanced(text)
+  expect(load('').warnings).toEqual(
+    Array(count).fill(expect.stringContaining('advanced.config is ignored')),
+  )
+})
+
 test('an LDAP query that was left in advanced.config stops the start', () => {
   const query = '{exists, "o=a"}'
-  writeFileSync(
-    join(folder, 'advanced.config'),
+  writeAdvanced(
     `% {topic_access_query, ${query}}\n[{rabbitmq_auth_backend_ldap, [{vhost_access_query, ${query}}]}].`,
   )
   const text = 'auth_backends.1 = ldap\nauth_ldap.servers.1 = a'
@@ -365,6 +399,16 @@ describe('keys of RabbitMQ without a setting', () => {
     'auth_oauth2.oauth_providers.a.discovery.verify_issuer = false',
     'management.headers.referrer_policy = same-origin',
     'management.http.hide_allow_header = true',
+    'management.tcp.max_connections = infinity',
+    'ssl_options = none',
+    'auth_ldap.ssl_options = none',
+    'auth_http.ssl_options = none',
+    'ssl_options.dhfile = /dh.pem',
+    'web_mqtt.ssl.dh = 1234',
+    'management.definitions.require_json_extension = false',
+    'management.require_auth_for_api_reference = false',
+    'management.http_log_dir = /var/log/http',
+    'http_dispatch.access_log_dir = /var/log/http',
   ])('%s gives a warning, and opens no port', (text) => {
     const { config, warnings } = load(text)
     expect(config).toEqual(load('').config)
@@ -393,9 +437,17 @@ describe('keys of RabbitMQ without a setting', () => {
     'auth_oauth2.scope_pattern_syntax = regexpr',
     'auth_oauth2.resource_servers.a.require_exp = false',
     'auth_oauth2.discovery.verify_https_endpoints = false',
-    'auth_ldap.ssl_options.ciphers.1 = TLS_AES_256_GCM_SHA384',
-    'auth_http.ssl_options.ciphers.1 = TLS_AES_256_GCM_SHA384',
-    'management.http_log_dir = /var/log/http',
+    'management.tcp.max_connections = 5000',
+    'management.ssl.max_connections = 5000',
+    'prometheus.tcp.max_connections = 5000',
+    'prometheus.ssl.max_connections = 5000',
+    'web_mqtt.ssl.cert = 1234',
+    'web_stomp.ssl.supported_groups.1 = x25519',
+    'management.definitions.require_json_extension = true',
+    'management.require_auth_for_api_reference = true',
+    'trust_store.directory = /trusted',
+    'http_dispatch.auth_backends.1 = internal',
+    'ssl_options.crl_sources.1 = http',
   ])('%s stops the start', (text) => {
     expect(problemsOf(text)).toEqual([expect.stringContaining(`${text} is not supported`)])
   })
@@ -404,5 +456,46 @@ describe('keys of RabbitMQ without a setting', () => {
     expect(problemsOf('auth_backends.1 = internal_loopback')).toEqual([
       expect.stringContaining('internal would let its users in from other machines'),
     ])
+  })
+})
+
+describe('lines that RabbitMQ writes in another way', () => {
+  test.each(['web_mqtt', 'web_stomp', 'prometheus'] as const)('%s.tcp.listener = none', (name) => {
+    const off = `${name}.tcp.listener = none`
+    for (const text of [off, `${off}\n${name}.tcp.port = 1`])
+      expect(load(text).config[`${name}.tcp`]).toEqual([])
+    expect(load(off, { set: [`${name}.tcp.port=1`] }).config[`${name}.tcp`]).toHaveLength(1)
+  })
+
+  test.each([
+    ['management', 15672],
+    ['prometheus', 15692],
+  ] as const)('%s.listeners add to the usual one', (name, usual) => {
+    const portsOf = (kind: 'tcp' | 'ssl', ...set: string[]): number[] =>
+      load('ssl_options.certfile = a\nssl_options.keyfile = b', {
+        set: set.map((line) => `${name}.${line}`),
+      }).config[`${name}.${kind}`].map(({ port }) => port)
+    expect(portsOf('tcp', 'listeners.tcp.a=1', 'listeners.tcp.ip=2')).toEqual([usual, 1, 2])
+    expect(portsOf('tcp', 'tcp.port=2', 'listeners.tcp.port=1')).toEqual([2, 1])
+    expect(portsOf('tcp', 'ssl.port=2', 'listeners.tcp.a=127.0.0.1:1')).toEqual([1])
+    expect(portsOf('tcp', `listeners.tcp.a=127.0.0.1:${usual}`)).toEqual([usual])
+    expect(portsOf('ssl', 'listeners.ssl.a=1')).toEqual([1])
+  })
+
+  test('an old TLS version is left out if a newer one remains', () => {
+    const old = 'ssl_options.versions.2 = tlsv1.1'
+    const { config, warnings } = load(`${old}\nssl_options.versions.1 = tlsv1.2`)
+    expect(config['ssl_options.versions']).toEqual(['tlsv1.2'])
+    expect(warnings).toEqual([expect.stringContaining('versions.2 is ignored')])
+    expect(problemsOf(`${old}\nauth_ldap.ssl_options.versions.1 = tlsv1.2`)).toHaveLength(1)
+  })
+
+  test('a cluster of one pod is a single node', () => {
+    const size = 'cluster_formation.target_cluster_size_hint'
+    const pod = (number: number): string =>
+      `${size} = 1\ncluster_formation.peer_discovery_backend = k8s\ncluster.node = r@mq-1-server-${number}.mq`
+    expect(isClustered(load(pod(0)).config)).toBe(false)
+    for (const text of [pod(1), `${size} = 2`, `${size} = 1\ncluster.nodes = a@x,b@y,c@z`])
+      expect(problemsOf(text)).toEqual([expect.stringContaining('only for a single node')])
   })
 })
