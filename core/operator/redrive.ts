@@ -26,6 +26,8 @@ export interface RedriveOptions {
    * they are deleted.
    */
   readonly to: 'queue' | 'exchange' | 'nowhere' | { readonly queue: string }
+  /** Messages for an exchange with a higher id are skipped; undefined for no limit. */
+  readonly exchangeIdMax?: number | undefined
   /** Positions of the messages to look at; undefined for all messages. */
   readonly positions?: readonly number[] | undefined
   /** Messages per second; undefined for no limit. */
@@ -296,10 +298,10 @@ export class Redrive implements TimerOwner {
 
   /**
    * The target of a message, usually the place where it died last. Undefined if it did not die, or
-   * if that place no longer exists.
+   * if that place no longer exists or is closed to this job.
    */
   private targetOf(row: number): DeathTarget | 'nowhere' | undefined {
-    const { to } = this.options
+    const { to, exchangeIdMax = Number.POSITIVE_INFINITY } = this.options
     if (to === 'nowhere') return to
     if (typeof to === 'object') return { exchange: '', routingKey: to.queue }
     const { messages, arena } = this.state
@@ -321,10 +323,10 @@ export class Redrive implements TimerOwner {
     const exchange = textOf(fieldOf(last.value, 'exchange'))
     const keys = fieldOf(last.value, 'routing-keys')
     const routingKey = keys?.type === 'A' ? textOf(keys.value[0]) : undefined
-    if (exchange === undefined || routingKey === undefined || !exchanges.has(exchange)) {
-      return undefined
-    }
-    // A client may have written the header, with a key that no message can have.
+    if (exchange === undefined || routingKey === undefined) return undefined
+    // A client may have written the header, with any exchange, or with a key that no message can have.
+    const found = exchanges.get(exchange)
+    if (found === undefined || found.internal || found.id > exchangeIdMax) return undefined
     return fitsShortstr(routingKey) ? { exchange, routingKey } : undefined
   }
 }

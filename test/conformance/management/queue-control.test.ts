@@ -50,6 +50,26 @@ describeBrokers(
       expect(await over(api, `${path}/redrive`)).toMatchObject({ moved: 0, skipped: 1 })
     })
 
+    it('are not redriven to an internal exchange, or to one that is newer than the job', async () => {
+      const api = new HttpApi(use().broker)
+      const channel = await use().confirmChannel()
+      const [queue, target] = [await queueWith(channel), await queueWith(channel)]
+      const [internal, late] = [use().name('internal'), use().name('late')]
+      await channel.assertExchange(internal, 'fanout', { internal: true })
+      await channel.bindQueue(target, internal, '')
+      for (const exchange of ['', internal, late]) {
+        const headers = { 'x-death': [{ exchange, 'routing-keys': [target] }] }
+        channel.sendToQueue(queue, Buffer.from(exchange), { headers })
+      }
+      await channel.waitForConfirms()
+      const path = `/queues/%2F/${queue}/redrive`
+      await api.post(path, { to: 'exchange', rate: 2 })
+      await channel.assertExchange(late, 'fanout')
+      await channel.bindQueue(target, late, '')
+      expect(await over(api, path)).toMatchObject({ moved: 1, skipped: 2 })
+      expect((await getOne(channel, target))?.content.toString()).toBe('')
+    })
+
     it('are no way around exclusive use or topic permissions', async () => {
       const { name } = await addAccount(use(), 'management', '/')
       const [admin, user] = [new HttpApi(use().broker), new HttpApi(use().broker, name, name)]
