@@ -76,6 +76,7 @@ const hidden = [
   'id',
   'shard',
   'owner',
+  'declarer',
   'incarnation',
   'passwordHash',
   'hashingAlgorithm',

@@ -5,9 +5,11 @@ import Fastify from 'fastify'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { loginRefused } from '../../../core/topology/logins.ts'
 import { Api } from '../../../gateways/http/api.ts'
+import { eventOf } from '../../../gateways/http/events/topology-events.ts'
 import { addEventRoutes } from '../../../gateways/http/routes/events.ts'
 import type { ExternalLogin } from '../../../gateways/login/identity.ts'
 import { loginsOf } from '../../../gateways/login/logins.ts'
+import type { Topology } from '../../../shared/topology/topology.ts'
 import { configOf } from '../login/settings.ts'
 
 /** What the directory and the broker's own database know of the user. */
@@ -96,4 +98,15 @@ test.each<[string, string, number, (known: Known) => unknown]>([
   change(known)
   await vi.advanceTimersByTimeAsync(ms)
   expect(destroy).toHaveBeenCalled()
+})
+
+test('an event of a cluster does not name the connection that has declared something', () => {
+  const facts = { name: 'x', type: 'direct', durable: false, internal: false }
+  const rest = { vhost: 1, id: 2, autoDelete: false, arguments: [], declarer: 'a -> b' }
+  const event = eventOf(
+    {} as Topology,
+    { change: 'exchangeDeclared', ...facts, ...rest },
+    () => '/',
+  )
+  expect(event.fields).toEqual({ ...facts, vhost: '/', auto_delete: false, arguments: {} })
 })
