@@ -17,3 +17,15 @@ export function hideUrlSecrets(text: string): string {
     .replaceAll(/(https?:\/\/)[^\s/:@]+@/g, `$1${hidden}@`)
     .replaceAll(secretParameter, `$1${hidden}`)
 }
+
+/**
+ * As `hideUrlSecrets`, for the value of a setting. If that is a URL, its end is known, so its password may
+ * have spaces. All values of its query are hidden, since a secret can have any name.
+ */
+export function hideSettingSecrets(value: string): string {
+  if (!/^[a-z][a-z\d+.-]*:\/\//i.test(value)) return hideUrlSecrets(value)
+  return hideUrlSecrets(value.replace(/^([^/]*\/\/[^/?#:[]*:)[^/?#]*@/, `$1${hidden}@`)).replace(
+    /\?.*/s,
+    (query) => query.replaceAll(/=[^&]+/g, `=${hidden}`),
+  )
+}

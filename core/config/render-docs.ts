@@ -2,7 +2,7 @@
 
 import { settingTable } from '../../shared/config/schema.ts'
 import type { MemberSetting, Setting } from '../../shared/config/setting.ts'
-import { hidden, hideUrlSecrets } from '../../shared/redaction.ts'
+import { hidden, hideSettingSecrets } from '../../shared/redaction.ts'
 import { fieldForms, isScalar } from './key.ts'
 import type { EffectiveLine } from './resolution.ts'
 import { formatWritten } from './syntax.ts'
@@ -97,7 +97,7 @@ export function renderEffective(lines: readonly EffectiveLine[]): string {
   const rows = lines.map(({ key, text, written = text, secret, origin }) => {
     if (text === '') return { setting: `# ${key} is not set`, origin: '' }
     return {
-      setting: `${key} = ${secret ? hidden : formatWritten(hideUrlSecrets(written))}`,
+      setting: `${key} = ${secret ? hidden : formatWritten(hideSettingSecrets(written))}`,
       origin,
     }
   })

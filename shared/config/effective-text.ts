@@ -1,7 +1,7 @@
 // The configuration in effect, as a file that would bring it about.
 
 import { formatAddress } from '../listening-address.ts'
-import { hidden, hideUrlSecrets } from '../redaction.ts'
+import { hidden, hideSettingSecrets } from '../redaction.ts'
 import type { Config } from './schema.ts'
 import { settingTable } from './schema.ts'
 import { isSecretMember } from './sections.ts'
@@ -18,7 +18,7 @@ export function effectiveText(config: Config): string {
   return lines
     .map(([key, value, secret]) => {
       if (value === '') return `# ${key} is not set\n`
-      return `${key} = ${secret === true ? hidden : formatLines(hideUrlSecrets(String(value)))}\n`
+      return `${key} = ${secret === true ? hidden : formatLines(hideSettingSecrets(String(value)))}\n`
     })
     .join('')
 }

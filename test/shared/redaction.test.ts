@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { loadConfig } from '../../core/config/load.ts'
+import { renderEffective } from '../../core/config/render-docs.ts'
 import { effectiveText } from '../../shared/config/effective-text.ts'
 import { parseFileText } from '../../shared/definitions/file-text.ts'
 import { withoutPasswords } from '../../shared/links/uri.ts'
@@ -22,8 +23,19 @@ test('the effective configuration hides secret parameters', () => {
     'management.oauth_token_endpoint_params.client_secret=s3cret',
   ]
   const text = effectiveText(loadConfig({ env: {}, set }).config)
-  expect(text).toContain('api_key=********&v=2')
+  expect(text).toContain('api_key=********&v=********')
   expect(text).not.toContain('s3cret')
+})
+
+test.each([
+  ['https://svc:correct horse@h/d.json', 'https://svc:********@h/d.json'],
+  ['https://h:8443/d?pass=a b&code=c', 'https://h:8443/d?pass=********&code=********'],
+  ['https://[::1]:8443/a@b', 'https://[::1]:8443/a@b'],
+])('the setting %s is shown as %s', (url, shown) => {
+  const key = 'auth_http.user_path'
+  const { config } = loadConfig({ env: {}, set: [`${key}=${url}`] })
+  expect(effectiveText(config)).toContain(`${key} = ${shown}\n`)
+  expect(renderEffective([{ key, text: url, secret: false, origin: '' }])).toContain(shown)
 })
 
 test('an export without secrets has no token in the place of a user', () => {
