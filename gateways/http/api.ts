@@ -163,10 +163,8 @@ export class Api {
 
   /** An external user with their rights in the vhost that the path names, or else in all. */
   async withGrant(request: FastifyRequest, user: ApiUser): Promise<ApiUser> {
-    const { component, vhost } = paramsOf(request)
-    // A parameter, such as a shovel, can name further vhosts.
-    const vhosts =
-      vhost === undefined || component !== undefined ? [...this.topology.vhosts.keys()] : [vhost]
+    const { vhost } = paramsOf(request)
+    const vhosts = vhost === undefined ? [...this.topology.vhosts.keys()] : [vhost]
     return { ...user, grant: await user.external?.grantFor(vhosts) }
   }
 

@@ -9,8 +9,16 @@ import type { Api } from './api.ts'
 import { badRequest } from './api-error.ts'
 
 /** Throws a 400 unless the user may define a link with these logins. */
-export function checkLinkLogins(api: Api, user: ApiUser, logins: readonly LinkLogin[]): void {
-  if (hasAccess(user, 'administrator')) return
+export async function checkLinkLogins(
+  api: Api,
+  author: ApiUser,
+  logins: readonly LinkLogin[],
+): Promise<void> {
+  if (hasAccess(author, 'administrator')) return
+  // So far, a backend was asked only about the vhost in the path of the request.
+  const named = new Set(logins.map(({ localVhost }) => localVhost))
+  const vhosts = [...api.topology.vhosts.keys()].filter((vhost) => named.has(vhost))
+  const user = { ...author, grant: await author.external?.grantFor(vhosts) }
   for (const problemOf of [vhostProblem, loopbackProblem, permissionProblem]) {
     for (const login of logins) {
       const problem = problemOf(api, user, login)

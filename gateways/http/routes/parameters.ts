@@ -104,7 +104,7 @@ export async function setParameter(
     )
   }
   const unchecked = logins.filter(({ key }) => key === undefined || key !== checkedKey)
-  checkLinkLogins(api, user, unchecked)
+  await checkLinkLogins(api, user, unchecked)
   await api.command({ op: 'setParameter', vhost, component, name, value })
 }
 

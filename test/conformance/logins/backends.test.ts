@@ -261,6 +261,24 @@ it('a policymaker needs all permissions for a local link without a password', as
   await admin.delete(path)
 })
 
+it('a policymaker moves messages to the other vhosts that the backend allows', async () => {
+  override = (asked, { vhost }) => {
+    if (asked === 'user') return 'allow policymaker'
+    return vhost === 'closed' ? 'deny' : 'allow'
+  }
+  await admin.put('/queues/%2F/to-move', { durable: true })
+  const moveTo = async (vhost: string): Promise<number> => {
+    await admin.put(`/vhosts/${vhost}`, {})
+    const move = { destination: 'q', destination_uri: `amqp://http.maker:secret@/${vhost}` }
+    const api = new HttpApi(broker, 'http.maker', 'secret')
+    const { status } = await api.post('/queues/%2F/to-move/move', move)
+    await admin.delete('/parameters/shovel/%2F/Move%20from%20to-move')
+    await admin.delete(`/vhosts/${vhost}`)
+    return status
+  }
+  expect([await moveTo('closed'), await moveTo('open')]).toEqual([400, 202])
+})
+
 it('a certificate names a user whose permissions are in the directory', async () => {
   const { ca, clientCert: cert, clientKey: key } = certificates
   const connection = await connect(`amqps://127.0.0.1:${broker.portOf('amqp/ssl')}`, {
