@@ -195,6 +195,18 @@ describe('shovels', () => {
     const plan = await near.api.post('/definitions?plan=true', exported)
     expect(JSON.stringify(plan.body)).toMatch(/^(?!.*s3cret).*dest-uri/)
     expect(await near.api.text('/problems')).toContain('link_down')
+    const failedFor = async (tag: string): Promise<unknown> => {
+      const { api } = await addAccount(near.clients, tag, near.vhost)
+      const problems: { code: string; object: object }[] = (await api.get('/problems')).body
+      return problems.find(({ code }) => code === 'link_down')
+    }
+    expect(await failedFor('policymaker')).toMatchObject({
+      object: { name: expect.stringMatching(/./) },
+    })
+    expect(await failedFor('management')).toMatchObject({
+      text: 'A shovel, federation link or MQTT bridge has failed, and moves no messages.',
+      object: { name: '', vhost: near.vhost },
+    })
     const metrics = await fetch(`http://127.0.0.1:${brokers[0].portOf('http/prometheus')}/metrics`)
     expect(await metrics.text()).toContain('rabbitmq_shovel_dynamic{status="terminated"} 1')
   })

@@ -94,7 +94,7 @@ export class Backlogs extends CounterReader {
   waitingFor(
     ms: number,
     now: number,
-    isWanted: (consumers: number, ready: number) => boolean,
+    isWanted: (consumers: number) => boolean,
     tell: (backlog: Backlog) => void,
   ): void {
     const { since, values, width } = this
@@ -102,7 +102,7 @@ export class Backlogs extends CounterReader {
       const began = since[index] as number
       if (began === 0 || now - began < ms) continue
       const row = index * width
-      if (isWanted(values[row + consumers] as number, values[row + ready] as number)) {
+      if (isWanted(values[row + consumers] as number)) {
         tell(this.backlogAt(index))
       }
     }

@@ -15,6 +15,8 @@ export function findUnfitNodes({ api, now }: Watch): Problem[] {
     object: { type: 'node', name },
     since: now,
     remedy: { text: 'Read the log of that node, and stop no other node until it is back.' },
+    // The reason may name files.
+    withoutDetails: { text: `Node ${name} could not take over.` },
   }))
 }
 

@@ -11,15 +11,28 @@ export async function findFailedLinks({ api }: Watch): Promise<Problem[]> {
     // A webhook goes on running while it retries.
     ({ flow, reason, state }) => state === 'failed' || (flow === 'blocked' && reason !== undefined),
   )
-  // The reason is left out, since it names hosts and users, and problems are shown to everybody.
-  return worst(failed, ({ since }) => -since).map(({ kind, since, title, vhost }) => ({
-    code: 'link_down',
-    severity: 'warning',
-    text: `The ${title} has failed, and moves no messages.`,
-    object: { type: 'link', kind, name: title, ...(vhost === undefined ? {} : { vhost }) },
-    since,
-    remedy: {
-      text: `Its status says why: see ${kind === 'mqtt-bridge' ? '/api/mqtt-bridges' : `warren ${kind}_status`}.`,
-    },
-  }))
+  const oldest = worst(
+    failed,
+    ({ since }) => -since,
+    ({ vhost }) => vhost,
+  )
+  return oldest.map(({ kind, since, title, vhost }) => {
+    const link = { type: 'link', kind, ...(vhost === undefined ? {} : { vhost }) } as const
+    return {
+      code: 'link_down',
+      severity: 'warning',
+      // The reason is left out, since it names hosts and users.
+      text: `The ${title} has failed, and moves no messages.`,
+      object: { ...link, name: title },
+      since,
+      remedy: {
+        text: `Its status says why: see ${kind === 'mqtt-bridge' ? '/api/mqtt-bridges' : `warren ${kind}_status`}.`,
+      },
+      withoutDetails: {
+        text: 'A shovel, federation link or MQTT bridge has failed, and moves no messages.',
+        object: { ...link, name: '' },
+        remedy: { text: 'Ask an administrator, who can see which one it is and why.' },
+      },
+    }
+  })
 }

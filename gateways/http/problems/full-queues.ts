@@ -8,7 +8,12 @@ import { worst } from './worst.ts'
 
 export function findFullQueues(watch: Watch): Problem[] {
   const { api, now } = watch
-  return worst(watch.overflowing(), ({ amount }) => amount).flatMap(({ amount, id, since }) => {
+  const fullest = worst(
+    watch.overflowing(),
+    ({ amount }) => amount,
+    ({ id }) => api.topology.queuesById.get(id)?.vhost.name,
+  )
+  return fullest.flatMap(({ amount, id, since }) => {
     const queue = api.topology.queuesById.get(id)
     if (queue === undefined || isMeantSo(queue.settings)) return []
     const drops = queue.settings.overflow === 'drop-head'

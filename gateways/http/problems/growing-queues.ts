@@ -10,7 +10,10 @@ import { Worst } from './worst.ts'
 const patienceMs = 60_000
 
 export function findGrowingQueues(watch: Watch): Problem[] {
-  const worst = new Worst<Trend & { readonly queue: QueueRecord }>(({ ready }) => ready)
+  const worst = new Worst<Trend & { readonly queue: QueueRecord }>(
+    ({ ready }) => ready,
+    ({ queue }) => queue.vhost.name,
+  )
   for (const [id, trend] of watch.lengths.flatMap(({ trends }) => [...trends])) {
     const queue = watch.api.topology.queuesById.get(id)
     // A stream is meant to grow.

@@ -10,7 +10,12 @@ type Reason = NonNullable<ConnectionFacts['heldBy']>
 
 export async function findHeldPublishers(watch: Watch): Promise<Problem[]> {
   const { held, now } = watch
-  return worst(await held.look(now), ({ since }) => -since).flatMap(({ connection, since }) => {
+  const longest = worst(
+    await held.look(now),
+    ({ since }) => -since,
+    ({ connection }) => connection.user,
+  )
+  return longest.flatMap(({ connection, since }) => {
     const { heldBy, name, user, vhost } = connection
     if (heldBy === undefined) return []
     const { code, reason, remedy } = holders[heldBy]

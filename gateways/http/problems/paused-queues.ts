@@ -11,7 +11,12 @@ export function findPausedQueues(watch: Watch): Problem[] {
     const backlog = watch.backlogOf(queue)
     return backlog === undefined ? [] : { queue, ...backlog }
   })
-  return worst(backlogs, ({ ready }) => ready).map(({ queue, ready, since }) => {
+  const longest = worst(
+    backlogs,
+    ({ ready }) => ready,
+    ({ queue }) => queue.vhost.name,
+  )
+  return longest.map(({ queue, ready, since }) => {
     const vhost = queue.vhost.name
     const path = [vhost, queue.name].map(encodeURIComponent).join('/')
     return {

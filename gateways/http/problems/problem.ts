@@ -19,6 +19,8 @@ export interface Problem {
   /** Since when it has been seen, in milliseconds since 1970. */
   readonly since: number
   readonly remedy: Remedy
+  /** What replaces these fields for a reader who may know of the problem, but not its details. */
+  readonly withoutDetails?: Partial<Pick<Problem, 'text' | 'object' | 'remedy'>>
 }
 
 /** What has the problem. Without a vhost, it concerns everybody. */

@@ -96,9 +96,11 @@ export class Watch {
     isProblem: (backlog: BackloggedQueue) => boolean,
   ): readonly BackloggedQueue[] {
     const { queuesById } = this.api.topology
-    const worst = new Worst<BackloggedQueue>(({ ready }) => ready)
-    const isWanted = (consumers: number, ready: number): boolean =>
-      consumers > 0 === hasConsumers && ready > worst.least
+    const worst = new Worst<BackloggedQueue>(
+      ({ ready }) => ready,
+      ({ queue }) => queue.vhost.name,
+    )
+    const isWanted = (consumers: number): boolean => consumers > 0 === hasConsumers
     const add = (backlog: Backlog): void => {
       const queue = queuesById.get(backlog.id)
       // A stream keeps what was read, and a paused queue gives nothing.

@@ -3,10 +3,10 @@
 import type { FastifyInstance } from 'fastify'
 import type { Topology } from '../../../shared/topology/topology.ts'
 import type { ApiUser } from '../access.ts'
-import { hasAccess, seesVhost } from '../access.ts'
+import { hasAccess, readsVhost, seesVhost } from '../access.ts'
 import type { Api } from '../api.ts'
 import { listFor } from '../api.ts'
-import type { ProblemObject } from '../problems/problem.ts'
+import type { Problem, ProblemObject } from '../problems/problem.ts'
 import { problemsOf } from '../problems/problems.ts'
 
 export function addProblemRoutes(server: FastifyInstance, api: Api): void {
@@ -19,7 +19,9 @@ export function addProblemRoutes(server: FastifyInstance, api: Api): void {
     const { topology } = api
     const found = await problems.find()
     return listFor(request, {
-      items: found.filter(({ object }) => seesProblem(topology, request.user, object)),
+      items: found
+        .filter(({ object }) => seesProblem(topology, request.user, object))
+        .map((problem) => problemFor(topology, request.user, problem)),
       nameOf: ({ object }) => object.name,
       render: (problem) => ({ ...problem }),
     })
@@ -35,4 +37,20 @@ export function seesProblem(
   // A static shovel belongs to no tenant, and its name may tell of one.
   if (type === 'link' && vhost === undefined) return hasAccess(reader, 'monitoring')
   return vhost === undefined || seesVhost(topology, reader, vhost)
+}
+
+/** A problem with no more details than the reader would get from the lists of nodes and links. */
+export function problemFor(
+  topology: Topology,
+  reader: ApiUser,
+  { withoutDetails, ...problem }: Problem,
+): Problem {
+  return seesDetails(topology, reader, problem.object) ? problem : { ...problem, ...withoutDetails }
+}
+
+function seesDetails(topology: Topology, reader: ApiUser, { type, vhost }: ProblemObject): boolean {
+  if (type !== 'link') return hasAccess(reader, 'monitoring')
+  if (vhost === undefined) return hasAccess(reader, 'administrator')
+  const listsLinks = hasAccess(reader, 'policymaker') || hasAccess(reader, 'monitoring')
+  return listsLinks && readsVhost(topology, reader, vhost)
 }

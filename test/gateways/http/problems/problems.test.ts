@@ -1,7 +1,10 @@
 // What counts as a problem, and what only looks like one.
 
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { seesProblem } from '../../../../gateways/http/routes/problems.ts'
+import { findUnfitNodes } from '../../../../gateways/http/problems/cluster-nodes.ts'
+import type { Watch } from '../../../../gateways/http/problems/watch.ts'
+import { worst } from '../../../../gateways/http/problems/worst.ts'
+import { problemFor, seesProblem } from '../../../../gateways/http/routes/problems.ts'
 import { Alarm, NodeWord } from '../../../../shared/bus/link.ts'
 import type { FieldTable } from '../../../../shared/message/value.ts'
 import { longField, textField } from '../../../../shared/message/value.ts'
@@ -263,4 +266,33 @@ test('a tenant is not told of a static shovel', () => {
   const sees = (tag: string) =>
     seesProblem({} as Topology, { name: 'ann', tags: [tag] }, { type: 'link', name: 'payroll' })
   expect(['policymaker', 'monitoring'].map(sees)).toEqual([false, true])
+})
+
+test('a tenant is told that a node could not take over, but not why', () => {
+  const members = [{ name: 'b', role: 'follower', problem: '/srv/data is full' }]
+  const found = findUnfitNodes({ api: { host: { members } }, now: 0 } as unknown as Watch)
+  const shownTo = (tag: string): string =>
+    JSON.stringify(
+      found.map((each) => problemFor({} as Topology, { name: 'ann', tags: [tag] }, each)),
+    )
+  expect(shownTo('monitoring')).toContain('/srv/data')
+  expect(shownTo('management')).toContain('Node b could not take over.')
+  expect(shownTo('management')).not.toContain('/srv/data')
+})
+
+test.each([
+  [1, 101],
+  [30, 1000],
+])('%i vhosts with many problems do not hide that of another, among %i', (vhosts, total) => {
+  const many = Array.from({ length: vhosts * 500 }, (_, i) => ({
+    vhost: `v${i % vhosts}`,
+    size: i + 1,
+  }))
+  const small = { vhost: 'small', size: 0 }
+  const found = worst(
+    [...many, small],
+    ({ size }) => size,
+    ({ vhost }) => vhost,
+  )
+  expect([found.length, found[0], found.at(-1)]).toEqual([total, many.at(-1), small])
 })

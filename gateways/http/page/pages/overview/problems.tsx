@@ -34,8 +34,8 @@ export function Problems(): VNode | null {
     <Section title="What is wrong now" beside={count(data.length)}>
       <ErrorNotice error={error} />
       <ul class="problems">
-        {data.map((problem) => (
-          <li key={`${problem.code} ${problem.object.vhost} ${problem.object.name}`}>
+        {data.map((problem, index) => (
+          <li key={`${problem.code} ${problem.object.vhost} ${problem.object.name || index}`}>
             <ProblemRow problem={problem} />
           </li>
         ))}
