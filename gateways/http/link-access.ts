@@ -1,5 +1,6 @@
 // Keeps a policymaker from gaining permissions by a link. This is checked when a link is defined, and not when it starts.
 
+import { readBackendChain } from '../../shared/config/auth-backends.ts'
 import type { LinkLogin } from '../../shared/links/logins.ts'
 import { isFoldable, nameFolding } from '../../shared/login-names.ts'
 import { grantsEverything } from '../../shared/topology/rights.ts'
@@ -35,17 +36,36 @@ function vhostProblem({ topology }: Api, user: ApiUser, login: LinkLogin): strin
 }
 
 /** Any host name can lead to this machine, so the host of the URI makes no difference. */
-function loopbackProblem({ settings }: Api, user: ApiUser, login: LinkLogin): string | undefined {
+function loopbackProblem(api: Api, user: ApiUser, login: LinkLogin): string | undefined {
   const isLocal = login.localVhost !== undefined
   if (isLocal && !login.hasPassword) return undefined
-  const name = login.user ?? (isLocal ? '' : settings.anonymous_login_user)
-  if (name === user.name || !isFoldable(name)) return undefined
-  const fold = nameFolding(settings)
-  if (!settings.loopback_users.map(fold).includes(fold(name))) return undefined
+  const name = login.user ?? (isLocal ? '' : api.settings.anonymous_login_user)
+  const who = loopbackRuleFor(api, user, name)
+  if (who === undefined) return undefined
   return (
-    `may not define a link that logs in as "${name}", who is one of the loopback_users. ` +
+    `may not define a link that logs in as "${name}", who is ${who}. ` +
     `Put another user and password into ${login.key}`
   )
+}
+
+/** Why that name may log in only from this machine; undefined if it is not limited so, or is the user's own. */
+function loopbackRuleFor(
+  { settings, topology }: Api,
+  user: ApiUser,
+  name: string,
+): string | undefined {
+  const hasLoopbackBackend = readBackendChain(settings.auth_backends).some(
+    (pair) => pair.isLoopbackOnly,
+  )
+  // A user of another backend may merely have the same name as an internal one.
+  const isOwnAccount = name === user.name && user.external === undefined
+  if (hasLoopbackBackend && topology.users.has(name) && !isOwnAccount)
+    return 'a user of the backend internal_loopback'
+  if (name === user.name || !isFoldable(name)) return undefined
+  const fold = nameFolding(settings)
+  return settings.loopback_users.map(fold).includes(fold(name))
+    ? 'one of the loopback_users'
+    : undefined
 }
 
 /** Without a password, a local link has the permissions of the internal user that it names, or else all. */

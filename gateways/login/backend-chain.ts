@@ -58,6 +58,10 @@ export class BackendChain {
     let isJudged = false
     for (const pair of isLikeSignedToken(password ?? '') ? this.tokenPairs : this.pairs) {
       const names = pair.authn === pair.authz ? pair.authn : `${pair.authn} with ${pair.authz}`
+      if (pair.isLoopbackOnly && !credentials.loopback) {
+        reasons.push('internal_loopback: the client does not count as being on this machine')
+        continue
+      }
       try {
         const account = await this.loginBy(pair, request)
         if (account.refused === undefined) return this.identityOf(pair, account, credentials)

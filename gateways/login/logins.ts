@@ -26,6 +26,7 @@ const tooManyText = 'too many logins wait for their check'
 
 export class Logins {
   private readonly host: GatewayHost
+  /** Whether the registry cannot decide alone. It knows nothing of `internal_loopback`. */
   private readonly hasOtherBackends: boolean
   private chain: Promise<BackendChain> | undefined
   /** Undefined until a login is throttled. */
@@ -36,7 +37,8 @@ export class Logins {
     const pairs = readBackendChain((host.settings as Partial<Config>).auth_backends ?? [])
     this.host = host
     this.hasOtherBackends = pairs.some(
-      ({ authn, authz }) => authn !== 'internal' || authz !== 'internal',
+      ({ authn, authz, isLoopbackOnly }) =>
+        authn !== 'internal' || authz !== 'internal' || isLoopbackOnly === true,
     )
   }
 

@@ -9,24 +9,32 @@ export type BackendName = (typeof backendNames)[number]
 export interface BackendPair {
   readonly authn: BackendName
   readonly authz: BackendName
+  /** Set for `internal_loopback`, which is `internal` for clients on the broker's machine only. */
+  readonly isLoopbackOnly?: boolean
 }
 
-export type Role = keyof BackendPair
+export type Role = 'authn' | 'authz'
+
+const loopbackName = /^(rabbit_auth_backend_)?internal_loopback$/
 
 /** The pairs in their order. Throws an error that says what is wrong with the setting. */
 export function readBackendChain(setting: MapValue): BackendPair[] {
-  const pairs = new Map<number, Partial<BackendPair>>()
+  const pairs = new Map<number, Partial<Record<Role, string>>>()
   for (const [member, written] of setting) {
     const [, number, role = 'authn'] = /^(\d+)(?:\.(authn|authz))?$/.exec(member) ?? []
     if (number === undefined) throw new Error(`'${member}' is none of N, N.authn and N.authz`)
-    pairs.set(Number(number), { ...pairs.get(Number(number)), [role]: readBackendName(written) })
+    pairs.set(Number(number), { ...pairs.get(Number(number)), [role]: written })
   }
   if (pairs.size === 0) return [{ authn: 'internal', authz: 'internal' }]
   return [...pairs]
     .sort(([one], [other]) => one - other)
-    .map(([number, { authn, authz }]) => {
-      if (authn === undefined) throw new Error(`${number}.authz needs ${number}.authn`)
-      return { authn, authz: authz ?? authn }
+    .map(([number, { authn, authz = authn }]) => {
+      if (authn === undefined || authz === undefined)
+        throw new Error(`${number}.authz needs ${number}.authn`)
+      if (!loopbackName.test(authn))
+        return { authn: readBackendName(authn), authz: readBackendName(authz) }
+      const second = loopbackName.test(authz) ? 'internal' : readBackendName(authz)
+      return { authn: 'internal', authz: second, isLoopbackOnly: true }
     })
 }
 
@@ -54,9 +62,9 @@ export function usesBackend(
 /** Accepts the names of RabbitMQ's modules too, such as `rabbit_auth_backend_ldap`. */
 function readBackendName(written: string): BackendName {
   const short = written.replace(/^rabbit_auth_backend_/, '').replace(/^oauth$/, 'oauth2')
-  if (short === 'internal_loopback') {
+  if (loopbackName.test(written)) {
     throw new Error(
-      'internal_loopback is not supported, and internal would let its users in from other machines too, unless each of them is in loopback_users',
+      'internal_loopback has to be the backend that authenticates, in auth_backends.N or auth_backends.N.authn',
     )
   }
   const name = backendNames.find((each) => each === short)

@@ -5,7 +5,7 @@ export const loginSettings = {
   auth_backends: {
     type: 'map',
     default: [],
-    doc: 'The [backends](../../gateways/login/README.md) that a login tries, in order: `.1 = ldap`, `.2 = internal`; also `http`, `oauth2` and `cache`. `.1.authn` and `.1.authz` name one for authentication and another for authorization. Unset: `internal`.',
+    doc: 'The [backends](../../gateways/login/README.md) that a login tries, in order: `.1 = ldap`, `.2 = internal`; also `http`, `oauth2`, `cache` and `internal_loopback`. `.1.authn` and `.1.authz` name one for authentication and another for authorization. Unset: `internal`.',
   },
   'auth_cache.cached_backend': {
     type: 'string',

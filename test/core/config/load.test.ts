@@ -452,9 +452,12 @@ describe('keys of RabbitMQ without a setting', () => {
     expect(problemsOf(text)).toEqual([expect.stringContaining(`${text} is not supported`)])
   })
 
-  test('the backend internal_loopback is refused, with a warning against internal', () => {
-    expect(problemsOf('auth_backends.1 = internal_loopback')).toEqual([
-      expect.stringContaining('internal would let its users in from other machines'),
+  test.each([
+    'auth_backends.1.authn = internal\nauth_backends.1.authz = internal_loopback',
+    'auth_backends.1 = cache\nauth_cache.cached_backend = internal_loopback',
+  ])('the backend internal_loopback is refused where it would limit nobody: %j', (text) => {
+    expect(problemsOf(text)).toEqual([
+      expect.stringContaining('has to be the backend that authenticates'),
     ])
   })
 })
