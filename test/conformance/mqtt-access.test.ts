@@ -672,6 +672,9 @@ describe('with limits', () => {
     }
     expect(await retain('before', 1)).toBe(0x10)
     await broker.must({ ...change, user, vhost: '/' })
+    // The news of the change may still be on its way to the gateway. This answer comes behind it.
+    raw.send({ cmd: 'subscribe', messageId: 2, subscriptions: [{ topic: 'other', qos: 0 }] })
+    await raw.packet('suback')
     expect([await retain('after', 1), await retain('after', 2)]).toEqual([0x87, 0x87])
     const reader = await clients.connect()
     await reader.client.subscribeAsync(user)
