@@ -1,5 +1,6 @@
 // Finds sizes of a cluster that cannot be.
 
+import { hostname } from 'node:os'
 import { isClustered, usesKubernetes } from '../../shared/config/cluster-settings.ts'
 import type { Config, ConfigKey } from '../../shared/config/schema.ts'
 
@@ -9,8 +10,9 @@ export function findClusterProblems(
 ): void {
   const key = 'cluster_formation.target_cluster_size_hint'
   if (config[key] > 2) return
+  const [, host = hostname()] = config['cluster.node'].split('@')
   // A further pod would be a broker of its own behind the same service.
-  const isFurtherPod = usesKubernetes(config) && /@[^.]+-[1-9]\d*\./.test(config['cluster.node'])
+  const isFurtherPod = usesKubernetes(config) && /^[^.]+-[1-9]\d*(\.|$)/.test(host)
   if (config[key] === 2 || isClustered(config) || isFurtherPod)
     complain(key, `${key} must be from 3 to 5 for a cluster, and 1 is only for a single node`)
 }

@@ -1,6 +1,8 @@
 // Lines of RabbitMQ that mean a setting of Warren, but are written in another way.
 
 import { settings } from '../../shared/config/schema.ts'
+import { judgeForeignKey } from './foreign-keys.ts'
+import { resolveKey } from './key.ts'
 import type { Assignment } from './syntax.ts'
 
 const listenerSwitch = /^((?:prometheus|web_mqtt|web_stomp)\.(?:tcp|ssl))\.listener$/
@@ -38,16 +40,21 @@ function whyLeftOut({ key, value }: Assignment, beside: readonly Assignment[]): 
   return hasNewer ? 'TLS versions before 1.2 are never offered' : undefined
 }
 
-/** In RabbitMQ, `management.listeners.tcp.NAME` adds to the default listener, and does not replace it. */
+/**
+ * In RabbitMQ, `management.listeners.tcp.NAME` adds to the default listener, and does not replace it. But any
+ * line of `management.ssl` turns the default listener off.
+ */
 function withUsualListener(further: Assignment, all: readonly Assignment[]): Assignment[] {
   const [, service, kind, name] = furtherListener.exec(further.key) ?? []
   const respelt = { ...further, key: `${service}.${kind}.listeners.${name}` }
   const plain = `${service as 'management' | 'prometheus'}.tcp` as const
   const port = String(settings[plain].default[0].port)
-  const replacesUsual = ({ key, value }: Assignment): boolean =>
-    key.startsWith(`${service}.listeners.`)
-      ? value.split(':').at(-1) === port
-      : new RegExp(`^${service}\\.(tcp|ssl)(\\.(port|listener))?$`).test(key)
+  const replacesUsual = (other: Assignment): boolean => {
+    const { key, value } = other
+    if (key.startsWith(`${service}.listeners.`)) return value.split(':').at(-1) === port
+    if (`${key}.`.startsWith(`${service}.ssl.`)) return true
+    return resolveKey(key)?.key === plain && judgeForeignKey(other) === undefined
+  }
   if (kind === 'ssl' || all.some(replacesUsual)) return [respelt]
   return [
     { layer: further.layer, origin: further.origin, key: `${plain}.port`, value: port },

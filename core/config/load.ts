@@ -1,7 +1,7 @@
 // Loads the configuration from its sources. The file wins over the defaults, the environment over the file,
 // and the command line over all. The user is shown all mistakes at once, not only the first.
 
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync, statSync } from 'node:fs'
 import { availableParallelism, hostname } from 'node:os'
 import { dirname, join } from 'node:path'
 import type { Config } from '../../shared/config/schema.ts'
@@ -97,7 +97,8 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
   const advanced =
     sources.env['RABBITMQ_ADVANCED_CONFIG_FILE'] ||
     (beside && join(dirname(beside), 'advanced.config'))
-  if (advanced && existsSync(advanced)) {
+  // Docker makes a folder in place of a missing file that it is told to mount.
+  if (advanced && existsSync(advanced) && !statSync(advanced).isDirectory()) {
     const { problem, text = '' } = readFile(advanced, false)
     const judged = judgeAdvancedConfig(advanced, text, config, lines)
     problems.push(...(problem === undefined ? judged.problems : [problem]))

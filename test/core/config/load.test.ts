@@ -1,7 +1,8 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
+import os, { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { ConfigSources, LoadedConfig } from '../../../core/config/load.ts'
 import { loadConfig } from '../../../core/config/load.ts'
 import { ConfigError } from '../../../core/config/resolution.ts'
@@ -313,6 +314,8 @@ test.each(['management', 'prometheus'] as const)(
   },
 )
 
+const withTls = 'listeners.ssl.a = 5671\nssl_options.certfile = a\nssl_options.keyfile = b\n'
+
 function writeAdvanced(text: string): void {
   const path = join(folder, 'advanced.config')
   writeFileSync(path, text)
@@ -331,12 +334,41 @@ test.each([
   ['{rabbit, [{tcp_listeners, []}]}', 'listeners.tcp = none'],
 ])('%s in advanced.config stops the start without %s', (term, line) => {
   writeAdvanced(`[${term}].`)
-  expect(problemsOf('')).toEqual([expect.stringMatching(/^advanced.config: \w+ has no effect/)])
-  expect(problemsOf(line)).toEqual([])
+  expect(problemsOf(withTls)).toEqual([
+    expect.stringMatching(/^advanced.config: \w+ has no effect/),
+  ])
+  expect(problemsOf(withTls + line)).toEqual([])
+})
+
+test.each([
+  ['{ssl_options, [{verify, verify_peer}]}', 'ssl_options.verify = verify_none'],
+  ['{ssl_options, [{fail_if_no_peer_cert, true}]}', 'ssl_options.fail_if_no_peer_cert = false'],
+  ['{loopback_users, [<<"admin">>]}', 'loopback_users.guest = true'],
+  ['{loopback_users, [<<"guest">>]}', 'loopback_users = none'],
+  [`{auth_mechanisms, ['PLAIN', 'AMQPLAIN']}`, 'heartbeat = 5'],
+])('%s in advanced.config stops the start in spite of %s', (term, line) => {
+  writeAdvanced(`[{rabbit, [${term}]}].`)
+  expect(problemsOf(withTls + line)).toEqual([expect.stringContaining('has no effect')])
+})
+
+test('TLS options of the HTTP API in advanced.config stop the start without a TLS listener too', () => {
+  writeAdvanced('[{rabbitmq_management, [{ssl_config, [{verify, verify_peer}]}]}].')
+  expect(problemsOf('')).toEqual([expect.stringContaining('has no effect')])
+})
+
+test('a folder named advanced.config counts as absent', () => {
+  const path = join(folder, 'advanced.config')
+  mkdirSync(path)
+  onTestFinished(() => rmSync(path, { recursive: true }))
+  expect(load('').warnings).toEqual([])
 })
 
 test.each([
   ['', 0],
+  ['[{rabbit, [{auth_backends, [internal]}, {tcp_listeners, [{"0.0.0.0", 5672}]}]}].', 1],
+  [`[{rabbit, [{auth_mechanisms, ['AMQPLAIN', 'PLAIN', 'ANONYMOUS']}]}].`, 1],
+  ['[{rabbit, [{ssl_options, [{verify, verify_peer}]}]}].', 1],
+  ['[{rabbitmq_web_mqtt, [{ssl_config, [{cacertfile, "a"}]}]}].', 1],
   ['[\n% {rabbit, [{auth_backends, [a]}]}\n].', 0],
   ['[{rabbit, [{loopback_users, []}, {ssl_options, [{verify, verify_none}]}]}].', 1],
   ['[{rabbit, [{a, "{auth_backends, [a]}"} % , {auth_backends, [a]}\n]}].', 1],
@@ -482,6 +514,13 @@ describe('lines that RabbitMQ writes in another way', () => {
     expect(portsOf('tcp', 'tcp.port=2', 'listeners.tcp.port=1')).toEqual([2, 1])
     expect(portsOf('tcp', 'ssl.port=2', 'listeners.tcp.a=127.0.0.1:1')).toEqual([1])
     expect(portsOf('tcp', `listeners.tcp.a=127.0.0.1:${usual}`)).toEqual([usual])
+    const tls = ['ssl.certfile=a', 'ssl.keyfile=b', 'listeners.ssl.1=2']
+    expect(portsOf('tcp', ...tls, 'listeners.tcp.1=127.0.0.1:1')).toEqual([1])
+    expect(portsOf('tcp', 'tcp.default=127.0.0.1:2', 'listeners.tcp.1=1')).toEqual([2, 1])
+    expect(portsOf('tcp', 'tcp.ip=::1', 'tcp.idle_timeout=5', 'listeners.tcp.1=1')).toEqual([
+      usual,
+      1,
+    ])
     expect(portsOf('ssl', 'listeners.ssl.a=1')).toEqual([1])
   })
 
@@ -500,5 +539,23 @@ describe('lines that RabbitMQ writes in another way', () => {
     expect(isClustered(load(pod(0)).config)).toBe(false)
     for (const text of [pod(1), `${size} = 2`, `${size} = 1\ncluster.nodes = a@x,b@y,c@z`])
       expect(problemsOf(text)).toEqual([expect.stringContaining('only for a single node')])
+  })
+
+  test.each([
+    ['rabbit@mq-1', 'mq-0', 1],
+    ['rabbit@mq-0', 'mq-1', 0],
+    ['rabbit', 'mq-1', 1],
+    ['', 'mq-1', 1],
+    ['', 'mq-1-server-0', 0],
+  ])('with a size of 1, the node %j on the pod %s has %i problems', (name, host, count) => {
+    const hostname = vi.spyOn(os, 'hostname').mockReturnValue(host)
+    syncBuiltinESMExports()
+    onTestFinished(() => {
+      hostname.mockRestore()
+      syncBuiltinESMExports()
+    })
+    const text =
+      'cluster_formation.target_cluster_size_hint = 1\ncluster_formation.peer_discovery_backend = k8s'
+    expect(problemsOf(text, { env: { RABBITMQ_NODENAME: name } })).toHaveLength(count)
   })
 })
