@@ -1,6 +1,7 @@
 // Checks who can log in without knowing a secret.
 
 import { basicAuthDisabled } from '../../shared/basic-auth.ts'
+import { backendBehind, readBackendChain } from '../../shared/config/auth-backends.ts'
 import { loadsDefinitions } from '../../shared/config/definitions-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import { countListeners, listenerHost } from '../../shared/config/services.ts'
@@ -47,14 +48,20 @@ async function hasGuestPassword(config: Config, user: string): Promise<boolean> 
 
 export function* checkLogins(config: Config, guessable: readonly string[]): Generator<Finding> {
   const isExposed = exposedListeners(config).some(({ isForMetrics }) => !isForMetrics)
-  const isRemote = (user: string): boolean => isExposed && !config.loopback_users.includes(user)
+  const chain = readBackendChain(config.auth_backends)
+  const remotePairs = chain.filter((pair) => !pair.isLoopbackOnly)
+  const areOwnUsersLocal =
+    remotePairs.length < chain.length &&
+    remotePairs.every(({ authn }) => backendBehind(config, authn, 'authn') !== 'internal')
+  const isRemote = (user: string): boolean =>
+    isExposed && remotePairs.length > 0 && !config.loopback_users.includes(user)
   for (const user of guessable) {
     const text = `The user ${user} has the password guest`
     const remedy =
       user === config.default_user
         ? `Set default_pass before the first start, or run: warren change_password ${user}`
         : `Run: warren delete_user ${user}`
-    yield isRemote(user)
+    yield isRemote(user) && !areOwnUsersLocal
       ? unsafe('guest_from_outside', `${text}, and may log in from other machines.`, remedy)
       : advice(
           'guest_password',

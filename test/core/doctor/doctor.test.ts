@@ -72,6 +72,14 @@ test('the password guest is unsafe if other machines may use it', async () => {
   const env = { WARREN_DEFAULT_PASS: 'guest' }
   expect(await codes(env)).toEqual(['guest_password'])
   expect(await codes(env, ['loopback_users=none'])).toEqual(['guest_from_outside'])
+  const local = ['loopback_users=none', 'auth_backends.1=internal_loopback']
+  expect(await codes(env, local)).toEqual(['guest_password'])
+  const http = [
+    'auth_backends.2=http',
+    ...['user', 'vhost', 'resource', 'topic'].map((name) => `auth_http.${name}_path=https://a/`),
+  ]
+  expect(await codes(env, [...local, ...http])).toEqual(['guest_password'])
+  expect(await codes(env, [...local, 'auth_backends.2=internal'])).toEqual(['guest_from_outside'])
 })
 
 test('the user guest is found after default_user was changed', async () => {
