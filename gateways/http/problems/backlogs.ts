@@ -94,15 +94,21 @@ export class Backlogs extends CounterReader {
   waitingFor(
     ms: number,
     now: number,
-    isWanted: (consumers: number) => boolean,
+    isWanted: (id: number, consumers: number, ready: number) => boolean,
     tell: (backlog: Backlog) => void,
   ): void {
-    const { since, values, width } = this
+    const { owners, since, values, width } = this
     for (let index = 2; index < since.length; index++) {
       const began = since[index] as number
       if (began === 0 || now - began < ms) continue
       const row = index * width
-      if (isWanted(values[row + consumers] as number)) {
+      if (
+        isWanted(
+          owners[index] as number,
+          values[row + consumers] as number,
+          values[row + ready] as number,
+        )
+      ) {
         tell(this.backlogAt(index))
       }
     }

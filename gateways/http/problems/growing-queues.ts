@@ -18,7 +18,8 @@ export function findGrowingQueues(watch: Watch): Problem[] {
     const queue = watch.api.topology.queuesById.get(id)
     // A stream is meant to grow.
     if (queue === undefined || queue.type === 'stream') continue
-    if (trend.at - trend.since >= patienceMs) worst.add({ ...trend, queue })
+    if (trend.at - trend.since >= patienceMs && worst.wants(queue.vhost.name, trend.ready))
+      worst.add({ ...trend, queue })
   }
   return worst.inOrder().map(({ at, queue, ready, readyThen, since }) => ({
     code: 'queue_growing',

@@ -100,7 +100,8 @@ export class Watch {
       ({ ready }) => ready,
       ({ queue }) => queue.vhost.name,
     )
-    const isWanted = (consumers: number): boolean => consumers > 0 === hasConsumers
+    const isWanted = (id: number, consumers: number, ready: number): boolean =>
+      consumers > 0 === hasConsumers && worst.wants(queuesById.get(id)?.vhost.name, ready)
     const add = (backlog: Backlog): void => {
       const queue = queuesById.get(backlog.id)
       // A stream keeps what was read, and a paused queue gives nothing.

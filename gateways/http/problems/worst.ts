@@ -14,16 +14,26 @@ export class Worst<T> {
   private readonly numberOf: (item: T) => number
   private readonly tenantOf: (item: T) => Tenant
   private readonly byTenant: Map<Tenant, T[]>
+  private readonly least: Map<Tenant, number>
 
   constructor(numberOf: (item: T) => number, tenantOf: (item: T) => Tenant) {
     this.numberOf = numberOf
     this.tenantOf = tenantOf
     this.byTenant = new Map()
+    this.least = new Map()
+  }
+
+  /** Whether an item with that number could be among the worst. Others need not be built or added. */
+  wants(tenant: Tenant, number: number): boolean {
+    return number > (this.least.get(tenant) ?? Number.NEGATIVE_INFINITY)
   }
 
   add(item: T): void {
-    const items = this.byTenant.getOrInsertComputed(this.tenantOf(item), () => [])
-    if (items.push(item) === 2 * countMax) this.sort(items).length = countMax
+    const tenant = this.tenantOf(item)
+    const items = this.byTenant.getOrInsertComputed(tenant, () => [])
+    if (items.push(item) < 2 * countMax) return
+    this.sort(items).length = countMax
+    this.least.set(tenant, this.numberOf(items.at(-1) as T))
   }
 
   /** The highest number first. */
@@ -48,6 +58,6 @@ export function worst<T>(
   tenantOf: (item: T) => Tenant,
 ): readonly T[] {
   const found = new Worst(numberOf, tenantOf)
-  for (const item of items) found.add(item)
+  for (const item of items) if (found.wants(tenantOf(item), numberOf(item))) found.add(item)
   return found.inOrder()
 }

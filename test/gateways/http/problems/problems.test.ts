@@ -3,7 +3,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { findUnfitNodes } from '../../../../gateways/http/problems/cluster-nodes.ts'
 import type { Watch } from '../../../../gateways/http/problems/watch.ts'
-import { worst } from '../../../../gateways/http/problems/worst.ts'
+import { Worst, worst } from '../../../../gateways/http/problems/worst.ts'
 import { problemFor, seesProblem } from '../../../../gateways/http/routes/problems.ts'
 import { Alarm, NodeWord } from '../../../../shared/bus/link.ts'
 import type { FieldTable } from '../../../../shared/message/value.ts'
@@ -295,4 +295,17 @@ test.each([
     ({ vhost }) => vhost,
   )
   expect([found.length, found[0], found.at(-1)]).toEqual([total, many.at(-1), small])
+})
+
+test('a tenant with many problems wants only worse ones, and the others want all', () => {
+  const found = new Worst<number>(
+    (size) => size,
+    () => 'busy',
+  )
+  for (let size = 1; size <= 200; size++) found.add(size)
+  expect([found.wants('busy', 101), found.wants('busy', 102), found.wants('calm', 0)]).toEqual([
+    false,
+    true,
+    true,
+  ])
 })
