@@ -13,8 +13,12 @@ import { protocols } from './targets/protocols.ts'
 const targets = { protocols, operators, http, listeners }
 const target = targets[process.env['WARREN_FUZZ_TARGET'] as keyof typeof targets]
 let player: FuzzRun | undefined
+/** Jazzer.js does not tell when it is done, and the sockets of a target would keep the process alive for ever. */
+const lastInputMs = 30_000
+let exitTimer: NodeJS.Timeout | undefined
 
 export async function fuzz(input: Buffer): Promise<void> {
+  clearTimeout(exitTimer)
   player ??= await target.start()
   try {
     await player.play(input)
@@ -24,6 +28,7 @@ export async function fuzz(input: Buffer): Promise<void> {
     player = undefined
   }
   await setImmediate()
+  exitTimer = setTimeout(() => process.exit(), lastInputMs).unref()
 }
 
 /** Plays all variants of the seeds. This needs no Jazzer.js. */
