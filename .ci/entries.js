@@ -55,6 +55,6 @@ export const publicModules = ['core/embedded/index']
 
 /**
  * Packages that get a bundle of their own in dist/libraries/, because they are loaded by `import()`, or because
- * they are large and many bundles use them. Other `devDependencies` become part of the bundles that import them.
+ * they are large. Only these bundles are minified. Other `devDependencies` become part of the bundles that import them.
  */
-export const libraries = ['mqtt-packet', 'msgpackr/pack', 'pino', 're2js', 'ws', 'yaml']
+export const libraries = ['fastify', 'mqtt-packet', 'msgpackr/pack', 'pino', 're2js', 'ws', 'yaml']
