@@ -28,7 +28,14 @@ async function setUp(): Promise<Setup> {
     const { port } = await startDirectory(
       Object.fromEntries(users.map((dn) => [dn, { userPassword: ['secret'] }])),
     )
-    return { logins, settings: [...chain, `auth_ldap.servers.1=127.0.0.1:${port}`] }
+    return {
+      logins,
+      settings: [
+        ...chain,
+        `auth_ldap.servers.1=127.0.0.1:${port}`,
+        'auth_ldap.queries.vhost_access={constant, true}',
+      ],
+    }
   }
   if (backend === 'http') {
     return {

@@ -42,11 +42,12 @@ const directory = await startDirectory({ [login.username]: { userPassword: [logi
 const service = await startWebService(() => 'allow')
 const http = ['auth_backends.2=http', ...httpBackendSettings(service)]
 const cases = {
-  'ldap, default queries': [
+  'ldap without topic_access': [
     'auth_backends.2=ldap',
     `auth_ldap.servers.1=127.0.0.1:${directory.port}`,
+    'auth_ldap.queries.vhost_access={constant, true}',
   ],
-  'http without topic_path': http.filter((setting) => !setting.includes('topic_path')),
+  'http with topic_path = none': [...http, 'auth_http.topic_path=none'],
   'http with topic_path': http,
 }
 const other = values['against-build']

@@ -11,9 +11,10 @@ import { readEnvironment } from './environment.ts'
 import { judgeForeignKey } from './foreign-keys.ts'
 import { respell } from './foreign-spellings.ts'
 import { findFurtherFiles } from './further-files.ts'
+import { findLoginWarnings } from './login-problems.ts'
 import { expandReferences } from './references.ts'
 import type { EffectiveLine } from './resolution.ts'
-import { ConfigError, Resolution } from './resolution.ts'
+import { ConfigError, isSet, Resolution } from './resolution.ts'
 import { filesWithSecrets, isSecretFileKey, readSecretFile } from './secret-files.ts'
 import type { Assignment } from './syntax.ts'
 import { parseConfigText } from './syntax.ts'
@@ -105,6 +106,7 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
     warnings.push(...judged.warnings)
   }
   if (problems.length > 0) throw new ConfigError(problems)
+  warnings.push(...findLoginWarnings(config, (key) => isSet(lines, key)))
   return {
     config,
     lines,

@@ -2,7 +2,12 @@
 
 import { accessSync, constants, readFileSync } from 'node:fs'
 import type { BackendName, Role } from '../../shared/config/auth-backends.ts'
-import { backendBehind, isSecureUrl, readBackendChain } from '../../shared/config/auth-backends.ts'
+import {
+  backendBehind,
+  isSecureUrl,
+  readBackendChain,
+  usesBackend,
+} from '../../shared/config/auth-backends.ts'
 import { parseLdapQuery, parseTagQueries } from '../../shared/config/ldap-query.ts'
 import type { SignOn } from '../../shared/config/resource-servers.ts'
 import {
@@ -35,7 +40,7 @@ export function findLoginProblems(config: Config, complain: Complain): void {
   const authorizing = authenticating.length > 0 ? usedFor('authz') : []
   const used = new Set([...authenticating, ...authorizing])
   if (used.has('http')) checkHttp(check, authorizing.includes('http'))
-  if (used.has('ldap')) checkLdap(check, config)
+  if (used.has('ldap')) checkLdap(check, config, authorizing.includes('ldap'))
   if (used.has('oauth2')) checkOauth(config, complain)
   if (config['management.oauth_enabled']) {
     check('management.oauth_enabled', () =>
@@ -43,6 +48,23 @@ export function findLoginProblems(config: Config, complain: Complain): void {
     )
   }
   if (check('credential_validator.regexp', compilePasswordPattern)) checkPasswords(check, config)
+}
+
+/** Where a web service that was set up for RabbitMQ's defaults may now refuse, these name the line for it. */
+export function findLoginWarnings(config: Config, isSet: (key: ConfigKey) => boolean): string[] {
+  const authorizes = usesBackend(config, 'http', 'authz')
+  const warnings: string[] = []
+  if ((authorizes || usesBackend(config, 'http')) && !isSet('auth_http.http_method')) {
+    warnings.push(
+      'the backend http asks by POST, which keeps passwords out of URLs. If the service takes only GET, set auth_http.http_method = get; otherwise = post ends this warning',
+    )
+  }
+  if (authorizes && config['auth_http.topic_path'] === '') {
+    warnings.push(
+      'the backend http refuses every use of a topic exchange, MQTT included, since auth_http.topic_path is not set. To allow all routing keys, set auth_http.topic_path = none',
+    )
+  }
+  return warnings
 }
 
 function checkOf(config: Config, complain: Complain): Check {
@@ -70,7 +92,7 @@ function checkHttp(check: Check, authorizes: boolean): void {
   for (const path of ['user', 'vhost', 'resource', 'topic'] as const) {
     const isNeeded = path === 'user' || (authorizes && path !== 'topic')
     check(`auth_http.${path}_path`, (url) => {
-      if (url === '' && !isNeeded) return
+      if ((url === '' && !isNeeded) || (url === 'none' && path === 'topic')) return
       demand(
         /^https?:/.test(url) && URL.canParse(url),
         'the backend http needs an http(s) URL here',
@@ -80,7 +102,7 @@ function checkHttp(check: Check, authorizes: boolean): void {
   checkTlsFiles(check, 'auth_http.ssl_options')
 }
 
-function checkLdap(check: Check, config: Config): void {
+function checkLdap(check: Check, config: Config, authorizes: boolean): void {
   check('auth_ldap.servers', neededBy('the backend ldap'))
   check('auth_ldap.servers', (servers) =>
     demand(
@@ -91,6 +113,12 @@ function checkLdap(check: Check, config: Config): void {
   for (const kind of ['vhost', 'resource', 'topic'] as const) {
     check(`auth_ldap.queries.${kind}_access`, parseLdapQuery)
   }
+  check('auth_ldap.queries.vhost_access', (query) =>
+    demand(
+      !authorizes || query !== '' || config['auth_ldap.queries.resource_access'] !== '',
+      'without it or auth_ldap.queries.resource_access, everybody in the directory could do everything in every virtual host. Name a group, as in {in_group, "cn=messaging,ou=groups,dc=example,dc=com"}, or allow that by auth_ldap.queries.vhost_access = {constant, true}',
+    ),
+  )
   check('auth_ldap.queries.tags', parseTagQueries)
   for (const key of ['auth_ldap.dn_lookup_bind', 'auth_ldap.other_bind'] as const) {
     if (config[`${key}.user_dn`] !== '') check(`${key}.password`, neededBy(`${key}.user_dn`))
@@ -155,9 +183,21 @@ function checkProvider(check: Check, config: Config): void {
     'auth_oauth2.token_endpoint',
     'auth_oauth2.end_session_endpoint',
   ] as const
+  const hasJwks = config['auth_oauth2.jwks_uri'] !== ''
+  // Where nothing is discovered from it, the issuer is only a name to compare.
+  const isOnlyName =
+    (hasJwks || config['auth_oauth2.signing_keys'].length > 0) &&
+    !config['management.oauth_enabled']
   for (const key of [...urls, ...ofPage]) {
+    if (key === 'auth_oauth2.issuer' && isOnlyName) continue
     check(key, (url) => demand(url === '' || isSecureUrl(url), 'it must be an https URL'))
   }
+  check('auth_oauth2.jwks_uri', () =>
+    demand(
+      !hasJwks || config['auth_oauth2.issuer'] !== '' || !config['auth_oauth2.verify_issuer'],
+      `a provider may sign the tokens of all its tenants with these keys. Set auth_oauth2.issuer to the claim "iss" of yours, or accept any by auth_oauth2.verify_issuer = false`,
+    ),
+  )
   check('auth_oauth2.signing_keys', (keys) => {
     const hasKeys = keys.length > 0 || urls.some((key) => config[key] !== '')
     demand(hasKeys, `the backend oauth2 needs it, or ${urls.join(', or ')}`)

@@ -2,9 +2,9 @@
 // whether they let everybody in.
 
 import { isSecureUrl, usesBackend } from '../../shared/config/auth-backends.ts'
+import { isAlwaysTrue } from '../../shared/config/ldap-query.ts'
 import { readProviders } from '../../shared/config/resource-servers.ts'
 import type { Config } from '../../shared/config/schema.ts'
-import { settings } from '../../shared/config/schema.ts'
 import type { Finding } from './finding.ts'
 import { unsafe } from './finding.ts'
 
@@ -21,7 +21,7 @@ export function* checkBackends(config: Config): Generator<Finding> {
     yield unsafe(
       'directory_unrestricted',
       'Everybody in the directory may do everything in every virtual host.',
-      'Set auth_ldap.queries.vhost_access or auth_ldap.queries.resource_access.',
+      'Name a group in auth_ldap.queries.vhost_access or auth_ldap.queries.resource_access.',
     )
   }
   if (config['auth_http.user_path'] !== '' && !isSecureUrl(config['auth_http.user_path'])) {
@@ -57,8 +57,5 @@ function* unverifiedServers(config: Config): Generator<string> {
 
 function letsDirectoryDoAll(config: Config): boolean {
   const keys = ['auth_ldap.queries.vhost_access', 'auth_ldap.queries.resource_access'] as const
-  return (
-    usesBackend(config, 'ldap', 'authz') &&
-    keys.every((key) => config[key] === settings[key].default)
-  )
+  return usesBackend(config, 'ldap', 'authz') && keys.every((key) => isAlwaysTrue(config[key]))
 }

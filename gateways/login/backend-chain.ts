@@ -9,7 +9,7 @@ import {
   readBackendChain,
   usesBackend,
 } from '../../shared/config/auth-backends.ts'
-import { parseLdapQuery } from '../../shared/config/ldap-query.ts'
+import { isAlwaysTrue } from '../../shared/config/ldap-query.ts'
 import type { Config } from '../../shared/config/schema.ts'
 import type { GatewayHost } from '../host/protocol.ts'
 import { AnswerCache, UncheckedGuess } from './answer-cache.ts'
@@ -209,10 +209,8 @@ function bindsAsUser(config: Config, pair: BackendPair, { password = '' }: Login
 /** Whether the settings of the backend that authorizes leave it nothing to decide about routing keys. */
 function allowsEveryTopic(config: Config, { authz }: BackendPair): boolean {
   const name = backendBehind(config, authz, 'authz')
-  if (name === 'http') return config['auth_http.topic_path'] === ''
-  if (name !== 'ldap') return false
-  const query = parseLdapQuery(config['auth_ldap.queries.topic_access'])
-  return query.kind === 'constant' && query.value
+  if (name === 'http') return config['auth_http.topic_path'] === 'none'
+  return name === 'ldap' && isAlwaysTrue(config['auth_ldap.queries.topic_access'])
 }
 
 /** One frame can name thousands of topics. They must not take all connections to the backend. */

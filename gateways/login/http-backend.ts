@@ -51,7 +51,8 @@ export class HttpBackend implements Backend {
     const what = { ...who, resource: kind, name, permission: access }
     if (kind !== 'topic')
       return (await this.ask('resource', { ...what, client_id: clientId })) !== undefined
-    if (this.config['auth_http.topic_path'] === '') return true
+    const topicPath = this.config['auth_http.topic_path']
+    if (topicPath === '' || topicPath === 'none') return topicPath === 'none'
     const answer = await this.ask('topic', {
       ...what,
       routing_key: key,
@@ -80,6 +81,8 @@ export class HttpBackend implements Backend {
     const { body, status } = await this.client.send(url, form)
     // As failures, these would not count as wrong passwords.
     if (status === 401 || status === 403) return undefined
+    if (form !== undefined && status === 405)
+      throw webError(url, 'the service takes no POST, and so needs auth_http.http_method = get')
     if (status !== 200 && status !== 201) throw webError(url, `the status is ${status}`)
     const [verdict, ...words] = body.trim().toLowerCase().split(/\s+/)
     if (verdict === 'allow') return words

@@ -30,8 +30,14 @@ export type TagQueries = readonly (readonly [tag: string, query: LdapQuery])[]
 /** Atoms, strings and binaries are all texts here; tuples and lists are arrays. */
 type Term = string | readonly Term[]
 
+/** A query that is not set restricts nothing. */
 export function parseLdapQuery(text: string): LdapQuery {
-  return queryOf(parseTerm(text))
+  return text === '' ? { kind: 'constant', value: true } : queryOf(parseTerm(text))
+}
+
+export function isAlwaysTrue(text: string): boolean {
+  const query = parseLdapQuery(text)
+  return query.kind === 'constant' && query.value
 }
 
 export function parseTagQueries(text: string): TagQueries {

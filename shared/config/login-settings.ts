@@ -37,8 +37,8 @@ export const loginSettings = {
   'auth_http.http_method': {
     type: 'enum',
     values: ['get', 'post'],
-    default: 'get',
-    doc: 'How the web service is asked. With `get`, passwords are part of the URL.',
+    default: 'post',
+    doc: "How the web service is asked. With `get`, which is RabbitMQ's default, passwords are part of the URL.",
   },
   'auth_http.user_path': {
     type: 'string',
@@ -58,7 +58,7 @@ export const loginSettings = {
   'auth_http.topic_path': {
     type: 'string',
     default: '',
-    doc: 'URL that decides on routing keys of topic exchanges; unset: all are allowed.',
+    doc: 'URL that decides on routing keys of topic exchanges; `none`: all are allowed; unset: all are refused.',
   },
   'auth_http.request_timeout': {
     type: 'duration',
@@ -228,18 +228,18 @@ export const loginSettings = {
   },
   'auth_ldap.queries.vhost_access': {
     type: 'string',
-    default: '{constant, true}',
-    doc: 'Query that decides on access to a virtual host.',
+    default: '',
+    doc: 'Query that decides on access to a virtual host; unset: all are allowed. A directory that authorizes needs this or the next.',
   },
   'auth_ldap.queries.resource_access': {
     type: 'string',
-    default: '{constant, true}',
-    doc: 'Query that decides on access to a queue or exchange.',
+    default: '',
+    doc: 'Query that decides on access to a queue or exchange; unset: all are allowed.',
   },
   'auth_ldap.queries.topic_access': {
     type: 'string',
-    default: '{constant, true}',
-    doc: 'Query that decides on access to a routing key of a topic exchange.',
+    default: '',
+    doc: 'Query that decides on access to a routing key of a topic exchange; unset: all are allowed.',
   },
   'auth_ldap.queries.tags': {
     type: 'string',
@@ -318,7 +318,7 @@ export const loginSettings = {
   'auth_oauth2.issuer': {
     type: 'string',
     default: '',
-    doc: 'URL of the OpenID provider, from which its keys and endpoints are discovered.',
+    doc: 'URL of the OpenID provider, from which its keys and endpoints are discovered. Beside `jwks_uri` or `signing_keys`, it can be any text that tokens have in `iss`.',
   },
   'auth_oauth2.discovery_endpoint_path': {
     type: 'string',
@@ -349,7 +349,7 @@ export const loginSettings = {
     type: 'string',
     aliases: ['auth_oauth2.jwks_url'],
     default: '',
-    doc: 'URL of the signing keys, in place of the discovered one.',
+    doc: 'URL of the signing keys, in place of the discovered one. It needs `issuer`, or `verify_issuer = false`.',
   },
   'auth_oauth2.signing_keys': {
     type: 'map',

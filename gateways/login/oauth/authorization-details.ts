@@ -7,8 +7,12 @@ import { matchesWildcard } from '../../../shared/topology/rights.ts'
 import type { JsonObject } from './provider.ts'
 
 const tags = ['administrator', 'monitoring', 'policymaker', 'management']
+const attributes = ['cluster', 'vhost', 'queue', 'exchange', 'routing-key']
 
-/** The scopes, without a prefix, that the claim `authorization_details` gives on this resource server. */
+/**
+ * The scopes, without a prefix, that the claim `authorization_details` gives on this resource server.
+ * Throws an error for a location of this server that cannot be read.
+ */
 export function scopesOfDetails(details: unknown, serverType: string, serverId: string): string[] {
   if (serverType === '' || !Array.isArray(details)) return []
   return details.flatMap((detail: JsonObject | null) => {
@@ -28,14 +32,28 @@ function scopeOf(action: string, path: string): string | undefined {
 /** `VHOST/NAME/KEY`; undefined if the location is of another server, or has both a queue and an exchange. */
 function pathOf(location: string, serverId: string): string | undefined {
   const patterns = new Map<string, string>()
-  for (const [, attribute = '', pattern = ''] of location.matchAll(/(?:^|\/)([^/:]+):([^/]*)/g))
-    patterns.set(attribute.replace('routing_key', 'routing-key'), pattern)
+  let unclear: string | undefined
+  // A location may begin with a word that names its scheme, such as `vrn`.
+  for (const part of location
+    .replace(/^\w+\//, '')
+    .split('/')
+    .filter(Boolean)) {
+    const [, written = '', pattern = ''] = /^([^:]*):(.*)$/s.exec(part) ?? []
+    const attribute = written.replace('routing_key', 'routing-key')
+    if (attributes.includes(attribute) && !patterns.has(attribute)) patterns.set(attribute, pattern)
+    else unclear ??= part
+  }
   const cluster =
     patterns
       .get('cluster')
       ?.split('*')
       .map((part) => percentDecode(part)) ?? []
   if (!matchesWildcard(cluster, serverId)) return undefined
+  // What is left out stands for everything, so passing over a misspelt part would widen the location.
+  if (unclear !== undefined)
+    throw new Error(
+      `a location has '${unclear}', but may have only ${attributes.join(', ')}, each once`,
+    )
   if (patterns.has('queue') && patterns.has('exchange')) return undefined
   const name = patterns.get('queue') ?? patterns.get('exchange')
   return [patterns.get('vhost'), name, patterns.get('routing-key')]

@@ -67,6 +67,7 @@ export class Provider {
   }
 
   private async discover(): Promise<JsonObject> {
+    if (!isSecureUrl(this.discoveryUrl)) throw new Error('the issuer is no https URL')
     const url = new URL(this.discoveryUrl)
     for (const [key, value] of this.config['auth_oauth2.discovery_endpoint_params'])
       url.searchParams.set(key, value)

@@ -1,4 +1,4 @@
-// A backend without rules for topics, which is the default of both `http` and `ldap`.
+// A backend without rules for topics: `http` with `topic_path = none`, and `ldap` without `topic_access`.
 
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import type { WebService } from '../../../bench/logins/web-service.ts'
@@ -25,7 +25,8 @@ beforeAll(async () => {
       'shards=1',
       'auth_backends.1=internal',
       'auth_backends.2=http',
-      ...httpBackendSettings(service).filter((each) => !each.includes('topic_path')),
+      ...httpBackendSettings(service),
+      'auth_http.topic_path=none',
       'auth_http.request_timeout=1m',
     ],
   })

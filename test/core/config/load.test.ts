@@ -384,7 +384,8 @@ test('an LDAP query that was left in advanced.config stops the start', () => {
   writeAdvanced(
     `% {topic_access_query, ${query}}\n[{rabbitmq_auth_backend_ldap, [{vhost_access_query, ${query}}]}].`,
   )
-  const text = 'auth_backends.1 = ldap\nauth_ldap.servers.1 = a'
+  const text =
+    'auth_backends.1 = ldap\nauth_ldap.servers.1 = a\nauth_ldap.queries.resource_access = {constant, true}'
   expect(problemsOf(text)).toEqual([expect.stringMatching(/^advanced.config: vhost_access_query/)])
   expect(problemsOf(`${text}\nauth_ldap.queries.vhost_access = ${query}`)).toEqual([])
 })

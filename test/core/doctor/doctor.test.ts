@@ -165,7 +165,9 @@ test('the certificate that a login backend shows to its server is reported too',
     const { config } = loadConfig({ env: {}, set })
     return [...checkCertificates(config, Date.now() + 11 * 86_400_000)].map(({ code }) => code)
   }
-  expect(codesWith('auth_backends.1=ldap')).toEqual(['certificate_expiring'])
+  expect(
+    codesWith('auth_backends.1=ldap', 'auth_ldap.queries.vhost_access={constant, true}'),
+  ).toEqual(['certificate_expiring'])
   expect(codesWith()).toEqual([])
 })
 

@@ -135,7 +135,11 @@ test('one password for many client ids is limited if a web service judges them',
 })
 
 test('one password for many virtual hosts is limited if a directory checks it, but not for many client ids', () => {
-  const node = new Node('auth_backends.1=ldap', 'auth_ldap.servers.1=a')
+  const node = new Node(
+    'auth_backends.1=ldap',
+    'auth_ldap.queries.vhost_access={constant, true}',
+    'auth_ldap.servers.1=a',
+  )
   for (const field of ['clientId', 'vhost'] as const) {
     for (let i = 0; i < 101; i++) {
       node[field] = `${i}`
@@ -183,7 +187,12 @@ test('a password that looks like a token is throttled where no backend takes tok
 })
 
 test('another spelling does not get a user of a directory around loopback_users', () => {
-  const node = new Node('auth_backends.1=ldap', 'auth_ldap.servers.1=a', 'loopback_users.ada=true')
+  const node = new Node(
+    'auth_backends.1=ldap',
+    'auth_ldap.queries.vhost_access={constant, true}',
+    'auth_ldap.servers.1=a',
+    'loopback_users.ada=true',
+  )
   expect(node.login('10.0.0.1', 'ADA ')).toBe('notFromHere')
   expect(new Node().login('10.0.0.1', 'Guest')).toBe('ok')
 })
@@ -207,6 +216,7 @@ test.each(['dn', 'bind'])('a domain that user_%s_pattern ignores makes no other 
   const nodeWith = (pattern: string): Node =>
     new Node(
       'auth_backends.1=ldap',
+      'auth_ldap.queries.vhost_access={constant, true}',
       'auth_ldap.servers.1=a',
       withVariables(`auth_ldap.user_${kind}_pattern=${pattern}`),
       'allowed_addresses.corp\\ada=10.0.0.0/8',

@@ -6,6 +6,7 @@ import { startDirectory } from '../../../bench/logins/directory.ts'
 import { listen } from '../../../bench/logins/stand-in.ts'
 import type { Answerer, WebService } from '../../../bench/logins/web-service.ts'
 import { httpBackendSettings, startWebService } from '../../../bench/logins/web-service.ts'
+import { loadConfig } from '../../../core/config/load.ts'
 import { parseConfigText } from '../../../core/config/syntax.ts'
 import { checkBackends } from '../../../core/doctor/backends.ts'
 import type { Account, Backend, LoginRequest } from '../../../gateways/login/backend.ts'
@@ -55,6 +56,33 @@ describe('the backend http', () => {
     expect(service.sockets.size).toBe(1)
   })
 
+  it('keeps passwords out of URLs by default', async () => {
+    const urls: unknown[] = []
+    const [backend] = await start((_path, { password }, { req }) => {
+      urls.push(req.url)
+      return password === 'hush' ? 'allow' : 'deny'
+    })
+    expect(await backend.login(byPassword('u', 'hush'))).toMatchObject({ user: 'u' })
+    expect(urls).toEqual(['/user'])
+  })
+
+  it.each([
+    [false, []],
+    [true, ['auth_http.topic_path=none']],
+  ])('without a URL for topics allows a routing key: %s, with %j', async (isAllowed, settings) => {
+    const backend = new HttpBackend(configOf(...settings), expect.unreachable)
+    const answer = backend.allows(
+      { user: 'u', tags: [], permissions: 'backend' },
+      {
+        vhost: 'v',
+        address: '',
+        clientId: undefined,
+        permission: { kind: 'topic', name: 'x', access: 'read', key: 'k' },
+      },
+    )
+    expect(await answer).toBe(isAllowed)
+  })
+
   it('opens no more connections than its pool_size', async () => {
     const [backend, service] = await start(() => 'allow', 'auth_http.pool_size=2')
     await Promise.all(['a', 'b', 'c', 'd'].map((user) => backend.login(byPassword(user))))
@@ -95,7 +123,12 @@ describe('the backend http', () => {
     [
       'the query is longer than auth_http.max_get_query_size',
       () => 'allow',
-      ['auth_http.max_get_query_size=25'],
+      ['auth_http.http_method=get', 'auth_http.max_get_query_size=25'],
+    ],
+    [
+      'the service takes no POST, and so needs auth_http.http_method = get',
+      (_path, _fields, response) => response.writeHead(405) && '',
+      [],
     ],
     ['the answer has more than 1048576 bytes', () => 'allow '.repeat(200_000), []],
     [
@@ -167,6 +200,7 @@ function chainOf(
     'auth_backends.1=cache',
     'auth_cache.cached_backend=ldap',
     'auth_ldap.servers.1=a',
+    'auth_ldap.queries.vhost_access={constant, true}',
     ...settings,
   ]
   const clock = { now: 0 }
@@ -224,7 +258,8 @@ it('during an outage, a password counts as wrong while another one of its user i
 
 it.each([
   [true, 'http', 'ldap', 'auth_http.topic_path=http://a'],
-  [true, 'ldap', 'http', 'auth_ldap.queries.topic_access={constant, false}'],
+  [true, 'ldap', 'http', 'auth_http.topic_path=none'],
+  [false, 'ldap', 'http', 'auth_ldap.queries.topic_access={constant, true}'],
   [false, 'ldap', 'http', 'auth_http.topic_path=http://a'],
   [false, 'http', 'ldap', 'auth_ldap.queries.topic_access={constant, false}'],
   [false, 'http', 'ldap', 'auth_ldap.queries.topic_access={equals, "$routing_key", "a"}'],
@@ -343,9 +378,35 @@ describe('settings', () => {
     [['auth_backends.1=ldap', 'auth_ldap.ssl_options.cacertfile=README.md'], 'in PEM format'],
     [['credential_validator.min_length=9', 'default_pass=short'], 'default_pass: minimum required'],
     [['auth_backends.1=oauth2', 'auth_oauth2.token_endpoint=http://a'], 'must be an https URL'],
+    [['auth_backends.1=ldap', 'auth_ldap.servers.1=a'], 'vhost_access = {constant, true}'],
+    [
+      ['auth_backends.1=cache', 'auth_cache.cached_backend=ldap', 'auth_ldap.queries.tags=[]'],
+      'vhost_access = {constant, true}',
+    ],
+    [
+      ['auth_backends.1=oauth2', 'auth_oauth2.jwks_uri=https://a'],
+      'auth_oauth2.verify_issuer = false',
+    ],
+    [
+      ['auth_backends.1=oauth2', 'auth_oauth2.oauth_providers.p.jwks_uri=https://a'],
+      'auth_oauth2.oauth_providers.p.verify_issuer = false',
+    ],
     [['management.oauth_enabled=true'], 'needs the backend oauth2'],
   ])('%j stop the start', (settings, problem) => {
     expect(() => configOf(...settings)).toThrow(problem)
+  })
+
+  it.each([
+    [[], ['auth_http.http_method = get', 'auth_http.topic_path = none']],
+    [['auth_backends.1.authz=internal'], ['auth_http.http_method = get']],
+    [['auth_http.http_method=post', 'auth_http.topic_path=none'], []],
+  ])('of a web service with %j make the start name %j', (settings, lines) => {
+    const paths = ['user', 'vhost', 'resource'].map((path) => `auth_http.${path}_path=http://a`)
+    const { warnings } = loadConfig({
+      env: {},
+      set: ['auth_backends.1=http', ...paths, ...settings],
+    })
+    expect(warnings).toEqual(lines.map((line) => expect.stringContaining(line)))
   })
 
   it.each([
@@ -355,7 +416,14 @@ describe('settings', () => {
       ['auth_http.user_path=http://a', 'auth_ldap.servers.1=localhost:1389'],
       ['backend_without_tls'],
     ],
-    [['auth_ldap.servers.1=localhost', 'auth_backends.1=ldap'], ['directory_unrestricted']],
+    [
+      [
+        'auth_ldap.servers.1=localhost',
+        'auth_backends.1=ldap',
+        'auth_ldap.queries.vhost_access={constant, true}',
+      ],
+      ['directory_unrestricted'],
+    ],
     [
       ['auth_ldap.servers.1=localhost', 'auth_backends.1=ldap', 'auth_backends.1.authz=internal'],
       [],

@@ -71,6 +71,12 @@ describe('the backend oauth2', () => {
     expect(await verifier()(provider.token({ ...app, [claim]: 'other' }))).toContain('but other')
   })
 
+  it('compares an issuer that is no URL, beside jwks_uri', async () => {
+    const verify = verifier('issuer=shop', `jwks_uri=${provider.url}/keys`)
+    expect(await verify(provider.token({ ...app, iss: 'shop' }))).toBe('app')
+    expect(await verify(provider.token(app))).toContain('not the configured issuer')
+  })
+
   it('accepts the issuer that the discovery document names, also while the provider is down', async () => {
     provider.issuer = `${provider.url}/oauth/token`
     const token = provider.token({ ...app, iss: provider.issuer })
@@ -252,6 +258,19 @@ describe('rich authorization requests', () => {
     const expected = reader.read({ scope: `finance.read:${path} finance.write:${path}` })
     expect(expected.permissions).toHaveLength(path === 'nothing' ? 0 : 2)
     expect(reader.read(claimsOf(location, ['read', 'write']))).toEqual(expected)
+  })
+
+  it.each([
+    ['cluster:finance/vhosts:a', 'vhosts:a'],
+    ['cluster:finance/Queue:a', 'Queue:a'],
+    ['cluster:finance/vhost:a/orders', 'orders'],
+    ['vhost=a/cluster:finance', 'vhost=a'],
+    ['cluster:finance/queue:a/queue:*', 'queue:*'],
+  ])('the location %s is refused for %s, unless it is of another server', (location, part) => {
+    expect(() => reader.read(claimsOf(location, 'read'))).toThrow(`a location has '${part}'`)
+    expect(reader.read(claimsOf(location.replace('finance', 'other'), 'read')).permissions).toEqual(
+      [],
+    )
   })
 
   it('give the four tags of the page, and only for the configured type', () => {
