@@ -37,5 +37,5 @@ function startGatewayThread(): EarlyThread {
   // If it fails, the supervisor starts another one, and reports why that fails too.
   const worker = new Worker(url, { name: 'gateway', resourceLimits }).on('error', () => {})
   worker.unref()
-  return { url, worker }
+  return { url, worker, resourceLimits }
 }

@@ -1,7 +1,6 @@
 // What `warren backup` and `warren restore` print.
 
 import { existsSync } from 'node:fs'
-import { totalmem } from 'node:os'
 import { resolve } from 'node:path'
 import { isClustered } from '../../shared/config/cluster-settings.ts'
 import type { Config } from '../../shared/config/schema.ts'
@@ -10,6 +9,7 @@ import type { Manifest } from '../backup/manifest.ts'
 import { restore, verifyBackup } from '../backup/restore.ts'
 import { clusterFile } from '../store/files/layout.ts'
 import { diskLimitBytes } from '../supervisor/disk-watch.ts'
+import { availableBytes } from '../supervisor/memory-plan.ts'
 import { sizeText } from './verbs/overview.ts'
 
 export function runBackup(dir: string, config: Config): Promise<void> {
@@ -19,7 +19,7 @@ export function runBackup(dir: string, config: Config): Promise<void> {
       cluster: existsSync(clusterFile(dataDir))
         ? (await import('../cluster-node/commands.ts')).backupSource(dataDir)
         : undefined,
-      diskLimitBytes: diskLimitBytes(config, totalmem()),
+      diskLimitBytes: diskLimitBytes(config, availableBytes(config)),
       onSnapshot: ({ files }, pausedMs) => {
         const broker =
           pausedMs === undefined

@@ -115,7 +115,7 @@ export class ClusterNode {
     const length = parts.loaded.config['cluster.leaders']
     this.parts = parts
     this.settings = digestSettings(parts.loaded.config)
-    this.memoryLimit = highWatermarkBytes(parts.loaded.config, availableBytes())
+    this.memoryLimit = highWatermarkBytes(parts.loaded.config, availableBytes(parts.loaded.config))
     this.groups = Array.from({ length }, (_, group) => this.createGroup(group))
     this.first = this.group(registryGroup)
     const replications = this.groups.map(({ replication }) => replication)

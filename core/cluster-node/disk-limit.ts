@@ -2,11 +2,11 @@
 // replicated, and all disks fill at the same time. So its nodes keep much more space free, unless they are told not to.
 
 import { statfs } from 'node:fs/promises'
-import { totalmem } from 'node:os'
 import type { Log } from '../../shared/log.ts'
 import type { LoadedConfig } from '../config/load.ts'
 import { isSet } from '../config/resolution.ts'
 import { diskLimitBytes } from '../supervisor/disk-watch.ts'
+import { availableBytes } from '../supervisor/memory-plan.ts'
 
 /** The replication log and the messages that are under way grow by this much before an alarm stops the publishers. */
 const nodeBytes = 1e9
@@ -31,7 +31,7 @@ export async function chooseDiskLimit(
   const safe = safeDiskLimit(volume.blocks * volume.bsize, shards)
   if (!isSet(lines, 'disk_free_limit.absolute') && config['disk_free_limit.relative'] === 0)
     return safe
-  if (diskLimitBytes(config, totalmem()) < safe) {
+  if (diskLimitBytes(config, availableBytes(config)) < safe) {
     log.warn(
       `disk_free_limit should be at least ${safe / 1e6} MB on this node, or publishers can fill all disks, which stops the cluster until they are enlarged`,
     )

@@ -1,10 +1,10 @@
 // Watches the free disk space of this node, whether it leads or not. Its pings tell the leader.
 
-import { totalmem } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Config } from '../../shared/config/schema.ts'
 import { freeBytes } from '../store/files/free-space.ts'
 import { DiskShortage, diskLimitBytes, diskShortage } from '../supervisor/disk-watch.ts'
+import { availableBytes } from '../supervisor/memory-plan.ts'
 
 const lookMs = 250
 const lookWhileLowMs = 50
@@ -25,7 +25,7 @@ export class FreeSpaceWatch {
   timesFull = 0
 
   async watch(folder: string, config: Config): Promise<never> {
-    this.limitBytes = diskLimitBytes(config, totalmem())
+    this.limitBytes = diskLimitBytes(config, availableBytes(config))
     let wasFull = false
     for (; ; await delay(this.isLow ? lookWhileLowMs : lookMs)) {
       const free = await freeBytes(folder)

@@ -56,7 +56,10 @@ export class NodeGateway {
   private silentBeats = 0
 
   constructor(parts: GatewayParts) {
-    const { child, socket } = spawnGateway({ ...process.env, [nodeNameVariable]: parts.name })
+    const { child, socket } = spawnGateway(parts.config, {
+      ...process.env,
+      [nodeNameVariable]: parts.name,
+    })
     const groups = Array.from({ length: parts.config['cluster.leaders'] }, (_, group) => group)
     const createJournal = (shards: number): SessionJournal => this.start(socket, shards)
     this.parts = parts
@@ -124,7 +127,8 @@ export class NodeGateway {
       'cluster_formation.classic_config.nodes': [],
       'cluster_formation.peer_discovery_backend': 'classic_config',
     }
-    const bytes = arenaBytes(highWatermarkBytes(config, availableBytes()), availableBytes())
+    const available = availableBytes(config)
+    const bytes = arenaBytes(highWatermarkBytes(config, available), available)
     socket.write(
       encodeBridgeStart({
         gateway: 0,

@@ -13,6 +13,7 @@ const ownSettings = [
   /\.ip$|\.advertised_|\.allow_plain_ports$|proxy_protocol$|^tcp_listen_options\./,
   /^auth_ldap\.(servers|port)$|^auth_http\.\w+_path$/,
   /^(vm_memory_high_watermark|disk_free_limit|gateways|log|cluster_formation)\./,
+  /^total_memory_available_override_value$/,
   /^(shards|shard_thread|thread_timeout|queue_memory_budget|max_connections|core_dumps|cluster_name)$/,
   /^cluster\.(nodes?|secret|port|nats_server|failure_timeout|standby)$/,
 ]

@@ -134,11 +134,6 @@ const rows: readonly (readonly [keys: string, ignored: RegExp, reason: string])[
     'every node has a replica of every queue',
   ],
   [
-    'total_memory_available_override_value',
-    any,
-    'the memory of the machine or container counts (vm_memory_high_watermark.absolute sets another limit)',
-  ],
-  [
     'auth_oauth2(\\.resource_servers\\..+)?\\.scope_pattern_syntax',
     /^wildcard$/,
     'scopes have wildcards, and no regular expressions',

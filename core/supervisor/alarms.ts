@@ -75,7 +75,7 @@ export class Alarms {
     this.words = new Int32Array(nodeWords)
     this.events = events
     this.memoryWatch = new MemoryWatch(options.watermarkBytes, shardGroups(options.config))
-    this.criticalBytes = criticalBytes(options.watermarkBytes, availableBytes())
+    this.criticalBytes = criticalBytes(options.watermarkBytes, availableBytes(options.config))
     this.diskWatch = new DiskWatch(options.diskLimitBytes)
   }
 

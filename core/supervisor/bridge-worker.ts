@@ -7,12 +7,13 @@ import { assert } from '../../shared/assert.ts'
 import { Bridge } from '../../shared/bus/bridge.ts'
 import { encodeBridgeStart } from '../../shared/bus/bridge-wire.ts'
 import type { GatewayMail, GatewayStart, ThreadReport } from '../../shared/bus/mail.ts'
+import type { Config } from '../../shared/config/schema.ts'
 import { spawnGateway } from './gateway-process.ts'
 
 assert(parentPort !== null, 'a bridge runs as a worker thread')
 const main = parentPort
 const start = workerData as GatewayStart
-const { child, socket } = spawnGateway(process.env)
+const { child, socket } = spawnGateway(start.settings as Config, process.env)
 let stopped = false
 const bridge = Bridge.forCore(socket, start, (meta) => {
   if (meta.meta !== 'report') return

@@ -6,14 +6,18 @@ import { Socket } from 'node:net'
 import { extname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { assert } from '../../shared/assert.ts'
+import type { Config } from '../../shared/config/schema.ts'
 import { writeError } from './log-output.ts'
 import { heapLimits } from './memory-plan.ts'
 
 /** `socket` carries its bridge. */
-export function spawnGateway(env: NodeJS.ProcessEnv): { child: ChildProcess; socket: Socket } {
+export function spawnGateway(
+  config: Config,
+  env: NodeJS.ProcessEnv,
+): { child: ChildProcess; socket: Socket } {
   const entry = new URL(`../../gateways/process${extname(import.meta.url)}`, import.meta.url)
   // A young generation counts as three semi-spaces.
-  const heapFlag = `--max-semi-space-size=${Math.ceil(heapLimits().maxYoungGenerationSizeMb / 3)}`
+  const heapFlag = `--max-semi-space-size=${Math.ceil(heapLimits(config).maxYoungGenerationSizeMb / 3)}`
   // 'pipe' makes a pair of Unix sockets. They have no path that others could open, and they are closed
   // when either process ends.
   const child = spawn(process.execPath, [heapFlag, fileURLToPath(entry)], {

@@ -4,18 +4,27 @@ import { totalmem } from 'node:os'
 import type { ArenaMemory } from '../../shared/bus/arena.ts'
 import { createArena } from '../../shared/bus/arena.ts'
 import type { Config } from '../../shared/config/schema.ts'
+import { cgroupLimitBytes } from './cgroup-limit.ts'
 
-/** The memory of the machine, or the limit of the container if that is lower. */
-export function availableBytes(): number {
-  const machine = totalmem()
-  // Without a limit, Node.js reports 0 or something near 2^64.
-  const limit = process.constrainedMemory()
-  return limit > 0 && limit < machine ? limit : machine
+export interface HeapLimits {
+  readonly maxOldGenerationSizeMb: number
+  readonly maxYoungGenerationSizeMb: number
+}
+
+/** The memory of the machine, or the limit of the container or of the settings if that is lower. */
+export function availableBytes(config: Config): number {
+  const limits = [
+    totalmem(),
+    process.constrainedMemory(),
+    cgroupLimitBytes(),
+    config.total_memory_available_override_value,
+  ]
+  return Math.min(...limits.filter((bytes) => bytes > 0))
 }
 
 /** How large the heap of one thread may grow; core/main.ts repeats this. */
-export function heapLimits(): { maxOldGenerationSizeMb: number; maxYoungGenerationSizeMb: number } {
-  const mebibytes = availableBytes() / 2 ** 20
+export function heapLimits(config: Config): HeapLimits {
+  const mebibytes = availableBytes(config) / 2 ** 20
   return {
     // The limit of Node.js is at most half of the memory, and at most 4 GB, so a full heap would end the node before
     // the default watermark could block publishers.

@@ -1,6 +1,5 @@
 // What `warren start` does: it runs a node in this process until the process ends.
 
-import { totalmem } from 'node:os'
 import { extname } from 'node:path'
 import type { Audit } from '../../shared/audit.ts'
 import type { CommandAnswer, CommandName, CommandOf } from '../../shared/bus/commands.ts'
@@ -93,7 +92,8 @@ export async function runNode(
   if (leader === undefined) reportDirectory(log, directory)
   const config = { ...asked, data_dir: directory.path, shards: directory.facts.shards }
   if (leader === undefined) log.info(describeShardThreads(config))
-  const watermarkBytes = highWatermarkBytes(config, availableBytes())
+  const available = availableBytes(config)
+  const watermarkBytes = highWatermarkBytes(config, available)
   // The arenas of all groups must fit into the machine together, or the system would refuse to start a process.
   const groups = shardGroups(config)
   const trash = leader === undefined ? new Trash(scratchFolder(directory.path), log) : undefined
@@ -105,8 +105,8 @@ export async function runNode(
     trash,
     watermarkBytes,
     disk: { salt: directory.facts.salt, stoppedCleanly: directory.stoppedCleanly },
-    diskLimitBytes: diskLimitBytes(config, totalmem()),
-    arena: reserveArena(arenaBytes(watermarkBytes / groups, availableBytes() / groups)),
+    diskLimitBytes: diskLimitBytes(config, available),
+    arena: reserveArena(arenaBytes(watermarkBytes / groups, available / groups)),
     ...threadUrls(),
     prepare: async () => {
       const toImport = await definitions

@@ -33,6 +33,8 @@ import { Backoff } from './backoff.ts'
 import type { GatewayPlan } from './gateway-plan.ts'
 import { linksPlan, planGateways, showsNode } from './gateway-plan.ts'
 import { trimForMemoryAlarm } from './malloc-trim.ts'
+import type { HeapLimits } from './memory-plan.ts'
+import { heapLimits } from './memory-plan.ts'
 import { shardStarts } from './shard-starts.ts'
 import type { SupervisorOptions } from './supervisor-options.ts'
 import type { Thread, ThreadEvents } from './thread.ts'
@@ -110,6 +112,7 @@ export class Supervisor {
   /** Where gateways listen, by the line that has told it. */
   private readonly listening: Map<string, ListeningAddress>
   private readonly startedAt: number
+  private readonly heapLimits: HeapLimits
   private phase: Phase
   /** The shards are ready, and `options.prepare` is done. */
   private isPrepared = false
@@ -123,6 +126,7 @@ export class Supervisor {
 
   constructor(options: SupervisorOptions) {
     this.options = options
+    this.heapLimits = heapLimits(options.config)
     this.nodeWords = createNodeWords()
     this.arena = new Arena(options.arena)
     this.shards = new Map()
@@ -181,7 +185,14 @@ export class Supervisor {
         thread:
           start.shard === 0 && isFirstLocal
             ? this.placeLocally(start, events)
-            : startThread(shardUrl, `shard ${start.shard}`, start, events, portsOf(start)),
+            : startThread(
+                this.heapLimits,
+                shardUrl,
+                `shard ${start.shard}`,
+                start,
+                events,
+                portsOf(start),
+              ),
         bell: new Doorbell(bellOf(start)),
         ready: false,
         finished: false,
@@ -274,7 +285,14 @@ export class Supervisor {
       onReport: (report: ThreadReport) => this.onMetadataReport(report),
       onEnd: (cause: string | undefined) => this.fail(cause ?? 'the metadata thread ended'),
     }
-    const thread = startThread(this.options.metadataUrl, 'metadata', start, events, [port])
+    const thread = startThread(
+      this.heapLimits,
+      this.options.metadataUrl,
+      'metadata',
+      start,
+      events,
+      [port],
+    )
     this.metadata = { thread, stopped: false }
     this.watch.add('metadata', start.ownBell, 'background')
   }
@@ -309,7 +327,7 @@ export class Supervisor {
       log,
       shardBell: bells[shard] ?? createDoorbell(),
     }
-    const thread = startThread(this.options.logUrl, `log ${shard}`, start, {
+    const thread = startThread(this.heapLimits, this.options.logUrl, `log ${shard}`, start, {
       onReport: (report) => {
         if (report.report === 'movedToTrash') this.options.trash?.remove(report.path)
         else this.onCommonReport(report)
@@ -334,7 +352,7 @@ export class Supervisor {
       messageBytesMax,
     }
     let isReady = false
-    const thread = startThread(readerUrl, `reader ${shard}`, start, {
+    const thread = startThread(this.heapLimits, readerUrl, `reader ${shard}`, start, {
       onReport: (report) => {
         if (report.report !== 'ready') return this.onCommonReport(report)
         isReady = true
@@ -442,7 +460,7 @@ export class Supervisor {
       onEnd: (cause) => (hasShard ? this.onShardEnd(0, cause) : this.onGatewayEnd(slot, cause)),
     }
     const ports = localShard === undefined ? [] : [localShard.port, ...portsOf(localShard.shard)]
-    slot.thread = startThread(url, `gateway ${name}`, start, events, ports)
+    slot.thread = startThread(this.heapLimits, url, `gateway ${name}`, start, events, ports)
     if (!hasShard)
       this.watch.add(`gateway ${name}`, bell, slot.plan === linksPlan ? 'background' : 'vital')
     if (!showsNode(slot.plan)) return

@@ -4,7 +4,7 @@
 import type { MessagePort } from 'node:worker_threads'
 import { Worker } from 'node:worker_threads'
 import type { ThreadReport } from '../../shared/bus/mail.ts'
-import { heapLimits } from './memory-plan.ts'
+import type { HeapLimits } from './memory-plan.ts'
 
 /** What the supervisor hears from a thread. */
 export interface ThreadEvents {
@@ -23,6 +23,7 @@ export interface Thread {
 export interface EarlyThread {
   readonly url: URL
   readonly worker: Worker
+  readonly resourceLimits: HeapLimits
 }
 
 let early: EarlyThread | undefined
@@ -40,13 +41,16 @@ export function dropEarlyThread(): void {
 
 /** Starts a thread that runs the file at `url`. `ports` are all message ports inside of `workerData`. */
 export function startThread(
+  resourceLimits: HeapLimits,
   url: URL,
   name: string,
   workerData: unknown,
   events: ThreadEvents,
   ports: readonly MessagePort[] = [],
 ): Thread {
-  const resourceLimits = heapLimits()
+  // That thread was started before the settings and the limits of outer control groups were read.
+  if (early?.resourceLimits.maxOldGenerationSizeMb !== resourceLimits.maxOldGenerationSizeMb)
+    dropEarlyThread()
   const worker =
     takeEarlyThread(url, workerData, ports) ??
     new Worker(url, { name, workerData, resourceLimits, transferList: [...ports] })

@@ -202,12 +202,19 @@ const ownSettings = {
     max: 1000000,
     doc: 'AMQP 1.0: frames with messages that a client may send on a session before the window moves.',
   },
+  total_memory_available_override_value: {
+    type: 'bytes',
+    default: 0,
+    min: 0,
+    max: 9007199254740991,
+    doc: 'The memory of the node, if that is less than what the machine or container has. 0 sets no limit.',
+  },
   'vm_memory_high_watermark.relative': {
     type: 'ratio',
     default: 0.6,
     min: 0,
     max: 1,
-    doc: "Part of the machine's (or container's) memory above which publishers are blocked.",
+    doc: "Part of the node's memory above which publishers are blocked.",
   },
   'vm_memory_high_watermark.absolute': {
     type: 'bytes',
@@ -228,7 +235,7 @@ const ownSettings = {
     default: 0,
     min: 0,
     max: 1000,
-    doc: "The same as a multiple of the machine's memory. Unless it is 0, the absolute one does not count.",
+    doc: "The same as a multiple of the node's memory. Unless it is 0, the absolute one does not count.",
   },
   default_vhost: {
     type: 'string',

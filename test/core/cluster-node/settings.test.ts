@@ -45,13 +45,13 @@ test.each([
     'cluster_partition_handling=autoheal',
     'cluster_formation.k8s.host=kubernetes.default',
     'cluster_formation.node_cleanup.interval=10',
-    'total_memory_available_override_value=2GB',
   ]
   const { config, warnings } = loadConfig({
     set: [
       ...ignored,
       'cluster_formation.peer_discovery_backend=rabbit_peer_discovery_k8s',
       'queue_master_locator=min-masters',
+      'total_memory_available_override_value=2GB',
     ],
     env: { RABBITMQ_NODENAME: nameOf(own), RABBITMQ_ERLANG_COOKIE: 's'.repeat(16) },
   })

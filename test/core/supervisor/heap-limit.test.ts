@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest'
+import { loadConfig } from '../../../core/config/load.ts'
 import { heapLimits } from '../../../core/supervisor/memory-plan.ts'
 import { startWarren } from '../../support/broker.ts'
 
@@ -6,7 +7,7 @@ const printer = ['--require', `${import.meta.dirname}/fixtures/print-heap-limit.
 const container = ['--import', 'data:text/javascript,process.constrainedMemory = () => 2 ** 30']
 
 test.each([
-  ['this machine', printer, Object.values(heapLimits())],
+  ['this machine', printer, Object.values(heapLimits(loadConfig({ env: {}, set: [] }).config))],
   ['a container of 1 GiB', [...printer, ...container], [768, 12]],
 ])(
   'all threads get the same limits for their heap, also the one that starts early: %s',
