@@ -7,7 +7,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { natsFolder } from '../../core/cluster-node/cluster-directory.ts'
-import { checkNatsServer, signalNatsServer } from '../../core/feed/nats-server.ts'
+import { signalNatsServer } from '../../core/feed/nats-server.ts'
+import { checkNatsServer } from '../../core/feed/nats-version.ts'
 import { accepts, leadersSetting } from '../support/broker.ts'
 import { freePort } from '../support/free-port.ts'
 import { amqpOnly } from '../support/listeners.ts'
@@ -39,8 +40,8 @@ export function hasNatsServer(): boolean {
   try {
     checkNatsServer(natsServer)
     return true
-  } catch {
-    console.log('no nats-server 2.11 or newer here: the tests of real clusters are left out')
+  } catch (error) {
+    console.log(`the tests of real clusters are left out: ${(error as Error).message}`)
     return false
   }
 }

@@ -36,7 +36,7 @@ export KUBECONFIG=/etc/kubeconfig
 build() { podman build --quiet --format docker --pull-never --tag "$1" --file - "$CONTAINER_WORK/nats"; }
 tar -C "$CONTAINER_WORK" -c image | podman import --quiet - build
 sed -n '/^FROM scratch/,$p' .packaging/Dockerfile | build warren
-printf 'FROM scratch\nCOPY nats-server /\n' | build docker.io/library/nats:2-scratch
+printf 'FROM scratch\nCOPY nats-server /\n' | build docker.io/library/nats:2.15.1-scratch
 # shellcheck disable=SC2016 # The backticks are those of Markdown.
 sed -n '/^```dockerfile/,/^```$/ { /```/!p }' core/cluster/DEPLOYMENT.md | build docker.io/library/warren-cluster
 printf 'FROM warren\nENTRYPOINT ["sleep", "inf"]\n' | build localhost/pause:1
