@@ -1,7 +1,8 @@
 import { parseArgs } from 'node:util'
 import { answerHelp } from '../../bench/runner/help.ts'
 import { Member } from '../../core/cluster/member.ts'
-import { faultsPerRun, runFailover } from './failover/failover-run.ts'
+import type { FailoverPlan } from './failover/failover-run.ts'
+import { faultsPerRun, runFailover, workloadNames } from './failover/failover-run.ts'
 import { runFeed } from './feed/feed-run.ts'
 import { runSeed } from './simulation.ts'
 import { runScenario } from './topologies/run.ts'
@@ -12,7 +13,10 @@ const simulators = ['rings', 'topologies', 'feed', 'failover']
 
 answerHelp(`Runs the simulators with many seeds, and ends at the first one that fails. SIM_SEED=n runs one seed.
 
-  npm run sim -- [--seeds 1000] [--first 1] [--only ${simulators.join('|')}]`)
+  npm run sim -- [--seeds 1000] [--first 1] [--only ${simulators.join('|')}]
+                 [--leaders 1|3] [--workload ${workloadNames.join('|')}]
+
+The last two are for failovers. Without them, the seed chooses.`)
 
 function fail(text: string): never {
   console.error(text)
@@ -23,6 +27,8 @@ const asked = process.env['SIM_SEED']
 const { values } = parseArgs({
   options: {
     only: { type: 'string' },
+    leaders: { type: 'string' },
+    workload: { type: 'string' },
     first: { type: 'string', default: asked ?? '1' },
     seeds: { type: 'string', default: asked === undefined ? '1000' : '1' },
   },
@@ -34,6 +40,13 @@ if (only !== undefined && !simulators.includes(only))
   fail(`--only takes one of ${simulators.join(', ')}`)
 if (!Number.isInteger(first) || !Number.isInteger(seeds) || seeds < 1)
   fail('--first takes a whole number, and --seeds one of at least 1')
+const workload = workloadNames.find((name) => name === values.workload)
+if (workload !== values.workload) fail(`--workload takes one of ${workloadNames.join(', ')}`)
+if (![undefined, '1', '3'].includes(values.leaders)) fail('--leaders takes 1 or 3')
+const wanted: Partial<FailoverPlan> = {
+  ...(workload && { workload }),
+  ...(values.leaders && { leaders: Number(values.leaders) }),
+}
 const started = performance.now()
 let deliveries = 0
 let actions = 0
@@ -47,7 +60,7 @@ for (let seed = first; seed < first + seeds; seed++) {
     confirms += safe
   }
   if (only === undefined || only === 'failover') {
-    const { plan, violation, trace } = await runFailover(seed)
+    const { plan, violation, trace } = await runFailover(seed, wanted)
     if (asked !== undefined)
       await new Promise((resolve) => process.stdout.write(`${trace.join('\n')}\n`, resolve))
     if (violation !== undefined) fail(`seed ${seed}, ${JSON.stringify(plan)}: ${violation}`)

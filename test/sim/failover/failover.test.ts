@@ -5,10 +5,10 @@ import { ReceivedIds } from '../../../gateways/mqtt/session/received-ids.ts'
 import { faults } from './cluster.ts'
 import { runFailover, workloadNames } from './failover-run.ts'
 
-test.each(workloadNames)(
-  'the clients of the workload %s get what is promised, whatever fails',
-  async (workload) => {
-    const { violation, trace } = await runFailover(1, { workload, leaders: 3, faults })
+test.each(workloadNames.flatMap((workload) => [1, 3].map((leaders) => ({ workload, leaders }))))(
+  'with $leaders leaders, the clients of the workload $workload get what is promised, whatever fails',
+  async (plan) => {
+    const { violation, trace } = await runFailover(1, { ...plan, faults })
     expect(violation, trace.slice(-40).join('\n')).toBeUndefined()
   },
 )
