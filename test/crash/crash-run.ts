@@ -112,7 +112,7 @@ class CrashRun {
     this.owed += owed
     const counts = await this.look()
     onRound?.(
-      `round ${round}: ${ending}${torn}; ${load.sentCount} sent, ${owed} owed, found ${counts}`,
+      `round ${round}: ${ending}${torn}; ${load.sentCount} sent (${load.transientCount} transient), ${owed} owed, found ${counts}`,
     )
   }
 

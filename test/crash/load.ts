@@ -1,5 +1,5 @@
 // Publishers with and without confirms and consumers with acknowledgements, all noted in the
-// ledger, until the broker is gone.
+// ledger, until the broker is gone. Transient messages lie between the persistent ones.
 
 import type { Channel, ChannelModel, ConfirmChannel } from 'amqplib'
 import { connect } from 'amqplib'
@@ -32,6 +32,8 @@ const acksPerBarrier = 50
 export class Load {
   /** Messages that were sent. */
   sentCount = 0
+  /** Of those. */
+  transientCount = 0
   private readonly ledger: Ledger
   private readonly random: () => number
   private readonly round: number
@@ -87,15 +89,19 @@ export class Load {
   private publish(channel: ConfirmChannel, route: Route, publisher: string): void {
     let place = 0
     let waiting = 0
+    let persistent = true
     const fill = (): void => {
       while (!this.ended && waiting < windowMax) {
         const id = `${publisher}:${place}`
         const body = bodyOf(publisher, place, this.size())
         place++
         waiting++
-        for (const queue of route.queues) this.ledger.sent(queue, id)
+        // Both kinds come singly and in runs, and a fifth is transient.
+        if (this.random() < (persistent ? 0.05 : 0.2)) persistent = !persistent
+        for (const queue of route.queues) this.ledger.sent(queue, id, !persistent)
         this.sentCount++
-        channel.publish(route.exchange, route.key, body, { persistent: true }, (error) => {
+        if (!persistent) this.transientCount++
+        channel.publish(route.exchange, route.key, body, { persistent }, (error) => {
           waiting--
           if (error !== null && error !== undefined) return
           for (const queue of route.queues) this.ledger.confirmed(queue, id)
@@ -126,10 +132,12 @@ export class Load {
     const publisher = `r${this.round}b${queue}`
     let place = 0
     let acked: string[] = []
+    const checkDelivery = this.ledger.watch(queue)
     await channel.prefetch(100)
     await channel.consume(queue, (message) => {
       if (message === null || this.ended) return
       const id = idOf(message.content)
+      checkDelivery(message.content, message.fields.redelivered)
       if (this.random() < 0.02) {
         channel.nack(message, false, true)
         return
