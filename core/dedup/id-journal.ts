@@ -10,6 +10,8 @@ import type { Arena } from '../../shared/bus/arena.ts'
 import type { SlabWriter } from '../../shared/bus/slab-writer.ts'
 import { EntryFlag, entryWords } from '../../shared/bus/wire.ts'
 import { viewOf } from '../../shared/bytes/view.ts'
+import type { Config } from '../../shared/config/schema.ts'
+import type { DeduplicationSettings } from '../../shared/queue-settings.ts'
 import type { BacklogOwner, Log, QueueLog } from '../log/log.ts'
 import type { MessageTable } from '../message/message-table.ts'
 import type { ShardClock } from '../time/clock.ts'
@@ -25,6 +27,12 @@ export interface JournalContext {
   readonly unreadIds?: UnreadIds
   /** Journals with ids that found no room are listed here, and the shard has them try again. */
   readonly unwrittenIds?: Set<IdJournal>
+  readonly replicatesTransient?: Config['cluster.replicate_transient']
+}
+
+/** Like transient messages, the ids of a cache in memory have to outlive a change of a cluster's leader. */
+export function storesIds(settings: DeduplicationSettings, context: JournalContext): boolean {
+  return settings.durable || context.replicatesTransient === 'all'
 }
 
 /** The journals of a shard that still have to read ids from disk after a restart. */

@@ -4,7 +4,7 @@
 
 import type { DeduplicationSettings } from '../../shared/queue-settings.ts'
 import type { JournalContext, JournalOwner } from './id-journal.ts'
-import { IdJournal } from './id-journal.ts'
+import { IdJournal, storesIds } from './id-journal.ts'
 import type { SeenId } from './id-window.ts'
 import { IdWindow } from './id-window.ts'
 import { MessageIdentity } from './message-id.ts'
@@ -38,7 +38,8 @@ export class QueueIds implements JournalOwner {
     this.isInQueue = isInQueue
     this.checked = false
     this.logPosition = 0
-    this.journal = durable && settings.durable ? new IdJournal(-queue, context, this) : undefined
+    this.journal =
+      durable && storesIds(settings, context) ? new IdJournal(-queue, context, this) : undefined
   }
 
   configure(settings: DeduplicationSettings): void {

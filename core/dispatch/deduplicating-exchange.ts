@@ -7,7 +7,7 @@ import type { DeduplicationSettings } from '../../shared/queue-settings.ts'
 import type { ExchangeRecord } from '../../shared/topology/records.ts'
 import { isStored } from '../../shared/topology/records.ts'
 import type { JournalContext, JournalOwner } from '../dedup/id-journal.ts'
-import { IdJournal } from '../dedup/id-journal.ts'
+import { IdJournal, storesIds } from '../dedup/id-journal.ts'
 import type { SeenId } from '../dedup/id-window.ts'
 import { IdWindow } from '../dedup/id-window.ts'
 import { MessageIdentity } from '../dedup/message-id.ts'
@@ -50,7 +50,9 @@ export class DeduplicatingExchange implements JournalOwner {
     this.open = new Map()
     this.settings = settings
     this.journal =
-      isStored(record) && settings.durable ? new IdJournal(-record.id, context, this) : undefined
+      isStored(record) && storesIds(settings, context)
+        ? new IdJournal(-record.id, context, this)
+        : undefined
   }
 
   configure(settings: DeduplicationSettings): void {

@@ -63,7 +63,7 @@ export const clusterSettings = {
   'cluster.nats_server': {
     type: 'string',
     default: 'nats-server',
-    doc: 'The program that replicates the data, version 2.11 or newer: a path, or a name in `PATH`.',
+    doc: 'The program that replicates the data, version 2.15.1 or newer: a path, or a name in `PATH`.',
   },
   'cluster.leaders': {
     type: 'integer',
@@ -87,8 +87,8 @@ export const clusterSettings = {
   'cluster.replicate_transient': {
     type: 'enum',
     values: ['non_durable', 'all', 'none'],
-    default: 'non_durable',
-    doc: 'In which classic queues transient messages are replicated like persistent ones, which makes them slower. Elsewhere they are lost when the leader changes. `non_durable` includes exclusive queues.',
+    default: 'all',
+    doc: 'In which classic queues transient messages are replicated like persistent ones. Elsewhere they are faster, but are lost whenever the leader changes, also in a rolling restart. `non_durable` includes exclusive queues.',
   },
   'cluster.compression': {
     type: 'boolean',

@@ -88,7 +88,7 @@ test.skipIf(count === 0)('nothing that was confirmed is lost', { timeout: 0 }, a
     const alarming = /is damaged|is missing| crashed|^ +at /
     expect(cluster.logs().filter((line) => alarming.test(line))).toEqual([])
     console.log(
-      `${done} faults checked: ${load.confirmed} confirmed, none lost, ${load.duplicates} twice`,
+      `${done} faults checked: ${load.confirmed} confirmed (${load.transient} transient), none lost, ${load.duplicates} twice`,
     )
   }
 })

@@ -9,13 +9,41 @@ import { pause } from '../support/wait.ts'
 import type { TestCluster, TestNode } from './cluster.ts'
 import type { Operation } from './linearizability.ts'
 import { isLinearizable } from './linearizability.ts'
-import type { OpenPublisher } from './publishers.ts'
-import { connectAmqp, idOf, publishers, routingKey } from './publishers.ts'
+import {
+  connectAmqp,
+  idOf,
+  publishers,
+  routingKey,
+  transientKey,
+  transientPublishers,
+} from './publishers.ts'
 import { subscribers } from './subscribers.ts'
 
-/** Each message goes to all of these. Only `work` is consumed while faults happen. */
-const queueTypes = { kept: 'quorum', work: 'quorum', classic: 'classic', log: 'stream' } as const
+/** Each persistent message goes to all of these, and each transient one to the classic ones. */
+const queueTypes = {
+  kept: 'quorum',
+  work: 'quorum',
+  classic: 'classic',
+  chores: 'classic',
+  log: 'stream',
+} as const
 const queues = Object.keys(queueTypes)
+const classicQueues = ['classic', 'chores']
+/** Only these are consumed while faults happen. */
+const consumedQueues = ['work', 'chores']
+/** Each node has one publisher of each kind. */
+const publisherKinds = [
+  ...Object.entries(publishers).map(([kind, open]) => ({
+    kind,
+    open,
+    targets: kind === 'stream' ? ['log'] : queues,
+  })),
+  ...Object.entries(transientPublishers).map(([protocol, open]) => ({
+    kind: `${protocol}-transient`,
+    open,
+    targets: classicQueues,
+  })),
+]
 /** The stream must not fill the disks in a long run, and a node that was away should find segments that it can keep. */
 const queueLimits = {
   quorum: { 'x-delivery-limit': 1000 },
@@ -29,6 +57,8 @@ const unconfirmedMax = 20
 export class Load {
   readonly ledger: Ledger = new Ledger()
   confirmed = 0
+  /** Of those. */
+  transient = 0
   /** Messages that were in a queue twice, because a node sent them again to a new leader. */
   duplicates = 0
   private readonly cluster: TestCluster
@@ -69,6 +99,7 @@ export class Load {
           arguments: { 'x-queue-type': type, ...queueLimits[type] },
         })
         await channel.bindQueue(queue, 'amq.topic', routingKey)
+        if (type === 'classic') await channel.bindQueue(queue, 'amq.topic', transientKey)
       }
       const retried = { arguments: { 'x-queue-type': 'quorum', 'x-delivery-limit': 100 } }
       const { messageCount } = await channel.assertQueue('retried', retried)
@@ -78,10 +109,8 @@ export class Load {
     })
     this.isRunning = true
     this.clients = entrances.flatMap((node) => [
-      ...Object.entries(publishers).map(([protocol, open]) =>
-        this.keep((life) => this.publish(node, protocol, open, life)),
-      ),
-      this.keep((life) => this.consume(node, life)),
+      ...publisherKinds.map((each) => this.keep((life) => this.publish(node, each, life))),
+      ...consumedQueues.map((queue) => this.keep((life) => this.consume(node, queue, life))),
       this.keep((life) => this.declare(node, life)),
       this.keep((life) => this.contend(node, life)),
       this.keep((life) => this.retry(node, life)),
@@ -102,8 +131,14 @@ export class Load {
   /** Waits until all clients of these nodes have got something done that they began after this call. */
   async flows(nodes: readonly TestNode[]): Promise<void> {
     const since = performance.now()
+    const kinds = [
+      ...publisherKinds.map(({ kind }) => kind),
+      ...consumedQueues.map((queue) => `consumer of ${queue}`),
+      'declarer',
+      'stream reader',
+    ]
     for (const { name } of nodes) {
-      for (const kind of [...Object.keys(publishers), 'consumer', 'declarer', 'stream reader']) {
+      for (const kind of kinds) {
         const client = `${kind} on ${name}`
         await this.cluster.until(
           `${client} goes on`,
@@ -115,9 +150,7 @@ export class Load {
 
   /** Whether a message that was sent to `node` after `since` was confirmed. */
   hasConfirmed({ name }: TestNode, since: number): boolean {
-    return Object.keys(publishers).some(
-      (kind) => (this.progress.get(`${kind} on ${name}`) ?? 0) > since,
-    )
+    return publisherKinds.some(({ kind }) => (this.progress.get(`${kind} on ${name}`) ?? 0) > since)
   }
 
   async stop(): Promise<void> {
@@ -251,45 +284,44 @@ export class Load {
 
   private async publish(
     node: TestNode,
-    protocol: string,
-    open: OpenPublisher,
+    { kind, open, targets }: (typeof publisherKinds)[number],
     life: AbortController,
   ): Promise<void> {
     const send = await open(node, life)
-    const name = `${protocol}-${this.names++}`
-    const targets = protocol === 'stream' ? ['log'] : queues
+    const name = `${kind}-${this.names++}`
     let unconfirmed = 0
     for (let place = 0; !life.signal.aborted; await pause(this.pauseMs)) {
       if (unconfirmed >= unconfirmedMax) continue
       const sentAt = performance.now()
       const id = `${name}:${place}`
       unconfirmed++
-      if (protocol === 'amqp10') this.perhapsRefused.add(id)
+      if (kind === 'amqp10') this.perhapsRefused.add(id)
       for (const queue of targets) this.ledger.sent(queue, id)
       // Some are larger than a block of the feed.
       send(bodyOf(name, place++, Math.random() < 0.01 ? 400_000 : 500), () => {
         unconfirmed--
         this.perhapsRefused.delete(id)
         this.confirmed++
-        this.progress.set(`${protocol} on ${node.name}`, sentAt)
+        if (targets === classicQueues) this.transient++
+        this.progress.set(`${kind} on ${node.name}`, sentAt)
         for (const queue of targets) this.ledger.confirmed(queue, id)
       })
     }
   }
 
   /** Acknowledges most messages late, so that some acknowledgements cross a takeover, and keeps the others. */
-  private async consume(node: TestNode, life: AbortController): Promise<void> {
+  private async consume(node: TestNode, queue: string, life: AbortController): Promise<void> {
     const channel = await (await connectAmqp(node.url, life)).createChannel()
     channel.on('close', () => life.abort())
     await channel.prefetch(65_535)
-    await channel.consume('work', async (message) => {
-      this.progress.set(`consumer on ${node.name}`, performance.now())
+    await channel.consume(queue, async (message) => {
+      this.progress.set(`consumer of ${queue} on ${node.name}`, performance.now())
       // The same messages are kept each time, so an acknowledgement that hits a wrong one shows as a loss.
       if (message === null || /[37]$/.test(idOf(message.content))) return
       await pause(Math.random() * 3000)
       if (life.signal.aborted) return
-      this.ledger.acked('work', idOf(message.content))
-      this.excused.add(`work: ${idOf(message.content)} is out of order`)
+      this.ledger.acked(queue, idOf(message.content))
+      this.excused.add(`${queue}: ${idOf(message.content)} is out of order`)
       channel.ack(message)
     })
     await once(life.signal, 'abort')

@@ -41,7 +41,9 @@ async function startCluster(
   const load = new Load(cluster, 300)
   showLogsOnFailure(cluster, 80)
   onTestFinished(() => load.stop().then(() => cluster.remove()))
-  await cluster.plan({ main, settings: ['cluster.failure_timeout=5s', ...more] })
+  // An earlier build may have another default, and the ledger has transient messages.
+  const ofOldBuild = main === undefined ? [] : ['cluster.replicate_transient=all']
+  await cluster.plan({ main, settings: ['cluster.failure_timeout=5s', ...ofOldBuild, ...more] })
   await cluster.start()
   return { cluster, load }
 }

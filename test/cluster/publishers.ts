@@ -13,6 +13,8 @@ import { Command, oneMessage, StreamPeer, text, u8 } from '../support/stream-pee
 import type { TestNode } from './cluster.ts'
 
 export const routingKey = 'load'
+/** It leads to classic queues only. A message that also goes to a quorum queue is stored for all its queues. */
+export const transientKey = 'transient'
 
 /** The publisher of a message and its place, as `bodyOf` has written them. */
 export const idOf = (body: Buffer): string => body.toString('latin1', 0, 80).split(':', 2).join(':')
@@ -93,27 +95,49 @@ export async function connectStream(
   return peer
 }
 
+/** The protocols in which a client says whether a message is persistent. */
+function publishersOf(persistent: boolean): Record<string, OpenPublisher> {
+  const key = persistent ? routingKey : transientKey
+  return {
+    amqp091: async ({ url }, life) => {
+      const channel = await (await connectAmqp(url, life)).createConfirmChannel()
+      channel.on('error', () => life.abort())
+      return (body, onConfirm) => {
+        channel.publish('amq.topic', key, body, { persistent }, (error) =>
+          error ? life.abort() : onConfirm(),
+        )
+      }
+    },
+    amqp10: async (node, life) => {
+      const connection = connectAmqp10(node, life)
+      const sender = connection.open_sender(`/exchanges/amq.topic/${key}`)
+      const waiting = new WeakMap<object, () => void>()
+      sender.on('accepted', ({ delivery }) => waiting.get(delivery)?.())
+      sender.on('sender_error', () => life.abort())
+      await once(sender, 'sendable', life)
+      return (body, onConfirm) => {
+        waiting.set(
+          sender.send({ durable: persistent, body: rhea.message.data_section(body) }),
+          onConfirm,
+        )
+      }
+    },
+    stomp: async (node, life) => {
+      const client = await connectStomp(node, life)
+      const headers = { destination: `/topic/${key}`, persistent: String(persistent) }
+      return (body, onReceipt) =>
+        client
+          .send({ ...headers }, { onReceipt })
+          .on('error', () => {})
+          .end(body)
+    },
+  }
+}
+
+export const transientPublishers: Readonly<Record<string, OpenPublisher>> = publishersOf(false)
+
 export const publishers: Readonly<Record<string, OpenPublisher>> = {
-  amqp091: async ({ url }, life) => {
-    const channel = await (await connectAmqp(url, life)).createConfirmChannel()
-    channel.on('error', () => life.abort())
-    return (body, onConfirm) => {
-      channel.publish('amq.topic', routingKey, body, { persistent: true }, (error) =>
-        error ? life.abort() : onConfirm(),
-      )
-    }
-  },
-  amqp10: async (node, life) => {
-    const connection = connectAmqp10(node, life)
-    const sender = connection.open_sender(`/exchanges/amq.topic/${routingKey}`)
-    const waiting = new WeakMap<object, () => void>()
-    sender.on('accepted', ({ delivery }) => waiting.get(delivery)?.())
-    sender.on('sender_error', () => life.abort())
-    await once(sender, 'sendable', life)
-    return (body, onConfirm) => {
-      waiting.set(sender.send({ durable: true, body: rhea.message.data_section(body) }), onConfirm)
-    }
-  },
+  ...publishersOf(true),
   mqtt: async (node, life) => {
     const client = await connectMqtt(node, life)
     return (body, onConfirm) => {
@@ -132,14 +156,5 @@ export const publishers: Readonly<Record<string, OpenPublisher>> = {
     })
     return (body, onConfirm) =>
       peer.send(Command.publish, oneMessage(1, waiting.push(onConfirm) - 1, String(body)))
-  },
-  stomp: async (node, life) => {
-    const client = await connectStomp(node, life)
-    const headers = { destination: `/topic/${routingKey}`, persistent: 'true' }
-    return (body, onReceipt) =>
-      client
-        .send({ ...headers }, { onReceipt })
-        .on('error', () => {})
-        .end(body)
   },
 }
