@@ -40,6 +40,7 @@ async function findOn(node: string, { api, now }: Watch): Promise<Problem[]> {
       object: { type: 'node', name: node },
       since: hasExpired ? expiry : expiry - expiryNoticeMs,
       remedy: { text: `Put a new certificate into ${file}${where}. It is used at once.` },
+      withoutDetails: { remedy: { text: 'An administrator has to renew the certificate.' } },
     },
   ]
 }
@@ -64,6 +65,7 @@ export async function findExpiringRevocationLists(watch: Watch): Promise<Problem
       object: { type: 'node', name },
       since: hasExpired ? expiry : noticeAt,
       remedy: { text: `Put a new list into ${file}${where}. It is used at once.` },
+      withoutDetails: { remedy: { text: 'An administrator has to renew the list.' } },
     }
   })
 }
@@ -91,6 +93,9 @@ export async function findUnusableTlsFiles({ api, now }: Watch): Promise<Problem
       object: { type: 'node', name },
       since: now,
       remedy: { text: 'Mend the files. They are used at once.' },
+      withoutDetails: {
+        text: `The TLS files of ${name} are unusable. The old certificate is lost with a restart.`,
+      },
     }
   })
 }

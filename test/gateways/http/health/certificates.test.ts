@@ -3,10 +3,16 @@ import { readFile } from 'node:fs/promises'
 import { afterAll, expect, test } from 'vitest'
 import { Authority } from '../../../../core/config/x509.ts'
 import { expiriesBefore, periodMs } from '../../../../gateways/http/health/certificates.ts'
-import { findExpiringCertificates } from '../../../../gateways/http/problems/certificates.ts'
+import {
+  findExpiringCertificates,
+  findExpiringRevocationLists,
+  findUnusableTlsFiles,
+} from '../../../../gateways/http/problems/certificates.ts'
 import type { Watch } from '../../../../gateways/http/problems/watch.ts'
+import { problemFor } from '../../../../gateways/http/routes/problems.ts'
 import { readCertificateFiles } from '../../../../shared/certificates.ts'
 import { createLog } from '../../../../shared/log.ts'
+import type { Topology } from '../../../../shared/topology/topology.ts'
 import { makeCertificates } from '../../../support/certificates.ts'
 import { configOf } from '../../login/settings.ts'
 
@@ -51,4 +57,27 @@ test('a certificate that the leader cannot read does not hide that of a follower
   const host = { members: [{ name: 'b@two', process }], log: createLog(() => {}) }
   const watch = { api: { host, settings }, now: 0 } as unknown as Watch
   expect(await findExpiringCertificates(watch)).toMatchObject([{ object: { name: 'b@two' } }])
+})
+
+test('problems about certificates name files only to those who may see the nodes', async () => {
+  const file = '/etc/secret.pem'
+  const process = {
+    certificates: [{ file, isUsed: true, expiries: [day] }],
+    expiringLists: [{ file, expiry: day, noticeAt: 0 }],
+    tlsProblem: `${file} is missing`,
+  }
+  const host = { members: [{ name: 'b@two', process }] }
+  const watch = { api: { host, settings: configOf() }, now: 0 } as unknown as Watch
+  for (const find of [
+    findExpiringCertificates,
+    findExpiringRevocationLists,
+    findUnusableTlsFiles,
+  ]) {
+    const problems = await find(watch)
+    const namesFile = (tag: string): boolean[] =>
+      problems
+        .map((problem) => problemFor({} as Topology, { name: 'u', tags: [tag] }, problem))
+        .map((problem) => JSON.stringify(problem).includes(file))
+    expect(['policymaker', 'monitoring'].flatMap(namesFile)).toEqual([false, true])
+  }
 })
