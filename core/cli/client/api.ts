@@ -188,7 +188,7 @@ export class Api {
       const wrong = /^not.authorized$/i.test(text) ? 'wrong user name or password' : text
       const { user, usesToken } = this.#target
       const hint = usesToken
-        ? ' (the user that the broker runs as, and root, need no password on its machine)'
+        ? ' (the user that the broker runs as, and root, need no password on its machine; others set WARREN_CLI_USER and WARREN_CLI_PASSWORD)'
         : ''
       const refused = `the broker refuses user '${user}': ${wrong}${hint}`
       return new RefusedError(refused, exitCodes.refused, status)

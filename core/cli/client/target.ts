@@ -37,18 +37,18 @@ export function findTarget(
   // The password in a context must not be sent to another host.
   const elsewhere = (given.host ?? fromEnvironment.host) !== undefined
   const saved = chosen === undefined && elsewhere ? {} : savedTarget(readContexts(env), chosen)
-  return withDefaults({ ...saved, ...fromEnvironment, ...given }, env)
+  return withDefaults({ ...saved, ...fromEnvironment, ...given })
 }
 
-export function withDefaults(told: SavedTarget, env: Environment): Target {
+export function withDefaults(told: SavedTarget): Target {
   const tls = told.tls ?? false
   const host = told.host ?? 'localhost'
   return {
     host,
     port: told.port ?? (tls ? 15671 : 15672),
-    // These variables also create the first user of a broker, so containers often have them.
-    user: told.user ?? (env['RABBITMQ_DEFAULT_USER'] || 'guest'),
-    password: told.password ?? (env['RABBITMQ_DEFAULT_PASS'] || 'guest'),
+    // Not RABBITMQ_DEFAULT_PASS: it would go to whatever listens at the port and cannot prove itself.
+    user: told.user ?? 'guest',
+    password: told.password ?? 'guest',
     usesToken: told.user === undefined && told.password === undefined && isHere(host),
     vhost: told.vhost,
     tls,

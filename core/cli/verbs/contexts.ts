@@ -16,7 +16,7 @@ export const contextVerbs: readonly Verb[] = [
     run: ({ given }, named = '') => {
       const { contexts } = readContexts(process.env)
       writeContexts(process.env, { current: named, contexts: { ...contexts, [named]: given } })
-      const url = urlOf(withDefaults(given, {}))
+      const url = urlOf(withDefaults(given))
       return `${named} is ${url}, and in use from now on (stored in ${contextsFile(process.env)})`
     },
   },
@@ -39,7 +39,7 @@ export const contextVerbs: readonly Verb[] = [
       const rows = Object.entries(contexts).map(([each, saved]) => ({
         name: each,
         'in use': each === current ? 'yes' : '',
-        url: urlOf(withDefaults(saved, {})),
+        url: urlOf(withDefaults(saved)),
         user: saved.user ?? 'guest',
         vhost: saved.vhost ?? '/',
       }))

@@ -80,7 +80,8 @@ describeBrokers(
         })
         await once(impostor.listen(port, host), 'listening')
         onTestFinished(() => impostor[Symbol.asyncDispose]())
-        await run(['list_users'], { WARREN_CLI_HOST: host })
+        const first = { RABBITMQ_DEFAULT_USER: 'app', RABBITMQ_DEFAULT_PASS: 's3cret' }
+        await run(['list_users'], { WARREN_CLI_HOST: host, ...first })
         expect(logins).toEqual([`Basic ${btoa('guest:guest')}`])
       },
     )
