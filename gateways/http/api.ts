@@ -26,6 +26,8 @@ import type { ListSource } from './lists/list.ts'
 import { answerList, joinLists } from './lists/list.ts'
 import { readListQuery } from './lists/list-query.ts'
 import { LocalToken } from './local-token.ts'
+import type { LoginTokens } from './login-tokens.ts'
+import { tokensFor } from './login-tokens.ts'
 import { RequestMemory } from './request-memory.ts'
 import type { Statistics } from './statistics/statistics.ts'
 
@@ -61,6 +63,7 @@ export class Api {
   readonly rates: Rates
   readonly clientHistories: ClientHistories
   readonly localToken: LocalToken
+  readonly loginTokens: LoginTokens
   readonly memory: RequestMemory = new RequestMemory()
 
   constructor(host: HttpHost, catalog: Catalog, statistics: Statistics) {
@@ -71,6 +74,7 @@ export class Api {
     this.rates = new Rates(host.now())
     this.clientHistories = new ClientHistories(host)
     this.localToken = new LocalToken(host)
+    this.loginTokens = tokensFor(this.settings)
   }
 
   get settings(): Config {

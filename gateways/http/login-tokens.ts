@@ -1,5 +1,6 @@
 // Tokens that stand for name and password of a user who has logged in. They are encrypted, so that what a
-// browser keeps is no use without the broker, and they expire.
+// browser keeps is no use without the broker. They expire, and a logout ends them. The password in a token is
+// checked with each request, so this works with every backend, and a new password ends the token too.
 
 import { createCipheriv, createDecipheriv, createHash, randomBytes } from 'node:crypto'
 import { wallNow } from '../../shared/bus/wall-clock.ts'
@@ -19,8 +20,14 @@ const defaultMinutes = 480
 export class LoginTokens {
   private readonly key: Uint8Array
   private readonly lifeMs: number
+  private readonly logoutsMax: number
+  /** The nonces of the tokens whose users have logged out. */
+  private readonly ended = new Set<string>()
+  private allEndedAt = Number.NEGATIVE_INFINITY
 
-  constructor(secret: string, lifeMs: number) {
+  /** Beyond `logoutsMax`, which take about 5 MB, all tokens end, so that no logout is forgotten. */
+  constructor(secret: string | Uint8Array, lifeMs: number, logoutsMax = 65_536) {
+    this.logoutsMax = logoutsMax
     this.key = createHash('sha256').update('login token').update(secret).digest()
     this.lifeMs = lifeMs
   }
@@ -33,11 +40,25 @@ export class LoginTokens {
     return Buffer.concat([nonce, cipher.getAuthTag(), encrypted]).toString('base64url')
   }
 
-  /** Name and password behind a token. Throws a 401 for one that has expired, or is none of ours. */
+  /** Name and password behind a token. Throws a 401 for one that has ended, or is none of ours. */
   read(token: string): Credentials {
     const [expiresAt, user, password] = this.decrypt(Buffer.from(token, 'base64url'))
     if (wallNow() >= expiresAt) throw refusedToken('Invalid token: expired')
+    if (this.ended.has(nonceOf(token)) || expiresAt <= this.allEndedAt + this.lifeMs)
+      throw refusedToken('Invalid token: logged out')
     return { user, password }
+  }
+
+  /** Does nothing for a token that is not valid, so that strangers cannot use up the logouts. */
+  end(token: string): void {
+    try {
+      this.read(token)
+    } catch {
+      return
+    }
+    if (this.ended.add(nonceOf(token)).size <= this.logoutsMax) return
+    this.ended.clear()
+    this.allEndedAt = wallNow()
   }
 
   private decrypt(token: Buffer): readonly [expiresAt: number, user: string, password: string] {
@@ -56,12 +77,16 @@ export class LoginTokens {
   }
 }
 
-/** Undefined: who has logged in goes on with name and password. */
-export function tokensFor(settings: Config): LoginTokens | undefined {
-  const secret = settings['management.credential_encryption_secret']
-  const minutes = settings['management.login_session_timeout']
-  if (secret === '') return undefined
-  return new LoginTokens(secret, (minutes === 0 ? defaultMinutes : minutes) * 60_000)
+/** Without a secret, the key lasts as long as the memory of the logouts does. */
+export function tokensFor(settings: Config): LoginTokens {
+  const secret = settings['management.credential_encryption_secret'] || randomBytes(32)
+  const minutes = settings['management.login_session_timeout'] || defaultMinutes
+  return new LoginTokens(secret, minutes * 60_000)
+}
+
+/** It names a token however that is spelt, since base64 has several spellings for the same bytes. */
+function nonceOf(token: string): string {
+  return Buffer.from(token, 'base64url').toString('hex', 0, nonceBytes)
 }
 
 function refusedToken(reason: string): ApiError {

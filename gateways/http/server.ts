@@ -18,7 +18,6 @@ import { answerIfBlocked, authenticate } from './authentication.ts'
 import { addDocsRoutes } from './docs-files.ts'
 import { readJsonBody } from './json-body.ts'
 import { keepAliveLonger } from './keep-alive.ts'
-import { tokensFor } from './login-tokens.ts'
 import { noSchemas } from './no-schemas.ts'
 import { ApiPaths } from './other-methods.ts'
 import { addPageRoutes } from './page-files.ts'
@@ -116,7 +115,7 @@ async function admit(api: Api, reply: FastifyReply, access: Access): Promise<voi
   const { request } = reply
   request.user =
     api.localToken.operatorOf(request.raw) ??
-    (await authenticate(api.host, tokensFor(api.settings), request.raw))
+    (await authenticate(api.host, api.loginTokens, request.raw))
   api.host.onRequestAuthenticated(request.socket)
   keepAliveLonger(reply)
   checkAccess(request.user, access)

@@ -41,13 +41,13 @@ export const httpSettings = {
     min: 0,
     max: 525600,
     unit: 'min',
-    doc: 'The management page logs its user out this long after the login; 0: 8 hours. The broker itself enforces that only for the tokens of `management.credential_encryption_secret`.',
+    doc: 'A login to the management page ends after this time; 0: 8 hours.',
   },
   'management.credential_encryption_secret': {
     type: 'string',
     default: '',
     secret: true,
-    doc: 'Any long text. With it, a login is answered with an encrypted token that expires, and not with name and password in base64.',
+    doc: 'Any long text, from which the key for the tokens of `POST /api/login` is made. They then outlast a restart or a takeover, which the memory of logouts does not. Without it, the key is random.',
   },
   track_auth_attempt_source: {
     type: 'boolean',
@@ -86,7 +86,7 @@ export const httpSettings = {
   'prometheus.tcp': {
     type: 'listeners',
     default: [{ name: 'port', host: '', port: 15692 }],
-    doc: 'Where Prometheus finds the metrics; `prometheus.tcp.port = 15692` in RabbitMQ. `none`: nowhere.',
+    doc: 'Where Prometheus finds the metrics. `prometheus.tcp.port = 15692` opens them to other machines. `none`: nowhere.',
   },
   'prometheus.ssl': {
     type: 'listeners',
@@ -96,7 +96,7 @@ export const httpSettings = {
   'prometheus.tcp.ip': {
     type: 'string',
     default: '',
-    doc: 'Address for the ports of `prometheus.tcp` that are given without one. It is 127.0.0.1 if `prometheus.ssl` has a listener and `prometheus.tcp` is not set.',
+    doc: 'Address for the ports of `prometheus.tcp` that are given without one. It is 127.0.0.1 unless `prometheus.tcp` is set, or there is no `prometheus.ssl` and the metrics need a login or are in the list of plugins.',
   },
   'prometheus.authentication.enabled': {
     type: 'boolean',

@@ -56,11 +56,8 @@ async function open({ url }: TestNode) {
 async function rabbitmqctl({ dataDir, ports }: TestNode, ...words: string[]): Promise<string> {
   const program = `${dirname(dataDir)}/rabbitmqctl`
   if (!existsSync(program)) symlinkSync(main, program)
-  // With this password, only the node's local token lets the command in.
-  const env = { RABBITMQ_DEFAULT_PASS: 'wrong' }
   const { code, out, err } = await runWarren([...words, '--port', String(ports.http)], {
     program,
-    env,
   })
   expect(code, err).toBe(0)
   return out
@@ -167,6 +164,20 @@ describe.skipIf(!hasNatsServer())('a cluster of three nodes', { timeout }, () =>
       `the leader ${leader.name} in management.cors.max_age. `,
     )
     expect(leader.output).toContain('its settings differ: management.cors.max_age')
+  })
+
+  test("takes a follower's local token, and the page's login on every node", async () => {
+    const [, one, other] = await cluster.healthy()
+    const ask = ({ host, ports }: TestNode, path: string, init: RequestInit) =>
+      fetch(`http://${host}:${ports.http}/api/${path}`, init)
+    const body = new URLSearchParams({ username: 'guest', password: 'guest' })
+    const { token } = JSON.parse(await (await ask(one, 'login', { method: 'POST', body })).text())
+    const headers = { authorization: `${token.type} ${token.value}` }
+    expect((await ask(other, 'whoami', { headers })).status).toBe(200)
+    await ask(other, 'login', { method: 'DELETE', headers })
+    expect((await ask(one, 'whoami', { headers })).status).toBe(401)
+    await one.api('/users/guest', 'PUT', { password: 'unknown', tags: 'administrator' })
+    await rabbitmqctl(one, 'change_password', 'guest', 'guest')
   })
 
   test('answers about the node that is asked, also if that is a follower', async () => {

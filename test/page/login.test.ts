@@ -22,6 +22,23 @@ describePage('the management page', (use) => {
     await page.getByLabel('User name').waitFor()
   })
 
+  it('keeps a login over a reload without the password, and ends it at the broker', async () => {
+    const page = await use().open('queues')
+    await page.reload()
+    await page.getByRole('heading', { name: 'Queues and Streams' }).waitFor()
+    const stored = await page.evaluate<string>("sessionStorage.getItem('warren.session')")
+    expect(stored).not.toContain(btoa('guest:guest'))
+    expect(await page.context().cookies()).toEqual([])
+    const headers = { authorization: JSON.parse(stored).authorization }
+    const status = async () => (await fetch(`${use().origin}/api/whoami`, { headers })).status
+    expect(await status()).toBe(200)
+    await page.locator('summary', { hasText: 'guest' }).click()
+    const logout = page.waitForResponse('**/api/login')
+    await page.getByRole('button', { name: 'Log out' }).click()
+    await logout
+    expect(await status()).toBe(401)
+  })
+
   it('asks again when the session has ended', async () => {
     const page = await use().open('queues')
     await page.getByRole('heading', { name: 'Queues and Streams' }).waitFor()

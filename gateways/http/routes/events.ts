@@ -20,7 +20,6 @@ import { rateSources } from '../events/rate-sources.ts'
 import type { TopologyEvent } from '../events/topology-events.ts'
 import { eventOf } from '../events/topology-events.ts'
 import type { Json } from '../lists/list.ts'
-import { tokensFor } from '../login-tokens.ts'
 
 /** Proxies close connections on which nothing is said for a minute or so. */
 const silenceMs = 15_000
@@ -58,7 +57,7 @@ export function addEventRoutes(server: FastifyInstance, api: Api): void {
 function repeatLogin(api: Api, request: FastifyRequest, response: ServerResponse): void {
   const { user } = request
   const check = async (): Promise<void> => {
-    const found = await authenticate(api.host, tokensFor(api.settings), request.raw)
+    const found = await authenticate(api.host, api.loginTokens, request.raw)
     const current = found.external === undefined ? found : await api.withGrant(request, found)
     const { topology } = api
     const hasLostVhost = [...topology.vhosts.keys()].some(

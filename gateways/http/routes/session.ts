@@ -12,8 +12,6 @@ import { login } from '../authentication.ts'
 import type { Json } from '../lists/list.ts'
 import { objectFor } from '../lists/object.ts'
 import { isFromHere } from '../local-token.ts'
-import type { Credentials } from '../login-tokens.ts'
-import { tokensFor } from '../login-tokens.ts'
 import { ofForm, optionalFieldOf } from './forms.ts'
 
 export function addSessionRoutes(server: FastifyInstance, api: Api): void {
@@ -36,8 +34,10 @@ export function addSessionRoutes(server: FastifyInstance, api: Api): void {
     reply.type('application/json').send(JSON.stringify(api.settings['product.version'])),
   )
 
-  // There is no session to end: who logs out forgets the token.
-  server.delete('/api/login', (_request, reply) => answerDone(reply))
+  server.delete('/api/login', ({ headers }, reply) => {
+    api.loginTokens.end(headers.authorization?.replace(/^Bearer +/i, '') ?? '')
+    return answerDone(reply)
+  })
 
   server.post('/api/login', ofForm, async (request, reply) => {
     const credentials = {
@@ -47,17 +47,9 @@ export function addSessionRoutes(server: FastifyInstance, api: Api): void {
     const user = await login(api.host, request.raw, credentials)
     request.user = user
     checkAccess(user, 'management')
-    const token = issueToken(api, credentials)
+    const token = { type: 'bearer', value: api.loginTokens.issue(credentials) }
     return reply.send({ token, user: renderSession(api, user, portals) })
   })
-}
-
-/** What the page sends from now on as `Authorization: TYPE VALUE`. */
-function issueToken(api: Api, credentials: Credentials): Json {
-  const tokens = tokensFor(api.settings)
-  if (tokens !== undefined) return { type: 'bearer', value: tokens.issue(credentials) }
-  const { password, user } = credentials
-  return { type: 'basic', value: Buffer.from(`${user}:${password}`).toString('base64') }
 }
 
 function renderSession(

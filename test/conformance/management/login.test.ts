@@ -69,6 +69,33 @@ describeBrokers(
       expect((await api.delete('/login')).status).toBe(204)
     })
 
+    itOnWarren('gives a token that hides the password, and that a logout ends', async () => {
+      const { api, name } = await addAccount(use(), 'management')
+      const logIn = async (): Promise<string> => (await api.logIn(name, name)).body.token.value
+      const statusOf = async (token: string, method = 'GET', path = '/whoami'): Promise<number> =>
+        (await api.send(method, path, undefined, { authorization: `bearer ${token}` })).status
+      const [one, other] = [await logIn(), await logIn()]
+      expect(Buffer.from(one, 'base64').toString('latin1')).not.toContain(name)
+      expect(await statusOf(one, 'DELETE', '/login')).toBe(204)
+      const statuses = await Promise.all([one, `${one}=`, other].map((token) => statusOf(token)))
+      expect(statuses).toEqual([401, 401, 200])
+    })
+
+    itOnWarren('gives a token that ends with its password or its user', async () => {
+      const changes = [
+        (path: string) => adminOf(use()).put(path, { password: 'new', tags: 'management' }),
+        (path: string) => adminOf(use()).delete(path),
+      ]
+      for (const change of changes) {
+        const { api, name } = await addAccount(use(), 'management')
+        const authorization = `bearer ${(await api.logIn(name, name)).body.token.value}`
+        const ask = () => api.send('GET', '/whoami', undefined, { authorization })
+        expect((await ask()).status).toBe(200)
+        await change(`/users/${name}`)
+        expect((await ask()).status).toBe(401)
+      }
+    })
+
     it('by form is refused like any other', async () => {
       const { api, name } = await addAccount(use(), '')
       expect(await api.logIn(name, 'wrong')).toMatchObject(badLogin)

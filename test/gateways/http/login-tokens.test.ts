@@ -29,3 +29,15 @@ test('a token that was changed, or made with another secret, is refused', () => 
     expect(() => tokens.read(token)).toThrow('Invalid token')
   }
 })
+
+test('more logouts than can be remembered end all earlier tokens', () => {
+  vi.useFakeTimers()
+  const tokens = new LoginTokens('secret', hour, 2)
+  const [first, second, third, kept] = [1, 2, 3, 4].map(() => tokens.issue(credentials))
+  for (const token of [first, first, second, 'forged', '']) tokens.end(String(token))
+  expect(tokens.read(String(kept))).toEqual(credentials)
+  tokens.end(String(third))
+  for (const token of [first, kept]) expect(() => tokens.read(String(token))).toThrow('logged out')
+  vi.advanceTimersByTime(1)
+  expect(tokens.read(tokens.issue(credentials))).toEqual(credentials)
+})

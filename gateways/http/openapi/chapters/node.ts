@@ -189,7 +189,7 @@ export const session: Chapter = {
         }),
       },
     },
-    'DELETE /login': does('Does nothing: who logs out forgets the token'),
+    'DELETE /login': does('Ends the token of `POST /login` that is in `Authorization`'),
     'GET /auth/hash_password/:password': {
       summary: 'Hashes a password, for a definitions file',
       answers: { 200: allFields({ ok: text }) },

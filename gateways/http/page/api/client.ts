@@ -109,8 +109,12 @@ export function setSession(begun: Session): void {
   sessionEnd.value = ''
 }
 
-/** Forgets who is logged in; `why` is shown above the login form. */
+/** Ends the session, at the broker too; `why` is shown above the login form. */
 export function logOut(why = ''): void {
+  const authorization = session.peek()?.authorization
+  // A broker that does not answer must not keep the user logged in here.
+  if (authorization)
+    ask('login', { method: 'DELETE', headers: { authorization }, keepalive: true }).catch(() => {})
   sessionStorage.removeItem(storageKey)
   sessionEnd.value = why
   session.value = undefined
