@@ -25,6 +25,8 @@ export interface QueueSettings {
   readonly deadLetterStrategy: 'at-most-once' | 'at-least-once'
   /** Failed deliveries allowed; negative: any number. */
   readonly deliveryLimit: number | undefined
+  /** Whether a nack counts towards the limit too. `ifDeadLettered`: only if a queue takes the dead letter. */
+  readonly nacksCount: 'always' | 'ifDeadLettered' | 'never'
   readonly consumerTimeoutMs: number | undefined
   readonly delayedRetry: DelayedRetrySettings | undefined
   readonly priorityMax: number | undefined

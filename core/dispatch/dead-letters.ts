@@ -5,16 +5,17 @@
 // The queue keeps the message, in the log too, until all targets have it. Queues on this shard
 // have it at once, since their records come before its end in the same log. Those on other shards
 // have to answer, and streams have to be synced. So a crash may deliver a dead letter twice, but
-// loses none. If there is no exchange or no queue for the message, the at-most-once strategy drops
-// it, and at-least-once keeps it and tries again.
+// loses none. If no queue takes the message, the at-most-once strategy drops it, which is logged and
+// counted, and at-least-once keeps it and tries again.
 
 import { EntryFlag, entryWords, extentsMax, extentWords } from '../../shared/bus/wire.ts'
 import { routingSize } from '../../shared/message/native-part.ts'
-import type { ExchangeRecord, QueueRecord } from '../../shared/topology/records.ts'
+import type { QueueRecord } from '../../shared/topology/records.ts'
 import type { DeathReason } from '../log/delivery-history.ts'
 import { DeathEntry } from '../message/death-entry.ts'
 import { publishFlagsOf } from '../message/publish-flags.ts'
 import type { DeathSink, DyingQueue } from '../queue/death.ts'
+import type { MessageTarget } from '../queue/queue.ts'
 import type { Route } from '../routing/router.ts'
 import { newRoute } from '../routing/router.ts'
 import type { Attempt } from '../state/copy-limit.ts'
@@ -25,8 +26,7 @@ import type { TimerOwner } from '../time/timer-wheel.ts'
 import { CountedAnswers } from './counted-answers.ts'
 import { DeathCycles } from './death-cycles.ts'
 import { DeathList, HeldDeaths } from './death-list.ts'
-import type { DeduplicatedMessages } from './deduplicated-messages.ts'
-import { needsParts, without } from './destinations.ts'
+import { destinationsOf, needsParts, without } from './destinations.ts'
 import {
   bodyBytesPerStep,
   headerBytesPerStep,
@@ -34,7 +34,8 @@ import {
   stepsPerTurn,
 } from './fan-out-scheduler.ts'
 import { DecodedFacts } from './message-facts.ts'
-import type { Death, OpenDeath, Redirect } from './open-death.ts'
+import type { Death, Failure, OpenDeath, Redirect } from './open-death.ts'
+import { failureText } from './open-death.ts'
 import type { SplittingDispatcher } from './splitting-dispatcher.ts'
 
 /** The most dead letters that are sent in one turn of the shard. */
@@ -60,7 +61,6 @@ export class DeadLetters implements DeathSink, TimerOwner {
   starved: boolean
   private readonly state: ShardState
   private readonly dispatcher: SplittingDispatcher
-  private readonly deduplicated: DeduplicatedMessages
   private readonly cycles: DeathCycles
   private readonly entry: DeathEntry
   private readonly cache: RouteCache<Destinations>
@@ -81,15 +81,10 @@ export class DeadLetters implements DeathSink, TimerOwner {
   private retriedVersion: number
   private readonly reported: Set<string>
 
-  constructor(
-    state: ShardState,
-    dispatcher: SplittingDispatcher,
-    deduplicated: DeduplicatedMessages,
-  ) {
+  constructor(state: ShardState, dispatcher: SplittingDispatcher) {
     this.starved = false
     this.state = state
     this.dispatcher = dispatcher
-    this.deduplicated = deduplicated
     this.cycles = new DeathCycles(state, (record, text) => this.reportOnce({ record }, text))
     this.entry = new DeathEntry()
     this.cache = new RouteCache()
@@ -104,10 +99,17 @@ export class DeadLetters implements DeathSink, TimerOwner {
   }
 
   /** Implements DeathSink. */
-  add(queue: DyingQueue, row: number, position: number, reason: DeathReason): void {
+  add(
+    queue: DyingQueue,
+    row: number,
+    position: number,
+    reason: DeathReason,
+    onOffered?: (isTaken: boolean) => void,
+  ): void {
     const record = this.state.topology.queuesById.get(queue.id)
+    const onEnd = onOffered && ((failure?: Failure) => onOffered(failure === undefined))
     if (record === undefined) queue.completeMove(row, position)
-    else this.pending.push({ queue, record, row, position, reason, redirect: undefined })
+    else this.pending.push({ queue, record, row, position, reason, redirect: undefined, onEnd })
   }
 
   /**
@@ -121,7 +123,12 @@ export class DeadLetters implements DeathSink, TimerOwner {
     position: number,
     redirect: Redirect,
   ): void {
-    this.pending.push({ queue, record, row, position, reason: undefined, redirect })
+    const onEnd = (failure: Failure | undefined): void => {
+      if (failure === undefined) queue.completeMove(row, position)
+      else queue.cancelMove(row, position)
+      redirect.onEnd(failure)
+    }
+    this.pending.push({ queue, record, row, position, reason: undefined, redirect, onEnd })
   }
 
   /** Whether a rejected message waits that would be back in its queue after a restart. */
@@ -171,31 +178,19 @@ export class DeadLetters implements DeathSink, TimerOwner {
   private publish(death: Death, before: OpenDeath | undefined): Attempt {
     const { settings } = death.queue
     const name = death.redirect?.target.exchange ?? settings.deadLetterExchange
-    if (name === undefined || (before !== undefined && death.queue.deleted)) {
-      return this.end(death)
-    }
+    if (before !== undefined && death.queue.deleted) return this.end(death)
+    if (name === undefined) return this.fail(death, before, 'noExchangeSet')
     const open = before ?? (isKept(death) ? newOpenDeath(death) : undefined)
-    const exchange = death.record.vhost.exchanges.get(name)
-    if (exchange === undefined) {
-      this.reportOnce(death, 'its dead-letter exchange does not exist')
-      return this.giveUp(death, open)
-    }
+    if (!death.record.vhost.exchanges.has(name)) return this.fail(death, open, 'noExchange')
     this.build(death, name, settings.deadLetterRoutingKey)
     const { exchangeAndKeySize, extraSize, propsSize } = this.entry
     this.stepsLeft -= Math.floor(propsSize / headerBytesPerStep)
-    if (exchangeAndKeySize + extraSize + propsSize > this.state.arena.slabBytes) {
-      this.reportOnce(death, 'the headers of a dead letter have grown too large')
-      return this.giveUp(death, open)
-    }
-    const to = this.resolve(death, exchange, open)
-    if (to === undefined) {
-      this.reportOnce(death, 'the route of a dead letter takes too long to find')
-      if (open === undefined) return this.end(death)
-      // This counts as a refusal, since some targets may have it already and others not.
-      this.onAnswered(open, true)
-      return 'handled'
-    }
-    if (to.local.length === 0 && to.remote.length === 0) return this.giveUp(death, open)
+    if (exchangeAndKeySize + extraSize + propsSize > this.state.arena.slabBytes)
+      return this.fail(death, open, 'tooLarge')
+    const all = this.findRoute(death)
+    if (all === undefined) return this.fail(death, open, 'tooCostly')
+    const to = this.narrow(death, all, open)
+    if (isNowhere(to)) return this.fail(death, open, isNowhere(all) ? 'noRoute' : 'cycle')
     if (this.state.copyLimit.holdsBackDeadLetter(death.record, death.row, to))
       return this.holdBack(death)
     return this.send(death, open, to) ? 'handled' : 'lacksRoom'
@@ -203,7 +198,7 @@ export class DeadLetters implements DeathSink, TimerOwner {
 
   /** A message that an operator moves goes back to its queue instead, so that the command ends. */
   private holdBack(death: Death): Attempt {
-    if (death.redirect !== undefined) return this.giveUp(death, undefined)
+    if (death.redirect !== undefined) return this.fail(death, undefined, 'alarm')
     return death.queue.deleted ? this.end(death) : 'heldBack'
   }
 
@@ -236,47 +231,39 @@ export class DeadLetters implements DeathSink, TimerOwner {
   }
 
   /** Undefined if the search for the route was given up. */
-  private resolve(
-    death: Death,
-    exchange: ExchangeRecord,
-    open: OpenDeath | undefined,
-  ): Destinations | undefined {
-    const { topology, router } = this.state
-    const { entry } = this
-    const { vhost } = death.record
+  private findRoute({ record: { vhost } }: Death): Destinations | undefined {
+    const { entry, facts, route, state } = this
     const { bytes, exchangeAndKeySize, extraSize } = entry
     const keysEnd = routingSize(bytes, 0, exchangeAndKeySize, extraSize)
-    const { version } = topology
-    let found = this.cache.find(version, vhost.id, bytes, 0, keysEnd)
-    if (found === undefined) {
-      this.facts.look(bytes, exchangeAndKeySize + extraSize, entry.propsSize)
-      router.route(vhost, bytes, 0, exchangeAndKeySize, extraSize, this.facts, this.route)
-      this.stepsLeft -= this.route.steps
-      if (this.route.isTooCostly) return undefined
-      found = this.deduplicated.destinationsOf(this.route, { exchange })
-      if (this.route.cacheable)
-        this.cache.add(vhost.id, bytes, 0, keysEnd, found, this.route.queues.length)
-    }
-    if (death.reason === 'rejected' && open === undefined) return found
+    const known = this.cache.find(state.topology.version, vhost.id, bytes, 0, keysEnd)
+    if (known !== undefined) return known
+    facts.look(bytes, exchangeAndKeySize + extraSize, entry.propsSize)
+    state.router.routeOnward(vhost, bytes, 0, exchangeAndKeySize, extraSize, facts, route)
+    this.stepsLeft -= route.steps
+    if (route.isTooCostly) return undefined
+    const found = destinationsOf(state, route)
+    if (route.cacheable) this.cache.add(vhost.id, bytes, 0, keysEnd, found, route.queues.length)
+    return found
+  }
+
+  /** Leaves out the targets that have the message, and those that it must not return to. */
+  private narrow(death: Death, all: Destinations, open: OpenDeath | undefined): Destinations {
+    if (death.reason === 'rejected' && open === undefined) return all
     // A message that no consumer has rejected must not return to a queue in which it has died.
-    const deaths = death.reason === 'rejected' ? [] : [...entry.deaths]
-    const reached = open?.reached
+    const deaths = death.reason === 'rejected' ? [] : this.entry.deaths
     const isOut = (id: number): boolean =>
-      reached?.has(id) === true || this.cycles.isCycle(deaths, id)
-    const narrow = (all: Destinations): Destinations =>
-      this.cycles.limitCopies(deaths, all, without(all, isOut))
-    if (found.late.length === 0) return narrow(found)
-    return this.deduplicated.destinationsFrom({ exchange, narrow, reached })
+      open?.reached.has(id) === true || this.cycles.isCycle(deaths, id)
+    return this.cycles.limitCopies(deaths, all, without(all, isOut))
   }
 
   private send(death: Death, open: OpenDeath | undefined, to: Destinations): boolean {
     const { dispatcher, words } = this
     const { copier, messages } = this.state
     messages.writeEntry(death.row, words, 0)
-    const flags = this.flagsOf(death)
+    const flags = this.flagsOf(death) | (open === undefined ? 0 : EntryFlag.staysIfRefused)
     // The message may need one extent more than before, since its head may have grown into another
     // slab.
-    if (!this.deduplicated.hasRoom(to) || !dispatcher.hasRoom(to, words, flags, 1)) return false
+    if (!dispatcher.hasRoom(to, words, flags, 1)) return false
     const bodySize = words[5] as number
     this.starved =
       (to.remote.length > 0 && !this.mayForward(bodySize)) ||
@@ -286,7 +273,7 @@ export class DeadLetters implements DeathSink, TimerOwner {
     const receipt = this.receiptFor(death, open, to)
     dispatcher.send(to, copier.words, flags, -1, receipt)
     for (const { peer } of to.remote) peer.deadLetterBytes.add(bodySize, peer.lane.ring.total)
-    if (receipt === undefined) this.end(death)
+    if (receipt === undefined) this.onAnswered(death, open, to.local.some(hasRefused))
     copier.close()
     return true
   }
@@ -310,13 +297,10 @@ export class DeadLetters implements DeathSink, TimerOwner {
     open: OpenDeath | undefined,
     to: Destinations,
   ): CountedAnswers | undefined {
-    if (open !== undefined) {
-      const onAll = ({ refused }: CountedAnswers): void => this.onAnswered(open, refused)
-      return new CountedAnswers(onAll, to, open.reached)
-    }
-    if (to.remote.length === 0 && to.late.length === 0 && !to.logsAll && !needsParts(to))
+    if (open === undefined && to.remote.length === 0 && !to.logsAll && !needsParts(to))
       return undefined
-    return new CountedAnswers(() => this.end(death))
+    const onAll = ({ refused }: CountedAnswers): void => this.onAnswered(death, open, refused)
+    return new CountedAnswers(onAll, to, open?.reached)
   }
 
   private flagsOf({ row, redirect }: Death): number {
@@ -327,31 +311,36 @@ export class DeadLetters implements DeathSink, TimerOwner {
   }
 
   /** All targets of the message have answered. */
-  private onAnswered(open: OpenDeath, refused: boolean): void {
-    const { death } = open
-    if (!refused || !isKept(death)) this.end(death)
-    else if (death.redirect === undefined) this.keep(open)
-    else this.giveUp(death, undefined)
+  private onAnswered(death: Death, open: OpenDeath | undefined, refused: boolean): void {
+    if (refused) this.fail(death, open, 'refused')
+    else this.end(death)
   }
 
-  /** Handles a message that has no exchange or no queue to go to. */
-  private giveUp(death: Death, open: OpenDeath | undefined): Attempt {
-    if (death.redirect !== undefined) {
-      death.queue.cancelMove(death.row, death.position)
-      death.redirect.onEnd(false)
-      return 'handled'
+  /** Handles a message that a target, or every target, does not have: it goes back, is kept, or is dropped. */
+  private fail(death: Death, open: OpenDeath | undefined, failure: Failure): Attempt {
+    const { onEnd, queue, redirect } = death
+    const hasArrived = open !== undefined && open.reached.size > 0
+    const isMissed = failure === 'refused' || failure === 'tooCostly'
+    // The targets that lacked it at the last attempt are gone.
+    if (hasArrived && !isMissed) return this.end(death)
+    if (onEnd !== undefined && (redirect !== undefined || !hasArrived)) {
+      if (redirect === undefined)
+        this.reportFailure(death, failure, 'nacked messages stay in it beyond the delivery limit')
+      onEnd(failure)
+    } else if (onEnd === undefined && queue.atLeastOnce()) {
+      this.reportFailure(death, failure, 'dead letters are kept')
+      this.keep(open ?? newOpenDeath(death))
+    } else {
+      this.reportFailure(death, failure, 'dead letters are dropped')
+      queue.countDropped()
+      this.end(death)
     }
-    if (!death.queue.atLeastOnce() || (open !== undefined && open.reached.size > 0)) {
-      return this.end(death)
-    }
-    this.reportOnce(death, 'dead letters cannot be routed: they are kept')
-    this.keep(open ?? newOpenDeath(death))
     return 'handled'
   }
 
-  private end(death: Death): Attempt {
-    death.queue.completeMove(death.row, death.position)
-    death.redirect?.onEnd(true)
+  private end({ onEnd, position, queue, row }: Death): Attempt {
+    if (onEnd === undefined) queue.completeMove(row, position)
+    else onEnd(undefined)
     return 'handled'
   }
 
@@ -401,6 +390,11 @@ export class DeadLetters implements DeathSink, TimerOwner {
     return count > 0
   }
 
+  private reportFailure(death: Death, failure: Failure, fate: string): void {
+    const cause = failureText(failure, death, death.queue.settings.deadLetterExchange)
+    this.reportOnce(death, `${fate}, since ${cause}`)
+  }
+
   private reportOnce({ record }: Pick<Death, 'record'>, text: string): void {
     const key = `${record.id} ${text}`
     if (this.reported.has(key)) return
@@ -412,7 +406,15 @@ export class DeadLetters implements DeathSink, TimerOwner {
 
 /** Whether the message stays in its queue until all targets have accepted it. */
 function isKept(death: Death): boolean {
-  return death.redirect !== undefined || death.queue.atLeastOnce()
+  return death.onEnd !== undefined || death.queue.atLeastOnce()
+}
+
+function isNowhere({ local, remote }: Destinations): boolean {
+  return local.length === 0 && remote.length === 0
+}
+
+function hasRefused({ refused }: MessageTarget): boolean {
+  return refused
 }
 
 function newOpenDeath(death: Death): OpenDeath {

@@ -12,23 +12,18 @@ import type { Destinations } from '../state/destinations.ts'
 import type { FirstMessage } from './deduplicating-exchange.ts'
 import type { Asker } from './deduplicating-exchanges.ts'
 
-/** Where a message comes from, and where it must not go. */
+/** Where a message comes from. */
 export interface Origin {
   readonly exchange: ExchangeRecord
   /** True if the exchange has delayed the message, and the delay is over. */
   readonly isReleased?: boolean
-  /**
-   * Removes the queues that must not get the message. A dead letter may not return to queues in
-   * which it has died.
-   */
-  narrow?(all: Destinations): Destinations
   /**
    * The ids of the targets that have the message; new ones are added. Only senders that keep the
    * message until it has arrived, and try again, need this.
    */
   readonly reached?: Set<number> | undefined
   /** Is told where the message goes when all exchanges have answered, and what it has cost to find that. */
-  onRouted?(to: Destinations, steps: number): void
+  onRouted?(to: Destinations, steps: number, isDuplicate: boolean): void
 }
 
 /** Is told how far messages have come. */
@@ -166,7 +161,8 @@ export class DeduplicatedMessage implements Asker, JudgedMessage {
 
   /** Implements JudgedMessage: whether the exchange has let the message through. */
   judgementOf({ id }: ExchangeRecord): boolean | undefined {
-    if ((this.flags & EntryFlag.moved) !== 0) return true
+    // A dead letter or a moved message that an exchange has delayed is no new publish.
+    if ((this.flags & (EntryFlag.died | EntryFlag.moved)) !== 0) return true
     // The exchange that delays it could only send it to all queues again, also to those that have it.
     if (this.retries === retriesMax && (this.origin.reached?.size ?? 0) > 0) return true
     const isThrough = this.judgements.get(id)
@@ -229,10 +225,9 @@ export class DeduplicatedMessage implements Asker, JudgedMessage {
     if (this.questions === 0) this.events.onJudged(this)
   }
 
-  /** Whether the message is a dead letter that must stay in its queue if it reaches no other. */
-  mustArrive(): boolean {
-    const isDuplicate = [...this.judgements.values()].includes(false)
-    return this.origin.reached?.size === 0 && this.origin.isReleased !== true && !isDuplicate
+  /** Whether any exchange has dropped the message. */
+  get isDuplicate(): boolean {
+    return this.judgements.values().some((isThrough) => !isThrough)
   }
 
   /**

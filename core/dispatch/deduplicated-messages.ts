@@ -6,7 +6,7 @@
 // A duplicate waits until its exchange knows the outcome of the first message with its id. That
 // outcome waits only for queues and for deeper exchanges, so no two messages can wait for each other.
 
-import { EntryFlag, entryWords, extentsMax, extentWords } from '../../shared/bus/wire.ts'
+import { entryWords, extentsMax, extentWords } from '../../shared/bus/wire.ts'
 import type { ExchangeRecord } from '../../shared/topology/records.ts'
 import { ExchangeDepths } from '../routing/exchange-depths.ts'
 import type { Route } from '../routing/router.ts'
@@ -93,21 +93,13 @@ export class DeduplicatedMessages implements MessageEvents {
    * be asked first, they are represented by a single target.
    */
   destinationsOf(route: Route, origin: Origin): Destinations {
-    return route.deduplicatedBy.length === 0
-      ? destinationsOf(this.state, route)
-      : this.destinationsFrom(origin)
-  }
-
-  /**
-   * The destinations of a message from `origin` whose route leads through deduplicating exchanges.
-   */
-  destinationsFrom(origin: Origin): Destinations {
+    if (route.deduplicatedBy.length === 0) return destinationsOf(this.state, route)
     const target = new DeduplicatedRoute(this.state.messages, origin, this)
     return { ...newDestinations(), local: [target], late: [target], isOpen: true }
   }
 
   /**
-   * Whether a further dead letter or delayed message may go to these destinations. Those that wait here have passed
+   * Whether a further delayed message may go to these destinations. Those that wait here have passed
    * the CopyLimit already, so they have to be few. Publishes do not count, or they could starve the others.
    */
   hasRoom({ late }: Destinations): boolean {
@@ -214,12 +206,11 @@ export class DeduplicatedMessages implements MessageEvents {
     if (message.mayBeRetried) message.reached ??= message.origin.reached ?? new Set()
     const { row, flags, origin, reached } = message
     const all = destinationsOf(this.state, this.route)
-    const to =
-      reached === undefined ? (origin.narrow?.(all) ?? all) : without(all, (id) => reached.has(id))
+    const to = reached === undefined ? all : without(all, (id) => reached.has(id))
     if (!dispatcher.hasRoom(to, words, flags, 0)) return false
     message.isSent = true
     if (isFromShard(message)) this.fromShardCount--
-    origin.onRouted?.(to, this.route.steps)
+    origin.onRouted?.(to, this.route.steps, message.isDuplicate)
     const { isTooCostly } = this.route
     if (isTooCostly)
       this.state.report(
@@ -228,7 +219,7 @@ export class DeduplicatedMessages implements MessageEvents {
         {},
       )
     const onAll = ({ refused, logPosition }: CountedAnswers): void => {
-      message.refused ||= refused || isTooCostly || (isNowhere(to) && message.mustArrive())
+      message.refused ||= refused || isTooCostly
       message.logPosition = logPosition
       this.unsynced.push(message)
     }
@@ -304,10 +295,6 @@ export class DeduplicatedMessages implements MessageEvents {
   }
 }
 
-function isFromShard({ flags, origin }: DeduplicatedMessage): boolean {
-  return origin.isReleased === true || (flags & (EntryFlag.died | EntryFlag.moved)) !== 0
-}
-
-function isNowhere({ local, remote }: Destinations): boolean {
-  return local.length === 0 && remote.length === 0
+function isFromShard({ origin }: DeduplicatedMessage): boolean {
+  return origin.isReleased === true
 }

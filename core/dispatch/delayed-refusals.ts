@@ -8,6 +8,7 @@ import { EntryFlag, entryWords, extentsMax, extentWords } from '../../shared/bus
 import type { ExchangeRecord } from '../../shared/topology/records.ts'
 import { isStored } from '../../shared/topology/records.ts'
 import type { DelayedMessages } from '../delay/delayed-messages.ts'
+import { deadLettersRefused } from '../queue/death.ts'
 import type { Destinations } from '../state/destinations.ts'
 import { idsOf, newDestinations } from '../state/destinations.ts'
 import type { ShardState } from '../state/shard-state.ts'
@@ -29,6 +30,8 @@ export class Release implements Origin {
   /** Undefined if the message is not on disk. */
   readonly reached: Set<number> | undefined
   to: Destinations | undefined = undefined
+  /** A deduplicating exchange on its route has dropped it. */
+  isDuplicate: boolean = false
   steps: number = 0
 
   /** It is about the message that `messages.due` has returned. */
@@ -40,8 +43,9 @@ export class Release implements Origin {
     this.reached = messages.isLogged(this.row) ? new Set() : undefined
   }
 
-  onRouted(to: Destinations, steps: number): void {
+  onRouted(to: Destinations, steps: number, isDuplicate = false): void {
     this.to = to
+    this.isDuplicate = isDuplicate
     this.steps += steps + to.local.length * stepsPerCopy
   }
 }
@@ -54,6 +58,7 @@ export class DelayedRefusals {
   private readonly reportedAt = {
     kept: new WeakMap<DelayedMessages, number>(),
     dropped: new WeakMap<DelayedMessages, number>(),
+    unroutable: new WeakMap<DelayedMessages, number>(),
     costly: new WeakMap<DelayedMessages, number>(),
   }
   private readonly words: Int32Array = new Int32Array(entryWords + extentsMax * extentWords)
@@ -67,17 +72,26 @@ export class DelayedRefusals {
     return this.uncopied.size > 0
   }
 
+  /** No queue has refused the message, but there may have been none. */
+  end(release: Release): void {
+    const { messages, position, reached, row, to } = release
+    const isUnroutable = to?.local.length === 0 && to.remote.length === 0 && !release.isDuplicate
+    if (isUnroutable && (reached?.size ?? 0) === 0) this.drop(release, 'unroutable')
+    messages.end(row, position)
+  }
+
   add(release: Release): void {
     const { exchange, messages, position, reached, row, steps, to } = release
     this.state.counters.onRefusedWhenDue(exchange.id)
     if (reached === undefined || to === undefined) {
-      this.report(release, 'dropped')
+      if (to === undefined || !this.passOnRefused(idsOf(to))) this.drop(release, 'dropped')
       return messages.end(row, position)
     }
     // There are none if the message duplicates one that was refused.
     const refusers = idsOf(to).filter((id) => !reached.has(id))
     const awaited = refusers.filter((id) => this.isAwaited(id))
-    if (awaited.length < refusers.length) this.report(release, 'dropped')
+    const others = refusers.filter((id) => !this.isAwaited(id))
+    if (others.length > 0 && !this.passOnRefused(others)) this.drop(release, 'dropped')
     if (awaited.length > 0 || refusers.length === 0) this.report(release, 'kept')
     if (refusers.length === 0 || (reached.size === 0 && awaited.length === refusers.length))
       messages.postpone(row, position, steps)
@@ -117,7 +131,21 @@ export class DelayedRefusals {
   /** A queue with `reject-publish-dlx` has dead-lettered the message, and would do so at each attempt. */
   private isAwaited(id: number): boolean {
     const queue = this.state.topology.queuesById.get(id)
-    return isStored(queue) && queue?.settings.overflow !== 'reject-publish-dlx'
+    return queue !== undefined && isStored(queue) && !deadLettersRefused(queue.settings)
+  }
+
+  /** Whether those of the queues that can be full dead-letter what they refuse. */
+  private passOnRefused(ids: readonly number[]): boolean {
+    const limited = ids
+      .flatMap((id) => this.state.topology.queuesById.get(id)?.settings ?? [])
+      .filter(({ overflow }) => overflow !== 'drop-head')
+    return limited.length > 0 && limited.every(deadLettersRefused)
+  }
+
+  private drop(release: Release, why: 'dropped' | 'unroutable'): void {
+    if (release.messages.deleted) return
+    this.state.counters.onDroppedWhenDue(release.exchange.id)
+    this.report(release, why)
   }
 
   private report({ exchange, messages }: Release, outcome: keyof typeof reports): void {
@@ -134,6 +162,7 @@ export class DelayedRefusals {
 const reports = {
   kept: 'delayed messages that are due were refused, so the exchange keeps them until their queues have room',
   dropped: 'a queue has refused delayed messages when they were due, and will not get them',
+  unroutable: 'delayed messages had no queue to go to when they were due, and are dropped',
   costly:
     'delayed messages take too long to route, so they count as refused: use fewer bindings, exchanges or headers',
 }

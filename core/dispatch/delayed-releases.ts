@@ -169,7 +169,7 @@ export class DelayedReleases {
   /** Publishes the message that is due first. */
   private release(release: Release): Attempt {
     const { state, words } = this
-    const { messages, position, row } = release
+    const { messages, row } = release
     // Earlier builds could store the id of a deduplicated message in place of this one.
     if ((state.messages.exchangeAndKeySize[row] as number) < dueBytes) {
       messages.dropDamaged()
@@ -188,7 +188,7 @@ export class DelayedReleases {
     messages.take()
     const onAll = ({ refused }: CountedAnswers): void => {
       if (refused && !messages.deleted) this.refusals.add(release)
-      else messages.end(row, position)
+      else this.refusals.end(release)
     }
     this.dispatcher.send(to, words, flags, -1, new CountedAnswers(onAll, to, release.reached))
     return 'handled'

@@ -4,12 +4,13 @@
 // (see dispatch/dead-letters.ts). Messages that are on disk only are read in pieces, and those that
 // are skipped stay on disk. A job can also delete messages instead of moving them.
 
-import type { RedriveProgress } from '../../shared/bus/commands.ts'
+import type { RedriveProgress, SkippedMessages } from '../../shared/bus/commands.ts'
 import { fitsShortstr } from '../../shared/bytes/utf8.ts'
 import { decodeHeaders } from '../../shared/message/properties.ts'
 import { fieldOf, textOf } from '../../shared/message/value.ts'
 import type { QueueRecord } from '../../shared/topology/records.ts'
 import type { DeadLetters } from '../dispatch/dead-letters.ts'
+import type { Failure } from '../dispatch/open-death.ts'
 import type { QueueLog } from '../log/log.ts'
 import type { DeathTarget } from '../message/death-entry.ts'
 import { DiskScan } from '../queue/disk-scan.ts'
@@ -46,6 +47,15 @@ const tickMs = 20
 const movesPerTick = 512
 /** The most messages that one scan of the disk looks for. */
 const storedPerScan = 65_536
+
+type SkipReason = SkippedMessages['code']
+
+const skipTexts: Readonly<Record<SkipReason, string>> = {
+  no_destination: 'they never died, or their place is gone or closed to this job',
+  unroutable: 'no route to a queue was found for them',
+  refused: 'a queue that they go to is full, or is being deleted',
+  alarm: 'memory or disk run short',
+}
 
 /** The redrives of a shard. Only the last one of each queue is kept. */
 export class Redrives {
@@ -88,7 +98,7 @@ export class Redrive implements TimerOwner {
   private cursor: number
   private left: number
   private moved: number
-  private skipped: number
+  private readonly skipped: Map<SkipReason, number> = new Map()
   private underWay: number
   /** How many messages the rate allows to move now. */
   private allowance: number
@@ -123,7 +133,6 @@ export class Redrive implements TimerOwner {
     this.cursor = options.from
     this.left = Math.min(options.count ?? Number.POSITIVE_INFINITY, queue.readyCount())
     this.moved = 0
-    this.skipped = 0
     this.underWay = 0
     this.allowance = 0
     this.lastTick = state.clock.now
@@ -137,8 +146,15 @@ export class Redrive implements TimerOwner {
   }
 
   progress(): RedriveProgress {
-    const { moved, skipped, left, cursor } = this
-    return { running: this.timer >= 0 || this.underWay > 0, moved, skipped, left, next: cursor }
+    const { moved, left, cursor: next } = this
+    const running = this.timer >= 0 || this.underWay > 0
+    const reasons = [...this.skipped].map(([code, count]) => ({
+      code,
+      count,
+      text: skipTexts[code],
+    }))
+    const skipped = reasons.reduce((sum, { count }) => sum + count, 0)
+    return { running, moved, skipped, left, next, ...(skipped > 0 && { skippedBecause: reasons }) }
   }
 
   /** Stops the job. Messages that are on their way still arrive. */
@@ -192,7 +208,7 @@ export class Redrive implements TimerOwner {
     for (const { row, position } of found) {
       this.count(position)
       const target = this.targetOf(row)
-      if (target === undefined || !this.queue.messages.takeAt(position)) this.skipped++
+      if (target === undefined || !this.queue.messages.takeAt(position)) this.skip('no_destination')
       else this.move(row, position, target)
     }
     if (stored !== undefined && found.length < most) this.startScan(stored)
@@ -213,7 +229,7 @@ export class Redrive implements TimerOwner {
       const taken = target === undefined ? -1 : this.queue.messages.takeStored(row, position)
       if (target === undefined) {
         this.state.messages.release(row)
-        this.skipped++
+        this.skip('no_destination')
       } else if (taken >= 0) this.move(taken, position, target)
     }
     if (this.readAt === this.rows.length && !this.reading) this.readMore()
@@ -278,6 +294,10 @@ export class Redrive implements TimerOwner {
     this.allowance--
   }
 
+  private skip(reason: SkipReason): void {
+    this.skipped.set(reason, (this.skipped.get(reason) ?? 0) + 1)
+  }
+
   private move(row: number, position: number, target: DeathTarget | 'nowhere'): void {
     if (target === 'nowhere') {
       this.queue.messages.completeMove(row, position)
@@ -288,10 +308,10 @@ export class Redrive implements TimerOwner {
     this.deadLetters.redirect(this.queue.messages, this.record, row, position, {
       target,
       keepDeaths: this.options.keepDeaths,
-      onEnd: (arrived) => {
+      onEnd: (failure) => {
         this.underWay--
-        if (arrived) this.moved++
-        else this.skipped++
+        if (failure === undefined) this.moved++
+        else this.skip(skipReasonOf(failure))
       },
     })
   }
@@ -329,4 +349,8 @@ export class Redrive implements TimerOwner {
     if (found === undefined || found.internal || found.id > exchangeIdMax) return undefined
     return fitsShortstr(routingKey) ? { exchange, routingKey } : undefined
   }
+}
+
+function skipReasonOf(failure: Failure): SkipReason {
+  return failure === 'refused' || failure === 'alarm' ? failure : 'unroutable'
 }

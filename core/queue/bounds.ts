@@ -159,11 +159,6 @@ export class Bounds implements ExpiryOwner, TimerOwner {
     return this.limit?.isFull(this.queue.ready.size(), bodySize) === true
   }
 
-  /** Whether refused messages are dead-lettered (`reject-publish-dlx`). */
-  deadLettersRefused(): boolean {
-    return this.limit?.deadLetters === true
-  }
-
   // HOT: once per publish to a bounded queue
   /**
    * Computes when the message with entry words at `words[e..]` expires. The methods below that

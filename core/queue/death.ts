@@ -14,15 +14,24 @@ export interface DyingQueue {
   completeMove(row: number, position: number): void
   /** The message could not be moved, and waits in the queue again. */
   cancelMove(row: number, position: number): void
+  /** Counts a dead letter that has reached no queue, or that one has refused for good. */
+  countDropped(): void
 }
 
 /** Takes the messages that die in queues. */
 export interface DeathSink {
   /**
    * Sends a message to the dead-letter exchange. `row` stays held until `completeMove` or
-   * `cancelMove` is called.
+   * `cancelMove` is called. A message with `onOffered` is never dropped: that is called in their
+   * place, and told whether a queue has taken it.
    */
-  add(queue: DyingQueue, row: number, position: number, reason: DeathReason): void
+  add(
+    queue: DyingQueue,
+    row: number,
+    position: number,
+    reason: DeathReason,
+    onOffered?: (isTaken: boolean) => void,
+  ): void
 }
 
 /** Whether dead letters stay in the queue until all others have them that they go to (at-least-once). */
@@ -33,4 +42,9 @@ export function keepsDeadLetters(settings: QueueSettings): boolean {
   return (
     type === 'quorum' && deadLetterStrategy === 'at-least-once' && overflow === 'reject-publish'
   )
+}
+
+/** Whether what the queue refuses for being full goes to a dead-letter exchange. */
+export function deadLettersRefused({ deadLetterExchange, overflow }: QueueSettings): boolean {
+  return overflow === 'reject-publish-dlx' && deadLetterExchange !== undefined
 }

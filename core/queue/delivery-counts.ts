@@ -68,12 +68,10 @@ export class DeliveryCounts {
     if (queue !== undefined) log.logDelivery(queue, position, word)
   }
 
-  /**
-   * Whether a message with this history is over the delivery limit. A negative limit means none.
-   */
-  isOver(word: number, limit: number | undefined): boolean {
+  /** Whether so many deliveries are over the delivery limit. A negative limit means none. */
+  isOver(count: number, limit: number | undefined): boolean {
     const most = limit ?? deliveryLimitDefault
-    return most >= 0 && failedOf(word) > most
+    return most >= 0 && count > most
   }
 
   set(position: number, word: number): void {

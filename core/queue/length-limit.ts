@@ -6,8 +6,6 @@ import type { QueueSettings } from '../../shared/queue-settings.ts'
 
 export class LengthLimit {
   readonly dropsHead: boolean
-  /** Refused messages are dead-lettered (`reject-publish-dlx`). */
-  readonly deadLetters: boolean
   /** Size of the waiting bodies together. Up to date only if `countsBytes`. */
   bytes: number
   readonly countsBytes: boolean
@@ -16,7 +14,6 @@ export class LengthLimit {
 
   constructor(settings: QueueSettings, bytes: number) {
     this.dropsHead = settings.overflow === 'drop-head'
-    this.deadLetters = settings.overflow === 'reject-publish-dlx'
     this.lengthMax = settings.lengthMax ?? Number.POSITIVE_INFINITY
     this.bytesMax = settings.bytesMax ?? Number.POSITIVE_INFINITY
     this.countsBytes = settings.bytesMax !== undefined

@@ -6,6 +6,7 @@ import type { FieldTable } from '../../shared/message/value.ts'
 import type { QueueSettings } from '../../shared/queue-settings.ts'
 import type { Consumer, ConsumerChannel } from './consumer.ts'
 import { Block, ConsumerRing } from './consumer.ts'
+import { deadLettersRefused } from './death.ts'
 import { largeMessageBytes } from './delivery-budget.ts'
 import type { DeliveryHolder } from './delivery-holder.ts'
 import { IdleExpiry } from './idle-expiry.ts'
@@ -193,10 +194,10 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
     return kept
   }
 
-  /** Drops a message whose id was seen before, unless it is moved; gives all others to `acceptBounded`. */
+  /** Drops a message whose id was seen before, unless it comes from a queue; gives all others to `acceptBounded`. */
   private acceptNew(words: Int32Array, e: number, flags: number, row: number): number {
     const { ids } = this.messages
-    if (ids?.isDuplicate(words, e) !== true || (flags & EntryFlag.moved) !== 0)
+    if (ids?.isDuplicate(words, e) !== true || (flags & (EntryFlag.died | EntryFlag.moved)) !== 0)
       return this.acceptBounded(words, e, flags, row)
     this.refused = false
     this.counts.published--
@@ -213,12 +214,7 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
     // An acknowledgement of this turn may have freed a consumer, which makes room.
     if (this.woken && bounds.isFull(words[e + 5] as number)) this.serve()
     this.refused = bounds.refuses(words[e + 5] as number)
-    if (this.refused) {
-      this.counts.published--
-      if (bounds.deadLettersRefused()) return messages.dieAtOnce(words, e, flags, row, 'maxlen')
-      this.counts.overflowed++
-      return row
-    }
+    if (this.refused) return this.refuse(words, e, flags, row)
     bounds.look(words, e, flags)
     const level = messages.levelFor(flags)
     const { ready } = messages
@@ -256,6 +252,19 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
     }
     // The length limit may have dropped this very message.
     return this.context.messages.isAlive(kept) ? kept : -1
+  }
+
+  /** The queue is full. */
+  private refuse(words: Int32Array, e: number, flags: number, row: number): number {
+    const { counts, messages, settings } = this
+    counts.published--
+    if (settings.overflow !== 'reject-publish-dlx' || (flags & EntryFlag.staysIfRefused) !== 0) {
+      counts.overflowed++
+      return row
+    }
+    // A dead letter that is passed on is not lost, so the queue that it comes from has nothing to report.
+    if ((flags & EntryFlag.died) !== 0 && deadLettersRefused(settings)) this.refused = false
+    return messages.dieAtOnce(words, e, flags, row, 'maxlen')
   }
 
   /** A message with a TTL of 0 is logged until its dead letter is safe. It can get no position while others wait. */
@@ -428,7 +437,7 @@ export class MessageQueue implements HoldingQueue, GroupedQueue {
     } else if (outcome === Outcome.discard) {
       counts.rejected++
       messages.die(row, position, 'rejected')
-    } else messages.takeBack(row, position, outcome === Outcome.requeueFailed)
+    } else messages.takeBack(row, position, outcome)
   }
 
   annotate(row: number, position: number, headers: FieldTable): number {

@@ -24,4 +24,6 @@ export class QueueCounts {
   /** Messages that have died since the queue was full, or were delivered in vain too often. */
   diedOfLength: number = 0
   diedOfDeliveries: number = 0
+  deadLettersDropped: number = 0
+  endlessReturns: number = 0
 }

@@ -1,12 +1,19 @@
 // The messages that a queue holds, whoever is to get them. They are kept in memory and, in a durable
 // queue, in the log. Each leaves in one of two ways: it is dropped, or it is dead-lettered.
 
-import { EntryFlag, extentWords, priorityOf, priorityShift } from '../../shared/bus/wire.ts'
+import {
+  EntryFlag,
+  extentWords,
+  Outcome,
+  priorityOf,
+  priorityShift,
+} from '../../shared/bus/wire.ts'
 import type { FieldTable } from '../../shared/message/value.ts'
 import type { DeduplicationSettings, QueueSettings } from '../../shared/queue-settings.ts'
+import { endlessRounds } from '../../shared/statistics/columns.ts'
 import type { QueueIds } from '../dedup/queue-ids.ts'
 import type { DeathReason, DeliveryHistory } from '../log/delivery-history.ts'
-import { failedOf } from '../log/delivery-history.ts'
+import { acquiredOf, failedOf } from '../log/delivery-history.ts'
 import type { QueueLog } from '../log/log.ts'
 import { levelOf } from '../log/log.ts'
 import type { MessageTable } from '../message/message-table.ts'
@@ -66,6 +73,12 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
   private readonly counts: DeliveryCounts | undefined
   /** Returned messages that wait before the next attempt. Undefined until there is one. */
   private retries: DelayedRetries | undefined
+  /**
+   * One message that has come back is followed until it leaves, and then the next one. That finds
+   * one that never leaves without a count for each message, which classic queues do not have.
+   */
+  private followed: number = nowhere
+  private followedReturns = 0
 
   constructor(queue: HoldingQueue, settings: QueueSettings, context: QueueContext) {
     this.id = queue.id
@@ -239,34 +252,73 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
     this.levels.at(position)?.returnedPaging?.schedule()
   }
 
-  /** A consumer has given a message back; `failed`: the attempt counts for the delivery limit. */
-  takeBack(row: number, position: number, failed: boolean): void {
-    const { counts } = this
-    if (this.bounds?.returned(row, position) === true) {
-      this.die(row, position, 'expired')
-      return
+  /** A delivery has ended with an `outcome` that requeues the message. */
+  takeBack(row: number, position: number, outcome: number): void {
+    if (outcome !== Outcome.requeue) this.follow(position)
+    if (this.bounds?.returned(row, position) === true) this.die(row, position, 'expired')
+    else if (this.counts === undefined || !this.countReturn(this.counts, row, position, outcome)) {
+      this.giveBack(row, position)
+      this.context.wake(this.queue)
     }
-    if (counts !== undefined) {
-      const word = counts.returned(position, failed)
-      const limit = this.settings.deliveryLimit
-      if (counts.isOver(word, limit)) {
-        this.bounds?.left(row)
-        this.die(row, position, 'delivery_limit')
-        return
-      }
-      // With no limit, a message that keeps coming back must not hold up others (RabbitMQ 4.0).
-      if (limit !== undefined && limit < 0 && this.moveToEnd(row, position, word)) return
-      counts.set(position, word)
-      const delay = retryDelay(this.settings.delayedRetry, failed, failedOf(word))
-      if (delay > 0) {
-        this.bounds?.taken(row, position)
-        this.retries ??= new DelayedRetries(this.context.clock, this.context.timers, this)
-        this.retries.add(row, position, delay)
-        return
-      }
+  }
+
+  private follow(position: number): void {
+    if (this.followed === nowhere) {
+      this.followed = position
+      this.followedReturns = 0
     }
-    this.giveBack(row, position)
-    this.context.wake(this.queue)
+    if (position === this.followed && ++this.followedReturns > endlessRounds)
+      this.queue.counts.endlessReturns++
+  }
+
+  /** Applies the delivery limit and the delay of retries. Returns false if the message goes back to its place now. */
+  private countReturn(
+    counts: DeliveryCounts,
+    row: number,
+    position: number,
+    outcome: number,
+  ): boolean {
+    const { delayedRetry, deliveryLimit: limit, nacksCount } = this.settings
+    const failed = outcome === Outcome.requeueFailed
+    const word = counts.returned(position, failed)
+    // Nacks are not added to the failures, which AMQP 1.0 forbids for `released`, and which could later drop the message.
+    const isOverByNacks =
+      nacksCount !== 'never' &&
+      outcome !== Outcome.requeue &&
+      counts.isOver(acquiredOf(word), limit)
+    const mayDie = nacksCount === 'always' || this.atLeastOnce()
+    if (counts.isOver(failedOf(word), limit) || (isOverByNacks && mayDie)) {
+      this.bounds?.left(row)
+      this.die(row, position, 'delivery_limit')
+      return true
+    }
+    // With no limit, a message that keeps coming back must not hold up others (RabbitMQ 4.0).
+    if (limit !== undefined && limit < 0 && this.moveToEnd(row, position, word)) return true
+    counts.set(position, word)
+    const delay = retryDelay(delayedRetry, failed, failedOf(word))
+    if (isOverByNacks) this.offerDeadLetter(row, position, delay)
+    else if (delay > 0) {
+      this.bounds?.taken(row, position)
+      this.retryLater(row, position, delay)
+    }
+    return isOverByNacks || delay > 0
+  }
+
+  private retryLater(row: number, position: number, delayMs: number): void {
+    this.retries ??= new DelayedRetries(this.context.clock, this.context.timers, this)
+    this.retries.add(row, position, delayMs)
+  }
+
+  /** Dead-letters a message for the delivery limit if a queue takes it. Otherwise it waits again, after `delayMs`. */
+  private offerDeadLetter(row: number, position: number, delayMs: number): void {
+    this.beginMove(row, position)
+    this.context.deaths.add(this, row, position, 'delivery_limit', (isTaken) => {
+      if (!isTaken) return this.cancelMove(row, position, delayMs)
+      this.countDeath('delivery_limit')
+      this.queue.consumers.tap?.died(row, 'delivery_limit')
+      this.queue.readyCountChanged()
+      this.completeMove(row, position)
+    })
   }
 
   /** Moves a message with its id and the `history` of its deliveries to the queue's end. False if the log is full. */
@@ -283,6 +335,7 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
     if (this.log !== undefined) this.context.log.beginAtomic()
     this.append(table.flags[row] as number, next, row, this.bounds)
     this.ids?.moved(position, next)
+    if (position === this.followed) this.followed = next
     this.drop(row, position)
     this.counts?.set(next, history)
     if (this.log !== undefined) this.context.log.endAtomic()
@@ -292,6 +345,7 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
 
   /** Forgets the delivery count, the expiry and the id of a message. */
   private forget(position: number): void {
+    if (position === this.followed) this.followed = nowhere
     this.counts?.forget(position)
     this.bounds?.gone(position)
     this.ids?.gone(position)
@@ -310,6 +364,7 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
   /** Drops all messages that wait; returns how many. */
   purge(): number {
     this.retries?.putBackAll()
+    this.followed = nowhere
     const count = this.ready.size()
     this.counts?.forgetIf((position) => this.levels.at(position)?.isStored(position) === true)
     this.levels.dropStored()
@@ -349,11 +404,13 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
   /** The rest of `die`, for a message whose death is counted already. */
   deadLetter(row: number, position: number, reason: DeathReason): void {
     this.bounds?.dying(position)
-    // Its dead letter may come back to this queue.
+    // It may wait for its targets for long, but is no message of this queue any more.
+    if (position === this.followed) this.followed = nowhere
     this.ids?.gone(position)
     this.queue.readyCountChanged()
     const level = position === nowhere ? undefined : this.levels.at(position)
-    if (this.settings.deadLetterExchange === undefined) {
+    // Nobody has asked for a message to be dropped at the delivery limit, so dead-lettering reports that.
+    if (this.settings.deadLetterExchange === undefined && reason !== 'delivery_limit') {
       this.queue.consumers.tap?.died(row, reason)
       level?.forget(position)
       // `drop` subtracts them again.
@@ -379,6 +436,11 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
       counts.diedOfLength++
     } else if (reason === 'delivery_limit') counts.diedOfDeliveries++
     if (this.settings.deadLetterExchange !== undefined) counts.deadLettered++
+  }
+
+  countDropped(): void {
+    this.queue.counts.deadLettersDropped++
+    this.context.counted(this.queue)
   }
 
   /** Dead-letters a message that never entered the queue: it was refused, or its TTL is 0. Returns its row, or -1. */
@@ -476,13 +538,16 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
    */
   takeAt(position: number): boolean {
     const row = takeOut(this.ready, position)
-    if (row < 0) return false
+    if (row >= 0) this.beginMove(row, position)
+    return row >= 0
+  }
+
+  private beginMove(row: number, position: number): void {
     this.levels.at(position)?.beginTransit(position)
     this.bounds?.held(row, position)
     this.bytes -= this.table.bodySize[row] as number
     this.dyingCount++
     this.queue.readyCountChanged()
-    return true
   }
 
   /**
@@ -508,15 +573,16 @@ export class QueueMessages implements PrioritizedQueue, DyingQueue, BoundedQueue
     return found
   }
 
-  /** The message could not be moved, and waits again. */
-  cancelMove(row: number, position: number): void {
+  /** The message could not be moved, and waits again, after `delayMs`. */
+  cancelMove(row: number, position: number, delayMs = 0): void {
     this.oneLessDying()
     this.bytes += this.table.bodySize[row] as number
     if (this.deleted) {
       this.table.release(row)
       return
     }
-    this.putBack(row, position)
+    if (delayMs > 0) this.retryLater(row, position, delayMs)
+    else this.putBack(row, position)
     this.queue.readyCountChanged()
   }
 

@@ -6,7 +6,7 @@
 // Otherwise newer messages would overtake those that are not back in their queue yet.
 
 import type { ControlOp } from '../../shared/bus/control.ts'
-import { Outcome } from '../../shared/bus/wire.ts'
+import { isRequeue, Outcome } from '../../shared/bus/wire.ts'
 import { copiesPerTurn } from '../dispatch/fan-out-scheduler.ts'
 import { Block } from '../queue/consumer.ts'
 import type { Queue } from '../queue/queue.ts'
@@ -22,7 +22,7 @@ export const requeuesPerTurn: number = copiesPerTurn
 export function takesSettlement(parts: RequestParts, end: GatewayEnd, i: number): boolean {
   const { words } = end.in
   const outcome = words[i + 3] as number
-  if (outcome !== Outcome.requeue && outcome !== Outcome.requeueFailed) return false
+  if (!isRequeue(outcome)) return false
   const channel = end.channels[words[i + 1] as number]
   const id = words[i + 2] as number
   if (channel === undefined || words[i + 4] !== 1 || !areMany(channel, id)) return false

@@ -95,8 +95,8 @@ export class Router {
   readonly #work: ExchangeRecord[] = []
   #current: ExchangeRecord | undefined = undefined
   #stamp = 0
-  /** Exchanges neither delay nor drop anything (see `routeNow`). */
   #ignoresDelays = false
+  #ignoresDuplicates = false
   /** The exchange that has delayed the message until now, and must not delay it again. */
   #releasedBy: ExchangeRecord | undefined = undefined
   /** The message, if exchanges were asked whether it is a duplicate. */
@@ -153,8 +153,23 @@ export class Router {
     into: Route,
   ): void {
     this.#ignoresDelays = true
-    this.route(vhost, bytes, exchangeAndKeyAt, extraAt, extraSize, facts, into)
+    this.routeOnward(vhost, bytes, exchangeAndKeyAt, extraAt, extraSize, facts, into)
     this.#ignoresDelays = false
+  }
+
+  /** Does the same as `route`, for a message that comes from a queue. It is no new publish, and so no duplicate. */
+  routeOnward(
+    vhost: VhostRecord,
+    bytes: Uint8Array,
+    exchangeAndKeyAt: number,
+    extraAt: number,
+    extraSize: number,
+    facts: MessageFacts,
+    into: Route,
+  ): void {
+    this.#ignoresDuplicates = true
+    this.route(vhost, bytes, exchangeAndKeyAt, extraAt, extraSize, facts, into)
+    this.#ignoresDuplicates = false
   }
 
   /** Does the same as `routeFrom`, for a message that `exchange` has delayed until now. */
@@ -322,7 +337,7 @@ export class Router {
 
   /** Whether a deduplicating exchange has dropped the message, or still has to be asked. */
   #isDropped(exchange: ExchangeRecord, into: Route): boolean {
-    if (this.#ignoresDelays || exchange === this.#releasedBy) return false
+    if (this.#ignoresDuplicates || exchange === this.#releasedBy) return false
     const isThrough = this.#judged?.judgementOf(exchange)
     if (isThrough === undefined) into.deduplicatedBy.push(exchange)
     this.#input.steps += stepsPerJudgement + (this.#input.facts.stepsPerRead ?? 0)

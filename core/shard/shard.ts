@@ -161,7 +161,7 @@ export class Shard {
     const splitting = new SplittingDispatcher(state, dispatcher)
     const deduplicating = new DeduplicatingExchanges(state)
     const deduplicated = new DeduplicatedMessages(state, splitting, deduplicating)
-    const deadLetters = new DeadLetters(state, splitting, deduplicated)
+    const deadLetters = new DeadLetters(state, splitting)
     const firehose = new Firehose(state, splitting, deduplicated)
     const taps = new MessageTaps(state, firehose, options.interceptor)
     const queues = new QueueFactory(state, deadLetters, (queue) => taps.tapFor(queue))

@@ -198,6 +198,10 @@ export class ShardCounters {
     add(this.exchanges, this.exchangeRowOf(exchange) + ExchangeColumn.refusedWhenDue, 1)
   }
 
+  onDroppedWhenDue(exchange: number): void {
+    add(this.exchanges, this.exchangeRowOf(exchange) + ExchangeColumn.droppedWhenDue, 1)
+  }
+
   /** The route is still in use after its exchange was deleted, so it counts only for the sums. */
   detachRoute(route: RouteCounts): void {
     route.exchangeRow = this.exchanges.closedRow
@@ -311,6 +315,8 @@ export class ShardCounters {
     this.count(row, kind, QueueColumn.deadLettered, counts.deadLettered)
     this.count(row, kind, QueueColumn.diedOfLength, counts.diedOfLength)
     this.count(row, kind, QueueColumn.diedOfDeliveries, counts.diedOfDeliveries)
+    this.count(row, kind, QueueColumn.deadLettersDropped, counts.deadLettersDropped)
+    this.count(row, kind, QueueColumn.endlessReturns, counts.endlessReturns)
   }
 
   /** Writes a count of a queue. What it has grown by counts for all queues of its kind, too. */

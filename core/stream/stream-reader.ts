@@ -8,8 +8,8 @@ import {
   entryWords,
   extentsMax,
   extentWords,
+  isRequeue,
   LinkFlag,
-  Outcome,
   Record,
 } from '../../shared/bus/wire.ts'
 import { highWord, lowWord } from '../../shared/bytes/words.ts'
@@ -292,8 +292,7 @@ export class StreamReader implements CursorOwner, GroupMember, TimerOwner {
     if (this.acks === undefined) return
     const { blocked, ended, unacked } = this.consumer
     const isLeaving = ended || (blocked & Block.closing) !== 0
-    if (isLeaving && (outcome === Outcome.requeue || outcome === Outcome.requeueFailed))
-      return this.store()
+    if (isLeaving && isRequeue(outcome)) return this.store()
     const upTo = this.acks.settle(offset)
     if (upTo < 0) return
     this.ackedTo = upTo

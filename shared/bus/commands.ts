@@ -503,12 +503,21 @@ export interface PeekedMessage extends MessageContent {
 export interface RedriveProgress {
   readonly running: boolean
   readonly moved: number
-  /** Messages that stay: they tell of no death, or there is no such queue or exchange any more. */
+  /** Messages that stay. */
   readonly skipped: number
+  /** Why they stay; missing if none does. */
+  readonly skippedBecause?: readonly SkippedMessages[]
   /** Messages that it has still to look at, at most. */
   readonly left: number
   /** The position that it has come to. */
   readonly next: number
+}
+
+export interface SkippedMessages {
+  readonly code: 'no_destination' | 'unroutable' | 'refused' | 'alarm'
+  readonly count: number
+  /** The reason in words, to follow "because". */
+  readonly text: string
 }
 
 export interface DelayedMessage {

@@ -188,6 +188,11 @@ export const EntryFlag = {
   once: 2048,
   /** Within and between shards: an operator moves the message, so it is never dropped as a duplicate. */
   moved: 4096,
+  /**
+   * Within and between shards: the queue that the message comes from keeps it if it is refused. So
+   * `reject-publish-dlx` must not dead-letter it, or each attempt would leave one more copy.
+   */
+  staysIfRefused: 8192,
 } as const
 
 /**
@@ -220,13 +225,20 @@ export const deliveredCountMax = 1023
 export const Outcome = {
   /** The consumer is done with the message, and it is forgotten. */
   complete: 0,
-  /** It goes back to its place in the queue. */
+  /** It goes back to its place in the queue, through no fault of its own: it was only looked at, say. */
   requeue: 1,
   /** It goes to the dead-letter exchange, if there is one. */
   discard: 2,
   /** As requeue, and the delivery counts as a failed one. */
   requeueFailed: 3,
+  /** As requeue, because a consumer hands it back: by a nack, or by `released` in AMQP 1.0. */
+  handBack: 4,
 } as const
+
+/** Whether the message goes back to its queue. */
+export function isRequeue(outcome: number): boolean {
+  return outcome !== Outcome.complete && outcome !== Outcome.discard
+}
 
 export const publishEntryAt = 3
 export const deliverEntryAt = 4

@@ -31,7 +31,14 @@ export const QueueColumn = {
   /** Dropped from a full queue, or refused by one that dead-letters what it refuses. */
   diedOfLength: 20,
   diedOfDeliveries: 21,
+  /** Dead letters that reached no queue or were refused by one, and are gone. */
+  deadLettersDropped: 22,
+  /** Returns of a message that has come back `endlessRounds` times before. */
+  endlessReturns: 23,
 } as const
+
+/** A message that consumers have handed back so often is taken to go round without end. */
+export const endlessRounds = 100
 
 /** An exchange, on each shard that messages come to it through. */
 export const ExchangeColumn = {
@@ -46,6 +53,8 @@ export const ExchangeColumn = {
   confirmed: 5,
   /** Delayed messages that a queue has refused when they were due. Each attempt counts. */
   refusedWhenDue: 6,
+  /** Delayed messages that had no route when they were due, or that a queue has refused for good. */
+  droppedWhenDue: 7,
 } as const
 
 /** What clients of a protocol publish (see client-protocols.ts), on each shard that they publish through. */

@@ -35,6 +35,8 @@ export function queueSettings(
   const rejects =
     overflow === 'reject-publish' || (overflow === 'reject-publish-dlx' && type !== 'quorum')
   const atLeastOnce = text('dead-letter-strategy', 'policy') === 'at-least-once'
+  const deadLetterExchange = text('dead-letter-exchange', 'argument')
+  const deliveryLimit = number('delivery-limit', 'limit')
   return {
     type,
     messageTtlMs: number('message-ttl', 'least'),
@@ -43,10 +45,11 @@ export function queueSettings(
     lengthMax: number('max-length', 'least'),
     bytesMax: number('max-length-bytes', type === 'stream' ? 'policy' : 'least'),
     overflow: rejects ? overflow : 'drop-head',
-    deadLetterExchange: text('dead-letter-exchange', 'argument'),
+    deadLetterExchange,
     deadLetterRoutingKey: text('dead-letter-routing-key', 'argument'),
     deadLetterStrategy: atLeastOnce ? 'at-least-once' : 'at-most-once',
-    deliveryLimit: number('delivery-limit', 'limit'),
+    deliveryLimit,
+    nacksCount: nacksCount(definition, deliveryLimit, deadLetterExchange),
     consumerTimeoutMs: number('consumer-timeout', 'least'),
     delayedRetry: delayedRetry(
       text('delayed-retry-type', 'policy'),
@@ -84,6 +87,17 @@ export function deduplicationSettings(
     ttlMs: limit('cache-ttl'),
     durable: textOf(fieldOf(args, 'x-cache-persistence')) !== 'memory',
   }
+}
+
+/** RabbitMQ counts nacks up to 4.2, and not from 4.3 on. Unless a policy chooses, they count where that loses nothing. */
+function nacksCount(
+  definition: PolicyDefinition,
+  limit: number | undefined,
+  deadLetterExchange: string | undefined,
+): QueueSettings['nacksCount'] {
+  const chosen = definition['delivery-limit-counts']
+  if (chosen !== undefined) return chosen === 'all' ? 'always' : 'never'
+  return limit === undefined || deadLetterExchange === undefined ? 'never' : 'ifDeadLettered'
 }
 
 function delayedRetry(

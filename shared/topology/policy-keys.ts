@@ -74,6 +74,7 @@ const keys: Readonly<Record<string, PolicyKey>> = {
   'cache-size': key(isPositive, 'a valid cache size'),
   'cache-ttl': key(isPositive, 'a valid cache TTL'),
   'delayed-message': key(isBool, 'a valid delayed-message value'),
+  'delivery-limit-counts': key(oneOf(['all', 'failed']), "'all' or 'failed'", 'operator'),
   'max-publish-rate': key(isRate, 'a valid publish rate', 'least'),
   'message-deduplication': key(isBool, 'a valid message-deduplication value'),
 }
@@ -90,6 +91,7 @@ const classicOnly = ['queue-mode', 'queue-master-locator']
 const quorumOnly = [
   'dead-letter-strategy',
   'delivery-limit',
+  'delivery-limit-counts',
   'max-in-memory-bytes',
   'max-in-memory-length',
   'target-group-size',

@@ -118,7 +118,10 @@ async function runJob(call: Call, at: string, body: object, done = 'moved'): Pro
     job = await call.api.item(at)
   }
   if (isShown) process.stderr.write('\r\x1b[K')
-  return { text: progressOf(job, done), value: job }
+  const reasons = ((job['skipped_because'] ?? []) as Item[]).map(
+    ({ count, text }) => `\n${count} stay because ${text}`,
+  )
+  return { text: progressOf(job, done) + reasons.join(''), value: job }
 }
 
 function progressOf(job: Item, done: string): string {

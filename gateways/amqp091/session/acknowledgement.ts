@@ -42,14 +42,14 @@ export function acknowledge(
 /** Handles basic.recover: all unacknowledged messages go back to their queues. */
 export function recover(channel: AcknowledgingChannel): void {
   if (channel.transaction?.hasDeferred() !== true) {
-    acknowledgeRange(channel, 0, Outcome.requeue)
+    acknowledgeRange(channel, 0, Outcome.handBack)
     return
   }
   // The deliveries are settled one by one, since "all up to this one" would include those that wait
   // for the commit.
   let counted = 0
   channel.unacked.takeAll((_tag, shard, deliveryId, count) => {
-    channel.bus.settle(shard, deliveryId, Outcome.requeue, false)
+    channel.bus.settle(shard, deliveryId, Outcome.handBack, false)
     channel.tally.givenBack++
     counted += count
   })

@@ -187,7 +187,7 @@ export class FrameReader {
       const error = acknowledge(channel, tag, decoder.multiple, Outcome.complete)
       if (error !== undefined) failByMethodId(channel, BASIC_ACK, error)
     } else if (kind === FrameKind.basicNack) {
-      const outcome = decoder.requeue ? Outcome.requeue : Outcome.discard
+      const outcome = decoder.requeue ? Outcome.handBack : Outcome.discard
       const error = acknowledge(channel, tag, decoder.multiple, outcome)
       if (error !== undefined) failByMethodId(channel, BASIC_NACK, error)
     } else if (kind === FrameKind.basicReject) {

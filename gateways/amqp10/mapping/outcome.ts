@@ -30,7 +30,7 @@ export function modifiedOutcome(state: Composite<'modified'>): number | AmqpErro
     }
   }
   if (state.undeliverableHere === true) return Outcome.discard
-  return state.deliveryFailed === true ? Outcome.requeueFailed : Outcome.requeue
+  return state.deliveryFailed === true ? Outcome.requeueFailed : Outcome.handBack
 }
 
 /**

@@ -51,10 +51,10 @@ function outcomeOf(session: SessionState, state: number): number {
     case Descriptor.rejected:
       return Outcome.discard
     case Descriptor.released:
-      return Outcome.requeue
+      return Outcome.handBack
     case ABSENT:
       // The default outcome that our attach has announced.
-      return Outcome.requeue
+      return Outcome.handBack
     default:
       session.fail(amqpError(Condition.invalidField, 'Unrecognised state in DISPOSITION'))
       return -1

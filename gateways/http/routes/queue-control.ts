@@ -212,8 +212,9 @@ function positionsOf(value: unknown): readonly number[] | undefined {
   return value.map(integerOf)
 }
 
-function renderProgress({ left, moved, next, running, skipped }: RedriveProgress): Json {
-  return { running, moved, skipped, left, next }
+function renderProgress(progress: RedriveProgress): Json {
+  const { left, moved, next, running, skipped, skippedBecause } = progress
+  return { running, moved, skipped, skipped_because: skippedBecause, left, next }
 }
 
 function renderPeeked(message: PeekedMessage, isBase64: boolean): Json {

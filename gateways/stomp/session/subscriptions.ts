@@ -130,7 +130,7 @@ export class Subscriptions implements SubscriptionOwner {
     let outcome: number = Outcome.complete
     if (command === 'NACK') {
       const requeue = frame.flag(Header.requeue) ?? this.client.settings.nackRequeues
-      outcome = requeue ? Outcome.requeue : Outcome.discard
+      outcome = requeue ? Outcome.handBack : Outcome.discard
     }
     const { recent } = this
     if (recent !== undefined && frame.escaped[place] === 0) {

@@ -321,7 +321,7 @@ export class BrokerModel {
     const stops = ({ name, deduplicates, delays }: Exchange): boolean => {
       if (name === releasedBy) return false
       const id = `${name} has seen ${deduplicationId}`
-      if (deduplicates && deduplicationId !== undefined) {
+      if (deduplicates && deduplicationId !== undefined && copy.deaths.length === 0) {
         if (this.forgotten.has(id)) this.isUnclear = true
         if (seen.has(id)) places.set(name, () => true)
         else passed.push(id)
@@ -331,16 +331,15 @@ export class BrokerModel {
       return places.has(name)
     }
     const routed = { keys, headers }
+    const isKept = reached !== undefined && releasedBy === undefined
     const queues = route(this.topology, releasedBy ?? exchange, routed, stops)
     for (const name of queues) {
       // The exchange that has held it back does not know of cycles.
       if (releasedBy !== undefined || !isCycle(copy, name))
-        places.set(name, () => this.accept(this.queue(name), copy))
+        places.set(name, () => this.accept(this.queue(name), copy, isKept))
     }
     for (const place of reached ?? []) places.delete(place)
-    // A dead letter that stays in its queue, since it can go nowhere, comes again, and is no duplicate then.
-    const staysBack = places.size === 0 && reached?.size === 0
-    if (!staysBack) for (const id of passed) seen.add(id)
+    for (const id of passed) seen.add(id)
     for (const [place, take] of places) {
       this.next.push(() => {
         const isTaken = take()
@@ -371,17 +370,17 @@ export class BrokerModel {
     return true
   }
 
-  /** False when the queue refuses the message. */
-  private accept(state: QueueState, copy: Copy): boolean {
+  /** False when the queue refuses the message. `isKept`: the queue that it has died in keeps it then. */
+  private accept(state: QueueState, copy: Copy, isKept: boolean): boolean {
     // A duplicate is confirmed, even where the queue is full.
-    if (state.queue.deduplicates && hasIdOf(state, copy)) return true
+    if (state.queue.deduplicates && copy.deaths.length === 0 && hasIdOf(state, copy)) return true
     const { overflow, ttl } = this.settingsOf(state)
     const { came, lost } = state.arrivals
     state.arrivals = { came: came + 1, lost }
     const isFull = this.isTooMuch(state, copy)
     if (isFull && overflow !== 'drop-head') {
       state.arrivals = { came: came + 1, lost: lost + 1 }
-      if (overflow === 'reject-publish-dlx') this.die(state, copy, 'maxlen')
+      if (overflow === 'reject-publish-dlx' && !isKept) this.die(state, copy, 'maxlen')
       return false
     }
     const { now } = this.state

@@ -119,6 +119,10 @@ export const queues: Chapter = {
       running: flag,
       moved: integer,
       skipped: integer,
+      skipped_because: told(
+        listOf(fields({ code: text, count: integer, text })),
+        'why messages stay, if any do: `no_destination`, `unroutable`, `refused` or `alarm`',
+      ),
       left: integer,
       next: integer,
     }),

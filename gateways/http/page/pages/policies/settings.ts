@@ -51,6 +51,12 @@ export const settings: readonly Setting[] = [
   ...group('Deliveries', [
     ['delivery-limit', 'number', ['quorum'], 'After so many failed deliveries, a message goes.'],
     [
+      'delivery-limit-counts',
+      ['all', 'failed'],
+      ['quorum'],
+      'Whether a nack counts too. Otherwise it does with a limit and a dead-letter exchange.',
+    ],
+    [
       'delayed-retry-type',
       ['all', 'failed', 'returned', 'disabled'],
       queues,

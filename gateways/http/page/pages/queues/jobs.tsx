@@ -17,6 +17,7 @@ interface Progress {
   readonly running: boolean
   readonly moved: number
   readonly skipped: number
+  readonly skipped_because?: readonly { readonly count: number; readonly text: string }[]
   readonly left: number
 }
 
@@ -234,7 +235,10 @@ export function JobProgress({ onEnd, path, started }: ProgressProps): VNode | nu
         {counted(moved, 'message')} {started.done}
         {skipped > 0 && `, ${counted(skipped, 'message')} stayed`}
         {running && `, ${counted(left, 'message')} left`}.
-        {!running && skipped > 0 && ' Those that stayed never died, or their place is gone.'}
+        {!running &&
+          progress.skipped_because?.map(
+            ({ count, text }) => ` ${counted(count, 'message')} stayed because ${text}.`,
+          )}
       </span>
       {running && (
         <button
