@@ -177,6 +177,11 @@ export function messageRejected(): Failure {
   return failure('Message rejected', 'The broker did not take the message\n')
 }
 
+export function queueDeleted(queue: string): Failure {
+  const text = `The queue '${queue}' was deleted, so the message is not kept. The next SEND makes it again\n`
+  return failure('Message rejected', text)
+}
+
 /** A refusal by a shard. The name of its code becomes the message. */
 export function refusal({ code, text }: Pick<Refusal, 'code' | 'text'>): Failure {
   const found = Object.entries(ReplyCode).find(([, each]) => each === code)

@@ -62,7 +62,11 @@ export class StompConnection implements Session, LoginOwner {
     this.bus = this.client.bus
     this.input = new FrameDecoder(settings.frameMaxUnauthenticated)
     this.heartbeat = new Heartbeat(host)
-    this.publisher = new Publisher(this.client)
+    this.publisher = new Publisher(this.client, (queue) => {
+      // A SEND that repeats the last one would skip the declaration.
+      this.input.forget()
+      return this.subscriptions.forgetQueue(queue)
+    })
     this.subscriptions = new Subscriptions(this.client)
     this.transactions = new Transactions()
     this.phase = 'login'
@@ -255,7 +259,7 @@ export class StompConnection implements Session, LoginOwner {
     // The publisher remembers the head of one SEND only, so the decoder must not report a
     // repetition of an older one.
     this.input.forget()
-    const failure = this.publisher.prepare(frame, route, replyTo)
+    const failure = this.publisher.prepare(frame, route, replyTo, destination.kind === 'queue')
     if (failure !== undefined) {
       this.refuse(failure, receipt)
       return

@@ -155,6 +155,11 @@ export class Subscriptions implements SubscriptionOwner {
     return false
   }
 
+  /** Returns whether this connection took the queue for declared. */
+  forgetQueue(name: string): boolean {
+    return this.declared.delete(name)
+  }
+
   /**
    * The queue that a temporary name stands for. Undefined if it has to be declared first; `done` is
    * called then.
