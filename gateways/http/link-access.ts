@@ -81,7 +81,11 @@ function permissionProblem(api: Api, user: ApiUser, login: LinkLogin): string | 
 
 const everyName = /^\^?\.\*\$?$/
 
-function mayDoEverything({ topology }: Api, { grant, name }: ApiUser, vhost: string): boolean {
+export function mayDoEverything(
+  { topology }: Api,
+  { grant, name }: ApiUser,
+  vhost: string,
+): boolean {
   if (grant !== undefined) return grantsEverything(grant, vhost)
   const user = topology.users.get(name)
   const permission = user?.permissions.get(vhost)

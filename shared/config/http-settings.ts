@@ -54,6 +54,11 @@ export const httpSettings = {
     default: false,
     doc: 'Whether `GET /api/auth/attempts/NODE/source` shows the users and addresses that logins came from: the latest 1000.',
   },
+  'management.check_policy_permissions': {
+    type: 'boolean',
+    default: true,
+    doc: 'Whether a policymaker needs permissions for all that their policy can apply to and send messages to. Without the check, as in RabbitMQ, a policy lets them read any queue of the vhost.',
+  },
   'management.restrictions.operator_policy_changes.disabled': {
     type: 'boolean',
     default: false,

@@ -143,7 +143,7 @@ function rightsOfScopes(scopes: readonly Scope[]): Rights {
   }
 }
 
-function matchesAll(pattern: Wildcard): boolean {
+export function matchesAll(pattern: Wildcard): boolean {
   return pattern.length > 1 && pattern.join('') === ''
 }
 

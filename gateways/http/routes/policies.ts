@@ -2,6 +2,7 @@
 
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { ApplyTo } from '../../../shared/bus/commands.ts'
+import { isJsonObject } from '../../../shared/message/json-table.ts'
 import type { Policy } from '../../../shared/topology/policies.ts'
 import type { VhostRecord } from '../../../shared/topology/records.ts'
 import type { Access } from '../access.ts'
@@ -13,6 +14,7 @@ import { requireFields } from '../body-fields.ts'
 import type { Json } from '../lists/list.ts'
 import { objectFor } from '../lists/object.ts'
 import { inOrderOf } from '../lists/order.ts'
+import { checkNewPolicy, checkOldPolicy } from '../policy-access.ts'
 
 interface PolicyKind {
   readonly path: string
@@ -82,7 +84,11 @@ function addRoutesFor(server: FastifyInstance, api: Api, kind: PolicyKind): void
     const name = nameOf(request)
     const body = bodyOf(request)
     const { definition, pattern } = requireFields(body, ['pattern', 'definition'])
-    const isNew = policiesOf(vhost).get(name) === undefined
+    const old = policiesOf(vhost).get(name)
+    if (old !== undefined) checkOldPolicy(api, request.user, vhost, old)
+    // The registry refuses other types.
+    if (typeof pattern === 'string' && isJsonObject(definition))
+      await checkNewPolicy(api, request.user, vhost, { pattern, definition })
     await api.command({
       op: 'setPolicy',
       vhost: vhost.name,
@@ -94,13 +100,15 @@ function addRoutesFor(server: FastifyInstance, api: Api, kind: PolicyKind): void
       // The registry refuses words that it does not know.
       applyTo: body['apply-to'] as ApplyTo | undefined,
     })
-    return answerPut(reply, isNew)
+    return answerPut(reply, old === undefined)
   })
 
   server.delete(`${path}/:vhost/:name`, management, async (request, reply) => {
     const vhost = vhostOf(request)
     const name = nameOf(request)
-    if (policiesOf(vhost).get(name) === undefined) throw notFound()
+    const old = policiesOf(vhost).get(name)
+    if (old === undefined) throw notFound()
+    checkOldPolicy(api, request.user, vhost, old)
     await api.command({ op: 'clearPolicy', vhost: vhost.name, operator, name })
     return answerDone(reply)
   })
