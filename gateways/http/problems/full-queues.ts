@@ -3,7 +3,7 @@
 import type { QueueSettings } from '../../../shared/queue-settings.ts'
 import type { Problem } from './problem.ts'
 import type { Watch } from './watch.ts'
-import { count, duration, subject } from './words.ts'
+import { count, lately, subject } from './words.ts'
 import { worst } from './worst.ts'
 
 export function findFullQueues(watch: Watch): Problem[] {
@@ -18,7 +18,7 @@ export function findFullQueues(watch: Watch): Problem[] {
     if (queue === undefined || isMeantSo(queue.settings)) return []
     const drops = queue.settings.overflow === 'drop-head'
     const messages = count(amount, drops ? 'old message' : 'new message')
-    const time = now - since < 10_000 ? 'just now' : `in the last ${duration(now - since)}`
+    const time = lately(now - since)
     return {
       code: drops ? 'queue_dropping' : 'queue_refusing',
       severity: 'warning',

@@ -23,15 +23,23 @@ export class GrowingCounters extends CounterReader {
   private sums: Float64Array
   private readonly streaks: Map<number, Streak>
 
-  /** After `pauseMs` without growth, a row has stopped. Times are milliseconds of any clock. */
-  constructor(memory: CounterMemory, columns: readonly number[], pauseMs: number) {
+  /**
+   * After `pauseMs` without growth, a row has stopped. Times are milliseconds of any clock. What was counted before
+   * now is no growth, unless `isFromZero`: messages can be lost during the start, before anybody watches.
+   */
+  constructor(
+    memory: CounterMemory,
+    columns: readonly number[],
+    pauseMs: number,
+    isFromZero = false,
+  ) {
     super(memory)
     this.columns = columns
     this.pauseMs = pauseMs
     this.owners = new Float64Array(0)
     this.sums = new Float64Array(0)
     this.streaks = new Map()
-    // What was counted before now is no growth.
+    if (isFromZero) return
     this.look(0)
     this.streaks.clear()
   }

@@ -4,7 +4,7 @@ import type { ExchangeRecord } from '../../../shared/topology/records.ts'
 import type { Growth } from './growing-counters.ts'
 import type { Problem } from './problem.ts'
 import type { Watch } from './watch.ts'
-import { count, duration, named } from './words.ts'
+import { count, lately, named } from './words.ts'
 import { worst } from './worst.ts'
 
 export function findUnroutableMessages(watch: Watch): Problem[] {
@@ -15,7 +15,7 @@ export function findUnroutableMessages(watch: Watch): Problem[] {
       ({ amount, id, since }) => {
         const exchange = exchangesById(watch).get(id)
         if (exchange === undefined) return []
-        const time = now - since < 10_000 ? 'just now' : `in the last ${duration(now - since)}`
+        const time = lately(now - since)
         const fate = what === 'dropped' ? 'dropped' : 'given back to their publishers'
         return {
           code: what === 'dropped' ? 'messages_unroutable' : 'messages_returned',
@@ -35,7 +35,7 @@ export function findUnroutableMessages(watch: Watch): Problem[] {
   )
 }
 
-function exchangesById({ api }: Watch): ReadonlyMap<number, ExchangeRecord> {
+export function exchangesById({ api }: Watch): ReadonlyMap<number, ExchangeRecord> {
   return api.catalog.derive(exchangesById, () => {
     const vhosts = [...api.topology.vhosts.values()]
     return new Map(

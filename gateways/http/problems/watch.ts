@@ -21,6 +21,8 @@ export type AlarmName = keyof typeof Alarm
 const lookMs = 5000
 /** What has not happened for so long has stopped. */
 const pauseMs = 60_000
+/** A loss is not undone when it stops, so it is shown for longer. */
+const lossMs = 10 * 60_000
 
 /** A queue with the messages that wait in it. */
 export interface BackloggedQueue extends Backlog {
@@ -40,6 +42,9 @@ export class Watch {
   private readonly overflows: readonly GrowingCounters[]
   private readonly drops: readonly GrowingCounters[]
   private readonly returns: readonly GrowingCounters[]
+  private readonly droppedDeadLetters: readonly GrowingCounters[]
+  private readonly droppedWhenDue: readonly GrowingCounters[]
+  private readonly endlessReturns: readonly GrowingCounters[]
   private readonly timer: NodeJS.Timeout
 
   constructor(api: Api) {
@@ -59,6 +64,16 @@ export class Watch {
     )
     this.returns = counters.map(
       ({ exchanges }) => new GrowingCounters(exchanges, [ExchangeColumn.returned], pauseMs),
+    )
+    this.droppedDeadLetters = counters.map(
+      ({ queues }) => new GrowingCounters(queues, [QueueColumn.deadLettersDropped], lossMs, true),
+    )
+    this.droppedWhenDue = counters.map(
+      ({ exchanges }) =>
+        new GrowingCounters(exchanges, [ExchangeColumn.droppedWhenDue], lossMs, true),
+    )
+    this.endlessReturns = counters.map(
+      ({ queues }) => new GrowingCounters(queues, [QueueColumn.endlessReturns], pauseMs),
     )
     this.timer = setInterval(() => this.look(), lookMs).unref()
     this.look()
@@ -81,7 +96,9 @@ export class Watch {
       else if (!alarms.has(name)) alarms.set(name, now)
     }
     for (const each of [...this.backlogs, ...this.lengths]) each.look(now)
-    for (const each of [...this.overflows, ...this.drops, ...this.returns]) each.look(now)
+    const { droppedDeadLetters, droppedWhenDue, drops, endlessReturns, overflows, returns } = this
+    const growing = [overflows, drops, returns, droppedDeadLetters, droppedWhenDue, endlessReturns]
+    for (const each of growing.flat()) each.look(now)
     this.rounds.look(now)
     void statfs(this.api.settings.data_dir).then(
       ({ bavail, bsize }) => this.disk.add(bavail * bsize, now),
@@ -119,21 +136,38 @@ export class Watch {
 
   /** Queues that drop or refuse messages since they are full, and how many. */
   overflowing(): Iterable<Growth> {
-    return this.overflows.flatMap((each) => [...each.growing()])
+    return sumOfShards(this.overflows)
+  }
+
+  droppingDeadLetters(): Iterable<Growth> {
+    return sumOfShards(this.droppedDeadLetters)
+  }
+
+  /** Queues with a message that consumers keep handing back. */
+  redeliveringEndlessly(): Iterable<Growth> {
+    return sumOfShards(this.endlessReturns)
+  }
+
+  /** Exchanges that drop delayed messages. */
+  droppingWhenDue(): Iterable<Growth> {
+    return sumOfShards(this.droppedWhenDue)
   }
 
   /** Exchanges with messages that no queue wants: dropped, or given back to their publishers. */
   unroutable(what: 'dropped' | 'returned'): Iterable<Growth> {
-    const tables = what === 'dropped' ? this.drops : this.returns
-    const sums = new Map<number, Growth>()
-    for (const growth of tables.flatMap((each) => [...each.growing()])) {
-      const { amount, since } = sums.get(growth.id) ?? { amount: 0, since: growth.since }
-      sums.set(growth.id, {
-        id: growth.id,
-        since: Math.min(since, growth.since),
-        amount: amount + growth.amount,
-      })
-    }
-    return sums.values()
+    return sumOfShards(what === 'dropped' ? this.drops : this.returns)
   }
+}
+
+function sumOfShards(tables: readonly GrowingCounters[]): Iterable<Growth> {
+  const sums = new Map<number, Growth>()
+  for (const growth of tables.flatMap((each) => [...each.growing()])) {
+    const { amount, since } = sums.get(growth.id) ?? { amount: 0, since: growth.since }
+    sums.set(growth.id, {
+      id: growth.id,
+      since: Math.min(since, growth.since),
+      amount: amount + growth.amount,
+    })
+  }
+  return sums.values()
 }

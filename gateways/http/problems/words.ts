@@ -23,6 +23,11 @@ export function duration(ms: number): string {
   return count(Math.max(1, Math.round(ms / unitMs)), unit)
 }
 
+/** `just now`, `in the last 12 minutes`. */
+export function lately(ms: number): string {
+  return ms < 10_000 ? 'just now' : `in the last ${duration(ms)}`
+}
+
 const units = [
   [86_400_000, 'day'],
   [3_600_000, 'hour'],

@@ -47,6 +47,7 @@ const ofQueue = QueueColumn
 const ofExchange = ExchangeColumn
 const ofProtocol = ProtocolColumn
 const ofNode = NodeColumn
+const droppedDeadLetters = 'Dead letters that reached no queue, or that one has refused'
 
 /** What each queue has. */
 export const queueFamilies: Families<CounterMetric> = {
@@ -90,6 +91,7 @@ export const queueFamilies: Families<CounterMetric> = {
       ofQueue.redelivered,
     ),
     sum('queue_messages_acked_total', 'Messages acknowledged', ofQueue.acknowledged),
+    sum('queue_dead_letters_dropped_total', droppedDeadLetters, ofQueue.deadLettersDropped),
   ],
   channel_queue_exchange_metrics: [
     sum('queue_messages_published_total', 'Messages that came to the queue', ofQueue.published),
@@ -137,6 +139,11 @@ export const exchangeFamilies: Families<CounterMetric> = {
       'exchange_messages_delayed_refused_total',
       'Refused attempts to deliver delayed messages that were due',
       ofExchange.refusedWhenDue,
+    ),
+    sum(
+      'exchange_messages_delayed_dropped_total',
+      'Delayed messages that had no route when they were due, or were refused for good',
+      ofExchange.droppedWhenDue,
     ),
   ],
 }
@@ -243,6 +250,7 @@ export const queueTypeMetrics: readonly CounterMetric[] = [
     ofQueue.redelivered,
   ),
   sum('global_messages_acknowledged_total', 'Messages acknowledged', ofQueue.acknowledged),
+  sum('global_dead_letters_dropped_total', droppedDeadLetters, ofQueue.deadLettersDropped),
 ]
 
 /** Dead messages by reason, with the labels `queue_type` and `dead_letter_strategy`. */
